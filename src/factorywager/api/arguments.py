@@ -9,15 +9,15 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from ..errors import ArgumentTypeError, ArgumentValueError
-from ..flow import Request
-from ..flow.blocking import scrub_error
-from ..model import Ref, Secret
-from ..model.named_tuple import NamedTuple
-from ..model.ref import NOT_UTF8_MESSAGE, NUL_MESSAGE, validate_name
+from factorywager.errors import ArgumentTypeError, ArgumentValueError
+from factorywager.flow import Request
+from factorywager.flow.blocking import scrub_error
+from factorywager.model import Ref, Secret
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.ref import NOT_UTF8_MESSAGE, NUL_MESSAGE, validate_name
 
 if TYPE_CHECKING:
-    from ..middleware.observers import Observer
+    from factorywager.middleware.observers import Observer
 
 
 class _Missing:
@@ -186,7 +186,7 @@ def read_text_value(value: object) -> Secret:
         ArgumentTypeError, ArgumentValueError: as `read_value`; also if it is not UTF-8 text.
     """
     secret = read_value(value)
-    from ..model.utf8 import is_text
+    from factorywager.model.utf8 import is_text
 
     if not is_text(secret):
         secret.wipe()

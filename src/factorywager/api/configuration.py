@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ..errors import ArgumentTypeError, NotFoundError, StoreError
-from ..flow import Flow
-from ..flow.verb import verb
-from ..model import Ref, Secret, standard_names
+from factorywager.errors import ArgumentTypeError, NotFoundError, StoreError
+from factorywager.flow import Flow
+from factorywager.flow.verb import verb
+from factorywager.model import Ref, Secret, standard_names
+
 from .arguments import MISSING, read_name, read_names, read_set_args
 from .secrets_base import SecretsBase, reveal_optional, reveal_value, warn_on_failure
 

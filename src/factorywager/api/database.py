@@ -6,11 +6,11 @@ from collections.abc import Callable, Collection, Container, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
-from ..flow import Flow
-from ..model import Ref, Secret, standard_names
-from ..model.locked import LockedBuffer
-from ..operations import Operations
+from factorywager.errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret, standard_names
+from factorywager.model.locked import LockedBuffer
+from factorywager.operations import Operations
 
 if TYPE_CHECKING:
     from .hybrid import BulkRead
@@ -99,7 +99,7 @@ def parse_url(url: Secret) -> dict[str, str]:
     """
     from urllib.parse import unquote
 
-    from ..detection.login import parse_login
+    from factorywager.detection.login import parse_login
 
     text = url.reveal()
     scheme, _, rest = text.partition("://")
@@ -153,7 +153,7 @@ def load(
             service,
             hint="run `fw store-db` to store them",
         )
-    from ..operations.follow import follow
+    from factorywager.operations.follow import follow
 
     values: dict[str, Secret] = {}
     for name, stored in names.items():
@@ -179,7 +179,7 @@ def _find_names_in_use(operations: Operations, service: str, found: Container[st
     names = {name: other if other in found and name not in found else name for name, other in pairs.items()}
     duplicated = {other: name for name, other in pairs.items() if name in found and other in found}
     if duplicated:
-        from ..project.legacy_names import find_names_in_use
+        from factorywager.project.legacy_names import find_names_in_use
 
         latest = yield from find_names_in_use(operations, service, duplicated)
         names |= {name: other for other, name in duplicated.items() if latest.get(other) == other}

@@ -11,12 +11,12 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ..errors import NotFoundError
-from ..model.paths import identify_path
-from ..project.location import get_current_directory, may_have_project
+from factorywager.errors import NotFoundError
+from factorywager.model.paths import identify_path
+from factorywager.project.location import get_current_directory, may_have_project
 
 if TYPE_CHECKING:
-    from ..project.nested_runs.outer_choice import ProgramProject
+    from factorywager.project.nested_runs.outer_choice import ProgramProject
 
 _PACKAGE_DIR: Final = os.path.dirname(os.path.dirname(__file__)) + os.sep
 _STDLIB_DIR: Final = os.path.dirname(os.__file__) + os.sep

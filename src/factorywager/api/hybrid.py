@@ -6,14 +6,22 @@ import os
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TypeAlias, TypeVar
 
-from ..errors import ArgumentValueError, CorruptError, NotFoundError, StoreError, UnreadableWarning, again, warn
-from ..flow import Flow
-from ..flow.blocking import scrub_error
-from ..model import Ref, Secret
-from ..model.partial_values import PartialValues
-from ..model.ref import format_ref_arguments
-from ..operations import Operations
-from ..operations.follow import follow
+from factorywager.errors import (
+    ArgumentValueError,
+    CorruptError,
+    NotFoundError,
+    StoreError,
+    UnreadableWarning,
+    again,
+    warn,
+)
+from factorywager.flow import Flow
+from factorywager.flow.blocking import scrub_error
+from factorywager.model import Ref, Secret
+from factorywager.model.partial_values import PartialValues
+from factorywager.model.ref import format_ref_arguments
+from factorywager.operations import Operations
+from factorywager.operations.follow import follow
 
 T = TypeVar("T")
 
@@ -82,7 +90,7 @@ def find_in_store_or_env(
 
     is_in_first_variable = value is not None and variable == variables[0]
     if tries_legacy_name and failure is None and not is_in_first_variable:
-        from ..project.legacy_names import find_stored_spelling
+        from factorywager.project.legacy_names import find_stored_spelling
 
         other = yield from find_stored_spelling(operations, ref)
         if other != ref:
@@ -109,7 +117,7 @@ def _read_store(operations: Operations, ref: Ref, bulk_read: BulkRead | None) ->
         raise again(bulk_read)
     value = (yield from operations.get(ref)) if bulk_read is None else bulk_read.get(ref.name)
     if value is not None:
-        from ..model.utf8 import is_text
+        from factorywager.model.utf8 import is_text
 
         if not is_text(value):
             operations.text(ref, value)  # raises an error that names the entry

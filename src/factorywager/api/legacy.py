@@ -7,12 +7,12 @@ the default service, with a warning. Nothing is written to the default service. 
 
 from __future__ import annotations
 
-from ..errors import StoreError, warn
-from ..flow import Flow
-from ..model import Ref, Secret, standard_names
-from ..model.ref import format_ref_arguments
-from ..operations import Operations
-from ..operations.follow import follow
+from factorywager.errors import StoreError, warn
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret, standard_names
+from factorywager.model.ref import format_ref_arguments
+from factorywager.operations import Operations
+from factorywager.operations.follow import follow
 
 
 def get(operations: Operations, ref: Ref, *, follow_references: bool = False) -> Flow[str | None]:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import os
 
-from ..errors import ArgumentTypeError, BestPracticeWarning, warn
-from ..flow import Flow
-from ..model import standard_names
-from ..model.op_references import has_op_reference
-from ..model.reference import is_reference
-from ..model.settings import Settings
+from factorywager.errors import ArgumentTypeError, BestPracticeWarning, warn
+from factorywager.flow import Flow
+from factorywager.model import standard_names
+from factorywager.model.op_references import has_op_reference
+from factorywager.model.reference import is_reference
+from factorywager.model.settings import Settings
+
 from .arguments import read_values
 from .secrets_base import SecretsBase
 

@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 from pydantic_settings import BaseSettings, EnvSettingsSource, PydanticBaseSettingsSource
 
-from ..flow import Flow, blocking
-from ..model.secret import REDACTED
-from ..project.outcome import ValueOutcome, wipe_outcomes
+from factorywager.flow import Flow, blocking
+from factorywager.model.secret import REDACTED
+from factorywager.project.outcome import ValueOutcome, wipe_outcomes
+
 from . import project
 from .settings import get_declared_kind, to_pydantic_argument, to_python_value
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ..model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
 
 if TYPE_CHECKING:
     from datetime import datetime

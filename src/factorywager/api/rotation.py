@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from ..flow import Flow
-from ..flow.verb import verb
-from ..model import Secret
+from factorywager.flow import Flow
+from factorywager.flow.verb import verb
+from factorywager.model import Secret
+
 from .configuration import ServiceBoundBase
 from .results import RotationInfo
 
 if TYPE_CHECKING:
-    from ..addons.rotation.library import ServiceRotations
+    from factorywager.addons.rotation.library import ServiceRotations
 
 
 class RotationBase(ServiceBoundBase):
@@ -102,6 +103,6 @@ class RotationBase(ServiceBoundBase):
         return self._open().status(name)
 
     def _open(self) -> ServiceRotations:
-        from ..addons.rotation.library import ServiceRotations
+        from factorywager.addons.rotation.library import ServiceRotations
 
         return ServiceRotations(self._secrets, self._service)

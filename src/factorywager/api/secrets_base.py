@@ -12,7 +12,7 @@ from functools import partial
 from types import NoneType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from ..errors import (
+from factorywager.errors import (
     ArgumentError,
     ArgumentTypeError,
     BestPracticeWarning,
@@ -21,17 +21,18 @@ from ..errors import (
     UnreadableWarning,
     warn,
 )
-from ..flow import Flow
-from ..flow.blocking import scrub_error
-from ..flow.request import DEFAULT_TIMEOUT
-from ..flow.verb import verb
-from ..model import Ref, Secret
-from ..model.operation import ANONYMOUS_CALLER, Caller, Verb
-from ..model.settings import Settings, may_prompt
-from ..operations import Operations, make_offline_middleware, make_unlocker
-from ..stores.choice import StoreChoice
-from ..stores.registry import open_store_lazily
-from ..stores.store import Options, Store, checked_expiry
+from factorywager.flow import Flow
+from factorywager.flow.blocking import scrub_error
+from factorywager.flow.request import DEFAULT_TIMEOUT
+from factorywager.flow.verb import verb
+from factorywager.model import Ref, Secret
+from factorywager.model.operation import ANONYMOUS_CALLER, Caller, Verb
+from factorywager.model.settings import Settings, may_prompt
+from factorywager.operations import Operations, make_offline_middleware, make_unlocker
+from factorywager.stores.choice import StoreChoice
+from factorywager.stores.registry import open_store_lazily
+from factorywager.stores.store import Options, Store, checked_expiry
+
 from .arguments import (
     MISSING,
     call_value_factory,
@@ -50,13 +51,13 @@ if TYPE_CHECKING:
     from datetime import datetime
     from typing import Self
 
-    from ..middleware.cache import Cache
-    from ..middleware.caching import WrapCachedValue
-    from ..middleware.observers import Observer
-    from ..middleware.offline import OfflineMiddleware
-    from ..model import Info, Version
-    from ..model.partial_values import PartialValues
-    from ..stores.abilities import Watch
+    from factorywager.middleware.cache import Cache
+    from factorywager.middleware.caching import WrapCachedValue
+    from factorywager.middleware.observers import Observer
+    from factorywager.middleware.offline import OfflineMiddleware
+    from factorywager.model import Info, Version
+    from factorywager.model.partial_values import PartialValues
+    from factorywager.stores.abilities import Watch
 
 Text = str | Secret
 T = TypeVar("T")
@@ -151,7 +152,7 @@ class SecretsBase:
 
         Both are replaced on the instance, so that an object without a cache does not pay for the check.
         """
-        from ..middleware.caching import make_cached_get, make_cached_get_many
+        from factorywager.middleware.caching import make_cached_get, make_cached_get_many
 
         facade: Any = self
         wrap = self._serve_through_middleware if self._operations.every_read else self._wrap_cached_value
@@ -402,7 +403,7 @@ def make_offline_cache(seconds: float | None = None) -> OfflineMiddleware | None
 
 
 def _make_cache(seconds: float) -> Cache:
-    from ..middleware.cache import Cache
+    from factorywager.middleware.cache import Cache
 
     return Cache(read_seconds("cache", seconds))
 
@@ -427,7 +428,7 @@ def reveal_value(operations: Operations, ref: Ref, flow: Flow[Secret]) -> Flow[s
 
 
 def reveal_many(operations: Operations, service: str, flow: Flow[PartialValues[Secret]]) -> Flow[PartialValues[str]]:
-    from ..model.partial_values import PartialValues
+    from factorywager.model.partial_values import PartialValues
 
     found = yield from flow
     texts: PartialValues[str] = PartialValues(unreadable=found.unreadable)

@@ -7,13 +7,14 @@ from collections.abc import Collection, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, get_args, get_type_hints
 
-from ..errors import ArgumentTypeError, CorruptError, NotFoundError
-from ..flow import Flow, blocking
-from ..model import Secret
-from ..model.fields import InvalidValueError
-from ..model.named_tuple import NamedTuple
-from ..project.manifest.conversion import convert_to_python
-from ..project.outcome import ValueOutcome, wipe_outcomes
+from factorywager.errors import ArgumentTypeError, CorruptError, NotFoundError
+from factorywager.flow import Flow, blocking
+from factorywager.model import Secret
+from factorywager.model.fields import InvalidValueError
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.project.manifest.conversion import convert_to_python
+from factorywager.project.outcome import ValueOutcome, wipe_outcomes
+
 from . import project
 
 if TYPE_CHECKING:
@@ -62,7 +63,7 @@ class Settings:
     @classmethod
     async def aload(cls, **where: Unpack[project.ProjectLookupOptions]) -> Self:
         """Like `load`, but without blocking the event loop."""
-        from ..flow import asynchronous
+        from factorywager.flow import asynchronous
 
         return await asynchronous.run(_load_model(cls, where))
 
@@ -240,7 +241,7 @@ _UNIT_KINDS = frozenset({"duration", "bytes"})
 
 
 def _convert_scalar(outcome: ValueOutcome, kind: str, text: str) -> Any:
-    from ..project.kinds.registry import KINDS
+    from factorywager.project.kinds.registry import KINDS
 
     try:
         return KINDS[kind].convert(text, {})

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 from datetime import datetime
 from typing import Literal, NotRequired, Protocol, TypeAlias, TypedDict, TypeVar, overload
 
-from ..model import Secret
+from factorywager.model import Secret
 
 T_co = TypeVar("T_co", covariant=True)
 M_contra = TypeVar("M_contra", contravariant=True)  # the result of a function that makes a value

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..errors import ArgumentTypeError, ArgumentValueError
-from ..flow import Flow
-from ..flow.verb import verb
+from factorywager.errors import ArgumentTypeError, ArgumentValueError
+from factorywager.flow import Flow
+from factorywager.flow.verb import verb
+
 from .arguments import read_name
 from .configuration import ServiceBoundBase
 from .results import SyncPlan
@@ -15,7 +16,8 @@ from .secrets_base import SecretsBase
 if TYPE_CHECKING:
     from typing import Unpack
 
-    from ..addons.sync.library import ServiceSync
+    from factorywager.addons.sync.library import ServiceSync
+
     from .signatures import SyncPermissions
 
 
@@ -93,7 +95,7 @@ class SyncBase(ServiceBoundBase):
         return self._open().undo()
 
     def _open(self) -> ServiceSync:
-        from ..addons.sync.library import ServiceSync
+        from factorywager.addons.sync.library import ServiceSync
 
         return ServiceSync(
             self._secrets,

@@ -4,20 +4,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..errors import NotFoundError
-from ..middleware.audit.reading import LogReader
-from ..middleware.audit.reading import iter_events as events_of
-from ..middleware.audit.switching import get_log_directory, read_seed
-from ..middleware.audit.verifying import describe_anchor_location
-from ..middleware.audit.writing import ERROR_STORE_NAME, read_log_state
+from factorywager.errors import NotFoundError
+from factorywager.middleware.audit.reading import LogReader
+from factorywager.middleware.audit.reading import iter_events as events_of
+from factorywager.middleware.audit.switching import get_log_directory, read_seed
+from factorywager.middleware.audit.verifying import describe_anchor_location
+from factorywager.middleware.audit.writing import ERROR_STORE_NAME, read_log_state
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from ..middleware.audit.format.event import AuditEvent
-    from ..middleware.audit.format.state import LogState
-    from ..middleware.audit.verifying import LogVerdict
-    from ..operations import Operations
+    from factorywager.middleware.audit.format.event import AuditEvent
+    from factorywager.middleware.audit.format.state import LogState
+    from factorywager.middleware.audit.verifying import LogVerdict
+    from factorywager.operations import Operations
+
     from .session import Session
 
 

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from ..errors import AccessDeniedError
-from ..stores.provider import AUTO, is_system_keyring
+from factorywager.errors import AccessDeniedError
+from factorywager.stores.provider import AUTO, is_system_keyring
+
 from .options import CommonOptions, OptionField
 
 _WRITING_COMMANDS: Final = frozenset(
@@ -20,7 +21,7 @@ _WRITING_COMMANDS: Final = frozenset(
 def reject_writing_command(command: str) -> None:
     """Reject a write to the forwarded store before the command prompts, contacts an issuer or saves undo data."""
     if command in _WRITING_COMMANDS:
-        from ..stores.forwarded.store import reject_write
+        from factorywager.stores.forwarded.store import reject_write
 
         reject_write()
 

@@ -14,8 +14,9 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
 from typing import Any, Final
 
-from ..errors import FactoryWagerError
-from ..stores.registry import PROVIDERS
+from factorywager.errors import FactoryWagerError
+from factorywager.stores.registry import PROVIDERS
+
 from .command_session import CommandSession
 from .command_tree import DESCRIPTIONS, VISIBLE
 from .options import CommonOptions
@@ -143,7 +144,7 @@ def _complete_commands(parsed_args: Namespace, **_: object) -> list[str]:
 
 
 def _complete_formats(**_: object) -> list[str]:
-    from ..formats.registry import NAMES as FORMATS
+    from factorywager.formats.registry import NAMES as FORMATS
 
     return list(FORMATS)
 

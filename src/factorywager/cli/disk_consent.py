@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..errors import CanceledError, PlatformError
-from ..model.settings import ALLOW_DISK
+from factorywager.errors import CanceledError, PlatformError
+from factorywager.model.settings import ALLOW_DISK
 
 if TYPE_CHECKING:
     from .session import Session

@@ -7,9 +7,10 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from ..errors import ArgumentValueError
-from ..model import __version__
-from ..system.terminal.width import terminal_width, wrap_lines
+from factorywager.errors import ArgumentValueError
+from factorywager.model import __version__
+from factorywager.system.terminal.width import terminal_width, wrap_lines
+
 from .command_tree import DESCRIPTIONS, GUIDE_COMMANDS, SECTIONS, TOP_LEVEL, UTILITIES, format_example
 from .mistyped import make_unknown_command_error
 from .output import adapt_program_name, write, write_stderr
@@ -74,7 +75,7 @@ def _help(words: Sequence[str], options: Sequence[str]) -> int:
 
 def format_overview() -> str:
     """Return the top-level commands, and then the first steps in this directory, which stay on a short screen."""
-    from ..project.location import get_current_directory, may_have_project
+    from factorywager.project.location import get_current_directory, may_have_project
 
     title, first = "Get started, in a project with a .env file", _FIRST_STEPS["a .env file"]
     if may_have_project(get_current_directory()):

@@ -14,7 +14,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from typing import Final, NoReturn, TypeAlias
 
-    from ..errors import FactoryWagerError
+    from factorywager.errors import FactoryWagerError
+
     from .output import Output
     from .session import Session
 
@@ -40,7 +41,7 @@ def program(*words: str, run: CommandRunner | None = None) -> NoReturn:
 
     gc.set_threshold(50_000)
     if sys.platform == "linux":
-        from ..system.libc import disable_core_dumps
+        from factorywager.system.libc import disable_core_dumps
 
         disable_core_dumps()
     elif sys.platform == "win32" and sys.stderr is not None and not sys.stderr.isatty():
@@ -63,7 +64,7 @@ def _fill_standard_descriptors() -> None:
         try:
             os.fstat(number)
         except OSError:
-            from ..system.files.descriptor import fill_standard_descriptor
+            from factorywager.system.files.descriptor import fill_standard_descriptor
 
             fill_standard_descriptor(number)
 
@@ -75,7 +76,8 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _run_and_report(argv: Sequence[str], *, ends_process: bool, run: CommandRunner) -> int:
     """Run one command line; ``ends_process``: the process ends with it."""
-    from ..errors import FactoryWagerError, NotFoundError
+    from factorywager.errors import FactoryWagerError, NotFoundError
+
     from .output import Output, OutputClosed, set_color_mode
 
     output = Output()
@@ -133,8 +135,9 @@ def run_command_line(
     for text in options.deprecation_warnings:
         output.warning(text)
 
-    from ..errors import FactoryWagerError
-    from ..model.settings import FORWARDED_STORE, is_behind_broker, is_wsl
+    from factorywager.errors import FactoryWagerError
+    from factorywager.model.settings import FORWARDED_STORE, is_behind_broker, is_wsl
+
     from .command_session import CommandSession
     from .results import print_result
 
@@ -145,7 +148,7 @@ def run_command_line(
         check_command_allowed(name, options, line.typed)
 
     if is_wsl():
-        from ..project.location import normalize_cwd_case
+        from factorywager.project.location import normalize_cwd_case
 
         normalize_cwd_case()
     session = (make_session or CommandSession)(name, options, output, ends_process=ends_process)
@@ -174,11 +177,12 @@ def run_command_line(
 def _adapt_error(session: Session, error: FactoryWagerError, argv: Sequence[str]) -> None:
     """Make the library's error use the names and options that the user typed."""
     if error.needs_trust:  # each profile is trusted separately
-        from ..errors import format_trust_hint
+        from factorywager.errors import format_trust_hint
 
         error.hint = format_trust_hint(f"fw allow{session.profile_option}")
     if error.service is not None and error.name is not None:
-        from ..model import Ref
+        from factorywager.model import Ref
+
         from .secrets.error_wording import reword_error
 
         reword_error(session, error, Ref(error.service, error.name))
@@ -190,7 +194,7 @@ def _adapt_error(session: Session, error: FactoryWagerError, argv: Sequence[str]
 
 def _adapt_warning(session: Session, warning: Warning | str) -> str:
     """Make the library's warning use the names that the user knows."""
-    from ..errors import ExpiredWarning
+    from factorywager.errors import ExpiredWarning
 
     if not isinstance(warning, ExpiredWarning):  # the only kind whose advice names an entry
         return str(warning)
@@ -210,8 +214,8 @@ def _is_cwd_deleted() -> bool:
 
 def is_debugging() -> bool:
     """Whether the user wants to see tracebacks."""
-    from ..errors import FactoryWagerError
-    from ..model.settings import Settings
+    from factorywager.errors import FactoryWagerError
+    from factorywager.model.settings import Settings
 
     try:
         return Settings.current().debug

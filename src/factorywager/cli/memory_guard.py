@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ..errors import ArgumentValueError
-from ..model.operation import Operation, Verb
+from factorywager.errors import ArgumentValueError
+from factorywager.model.operation import Operation, Verb
 
 if TYPE_CHECKING:
-    from ..flow import Flow
-    from ..middleware.stack import CallNext, OperationContext
+    from factorywager.flow import Flow
+    from factorywager.middleware.stack import CallNext, OperationContext
 
 
 class MemoryWriteGuard:

@@ -6,8 +6,9 @@ from collections.abc import Sequence
 from types import MappingProxyType
 from typing import Final
 
-from ..errors import ArgumentValueError
-from ..model.suggestions import suggest_name
+from factorywager.errors import ArgumentValueError
+from factorywager.model.suggestions import suggest_name
+
 from .command_tree import TOP_LEVEL, VISIBLE
 from .registry import ALIASES, DISPLAY_NAMES, GROUPS, SPELLINGS, get_display_name
 

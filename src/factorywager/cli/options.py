@@ -15,9 +15,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, ClassVar, Final, TypeVar, dataclass_transform, overload
 
-from ..errors import ArgumentValueError
-from ..flow.request import DEFAULT_TIMEOUT
-from ..stores.provider import BUILT_IN_NAMES as STORES
+from factorywager.errors import ArgumentValueError
+from factorywager.flow.request import DEFAULT_TIMEOUT
+from factorywager.stores.provider import BUILT_IN_NAMES as STORES
+
 from .intent import Intent
 
 T = TypeVar("T")
@@ -261,7 +262,7 @@ def parse_new_name(text: str) -> str:
     if value and "=" not in value and name.replace("_", "").replace("-", "").isalnum():
         raise ArgumentValueError("expected a name, not NAME=VALUE; pipe the value in or type it at the prompt")
     if len(text) >= _MIN_TOKEN_LENGTH:  # for a shorter one the shapes need not be loaded
-        from ..detection.tokens import identify_token
+        from factorywager.detection.tokens import identify_token
 
         if identify_token(text) is not None:
             raise ArgumentValueError(

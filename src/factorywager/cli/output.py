@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from typing import Any, Final
 
-from ..errors import (
+from factorywager.errors import (
     BestPracticeWarning,
     ExpiredWarning,
     FactoryWagerError,
@@ -20,8 +20,8 @@ from ..errors import (
     StoreError,
     UnreadableWarning,
 )
-from ..model.ref import escape_text
-from ..model.settings import REASON, STORE
+from factorywager.model.ref import escape_text
+from factorywager.model.settings import REASON, STORE
 
 STDOUT: Final = 1
 STDERR: Final = 2
@@ -85,7 +85,7 @@ def write(data: bytes | memoryview) -> None:
 def _write_some(remaining: memoryview) -> int:
     try:
         if sys.platform == "win32" and os.isatty(STDOUT):
-            from ..system.terminal import windows_console
+            from factorywager.system.terminal import windows_console
 
             if windows_console.is_console(STDOUT):
                 with windows_console.enable_escapes(STDOUT):
@@ -105,7 +105,7 @@ def _write_some(remaining: memoryview) -> int:
 
 def make_write_error(error: OSError) -> StoreError:
     """The error for a failed write to stdout."""
-    from ..system.files.descriptor import DEFAULT_FILE_ERRORS
+    from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
 
     return DEFAULT_FILE_ERRORS.translate(error, "standard output", "write to")
 
@@ -158,7 +158,7 @@ class Output:
             droppable: heads of columns that a narrow terminal does not show, the least needed one first.
         """
         cells = [list(headers), *([escape_text(cell) for cell in row] for row in rows)]
-        from ..system.terminal.width import layout_table, terminal_width
+        from factorywager.system.terminal.width import layout_table, terminal_width
 
         width = terminal_width() if os.isatty(STDOUT) else None
         for number, lines in enumerate(layout_table(cells, width, droppable)):
@@ -230,7 +230,7 @@ class Output:
         if not _is_legacy_console(STDERR):
             write_stderr(f"\r\x1b[K{line}", end="")
             return
-        from ..system.terminal.width import display_width
+        from factorywager.system.terminal.width import display_width
 
         write_stderr(f"\r{' ' * display_width(previous)}\r{line}", end="")
 
@@ -271,7 +271,7 @@ def fit_line(line: str, indent: int, descriptor: int = STDERR) -> str:
     """A line, broken at spaces so that it fits if the descriptor is a terminal; what follows is indented."""
     if not os.isatty(descriptor):
         return line
-    from ..system.terminal.width import terminal_width, wrap_lines
+    from factorywager.system.terminal.width import terminal_width, wrap_lines
 
     return "\n".join(wrap_lines(line, terminal_width(descriptor), indent, keeps_commands=True))
 
@@ -297,7 +297,7 @@ def write_stderr(text: str, end: str = "\n") -> None:
 def _enable_escapes(descriptor: int) -> AbstractContextManager[object]:
     """A Windows console interprets escape sequences only on request."""
     if sys.platform == "win32" and os.isatty(descriptor):
-        from ..system.terminal.windows_console import enable_escapes
+        from factorywager.system.terminal.windows_console import enable_escapes
 
         return enable_escapes(descriptor)
     return nullcontext()
@@ -306,7 +306,7 @@ def _enable_escapes(descriptor: int) -> AbstractContextManager[object]:
 def _is_legacy_console(descriptor: int) -> bool:
     """Whether the descriptor is a Windows console that would print escape sequences as text."""
     if sys.platform == "win32" and os.isatty(descriptor):
-        from ..system.terminal.windows_console import supports_escapes
+        from factorywager.system.terminal.windows_console import supports_escapes
 
         return not supports_escapes(descriptor)
     return False
@@ -370,7 +370,7 @@ def is_new_notice(text: str, *, mark_seen: bool) -> bool:
     """
     from zlib import crc32
 
-    from ..model.home import state_directory
+    from factorywager.model.home import state_directory
 
     state = state_directory()
     if state is None:
@@ -380,7 +380,7 @@ def is_new_notice(text: str, *, mark_seen: bool) -> bool:
     if os.path.lexists(path):
         return False
     if mark_seen:
-        from ..system.files.private import create_private, make_private_directory
+        from factorywager.system.files.private import create_private, make_private_directory
 
         with suppress(StoreError, OSError):  # a read-only home: the notice comes again
             make_private_directory(directory)

@@ -7,7 +7,8 @@ import textwrap
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from ..system.terminal.width import terminal_width, wrap_lines
+from factorywager.system.terminal.width import terminal_width, wrap_lines
+
 from .options import CommonOptions, OptionField
 from .output import adapt_program_name
 

@@ -17,7 +17,7 @@ from typing import Final
 from argcomplete.completers import BaseCompleter
 from argcomplete.finders import CompletionFinder
 
-from ..model.powershell import REMOVE_ALIAS, quote_powershell
+from factorywager.model.powershell import REMOVE_ALIAS, quote_powershell
 
 # If a completer returns nothing, PowerShell completes file names; where none fits, the word itself is offered.
 _SCRIPT: Final = """\

@@ -6,12 +6,13 @@ import os
 import re
 from typing import TYPE_CHECKING, Final
 
-from ..formats.age.recipients import MAX_RSA_BITS, has_private_key, is_public_key, read_recipients
-from ..system.files.reading import FileKind, decode_file_text, describe_path, read_user_file
+from factorywager.formats.age.recipients import MAX_RSA_BITS, has_private_key, is_public_key, read_recipients
+from factorywager.system.files.reading import FileKind, decode_file_text, describe_path, read_user_file
 
 if TYPE_CHECKING:
-    from ..formats.age.keys import PublicKey, RsaPublicKey
-    from ..formats.age.plugins import PluginRecipient
+    from factorywager.formats.age.keys import PublicKey, RsaPublicKey
+    from factorywager.formats.age.plugins import PluginRecipient
+
     from .session import Session
 
 _KEY_LIST_FILE: Final = FileKind("a list of public keys", 1 << 20)

@@ -14,8 +14,9 @@ from itertools import islice
 from operator import length_hint
 from typing import Any, Final, NoReturn, TypeVar
 
-from ..errors import ArgumentValueError
-from ..model.named_tuple import NamedTuple
+from factorywager.errors import ArgumentValueError
+from factorywager.model.named_tuple import NamedTuple
+
 from .options import BaseOptions, CommonOptions, OptionField
 from .registry import GROUPS, SPELLINGS
 
@@ -188,7 +189,7 @@ class _OptionParser:
 
     def _take_value(self, field: OptionField, text: str) -> None:
         if field.choices and text not in field.choices:
-            from ..model.suggestions import suggest_name
+            from factorywager.model.suggestions import suggest_name
 
             closest = suggest_name(text, field.choices)
             suggestion = "" if closest is None else f"; did you mean {closest}?"
@@ -218,7 +219,7 @@ class _OptionParser:
 
     def _reject_unknown(self, word: str, number: int) -> NoReturn:
         """Fail because of an option that does not exist: the ``number``th of the words."""
-        from ..model.suggestions import suggest_name
+        from factorywager.model.suggestions import suggest_name
 
         name = word.partition("=")[0].lstrip("-")
         flags = [flag.lstrip("-") for flag in self._by_flag if len(flag) > 2]
@@ -245,7 +246,7 @@ class _OptionParser:
 
     def _advise_quotes(self) -> str:
         """PowerShell expands an unquoted ``@dev`` to nothing, so the command is missing or its options are ours."""
-        from ..model.powershell import may_be_powershell
+        from factorywager.model.powershell import may_be_powershell
 
         takes_command = any(field.verbatim for field in self._positionals)
         return "; in PowerShell, quote @NAME: `run '@dev'`" if takes_command and may_be_powershell() else ""

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Generic, TypeVar
 
-from ..model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
 
 if TYPE_CHECKING:
-    from ..model import Secret
+    from factorywager.model import Secret
+
     from .output import Output
 
 D = TypeVar("D")

@@ -9,7 +9,8 @@ from __future__ import annotations
 import os
 import sys
 
-from ..system.files.descriptor import redirect_to_null
+from factorywager.system.files.descriptor import redirect_to_null
+
 from .main import program
 
 

@@ -13,36 +13,34 @@ from contextlib import contextmanager
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar, cast
 
-from ..errors import (
-    ArgumentValueError,
-    CanceledError,
-    FactoryWagerError,
-)
-from ..flow import Deadline, blocking
-from ..model import Ref, Secret
-from ..model.paths import get_current_directory
-from ..model.ref import PROTECTION_SERVICE, VAULT_KEYS_SERVICE, is_reserved, validate_name
-from ..model.settings import SERVICE, Settings, is_behind_broker, is_sandboxed
+from factorywager.errors import ArgumentValueError, CanceledError, FactoryWagerError
+from factorywager.flow import Deadline, blocking
+from factorywager.model import Ref, Secret
+from factorywager.model.paths import get_current_directory
+from factorywager.model.ref import PROTECTION_SERVICE, VAULT_KEYS_SERVICE, is_reserved, validate_name
+from factorywager.model.settings import SERVICE, Settings, is_behind_broker, is_sandboxed
+
 from .options import CommonOptions, DryRunOptions, InternalOptions, ProjectOptions, ReadingOptions
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
-    from ..formats.age.keys import PrivateKey
-    from ..formats.age.plugins import PluginIdentity, PluginRecipient
-    from ..middleware.offline import OfflineMiddleware
-    from ..middleware.protection.keys import KeyRecord
-    from ..middleware.stack import ChangeLog, Middleware, Unlocker
-    from ..operations import Operations
-    from ..project.ownership.guard import ServiceGuard
-    from ..project.project import Project
-    from ..stores.choice import StoreChoice
-    from ..stores.registry import Registry
-    from ..stores.store import Store
-    from ..stores.vault.store import VaultStore
-    from ..system.age_plugin import AgePlugin
-    from ..system.launch import Program
-    from ..system.terminal.prompts import Prompts
+    from factorywager.formats.age.keys import PrivateKey
+    from factorywager.formats.age.plugins import PluginIdentity, PluginRecipient
+    from factorywager.middleware.offline import OfflineMiddleware
+    from factorywager.middleware.protection.keys import KeyRecord
+    from factorywager.middleware.stack import ChangeLog, Middleware, Unlocker
+    from factorywager.operations import Operations
+    from factorywager.project.ownership.guard import ServiceGuard
+    from factorywager.project.project import Project
+    from factorywager.stores.choice import StoreChoice
+    from factorywager.stores.registry import Registry
+    from factorywager.stores.store import Store
+    from factorywager.stores.vault.store import VaultStore
+    from factorywager.system.age_plugin import AgePlugin
+    from factorywager.system.launch import Program
+    from factorywager.system.terminal.prompts import Prompts
+
     from .intent import Intent
     from .output import Output
 
@@ -150,7 +148,7 @@ class Session(ABC):
     def _project_services(self) -> Sequence[str]:
         if self.has_named_service:
             return ()
-        from ..project.folder_services import list_current_services
+        from factorywager.project.folder_services import list_current_services
 
         return list_current_services(self._load_project)
 
@@ -181,14 +179,14 @@ class Session(ABC):
     @cached_property
     def providers(self) -> Registry:
         """The providers, with a vault that can ask this run's user for a passphrase."""
-        from ..stores.registry import PROVIDERS
+        from factorywager.stores.registry import PROVIDERS
 
         return PROVIDERS.with_factory("vault", self.make_vault)
 
     @contextmanager
     def answering_key_prompts(self) -> Iterator[None]:
         """Within the block, every store of the process asks this session's user; see `KeyPrompt`."""
-        from ..stores.provider import KeyPrompt
+        from factorywager.stores.provider import KeyPrompt
 
         KeyPrompt.ask_passphrase = lambda file: self._ask_once(f"Passphrase for {file}")
         KeyPrompt.connect_plugin = lambda key: self.connect_plugin(key, "the team file's key")
@@ -200,7 +198,7 @@ class Session(ABC):
 
     def make_vault(self, settings: Settings) -> VaultStore:
         """Return the vault, set up to prompt this command's user for its passphrase."""
-        from ..stores.vault.store import VaultStore
+        from factorywager.stores.vault.store import VaultStore
 
         return VaultStore(passphrase=lambda: self._ask_once("Vault passphrase"), settings=settings)
 
@@ -217,8 +215,8 @@ class Session(ABC):
         Args:
             wanted: completes the sentence "`fw get` in ~/shop wants …".
         """
-        from ..middleware.protection.prompter import UserPrompter, describe_request
-        from ..system.age_plugin import AgePlugin
+        from factorywager.middleware.protection.prompter import UserPrompter, describe_request
+        from factorywager.system.age_plugin import AgePlugin
 
         person = UserPrompter(describe_request([wanted], ["fw", self.command]), allowed=self.interactive)
         return AgePlugin(key, person, pins=self.get_cached(_TypedSecrets).pins)
@@ -245,9 +243,9 @@ class Session(ABC):
         """Wrap a store with this command's settings; the caller closes it. Pass ``name`` if it is not the selected
         store.
         """
-        from ..middleware.stack import NewProjectMiddleware, SelectedMiddleware
-        from ..model.operation import Caller
-        from ..operations import Operations
+        from factorywager.middleware.stack import NewProjectMiddleware, SelectedMiddleware
+        from factorywager.model.operation import Caller
+        from factorywager.operations import Operations
 
         guard = SelectedMiddleware(self.find_guard)
         middleware = (guard, *self.middleware, self.changes, NewProjectMiddleware(self._is_project_service))
@@ -262,7 +260,7 @@ class Session(ABC):
         internal = isinstance(self.options, InternalOptions) and self.options.internal
         kind = Operations
         if self.dry_run:
-            from ..operations.dry_run import DryRunOperations as kind  # noqa: N813 - one of the two classes
+            from factorywager.operations.dry_run import DryRunOperations as kind  # noqa: N813 - one of the two classes
         return kind(
             store,
             links=middleware,
@@ -304,7 +302,7 @@ class Session(ABC):
     @cached_property
     def unlocker(self) -> Unlocker:
         """Unlocks protected values in every store of this run, after `allow_protected`."""
-        from ..middleware.stack import Unlocker
+        from factorywager.middleware.stack import Unlocker
 
         return Unlocker()
 
@@ -323,8 +321,8 @@ class Session(ABC):
 
     def unlock_key(self, program: Sequence[str] | None, record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
         """Prompt for a way to unlock a protection key, naming the secrets and the program that gets them."""
-        from ..middleware.protection.key_prompt import prompt_for_key
-        from ..middleware.protection.prompter import describe_request
+        from factorywager.middleware.protection.key_prompt import prompt_for_key
+        from factorywager.middleware.protection.prompter import describe_request
 
         purpose = describe_request([self._label_secret(ref) for ref in refs], program or ("fw", self.command))
         # Redirected streams do not rule out a prompt, as they do for `interactive`; only `disable_prompts` does.
@@ -338,7 +336,7 @@ class Session(ABC):
     @cached_property
     def changes(self) -> ChangeLog:
         """The entries that this run has changed, in any store."""
-        from ..middleware.stack import ChangeLog
+        from factorywager.middleware.stack import ChangeLog
 
         return ChangeLog()
 
@@ -348,7 +346,7 @@ class Session(ABC):
         seconds = self.settings.offline
         if seconds is None:
             return None
-        from ..operations import make_offline_middleware
+        from factorywager.operations import make_offline_middleware
 
         return make_offline_middleware(seconds, is_enabled=self.command in _OFFLINE_COMMANDS)
 
@@ -364,7 +362,7 @@ class Session(ABC):
 
     def disable_prompts(self) -> None:
         """Show no prompt from now on: the terminal is another program's."""
-        from ..system.terminal.prompts import Prompts
+        from factorywager.system.terminal.prompts import Prompts
 
         self.interactive = self.operations.interactive = False
         self.prompts = Prompts(False)
@@ -417,7 +415,7 @@ class Session(ABC):
 
     @cached_property
     def prompts(self) -> Prompts:
-        from ..system.terminal.prompts import Prompts
+        from factorywager.system.terminal.prompts import Prompts
 
         return Prompts(self.interactive, is_disabled=self.settings.interactive is False)
 
@@ -438,14 +436,14 @@ class Session(ABC):
         """What names the store in a command that the user is to type: `` --store team``, or nothing."""
         if self.store_override is None:
             return ""
-        from ..model.shell import quote_argument
+        from factorywager.model.shell import quote_argument
 
         return f" --store {quote_argument(self.store_override)}"
 
     @property
     def profile_option(self) -> str:
         """Like `store_option`, for the profile that ``--profile`` has selected."""
-        from ..model.shell import quote_argument
+        from factorywager.model.shell import quote_argument
 
         return f" --profile {quote_argument(self.options.profile)}" if self.options.profile else ""
 
@@ -457,7 +455,7 @@ class Session(ABC):
         """
         if not name.startswith("fw://"):
             return Ref.of(self.service, name)
-        from ..model.reference import Reference, parse
+        from factorywager.model.reference import Reference, parse
 
         reference = parse(name)
         if reference not in (Reference(reference.ref), Reference(reference.ref, self.store)):
@@ -483,7 +481,7 @@ class Session(ABC):
         Args:
             inherits_files: whether the program needs files that this process has open.
         """
-        from ..system.launch import replace_process
+        from factorywager.system.launch import replace_process
 
         replace_process(program)
 
@@ -520,7 +518,7 @@ class Session(ABC):
             return
         changed, self.changes.entries = self.changes.entries, {}
         if not self.dry_run and any(changed.values()):
-            from ..records.deletions import forget_released, record_deletions
+            from factorywager.records.deletions import forget_released, record_deletions
 
             deleted = [entry for entry, is_deleted in changed.items() if is_deleted]
             record_deletions(deleted)

@@ -6,9 +6,10 @@ import shlex
 import sys
 from typing import TYPE_CHECKING, Final
 
-from ..errors import UnavailableError
-from ..system.files.key_files import is_descriptor_path
-from ..system.timers import AUTO, ScheduledCommand, has_scheduler, is_installed
+from factorywager.errors import UnavailableError
+from factorywager.system.files.key_files import is_descriptor_path
+from factorywager.system.timers import AUTO, ScheduledCommand, has_scheduler, is_installed
+
 from .results import Result
 from .vault import current as current_vault
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import contextlib
 from typing import TYPE_CHECKING, overload
 
-from ..errors import ArgumentValueError
-from ..model.duration import UNITS, parse_duration
+from factorywager.errors import ArgumentValueError
+from factorywager.model.duration import UNITS, parse_duration
 
 if TYPE_CHECKING:
     from datetime import datetime

@@ -5,8 +5,8 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ..errors import NotFoundError
-from ..model.home import user_home
+from factorywager.errors import NotFoundError
+from factorywager.model.home import user_home
 
 if TYPE_CHECKING:
     from .options import OptionField

@@ -12,14 +12,14 @@ from contextlib import contextmanager
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
-from ..errors import ArgumentValueError, FactoryWagerError, NotFoundError
-from ..model import Ref, Secret
+from factorywager.errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from factorywager.model import Ref, Secret
 
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from ..cli.session import Session
-    from ..model.settings import Settings
+    from factorywager.cli.session import Session
+    from factorywager.model.settings import Settings
 
 _NAME: Final = "token"
 _LINE: Final = "_factorywager_line"  # the attribute with an exception's line
@@ -37,7 +37,7 @@ def exits() -> Iterator[None]:
     try:
         yield
     except FactoryWagerError as error:
-        from ..cli.output import Output
+        from factorywager.cli.output import Output
 
         Output().error(error)
         raise SystemExit(error.exit_status) from None
@@ -116,7 +116,7 @@ class Account:
 
     def whoami(self) -> None:
         """Show who is logged in."""
-        from ..model.ref import escape_text
+        from factorywager.model.ref import escape_text
 
         with exits():
             sys.stdout.write(f"{escape_text(self._identify(self.token()))}\n")
@@ -132,10 +132,10 @@ class Account:
 
     @contextmanager
     def _session(self, command: str) -> Iterator[Session]:
-        from ..cli.command_session import CommandSession
-        from ..cli.options import CommonOptions
-        from ..cli.output import Output
-        from ..stores.vault.store import VaultStore
+        from factorywager.cli.command_session import CommandSession
+        from factorywager.cli.options import CommonOptions
+        from factorywager.cli.output import Output
+        from factorywager.stores.vault.store import VaultStore
 
         class CustomersSession(CommandSession):
             """Leaves out what is about `factorywager` the program, which the user may not have."""
@@ -177,8 +177,8 @@ def _install_excepthook() -> None:
     before = sys.excepthook
 
     def show(kind: type[BaseException], error: BaseException, traceback: TracebackType | None) -> None:
-        from ..cli.main import is_debugging
-        from ..cli.output import Output
+        from factorywager.cli.main import is_debugging
+        from factorywager.cli.output import Output
 
         line = error.__dict__.get(_LINE)
         if line is None or is_debugging():
@@ -191,8 +191,8 @@ def _install_excepthook() -> None:
 
 def _read_token(session: Session) -> Secret:
     """A token from a hidden prompt, or from standard input if it is not a terminal."""
-    from ..cli.terminal.secret_input import read_secret
-    from ..model.storable import require_storable
+    from factorywager.cli.terminal.secret_input import read_secret
+    from factorywager.model.storable import require_storable
 
     try:
         sys.stdin.fileno()

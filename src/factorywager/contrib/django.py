@@ -21,7 +21,7 @@ from typing import Any, TypeVar, cast
 from django.core.exceptions import ImproperlyConfigured
 from django.utils.functional import SimpleLazyObject
 
-from ..errors import DeadlineError, FactoryWagerError
+from factorywager.errors import DeadlineError, FactoryWagerError
 
 T = TypeVar("T")
 
@@ -82,7 +82,7 @@ def _now_or_later(find: Callable[[], T]) -> T:
 
 
 def _value(name: str, service: str | None, file: str) -> str:
-    from ..blocking import Secrets, resolve
+    from factorywager.blocking import Secrets, resolve
 
     try:
         if service is None:

@@ -19,19 +19,19 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from dotenv import find_dotenv, main
 
-from ..errors import BestPracticeWarning, FactoryWagerError, NotFoundError, warn
-from ..model.paths import identify_path
-from ..model.reference import is_reference
-from ..model.settings import DELIVERED_VARIABLE, HOOK_STATE, PROFILE, is_behind_broker, may_prompt
-from ..project.dotenv.layout import MAX_DOTENV_BYTES
-from ..system.files.reading import read_regular_file
+from factorywager.errors import BestPracticeWarning, FactoryWagerError, NotFoundError, warn
+from factorywager.model.paths import identify_path
+from factorywager.model.reference import is_reference
+from factorywager.model.settings import DELIVERED_VARIABLE, HOOK_STATE, PROFILE, is_behind_broker, may_prompt
+from factorywager.project.dotenv.layout import MAX_DOTENV_BYTES
+from factorywager.system.files.reading import read_regular_file
 
 if TYPE_CHECKING:
     import builtins
     from collections.abc import Callable, Collection, Iterator
 
-    from ..flow import Flow
-    from ..project.resolver import Resolver
+    from factorywager.flow import Flow
+    from factorywager.project.resolver import Resolver
 
 F = TypeVar("F", bound="Callable[..., Any]")
 
@@ -58,7 +58,7 @@ class _DotEnv(main.DotEnv):
 
     def set_as_environment_variables(self) -> bool:
         """Set them, also where a reader that follows no references was first: ``flask run``, or an editor."""
-        from ..project.nested_runs.inheritance import build_record_variables
+        from factorywager.project.nested_runs.inheritance import build_record_variables
 
         before = dict(os.environ)
         project, _ = self._project
@@ -116,17 +116,17 @@ class _DotEnv(main.DotEnv):
         is_selected = any(name in os.environ for name in (DELIVERED_VARIABLE, HOOK_STATE, PROFILE.variable))
         if not (self._has_references or (self._raw and is_selected)):
             return None, {}
-        from ..flow import blocking
+        from factorywager.flow import blocking
 
         return blocking.run(self._read_project(os.path.abspath(self.dotenv_path or "")))
 
     def _read_project(self, path: str) -> Flow[tuple[Resolver | None, builtins.dict[str, str]]]:
-        from ..project.location import may_have_project
+        from factorywager.project.location import may_have_project
 
         folder = os.path.dirname(path)
         if not (self._has_references or may_have_project(identify_path(folder))):
             return None, {}
-        from ..api.project import open_project
+        from factorywager.api.project import open_project
 
         try:
             opened = yield from open_project({"directory": folder}, override=self.override, follows_modes=False)
@@ -134,8 +134,8 @@ class _DotEnv(main.DotEnv):
             if self._has_references and not isinstance(error, NotFoundError):
                 raise
             return None, {}
-        from ..formats.dotenv import find_commented_references
-        from ..project.dotenv.delivery.loading import read_imported
+        from factorywager.formats.dotenv import find_commented_references
+        from factorywager.project.dotenv.delivery.loading import read_imported
 
         with opened as resolver:
             if not (self._has_references or resolver.manifest.dotenvs):
@@ -149,12 +149,12 @@ class _DotEnv(main.DotEnv):
 
     def _list_replaceable(self, resolver: Resolver | None) -> set[str]:
         """Return the variables that `fw` has set, and that this file replaces."""
-        from ..project.nested_runs.inheritance import InheritedEnvironment
+        from factorywager.project.nested_runs.inheritance import InheritedEnvironment
 
         if resolver is None:
             inherited = InheritedEnvironment(os.environ)
             return inherited.replaceable - inherited.reusable.keys()
-        from ..project.dotenv.delivery.loading import find_base_layout
+        from factorywager.project.dotenv.delivery.loading import find_base_layout
 
         inherited = resolver.inheritance
         has_profile = resolver.manifest.dotenvs and resolver.manifest.has_selected_profile
@@ -188,7 +188,7 @@ class _DotEnv(main.DotEnv):
 
 
 def _warn_of_op(variables: dict[bytes, bytes]) -> None:
-    from ..model.op_references import describe_unresolved, has_op_reference
+    from factorywager.model.op_references import describe_unresolved, has_op_reference
 
     if names := [os.fsdecode(name) for name, value in variables.items() if has_op_reference(os.fsdecode(value))]:
         warn(f"{describe_unresolved(names, 'the .env file')}; run `fw import`, or use `op run`", BestPracticeWarning)
@@ -196,10 +196,10 @@ def _warn_of_op(variables: dict[bytes, bytes]) -> None:
 
 def _resolve_references(variables: dict[bytes, bytes]) -> dict[bytes, bytes]:
     """The values of the references among some variables."""
-    from ..flow import blocking
-    from ..operations import Operations, make_unlocker
-    from ..running.references import find_references, resolve_references
-    from ..stores.registry import open_store_lazily
+    from factorywager.flow import blocking
+    from factorywager.operations import Operations, make_unlocker
+    from factorywager.running.references import find_references, resolve_references
+    from factorywager.stores.registry import open_store_lazily
 
     wanted = find_references(variables, "the .env file")
     if not wanted:

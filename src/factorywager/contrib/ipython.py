@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from IPython.core.error import UsageError
 
-from ..errors import FactoryWagerError
+from factorywager.errors import FactoryWagerError
+
 from .redaction import Redactor
 
 if TYPE_CHECKING:
@@ -63,7 +64,7 @@ class _SecretsMagic:
         if arguments.env:
             import os
 
-            from ..project.nested_runs.inheritance import build_record_variables
+            from factorywager.project.nested_runs.inheritance import build_record_variables
 
             os.environ.update({**values, **build_record_variables(values, None)})
         else:
@@ -77,16 +78,16 @@ def _load_values(names: list[str], service: str | None) -> tuple[dict[str, str],
         NotFoundError, StoreError: they cannot be had.
     """
     if service is None:
-        from ..api import project
-        from ..flow import blocking
-        from ..project.outcome import reveal_and_wipe
+        from factorywager.api import project
+        from factorywager.flow import blocking
+        from factorywager.project.outcome import reveal_and_wipe
 
         choose = (lambda _: dict.fromkeys(names, True)) if names else None
         outcomes = blocking.run(project.read_variables({}, choose))
         texts = reveal_and_wipe(outcomes)
         return texts, {name: text for name, text in texts.items() if outcomes[name].declaration.secret}
-    from ..blocking import Secrets
-    from ..model import Ref
+    from factorywager.blocking import Secrets
+    from factorywager.model import Ref
 
     with Secrets(service=service) as secrets:
         values = secrets.get_many(service, names or None)

@@ -12,11 +12,11 @@ from keyring.backend import KeyringBackend
 from keyring.credentials import Credential, SimpleCredential
 from keyring.errors import InitError, KeyringError, KeyringLocked, PasswordDeleteError, PasswordSetError
 
-from ..errors import AccessError, FactoryWagerError, UnavailableError
+from factorywager.errors import AccessError, FactoryWagerError, UnavailableError
 
 if TYPE_CHECKING:
-    from ..addons.integrations.passwords import Passwords
-    from ..flow import Flow
+    from factorywager.addons.integrations.passwords import Passwords
+    from factorywager.flow import Flow
 
 T = TypeVar("T")
 
@@ -71,8 +71,8 @@ class Keyring(KeyringBackend):
         Raises:
             PasswordSetError: the password could not be stored.
         """
-        from ..api.arguments import read_text_value
-        from ..flow.blocking import scrub_error
+        from factorywager.api.arguments import read_text_value
+        from factorywager.flow.blocking import scrub_error
 
         try:
             secret = read_text_value(password)
@@ -93,7 +93,7 @@ class Keyring(KeyringBackend):
             raise PasswordDeleteError("password not found")
 
     def _passwords(self) -> Passwords:
-        from ..addons.integrations.passwords import Passwords
+        from factorywager.addons.integrations.passwords import Passwords
 
         if self._opened is None or self._opened[0] != self.store:
             try:
@@ -104,7 +104,7 @@ class Keyring(KeyringBackend):
 
     @staticmethod
     def _run(flow: Flow[T], otherwise: type[KeyringError]) -> T:
-        from ..flow import blocking
+        from factorywager.flow import blocking
 
         try:
             return blocking.run(flow)

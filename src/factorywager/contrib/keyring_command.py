@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from typing import NoReturn
 
-    from ..addons.integrations.passwords import Passwords
-    from ..cli.output import Output
+    from factorywager.addons.integrations.passwords import Passwords
+    from factorywager.cli.output import Output
 
 _MISSING = 1  # as python-keyring's command; errors have the statuses of errors.py, which begin at 2
 
@@ -34,7 +34,7 @@ A replacement for python-keyring's `keyring` command that uses the FactoryWager 
 
 def program() -> NoReturn:
     """The console script."""
-    from ..cli.main import program
+    from factorywager.cli.main import program
 
     program(run=_run)
 
@@ -46,11 +46,11 @@ def _run(argv: Sequence[str], output: Output, alone: bool) -> int:
 
 
 def _answer(argv: Sequence[str]) -> int:
-    from ..addons.integrations.passwords import Passwords
-    from ..cli.options import BaseOptions, argument, option, optional
-    from ..cli.output import write
-    from ..cli.reader import HelpRequested, parse_options
-    from ..errors import ArgumentValueError, StoreError
+    from factorywager.addons.integrations.passwords import Passwords
+    from factorywager.cli.options import BaseOptions, argument, option, optional
+    from factorywager.cli.output import write
+    from factorywager.cli.reader import HelpRequested, parse_options
+    from factorywager.errors import ArgumentValueError, StoreError
 
     class Options(BaseOptions):
         mode: str = option("--mode", "MODE", "", choices=("password", "creds"), default="password")
@@ -75,8 +75,8 @@ def _answer(argv: Sequence[str]) -> int:
         action = _store if options.verb == "set" else _remove
         return action(passwords, options.service, options.user)
     except StoreError as error:
-        from ..addons.integrations.helpers.failures import record_failure
-        from ..detection.login import strip_login
+        from factorywager.addons.integrations.helpers.failures import record_failure
+        from factorywager.detection.login import strip_login
 
         record_failure("keyring", options.service, error)  # pip and uv go on without a password, and report nothing
         error.service = error.service and strip_login(error.service)
@@ -84,7 +84,7 @@ def _answer(argv: Sequence[str]) -> int:
 
 
 def _show_password(passwords: Passwords, service: str, user: str, *, as_json: bool) -> int:
-    from ..flow.blocking import run
+    from factorywager.flow.blocking import run
 
     password = run(passwords.get(service, user))
     if password is None:
@@ -96,7 +96,7 @@ def _show_password(passwords: Passwords, service: str, user: str, *, as_json: bo
 
 
 def _show_credential(passwords: Passwords, service: str, user: str | None, *, as_json: bool) -> int:
-    from ..flow.blocking import run
+    from factorywager.flow.blocking import run
 
     if user is None:
         found = run(passwords.newest(service))
@@ -117,7 +117,7 @@ def _check_lines(service: str, user: str, password: str) -> None:
     Raises:
         CorruptError: there would be more than they expect.
     """
-    from ..errors import CorruptError
+    from factorywager.errors import CorruptError
 
     if any(len(text.splitlines()) > 1 for text in (user, password)):
         raise CorruptError(
@@ -129,7 +129,7 @@ def _check_lines(service: str, user: str, password: str) -> None:
 
 
 def _show(texts: dict[str, str], *, as_json: bool) -> None:
-    from ..cli.output import write
+    from factorywager.cli.output import write
 
     if as_json:
         from json import dumps
@@ -142,14 +142,14 @@ def _show(texts: dict[str, str], *, as_json: bool) -> None:
 def _store(passwords: Passwords, service: str, user: str) -> int:
     import os
 
-    from ..cli.terminal.secret_input import read_stdin
-    from ..flow import Deadline
-    from ..flow.blocking import run
-    from ..model import Secret
-    from ..model.storable import require_storable
+    from factorywager.cli.terminal.secret_input import read_stdin
+    from factorywager.flow import Deadline
+    from factorywager.flow.blocking import run
+    from factorywager.model import Secret
+    from factorywager.model.storable import require_storable
 
     if os.isatty(0):
-        from ..system.terminal.prompts import Prompts
+        from factorywager.system.terminal.prompts import Prompts
 
         secret = Prompts(True).secret(f"Password for {user!r} in {service!r}")
     else:
@@ -159,8 +159,8 @@ def _store(passwords: Passwords, service: str, user: str) -> int:
 
 
 def _remove(passwords: Passwords, service: str, user: str) -> int:
-    from ..errors import NotFoundError
-    from ..flow.blocking import run
+    from factorywager.errors import NotFoundError
+    from factorywager.flow.blocking import run
 
     if not run(passwords.delete(service, user)):
         raise NotFoundError("password not found", service=service, name=user)

@@ -7,7 +7,8 @@ import sys
 from collections.abc import Mapping
 from typing import Any
 
-from ..model import Secret
+from factorywager.model import Secret
+
 from .redaction import Redactor
 from .redaction.records import redact_record, resolve_exc_info
 

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from ..model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
 
 
 class CredentialPattern(NamedTuple):

@@ -11,7 +11,8 @@ from functools import cache
 from types import MappingProxyType
 from typing import Final
 
-from ..model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
+
 from .credential_patterns import PATTERNS
 from .spelling import is_wordlike
 

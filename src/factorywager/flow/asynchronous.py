@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import TypeVar
 
-from ..errors import UnavailableError, understood
+from factorywager.errors import UnavailableError, understood
+
 from . import forks
 from .blocking import scrub_error
 from .request import Flow

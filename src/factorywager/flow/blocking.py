@@ -9,7 +9,8 @@ import contextlib
 import os
 from typing import Final, TypeVar
 
-from ..errors import FactoryWagerError, understood
+from factorywager.errors import FactoryWagerError, understood
+
 from . import forks
 from .request import Flow
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Generic, NamedTuple, TypeVar
 
-from ..errors import FactoryWagerError
+from factorywager.errors import FactoryWagerError
+
 from . import blocking
 from .request import Deadline, Flow, Request
 

@@ -14,7 +14,8 @@ from collections import deque
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ..errors import ConflictError
+from factorywager.errors import ConflictError
+
 from . import forks
 from .request import Deadline, Request
 

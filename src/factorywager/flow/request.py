@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Generator
 from typing import Any, Final, Generic, TypeAlias, TypeVar
 
-from ..errors import DeadlineError
+from factorywager.errors import DeadlineError
 
 # Seconds.  poll(2) takes 24 days at most, a lock 292 years, and a float can be infinite.
 MAX_TIMEOUT: Final = 1_000_000.0

@@ -8,7 +8,8 @@ from collections.abc import Callable, Coroutine
 from types import FunctionType
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
 
-from ..errors import understood
+from factorywager.errors import understood
+
 from . import blocking
 from .blocking import scrub_error
 from .request import Flow

@@ -12,16 +12,22 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
-from ..detection.indirect_values import describe_indirect_value, mask_substitutions
-from ..detection.lazy_pattern import LazyPattern
-from ..detection.names import classify_name, is_ordinary_value, is_short_number_or_path, name_implies_random_value
-from ..detection.placeholders import is_placeholder
-from ..detection.tokens import TokenKind, identify_token
-from ..model.named_tuple import NamedTuple
-from ..model.reference import is_reference
+from factorywager.detection.indirect_values import describe_indirect_value, mask_substitutions
+from factorywager.detection.lazy_pattern import LazyPattern
+from factorywager.detection.names import (
+    classify_name,
+    is_ordinary_value,
+    is_short_number_or_path,
+    name_implies_random_value,
+)
+from factorywager.detection.placeholders import is_placeholder
+from factorywager.detection.tokens import TokenKind, identify_token
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.reference import is_reference
 
 if TYPE_CHECKING:
-    from ..detection.heuristics import Appearance
+    from factorywager.detection.heuristics import Appearance
+
     from .found import FoundValue
 
 # Variables that a bundler copies into web pages, so that they are public whatever their names are.
@@ -292,7 +298,7 @@ def rate_randomness(value: str) -> Appearance:
 
     .. versionadded:: 1.5
     """
-    from ..detection.heuristics import Appearance, classify_value
+    from factorywager.detection.heuristics import Appearance, classify_value
 
     text = re.sub(_HOST, lambda host: f" {host[1] or ''} ", value[:20_000])
     parts = [part for part in re.split(r"[\s,;:'\"]+|[/?&=]" if "://" in value else r"[\s,;:'\"]+", text) if part]
@@ -349,7 +355,7 @@ def _is_too_random_for_setting(key: str, text: str) -> bool:
     """Whether a value contradicts its harmless name: ``PRIMARY_KEY`` may name a column, but not a long random one."""
     if not _ONE_PIECE.fullmatch(text) or name_implies_random_value(key):
         return False
-    from ..detection.heuristics import Appearance, classify_value
+    from factorywager.detection.heuristics import Appearance, classify_value
 
     return _is_random(text) or (text.isalnum() and classify_value(text) is Appearance.RANDOM)
 
@@ -383,8 +389,8 @@ def _values_in_commands(text: str) -> Iterator[tuple[int, str]]:
     """Each text in the place of a password among the options of known commands, and its position."""
     if not any(character.isspace() for character in text):
         return
-    from ..detection.known_positions import COMMAND_POSITIONS
-    from ..detection.position import find_mark_ends
+    from factorywager.detection.known_positions import COMMAND_POSITIONS
+    from factorywager.detection.position import find_mark_ends
 
     data = text.encode("latin-1", "replace")
     for command in COMMAND_POSITIONS:
@@ -432,7 +438,7 @@ def _is_webhook(text: str) -> bool:
     url = _HOOK_URL.match(text)
     if url is None:
         return False
-    from ..detection.heuristics import Appearance, classify_value
+    from factorywager.detection.heuristics import Appearance, classify_value
 
     parts = (part for part in (url[1] or url[2]).split("/") if _PATH_KEY.fullmatch(part))
     return any(
@@ -472,7 +478,7 @@ def _is_random(text: str) -> bool:
     digits = sum(character.isdigit() for character in text)
     if digits < 2:
         return False
-    from ..detection.heuristics import UUID, entropy
+    from factorywager.detection.heuristics import UUID, entropy
 
     if UUID.fullmatch(text) or _IDENTIFIER.fullmatch(text):
         return False

@@ -17,7 +17,7 @@ import unicodedata
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from ..detection.names import classify_name as says_secret
+from factorywager.detection.names import classify_name as says_secret
 
 
 def _words(text: str) -> frozenset[str]:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 from fnmatch import fnmatchcase
 from typing import Final
 
-from ..model.paths import make_relative_path
+from factorywager.model.paths import make_relative_path
 
 _DOCKERFILE: Final = re.compile(r"(?:[\w.-]+\.)?(?:[Dd]ocker|Container)file(?:[.-](?!dockerignore)[\w.-]+)?")
 _COPY: Final = re.compile(r"(?im)^[ \t]*(?:COPY|ADD)[ \t](?!.*--from=)(.+)")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from typing import Protocol
 
-from ..model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
 
 
 class Slot(NamedTuple):

@@ -10,7 +10,8 @@ import re
 from collections.abc import Iterable
 from typing import Final
 
-from ..detection.tokens import compile_token_pattern, find_candidate_kinds
+from factorywager.detection.tokens import compile_token_pattern, find_candidate_kinds
+
 from .found import FoundValue
 
 REDACTED_NAME_REMARK: Final = "part of this name looks like a secret; that part is hidden here and stays in the file"

@@ -8,8 +8,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import chain, repeat
 from typing import Any, Final, NamedTuple
 
-from ..detection.names import classify_name as says_secret
-from ..errors import CorruptError
+from factorywager.detection.names import classify_name as says_secret
+from factorywager.errors import CorruptError
+
 from .columns import is_password_name
 from .document import MAX_DEPTH, Document, KeyPath, check_value_limits, has_surrogate, join_key_path
 from .names import make_display_key

@@ -11,8 +11,9 @@ import re
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final
 
-from ..errors import ArgumentValueError, CorruptError
-from ..model.shell import redirect_input
+from factorywager.errors import ArgumentValueError, CorruptError
+from factorywager.model.shell import redirect_input
+
 from . import csv, registry
 from .document import Document
 from .nested import get_dict, get_str

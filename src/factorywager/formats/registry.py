@@ -8,7 +8,8 @@ from functools import cache
 from importlib import import_module
 from typing import TYPE_CHECKING, Final, cast
 
-from ..errors import ArgumentValueError, CorruptError
+from factorywager.errors import ArgumentValueError, CorruptError
+
 from . import sops
 from .found import path_ends_with
 from .names import make_display_keys, redact_keys
@@ -237,7 +238,7 @@ def by_name(name: str) -> Format:
         return KeyRedactingFormat(SelectedColumnsFormat(read_row(name.removeprefix(_CSV_PREFIX))))
     file_format = _FORMATS.get(name)
     if file_format is None:
-        from ..model.suggestions import suggest_name
+        from factorywager.model.suggestions import suggest_name
 
         suggestion = suggest_name(name, NAMES)
         hint = f"{f'did you mean {suggestion}? Use' if suggestion else 'use'} one of: {', '.join(NAMES)}"

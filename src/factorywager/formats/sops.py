@@ -10,7 +10,8 @@ import re
 from collections.abc import Sequence
 from typing import Any, Final
 
-from ..errors import CorruptError
+from factorywager.errors import CorruptError
+
 from .found import FoundValue, ValueOrigin
 
 ENCRYPTED: Final = "the file is encrypted with sops"

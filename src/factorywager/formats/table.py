@@ -14,7 +14,8 @@ from io import StringIO
 from itertools import chain, islice, repeat
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ..errors import CorruptError
+from factorywager.errors import CorruptError
+
 from .document import make_unwritable_error
 
 if TYPE_CHECKING:

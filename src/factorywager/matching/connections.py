@@ -19,11 +19,11 @@ from functools import partial
 from typing import Final
 from urllib.parse import quote, unquote
 
-from ..detection.heuristics import UUID, entropy
-from ..detection.login import SCHEME, find_userinfo
-from ..formats.document import Document, make_unwritable_error
-from ..formats.found import FoundValue
-from ..formats.structured.kube_manifests import decode_base64_text, make_base64_writer
+from factorywager.detection.heuristics import UUID, entropy
+from factorywager.detection.login import SCHEME, find_userinfo
+from factorywager.formats.document import Document, make_unwritable_error
+from factorywager.formats.found import FoundValue
+from factorywager.formats.structured.kube_manifests import decode_base64_text, make_base64_writer
 
 MAX_LENGTH: Final = 1 << 14  # characters; so that no text takes long, whatever its quotes are
 

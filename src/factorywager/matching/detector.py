@@ -10,7 +10,7 @@ import re
 from functools import cache, lru_cache
 from typing import TYPE_CHECKING, Final
 
-from ..detection.assignments import (
+from factorywager.detection.assignments import (
     SECRET_NAME_PATTERNS,
     Assignment,
     extract_secret_name,
@@ -21,11 +21,12 @@ from ..detection.assignments import (
     may_precede_secret,
     parse_assignment,
 )
-from ..detection.heuristics import UUID, Appearance, classify_value, is_sample_token
-from ..detection.known_positions import POSITIONS, find_in_positions
-from ..detection.names import classify_name
-from ..detection.private_keys import is_in_key
-from ..detection.tokens import HEADERLESS_KEY_NAME, TOKENS, TokenKind
+from factorywager.detection.heuristics import UUID, Appearance, classify_value, is_sample_token
+from factorywager.detection.known_positions import POSITIONS, find_in_positions
+from factorywager.detection.names import classify_name
+from factorywager.detection.private_keys import is_in_key
+from factorywager.detection.tokens import HEADERLESS_KEY_NAME, TOKENS, TokenKind
+
 from .copies import UNKNOWN, Hit
 from .vectorscan import compile_patterns
 

@@ -13,7 +13,8 @@ from itertools import cycle
 from typing import Final, NamedTuple
 from urllib.parse import quote
 
-from ..detection.login import Login
+from factorywager.detection.login import Login
+
 from .parts import SecretPart, SecretParts, find_secret_parts, is_within_size_limits
 from .tls_names import is_tls_option, normalize_name
 

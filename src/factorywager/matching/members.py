@@ -13,15 +13,16 @@ from functools import partial
 from html import escape, unescape
 from typing import Final, NamedTuple, TypeAlias
 
-from ..detection.names import classify_name
-from ..errors import ArgumentValueError, CorruptError, UnavailableError
-from ..formats import registry
-from ..formats.document import Document
-from ..formats.found import FoundValue, Slot, rewrite_values
-from ..formats.names import make_display_key
-from ..formats.recognition import detect_format
-from ..formats.structured import json, kube_manifests
-from ..formats.structured.kube_manifests import decode_base64_text, make_base64_writer
+from factorywager.detection.names import classify_name
+from factorywager.errors import ArgumentValueError, CorruptError, UnavailableError
+from factorywager.formats import registry
+from factorywager.formats.document import Document
+from factorywager.formats.found import FoundValue, Slot, rewrite_values
+from factorywager.formats.names import make_display_key
+from factorywager.formats.recognition import detect_format
+from factorywager.formats.structured import json, kube_manifests
+from factorywager.formats.structured.kube_manifests import decode_base64_text, make_base64_writer
+
 from . import connections
 from .tls_names import is_tls_option
 

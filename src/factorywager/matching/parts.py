@@ -12,11 +12,12 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..detection.names import classify_name, is_short_number_or_path
+from factorywager.detection.names import classify_name, is_short_number_or_path
+
 from .tls_names import is_tls_option
 
 if TYPE_CHECKING:
-    from ..formats.found import FoundValue
+    from factorywager.formats.found import FoundValue
 
 # A larger text is not read.  AWS keeps at most 65,536 bytes as one secret, Kubernetes a megabyte.
 MAX_TEXT_LENGTH: Final = 1 << 18  # characters
@@ -129,7 +130,7 @@ def _find_in_member(found: FoundValue, replace: Callable[[str], str], depth: int
     is_fully_parsed = bool(inner) and is_certain
     if not (is_secret or is_fully_parsed or public):
         return
-    from ..formats.names import make_display_key
+    from factorywager.formats.names import make_display_key
 
     name = make_display_key(found.key)
     for part in inner:
@@ -168,13 +169,14 @@ def _is_secret(found: FoundValue) -> bool:
     ):
         return found.secret
     if name_verdict:
-        from ..detection.indirect_values import describe_indirect_value
+        from factorywager.detection.indirect_values import describe_indirect_value
 
         return not is_short_number_or_path(text) and describe_indirect_value(text) is None
     if len(text) < _MIN_UNNAMED_LENGTH:
         return False
-    from ..detection.heuristics import Appearance, classify_value
-    from ..detection.tokens import identify_token
+    from factorywager.detection.heuristics import Appearance, classify_value
+    from factorywager.detection.tokens import identify_token
+
     from .connections import looks_like_key
 
     return identify_token(text) is not None or (

@@ -11,8 +11,8 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from ..errors import UnavailableError
-from ..model.installation import format_extra_hint
+from factorywager.errors import UnavailableError
+from factorywager.model.installation import format_extra_hint
 
 # Matches that the engine has to find in `_sample`: (expression, whether it ignores case, match).  They are like those
 # of a search: literals of all lengths, hexadecimal digits, classes, and texts with NULs.

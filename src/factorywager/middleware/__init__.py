@@ -12,23 +12,31 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, TypeVar, TypeVarTuple
 
-from ..errors import ArgumentValueError, CorruptError, FactoryWagerError, NotFoundError, StoreError, understood
-from ..flow import Deadline, Flow, Request
-from ..model import Ref, Secret
-from ..model.operation import Caller, Operation, Verb
-from ..model.ref import MAX_NAME_LENGTH, format_list_hint
-from ..model.secret import is_protected
-from ..stores.choice import StoreChoice, as_choice
-from ..stores.store import PLAIN, Options, Store, Terms
+from factorywager.errors import (
+    ArgumentValueError,
+    CorruptError,
+    FactoryWagerError,
+    NotFoundError,
+    StoreError,
+    understood,
+)
+from factorywager.flow import Deadline, Flow, Request
+from factorywager.model import Ref, Secret
+from factorywager.model.operation import Caller, Operation, Verb
+from factorywager.model.ref import MAX_NAME_LENGTH, format_list_hint
+from factorywager.model.secret import is_protected
+from factorywager.stores.choice import StoreChoice, as_choice
+from factorywager.stores.store import PLAIN, Options, Store, Terms
+
 from . import verbs
 from .stack import MiddlewareStack, OperationContext, Unlocker
 
 if TYPE_CHECKING:
     from typing import Self
 
-    from ..model import Foreign, Info, Version
-    from ..model.partial_values import PartialValues
-    from ..stores.abilities import Watch
+    from factorywager.model import Foreign, Info, Version
+    from factorywager.model.partial_values import PartialValues
+    from factorywager.stores.abilities import Watch
 
 
 T = TypeVar("T")
@@ -402,7 +410,7 @@ class BaseOperations:
                 raise
             raise error from None
         if verb.writes and not self.caller.rehearsing:
-            from ..system.files.store_changes import mark_change
+            from factorywager.system.files.store_changes import mark_change
 
             mark_change()
         if self._is_first_use and (verb.writes or result) and not (self.caller.rehearsing or self.caller.internal):

@@ -8,8 +8,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from ..errors import ArgumentValueError, BestPracticeWarning, warn
-from ..model import Ref, Secret
+from factorywager.errors import ArgumentValueError, BestPracticeWarning, warn
+from factorywager.model import Ref, Secret
 
 _MAX_CREDENTIAL_SIZE = 4096  # bytes
 

@@ -12,10 +12,11 @@ from collections.abc import Callable
 from functools import partial, update_wrapper
 from typing import Any, TypeAlias
 
-from ..flow import Flow
-from ..model import Ref
-from ..model.operation import Operation, Verb
-from ..model.secret import is_protected
+from factorywager.flow import Flow
+from factorywager.model import Ref
+from factorywager.model.operation import Operation, Verb
+from factorywager.model.secret import is_protected
+
 from .cache import Cache
 from .stack import CallNext, OperationContext
 

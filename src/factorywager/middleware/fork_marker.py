@@ -6,7 +6,7 @@ import mmap
 import sys
 from typing import Final
 
-from ..model.locked import MADV_WIPEONFORK
+from factorywager.model.locked import MADV_WIPEONFORK
 
 _UNKNOWN_ADVICE: Final = -1
 _NEVER_SET: Final = b"\0"

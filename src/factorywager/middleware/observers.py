@@ -7,11 +7,12 @@ from collections.abc import Callable, Collection, Mapping
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from ..errors import CorruptError, FactoryWagerError
-from ..flow import Flow
-from ..model import Secret
-from ..model.named_tuple import NamedTuple
-from ..model.operation import ANONYMOUS_CALLER, Caller, Operation, Verb
+from factorywager.errors import CorruptError, FactoryWagerError
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.operation import ANONYMOUS_CALLER, Caller, Operation, Verb
+
 from .stack import CallNext, OperationContext, warn_observer_failure
 
 
@@ -152,7 +153,7 @@ def _adjust_for_text(
     operation: Operation, result: Any, outcome: str, names: tuple[str, ...]
 ) -> tuple[str, tuple[str, ...]]:
     """Outcome and names for a caller who gets no value that is not text."""
-    from ..model.utf8 import is_text
+    from factorywager.model.utf8 import is_text
 
     if isinstance(result, Secret):
         return (outcome if is_text(result) else CorruptError.code), names

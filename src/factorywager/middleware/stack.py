@@ -24,16 +24,17 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, TypeVar
 
-from ..errors import ArgumentValueError, FactoryWagerError, ObserverWarning, warn_and_continue
-from ..flow import Deadline, Flow
-from ..model.operation import Operation, Verb
-from ..model.ref import Ref, is_reserved
-from ..model.secret import Secret, find_protected, is_protected
-from ..stores.choice import StoreChoice
-from ..stores.store import Store, Terms
+from factorywager.errors import ArgumentValueError, FactoryWagerError, ObserverWarning, warn_and_continue
+from factorywager.flow import Deadline, Flow
+from factorywager.model.operation import Operation, Verb
+from factorywager.model.ref import Ref, is_reserved
+from factorywager.model.secret import Secret, find_protected, is_protected
+from factorywager.stores.choice import StoreChoice
+from factorywager.stores.store import Store, Terms
 
 if TYPE_CHECKING:
-    from ..formats.age.keys import PrivateKey
+    from factorywager.formats.age.keys import PrivateKey
+
     from .protection.keys import KeyRecord
 
 T = TypeVar("T")

@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Literal, NamedTuple
 
-from ..errors import ConflictError, CorruptError, NotFoundError
-from ..flow import Flow
-from ..flow.progress import OnProgress, Progress, ignore_progress
-from ..model import Foreign, Ref, Secret
-from ..model.suggestions import suggest_name
-from ..model.utf8 import is_utf8
-from ..operations import Operations, checked
-from ..operations.limits import PlannedEntry, require_within_limits
+from factorywager.errors import ConflictError, CorruptError, NotFoundError
+from factorywager.flow import Flow
+from factorywager.flow.progress import OnProgress, Progress, ignore_progress
+from factorywager.model import Foreign, Ref, Secret
+from factorywager.model.suggestions import suggest_name
+from factorywager.model.utf8 import is_utf8
+from factorywager.operations import Operations, checked
+from factorywager.operations.limits import PlannedEntry, require_within_limits
 
 _LISTING_HINT = "run `fw list --all --all-writers` to see which program wrote each entry"
 

@@ -12,20 +12,22 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ..model import Secret
-from ..project import value_files
-from ..project.migrated import file_records
-from ..project.migrated.file_records import EntryRecord, FileRecord
-from ..project.migrated.journals import BATCH_ATTACHMENT, MOVED_ATTACHMENT
-from ..system.files.exchange import Permissions
-from ..system.files.reading import stat_file
+from factorywager.model import Secret
+from factorywager.project import value_files
+from factorywager.project.migrated import file_records
+from factorywager.project.migrated.file_records import EntryRecord, FileRecord
+from factorywager.project.migrated.journals import BATCH_ATTACHMENT, MOVED_ATTACHMENT
+from factorywager.system.files.exchange import Permissions
+from factorywager.system.files.reading import stat_file
+
 from . import drafts
 
 if TYPE_CHECKING:
-    from ..flow import Flow
-    from ..records.journal import Journal
-    from ..records.reader import JournalReader
-    from ..records.writer import JournalWriter
+    from factorywager.flow import Flow
+    from factorywager.records.journal import Journal
+    from factorywager.records.reader import JournalReader
+    from factorywager.records.writer import JournalWriter
+
     from .plan import MigrationPlan
 
 _VALUES: Final = "values"  # of a `PrecomputedEdit`, as its files need not have them

@@ -7,12 +7,13 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ..errors import FactoryWagerError
-from ..formats.found import rewrite_values
-from ..model.paths import identify_path
-from ..model.reference import is_reference
-from ..project import value_files
-from ..project.dotenv.syntax.file_names import is_dotenv_name
+from factorywager.errors import FactoryWagerError
+from factorywager.formats.found import rewrite_values
+from factorywager.model.paths import identify_path
+from factorywager.model.reference import is_reference
+from factorywager.project import value_files
+from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
+
 from . import drafts
 from .checkout import load_project
 from .write_back import (
@@ -26,7 +27,7 @@ from .write_back import (
 )
 
 if TYPE_CHECKING:
-    from ..model import Secret
+    from factorywager.model import Secret
 
 
 def read_config_files(paths: Sequence[str], contents: Mapping[str, bytes | None]) -> list[FileWithPlaceholders]:

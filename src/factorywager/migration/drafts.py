@@ -5,12 +5,12 @@ from __future__ import annotations
 import os
 from typing import Final, Literal
 
-from ..errors import AccessDeniedError, ConflictError, StorageFullError
-from ..project.value_files import CREDENTIALS_FILE
-from ..system.files import exchange
-from ..system.files.descriptor import FileErrors
-from ..system.files.exchange import FileDraft
-from ..system.files.reading import stat_file
+from factorywager.errors import AccessDeniedError, ConflictError, StorageFullError
+from factorywager.project.value_files import CREDENTIALS_FILE
+from factorywager.system.files import exchange
+from factorywager.system.files.descriptor import FileErrors
+from factorywager.system.files.exchange import FileDraft
+from factorywager.system.files.reading import stat_file
 
 _ACCESS_HINT: Final = (
     "close any program that has the file open, check that you can write to it, and run the same command again"

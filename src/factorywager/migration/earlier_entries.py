@@ -11,14 +11,14 @@ import re
 from collections.abc import Iterator, Mapping, Sequence, Set
 from itertools import chain
 
-from ..errors import AccessDeniedError, ArgumentValueError
-from ..flow import Flow
-from ..formats.found import FoundValue
-from ..model import Secret
-from ..model.ref import variable_to_entry_name
-from ..model.reference import is_reference
-from ..model.standard_names import name_for_variable
-from ..operations import Operations
+from factorywager.errors import AccessDeniedError, ArgumentValueError
+from factorywager.flow import Flow
+from factorywager.formats.found import FoundValue
+from factorywager.model import Secret
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.model.reference import is_reference
+from factorywager.model.standard_names import name_for_variable
+from factorywager.operations import Operations
 
 
 def find_earlier_entries(

@@ -7,14 +7,15 @@ from contextlib import closing
 from functools import cache
 from typing import TYPE_CHECKING
 
-from ..model.home import user_home
-from ..model.paths import format_path
-from ..model.plurals import join_first
-from ..project.delivery import list_deliverable
-from ..project.dotenv.layout import DotenvLayout
-from ..project.dotenv.syntax.loaders import LOADERS, RUNNERS
-from ..project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
-from ..system.repositories import find_worktree_root
+from factorywager.model.home import user_home
+from factorywager.model.paths import format_path
+from factorywager.model.plurals import join_first
+from factorywager.project.delivery import list_deliverable
+from factorywager.project.dotenv.layout import DotenvLayout
+from factorywager.project.dotenv.syntax.loaders import LOADERS, RUNNERS
+from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from factorywager.system.repositories import find_worktree_root
+
 from .checkout import load_project
 from .importing.detection.node_options import list_overwriting_files, overwrites_options
 from .importing.readers import RepositorySurvey
@@ -24,9 +25,9 @@ from .starting.folder import ProjectFolder
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from ..flow import Flow
-    from ..project.project import Project
-    from ..project.resolver import Resolver
+    from factorywager.flow import Flow
+    from factorywager.project.project import Project
+    from factorywager.project.resolver import Resolver
 
 
 def map_runtimes(resolver: Resolver) -> dict[str | None, list[str]]:

@@ -5,22 +5,23 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ..errors import FactoryWagerError, join_hint
-from ..model.paths import format_path, identify_path
-from ..model.settings import Settings, is_behind_broker
-from ..project.dotenv.syntax.loaders import PYTHON
-from ..project.hints import HintBuilder, format_project_command
-from ..project.location import MANIFEST_NAME
-from ..project.main_worktree import find_in_main_worktree
-from ..project.start_hooks.checkouts import is_own_project
-from ..project.start_hooks.node_hook import has_node_package, is_node_hook_broken
-from ..project.start_hooks.python_hooks import (
+from factorywager.errors import FactoryWagerError, join_hint
+from factorywager.model.paths import format_path, identify_path
+from factorywager.model.settings import Settings, is_behind_broker
+from factorywager.project.dotenv.syntax.loaders import PYTHON
+from factorywager.project.hints import HintBuilder, format_project_command
+from factorywager.project.location import MANIFEST_NAME
+from factorywager.project.main_worktree import find_in_main_worktree
+from factorywager.project.start_hooks.checkouts import is_own_project
+from factorywager.project.start_hooks.node_hook import has_node_package, is_node_hook_broken
+from factorywager.project.start_hooks.python_hooks import (
     find_environment,
     find_unrecorded_environment,
     is_environment,
     list_python_hooks,
 )
-from ..project.start_hooks.switches import is_node_hook_on
+from factorywager.project.start_hooks.switches import is_node_hook_on
+
 from .hook_fit import (
     describe_overwritten_options,
     describe_unloadable,
@@ -31,9 +32,9 @@ from .hook_fit import (
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..flow import Flow
-    from ..project.project import Project
-    from ..project.resolver import Resolver
+    from factorywager.flow import Flow
+    from factorywager.project.project import Project
+    from factorywager.project.resolver import Resolver
 
 
 def find_hook_warnings(resolver: Resolver, *, offline: bool) -> Flow[list[str]]:

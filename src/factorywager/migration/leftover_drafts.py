@@ -9,17 +9,19 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ..flow import Flow, Work
-from ..model.paths import identify_path
-from ..project.migrated import file_records
-from ..project.migrated.file_records import FileRecord
-from ..records.journal import Journal
+from factorywager.flow import Flow, Work
+from factorywager.model.paths import identify_path
+from factorywager.project.migrated import file_records
+from factorywager.project.migrated.file_records import FileRecord
+from factorywager.records.journal import Journal
+
 from . import drafts
 
 if TYPE_CHECKING:
-    from ..records.fingerprints import Fingerprints
-    from ..records.writer import JournalWriter
-    from ..system.files.exchange import ContentMatcher, FileDraft
+    from factorywager.records.fingerprints import Fingerprints
+    from factorywager.records.writer import JournalWriter
+    from factorywager.system.files.exchange import ContentMatcher, FileDraft
+
     from .transaction import MigrationContext
 
 _DRAFT: Final = re.compile(r"\.factorywager-[0-9]+-[0-9a-f]+-[0-9]+\.(?:new|old)")  # see `drafts.make_draft`

@@ -6,16 +6,17 @@ import os
 from collections.abc import Container, Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from ..errors import FactoryWagerError
-from ..formats import registry
-from ..model import Secret
-from ..model.reference import is_reference
-from ..project.value_files import ValueFile
+from factorywager.errors import FactoryWagerError
+from factorywager.formats import registry
+from factorywager.model import Secret
+from factorywager.model.reference import is_reference
+from factorywager.project.value_files import ValueFile
+
 from .plan import FileRewrite, MigrationStep, build_plan_from_steps
 
 if TYPE_CHECKING:
-    from ..project.migrated.file_records import FileRecord
-    from ..records.fingerprints import Fingerprints
+    from factorywager.project.migrated.file_records import FileRecord
+    from factorywager.records.fingerprints import Fingerprints
 
 
 def merge_original_lines(

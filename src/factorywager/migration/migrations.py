@@ -5,19 +5,20 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
-from ..errors import ArgumentValueError, ConflictError
-from ..flow import Flow
-from ..flow.progress import OnProgress, ignore_progress
-from ..operations import Operations
-from ..project.manifest_file import ManifestChange
-from ..project.migrated import file_records
-from ..project.migrated.file_records import FileRecord, FileTreatment
-from ..project.migrated.journals import complete_journals
-from ..records.fingerprints import Fingerprints
-from ..records.journal import Journal, Stage
-from ..records.reader import JournalReader
-from ..records.writer import JournalWriter
-from ..stores.abilities import Lasting
+from factorywager.errors import ArgumentValueError, ConflictError
+from factorywager.flow import Flow
+from factorywager.flow.progress import OnProgress, ignore_progress
+from factorywager.operations import Operations
+from factorywager.project.manifest_file import ManifestChange
+from factorywager.project.migrated import file_records
+from factorywager.project.migrated.file_records import FileRecord, FileTreatment
+from factorywager.project.migrated.journals import complete_journals
+from factorywager.records.fingerprints import Fingerprints
+from factorywager.records.journal import Journal, Stage
+from factorywager.records.reader import JournalReader
+from factorywager.records.writer import JournalWriter
+from factorywager.stores.abilities import Lasting
+
 from . import plan as plans
 from . import resuming, transaction
 from .leftover_drafts import clean_up_drafts, list_remaining_drafts
@@ -29,7 +30,8 @@ from .undo import dry_run_undo, undo
 from .undo_entries import DryRunState, UndoneItem
 
 if TYPE_CHECKING:
-    from ..model import Ref
+    from factorywager.model import Ref
+
     from .leaving.cleanup import Cleanup
     from .leaving.originals import ImportedFile
 

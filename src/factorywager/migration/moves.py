@@ -10,14 +10,15 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import PurePath
 
-from ..errors import FactoryWagerError
-from ..model.paths import make_relative_path
-from ..project.dotenv.syntax.lines import index_lines
-from ..project.location import is_within
-from ..project.migrated import file_records
-from ..project.migrated.file_records import FileRecord, FileTreatment
-from ..records.journal import Journal
-from ..system.repositories import list_search_path
+from factorywager.errors import FactoryWagerError
+from factorywager.model.paths import make_relative_path
+from factorywager.project.dotenv.syntax.lines import index_lines
+from factorywager.project.location import is_within
+from factorywager.project.migrated import file_records
+from factorywager.project.migrated.file_records import FileRecord, FileTreatment
+from factorywager.records.journal import Journal
+from factorywager.system.repositories import list_search_path
+
 from . import drafts
 from .checkout import Checkout
 from .runs import belongs_to_folder

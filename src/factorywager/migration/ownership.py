@@ -5,8 +5,9 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
-from ..project.migrated.file_records import FileRecord
-from ..records.journal import Journal
+from factorywager.project.migrated.file_records import FileRecord
+from factorywager.records.journal import Journal
+
 from .plan import MigrationPlan
 
 

@@ -6,20 +6,21 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import closing, nullcontext
 from typing import TYPE_CHECKING
 
-from ..errors import CanceledError, FactoryWagerError
-from ..model import Ref, Secret
-from ..operations.follow import reject_reserved_service
-from ..project.dotenv.syntax.lines import get_shadowed_entry_name
-from ..project.inventory import take_inventory
-from ..project.outcome import ValueStatus, wipe_outcomes
-from ..project.team.copies import update_shadowed_value
+from factorywager.errors import CanceledError, FactoryWagerError
+from factorywager.model import Ref, Secret
+from factorywager.operations.follow import reject_reserved_service
+from factorywager.project.dotenv.syntax.lines import get_shadowed_entry_name
+from factorywager.project.inventory import take_inventory
+from factorywager.project.outcome import ValueStatus, wipe_outcomes
+from factorywager.project.team.copies import update_shadowed_value
+
 from .checkout import open_resolver
 from .write_back import FileWithPlaceholders, Placeholder, StoredEntry
 
 if TYPE_CHECKING:
-    from ..flow import Flow
-    from ..operations import Operations
-    from ..project.resolver import Resolver
+    from factorywager.flow import Flow
+    from factorywager.operations import Operations
+    from factorywager.project.resolver import Resolver
 
 
 class PlaceholderValues:

@@ -10,19 +10,20 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
-from ..errors import ArgumentValueError, ConflictError, CorruptError
-from ..flow import Flow
-from ..formats.found import FoundValue, Slot, rewrite_values
-from ..model import Ref, Secret
-from ..model.reference import format_reference, is_reference, parse
-from ..model.secret import is_protected
-from ..model.shell import quote_argument
-from ..operations import Operations
-from ..project.manifest_file import ManifestChange
-from ..project.migrated.file_records import FileTreatment
-from ..project.value_files import ValueFile
-from ..records.fingerprints import Fingerprints
-from ..stores.store import LostValueError
+from factorywager.errors import ArgumentValueError, ConflictError, CorruptError
+from factorywager.flow import Flow
+from factorywager.formats.found import FoundValue, Slot, rewrite_values
+from factorywager.model import Ref, Secret
+from factorywager.model.reference import format_reference, is_reference, parse
+from factorywager.model.secret import is_protected
+from factorywager.model.shell import quote_argument
+from factorywager.operations import Operations
+from factorywager.project.manifest_file import ManifestChange
+from factorywager.project.migrated.file_records import FileTreatment
+from factorywager.project.value_files import ValueFile
+from factorywager.records.fingerprints import Fingerprints
+from factorywager.stores.store import LostValueError
+
 from .selection import ChosenValue
 
 if TYPE_CHECKING:

@@ -13,18 +13,19 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 from zlib import crc32
 
-from ..errors import ArgumentValueError
-from ..formats.names import may_be_secret
-from ..model.paths import identify_path, make_relative_path
-from ..model.ref import validate_name
-from ..project.folder_services import list_folder_services
-from ..project.migrated.file_records import FileRecord
-from ..project.migrated.journals import find_migrated_service
-from ..project.ownership.guard import find_ownership
-from ..project.ownership.repository_identity import REMOTE_ADDRESS, read_remote_urls
-from ..records.journal import Journal
-from ..system.files.reading import decode_file_text, read_regular_file
-from ..system.repositories import find_worktree_root, resolve_git_file
+from factorywager.errors import ArgumentValueError
+from factorywager.formats.names import may_be_secret
+from factorywager.model.paths import identify_path, make_relative_path
+from factorywager.model.ref import validate_name
+from factorywager.project.folder_services import list_folder_services
+from factorywager.project.migrated.file_records import FileRecord
+from factorywager.project.migrated.journals import find_migrated_service
+from factorywager.project.ownership.guard import find_ownership
+from factorywager.project.ownership.repository_identity import REMOTE_ADDRESS, read_remote_urls
+from factorywager.records.journal import Journal
+from factorywager.system.files.reading import decode_file_text, read_regular_file
+from factorywager.system.repositories import find_worktree_root, resolve_git_file
+
 from .importing.finding import find_repository_root
 
 _MAX_BYTES: Final = 1 << 20  # bytes of a package manifest

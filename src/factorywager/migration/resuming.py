@@ -6,19 +6,20 @@ from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 from typing import Literal
 
-from ..errors import ConflictError, CorruptError, NotFoundError
-from ..flow import Flow, Work
-from ..formats.found import FoundValue
-from ..model import Ref, Secret
-from ..model.partial_values import PartialValues
-from ..operations import Operations
-from ..project import value_files
-from ..project.migrated import file_records
-from ..project.migrated.file_records import FileRecord, FileTreatment
-from ..project.value_files import ValueFile
-from ..records.fingerprints import Fingerprints
-from ..records.journal import Journal
-from ..records.writer import JournalWriter
+from factorywager.errors import ConflictError, CorruptError, NotFoundError
+from factorywager.flow import Flow, Work
+from factorywager.formats.found import FoundValue
+from factorywager.model import Ref, Secret
+from factorywager.model.partial_values import PartialValues
+from factorywager.operations import Operations
+from factorywager.project import value_files
+from factorywager.project.migrated import file_records
+from factorywager.project.migrated.file_records import FileRecord, FileTreatment
+from factorywager.project.value_files import ValueFile
+from factorywager.records.fingerprints import Fingerprints
+from factorywager.records.journal import Journal
+from factorywager.records.writer import JournalWriter
+
 from . import drafts
 from .attachments import read_edit_values, save_move
 from .leftover_drafts import clean_up_drafts, get_draft_pair, make_matchers
@@ -132,7 +133,7 @@ def _reread_file(file: FileRecord, operations: Operations) -> Flow[ValueFile]:
         return ValueFile(file.given, file.path, None, (yield from value_files.read_raw(file.path, deadline)), ())
     found = yield from value_files.read_value_file(file.path, file.format, deadline)
     if found.is_encrypted and file.treatment is FileTreatment.KEEP:
-        from ..project.sops_decryption import decrypt_file
+        from factorywager.project.sops_decryption import decrypt_file
 
         found = (yield from decrypt_file(found, operations.timeout)).source
     return found._replace(given_path=file.given)

@@ -6,12 +6,12 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from ..errors import ArgumentValueError, NotFoundError
-from ..model.paths import identify_path
-from ..project.migrated import file_records
-from ..project.migrated.file_records import FileRecord
-from ..project.migrated.journals import apply_move
-from ..records.journal import Journal
+from factorywager.errors import ArgumentValueError, NotFoundError
+from factorywager.model.paths import identify_path
+from factorywager.project.migrated import file_records
+from factorywager.project.migrated.file_records import FileRecord
+from factorywager.project.migrated.journals import apply_move
+from factorywager.records.journal import Journal
 
 _MIN_ID_LENGTH = 4  # characters that may abbreviate an id
 

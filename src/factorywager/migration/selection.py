@@ -10,22 +10,30 @@ from collections.abc import Container, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from ..detection.common_words import is_common_word
-from ..errors import ArgumentValueError, BestPracticeWarning, ConflictError, CorruptError, NotFoundError, warn
-from ..flow import Flow
-from ..formats.classification import PLACEHOLDER, Judgement, judge_found_value
-from ..formats.document import DUPLICATES_STAY_REMARK
-from ..formats.found import FoundValue, ValueOrigin
-from ..model import standard_names
-from ..model.op_references import OP_UNRESOLVED, has_op_reference
-from ..model.reference import is_reference, parse
-from ..model.shell import quote_argument
-from ..model.suggestions import suggest_name
-from ..operations import Operations
-from ..project import legacy_names
-from ..project.dotenv.syntax.file_names import is_example
-from ..project.needs.declarable import is_declarable
-from ..project.value_files import ValueFile
+from factorywager.detection.common_words import is_common_word
+from factorywager.errors import (
+    ArgumentValueError,
+    BestPracticeWarning,
+    ConflictError,
+    CorruptError,
+    NotFoundError,
+    warn,
+)
+from factorywager.flow import Flow
+from factorywager.formats.classification import PLACEHOLDER, Judgement, judge_found_value
+from factorywager.formats.document import DUPLICATES_STAY_REMARK
+from factorywager.formats.found import FoundValue, ValueOrigin
+from factorywager.model import standard_names
+from factorywager.model.op_references import OP_UNRESOLVED, has_op_reference
+from factorywager.model.reference import is_reference, parse
+from factorywager.model.shell import quote_argument
+from factorywager.model.suggestions import suggest_name
+from factorywager.operations import Operations
+from factorywager.project import legacy_names
+from factorywager.project.dotenv.syntax.file_names import is_example
+from factorywager.project.needs.declarable import is_declarable
+from factorywager.project.value_files import ValueFile
+
 from .earlier_entries import find_earlier_entries
 from .unparsed import find_unparsed_secrets
 

@@ -20,27 +20,28 @@ from enum import StrEnum
 from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..errors import ConflictError, PlatformError, StoreError
-from ..flow import Flow, Work
-from ..flow.progress import OnProgress, Progress
-from ..model import Ref, Secret
-from ..model.paths import get_current_directory
-from ..model.secret import is_protected
-from ..model.shell import quote_argument
-from ..operations import Operations, checked
-from ..operations.limits import PlannedEntry, require_within_limits
-from ..project.migrated import file_records
-from ..project.migrated.file_records import FileRecord
-from ..records.journal import Journal, Stage
-from ..records.writer import JournalWriter
-from ..stores.abilities import CreatesMany, RevisesMany, WritesEach
-from ..stores.saving import wait_until_saved
+from factorywager.errors import ConflictError, PlatformError, StoreError
+from factorywager.flow import Flow, Work
+from factorywager.flow.progress import OnProgress, Progress
+from factorywager.model import Ref, Secret
+from factorywager.model.paths import get_current_directory
+from factorywager.model.secret import is_protected
+from factorywager.model.shell import quote_argument
+from factorywager.operations import Operations, checked
+from factorywager.operations.limits import PlannedEntry, require_within_limits
+from factorywager.project.migrated import file_records
+from factorywager.project.migrated.file_records import FileRecord
+from factorywager.records.journal import Journal, Stage
+from factorywager.records.writer import JournalWriter
+from factorywager.stores.abilities import CreatesMany, RevisesMany, WritesEach
+from factorywager.stores.saving import wait_until_saved
+
 from . import drafts
 from .attachments import PUBLIC_NAMES, build_file_records, encode_attachments, read_permissions
 from .plan import FileRewrite, MigrationPlan, MigrationStep
 
 if TYPE_CHECKING:
-    from ..system.files.exchange import FileDraft
+    from factorywager.system.files.exchange import FileDraft
 
 _BATCH_SIZE: Final = 250  # entries; other writers of the vault wait for less than a tenth of a second
 

@@ -19,20 +19,21 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Final, NamedTuple
 
-from ..errors import ConflictError, FactoryWagerError, NotFoundError
-from ..flow import Flow, Work
-from ..flow.progress import Progress
-from ..formats import registry
-from ..model import Secret
-from ..model.paths import format_path, identify_path
-from ..model.reference import SCHEME
-from ..model.shell import quote_argument
-from ..project.migrated import file_records
-from ..project.migrated.file_records import FileRecord, FileTreatment
-from ..records.fingerprints import Fingerprints
-from ..records.journal import Journal, Stage
-from ..records.reader import JournalReader
-from ..records.writer import JournalWriter
+from factorywager.errors import ConflictError, FactoryWagerError, NotFoundError
+from factorywager.flow import Flow, Work
+from factorywager.flow.progress import Progress
+from factorywager.formats import registry
+from factorywager.model import Secret
+from factorywager.model.paths import format_path, identify_path
+from factorywager.model.reference import SCHEME
+from factorywager.model.shell import quote_argument
+from factorywager.project.migrated import file_records
+from factorywager.project.migrated.file_records import FileRecord, FileTreatment
+from factorywager.records.fingerprints import Fingerprints
+from factorywager.records.journal import Journal, Stage
+from factorywager.records.reader import JournalReader
+from factorywager.records.writer import JournalWriter
+
 from . import drafts
 from .attachments import is_copied_folder, save_move
 from .checkout import find_worktree_users

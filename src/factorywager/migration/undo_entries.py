@@ -20,21 +20,22 @@ from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime
 from typing import Literal, NamedTuple, TypeAlias
 
-from ..errors import AccessDeniedError, warn
-from ..flow import Flow
-from ..flow.progress import Progress
-from ..model import Ref, Secret
-from ..project.migrated import file_records
-from ..project.migrated.file_records import EntryRecord, FileRecord
-from ..records.deletions import record_released
-from ..records.fingerprints import Fingerprints
-from ..records.journal import Journal
-from ..records.reader import JournalReader
-from ..records.writer import JournalWriter
-from ..stores.abilities import RevisesMany
-from ..stores.keychain.translate import NOT_THE_OWNER
-from ..stores.keychain.translate import STORE as KEYCHAIN
-from ..stores.store import Options
+from factorywager.errors import AccessDeniedError, warn
+from factorywager.flow import Flow
+from factorywager.flow.progress import Progress
+from factorywager.model import Ref, Secret
+from factorywager.project.migrated import file_records
+from factorywager.project.migrated.file_records import EntryRecord, FileRecord
+from factorywager.records.deletions import record_released
+from factorywager.records.fingerprints import Fingerprints
+from factorywager.records.journal import Journal
+from factorywager.records.reader import JournalReader
+from factorywager.records.writer import JournalWriter
+from factorywager.stores.abilities import RevisesMany
+from factorywager.stores.keychain.translate import NOT_THE_OWNER
+from factorywager.stores.keychain.translate import STORE as KEYCHAIN
+from factorywager.stores.store import Options
+
 from .attachments import save_move
 from .transaction import MigrationContext, MigrationPhase
 

@@ -7,11 +7,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from ..model.paths import identify_path
-from ..project.dotenv.syntax.file_names import is_dotenv_name
-from ..project.dotenv.syntax.loaders import LOADERS, UNKNOWN, DotenvLoader
-from ..project.inventory import take_inventory
-from ..system.repositories import find_worktree_root
+from factorywager.model.paths import identify_path
+from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
+from factorywager.project.dotenv.syntax.loaders import LOADERS, UNKNOWN, DotenvLoader
+from factorywager.project.inventory import take_inventory
+from factorywager.system.repositories import find_worktree_root
+
 from .checkout import Checkout, open_resolver
 from .config_write_back import read_config_files
 from .mcp.configs import is_mcp_file
@@ -20,9 +21,10 @@ from .merging_edits import split_statements
 from .write_back import FileWithPlaceholders, read_dotenvs
 
 if TYPE_CHECKING:
-    from ..flow import Flow
-    from ..model import Ref
-    from ..operations import Operations
+    from factorywager.flow import Flow
+    from factorywager.model import Ref
+    from factorywager.operations import Operations
+
     from .importing.readers import RepositorySurvey
 
 

@@ -7,21 +7,23 @@ from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
-from ..flow import Flow, Work
-from ..model import Secret
-from ..model.paths import format_path
-from ..project.location import is_within
-from ..project.migrated import file_records
+from factorywager.flow import Flow, Work
+from factorywager.model import Secret
+from factorywager.model.paths import format_path
+from factorywager.project.location import is_within
+from factorywager.project.migrated import file_records
+
 from . import drafts
 from .attachments import save_move
 from .undo_entries import DryRunState, UndoneItem
 
 if TYPE_CHECKING:
-    from ..project.manifest_file import ManifestChange
-    from ..project.migrated.file_records import FileRecord
-    from ..records.journal import Journal
-    from ..records.reader import JournalReader
-    from ..records.writer import JournalWriter
+    from factorywager.project.manifest_file import ManifestChange
+    from factorywager.project.migrated.file_records import FileRecord
+    from factorywager.records.journal import Journal
+    from factorywager.records.reader import JournalReader
+    from factorywager.records.writer import JournalWriter
+
     from .transaction import MigrationContext
 
 _Outcome: TypeAlias = Literal["restored", "removed", "kept", "untouched"]

@@ -9,13 +9,13 @@ import re
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..detection.indirect_values import describe_indirect_value
-from ..formats.classification import find_command_passwords, find_suspicion
-from ..matching.detector import find_possible_secrets
-from ..project.dotenv.syntax.header import KNOWN_LINES
+from factorywager.detection.indirect_values import describe_indirect_value
+from factorywager.formats.classification import find_command_passwords, find_suspicion
+from factorywager.matching.detector import find_possible_secrets
+from factorywager.project.dotenv.syntax.header import KNOWN_LINES
 
 if TYPE_CHECKING:
-    from ..project.value_files import ValueFile
+    from factorywager.project.value_files import ValueFile
 
 _MAX_BYTES: Final = 1 << 20  # bytes that are looked through; longer files are tables and exports, without comments
 _OPAQUE_FORMATS: Final = ("keepass", "1password", "authenticator")

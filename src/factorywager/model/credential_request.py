@@ -6,7 +6,8 @@ from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Final, Literal, TypeAlias
 
-from ..errors import CorruptError
+from factorywager.errors import CorruptError
+
 from . import Secret
 from .named_tuple import NamedTuple
 

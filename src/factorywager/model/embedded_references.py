@@ -11,7 +11,8 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from ..errors import CorruptError
+from factorywager.errors import CorruptError
+
 from .filters import FILTER_NAMES, apply_filters, find_unknown_filter
 from .named_tuple import NamedTuple
 from .reference import SCHEME, Reference, parse

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
-from ..errors import TooLongError
+from factorywager.errors import TooLongError
 
 _MAX_LENGTH: Final = 1 << 24  # characters; a variable has at most 128 KiB (execve(2)), and files are made of values too
 

@@ -10,7 +10,8 @@ import sys
 from collections.abc import Mapping
 from typing import Final
 
-from ..errors import UnavailableError
+from factorywager.errors import UnavailableError
+
 from .settings import Settings
 
 

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar, Final, final
 
-from ..errors import DeadlineError
+from factorywager.errors import DeadlineError
+
 from .named_tuple import NamedTuple
 
 if TYPE_CHECKING:
-    from ..errors import StoreError
+    from factorywager.errors import StoreError
 
 
 @final

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, TypeVar
 
-from ..errors import StoreError
+from factorywager.errors import StoreError
 
 V = TypeVar("V")
 

@@ -8,7 +8,8 @@ from __future__ import annotations
 import os
 from typing import Final
 
-from ..errors import ArgumentError, ArgumentTypeError, ArgumentValueError
+from factorywager.errors import ArgumentError, ArgumentTypeError, ArgumentValueError
+
 from .named_tuple import NamedTuple
 
 VAULT_KEYS_SERVICE: Final = "com.factorywager.vault"  # the keys that open sealed vaults

@@ -13,7 +13,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ..errors import CorruptError
+from factorywager.errors import CorruptError
+
 from .named_tuple import NamedTuple
 from .ref import Ref
 

@@ -8,7 +8,8 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
-from ..errors import ArgumentTypeError, ArgumentValueError, CorruptError
+from factorywager.errors import ArgumentTypeError, ArgumentValueError, CorruptError
+
 from .locked import LockedBuffer
 
 if TYPE_CHECKING:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ..errors import ArgumentValueError
+from factorywager.errors import ArgumentValueError
+
 from .ref import NUL_MESSAGE
 from .utf8 import is_utf8
 

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ..errors import CorruptError, UnavailableError
+from factorywager.errors import CorruptError, UnavailableError
+
 from .named_tuple import NamedTuple
 
 if TYPE_CHECKING:

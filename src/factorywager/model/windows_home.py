@@ -13,7 +13,8 @@ import sys
 from contextlib import suppress
 from typing import IO, Final
 
-from ..errors import BestPracticeWarning, warn
+from factorywager.errors import BestPracticeWarning, warn
+
 from .paths import identify_path, make_relative_path
 from .settings import Settings
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from ..middleware import BaseOperations
-from ..middleware.audit import AuditMiddleware
-from ..middleware.history import HistoryMiddleware
-from ..middleware.stack import (
+from factorywager.middleware import BaseOperations
+from factorywager.middleware.audit import AuditMiddleware
+from factorywager.middleware.history import HistoryMiddleware
+from factorywager.middleware.stack import (
     GuardedMiddleware,
     Middleware,
     MiddlewareStack,
@@ -18,21 +18,21 @@ from ..middleware.stack import (
     SelectedMiddleware,
     Unlocker,
 )
-from ..model.operation import ANONYMOUS_CALLER, Caller
-from ..model.settings import is_behind_broker
-from ..stores.choice import StoreChoice
-from ..stores.store import Store, Terms
+from factorywager.model.operation import ANONYMOUS_CALLER, Caller
+from factorywager.model.settings import is_behind_broker
+from factorywager.stores.choice import StoreChoice
+from factorywager.stores.store import Store, Terms
 
 if TYPE_CHECKING:
     from typing import Self
 
-    from ..flow import Flow
-    from ..formats.age.keys import PrivateKey
-    from ..middleware.cache import Cache
-    from ..middleware.observers import Observer
-    from ..middleware.offline import OfflineMiddleware
-    from ..middleware.protection.keys import KeyRecord
-    from ..model import Ref
+    from factorywager.flow import Flow
+    from factorywager.formats.age.keys import PrivateKey
+    from factorywager.middleware.cache import Cache
+    from factorywager.middleware.observers import Observer
+    from factorywager.middleware.offline import OfflineMiddleware
+    from factorywager.middleware.protection.keys import KeyRecord
+    from factorywager.model import Ref
 
 
 _SHARED_UNLOCKER: Final = Unlocker()  # only for its keys and its lock
@@ -48,15 +48,15 @@ def make_unlocker(*, may_ask: bool) -> Unlocker:
 
 
 def _ask_for_key(record: KeyRecord, refs: Sequence[Ref]) -> PrivateKey:
-    from ..middleware.protection.key_prompt import ask_for_key
+    from factorywager.middleware.protection.key_prompt import ask_for_key
 
     return ask_for_key(record, refs)
 
 
 def make_offline_middleware(seconds: float, *, is_enabled: bool = True) -> OfflineMiddleware:
     """Return an `OfflineMiddleware` that keeps its keys in the user's own store."""
-    from ..middleware.offline import OfflineMiddleware
-    from ..stores.registry import open_user_store
+    from factorywager.middleware.offline import OfflineMiddleware
+    from factorywager.stores.registry import open_user_store
 
     def open_keys(terms: Terms) -> Operations:
         return Operations(open_user_store(), timeout=terms.deadline.seconds, interactive=terms.interactive)
@@ -106,11 +106,11 @@ class Operations(BaseOperations):
             ProtectionMiddleware(),
         ]
         if observers != ():  # a list that is empty now may have some later
-            from ..middleware.observers import ObserverMiddleware
+            from factorywager.middleware.observers import ObserverMiddleware
 
             stack.insert(0, ObserverMiddleware(observers))
         if cache is not None:
-            from ..middleware.caching import CacheMiddleware
+            from factorywager.middleware.caching import CacheMiddleware
 
             stack.append(CacheMiddleware(cache))
         if offline is not None:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from ..errors import ConflictError, PlatformError
-from ..flow import Flow
-from ..model import Ref, Secret
-from ..stores.store import PLAIN, Options
+from factorywager.errors import ConflictError, PlatformError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.stores.store import PLAIN, Options
+
 from . import Operations
 
 

@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar, TypeVarTuple, cast
 
-from ..flow import Flow
-from ..model.operation import Verb
-from ..stores.dry_run import DryRunStore
-from ..stores.store import Store, Terms
+from factorywager.flow import Flow
+from factorywager.model.operation import Verb
+from factorywager.stores.dry_run import DryRunStore
+from factorywager.stores.store import Store, Terms
+
 from . import Operations
 
 if TYPE_CHECKING:
-    from ..stores.choice import StoreChoice
+    from factorywager.stores.choice import StoreChoice
 
 T = TypeVar("T")
 Ts = TypeVarTuple("Ts")

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import TypeVar
 
-from ..errors import AccessDeniedError, ConflictError, CorruptError
-from ..flow import Flow
-from ..model import Ref, Secret
-from ..model.ref import is_reserved
-from ..model.reference import MAX_REFERENCE_LENGTH, SCHEME, Reference, parse
+from factorywager.errors import AccessDeniedError, ConflictError, CorruptError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import is_reserved
+from factorywager.model.reference import MAX_REFERENCE_LENGTH, SCHEME, Reference, parse
+
 from . import Operations
 
 K = TypeVar("K")
@@ -28,7 +29,7 @@ def read(operations: Operations, reference: Reference) -> Flow[Secret]:
     .. versionadded:: 1.4
     """
     if reference.provider is not None:
-        from ..stores.registry import open_store_by_name
+        from factorywager.stores.registry import open_store_by_name
 
         other = operations.on(open_store_by_name(reference.provider))
         try:
@@ -45,7 +46,7 @@ def _read(operations: Operations, reference: Reference) -> Flow[Secret]:
     else:
         previous = yield from operations.get_version(ref, version)
         if previous is None:
-            from ..stores.abilities import no_version
+            from factorywager.stores.abilities import no_version
 
             is_stored = yield from operations.exists(ref)
             raise no_version(operations.name, ref, version) if is_stored else operations.missing(ref)
@@ -59,7 +60,7 @@ def select_field(operations: Operations, ref: Ref, value: Secret, field: str) ->
     Raises:
         CorruptError: the value is not JSON, or has no such part.
     """
-    from ..model.fields import InvalidValueError, extract_field
+    from factorywager.model.fields import InvalidValueError, extract_field
 
     try:
         with value.bytes as view:
@@ -120,7 +121,7 @@ def resolve_references(operations: Operations, texts: Mapping[K, str]) -> Flow[d
     resolved = dict(texts)
     for key, text in texts.items():
         if SCHEME in text:
-            from ..model.embedded_references import find_references, replace_references
+            from factorywager.model.embedded_references import find_references, replace_references
 
             found = {}
             for reference in find_references(text):

@@ -14,26 +14,26 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
-from ..errors import ArgumentValueError, CorruptError, LockedError, UnavailableError
-from ..flow import Flow, Work
-from ..model import Info, Ref, Secret
-from ..model.home import default_vault_directory
-from ..model.secret import is_protected
-from ..model.stored_format import StoredFormat
-from ..records.fingerprints import Fingerprints
-from ..records.vaults import (
+from factorywager.errors import ArgumentValueError, CorruptError, LockedError, UnavailableError
+from factorywager.flow import Flow, Work
+from factorywager.model import Info, Ref, Secret
+from factorywager.model.home import default_vault_directory
+from factorywager.model.secret import is_protected
+from factorywager.model.stored_format import StoredFormat
+from factorywager.records.fingerprints import Fingerprints
+from factorywager.records.vaults import (
     KeyStore,
     explain_vault_errors,
     find_record_directory,
     make_record_directory,
     open_record_vault,
 )
-from ..stores.store import Options, Terms
-from ..stores.vault.wire import Mode
+from factorywager.stores.store import Options, Terms
+from factorywager.stores.vault.wire import Mode
 
 if TYPE_CHECKING:
-    from ..middleware import BaseOperations
-    from ..stores.vault.store import VaultStore
+    from factorywager.middleware import BaseOperations
+    from factorywager.stores.vault.store import VaultStore
 
 RECORD_KIND: Final = "leaks"
 FORMAT: Final = StoredFormat("a leak record", 1)
@@ -482,7 +482,7 @@ def _is_current(
 
 
 def _find_key_id(stored: Secret) -> str | None:
-    from ..middleware.protection.envelope import Envelope
+    from factorywager.middleware.protection.envelope import Envelope
 
     try:
         return Envelope.parse(stored).key_id

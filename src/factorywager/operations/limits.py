@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..errors import ArgumentValueError, FactoryWagerError, TooLongError
-from ..stores.limits import check_limits
-from ..stores.store import check_value
+from factorywager.errors import ArgumentValueError, FactoryWagerError, TooLongError
+from factorywager.stores.limits import check_limits
+from factorywager.stores.store import check_value
 
 if TYPE_CHECKING:
-    from ..flow import Flow
-    from ..model import Ref, Secret
+    from factorywager.flow import Flow
+    from factorywager.model import Ref, Secret
+
     from . import Operations
 
 

@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Any, Final, cast
 
-from ..model.operation import Verb
+from factorywager.model.operation import Verb
 
 if TYPE_CHECKING:
     from datetime import datetime
 
-    from ..flow import Flow
-    from ..model import Info
-    from ..stores.store import Terms
+    from factorywager.flow import Flow
+    from factorywager.model import Info
+    from factorywager.stores.store import Terms
+
     from . import Operations
 
 _MAX_NAMES: Final = 8  # a keyring searches for each; chosen to cover the spellings of two variables

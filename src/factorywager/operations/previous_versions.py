@@ -10,12 +10,13 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple
 
-from ..flow import Flow
-from ..model import Ref, Secret, Version
-from ..model.operation import Verb
-from ..model.secret import is_protected
-from ..stores.abilities import HasFormer, PreviousVersionRows
-from ..stores.store import Store, Terms
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret, Version
+from factorywager.model.operation import Verb
+from factorywager.model.secret import is_protected
+from factorywager.stores.abilities import HasFormer, PreviousVersionRows
+from factorywager.stores.store import Store, Terms
+
 from . import Operations
 from .leaks import Leak, LeakRecords
 

@@ -5,19 +5,25 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ..errors import AmbiguousError
-from ..flow import Flow
-from ..middleware import verbs
-from ..model import Ref, Secret
-from ..model.credential_request import HELPER_TOOLS, CredentialRequest, format_credential_name, parse_credential_name
-from ..model.named_tuple import NamedTuple
-from ..model.operation import Verb
-from ..model.ref import HELPERS_SERVICE
+from factorywager.errors import AmbiguousError
+from factorywager.flow import Flow
+from factorywager.middleware import verbs
+from factorywager.model import Ref, Secret
+from factorywager.model.credential_request import (
+    HELPER_TOOLS,
+    CredentialRequest,
+    format_credential_name,
+    parse_credential_name,
+)
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.operation import Verb
+from factorywager.model.ref import HELPERS_SERVICE
+
 from . import Operations
 
 if TYPE_CHECKING:
-    from ..model import Info
-    from ..stores.store import Store, Terms
+    from factorywager.model import Info
+    from factorywager.stores.store import Store, Terms
 
 _SCHEME: Final[bytes] = b"fw://"  # of `model.reference`, which no other value needs
 

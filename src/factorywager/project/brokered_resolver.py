@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ..errors import AccessDeniedError
+from factorywager.errors import AccessDeniedError
+
 from .nested_runs.inheritance import read_inherited
 from .outcome import ValueOutcome, ValueStatus
 from .resolver import Resolver
 
 if TYPE_CHECKING:
-    from ..flow import Flow
+    from factorywager.flow import Flow
+
     from .manifest.compiled import Declaration
 
 

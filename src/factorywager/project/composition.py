@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ..errors import TooLongError
-from ..model import Secret
-from ..model.filters import check_length
+from factorywager.errors import TooLongError
+from factorywager.model import Secret
+from factorywager.model.filters import check_length
+
 from .manifest.composing import compose_value, list_inputs, sort_by_inputs
 from .outcome import ValueOutcome, ValueStatus
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
-from ..errors import AccessDeniedError, ArgumentValueError
+from factorywager.errors import AccessDeniedError, ArgumentValueError
+
 from .manifest.compiled import Manifest
 from .outcome import ValueOutcome
 

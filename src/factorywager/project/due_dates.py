@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from ..errors import FactoryWagerError
-from ..flow import Flow
-from ..model import Info
+from factorywager.errors import FactoryWagerError
+from factorywager.flow import Flow
+from factorywager.model import Info
+
 from .manifest.policy import DueDate, compute_due_date, has_policy
 from .outcome import ValueOutcome
 from .sources.sources import ProjectSources

@@ -11,9 +11,9 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final, Protocol
 
-from ..matching import gitignore
-from ..system.files.descriptor import describe_skip_reason
-from ..system.files.reading import read_regular_file
+from factorywager.matching import gitignore
+from factorywager.system.files.descriptor import describe_skip_reason
+from factorywager.system.files.reading import read_regular_file
 
 FWIGNORE: Final = ".fwignore"
 GITIGNORE: Final = ".gitignore"

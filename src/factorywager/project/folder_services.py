@@ -15,11 +15,12 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ..errors import ArgumentTypeError, ArgumentValueError, NotFoundError
-from ..model.home import state_directory
-from ..model.paths import get_unresolved_directory
-from ..model.ref import validate_name
-from ..model.stored_format import StoredFormat
+from factorywager.errors import ArgumentTypeError, ArgumentValueError, NotFoundError
+from factorywager.model.home import state_directory
+from factorywager.model.paths import get_unresolved_directory
+from factorywager.model.ref import validate_name
+from factorywager.model.stored_format import StoredFormat
+
 from .location import get_current_directory, may_have_project
 
 if TYPE_CHECKING:
@@ -62,8 +63,8 @@ def find_folder_service(folder: str, *, above: bool = True, kind: str = MIGRATED
     """
     if not (root := _find_records_root(kind)) or not os.path.isdir(root):
         return None
-    from ..system.files.reading import read_trusted_file
-    from ..system.repositories import list_search_path
+    from factorywager.system.files.reading import read_trusted_file
+    from factorywager.system.repositories import list_search_path
 
     folders = list_search_path(folder) if above else [folder]
     unresolved = get_unresolved_directory()
@@ -79,8 +80,9 @@ def find_folder_service(folder: str, *, above: bool = True, kind: str = MIGRATED
 
 def plan_service_record(folder: str, service: str, kind: str = MIGRATED) -> ManifestChange | None:
     """The change that records a folder's service; ``None`` if it is on record, or the user has no home directory."""
-    from ..model.settings import is_behind_broker
-    from ..system.files.reading import read_trusted_file
+    from factorywager.model.settings import is_behind_broker
+    from factorywager.system.files.reading import read_trusted_file
+
     from .manifest_file import ManifestChange
 
     root = _find_records_root(kind)
@@ -94,7 +96,7 @@ def plan_service_record(folder: str, service: str, kind: str = MIGRATED) -> Mani
 
 def list_damaged_records() -> list[str]:
     """The paths of records that cannot be read."""
-    from ..system.files.reading import read_trusted_file
+    from factorywager.system.files.reading import read_trusted_file
 
     root = _find_records_root()
     paths = [os.path.join(folder, _RECORD_FILE) for folder, _, names in os.walk(root or "") if _RECORD_FILE in names]

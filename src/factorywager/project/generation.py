@@ -9,10 +9,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from ..errors import CorruptError
-from ..flow import Flow
-from ..model import Secret
-from ..model.fields import InvalidValueError
+from factorywager.errors import CorruptError
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.model.fields import InvalidValueError
+
 from .manifest import conversion
 from .manifest.compiled import Declaration
 

@@ -13,13 +13,14 @@ from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..errors import FactoryWagerError, NotFoundError
-from ..model import Ref, __version__
-from ..model.paths import format_path, get_current_directory
-from ..model.ref import variable_to_entry_name
-from ..model.reference import format_entry_arguments
-from ..model.settings import SERVICE, Settings
-from ..model.shell import chain_commands, join_arguments, quote_argument
+from factorywager.errors import FactoryWagerError, NotFoundError
+from factorywager.model import Ref, __version__
+from factorywager.model.paths import format_path, get_current_directory
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.model.reference import format_entry_arguments
+from factorywager.model.settings import SERVICE, Settings
+from factorywager.model.shell import chain_commands, join_arguments, quote_argument
+
 from .folder_services import find_folder_service
 from .location import may_have_project
 from .manifest.compiled import DEFAULT_PROFILE, Manifest

@@ -13,14 +13,14 @@ from base64 import b64decode, b64encode
 from collections.abc import Sequence
 from typing import Final
 
-from .. import errors
-from ..errors import CorruptError, DeadlineError, FactoryWagerError, TooLongError
-from ..flow import Deadline, Flow
-from ..formats.found import FoundValue, ValueOrigin
-from ..formats.password_managers import keepass
-from ..model import Secret
-from ..system.libc import disable_core_dumps
-from ..system.processes import IMPORT_PATH, Command, RunProcess, python_argv
+from factorywager import errors
+from factorywager.errors import CorruptError, DeadlineError, FactoryWagerError, TooLongError
+from factorywager.flow import Deadline, Flow
+from factorywager.formats.found import FoundValue, ValueOrigin
+from factorywager.formats.password_managers import keepass
+from factorywager.model import Secret
+from factorywager.system.libc import disable_core_dumps
+from factorywager.system.processes import IMPORT_PATH, Command, RunProcess, python_argv
 
 _EXTRA_MEMORY: Final = 512 << 20  # bytes beside those that deriving the key takes; a file has 16 MiB at most
 _MAX_OUTPUT_BYTES: Final = 64 << 20  # bytes of values

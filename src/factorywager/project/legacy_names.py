@@ -10,12 +10,12 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
-from ..errors import AccessDeniedError, ArgumentValueError, ConflictError
-from ..flow import Flow
-from ..model import Ref
-from ..model.ref import variable_to_entry_name
-from ..model.standard_names import NAME_OF_VARIABLE, SERVICE, name_for_variable
-from ..operations import Operations
+from factorywager.errors import AccessDeniedError, ArgumentValueError, ConflictError
+from factorywager.flow import Flow
+from factorywager.model import Ref
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.model.standard_names import NAME_OF_VARIABLE, SERVICE, name_for_variable
+from factorywager.operations import Operations
 
 _ALTERNATE_NAMES: Final = {
     one: other
@@ -59,7 +59,7 @@ def has_other_spelling(operations: Operations, ref: Ref) -> Flow[bool]:
 
 def prefers_variable_names(operations: Operations, service: str) -> Flow[bool]:
     """Whether a new entry of this service is named after its variable; see `spelling.prefers_variables`."""
-    from ..stores.spelling import prefers_variables
+    from factorywager.stores.spelling import prefers_variables
 
     terms = operations.terms()
     return (yield from prefers_variables((yield from operations.serving(terms)), terms, service))

@@ -7,9 +7,9 @@ from contextlib import suppress
 from itertools import islice
 from typing import Final
 
-from ..errors import ArgumentValueError, NotFoundError
-from ..model.paths import get_current_directory as get_current_directory  # noqa: PLC0414
-from ..model.paths import identify_path, match_disk_case
+from factorywager.errors import ArgumentValueError, NotFoundError
+from factorywager.model.paths import get_current_directory as get_current_directory  # noqa: PLC0414
+from factorywager.model.paths import identify_path, match_disk_case
 
 MANIFEST_NAME: Final = "factorywager.toml"
 LOCAL_MANIFEST_NAME: Final = "factorywager.local.toml"
@@ -51,7 +51,7 @@ def normalize_cwd_case() -> None:
 
 def may_have_project(directory: str) -> bool:
     """Whether a directory, or one above it in its repository, has a possible manifest or an imported dotenv file."""
-    from ..system.repositories import list_search_path
+    from factorywager.system.repositories import list_search_path
 
     folders = list_search_path(directory)
     return any(
@@ -74,7 +74,7 @@ def find_imported_file(folders: list[str], parents: list[str]) -> str | None:
     Args:
         parents: the folders whose apps are searched as well.
     """
-    from ..system.repositories import find_worktree_root, resolve_git_file
+    from factorywager.system.repositories import find_worktree_root, resolve_git_file
 
     if not folders or (top := find_worktree_root(folders[0])) is None:
         return None
@@ -114,7 +114,7 @@ def _list_paths(folder: str) -> list[str]:
 
 def is_imported_file(path: str) -> bool:
     """Whether a file has one of the lines that `import` leaves."""
-    from ..system.files.reading import decode_file_text, read_regular_file
+    from factorywager.system.files.reading import decode_file_text, read_regular_file
 
     try:
         raw = read_regular_file(identify_path(path), _MAX_BYTES)
@@ -128,7 +128,7 @@ def is_imported_file(path: str) -> bool:
 
 
 def _may_have_tool_table(path: str) -> bool:
-    from ..system.files.reading import read_regular_file
+    from factorywager.system.files.reading import read_regular_file
 
     try:
         text = read_regular_file(path, _MAX_BYTES)

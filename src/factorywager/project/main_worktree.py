@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import os
 
-from ..model.paths import identify_path, make_relative_path
-from ..system.repositories import find_repository, find_worktree_root
+from factorywager.model.paths import identify_path, make_relative_path
+from factorywager.system.repositories import find_repository, find_worktree_root
+
 from .folder_services import list_folders_by_age
 
 

@@ -7,16 +7,17 @@ from collections.abc import Mapping
 from contextlib import AbstractContextManager, closing, nullcontext, suppress
 from typing import Any, Final, Literal, cast
 
-from ..errors import AccessDeniedError, ConflictError, FactoryWagerError, NotFoundError, StorageFullError
-from ..flow import Deadline, Flow
-from ..formats.structured.toml_writing import format_toml_value
-from ..model.home import state_directory
-from ..model.named_tuple import NamedTuple
-from ..model.paths import format_path, identify_path
-from ..system.files.descriptor import FileErrors
-from ..system.files.exchange import FileDraft, read_if_exists
-from ..system.files.private import check_can_make_directory, make_private_directory, remove
-from ..system.files.reading import FileKind
+from factorywager.errors import AccessDeniedError, ConflictError, FactoryWagerError, NotFoundError, StorageFullError
+from factorywager.flow import Deadline, Flow
+from factorywager.formats.structured.toml_writing import format_toml_value
+from factorywager.model.home import state_directory
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.paths import format_path, identify_path
+from factorywager.system.files.descriptor import FileErrors
+from factorywager.system.files.exchange import FileDraft, read_if_exists
+from factorywager.system.files.private import check_can_make_directory, make_private_directory, remove
+from factorywager.system.files.reading import FileKind
+
 from .location import MANIFEST_NAME, PYPROJECT
 from .manifest.tree import MAX_MANIFEST_BYTES, ManifestTree, parse_manifest
 from .manifest.writing import UneditableManifestError, add_declarations, add_key, append_to_list, set_keys
@@ -217,7 +218,7 @@ def lock_project_files(deadline: Deadline, *, dry_run: bool = False) -> Flow[Abs
 
     Without a home that can be written to there is no lock; `ManifestChange.write` still overwrites no change.
     """
-    from ..system.files.lock import acquire
+    from factorywager.system.files.lock import acquire
 
     if not dry_run and (state := state_directory()) is not None:
         with suppress(FactoryWagerError):
@@ -278,7 +279,8 @@ def find_nearest_manifest(start: str, root: str) -> ManifestFile:
 
 def reject_other_branch(directory: str) -> None:
     """Raise if the project's manifest is on another branch; see `Project.require_checked_out`."""
-    from ..model import __version__
+    from factorywager.model import __version__
+
     from .project import load_project
 
     try:

@@ -11,14 +11,15 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ..flow import Deadline, Flow
-from ..model.paths import format_path, make_relative_path
-from ..model.ref import variable_to_entry_name
-from ..stores.team.advice import advise_merge
-from ..system.branch_files import list_other_worktrees, read_past_versions, read_unmerged_versions
-from ..system.files.reading import may_be_planted, read_regular_file
-from ..system.git import UNCHECKED_BRANCHES, warn_if_git_fails
-from ..system.repositories import find_worktree_root
+from factorywager.flow import Deadline, Flow
+from factorywager.model.paths import format_path, make_relative_path
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.stores.team.advice import advise_merge
+from factorywager.system.branch_files import list_other_worktrees, read_past_versions, read_unmerged_versions
+from factorywager.system.files.reading import may_be_planted, read_regular_file
+from factorywager.system.git import UNCHECKED_BRANCHES, warn_if_git_fails
+from factorywager.system.repositories import find_worktree_root
+
 from .location import LOCAL_MANIFEST_NAME, is_within
 from .manifest.tree import MAX_MANIFEST_BYTES
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from enum import StrEnum
 
-from ..errors import FactoryWagerError, make_untrusted_error
-from ..model import Secret
-from ..model.named_tuple import NamedTuple
+from factorywager.errors import FactoryWagerError, make_untrusted_error
+from factorywager.model import Secret
+from factorywager.model.named_tuple import NamedTuple
+
 from .manifest.compiled import Declaration
 from .sources.source import ONLY_INHERITED, SourceAttempt
 

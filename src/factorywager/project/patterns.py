@@ -10,8 +10,8 @@ import os
 import re
 from typing import Final
 
-from ..errors import DeadlineError, PlatformError
-from ..model.fields import InvalidValueError
+from factorywager.errors import DeadlineError, PlatformError
+from factorywager.model.fields import InvalidValueError
 
 TIME_LIMIT: Final = 1  # seconds for one match; ordinary ones take microseconds
 
@@ -67,8 +67,8 @@ def _match_in_child(pattern: str, text: str) -> bytes:
     """The child's output; empty if it was stopped.  The value travels through a pipe."""
     import marshal
 
-    from ..flow import Deadline
-    from ..system.processes import Command, RunProcess, python_argv
+    from factorywager.flow import Deadline
+    from factorywager.system.processes import Command, RunProcess, python_argv
 
     environment = {name: os.environ[name] for name in _NEEDED_BY_PYTHON if name in os.environ}
     command = Command(python_argv("-S", "-c", _CHILD_SCRIPT), environment)

@@ -7,8 +7,9 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any
 
-from ..errors import FactoryWagerError
-from ..model import __version__
+from factorywager.errors import FactoryWagerError
+from factorywager.model import __version__
+
 from .project import Project, load_project
 from .trust import Trust
 

@@ -6,10 +6,11 @@ import os
 import sys
 from collections.abc import Collection, Mapping, MutableMapping, Sequence
 
-from ..errors import FallbackWarning, warn
-from ..flow import Flow
-from ..model import Secret
-from ..model.reference import is_reference
+from factorywager.errors import FallbackWarning, warn
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.model.reference import is_reference
+
 from .delivery import list_deliverable, select_deliverable
 from .manifest.conversion import get_required_newline
 from .nested_runs.inheritance import build_record_variables
@@ -109,7 +110,7 @@ def _find_already_set(
 def _update(environment: MutableMapping[str, str], variables: Mapping[str, str]) -> None:
     environment.update(variables)
     if sys.platform == "win32" and environment is os.environ:
-        from ..system.windows_environment import keep_case
+        from factorywager.system.windows_environment import keep_case
 
         keep_case(variables)
 
@@ -133,7 +134,7 @@ def _write_memory_file(name: str, mode: int, value: Secret) -> str:
     """The path of a file in this process's memory, which ends with it (memfd_create(2)); children can read it."""
     if sys.platform != "linux":
         raise NotImplementedError
-    from ..system.libc import create_memory_file
+    from factorywager.system.libc import create_memory_file
 
     descriptor = create_memory_file(name)
     with value.bytes as view, open(descriptor, "wb", buffering=0, closefd=False) as file:

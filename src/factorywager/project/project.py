@@ -12,12 +12,13 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-from ..errors import ArgumentValueError, ConflictError, FactoryWagerError
-from ..model import __version__
-from ..model.home import cache_directory, user_home
-from ..model.named_tuple import NamedTuple
-from ..system.files.reading import read_trusted_file
-from ..system.repositories import find_worktree_root
+from factorywager.errors import ArgumentValueError, ConflictError, FactoryWagerError
+from factorywager.model import __version__
+from factorywager.model.home import cache_directory, user_home
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.system.files.reading import read_trusted_file
+from factorywager.system.repositories import find_worktree_root
+
 from .manifest.compiled import COMPILED_SCHEMA_VERSION, DEFAULT_PROFILE, Manifest
 
 _MAX_CACHE_BYTES: Final = 1 << 24  # bytes of a compiled manifest
@@ -80,7 +81,7 @@ class Project(NamedTuple):
 
     def locate_team_file(self) -> str:
         """The main team file that its sources read, which may not be there."""
-        from ..stores.team import storage
+        from factorywager.stores.team import storage
 
         return storage.find(self.root) if self.branch else storage.find_nearest(self.directory)
 
@@ -90,7 +91,7 @@ class Project(NamedTuple):
         files = [path for source in self.manifest.sources if (path := self.locate_source_file(source)) is not None]
         if not self.manifest.reads_team:
             return files
-        from ..stores.team.profiles import locate_profile_file
+        from factorywager.stores.team.profiles import locate_profile_file
 
         main = self.locate_team_file()
         profiles = [each for each in self.manifest.profiles if each != DEFAULT_PROFILE]  # any may become restricted
@@ -211,8 +212,9 @@ def list_apps_with_profile(
 
 
 def _build_profile_error(name: str, known: Sequence[str], apps: Sequence[Project]) -> FactoryWagerError:
-    from ..model.paths import format_path
-    from ..model.plurals import join_first
+    from factorywager.model.paths import format_path
+    from factorywager.model.plurals import join_first
+
     from .manifest.problem import suggest_similar
 
     if not apps:
@@ -259,7 +261,7 @@ def _locate_cache(start: str, selected: Sequence[str], environment: Mapping[str,
     base = cache_directory(environment)
     if base is None:
         return None
-    from ..model.digests import blake2b
+    from factorywager.model.digests import blake2b
 
     text = "\0".join([start, find_worktree_root(start) or "", environment.get("XDG_CONFIG_HOME", ""), *selected])
     key = blake2b(text.encode("utf-8", "surrogatepass"), digest_size=16)
@@ -284,8 +286,8 @@ def _read_cache(path: str, version: str) -> dict[str, Any] | None:
 
 def _write_cache(path: str, document: Mapping[str, Any]) -> None:
     """Cache a compiled manifest; nothing depends on it."""
-    from ..system.files.private import make_private_directory
-    from ..system.files.writing import write_atomically
+    from factorywager.system.files.private import make_private_directory
+    from factorywager.system.files.writing import write_atomically
 
     with suppress(FactoryWagerError):
         make_private_directory(os.path.dirname(path))

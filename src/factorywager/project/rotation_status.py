@@ -6,14 +6,16 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..flow import Flow
-from ..model import Info, Ref
-from ..records.addon_journals import load_journal_kind
-from ..records.reader import JournalReader
+from factorywager.flow import Flow
+from factorywager.model import Info, Ref
+from factorywager.records.addon_journals import load_journal_kind
+from factorywager.records.reader import JournalReader
+
 from .manifest.policy import DueDate, compute_due_date
 
 if TYPE_CHECKING:
-    from ..operations import Operations
+    from factorywager.operations import Operations
+
     from .manifest.compiled import Declaration
     from .resolver import Resolver
 

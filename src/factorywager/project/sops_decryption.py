@@ -7,16 +7,17 @@ import os
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..errors import AuthenticationError, CorruptError, FactoryWagerError, PlatformError, UnavailableError
-from ..formats import registry, sops
-from ..formats.found import FoundValue
-from ..formats.names import redact_keys
-from ..formats.recognition import detect_format
-from ..model.shell import quote_argument
-from ..system.user_programs import is_installed, run_user_program
+from factorywager.errors import AuthenticationError, CorruptError, FactoryWagerError, PlatformError, UnavailableError
+from factorywager.formats import registry, sops
+from factorywager.formats.found import FoundValue
+from factorywager.formats.names import redact_keys
+from factorywager.formats.recognition import detect_format
+from factorywager.model.shell import quote_argument
+from factorywager.system.user_programs import is_installed, run_user_program
 
 if TYPE_CHECKING:
-    from ..flow import Flow
+    from factorywager.flow import Flow
+
     from .value_files import ValueFile
 
 # sops's exit statuses (cmd/sops/codes/codes.go)

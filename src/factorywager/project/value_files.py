@@ -7,17 +7,17 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..errors import CorruptError, NotFoundError
-from ..flow import Deadline, Flow, Work
-from ..formats import registry, sops
-from ..formats.found import FoundValue
-from ..model import Secret
-from ..model.paths import identify_path
-from ..system.files.descriptor import FileErrors
-from ..system.files.reading import STDIN, FileKind, describe_path, read_user_file, read_user_file_flow
+from factorywager.errors import CorruptError, NotFoundError
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.formats import registry, sops
+from factorywager.formats.found import FoundValue
+from factorywager.model import Secret
+from factorywager.model.paths import identify_path
+from factorywager.system.files.descriptor import FileErrors
+from factorywager.system.files.reading import STDIN, FileKind, describe_path, read_user_file, read_user_file_flow
 
 if TYPE_CHECKING:
-    from ..formats.found import Format
+    from factorywager.formats.found import Format
 
 MAX_FILE_BYTES: Final = 16 << 20  # bytes; a longer file is not one of credentials
 
@@ -109,7 +109,7 @@ def read_value_file(
             title, path, kind, raw, (yield from read_keepass(raw, title, typed_password, Deadline(deadline.seconds)))
         )
     if format_name == "dotenv" and path is not None and not strict:
-        from ..formats import dotenv
+        from factorywager.formats import dotenv
 
         return ValueFile(title, path, kind, raw, dotenv.read(raw, title, os.environ, lenient=True))
     values = kind.read(raw, title, os.environ)
@@ -119,13 +119,15 @@ def read_value_file(
 
 
 def _detect_format(raw: bytes, title: str) -> Format:
-    from ..formats.recognition import detect_format  # `check` and `status` know their formats, and need not load it
+    from factorywager.formats.recognition import (
+        detect_format,  # `check` and `status` know their formats, and need not load it
+    )
 
     return detect_format(raw, title)
 
 
 def _is_keepass_database(raw: bytes) -> bool:
-    from ..formats.password_managers.keepass import is_database
+    from factorywager.formats.password_managers.keepass import is_database
 
     return is_database(raw)
 
@@ -155,7 +157,7 @@ def read_environment_values() -> ValueFile:
     """The variables of this process."""
     variables: Mapping[str, str] = os.environ
     if sys.platform == "win32":
-        from ..system.windows_environment import restore_case
+        from factorywager.system.windows_environment import restore_case
 
         variables = restore_case(variables)
     return ValueFile(None, None, None, b"", [FoundValue(key, value) for key, value in variables.items()])

@@ -9,7 +9,7 @@ import os
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final
 
-from ..model.home import default_vault_directory
+from factorywager.model.home import default_vault_directory
 
 if TYPE_CHECKING:
     from .reader import JournalKind

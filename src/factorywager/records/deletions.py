@@ -10,10 +10,10 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
 
-from ..errors import StoreError
-from ..model import Ref
-from ..model.home import records_directory
-from ..system.files.private import create_private, make_private_directory, try_remove
+from factorywager.errors import StoreError
+from factorywager.model import Ref
+from factorywager.model.home import records_directory
+from factorywager.system.files.private import create_private, make_private_directory, try_remove
 
 RECORDS_DIRECTORY: Final = "backups"
 

@@ -10,7 +10,7 @@ import hmac
 import os
 from typing import Final
 
-from ..model import Secret
+from factorywager.model import Secret
 
 # Hexadecimal digits that people see.  64 bits: among a million values two share a fingerprint with a probability of
 # 3e-8, and a fingerprint that leaks reveals nothing without the key.

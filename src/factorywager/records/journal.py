@@ -12,10 +12,10 @@ from collections.abc import Callable, Mapping, Sequence
 from enum import StrEnum
 from typing import Any, Final, Generic, NamedTuple, TypeVar
 
-from ..model import Ref, Secret
-from ..model.home import user_home
-from ..model.paths import identify_path, respell_path
-from ..model.stored_format import StoredFormat
+from factorywager.model import Ref, Secret
+from factorywager.model.home import user_home
+from factorywager.model.paths import identify_path, respell_path
+from factorywager.model.stored_format import StoredFormat
 
 Item = TypeVar("Item")
 

@@ -16,10 +16,11 @@ import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, Generic, NamedTuple, TypeVar
 
-from ..flow import Flow
-from ..model import Ref, Secret
-from ..model.ref import SCAN_SERVICE
-from ..model.stored_format import StoredFormat
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import SCAN_SERVICE
+from factorywager.model.stored_format import StoredFormat
+
 from .fingerprints import Fingerprints, new_key
 
 if TYPE_CHECKING:

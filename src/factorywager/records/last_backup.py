@@ -6,8 +6,9 @@ import os
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from ..errors import UnavailableError
-from ..model.home import records_directory
+from factorywager.errors import UnavailableError
+from factorywager.model.home import records_directory
+
 from .deletions import RECORDS_DIRECTORY
 
 _DAY: Final = timedelta(days=1)

@@ -17,15 +17,15 @@ from hashlib import blake2b
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
-from ..errors import CorruptError
-from ..flow import Deadline, Flow
-from ..model import Ref
-from ..model.home import records_directory
-from ..model.stored_format import StoredFormat
-from ..system.files.lock import FileLock, acquire
-from ..system.files.private import make_private_directory, remove
-from ..system.files.reading import read_trusted_file
-from ..system.files.writing import write_atomically
+from factorywager.errors import CorruptError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Ref
+from factorywager.model.home import records_directory
+from factorywager.model.stored_format import StoredFormat
+from factorywager.system.files.lock import FileLock, acquire
+from factorywager.system.files.private import make_private_directory, remove
+from factorywager.system.files.reading import read_trusted_file
+from factorywager.system.files.writing import write_atomically
 
 FORMAT: Final = StoredFormat("the push record", 1)
 UNKNOWN: Final = ""  # a fingerprint that matches no value

@@ -17,15 +17,16 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Protocol
 
-from ..errors import ArgumentValueError, CorruptError
-from ..flow import Flow, Work
-from ..model import Ref, Secret
-from ..model.home import records_directory
-from ..model.partial_values import PartialValues
-from ..model.secret import is_protected
-from ..model.stored_format import StoredFormat
-from ..stores.vault.translate import VAULT_FILE_ERRORS
-from ..system.files import lock
+from factorywager.errors import ArgumentValueError, CorruptError
+from factorywager.flow import Flow, Work
+from factorywager.model import Ref, Secret
+from factorywager.model.home import records_directory
+from factorywager.model.partial_values import PartialValues
+from factorywager.model.secret import is_protected
+from factorywager.model.stored_format import StoredFormat
+from factorywager.stores.vault.translate import VAULT_FILE_ERRORS
+from factorywager.system.files import lock
+
 from .fingerprints import Fingerprints
 from .journal import (
     FINGERPRINT_KEY_REF,
@@ -54,10 +55,11 @@ from .vaults import (
 )
 
 if TYPE_CHECKING:
-    from ..model import Info
-    from ..stores.store import Store, Terms
-    from ..stores.vault.store import VaultStore
-    from ..system.files.lock import FileLock
+    from factorywager.model import Info
+    from factorywager.stores.store import Store, Terms
+    from factorywager.stores.vault.store import VaultStore
+    from factorywager.system.files.lock import FileLock
+
     from .store_access import StoreAccess
     from .writer import JournalWriter
 
@@ -347,7 +349,7 @@ def open_persistent_journals(operations: StoreAccess, kind: JournalKind[Item]) -
     Raises:
         ArgumentValueError: the store's entries end with this process.
     """
-    from ..stores.abilities import Lasting
+    from factorywager.stores.abilities import Lasting
 
     store = yield from operations.serving(operations.terms())
     if not (isinstance(store, Lasting) and store.lasting):

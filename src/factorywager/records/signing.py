@@ -8,12 +8,13 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ..errors import CorruptError, NotFoundError
-from ..flow import Deadline, Flow
-from ..model import Ref, Secret
-from ..model.ref import SCAN_SERVICE
-from ..system.files.descriptor import FileErrors
-from ..system.files.reading import FileKind, describe_path, read_user_file_flow
+from factorywager.errors import CorruptError, NotFoundError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import SCAN_SERVICE
+from factorywager.system.files.descriptor import FileErrors
+from factorywager.system.files.reading import FileKind, describe_path, read_user_file_flow
+
 from .keys import StoreKey
 
 if TYPE_CHECKING:

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Protocol
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-    from ..flow import Flow
-    from ..model import Ref, Secret
-    from ..stores.store import Options, Store, Terms
+    from factorywager.flow import Flow
+    from factorywager.model import Ref, Secret
+    from factorywager.stores.store import Options, Store, Terms
 
 
 class StoreAccess(Protocol):

@@ -11,10 +11,10 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from ..matching.masked_forms import list_masked_forms
-from ..matching.masker import Masker, PurePythonFinder
-from ..model import Ref
-from ..model.ref import HELPERS_SERVICE
+from factorywager.matching.masked_forms import list_masked_forms
+from factorywager.matching.masker import Masker, PurePythonFinder
+from factorywager.model import Ref
+from factorywager.model.ref import HELPERS_SERVICE
 
 MIN_SEARCH_LENGTH: Final = 6  # bytes; a shorter value occurs in unrelated files
 

@@ -13,24 +13,25 @@ from glob import escape, glob
 from itertools import chain, count
 from typing import TYPE_CHECKING, TypeVar
 
-from ..errors import AuthenticationError, CorruptError, NotFoundError, StoreError
-from ..flow import Flow, Work
-from ..model import Ref, Secret
-from ..model.home import default_vault_directory, records_directory
-from ..model.ref import VAULT_KEYS_SERVICE
-from ..model.settings import Settings
-from ..stores.provider import is_system_keyring
-from ..stores.store import LostValueError
-from ..stores.vault.access import ReopenNeeded
-from ..stores.vault.home import CurrentHeader, VaultDirectory
-from ..stores.vault.store import VaultStore
-from ..stores.vault.translate import VAULT_FILE_ERRORS
-from ..stores.vault.wire import Mode
-from ..system.files.private import check_can_make_directory, make_private_directory
+from factorywager.errors import AuthenticationError, CorruptError, NotFoundError, StoreError
+from factorywager.flow import Flow, Work
+from factorywager.model import Ref, Secret
+from factorywager.model.home import default_vault_directory, records_directory
+from factorywager.model.ref import VAULT_KEYS_SERVICE
+from factorywager.model.settings import Settings
+from factorywager.stores.provider import is_system_keyring
+from factorywager.stores.store import LostValueError
+from factorywager.stores.vault.access import ReopenNeeded
+from factorywager.stores.vault.home import CurrentHeader, VaultDirectory
+from factorywager.stores.vault.store import VaultStore
+from factorywager.stores.vault.translate import VAULT_FILE_ERRORS
+from factorywager.stores.vault.wire import Mode
+from factorywager.system.files.private import check_can_make_directory, make_private_directory
 
 if TYPE_CHECKING:
-    from ..stores.store import Options, Store, Terms
-    from ..stores.vault.entries import VaultEntries
+    from factorywager.stores.store import Options, Store, Terms
+    from factorywager.stores.vault.entries import VaultEntries
+
     from .store_access import StoreAccess
 
 T = TypeVar("T")

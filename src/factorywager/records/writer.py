@@ -6,11 +6,12 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, Generic
 
-from ..flow import Flow
-from ..flow.abandoned_calls import run_after_abandoned_calls
-from ..model import Ref, Secret
-from ..stores.store import Options
-from ..stores.vault.wire import Mode
+from factorywager.flow import Flow
+from factorywager.flow.abandoned_calls import run_after_abandoned_calls
+from factorywager.model import Ref, Secret
+from factorywager.stores.store import Options
+from factorywager.stores.vault.wire import Mode
+
 from .fingerprints import Fingerprints
 from .journal import (
     FINGERPRINT_KEY_REF,
@@ -31,7 +32,8 @@ from .journal import (
 )
 
 if TYPE_CHECKING:
-    from ..system.files.lock import FileLock
+    from factorywager.system.files.lock import FileLock
+
     from .reader import JournalReader
 
 UNDO_SECONDS: Final = 30 * 86_400  # seconds for which a run can be undone

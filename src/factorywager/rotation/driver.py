@@ -1,5 +1,5 @@
 """The interface of a rotation driver."""
 
-from ..addons.rotation.driver import Checking, Driver, Facts, Means
+from factorywager.addons.rotation.driver import Checking, Driver, Facts, Means
 
 __all__ = ["Checking", "Driver", "Facts", "Means"]

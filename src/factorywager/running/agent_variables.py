@@ -16,9 +16,9 @@ import zlib
 from collections.abc import Collection, Mapping
 from typing import Final
 
-from ..errors import CorruptError
-from ..model.settings import BROKER_ENV, WITHHELD_VARIABLE
-from ..system.proc_stat import read_proc_stat
+from factorywager.errors import CorruptError
+from factorywager.model.settings import BROKER_ENV, WITHHELD_VARIABLE
+from factorywager.system.proc_stat import read_proc_stat
 
 _MAX_VALUE_BYTES: Final = 2048  # bytes; Windows limits a variable to 32,767 characters
 
@@ -47,8 +47,8 @@ def restore_variables(agent: Mapping[str, str]) -> list[str]:
     Raises:
         CorruptError: `BROKER_ENV` was not set by `fw agent run`.
     """
-    from ..model.agent_variables import FORWARDED_VARIABLES, is_store_variable
-    from ..system.bus.address import find_user_runtime_dir
+    from factorywager.model.agent_variables import FORWARDED_VARIABLES, is_store_variable
+    from factorywager.system.bus.address import find_user_runtime_dir
 
     # Agents pass HOME on unchanged. If ours is another, the caller has chosen a separate environment.
     if "HOME" in agent and "HOME" in os.environ and agent["HOME"] != os.environ["HOME"]:

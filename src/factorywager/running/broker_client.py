@@ -13,11 +13,11 @@ import os
 from collections.abc import Mapping
 from typing import Final
 
-from ..detection.login import strip_login
-from ..errors import AccessDeniedError, PlatformError
-from ..flow import Deadline, Flow
-from ..model.settings import BROKER
-from ..system.http_network import matches_no_proxy, parse_proxy_url
+from factorywager.detection.login import strip_login
+from factorywager.errors import AccessDeniedError, PlatformError
+from factorywager.flow import Deadline, Flow
+from factorywager.model.settings import BROKER
+from factorywager.system.http_network import matches_no_proxy, parse_proxy_url
 
 BROKER_HOST: Final = "broker.invalid"  # which nobody else can have (RFC 6761, 6.4)
 OUTSIDE_BROKER_HINT: Final = "run it in another terminal, outside `fw agent run`"
@@ -39,7 +39,7 @@ def request_placeholder(
         AccessDeniedError: the tool's requests to this place do not pass the broker.
         StoreError: the broker did not answer.
     """
-    from ..system.http import HttpClient, HttpRequest  # the broker needs none of it
+    from factorywager.system.http import HttpClient, HttpRequest  # the broker needs none of it
 
     server = parse_server(place)
     host, _, port = server.partition(":")

@@ -8,7 +8,7 @@ from base64 import b64encode
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from ..errors import UnavailableError
+from factorywager.errors import UnavailableError
 
 STATUS_TARGET: Final = "status.broker.invalid:443"  # no server can have this name (RFC 6761, 6.4)
 

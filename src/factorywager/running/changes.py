@@ -9,22 +9,22 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Any, Final
 
-from ..cli import registry
-from ..cli.output import STDOUT, describe_error
-from ..cli.project import current
-from ..errors import AccessDeniedError, ArgumentValueError, FactoryWagerError, NotFoundError
-from ..model.home import start_hooks_directory
-from ..model.settings import BROKER, BROKER_ENV, DELIVERED_VARIABLE, PREFIX, is_behind_broker
-from ..project.dotenv.preload import PRELOAD, build_node_options
-from ..project.nested_runs.delivery_record import (
+from factorywager.cli import registry
+from factorywager.cli.output import STDOUT, describe_error
+from factorywager.cli.project import current
+from factorywager.errors import AccessDeniedError, ArgumentValueError, FactoryWagerError, NotFoundError
+from factorywager.model.home import start_hooks_directory
+from factorywager.model.settings import BROKER, BROKER_ENV, DELIVERED_VARIABLE, PREFIX, is_behind_broker
+from factorywager.project.dotenv.preload import PRELOAD, build_node_options
+from factorywager.project.nested_runs.delivery_record import (
     KIND_EXPECTED,
     KIND_SETTING,
     describe_choice,
     encode_delivery_record,
     read_delivery_record,
 )
-from ..project.start_hooks.checkouts import is_own_project
-from ..project.start_hooks.switches import (
+from factorywager.project.start_hooks.checkouts import is_own_project
+from factorywager.project.start_hooks.switches import (
     CARRIED,
     LOADED,
     MARK,
@@ -35,7 +35,8 @@ from ..project.start_hooks.switches import (
     is_node_hook_on,
     list_loaded,
 )
-from ..system.proc_stat import read_proc_stat
+from factorywager.system.proc_stat import read_proc_stat
+
 from .empty_variables import describe_script_readers
 from .environment import read_own_environment, respell_names
 from .plan import build_plan
@@ -43,7 +44,8 @@ from .plan import build_plan
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
-    from ..cli.session import Session
+    from factorywager.cli.session import Session
+
     from .plan import RunPlan
     from .resources import RunResources
 

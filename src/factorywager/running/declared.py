@@ -6,19 +6,20 @@ import os
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ..errors import ArgumentValueError, ConflictError, FallbackWarning, warn
-from ..flow import Flow
-from ..model.named_tuple import NamedTuple
-from ..project.delivery import explain_withheld, list_deliverable, list_withheld
-from ..project.manifest.conversion import get_required_newline
-from ..project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from factorywager.errors import ArgumentValueError, ConflictError, FallbackWarning, warn
+from factorywager.flow import Flow
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.project.delivery import explain_withheld, list_deliverable, list_withheld
+from factorywager.project.manifest.conversion import get_required_newline
+from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
+
 from .environment import encode_name
 
 if TYPE_CHECKING:
-    from ..project.dotenv.delivery.delivery import DotenvDelivery
-    from ..project.dotenv.request import DeliveryRequest
-    from ..project.manifest.compiled import DeliveryFile, Manifest
-    from ..project.resolver import Resolver
+    from factorywager.project.dotenv.delivery.delivery import DotenvDelivery
+    from factorywager.project.dotenv.request import DeliveryRequest
+    from factorywager.project.manifest.compiled import DeliveryFile, Manifest
+    from factorywager.project.resolver import Resolver
 
 
 class DeclaredValues(NamedTuple):
@@ -193,10 +194,10 @@ def resolve_declared(
 
 def _begin_delivery(resolver: Resolver, request: DeliveryRequest, *, is_for_hook: bool) -> DotenvDelivery:
     if is_for_hook:
-        from ..project.dotenv.delivery.hook_delivery import StartHookDelivery
+        from factorywager.project.dotenv.delivery.hook_delivery import StartHookDelivery
 
         return StartHookDelivery(resolver, request)
-    from ..project.dotenv.delivery.delivery import DotenvDelivery
+    from factorywager.project.dotenv.delivery.delivery import DotenvDelivery
 
     return DotenvDelivery(resolver, request)
 

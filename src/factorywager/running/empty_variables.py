@@ -5,16 +5,16 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ..model.plurals import join_first
-from ..model.settings import DELIVERED_VARIABLE
-from ..project.dotenv.values import MAKEFILE, find_who_emptied, is_in_environment, name_script_reader
-from ..project.start_hooks.switches import list_loaded
+from factorywager.model.plurals import join_first
+from factorywager.model.settings import DELIVERED_VARIABLE
+from factorywager.project.dotenv.values import MAKEFILE, find_who_emptied, is_in_environment, name_script_reader
+from factorywager.project.start_hooks.switches import list_loaded
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
 
-    from ..project.dotenv.layout import DotenvLayout
-    from ..project.resolver import Resolver
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.resolver import Resolver
 
 # uv and the editors read a dotenv file too, but build nothing from it. These show that one has started the program.
 _READER_VARIABLES: Final = ("UV_ENV_FILE", "VSCODE_PID", "PYCHARM_HOSTED")

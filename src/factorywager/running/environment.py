@@ -12,7 +12,7 @@ import sys
 from collections.abc import Collection, Mapping
 from typing import Final
 
-from ..model.settings import BROKER, BROKER_ENV, PREFIX, SETTINGS, WITHHELD_VARIABLE
+from factorywager.model.settings import BROKER, BROKER_ENV, PREFIX, SETTINGS, WITHHELD_VARIABLE
 
 # Variables that programs need to run at all, and others that reveal no secret (POSIX, 8.3; the XDG base directories).
 _BASIC_VARIABLES: Final = frozenset(
@@ -76,7 +76,7 @@ def encode_name(name: str) -> bytes:
 def respell_names(variables: dict[bytes, bytes], spellings: Collection[str]) -> dict[bytes, bytes]:
     """The variables as a program gets them: on Windows, spelled as in ``spellings`` or else in our own environment."""
     if sys.platform == "win32":
-        from ..system.windows_environment import restore_case
+        from factorywager.system.windows_environment import restore_case
 
         names = restore_case({os.fsdecode(name): os.fsdecode(name) for name in variables}, spellings)
         return {os.fsencode(name): variables[os.fsencode(key)] for name, key in names.items()}
@@ -159,6 +159,6 @@ def _decompress_stash(stash: bytes) -> bytes | None:
 
 def looks_secret(name: bytes, value: bytes) -> bool:
     """Whether a variable looks as if its value were a secret."""
-    from ..formats.classification import find_suspicion
+    from factorywager.formats.classification import find_suspicion
 
     return find_suspicion(name.decode(errors="replace"), value.decode(errors="replace")) is not None

@@ -5,10 +5,11 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ..project.nested_runs.delivery_record import KIND_EXPLICIT, KIND_SETTING
+from factorywager.project.nested_runs.delivery_record import KIND_EXPLICIT, KIND_SETTING
 
 if TYPE_CHECKING:
-    from ..project.resolver import Resolver
+    from factorywager.project.resolver import Resolver
+
     from .selection import VariableSelection
 
 

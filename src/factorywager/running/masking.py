@@ -10,10 +10,11 @@ from contextlib import suppress
 from importlib.util import find_spec
 from typing import Any, Final
 
-from ..errors import UnavailableError
-from ..matching.anchors import SearchPattern
-from ..matching.masked_forms import MIN_MASKED_LENGTH, MaskedForm, list_masked_forms
-from ..matching.masker import Masker, PatternFinder, PurePythonFinder, format_mask
+from factorywager.errors import UnavailableError
+from factorywager.matching.anchors import SearchPattern
+from factorywager.matching.masked_forms import MIN_MASKED_LENGTH, MaskedForm, list_masked_forms
+from factorywager.matching.masker import Masker, PatternFinder, PurePythonFinder, format_mask
+
 from .child_environment import ChildEnvironment
 from .environment import looks_secret, respell_names
 
@@ -74,7 +75,7 @@ def list_forms(values: Mapping[str, bytes]) -> list[MaskedForm]:
     """The forms to mask; on Windows also in the legacy encodings that cmd.exe and Python, say, use for pipes."""
     forms = [*list_masked_forms(values)]
     if sys.platform == "win32":
-        from ..system.supervision.windows_streams import encode_in_code_pages
+        from factorywager.system.supervision.windows_streams import encode_in_code_pages
 
         for name, value in values.items():
             for encoded in encode_in_code_pages(value):
@@ -119,7 +120,7 @@ class MaskEngine:
     __slots__ = ("_database", "_found", "_note")
 
     def __init__(self, patterns: Sequence[SearchPattern]) -> None:
-        from ..matching.vectorscan import compile_patterns
+        from factorywager.matching.vectorscan import compile_patterns
 
         fillers = [_make_filler(number) for number in range(_MIN_PATTERNS - len(patterns))]
         expressions = [pattern.expression for pattern in (*patterns, *fillers)]

@@ -10,12 +10,12 @@ import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
-from ..cli.output import is_new_notice
-from ..cli.project import current
-from ..errors import FactoryWagerError
-from ..model.home import shorten_path
-from ..model.settings import is_behind_broker
-from ..project.start_hooks.switches import (
+from factorywager.cli.output import is_new_notice
+from factorywager.cli.project import current
+from factorywager.errors import FactoryWagerError
+from factorywager.model.home import shorten_path
+from factorywager.model.settings import is_behind_broker
+from factorywager.project.start_hooks.switches import (
     MARK,
     OFF,
     format_node_option,
@@ -25,7 +25,8 @@ from ..project.start_hooks.switches import (
 )
 
 if TYPE_CHECKING:
-    from ..cli.session import Session
+    from factorywager.cli.session import Session
+
     from .exports.hooks import NodeOptionsCode
 
 NAME: Final = "NODE_OPTIONS"
@@ -48,7 +49,7 @@ def remove_start_hook(environment: Mapping[str, str]) -> dict[str, str]:
 
 def remove_preload(variables: dict[str, str]) -> None:
     """Take the option of `fw allow --shell` out of a value that the user has edited, and that is not restored."""
-    from ..project.dotenv.preload import build_node_options
+    from factorywager.project.dotenv.preload import build_node_options
 
     option = build_node_options({})
     if option in variables.get(NAME, ""):
@@ -64,8 +65,8 @@ def format_addition(session: Session, code: NodeOptionsCode, notes: list[str]) -
     """Return the code that adds the option inside a checkout, and makes the shell notice a change of the variable."""
     if not is_node_hook_on() or os.environ.get(MARK) == OFF or is_behind_broker():
         return ""
-    from ..project.location import get_current_directory
-    from ..project.start_hooks.checkouts import is_in_own_checkout
+    from factorywager.project.location import get_current_directory
+    from factorywager.project.start_hooks.checkouts import is_in_own_checkout
 
     try:
         if is_in_own_checkout(get_current_directory()):
@@ -79,7 +80,7 @@ def format_addition(session: Session, code: NodeOptionsCode, notes: list[str]) -
 
 def _mention_setup(session: Session) -> None:
     """Say once for each Node project that its checkout is not on record."""
-    from ..project.start_hooks.node_hook import has_node_package
+    from factorywager.project.start_hooks.node_hook import has_node_package
 
     try:
         project = current.project(session)

@@ -17,21 +17,22 @@ from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ..errors import AccessDeniedError, BestPracticeWarning, DeadlineError, PlatformError, warn
-from ..flow import Deadline, Flow
-from ..model.home import user_home
-from ..model.paths import get_unresolved_directory
-from ..model.ref import HELPERS_SERVICE
-from ..model.reference import parse
-from ..system.files.exchange import read_if_exists
-from ..system.files.reading import FileKind
-from ..system.processes import Command, RunProcess, find_program
+from factorywager.errors import AccessDeniedError, BestPracticeWarning, DeadlineError, PlatformError, warn
+from factorywager.flow import Deadline, Flow
+from factorywager.model.home import user_home
+from factorywager.model.paths import get_unresolved_directory
+from factorywager.model.ref import HELPERS_SERVICE
+from factorywager.model.reference import parse
+from factorywager.system.files.exchange import read_if_exists
+from factorywager.system.files.reading import FileKind
+from factorywager.system.processes import Command, RunProcess, find_program
+
 from .child_environment import ChildEnvironment
 from .npm_files import list_missing_variables, list_npm_files
 
 if TYPE_CHECKING:
-    from ..operations import Operations
-    from ..system.supervision.files import MemoryFiles
+    from factorywager.operations import Operations
+    from factorywager.system.supervision.files import MemoryFiles
 
 _NPMRC_FILE: Final = FileKind("an npm configuration file", 1 << 20)
 _SETTING_PREFIX: Final = b"npm_config_"
@@ -155,7 +156,7 @@ def _find_global_path(program: str, prepared: ChildEnvironment) -> Flow[str | No
 
 
 def _format_lines(logins: Mapping[bytes, bytes]) -> Iterable[str]:
-    from ..formats.tool_files.npmrc import quote_npmrc_value
+    from factorywager.formats.tool_files.npmrc import quote_npmrc_value
 
     for name, value in logins.items():
         yield f"{name.removeprefix(_SETTING_PREFIX).decode()}={quote_npmrc_value(value.decode())}\n"
@@ -170,7 +171,7 @@ def serve_global_npmrc(
         files: the in-memory files of a previous call, in which the file is replaced.
         inherited: whether this process becomes npm.
     """
-    from ..system.supervision.files import MemoryFiles
+    from factorywager.system.supervision.files import MemoryFiles
 
     with suppress(PlatformError):  # else it keeps the variables
         files = files or MemoryFiles(inherited=inherited)

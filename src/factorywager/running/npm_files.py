@@ -6,8 +6,8 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from ..model.home import config_directory
-from ..model.reference import SCHEME
+from factorywager.model.home import config_directory
+from factorywager.model.reference import SCHEME
 
 LOGIN_LINE: Final = re.compile(
     r"^([ \t]*//(\S+?)/?:(_authToken|_auth|_password)[ \t]*=[ \t]*)(\S.*?)([ \t\r]*)$", re.MULTILINE

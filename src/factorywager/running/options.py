@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from ..cli.intent import Intent
-from ..cli.options import ScopedOptions, command, flag, option, repeated
-from ..errors import ArgumentValueError
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import ScopedOptions, command, flag, option, repeated
+from factorywager.errors import ArgumentValueError
 
 # Each mode lists the fields that it accepts, so that a new option is an error there until it is added.
 # `reject_other_options` also accepts the common options; the sandbox accepts only some of those.

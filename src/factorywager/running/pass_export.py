@@ -7,16 +7,16 @@ import re
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
-from ..errors import NotFoundError, PlatformError
-from ..flow import Flow
-from ..model import Ref, Secret
-from ..model.home import user_home
-from ..stores.command.config import StoreCommands
-from ..stores.command.store import CommandStore
-from ..stores.store import PLAIN
+from factorywager.errors import NotFoundError, PlatformError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.home import user_home
+from factorywager.stores.command.config import StoreCommands
+from factorywager.stores.command.store import CommandStore
+from factorywager.stores.store import PLAIN
 
 if TYPE_CHECKING:
-    from ..stores.store import Terms
+    from factorywager.stores.store import Terms
 
 _COMMANDS: Final = StoreCommands(
     get=["pass", "show", "{entry}"],

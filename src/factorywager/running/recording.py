@@ -5,22 +5,24 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ..model.reference import SCHEME
-from ..model.settings import DELIVERED_VARIABLE, HOOK_STATE
-from ..project.nested_runs.delivery_record import (
+from factorywager.model.reference import SCHEME
+from factorywager.model.settings import DELIVERED_VARIABLE, HOOK_STATE
+from factorywager.project.nested_runs.delivery_record import (
     EXTENDED_VARIABLES,
     KIND_DECLARED,
     KIND_EXPLICIT,
     KIND_SETTING,
     VariableOrigin,
 )
+
 from .environment import encode_name, read_own_environment
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
-    from ..model.settings import Settings
-    from ..project.project import Project
+    from factorywager.model.settings import Settings
+    from factorywager.project.project import Project
+
     from .child_environment import ChildEnvironment
     from .declared import DeclaredValues
 
@@ -33,7 +35,7 @@ class OriginTracker:
         self._declared = declared
         self._inherited = None
         if DELIVERED_VARIABLE in os.environ or HOOK_STATE in os.environ:
-            from ..project.nested_runs.inheritance import InheritedEnvironment
+            from factorywager.project.nested_runs.inheritance import InheritedEnvironment
 
             self._inherited = InheritedEnvironment(os.environ, project, settings)
 

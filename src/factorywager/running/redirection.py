@@ -7,13 +7,13 @@ import stat
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
-from ..cli.output import STDOUT
-from ..model.paths import format_path
+from factorywager.cli.output import STDOUT
+from factorywager.model.paths import format_path
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from ..project.resolver import Resolver
+    from factorywager.project.resolver import Resolver
 
 
 def stat_redirected_file() -> os.stat_result | None:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from ..errors import ArgumentValueError, CorruptError, FactoryWagerError
-from ..flow import Flow
-from ..model import Secret
-from ..model.reference import MAX_REFERENCE_LENGTH, SCHEME, Reference, is_reference, parse
-from ..operations import Operations
+from factorywager.errors import ArgumentValueError, CorruptError, FactoryWagerError
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.model.reference import MAX_REFERENCE_LENGTH, SCHEME, Reference, is_reference, parse
+from factorywager.operations import Operations
 
 _SCHEME = SCHEME.encode()
 
@@ -53,8 +53,8 @@ def find_unresolved_in_dotenv(parent: Mapping[bytes, bytes]) -> tuple[list[str],
 
     .. versionadded:: 1.4
     """
-    from ..formats.dotenv import find_commented_references, read_values
-    from ..system.files.reading import decode_file_text, read_regular_file
+    from factorywager.formats.dotenv import find_commented_references, read_values
+    from factorywager.system.files.reading import decode_file_text, read_regular_file
 
     try:
         text = read_regular_file(".env", 1 << 20)
@@ -63,13 +63,13 @@ def find_unresolved_in_dotenv(parent: Mapping[bytes, bytes]) -> tuple[list[str],
         return [], []
     commented = [each.key for each in find_commented_references(text) if each.key not in values]
     if commented:
-        from ..project.folder_services import find_folder_service
-        from ..project.location import get_current_directory
+        from factorywager.project.folder_services import find_folder_service
+        from factorywager.project.location import get_current_directory
 
         if find_folder_service(get_current_directory(), above=False) is None:  # a person has made the comments
             commented = []
     if b"FW_" in text:
-        from ..project.dotenv.syntax.lines import index_lines
+        from factorywager.project.dotenv.syntax.lines import index_lines
 
         commented += [line.name for line in index_lines(decode_file_text(text)).values() if line.form == "reference"]
     referring = [name for name, value in values.items() if is_reference(value)]
@@ -93,7 +93,7 @@ def resolve_references(operations: Operations, wanted: Mapping[bytes, Reference]
     """
     if not wanted:
         return {}
-    from ..project.sources.bulk import build_not_found_error, read_references
+    from factorywager.project.sources.bulk import build_not_found_error, read_references
 
     result = yield from read_references(operations, wanted.values())
     try:

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..model.paths import format_path
-from ..project.delivery import explain_withheld, list_deliverable
-from ..project.dotenv.grouping import VariableWarning
+from factorywager.model.paths import format_path
+from factorywager.project.delivery import explain_withheld, list_deliverable
+from factorywager.project.dotenv.grouping import VariableWarning
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
-    from ..flow import Flow
-    from ..project.outcome import ValueOutcome
-    from ..project.resolver import Resolver
+    from factorywager.flow import Flow
+    from factorywager.project.outcome import ValueOutcome
+    from factorywager.project.resolver import Resolver
 
 
 def collect_blanks(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:
@@ -67,7 +67,7 @@ class VariableSelection:
     def warn_of_doubts(self, names: Iterable[str], *, is_for_program: bool = False) -> None:
         """Add the warnings of `describe_doubts`."""
         if self.resolver.manifest.dotenvs:
-            from ..project.dotenv.checks.doubts import describe_doubts
+            from factorywager.project.dotenv.checks.doubts import describe_doubts
 
             self.warnings += describe_doubts(self.resolver, names, is_for_program=is_for_program)
 
@@ -79,8 +79,8 @@ class VariableSelection:
             self._warn_of_unlisted_files(warn)
         if not self.settings:
             return {}
-        from ..project.dotenv.settings import is_restricted
-        from ..project.dotenv.values import collect_dependencies
+        from factorywager.project.dotenv.settings import is_restricted
+        from factorywager.project.dotenv.values import collect_dependencies
 
         resolver, found = self.resolver, {}
         hidden = resolver.manifest.declarations.keys() - {*self.declared}

@@ -11,9 +11,9 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
 
-from ..model.paths import format_path
-from ..model.settings import BROKER
-from ..system.files.reading import read_regular_file
+from factorywager.model.paths import format_path
+from factorywager.model.settings import BROKER
+from factorywager.system.files.reading import read_regular_file
 
 _OPEN_TIMEOUT: Final = 0.5  # seconds for a reader's open(2) to return; another user's process is never found
 _POLL_INTERVAL: Final = 0.005

@@ -11,7 +11,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from ..errors import ArgumentValueError
+from factorywager.errors import ArgumentValueError
 
 # Codex runs without its shared server if this is set at all, and takes a blank value to mean "run commands locally"
 # (openai/codex: tui/src/daemon_startup.rs, exec-server/src/environment_provider.rs).  Unlike --no-daemon, a variable

@@ -5,10 +5,11 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ..errors import AccessDeniedError, ArgumentValueError, NotFoundError
-from ..model.embedded_references import find_references as list_references
-from ..model.embedded_references import replace_references
-from ..model.settings import PREFIX, is_behind_broker
+from factorywager.errors import AccessDeniedError, ArgumentValueError, NotFoundError
+from factorywager.model.embedded_references import find_references as list_references
+from factorywager.model.embedded_references import replace_references
+from factorywager.model.settings import PREFIX, is_behind_broker
+
 from .child_environment import ChildEnvironment
 from .environment import build_environment, encode_name
 from .plan import CommandInput, RunPlan
@@ -18,8 +19,9 @@ from .references import find_references, resolve_references
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ..cli.session import Session
-    from ..model.reference import Reference
+    from factorywager.cli.session import Session
+    from factorywager.model.reference import Reference
+
     from .resources import RunResources
 
 

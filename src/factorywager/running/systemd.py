@@ -5,9 +5,9 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping
 
-from ..errors import PlatformError
-from ..flow import Deadline
-from ..system.processes import Command, RunProcess, find_program
+from factorywager.errors import PlatformError
+from factorywager.flow import Deadline
+from factorywager.system.processes import Command, RunProcess, find_program
 
 
 def build_drop_in(values: Mapping[str, bytes], deadline: Deadline, environment: Mapping[str, str] = os.environ) -> str:

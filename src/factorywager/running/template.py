@@ -10,9 +10,9 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
-from ..model.filters import FILTER_NAMES, FILTERS, apply_filters, find_unknown_filter
-from ..model.named_tuple import NamedTuple
-from ..model.suggestions import suggest_name
+from factorywager.model.filters import FILTER_NAMES, FILTERS, apply_filters, find_unknown_filter
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.suggestions import suggest_name
 
 _SLOT: Final = re.compile(r"\{\{\{\{|\{\{(.*?)\}\}|\{\{", re.DOTALL)
 _INNER: Final = re.compile(r"\s*(fw://[^\s|{}]+|[A-Za-z_][A-Za-z0-9_]*)\s*((?:\|\s*[a-z0-9]*\s*)*)")

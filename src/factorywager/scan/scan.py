@@ -1,5 +1,5 @@
 """Search for plaintext copies of secrets."""
 
-from ..addons.scan.scan import Scope, scan
+from factorywager.addons.scan.scan import Scope, scan
 
 __all__ = ["Scope", "scan"]

@@ -1,5 +1,5 @@
 """`factorywager.operations`, by its former name."""
 
-from ..operations import Operations
+from factorywager.operations import Operations
 
 __all__ = ["Operations"]

@@ -8,12 +8,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Literal, Protocol, TypeAlias, runtime_checkable
 
-from ..errors import ConflictError, NotFoundError, StoreError
-from ..flow import Flow
-from ..model import Ref, Secret
-from ..model.info import Change, Foreign, Info, Version
-from ..model.named_tuple import NamedTuple
-from ..model.ref import format_ref_arguments
+from factorywager.errors import ConflictError, NotFoundError, StoreError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.info import Change, Foreign, Info, Version
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.ref import format_ref_arguments
+
 from .store import Options, Terms
 
 if TYPE_CHECKING:

@@ -11,9 +11,10 @@ from _weakrefset import WeakSet  # see `flow.forks`
 from collections.abc import Callable
 from typing import Final, Protocol
 
-from ..errors import FactoryWagerError
-from ..flow import Flow
-from ..model.settings import Settings
+from factorywager.errors import FactoryWagerError
+from factorywager.flow import Flow
+from factorywager.model.settings import Settings
+
 from .store import Store, Terms
 
 

@@ -7,7 +7,8 @@ import re
 from contextlib import suppress
 from typing import Final
 
-from ..model.paths import identify_path
+from factorywager.model.paths import identify_path
+
 from .host_environment import detect_host_environments
 
 _MOUNTS: Final = "/proc/self/mounts"  # see fstab(5); `os.path.ismount` misses a bind mount from the same device

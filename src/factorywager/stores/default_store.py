@@ -19,11 +19,12 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, cast
 
-from ..errors import CorruptError, FactoryWagerError, FallbackWarning, UnavailableError, warn
-from ..flow import Flow, Lock, blocking, forks
-from ..model.home import default_vault_directory, shorten_path, vault_directory_without_env
-from ..model.named_tuple import NamedTuple
-from ..model.settings import Settings
+from factorywager.errors import CorruptError, FactoryWagerError, FallbackWarning, UnavailableError, warn
+from factorywager.flow import Flow, Lock, blocking, forks
+from factorywager.model.home import default_vault_directory, shorten_path, vault_directory_without_env
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.settings import Settings
+
 from .provider import find_keyring_name, is_system_keyring
 from .store import Store, Terms
 
@@ -165,7 +166,7 @@ def locate_default_store_file(settings: Settings) -> str:
 
 def format_default_command(store: str, settings: Settings) -> str:
     """Return the shell command that changes the default store."""
-    from ..model.shell import quote_argument
+    from factorywager.model.shell import quote_argument
 
     return f"echo {store} > {quote_argument(locate_default_store_file(settings))}"
 
@@ -201,7 +202,7 @@ def _is_final(record: str | None) -> bool:
 def _lacks_bus_variables() -> bool:
     if sys.platform != "linux":
         return False
-    from ..system.bus.address import find_user_runtime_dir
+    from factorywager.system.bus.address import find_user_runtime_dir
 
     return find_user_runtime_dir() is not None
 
@@ -244,7 +245,7 @@ def _read_record(settings: Settings) -> str | None:
         return None
     if word in ("", VAULT, _FALLBACK, _BOTH, find_keyring_name()):
         return word or None
-    from ..model.stored_format import StoredFormat
+    from factorywager.model.stored_format import StoredFormat
 
     if (number := word.partition(":")[0]).isdecimal():
         StoredFormat(path, 1).check_version(number)
@@ -256,8 +257,8 @@ def _read_record(settings: Settings) -> str | None:
 
 def _write_record(home: str, record: str) -> None:
     """Write the record, unless another process or the user has just written a final one."""
-    from ..system.files.private import check_can_make_directory, make_private_directory, try_remove
-    from ..system.files.writing import create_atomically
+    from factorywager.system.files.private import check_can_make_directory, make_private_directory, try_remove
+    from factorywager.system.files.writing import create_atomically
 
     if not is_default_remembered(Settings({"flag": {"home": home}})):
         check_can_make_directory(home)  # first: an attempt to write would make the daemon give up on every command
@@ -268,8 +269,8 @@ def _write_record(home: str, record: str) -> None:
 
 def _write_records_for_bare_env(keyring: str) -> None:
     """Let a process with only HOME and PATH, which lacks FACTORYWAGER_HOME and XDG_DATA_HOME, find the keyring too."""
-    from ..system.bus.address import USER_BUS_MARK, needs_user_bus_mark
-    from ..system.files.writing import create_atomically
+    from factorywager.system.bus.address import USER_BUS_MARK, needs_user_bus_mark
+    from factorywager.system.files.writing import create_atomically
 
     home = vault_directory_without_env()
     if not _has_vault(Settings({"flag": {"home": home}})):

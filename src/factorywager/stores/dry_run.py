@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Protocol, cast, runtime_checkable
 
-from ..errors import ConflictError, CorruptError
-from ..flow import Flow
-from ..model import Foreign, Ref, Secret
+from factorywager.errors import ConflictError, CorruptError
+from factorywager.flow import Flow
+from factorywager.model import Foreign, Ref, Secret
+
 from .abilities import KeepsVersions, KnowsWriters, no_version
 from .limits import check_limits
 from .store import Options, Store, Terms

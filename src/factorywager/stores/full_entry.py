@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeAlias, runtime_checkable
 
-from ..flow import Flow
-from ..model import Ref
+from factorywager.flow import Flow
+from factorywager.model import Ref
+
 from .abilities import Former
 from .store import Terms
 

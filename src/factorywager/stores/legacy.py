@@ -8,8 +8,9 @@ from __future__ import annotations
 from math import isnan
 from typing import Protocol, cast, runtime_checkable
 
-from ..flow import Flow
-from ..model import Ref, Secret, Version
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret, Version
+
 from .abilities import (
     Creates,
     CreatesMany,

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
-from ..errors import TooLongError
+from factorywager.errors import TooLongError
 
 if TYPE_CHECKING:
-    from ..model import Ref, Secret
+    from factorywager.model import Ref, Secret
+
     from .store import Store
 
 

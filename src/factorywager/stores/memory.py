@@ -7,10 +7,11 @@ from collections.abc import Generator, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, TypeAlias
 
-from ..errors import SecretReleasedError
-from ..flow import Flow, NonReentrantMutex, forks
-from ..model import Info, Ref, Secret, Version
-from ..model.named_tuple import NamedTuple
+from factorywager.errors import SecretReleasedError
+from factorywager.flow import Flow, NonReentrantMutex, forks
+from factorywager.model import Info, Ref, Secret, Version
+from factorywager.model.named_tuple import NamedTuple
+
 from .abilities import PreviousVersionRows, Stamp, Stamps, Watch, no_version, revised
 from .snapshots import Snapshot, SnapshotWatch
 from .store import VERSIONS_KEPT, Options, Terms

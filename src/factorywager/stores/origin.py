@@ -8,7 +8,7 @@ from ipaddress import IPv6Address
 from typing import Final
 from urllib.parse import quote, urlsplit
 
-from ..errors import ArgumentValueError
+from factorywager.errors import ArgumentValueError
 
 _HOST: Final = re.compile(r"(?:[A-Za-z0-9](?:[A-Za-z0-9._-]{0,252})|\[[0-9A-Fa-f:.]{2,45}\])(?::[0-9]{0,5})?")
 _THIS_MACHINE: Final = re.compile(r"localhost|127(?:\.(?:1?[0-9]{1,2}|2[0-4][0-9]|25[0-5])){3}|0\.0\.0\.0|::1")

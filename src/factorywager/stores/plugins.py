@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from ..errors import UnavailableError
+from factorywager.errors import UnavailableError
 
 if TYPE_CHECKING:
     from importlib.metadata import EntryPoint

@@ -6,10 +6,10 @@ import os
 from collections.abc import Sequence
 from typing import Final
 
-from ..flow import Deadline, Flow
-from ..model.home import user_home
-from ..model.settings import PREFIX
-from ..system.processes import Command, ProcessResult, RunProcess, find_program
+from factorywager.flow import Deadline, Flow
+from factorywager.model.home import user_home
+from factorywager.model.settings import PREFIX
+from factorywager.system.processes import Command, ProcessResult, RunProcess, find_program
 
 _MAX_OUTPUT_SIZE: Final = 16 << 20  # bytes that a program may print
 _WITHHELD_ENV_PREFIXES: Final = (f"{PREFIX}VAULT_", "LANGUAGE")  # the keys of our own vault are not for other programs

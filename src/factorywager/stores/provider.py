@@ -7,14 +7,16 @@ from collections.abc import Callable
 from importlib import import_module
 from typing import TYPE_CHECKING, Final, Protocol
 
-from ..errors import UnavailableError
+from factorywager.errors import UnavailableError
+
 from .choice import get_isolated_store
 
 if TYPE_CHECKING:
-    from ..formats.age.plugins import PluginIdentity, PluginRecipient
-    from ..model import Secret
-    from ..model.settings import Settings
-    from ..system.age_plugin import AgePlugin
+    from factorywager.formats.age.plugins import PluginIdentity, PluginRecipient
+    from factorywager.model import Secret
+    from factorywager.model.settings import Settings
+    from factorywager.system.age_plugin import AgePlugin
+
     from .credential_manager.store import CredentialManagerStore
     from .keychain.store import KeychainStore
     from .secret_service.store import SecretServiceStore

@@ -12,10 +12,11 @@ from contextlib import suppress
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
-from ..errors import ArgumentValueError, FactoryWagerError, UnavailableError, understood
-from ..model.home import default_vault_directory
-from ..model.ref import describe_store
-from ..model.settings import SOCKET, STORE, Settings, describe_origin
+from factorywager.errors import ArgumentValueError, FactoryWagerError, UnavailableError, understood
+from factorywager.model.home import default_vault_directory
+from factorywager.model.ref import describe_store
+from factorywager.model.settings import SOCKET, STORE, Settings, describe_origin
+
 from .choice import FixedChoice, LazyChoice, StoreChoice, get_isolated_store
 from .provider import (
     AUTO,
@@ -345,7 +346,7 @@ _STORE_ALIASES: Final = {
 
 def _suggest_store(name: str, known: Sequence[str]) -> str:
     """The hint for an unknown store.  It never repeats ``name``, which could be a secret."""
-    from ..model.suggestions import suggest_name
+    from factorywager.model.suggestions import suggest_name
 
     suggestion = _STORE_ALIASES.get(name.lower()) or suggest_name(name, known)
     available = f"stores: {', '.join(known)}"

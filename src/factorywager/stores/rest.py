@@ -7,10 +7,11 @@ from collections.abc import Callable, Iterable, Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple, Protocol, TypeAlias
 
-from ..errors import DeadlineError, PlatformError, StoreError, UnavailableError
-from ..flow import Deadline, Flow
-from ..model import Info, Ref
-from ..system.http import MAX_BODY_SIZE, HttpClient, HttpRequest, HttpResponse
+from factorywager.errors import DeadlineError, PlatformError, StoreError, UnavailableError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Info, Ref
+from factorywager.system.http import MAX_BODY_SIZE, HttpClient, HttpRequest, HttpResponse
+
 from .remote import Throttle, send_with_retries
 from .store import Terms
 

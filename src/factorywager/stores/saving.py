@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from ..flow import Flow
-from ..flow.progress import OnProgress, ignore_progress
+from factorywager.flow import Flow
+from factorywager.flow.progress import OnProgress, ignore_progress
+
 from .store import Store, Terms
 
 

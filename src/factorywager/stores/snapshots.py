@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TypeAlias
 
-from ..errors import UnavailableError
-from ..flow import Flow, Pause
-from ..model import Change, ChangeKind, Ref
+from factorywager.errors import UnavailableError
+from factorywager.flow import Flow, Pause
+from factorywager.model import Change, ChangeKind, Ref
 
 # every entry, and a number that grows whenever it is written
 Snapshot: TypeAlias = dict[Ref, int]

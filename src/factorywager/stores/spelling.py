@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from ..flow import Flow
+    from factorywager.flow import Flow
+
     from .store import Store, Terms
 
 _ROOT_SERVICE: Final = "/"

@@ -15,17 +15,19 @@ from functools import cached_property
 from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, cast
 
-from ..flow import Deadline, Flow
-from ..model import Ref, Secret
-from ..model.ref import DEMO_SERVICE, HELPERS_SERVICE, is_reserved
-from ..model.secret import is_protected
-from ..model.standard_names import SERVICE
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import DEMO_SERVICE, HELPERS_SERVICE, is_reserved
+from factorywager.model.secret import is_protected
+from factorywager.model.standard_names import SERVICE
+
 from .limits import check_limits
 from .store import Options, Store, Terms
 
 if TYPE_CHECKING:
-    from ..errors import StoreError
-    from ..model import Info
+    from factorywager.errors import StoreError
+    from factorywager.model import Info
+
     from .abilities import Diagnosis, Watch
     from .full_entry import FullEntry
     from .snapshots import Snapshot
@@ -105,8 +107,8 @@ class SplitKeyring:
 
     def switch(self, service: str, *, to_vault: bool) -> None:
         """Use the vault or the keyring for a service from now on. Its entries must be there already."""
-        from ..system.files.private import make_private_directory, remove
-        from ..system.files.writing import create_atomically
+        from factorywager.system.files.private import make_private_directory, remove
+        from factorywager.system.files.writing import create_atomically
 
         if to_vault:
             make_private_directory(self.directory)

@@ -16,11 +16,11 @@ from collections.abc import Callable, Mapping, Sequence
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar
 
-from ..errors import ArgumentTypeError, ArgumentValueError, CorruptError
-from ..flow import Deadline, Flow
-from ..model import Ref, Secret
-from ..model.named_tuple import NamedTuple
-from ..model.ref import describe_store
+from factorywager.errors import ArgumentTypeError, ArgumentValueError, CorruptError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.ref import describe_store
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -159,7 +159,7 @@ def check_value(store: Store, value: Secret) -> None:
     .. versionadded:: 1.4
     """
     if getattr(store, "text_only", False):
-        from ..model.utf8 import is_text
+        from factorywager.model.utf8 import is_text
 
         if not is_text(value):
             raise ArgumentValueError(

@@ -12,13 +12,14 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import nullcontext, suppress
 from typing import Final, Protocol
 
-from ..errors import AuthenticationError, LockedError, PlatformError, UnavailableError
-from ..flow import Deadline
-from ..formats.age.file import MAX_HEADER_SIZE, encode_stanza
-from ..formats.age.keys import KEY_BYTES, Stanza, decode_base64
-from ..formats.age.plugins import PluginIdentity, PluginRecipient
-from ..model import Secret
-from ..model.settings import PREFIX
+from factorywager.errors import AuthenticationError, LockedError, PlatformError, UnavailableError
+from factorywager.flow import Deadline
+from factorywager.formats.age.file import MAX_HEADER_SIZE, encode_stanza
+from factorywager.formats.age.keys import KEY_BYTES, Stanza, decode_base64
+from factorywager.formats.age.plugins import PluginIdentity, PluginRecipient
+from factorywager.model import Secret
+from factorywager.model.settings import PREFIX
+
 from .child import ChildProcess
 from .processes import Command
 from .trusted_programs import find_installed, find_recorded, list_trusted_directories

@@ -6,7 +6,8 @@ import os
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from ..model.paths import identify_path, make_relative_path
+from factorywager.model.paths import identify_path, make_relative_path
+
 from .branches import Branch, find_blobs, list_unmerged_branches
 from .git import parse_blobs, run_git
 

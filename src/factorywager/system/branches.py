@@ -9,8 +9,9 @@ from contextlib import suppress
 from functools import cache
 from typing import Final
 
-from ..model.named_tuple import NamedTuple
-from ..model.paths import make_relative_path
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.paths import make_relative_path
+
 from .files.reading import may_be_planted
 from .git import run_git
 from .repositories import resolve_git_file

@@ -15,7 +15,8 @@ from contextlib import suppress
 from types import TracebackType
 from typing import IO, TYPE_CHECKING, Final, Literal
 
-from ..flow.request import Deadline
+from factorywager.flow.request import Deadline
+
 from .files.descriptor import make_reader, wait_readable
 from .start import start_process
 

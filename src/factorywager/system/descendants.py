@@ -8,7 +8,8 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
 
-from ..model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
+
 from .libc import exchange_limits
 from .proc_stat import read_proc_stat
 
@@ -98,8 +99,9 @@ def _read_process(pid: int) -> ProcessInfo | None:
 
 
 def _run_ps(*options: str) -> list[bytes]:
-    from ..errors import FactoryWagerError
-    from ..flow import Deadline
+    from factorywager.errors import FactoryWagerError
+    from factorywager.flow import Deadline
+
     from .processes import Command, RunProcess
 
     with suppress(FactoryWagerError):

@@ -10,8 +10,9 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import IO, Final
 
-from ..errors import PlatformError
-from ..flow.request import Deadline
+from factorywager.errors import PlatformError
+from factorywager.flow.request import Deadline
+
 from .processes import Command
 from .start import start_process
 

@@ -8,8 +8,9 @@ import ssl
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
-from ..errors import FactoryWagerError, PlatformError, UnavailableError
-from ..flow import Deadline
+from factorywager.errors import FactoryWagerError, PlatformError, UnavailableError
+from factorywager.flow import Deadline
+
 from .http_message import ReceiveBuffer, ResponseHead, encode_request_head
 from .http_network import Proxy
 from .sockets import Socket, dial, dial_unix, encode_hostname

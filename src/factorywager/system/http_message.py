@@ -10,7 +10,7 @@ import time
 from collections.abc import ItemsView, Mapping
 from typing import Final, Protocol
 
-from ..model import __version__
+from factorywager.model import __version__
 
 _BUFFER_SIZE: Final = 1 << 16  # bytes at a time
 _MAX_LINE: Final = 1 << 16  # bytes; this limit and the next are those of `http.client`

@@ -17,7 +17,8 @@ from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
 from typing import Final, NamedTuple
 from urllib.parse import unquote, urlsplit
 
-from ..errors import ArgumentValueError
+from factorywager.errors import ArgumentValueError
+
 from .libc import create_memory_file
 from .system_cas import has_hashed_names, load_system_cas
 

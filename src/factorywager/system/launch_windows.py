@@ -8,9 +8,10 @@ import subprocess
 from collections.abc import Mapping
 from typing import Final
 
-from ..errors import PlatformError
-from ..model.paths import get_unresolved_directory
-from ..model.shell import quote_argument
+from factorywager.errors import PlatformError
+from factorywager.model.paths import get_unresolved_directory
+from factorywager.model.shell import quote_argument
+
 from .launch import NOT_EXECUTABLE, NOT_FOUND, NotStartedError, Program
 from .windows_programs import MAX_TEXT_LENGTH, build_command_line, find_executable, get_application
 

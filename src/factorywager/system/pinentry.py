@@ -8,10 +8,11 @@ from contextlib import suppress
 from typing import Final
 from urllib.parse import unquote_to_bytes
 
-from ..errors import CanceledError, DeadlineError, PlatformError
-from ..flow import Deadline
-from ..model import Secret
-from ..model.paths import identify_path
+from factorywager.errors import CanceledError, DeadlineError, PlatformError
+from factorywager.flow import Deadline
+from factorywager.model import Secret
+from factorywager.model.paths import identify_path
+
 from .child import ChildProcess
 from .processes import Command
 from .trusted_programs import find_installed, find_recorded, list_trusted_directories

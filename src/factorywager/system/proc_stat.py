@@ -5,7 +5,8 @@ from __future__ import annotations
 import errno
 from typing import Final
 
-from ..model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
+
 from .files.reading import read_regular_file
 
 _MAX_FILE_SIZE: Final = 4096  # bytes; 52 numbers and a short name need less than half of that

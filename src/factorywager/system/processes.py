@@ -10,8 +10,9 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from ..errors import PlatformError
-from ..flow.request import Deadline, Request
+from factorywager.errors import PlatformError
+from factorywager.flow.request import Deadline, Request
+
 from .child import ChildProcess
 
 _MAX_OUTPUT: Final = 1 << 20  # bytes
@@ -119,7 +120,7 @@ class RunProcess(Request[ProcessResult]):
             return ProcessResult(status, bytes(output), child.error_line, child.errors)
 
     async def perform_async(self) -> ProcessResult:
-        from ..flow.workers import run_in_worker
+        from factorywager.flow.workers import run_in_worker
 
         try:
             return await run_in_worker(self.perform, self._deadline)
@@ -138,7 +139,7 @@ def require_in_path(program: str, environment: Mapping[str, str]) -> str:
     try:
         return find_program(program, environment)
     except PlatformError:
-        from ..model.installation import format_global_install_hint
+        from factorywager.model.installation import format_global_install_hint
 
         raise PlatformError(
             f"{program} is not in PATH, so other tools cannot start it",

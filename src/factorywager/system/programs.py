@@ -6,9 +6,9 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ..errors import PlatformError, make_untrusted_error
-from ..flow import Deadline, Flow
-from ..model.settings import PREFIX
+from factorywager.errors import PlatformError, make_untrusted_error
+from factorywager.flow import Deadline, Flow
+from factorywager.model.settings import PREFIX
 
 if TYPE_CHECKING:
     from .processes import ProcessResult

@@ -5,8 +5,9 @@ from __future__ import annotations
 import os
 from typing import Final
 
-from ..model.home import user_home
-from ..model.paths import identify_path
+from factorywager.model.home import user_home
+from factorywager.model.paths import identify_path
+
 from .files.reading import read_regular_file
 
 REPOSITORY_ENTRIES: Final = frozenset({"HEAD", "objects", "refs"})  # in every repository, bare or not

@@ -9,7 +9,8 @@ from collections.abc import Sequence
 from html import escape
 from typing import Final
 
-from ..errors import ArgumentValueError
+from factorywager.errors import ArgumentValueError
+
 from .windows_programs import build_command_line
 
 _MAX_PATH: Final = 260  # characters; the schema's `pathType`

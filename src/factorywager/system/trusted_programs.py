@@ -11,8 +11,9 @@ import sys
 from pathlib import Path
 from typing import Final
 
-from ..errors import PlatformError
-from ..model.paths import get_unresolved_directory, identify_path
+from factorywager.errors import PlatformError
+from factorywager.model.paths import get_unresolved_directory, identify_path
+
 from .processes import find_program
 
 _SYSTEM: Final = (

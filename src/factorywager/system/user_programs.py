@@ -6,9 +6,10 @@ import os
 from collections.abc import Sequence
 from typing import Final
 
-from ..errors import PlatformError
-from ..flow import Deadline, Flow, Work
-from ..model.settings import PREFIX
+from factorywager.errors import PlatformError
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.model.settings import PREFIX
+
 from .processes import Command, ProcessResult, RunProcess, find_program
 from .start import capture_at_terminal
 

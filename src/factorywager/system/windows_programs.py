@@ -13,7 +13,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from ..errors import PlatformError
+from factorywager.errors import PlatformError
 
 MAX_TEXT_LENGTH: Final = 32_767  # characters of one variable, and of a command line with its end (CreateProcessW)
 _MAX_CMD_LINE: Final = 8_191  # characters (Microsoft's knowledge base, 830473)

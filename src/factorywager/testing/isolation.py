@@ -10,11 +10,11 @@ from tempfile import TemporaryDirectory
 from typing import Any, NoReturn
 from unittest.mock import patch
 
-from ..blocking import Secrets
-from ..errors import UnavailableError
-from ..flow import forks
-from ..stores.choice import ISOLATED_BUS, end_isolation_in_child, set_isolated_store
-from ..stores.memory import ProcessMemory
+from factorywager.blocking import Secrets
+from factorywager.errors import UnavailableError
+from factorywager.flow import forks
+from factorywager.stores.choice import ISOLATED_BUS, end_isolation_in_child, set_isolated_store
+from factorywager.stores.memory import ProcessMemory
 
 _PREFIX = "FACTORYWAGER_"
 
@@ -43,7 +43,7 @@ class IsolatedSecrets:
 
         That vault is separate from the memory store: a child only sees the secrets that the test puts there.
         """
-        from ..stores.vault.store import VaultStore
+        from factorywager.stores.vault.store import VaultStore
 
         return Secrets(VaultStore(self.home), interactive=False)
 
@@ -105,9 +105,9 @@ def _environment(home: Path) -> dict[str, str]:
 
 def _guard(reject: Callable[[str], NoReturn], stack: ExitStack) -> None:
     """Close every way from this process to an OS store."""
-    from ..stores.credential_manager import advapi
-    from ..stores.keychain.frameworks import Frameworks
-    from ..system.bus.requests import BusCall, ConnectBus
+    from factorywager.stores.credential_manager import advapi
+    from factorywager.stores.keychain.frameworks import Frameworks
+    from factorywager.system.bus.requests import BusCall, ConnectBus
 
     async def refuse_awaited(*_: Any) -> NoReturn:
         reject("the session bus")

@@ -21,7 +21,7 @@ def fake_secret_service(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..
     """
     from contextlib import ExitStack
 
-    from ..model.settings import Settings
+    from factorywager.model.settings import Settings
 
     with ExitStack() as stack:
 

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from hashlib import blake2b
 from typing import Final
 
-from ...errors import (
+from factorywager.errors import (
     AccessDeniedError,
     AuthenticationError,
     ConflictError,
@@ -20,13 +20,14 @@ from ...errors import (
     PlatformError,
     StorageFullError,
 )
-from ...formats.age.armor import remove_armor
-from ...formats.age.file import MAX_HEADER_SIZE, AgeEncryptor, decrypt_chunks, parse_header, unwrap_file_key
-from ...formats.age.keys import Identity, PluginUnwrapper, Recipient, Stanza
-from ...system.files.descriptor import FileErrors, read_at
-from ...system.files.private import write_all
-from ...system.files.reading import FileKind, open_user_file
-from ...system.files.writing import check_can_write, flush_and_drop_cache, open_atomic
+from factorywager.formats.age.armor import remove_armor
+from factorywager.formats.age.file import MAX_HEADER_SIZE, AgeEncryptor, decrypt_chunks, parse_header, unwrap_file_key
+from factorywager.formats.age.keys import Identity, PluginUnwrapper, Recipient, Stanza
+from factorywager.system.files.descriptor import FileErrors, read_at
+from factorywager.system.files.private import write_all
+from factorywager.system.files.reading import FileKind, open_user_file
+from factorywager.system.files.writing import check_can_write, flush_and_drop_cache, open_atomic
+
 from .lines import BackupHeader, BackupItem, decode_backup
 
 _FAILURES: Final = FileErrors(

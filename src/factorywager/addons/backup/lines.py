@@ -8,13 +8,13 @@ from collections.abc import Iterable, Iterator
 from datetime import datetime
 from typing import Any, Final, NamedTuple, TypeAlias
 
-from ...errors import ArgumentTypeError, ArgumentValueError, CorruptError
-from ...model import Ref, Secret
-from ...model.ref import is_reserved
-from ...model.stored_format import StoredFormat
-from ...stores.abilities import Former
-from ...stores.full_entry import FullEntry
-from ...stores.team.identity import IDENTITY_REF
+from factorywager.errors import ArgumentTypeError, ArgumentValueError, CorruptError
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import is_reserved
+from factorywager.model.stored_format import StoredFormat
+from factorywager.stores.abilities import Former
+from factorywager.stores.full_entry import FullEntry
+from factorywager.stores.team.identity import IDENTITY_REF
 
 FORMAT: Final = StoredFormat("the backup", 1)
 

@@ -13,10 +13,10 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 from zlib import crc32
 
-from ...errors import StoreError, UnavailableError
-from ...model.home import default_vault_directory, records_directory
-from ...records.deletions import RECORDS_DIRECTORY
-from ...system.files.private import create_private, make_private_directory, read_private, try_remove
+from factorywager.errors import StoreError, UnavailableError
+from factorywager.model.home import default_vault_directory, records_directory
+from factorywager.records.deletions import RECORDS_DIRECTORY
+from factorywager.system.files.private import create_private, make_private_directory, read_private, try_remove
 
 _IDENTITY: Final = "this-home"  # no store has such a name
 _IDENTITY_BYTES: Final = 16

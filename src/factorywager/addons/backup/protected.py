@@ -7,21 +7,23 @@ from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import CorruptError
-from ...flow.blocking import run
-from ...middleware.protection.envelope import Envelope, encrypt_value
-from ...model import Ref
-from ...model.secret import is_protected
-from ...records import journal as journal_format
-from ...records.undo_copies import ValueSearch, may_have_stored_entry
-from ...stores.abilities import Former
+from factorywager.errors import CorruptError
+from factorywager.flow.blocking import run
+from factorywager.middleware.protection.envelope import Envelope, encrypt_value
+from factorywager.model import Ref
+from factorywager.model.secret import is_protected
+from factorywager.records import journal as journal_format
+from factorywager.records.undo_copies import ValueSearch, may_have_stored_entry
+from factorywager.stores.abilities import Former
+
 from .lines import BackupEntry
 
 if TYPE_CHECKING:
-    from ...middleware.protection.keys import KeyRecords
-    from ...model import Secret
-    from ...operations import Operations
-    from ...stores.full_entry import FullEntry
+    from factorywager.middleware.protection.keys import KeyRecords
+    from factorywager.model import Secret
+    from factorywager.operations import Operations
+    from factorywager.stores.full_entry import FullEntry
+
     from .lines import BackupItem
 
 

@@ -12,19 +12,20 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...errors import StoreError
-from ...model.home import records_directory
-from ...model.paths import identify_path
-from ...model.stored_format import StoredFormat
-from ...records.deletions import RECORDS_DIRECTORY, hash_name, was_deleted
-from ...system.files.private import make_private_directory, remove, try_remove
-from ...system.files.writing import create_atomically
+from factorywager.errors import StoreError
+from factorywager.model.home import records_directory
+from factorywager.model.paths import identify_path
+from factorywager.model.stored_format import StoredFormat
+from factorywager.records.deletions import RECORDS_DIRECTORY, hash_name, was_deleted
+from factorywager.system.files.private import make_private_directory, remove, try_remove
+from factorywager.system.files.writing import create_atomically
+
 from . import local_backups
 
 if TYPE_CHECKING:
     from datetime import datetime
 
-    from ...model import Ref
+    from factorywager.model import Ref
 
 FORMAT: Final = StoredFormat("the backup index", 1)
 

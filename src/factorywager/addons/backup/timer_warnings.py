@@ -9,15 +9,16 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ...errors import StoreError
-from ...model.settings import HOME
-from ...records.last_backup import find_last_backup
-from ...system.timers import hash_timer_name
+from factorywager.errors import StoreError
+from factorywager.model.settings import HOME
+from factorywager.records.last_backup import find_last_backup
+from factorywager.system.timers import hash_timer_name
+
 from . import local_backups
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...system.installed_timers import InstalledTimer
+    from factorywager.flow import Flow
+    from factorywager.system.installed_timers import InstalledTimer
 
 _OVERDUE: Final = timedelta(days=3)  # a computer may be off for a weekend
 
@@ -30,7 +31,7 @@ def record_activity(folder: str, store: str) -> None:
 
 def find_timer_warnings(now: datetime) -> Flow[list[str]]:
     """Return a sentence with advice for each backup timer that is overdue, outdated or unreadable."""
-    from ...system.installed_timers import find_backup_timers
+    from factorywager.system.installed_timers import find_backup_timers
 
     warnings = []
     for timer in (yield from find_backup_timers()):

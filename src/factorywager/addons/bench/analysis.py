@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from ...model.ref import describe_store
+from factorywager.model.ref import describe_store
+
 from .baseline import PING_KEY
 from .measure import Measurement
 from .report import format_quantity, format_significant

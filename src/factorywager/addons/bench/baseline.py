@@ -9,16 +9,17 @@ import socket
 import time
 from collections.abc import Sequence
 
-from ...errors import StoreError
-from ...flow import Deadline, blocking
-from ...model import Ref
-from ...stores.secret_service import messages as api
-from ...stores.secret_service.session import Handshake
-from ...system.bus.connection import release_socket
-from ...system.bus.opening import open_bus_socket
-from ...system.bus.wire import conversation as dbus
-from ...system.bus.wire.message import ERROR, METHOD_RETURN, MethodCall
-from ...system.bus.wire.received import IncomingMessage, MessageFramer
+from factorywager.errors import StoreError
+from factorywager.flow import Deadline, blocking
+from factorywager.model import Ref
+from factorywager.stores.secret_service import messages as api
+from factorywager.stores.secret_service.session import Handshake
+from factorywager.system.bus.connection import release_socket
+from factorywager.system.bus.opening import open_bus_socket
+from factorywager.system.bus.wire import conversation as dbus
+from factorywager.system.bus.wire.message import ERROR, METHOD_RETURN, MethodCall
+from factorywager.system.bus.wire.received import IncomingMessage, MessageFramer
+
 from .library import GROUP_ONE
 from .measure import Case, CaseError
 

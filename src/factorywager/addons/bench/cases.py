@@ -7,13 +7,14 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Any, Final, NamedTuple
 
-from ...aio import AsyncSecrets
-from ...blocking import Secrets
-from ...errors import PlatformError
-from ...flow import Deadline, Flow, Work
-from ...flow.progress import OnProgress, ignore_progress
-from ...model.ref import describe_store
-from ...operations import Operations
+from factorywager.aio import AsyncSecrets
+from factorywager.blocking import Secrets
+from factorywager.errors import PlatformError
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.flow.progress import OnProgress, ignore_progress
+from factorywager.model.ref import describe_store
+from factorywager.operations import Operations
+
 from . import peers
 from .baseline import DBusBaseline
 from .launcher import Launcher

@@ -7,7 +7,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from ...system.processes import python_argv
+from factorywager.system.processes import python_argv
+
 from .measure import Case
 from .worker import JsonLineProcess
 

@@ -8,8 +8,9 @@ from collections.abc import Awaitable, Callable, Sequence
 from itertools import cycle
 from typing import Final
 
-from ...aio import AsyncSecrets
-from ...blocking import Secrets
+from factorywager.aio import AsyncSecrets
+from factorywager.blocking import Secrets
+
 from .measure import Case, CaseError, time_calls, time_per_read
 from .scratch import WRITE_ENTRY, make_test_value
 

@@ -12,8 +12,8 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final, Literal, NamedTuple
 
-from ...flow import Deadline, Flow, Work
-from ...flow.progress import OnProgress, Progress, ignore_progress
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.flow.progress import OnProgress, Progress, ignore_progress
 
 Unit = Literal["ns", "bytes"]
 

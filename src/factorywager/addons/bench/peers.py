@@ -11,7 +11,8 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Final
 
-from ...system.processes import IMPORT_PATH, python_argv
+from factorywager.system.processes import IMPORT_PATH, python_argv
+
 from .launcher import Launcher
 from .library import GROUP_FIFTY, GROUP_ONE, LIBRARY_NAME
 from .measure import Case, CaseError, SkippedCase, time_calls, time_per_read

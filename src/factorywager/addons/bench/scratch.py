@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.ref import BENCH_SERVICE, make_temporary_service
-from ...operations import Operations
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import BENCH_SERVICE, make_temporary_service
+from factorywager.operations import Operations
 
 WRITE_ENTRY: Final = "written"  # the entry that is overwritten; the others are only read
 

@@ -14,10 +14,11 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from ...errors import FactoryWagerError, PlatformError
-from ...flow import Deadline
-from ...system.child import ChildProcess
-from ...system.processes import Command
+from factorywager.errors import FactoryWagerError, PlatformError
+from factorywager.flow import Deadline
+from factorywager.system.child import ChildProcess
+from factorywager.system.processes import Command
+
 from .measure import Case, CaseError, SkippedCase
 
 _TIMEOUT = 300.0  # seconds for one turn; python-keyring's encrypted file takes ten for a thousand entries

@@ -13,7 +13,8 @@ import threading
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
-from ...detection.tokens import identify_token
+from factorywager.detection.tokens import identify_token
+
 from .hosts import HTTP, HTTPS, format_server
 from .usage_log import RuleUsageLog
 

@@ -6,34 +6,35 @@ import os
 import sys
 from typing import TYPE_CHECKING, Final
 
-from ...cli.output import is_new_notice
-from ...errors import ArgumentValueError, FactoryWagerError
-from ...model import Secret
-from ...model.settings import BROKER_ENV, has_broker_address
-from ...model.suggestions import suggest_name
-from ...project.location import get_current_directory
-from ...project.outcome import ValueOutcome, ValueStatus
-from ...running.declared import DeclaredValues, match_declared_case, resolve_declared
-from ...running.environment import encode_name, looks_secret
-from ...running.inherited_secrets import replace_copies
-from ...running.run_notes import is_started_at_terminal, warn_once
-from ...running.served_files import find_unguarded_files
-from ...running.shared_servers import avoid_multiplexers
+from factorywager.cli.output import is_new_notice
+from factorywager.errors import ArgumentValueError, FactoryWagerError
+from factorywager.model import Secret
+from factorywager.model.settings import BROKER_ENV, has_broker_address
+from factorywager.model.suggestions import suggest_name
+from factorywager.project.location import get_current_directory
+from factorywager.project.outcome import ValueOutcome, ValueStatus
+from factorywager.running.declared import DeclaredValues, match_declared_case, resolve_declared
+from factorywager.running.environment import encode_name, looks_secret
+from factorywager.running.inherited_secrets import replace_copies
+from factorywager.running.run_notes import is_started_at_terminal, warn_once
+from factorywager.running.served_files import find_unguarded_files
+from factorywager.running.shared_servers import avoid_multiplexers
+
 from .process import BrokerProcess
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from ...cli.session import Session
-    from ...flow import Flow
-    from ...project.dotenv.request import DeliveryRequest
-    from ...project.manifest.compiled import Declaration
-    from ...project.manifest.requests import AllowedRequest
-    from ...project.project import Project
-    from ...project.resolver import Resolver
-    from ...running.child_environment import ChildEnvironment
-    from ...running.options import Options
-    from ...system.launch import Program
+    from factorywager.cli.session import Session
+    from factorywager.flow import Flow
+    from factorywager.project.dotenv.request import DeliveryRequest
+    from factorywager.project.manifest.compiled import Declaration
+    from factorywager.project.manifest.requests import AllowedRequest
+    from factorywager.project.project import Project
+    from factorywager.project.resolver import Resolver
+    from factorywager.running.child_environment import ChildEnvironment
+    from factorywager.running.options import Options
+    from factorywager.system.launch import Program
 
 _NOT_STORED: Final = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
 
@@ -63,7 +64,7 @@ class BrokeredRun:
         self._has_reported = False
         self._sandbox = None
         if options.contain:
-            from ..sandbox import Sandbox
+            from factorywager.addons.sandbox import Sandbox
 
             self._sandbox = Sandbox.start()
             self._sandbox.network.wait_for_trial()
@@ -177,7 +178,8 @@ class BrokeredRun:
             PlatformError: the broker cannot work.
             ArgumentValueError: a name of ``--give`` is not one of the variables.
         """
-        from ...system.database_tls.client_defaults import select_tls_variables
+        from factorywager.system.database_tls.client_defaults import select_tls_variables
+
         from .databases.database import parse_database_url
         from .databases.database_url import rewrite_database_url
         from .environment import build_proxy_environment
@@ -279,7 +281,7 @@ class BrokeredRun:
         self, environment: dict[bytes, bytes], prepared: ChildEnvironment, parent: Mapping[bytes, bytes]
     ) -> None:
         """Let `fw` find this broker again below an agent that filters the environment."""
-        from ...running.agent_variables import pack_variables
+        from factorywager.running.agent_variables import pack_variables
 
         assert self._project is not None
         declared = self._project.manifest.declarations
@@ -307,7 +309,8 @@ class BrokeredRun:
         """
         if self._sandbox is None:
             return program
-        from ...project.dotenv.preload import FOREMAN_PRELOAD, PRELOAD
+        from factorywager.project.dotenv.preload import FOREMAN_PRELOAD, PRELOAD
+
         from .runtimes import DIRECTORY
 
         paths = [self._ca_file, DIRECTORY, *map(os.fsdecode, files)]
@@ -330,7 +333,7 @@ class BrokeredRun:
             self._sandbox.network.close()
 
     def _build_broker_config(self, program: str) -> dict[str, object]:
-        from ...project.trust import Trust
+        from factorywager.project.trust import Trust
 
         session, project = self._session, self._project
         assert project is not None
@@ -388,11 +391,11 @@ class BrokeredRun:
 def _require_trust(project: Project, *, has_rules: bool) -> None:
     """Require `fw allow` for a manifest that has broker settings, or that a sandbox may have changed."""
     if has_rules or project.manifest.agents:
-        from ...project.trust import Trust
+        from factorywager.project.trust import Trust
 
         Trust().require(project, "its broker rules are not in effect")
     elif sys.platform == "linux":
-        from ..sandbox.manifests import check_manifests
+        from factorywager.addons.sandbox.manifests import check_manifests
 
         # An earlier sandboxed command may have added `secret = false`, which would hand it the real value now.
         check_manifests(project)
@@ -425,7 +428,7 @@ def _join_names(names: Sequence[str]) -> str:
 
 def _read_trust_history(project: Project) -> tuple[int, list[str] | None]:
     """Return `Trust.read_history`, with ``None`` for the states if the record cannot be read."""
-    from ...project.trust import Trust
+    from factorywager.project.trust import Trust
 
     try:
         return Trust().read_history(project)

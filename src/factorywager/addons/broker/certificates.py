@@ -25,7 +25,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-from ...system.libc import create_memory_file
+from factorywager.system.libc import create_memory_file
 
 _PEM: Final = serialization.Encoding.PEM
 _DAY: Final = datetime.timedelta(days=1)  # a client's clock may be late

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple, Protocol
 
-from ...project.manifest.requests import AllowedRequest
+from factorywager.project.manifest.requests import AllowedRequest
 
 
 class BrokerCredential(NamedTuple):

@@ -6,9 +6,10 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from ...model.fields import InvalidValueError
-from ...project.manifest.compiled import Manifest
-from ...project.manifest.requests import AllowedRequest, parse_host
+from factorywager.model.fields import InvalidValueError
+from factorywager.project.manifest.compiled import Manifest
+from factorywager.project.manifest.requests import AllowedRequest, parse_host
+
 from .rejection import Rejection, format_rule_command
 
 HTTP, HTTPS = 80, 443

@@ -11,7 +11,7 @@ import os
 import sys
 from typing import Final
 
-from ...system.descendants import find_descendant
+from factorywager.system.descendants import find_descendant
 
 _POLL_INTERVAL: Final = 1.0  # seconds, on systems without pidfd_open(2)
 

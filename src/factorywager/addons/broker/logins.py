@@ -10,8 +10,9 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from ...model.fields import InvalidValueError
-from ...project.manifest.requests import parse_host
+from factorywager.model.fields import InvalidValueError
+from factorywager.project.manifest.requests import parse_host
+
 from .credential import BrokerCredential
 from .http.exchange import Headers
 from .rejection import Rejection

@@ -16,10 +16,10 @@ import sys
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
-from ...errors import PlatformError
-from ...system.descendants import create_mark, set_mark
-from ...system.detached import CompanionProcess
-from ...system.processes import IMPORT_PATH, Command, python_argv
+from factorywager.errors import PlatformError
+from factorywager.system.descendants import create_mark, set_mark
+from factorywager.system.detached import CompanionProcess
+from factorywager.system.processes import IMPORT_PATH, Command, python_argv
 
 # Collecting garbage during the imports would take 5 % of the broker's instructions until it answers.
 BOOTSTRAP_CODE: Final = (

@@ -10,11 +10,12 @@ from contextlib import contextmanager
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import FactoryWagerError
-from ...model.home import state_directory
-from ...project.location import MANIFEST_NAME
-from ...project.manifest.compiled import Manifest
-from ...project.manifest.requests import AllowedRequest
+from factorywager.errors import FactoryWagerError
+from factorywager.model.home import state_directory
+from factorywager.project.location import MANIFEST_NAME
+from factorywager.project.manifest.compiled import Manifest
+from factorywager.project.manifest.requests import AllowedRequest
+
 from .credential import BrokerCredential
 from .hosts import HostPolicy, is_allowed, is_listed, list_allowed_hosts
 

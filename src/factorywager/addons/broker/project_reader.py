@@ -10,18 +10,19 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from ...errors import FactoryWagerError
-from ...flow.blocking import run
-from ...model import Ref, __version__
-from ...model.operation import Caller
-from ...model.settings import Settings
-from ...operations import Operations, make_offline_middleware
-from ...project.manifest.compiled import Manifest
-from ...project.outcome import ValueStatus, wipe_outcomes
-from ...project.project import Project, load_project
-from ...project.resolver import Resolver
-from ...project.trust import Trust
-from ...stores.registry import PROVIDERS
+from factorywager.errors import FactoryWagerError
+from factorywager.flow.blocking import run
+from factorywager.model import Ref, __version__
+from factorywager.model.operation import Caller
+from factorywager.model.settings import Settings
+from factorywager.operations import Operations, make_offline_middleware
+from factorywager.project.manifest.compiled import Manifest
+from factorywager.project.outcome import ValueStatus, wipe_outcomes
+from factorywager.project.project import Project, load_project
+from factorywager.project.resolver import Resolver
+from factorywager.project.trust import Trust
+from factorywager.stores.registry import PROVIDERS
+
 from .usage_log import RuleUsageLog
 from .use_records import UseRecorder
 

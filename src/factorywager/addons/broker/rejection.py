@@ -12,8 +12,9 @@ import re
 from shlex import quote
 from typing import Final
 
-from ...model.fields import InvalidValueError
-from ...project.manifest.requests import describe_as_rule, is_ambiguous_path, parse_request_rule
+from factorywager.model.fields import InvalidValueError
+from factorywager.project.manifest.requests import describe_as_rule, is_ambiguous_path, parse_request_rule
+
 from .credential import BrokerCredential
 
 _MAX_REASON_LENGTH: Final = 4000  # aiohttp reads status lines of up to 8190 bytes

@@ -13,8 +13,9 @@ from collections.abc import Mapping
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Any
 
-from ...errors import FactoryWagerError
-from ...running.broker_status import STATUS_TARGET
+from factorywager.errors import FactoryWagerError
+from factorywager.running.broker_status import STATUS_TARGET
+
 from .proxy import Broker
 
 if TYPE_CHECKING:

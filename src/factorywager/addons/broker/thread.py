@@ -11,8 +11,9 @@ from concurrent.futures import Future, InvalidStateError
 from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import PlatformError
-from ...system.supervision import windows_folder
+from factorywager.errors import PlatformError
+from factorywager.system.supervision import windows_folder
+
 from .endpoint import BrokerEndpoint
 from .process import BrokerConnectionInfo
 

@@ -10,8 +10,8 @@ import re
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 
-from ...model.paths import identify_path
-from ...system.files.reading import read_regular_file
+from factorywager.model.paths import identify_path
+from factorywager.system.files.reading import read_regular_file
 
 
 def list_configured_ca_files(environment: Mapping[str, str]) -> Iterator[str]:

@@ -13,15 +13,15 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import closing, suppress
 from typing import Final, Literal, NamedTuple, TypeAlias
 
-from ...detection.tokens import identify_token
-from ...errors import FactoryWagerError
-from ...model.fields import InvalidValueError
-from ...model.home import state_directory
-from ...project.manifest.requests import AllowedRequest, parse_request_rule
-from ...system.files.lock import FileLock
-from ...system.files.private import make_private_directory
-from ...system.files.reading import read_trusted_file
-from ...system.files.writing import append, write_atomically
+from factorywager.detection.tokens import identify_token
+from factorywager.errors import FactoryWagerError
+from factorywager.model.fields import InvalidValueError
+from factorywager.model.home import state_directory
+from factorywager.project.manifest.requests import AllowedRequest, parse_request_rule
+from factorywager.system.files.lock import FileLock
+from factorywager.system.files.private import make_private_directory
+from factorywager.system.files.reading import read_trusted_file
+from factorywager.system.files.writing import append, write_atomically
 
 # The last two are for a host, and have no variable.  "untrusted": a client rejected the broker's certificate.
 RequestOutcome: TypeAlias = Literal["used", "refused", "blocked", "untrusted"]

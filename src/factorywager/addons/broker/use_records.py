@@ -10,13 +10,13 @@ import threading
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from ...middleware.audit.format.record import draft_record
-from ...model import Ref
-from ...model.home import default_vault_directory
-from ...model.plurals import format_count
+from factorywager.middleware.audit.format.record import draft_record
+from factorywager.model import Ref
+from factorywager.model.home import default_vault_directory
+from factorywager.model.plurals import format_count
 
 if TYPE_CHECKING:
-    from ...middleware.audit.log import AuditLog
+    from factorywager.middleware.audit.log import AuditLog
 
 
 class UseRecorder:
@@ -59,6 +59,6 @@ def _open_audit_log() -> AuditLog | None:
     directory = f"{default_vault_directory()}{os.sep}audit"
     if not os.path.exists(f"{directory}{os.sep}state"):
         return None
-    from ...middleware.audit.recorder import get_active_log
+    from factorywager.middleware.audit.recorder import get_active_log
 
     return get_active_log(directory)

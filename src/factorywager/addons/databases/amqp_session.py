@@ -6,11 +6,11 @@ import struct
 from functools import partial
 from typing import Final
 
-from ...detection.login import Login
-from ...errors import AuthenticationError, PlatformError
-from ...flow import Deadline
-from ...system.database_tls.policy import TlsMode, TlsPolicy
-from ...system.sockets import ServerSession
+from factorywager.detection.login import Login
+from factorywager.errors import AuthenticationError, PlatformError
+from factorywager.flow import Deadline
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
+from factorywager.system.sockets import ServerSession
 
 _HEADER: Final = b"AMQP\x00\x00\x09\x01"
 _START, _START_OK, _TUNE, _CLOSE = ((10, number) for number in (10, 11, 30, 50))

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 from struct import pack, unpack_from
 from typing import Final, NamedTuple
 
-from ...errors import PlatformError
+from factorywager.errors import PlatformError
+
 from .mariadb_plugins import NATIVE
 
 # The first byte of the server's packets

@@ -12,8 +12,8 @@ from hashlib import pbkdf2_hmac, sha1, sha256, sha512
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ...errors import PlatformError, UnavailableError
-from ...system.database_tls.policy import UnverifiedServerError
+from factorywager.errors import PlatformError, UnavailableError
+from factorywager.system.database_tls.policy import UnverifiedServerError
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
@@ -122,7 +122,7 @@ def _nacl() -> Any:
     try:
         from nacl import bindings
     except ImportError:
-        from ...model.installation import format_extra_hint
+        from factorywager.model.installation import format_extra_hint
 
         raise UnavailableError(
             "MariaDB's ed25519 authentication requires the PyNaCl package", hint=format_extra_hint("mariadb")

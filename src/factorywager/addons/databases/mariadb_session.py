@@ -5,11 +5,12 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from ...detection.login import Login
-from ...errors import AuthenticationError, PlatformError, UnavailableError
-from ...flow import Deadline
-from ...system.database_tls.policy import TlsMode, TlsPolicy, UnverifiedServerError
-from ...system.sockets import ServerSession
+from factorywager.detection.login import Login
+from factorywager.errors import AuthenticationError, PlatformError, UnavailableError
+from factorywager.flow import Deadline
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy, UnverifiedServerError
+from factorywager.system.sockets import ServerSession
+
 from . import mariadb as wire
 from .mariadb_plugins import PLUGINS, AuthPlugin, LoginChallenge, native_answer
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from functools import partial
 from typing import Final, TypeAlias
 
-from ...detection.login import Login
-from ...errors import AuthenticationError, PlatformError, UnavailableError
-from ...flow import Deadline
-from ...system.database_tls.policy import TlsMode, TlsPolicy
-from ...system.sockets import ServerSession
+from factorywager.detection.login import Login
+from factorywager.errors import AuthenticationError, PlatformError, UnavailableError
+from factorywager.flow import Deadline
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
+from factorywager.system.sockets import ServerSession
 
 RedisReply: TypeAlias = "bytes | int | list[RedisReply] | None"
 

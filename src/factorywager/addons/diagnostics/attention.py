@@ -7,8 +7,8 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final, NamedTuple
 
-from ...model import Info, Ref
-from ...model.operation import Verb
+from factorywager.model import Info, Ref
+from factorywager.model.operation import Verb
 
 _EXPIRY_WARNING: Final = timedelta(days=14)
 

@@ -11,30 +11,31 @@ from collections.abc import Iterable
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
-from ...detection.login import strip_login
-from ...errors import FactoryWagerError, FallbackWarning, PlatformError
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.home import default_vault_directory
-from ...model.locked import LockedBuffer
-from ...model.operation import Verb
-from ...model.ref import DOCTOR_SERVICE, describe_store
-from ...model.settings import FORWARDED_STORE, PREFIX, SETTINGS, Origin, Settings, describe_origin
-from ...model.shell import chain_commands, quote_argument
-from ...model.suggestions import suggest_name
-from ...operations import Operations
-from ...project.folder_services import list_folder_services
-from ...stores.abilities import Diagnoses, Diagnosis
-from ...stores.credential_manager.translate import STORE as CREDENTIAL_MANAGER
-from ...stores.default_store import VAULT, format_default_command, is_default_remembered
-from ...stores.host_environment import detect_host_environments
-from ...stores.provider import AUTO, is_supported, is_system_keyring
-from ...stores.registry import PROVIDERS, Registry, list_other_local_stores, open_provider
-from ...stores.store import Store, Terms
+from factorywager.detection.login import strip_login
+from factorywager.errors import FactoryWagerError, FallbackWarning, PlatformError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.home import default_vault_directory
+from factorywager.model.locked import LockedBuffer
+from factorywager.model.operation import Verb
+from factorywager.model.ref import DOCTOR_SERVICE, describe_store
+from factorywager.model.settings import FORWARDED_STORE, PREFIX, SETTINGS, Origin, Settings, describe_origin
+from factorywager.model.shell import chain_commands, quote_argument
+from factorywager.model.suggestions import suggest_name
+from factorywager.operations import Operations
+from factorywager.project.folder_services import list_folder_services
+from factorywager.stores.abilities import Diagnoses, Diagnosis
+from factorywager.stores.credential_manager.translate import STORE as CREDENTIAL_MANAGER
+from factorywager.stores.default_store import VAULT, format_default_command, is_default_remembered
+from factorywager.stores.host_environment import detect_host_environments
+from factorywager.stores.provider import AUTO, is_supported, is_system_keyring
+from factorywager.stores.registry import PROVIDERS, Registry, list_other_local_stores, open_provider
+from factorywager.stores.store import Store, Terms
+
 from .powershell import check_powershell
 
 if TYPE_CHECKING:
-    from ...middleware.offline import OfflineMiddleware
+    from factorywager.middleware.offline import OfflineMiddleware
 
 
 ROUND_TRIP: Final = "round trip"  # the section about the chosen store
@@ -92,7 +93,8 @@ def examine(
         sections["auto"] += yield from _check_other_stores(operations, settings, registry)
     if operations.offline is not None:
         sections["offline"] = yield from _check_offline_cache(operations, operations.offline)
-    from ...cli.vault import repairing
+    from factorywager.cli.vault import repairing
+
     from . import file_checks
 
     sections["records"] = yield from repairing.examine(operations, settings, registry)
@@ -140,8 +142,8 @@ def _check_offline_cache(operations: Operations, offline: OfflineMiddleware) -> 
 
 def _check_migrations(operations: Operations) -> Flow[list[Diagnosis]]:
     """The migrations; an interrupted one may have left values in the clear beside its files."""
-    from ...migration.leftover_drafts import list_remaining_drafts
-    from ...migration.migrations import Migrator
+    from factorywager.migration.leftover_drafts import list_remaining_drafts
+    from factorywager.migration.migrations import Migrator
 
     migrations = Migrator(operations, lambda _: operations, 0)
     try:
@@ -169,7 +171,7 @@ def _check_migrations(operations: Operations) -> Flow[list[Diagnosis]]:
 
 def _check_integrations() -> Flow[list[Diagnosis]]:
     """Check that the tools configured to use our helpers can start them."""
-    from ..integrations.setup.states import list_integration_states
+    from factorywager.addons.integrations.setup.states import list_integration_states
 
     try:
         found = [each for each in list_integration_states() if each.integrated]
@@ -182,7 +184,7 @@ def _check_integrations() -> Flow[list[Diagnosis]]:
 
 
 def _check_integration(tool: str, path: str, *, startable: bool) -> Flow[list[Diagnosis]]:
-    from ..integrations.setup.states import find_integration_problems
+    from factorywager.addons.integrations.setup.states import find_integration_problems
 
     if not startable:
         hint = f"install factorywager for this user, or run `fw integrate {tool} --undo` to remove the integration"
@@ -200,7 +202,7 @@ def _check_helpers() -> list[Diagnosis]:
     """The last failures of helpers, which most tools report as something else."""
     from datetime import UTC, datetime
 
-    from ..integrations.helpers.failures import read_recent_failures
+    from factorywager.addons.integrations.helpers.failures import read_recent_failures
 
     return [
         Diagnosis(

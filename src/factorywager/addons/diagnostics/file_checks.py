@@ -6,22 +6,22 @@ import os
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ...cli.team.team import TeamOperations
-from ...errors import ArgumentValueError, CorruptError, FactoryWagerError, NotFoundError
-from ...flow import Flow
-from ...middleware.audit.switching import get_log_directory
-from ...middleware.audit.verifying import verify
-from ...middleware.audit.writing import read_log_state
-from ...project import folder_services, trust
-from ...project.location import resolve_start_directory
-from ...project.ownership import claims
-from ...stores.abilities import Diagnosis
-from ...stores.registry import PROVIDERS, Registry, open_provider
-from ...stores.team.storage import find
+from factorywager.cli.team.team import TeamOperations
+from factorywager.errors import ArgumentValueError, CorruptError, FactoryWagerError, NotFoundError
+from factorywager.flow import Flow
+from factorywager.middleware.audit.switching import get_log_directory
+from factorywager.middleware.audit.verifying import verify
+from factorywager.middleware.audit.writing import read_log_state
+from factorywager.project import folder_services, trust
+from factorywager.project.location import resolve_start_directory
+from factorywager.project.ownership import claims
+from factorywager.stores.abilities import Diagnosis
+from factorywager.stores.registry import PROVIDERS, Registry, open_provider
+from factorywager.stores.team.storage import find
 
 if TYPE_CHECKING:
-    from ...model.settings import Settings
-    from ...operations import Operations
+    from factorywager.model.settings import Settings
+    from factorywager.operations import Operations
 
 T = TypeVar("T")
 
@@ -91,7 +91,7 @@ def _check_team_file(with_store: Callable[..., Flow[Any]]) -> Flow[list[Diagnosi
 
 
 def _check_manifest() -> Flow[list[Diagnosis]]:
-    from ...project.manifest_search import ManifestSearch
+    from factorywager.project.manifest_search import ManifestSearch
 
     yield from ()
     try:
@@ -103,7 +103,7 @@ def _check_manifest() -> Flow[list[Diagnosis]]:
 
 
 def _check_stores_file() -> Flow[list[Diagnosis]]:
-    from ...stores.command.provider import load_command_providers
+    from factorywager.stores.command.provider import load_command_providers
 
     yield from ()
     return (

@@ -5,10 +5,10 @@ from __future__ import annotations
 import os
 from contextlib import suppress
 
-from ...model.powershell import HOOK_LINE, may_be_powershell
-from ...model.settings import POWERSHELL_PID
-from ...stores.abilities import Diagnosis
-from ...system.files.reading import read_regular_file
+from factorywager.model.powershell import HOOK_LINE, may_be_powershell
+from factorywager.model.settings import POWERSHELL_PID
+from factorywager.stores.abilities import Diagnosis
+from factorywager.system.files.reading import read_regular_file
 
 
 def check_powershell() -> list[Diagnosis]:

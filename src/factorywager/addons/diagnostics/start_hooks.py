@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...errors import FactoryWagerError
-from ...migration.checkout import load_project
-from ...migration.hook_problems import format_python_command, list_project_problems, uses_hooks
-from ...model.paths import format_path, get_current_directory
-from ...model.settings import is_behind_broker
-from ...project.start_hooks.python_hooks import list_python_hooks
-from ...project.start_hooks.switches import is_node_hook_on
-from ...stores.abilities import Diagnosis
-from ..integrations.start_hooks import node, python
+from factorywager.addons.integrations.start_hooks import node, python
+from factorywager.errors import FactoryWagerError
+from factorywager.migration.checkout import load_project
+from factorywager.migration.hook_problems import format_python_command, list_project_problems, uses_hooks
+from factorywager.model.paths import format_path, get_current_directory
+from factorywager.model.settings import is_behind_broker
+from factorywager.project.start_hooks.python_hooks import list_python_hooks
+from factorywager.project.start_hooks.switches import is_node_hook_on
+from factorywager.stores.abilities import Diagnosis
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -15,9 +15,10 @@ from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
 from typing import Final
 
-from ...errors import ArgumentValueError, ConflictError, PlatformError
-from ...system.files.private import make_private_directory, try_remove
-from ...system.launch import Program, make_start_error
+from factorywager.errors import ArgumentValueError, ConflictError, PlatformError
+from factorywager.system.files.private import make_private_directory, try_remove
+from factorywager.system.launch import Program, make_start_error
+
 from .server import ForwardingServer
 
 if sys.platform == "win32":

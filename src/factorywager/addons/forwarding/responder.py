@@ -7,14 +7,15 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-from ...errors import AccessDeniedError, FactoryWagerError
-from ...flow import Flow, blocking
-from ...model import Ref, Secret
-from ...model.operation import Verb
-from ...model.partial_values import PartialValues
-from ...operations import Operations
-from ...stores.forwarded.protocol import VARIABLES_PREFIX, decode_message, encode_message
-from ...stores.store import Store, Terms
+from factorywager.errors import AccessDeniedError, FactoryWagerError
+from factorywager.flow import Flow, blocking
+from factorywager.model import Ref, Secret
+from factorywager.model.operation import Verb
+from factorywager.model.partial_values import PartialValues
+from factorywager.operations import Operations
+from factorywager.stores.forwarded.protocol import VARIABLES_PREFIX, decode_message, encode_message
+from factorywager.stores.store import Store, Terms
+
 from .snapshot import ForwardedSecrets
 
 _MAX_REJECTED: Final = 20  # names in one audit record; the other side chooses them

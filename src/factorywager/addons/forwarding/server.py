@@ -7,8 +7,8 @@ import socket
 from collections.abc import Callable
 from typing import Final
 
-from ...flow import Deadline
-from ...stores.forwarded.protocol import MAX_REQUEST, encode_message
+from factorywager.flow import Deadline
+from factorywager.stores.forwarded.protocol import MAX_REQUEST, encode_message
 
 _MAX_CLIENTS: Final = 128  # beyond that, the oldest connection is closed
 _TIMEOUT: Final = 30.0  # seconds for a request and its response

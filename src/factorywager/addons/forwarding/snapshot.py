@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from ...model import Ref, Secret
-from ...stores.forwarded.protocol import VARIABLES_PREFIX
+from factorywager.model import Ref, Secret
+from factorywager.stores.forwarded.protocol import VARIABLES_PREFIX
 
 
 class ForwardedSecrets:

@@ -7,9 +7,9 @@ import subprocess
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from ...errors import ArgumentValueError
-from ...flow import Deadline
-from ...model.settings import SOCKET
+from factorywager.errors import ArgumentValueError
+from factorywager.flow import Deadline
+from factorywager.model.settings import SOCKET
 
 _WITH_VALUE: Final = "BDEFIJLOPQRSWbceilmopw"  # ssh's options that take a value
 _WITHOUT_SESSION: Final = "GNOQVWfs"

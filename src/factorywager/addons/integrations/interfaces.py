@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING, Protocol
 if TYPE_CHECKING:
     from re import Pattern
 
-    from ...errors import FactoryWagerError
-    from ...flow import Flow
-    from ...model.credential_request import CredentialRequest, FoundCredential, ToolReply
-    from ...operations import Operations
+    from factorywager.errors import FactoryWagerError
+    from factorywager.flow import Flow
+    from factorywager.model.credential_request import CredentialRequest, FoundCredential, ToolReply
+    from factorywager.operations import Operations
+
     from .setup.change import Exists, LoginCall, ToolChange, ToolLogin
     from .setup.logins import Entry, StoredLogins
 

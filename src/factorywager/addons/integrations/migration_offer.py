@@ -5,14 +5,15 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from ...model.home import user_home
-from ...model.ref import escape_text
+from factorywager.model.home import user_home
+from factorywager.model.ref import escape_text
+
 from .setup.files import tool_paths
 from .setup.integrations import Integrations
 from .verification_report import describe_verifications, make_unverified_prompt
 
 if TYPE_CHECKING:
-    from ...cli.session import Session
+    from factorywager.cli.session import Session
 
 
 def is_tool_file(tool: str, path: str | None) -> bool:

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from ...errors import AccessDeniedError
-from ...flow import Deadline, Flow
-from ...model import Secret
-from ...model.credential_request import CredentialRequest, FoundCredential, format_credential_name
-from ...running.broker_client import OUTSIDE_BROKER_HINT, request_placeholder
+from factorywager.errors import AccessDeniedError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Secret
+from factorywager.model.credential_request import CredentialRequest, FoundCredential, format_credential_name
+from factorywager.running.broker_client import OUTSIDE_BROKER_HINT, request_placeholder
 
 # These tools send credentials to the server that they asked about.
 _PLACEHOLDER_TOOLS: Final = ("git", "docker", "cargo", "npm", "terraform")

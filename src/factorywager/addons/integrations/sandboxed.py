@@ -10,9 +10,9 @@ import os
 from collections.abc import Sequence
 from urllib.parse import urlsplit
 
-from ...detection.login import strip_login
-from ...errors import AccessDeniedError
-from ...model.settings import BROKER
+from factorywager.detection.login import strip_login
+from factorywager.errors import AccessDeniedError
+from factorywager.model.settings import BROKER
 
 
 def find_placeholder(places: Sequence[str], source: str = "") -> str:
@@ -26,9 +26,9 @@ def find_placeholder(places: Sequence[str], source: str = "") -> str:
         AccessDeniedError: no secret has a rule for the server.
         UnavailableError: the broker does not respond.
     """
-    from ...project.manifest.compiled import Manifest
-    from ...running.broker_client import parse_server
-    from ...running.broker_status import fetch_status
+    from factorywager.project.manifest.compiled import Manifest
+    from factorywager.running.broker_client import parse_server
+    from factorywager.running.broker_status import fetch_status
 
     server = parse_server(places[0])
     host, _, port = server.partition(":")

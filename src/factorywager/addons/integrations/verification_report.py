@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.session import Session
-from ...model.ref import escape_text
+from factorywager.cli.session import Session
+from factorywager.model.ref import escape_text
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from socket import gethostname
 from typing import Any, Final
 
-from ...errors import (
+from factorywager.errors import (
     AccessDeniedError,
     ArgumentValueError,
     AuthenticationError,
@@ -21,16 +21,17 @@ from ...errors import (
     UnavailableError,
     warn,
 )
-from ...flow import Flow, Work
-from ...model import Secret
-from ...model.shell import format_clock_advice
-from ...project.sources.lease_record import AuthLookup
-from ...stores.aws.forms import FormClient, find_xml_text
-from ...stores.aws.identity import STS, AwsAccess, AwsIdentity
-from ...stores.aws.responses import EXPIRED_SESSION_ERRORS
-from ...stores.aws.stored_key import parse_stored_key
-from ...stores.rest import RestResponse
-from ...stores.store import Terms
+from factorywager.flow import Flow, Work
+from factorywager.model import Secret
+from factorywager.model.shell import format_clock_advice
+from factorywager.project.sources.lease_record import AuthLookup
+from factorywager.stores.aws.forms import FormClient, find_xml_text
+from factorywager.stores.aws.identity import STS, AwsAccess, AwsIdentity
+from factorywager.stores.aws.responses import EXPIRED_SESSION_ERRORS
+from factorywager.stores.aws.stored_key import parse_stored_key
+from factorywager.stores.rest import RestResponse
+from factorywager.stores.store import Terms
+
 from .lease import ExpiringLeaseIssuer, LeaseGrant
 
 _HOUR: Final = 3600
@@ -179,7 +180,7 @@ class AwsLeaseIssuer(ExpiringLeaseIssuer):
         serial = access.mfa_serial
         if serial is None:
             return (yield from self._send(access, request, terms))
-        from ...stores.aws.mfa import ask_code, explain_rejected_code
+        from factorywager.stores.aws.mfa import ask_code, explain_rejected_code
 
         try:
             code = yield Work(lambda: ask_code(serial, terms), terms.deadline)

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ...errors import ArgumentValueError, AuthenticationError, FactoryWagerError, UnrevokedError
-from ...flow import Flow
-from ...model import Secret
-from ...stores.azure.login import AzureLogin, LoginRejection, make_login_error
-from ...stores.azure.translate import STORE
-from ...stores.store import Terms
-from ...system.http import HttpClient
+from factorywager.errors import ArgumentValueError, AuthenticationError, FactoryWagerError, UnrevokedError
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.stores.azure.login import AzureLogin, LoginRejection, make_login_error
+from factorywager.stores.azure.translate import STORE
+from factorywager.stores.store import Terms
+from factorywager.system.http import HttpClient
+
 from .lease import ExpiringLeaseIssuer, LeaseGrant
 
 # Seconds.  Most are valid for 60 to 90 minutes, but `az` can get some that last for 28 hours ("Access tokens in the

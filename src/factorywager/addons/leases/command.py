@@ -23,15 +23,16 @@ from collections.abc import Mapping
 from json import dumps, loads
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import CorruptError, PlatformError
-from ...flow import Flow
-from ...model import Secret
-from ...stores.store import Terms
-from ...system.programs import ProjectCommandRunner
+from factorywager.errors import CorruptError, PlatformError
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.stores.store import Terms
+from factorywager.system.programs import ProjectCommandRunner
+
 from .lease import LeaseGrant
 
 if TYPE_CHECKING:
-    from ...system.processes import ProcessResult
+    from factorywager.system.processes import ProcessResult
 
 _PROTOCOL_HINT: Final = "see the protocol in docs/reference/leases.md"
 

@@ -16,7 +16,7 @@ from json import dumps, loads
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from urllib.parse import quote, urlsplit
 
-from ...errors import (
+from factorywager.errors import (
     AccessDeniedError,
     ArgumentValueError,
     AuthenticationError,
@@ -28,15 +28,16 @@ from ...errors import (
     UnavailableError,
     UnrevokedError,
 )
-from ...flow import Flow, Pause
-from ...model import Secret
-from ...model.shell import format_clock_advice, redirect_input
-from ...project.sources.lease_record import AuthLookup
-from ...stores.origin import parse_origin
-from ...stores.remote import Throttle, send_with_retries
-from ...stores.store import Terms
-from ...system.http import HttpClient, HttpRequest, HttpResponse
-from ...system.http_message import Headers
+from factorywager.flow import Flow, Pause
+from factorywager.model import Secret
+from factorywager.model.shell import format_clock_advice, redirect_input
+from factorywager.project.sources.lease_record import AuthLookup
+from factorywager.stores.origin import parse_origin
+from factorywager.stores.remote import Throttle, send_with_retries
+from factorywager.stores.store import Terms
+from factorywager.system.http import HttpClient, HttpRequest, HttpResponse
+from factorywager.system.http_message import Headers
+
 from .lease import ExpiringLeaseIssuer, LeaseGrant
 
 if TYPE_CHECKING:

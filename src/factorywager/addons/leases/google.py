@@ -12,14 +12,22 @@ from datetime import datetime
 from typing import Any, Final
 from urllib.parse import quote
 
-from ...errors import AccessDeniedError, ArgumentValueError, CorruptError, PlatformError, StoreError, UnavailableError
-from ...flow import Flow
-from ...model import Secret
-from ...stores.google.login import CLOUD_PLATFORM, GoogleLogin
-from ...stores.google.translate import STORE, UNAUTHENTICATED_ERROR
-from ...stores.origin import parse_base_url
-from ...stores.rest import RestAccess, RestClient, RestResponse, ServiceErrors
-from ...stores.store import Terms
+from factorywager.errors import (
+    AccessDeniedError,
+    ArgumentValueError,
+    CorruptError,
+    PlatformError,
+    StoreError,
+    UnavailableError,
+)
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.stores.google.login import CLOUD_PLATFORM, GoogleLogin
+from factorywager.stores.google.translate import STORE, UNAUTHENTICATED_ERROR
+from factorywager.stores.origin import parse_base_url
+from factorywager.stores.rest import RestAccess, RestClient, RestResponse, ServiceErrors
+from factorywager.stores.store import Terms
+
 from .lease import ExpiringLeaseIssuer, LeaseGrant
 
 _SERVICE: Final = "iamcredentials.googleapis.com"

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from ...project.sources.lease_record import AuthLookup, LeaseRecord
+from factorywager.project.sources.lease_record import AuthLookup, LeaseRecord
+
 from .lease import LeaseIssuer
 
 

@@ -15,7 +15,7 @@ from json import dumps, loads
 from typing import Any, Final
 from urllib.parse import quote
 
-from ...errors import (
+from factorywager.errors import (
     AccessDeniedError,
     ArgumentValueError,
     CorruptError,
@@ -24,11 +24,12 @@ from ...errors import (
     PlatformError,
     StoreError,
 )
-from ...flow import Flow
-from ...model import Secret
-from ...stores.kubernetes.cluster import Kubectl
-from ...stores.kubernetes.translate import translate
-from ...stores.store import Terms
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.stores.kubernetes.cluster import Kubectl
+from factorywager.stores.kubernetes.translate import translate
+from factorywager.stores.store import Terms
+
 from .lease import ExpiringLeaseIssuer, LeaseGrant
 
 _DEFAULT_LIFETIME: Final = 3600  # seconds

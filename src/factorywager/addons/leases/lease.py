@@ -6,14 +6,14 @@ import time
 from collections.abc import Mapping
 from typing import Final, NamedTuple, Protocol
 
-from ...errors import UnrevokedError
-from ...flow import Flow
-from ...model import Secret
-from ...model.stored_format import StoredFormat
-from ...project.sources.lease_record import LeaseRecord
-from ...records.journal import Codec
-from ...records.reader import JournalKind
-from ...stores.store import Terms
+from factorywager.errors import UnrevokedError
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.model.stored_format import StoredFormat
+from factorywager.project.sources.lease_record import LeaseRecord
+from factorywager.records.journal import Codec
+from factorywager.records.reader import JournalKind
+from factorywager.stores.store import Terms
 
 FORMAT: Final = StoredFormat("the lease record", 1)
 JOURNAL_KIND: Final = JournalKind(

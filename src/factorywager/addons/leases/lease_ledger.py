@@ -12,17 +12,18 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import TypeAlias
 
-from ...errors import NotFoundError, StoreError, UnrevokedError
-from ...flow import Flow, Work
-from ...model import Secret
-from ...operations import Operations
-from ...project.sources.lease_record import LeaseRecord
-from ...records.journal import Journal
-from ...records.reader import JournalReader, open_persistent_journals
-from ...stores.store import Terms
-from ...stores.vault.translate import VAULT_FILE_ERRORS
-from ...system.files.lock import FileLock
-from ...system.files.private import try_remove
+from factorywager.errors import NotFoundError, StoreError, UnrevokedError
+from factorywager.flow import Flow, Work
+from factorywager.model import Secret
+from factorywager.operations import Operations
+from factorywager.project.sources.lease_record import LeaseRecord
+from factorywager.records.journal import Journal
+from factorywager.records.reader import JournalReader, open_persistent_journals
+from factorywager.stores.store import Terms
+from factorywager.stores.vault.translate import VAULT_FILE_ERRORS
+from factorywager.system.files.lock import FileLock
+from factorywager.system.files.private import try_remove
+
 from .issuers import create_lease_issuer
 from .lease import JOURNAL_KIND, LeaseIssuer
 

@@ -6,13 +6,14 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Final
 
-from ...errors import FactoryWagerError, StoreError, UnrevokedError
-from ...flow import Deadline, Flow
-from ...model import Secret
-from ...operations import Operations
-from ...project.sources.lease_record import AuthLookup, LeaseRecord
-from ...stores.store import Terms
-from ...system.clock import read_uptime
+from factorywager.errors import FactoryWagerError, StoreError, UnrevokedError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Secret
+from factorywager.operations import Operations
+from factorywager.project.sources.lease_record import AuthLookup, LeaseRecord
+from factorywager.stores.store import Terms
+from factorywager.system.clock import read_uptime
+
 from .issuers import create_lease_issuer
 from .lease import LeaseIssuer
 from .lease_ledger import LeaseJournal, LeaseLedger

@@ -12,7 +12,7 @@ from contextlib import suppress
 from json import dumps
 from typing import Any, Final
 
-from ...errors import (
+from factorywager.errors import (
     AccessDeniedError,
     ArgumentValueError,
     AuthenticationError,
@@ -20,14 +20,15 @@ from ...errors import (
     DeadlineError,
     StoreError,
 )
-from ...flow import Flow
-from ...model import Secret
-from ...project.sources.lease_record import CREATE_TOKEN_PATH
-from ...stores.openbao.location import SCHEME
-from ...stores.openbao.responses import OpenBaoResponse
-from ...stores.openbao.session import OpenBaoSession
-from ...stores.openbao.translate import STORE, translate
-from ...stores.store import Terms
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.project.sources.lease_record import CREATE_TOKEN_PATH
+from factorywager.stores.openbao.location import SCHEME
+from factorywager.stores.openbao.responses import OpenBaoResponse
+from factorywager.stores.openbao.session import OpenBaoSession
+from factorywager.stores.openbao.translate import STORE, translate
+from factorywager.stores.store import Terms
+
 from .lease import LeaseGrant
 
 TOKEN_TTL: Final = 900  # seconds that a lease outlives a run that does not renew it: a laptop may sleep for a while

@@ -6,15 +6,16 @@ import os
 import threading
 from typing import TYPE_CHECKING, Final
 
-from ...errors import FactoryWagerError
-from ...flow.blocking import run
-from ...system.supervision.child import start_background_thread
+from factorywager.errors import FactoryWagerError
+from factorywager.flow.blocking import run
+from factorywager.system.supervision.child import start_background_thread
+
 from .leases import LeaseManager
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ...operations import Operations
+    from factorywager.operations import Operations
 
 _RETRY_DELAY: Final = 5.0  # seconds, when there is no new lease yet
 

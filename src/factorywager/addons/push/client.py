@@ -9,16 +9,17 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
-from ...errors import PlatformError
-from ...flow import Deadline
-from ...matching.masked_forms import list_masked_forms
-from ...matching.masker import Masker, PurePythonFinder
-from ...model.settings import PREFIX
-from ...system.processes import Command, RunProcess, find_program
+from factorywager.errors import PlatformError
+from factorywager.flow import Deadline
+from factorywager.matching.masked_forms import list_masked_forms
+from factorywager.matching.masker import Masker, PurePythonFinder
+from factorywager.model.settings import PREFIX
+from factorywager.system.processes import Command, RunProcess, find_program
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...system.processes import ProcessResult
+    from factorywager.flow import Flow
+    from factorywager.system.processes import ProcessResult
+
     from .hosts.host import Call, Host, Listing
 
 T = TypeVar("T")

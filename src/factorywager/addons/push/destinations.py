@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ConflictError
-from ...project.deployment.pushed_copies import format_profile
+from factorywager.errors import ConflictError
+from factorywager.project.deployment.pushed_copies import format_profile
 
 if TYPE_CHECKING:
-    from ...records.pushes import Destination, PushRecord, PushTarget
+    from factorywager.records.pushes import Destination, PushRecord, PushTarget
+
     from .hosts.host import Listing
 
 NO_ARGUMENTS: Final = ("",)  # after --, it selects the earlier push that had none

@@ -4,19 +4,25 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ...model.paths import format_path
-from ...project.deployment.pushed_copies import advise_on_lost_value, format_forget_command
-from ...project.deployment.variable_inputs import collect_inputs, find_deciding_file, has_sample_line, is_built_by_line
-from ...project.hints import HintBuilder, format_project_command
+from factorywager.model.paths import format_path
+from factorywager.project.deployment.pushed_copies import advise_on_lost_value, format_forget_command
+from factorywager.project.deployment.variable_inputs import (
+    collect_inputs,
+    find_deciding_file,
+    has_sample_line,
+    is_built_by_line,
+)
+from factorywager.project.hints import HintBuilder, format_project_command
+
 from .plan import PushStep
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ...project.deployment.local_values import LocalValue
-    from ...project.dotenv.layout import DotenvFile
-    from ...project.resolver import Resolver
-    from ...records.pushes import PushRecord
+    from factorywager.project.deployment.local_values import LocalValue
+    from factorywager.project.dotenv.layout import DotenvFile
+    from factorywager.project.resolver import Resolver
+    from factorywager.records.pushes import PushRecord
 
 SCOPE_ADVICE: Final = "leave it out with --scope"
 

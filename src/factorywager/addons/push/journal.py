@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ...records.pushes import UNKNOWN, PushedSecret
+from factorywager.records.pushes import UNKNOWN, PushedSecret
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
-    from ...model import Ref
-    from ...project.deployment.local_values import LocalValue
-    from ...records.pushes import PushRecord, PushRecords
+    from factorywager.model import Ref
+    from factorywager.project.deployment.local_values import LocalValue
+    from factorywager.records.pushes import PushRecord, PushRecords
+
     from .hosts.host import Listing
     from .plan import PushStep
 

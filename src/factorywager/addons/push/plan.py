@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
-from ...project.deployment.pushed_copies import is_removed
-from ...project.outcome import ValueStatus
+from factorywager.project.deployment.pushed_copies import is_removed
+from factorywager.project.outcome import ValueStatus
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from ...project.deployment.local_values import LocalValue
-    from ...records.pushes import PushedSecret
+    from factorywager.project.deployment.local_values import LocalValue
+    from factorywager.records.pushes import PushedSecret
+
     from .hosts.host import Listing
 
 Action: TypeAlias = Literal["add", "update", "delete", "unchanged", "skip"]

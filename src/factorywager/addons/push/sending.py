@@ -5,21 +5,22 @@ from __future__ import annotations
 from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING
 
-from ...cli.terminal.interrupts import guarantee_cleanup
-from ...errors import ArgumentValueError, CanceledError, FactoryWagerError
-from ...model.plurals import format_count, join_first
-from ...project.deployment.pushed_copies import locate_records
-from ...records import keys
+from factorywager.cli.terminal.interrupts import guarantee_cleanup
+from factorywager.errors import ArgumentValueError, CanceledError, FactoryWagerError
+from factorywager.model.plurals import format_count, join_first
+from factorywager.project.deployment.pushed_copies import locate_records
+from factorywager.records import keys
+
 from .plan import PushRequest
 from .pushing import Push
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...cli.session import Session
-    from ...project.resolver import Resolver
-    from ...records.pushes import PushRecords, PushTarget
-    from ...system.files.lock import FileLock
+    from factorywager.cli.session import Session
+    from factorywager.project.resolver import Resolver
+    from factorywager.records.pushes import PushRecords, PushTarget
+    from factorywager.system.files.lock import FileLock
 
 
 def lock_pushes(session: Session, records: PushRecords) -> FileLock:

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
-from ...flow import Deadline, Flow, Pause
-from ...model import Ref
-from ...operations.limits import PlannedEntry, require_within_limits
+from factorywager.flow import Deadline, Flow, Pause
+from factorywager.model import Ref
+from factorywager.operations.limits import PlannedEntry, require_within_limits
 
 if TYPE_CHECKING:
-    from ...model import Secret
-    from ...operations import Operations
+    from factorywager.model import Secret
+    from factorywager.operations import Operations
+
     from .driver import Driver
 
 # Seconds until a target whose parts do not agree yet is asked again: not too often, because it may lock a user.

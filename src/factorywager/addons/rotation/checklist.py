@@ -10,14 +10,14 @@ import json
 from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Final, Literal
 
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.reference import holds_reference
-from ...model.stored_format import StoredFormat
-from ...operations import leaks
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.reference import holds_reference
+from factorywager.model.stored_format import StoredFormat
+from factorywager.operations import leaks
 
 if TYPE_CHECKING:
-    from ...operations import Operations
+    from factorywager.operations import Operations
 
 FORMAT: Final = StoredFormat("the incident checklist", 1)
 _WHERE: Final = "an incident on this machine"

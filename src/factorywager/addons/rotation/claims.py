@@ -10,16 +10,17 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import ConflictError, UnavailableError
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.ref import ROTATIONS_SERVICE
-from ...model.stored_format import StoredFormat
+from factorywager.errors import ConflictError, UnavailableError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import ROTATIONS_SERVICE
+from factorywager.model.stored_format import StoredFormat
 
 if TYPE_CHECKING:
-    from ...operations import Operations
-    from ...records.journal import Journal
-    from ...records.writer import JournalWriter
+    from factorywager.operations import Operations
+    from factorywager.records.journal import Journal
+    from factorywager.records.writer import JournalWriter
+
     from .record import RotationRecord
 
 FORMAT: Final = StoredFormat("the rotation lock", 1)

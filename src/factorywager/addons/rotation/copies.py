@@ -5,16 +5,16 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...errors import CorruptError, StoreError
-from ...matching.logins import contains_secret, list_contained_secrets
-from ...model import Ref, Secret
+from factorywager.errors import CorruptError, StoreError
+from factorywager.matching.logins import contains_secret, list_contained_secrets
+from factorywager.model import Ref, Secret
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from ...detection.login import Login
-    from ...flow import Flow
-    from ...operations import Operations
+    from factorywager.detection.login import Login
+    from factorywager.flow import Flow
+    from factorywager.operations import Operations
 
 
 class Copies(NamedTuple):

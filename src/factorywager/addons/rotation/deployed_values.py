@@ -4,22 +4,22 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...errors import NotFoundError
-from ...model import Ref
-from ...model.ref import variable_to_entry_name
-from ...project.deployment.local_values import list_input_entries, read_local_values
-from ...project.deployment.pushed_copies import format_forget_command, format_push_command, list_from_shell
-from ...project.outcome import wipe_outcomes
-from ...records import keys
+from factorywager.errors import NotFoundError
+from factorywager.model import Ref
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.project.deployment.local_values import list_input_entries, read_local_values
+from factorywager.project.deployment.pushed_copies import format_forget_command, format_push_command, list_from_shell
+from factorywager.project.outcome import wipe_outcomes
+from factorywager.records import keys
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
-    from ...flow import Flow
-    from ...model import Secret
-    from ...project.deployment.local_values import LocalValue
-    from ...project.resolver import Resolver
-    from ...records.pushes import PushedSecret, PushRecord
+    from factorywager.flow import Flow
+    from factorywager.model import Secret
+    from factorywager.project.deployment.local_values import LocalValue
+    from factorywager.project.resolver import Resolver
+    from factorywager.records.pushes import PushedSecret, PushRecord
 
 
 class DeployedValue(NamedTuple):

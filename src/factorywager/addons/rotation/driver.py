@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Protocol, runtime_checkable
 
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...operations import Operations
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.operations import Operations
 
 
 class Facts(NamedTuple):

@@ -9,12 +9,13 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from ...detection.login import Login
-from ...errors import ArgumentValueError, CorruptError
-from ...flow import Flow
-from ...matching.logins import find_logins, replace_login
-from ...matching.parts import SecretPart, find_secret_parts
-from ...model import Secret
+from factorywager.detection.login import Login
+from factorywager.errors import ArgumentValueError, CorruptError
+from factorywager.flow import Flow
+from factorywager.matching.logins import find_logins, replace_login
+from factorywager.matching.parts import SecretPart, find_secret_parts
+from factorywager.model import Secret
+
 from .driver import Driver
 
 MEMBER_OPTION: Final = {"member": "name of the field to rotate, if the secret is a document with several credentials"}

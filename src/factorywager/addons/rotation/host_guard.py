@@ -7,20 +7,22 @@ from contextlib import closing, suppress
 from itertools import accumulate
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
-from ...errors import CanceledError, ConflictError, FactoryWagerError, UnavailableError
-from ...model import __version__
-from ...records.pushes import UNKNOWN, PushRecords
+from factorywager.errors import CanceledError, ConflictError, FactoryWagerError, UnavailableError
+from factorywager.model import __version__
+from factorywager.records.pushes import UNKNOWN, PushRecords
+
 from .copies import Copies, find_password_copies
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
-    from ...flow import Flow
-    from ...model import Ref, Secret
-    from ...model.settings import Settings
-    from ...operations import Operations
-    from ...project.resolver import Resolver
-    from ...records.pushes import PushRecord
+    from factorywager.flow import Flow
+    from factorywager.model import Ref, Secret
+    from factorywager.model.settings import Settings
+    from factorywager.operations import Operations
+    from factorywager.project.resolver import Resolver
+    from factorywager.records.pushes import PushRecord
+
     from .deployed_values import DeployedValue
 
 # `revoke` ends a value that the entries no longer have, while `replace` and `undo` end the stored one, so no push can
@@ -110,7 +112,7 @@ class HostGuard:
     def _search_store(
         self, operations: Operations, store: str, settings: Settings, revocation: Revocation
     ) -> Flow[list[AffectedHost]]:
-        from ...project.deployment.pushed_copies import locate_records
+        from factorywager.project.deployment.pushed_copies import locate_records
 
         service = revocation.refs[0].service
         owners = set(accumulate(service.split("/"), "{}/{}".format))  # a profile's and an app's are below the root's
@@ -154,8 +156,8 @@ def join_labels(hosts: Sequence[AffectedHost]) -> str:
 
 
 def _open_resolver(operations: Operations, settings: Settings, directory: str | None) -> Resolver:
-    from ...project.project import load_project
-    from ...project.resolver import Resolver
+    from factorywager.project.project import load_project
+    from factorywager.project.resolver import Resolver
 
     project = load_project(directory, (), os.environ, __version__)
     return Resolver(project, operations, environment=os.environ, settings=settings)
@@ -164,8 +166,9 @@ def _open_resolver(operations: Operations, settings: Settings, directory: str | 
 def _check_target(
     resolver: Resolver, record: PushRecord, revocation: Revocation, copies: Copies
 ) -> Flow[list[AffectedHost]]:
-    from ...project.deployment.pushed_copies import open_target_resolver
-    from ...project.hints import HintBuilder
+    from factorywager.project.deployment.pushed_copies import open_target_resolver
+    from factorywager.project.hints import HintBuilder
+
     from .deployed_values import find_deployed_values
 
     with closing(open_target_resolver(resolver, record)) as target:
@@ -183,8 +186,9 @@ def _check_target(
 
 def _advise_update(target: Resolver, record: PushRecord, affected: Sequence[DeployedValue]) -> Iterator[str]:
     """Yield a clause for each way in which these variables get their new values."""
-    from ...project.deployment.pushed_copies import format_forget_command, needs_naming
-    from ...project.hints import format_project_command
+    from factorywager.project.deployment.pushed_copies import format_forget_command, needs_naming
+    from factorywager.project.hints import format_project_command
+
     from .deployed_values import advise_skipped
 
     skipped = []

@@ -8,19 +8,21 @@ from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ...api.results import RotationInfo
-from ...errors import BestPracticeWarning, NotFoundError, warn
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.settings import Settings
-from ...records.journal import Journal
+from factorywager.api.results import RotationInfo
+from factorywager.errors import BestPracticeWarning, NotFoundError, warn
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.settings import Settings
+from factorywager.records.journal import Journal
+
 from .drivers import make
 from .host_guard import HostGuard, join_labels
 from .record import RotationRecord, describe_state
 from .rotations import Rotations, RotationTask
 
 if TYPE_CHECKING:
-    from ...api.secrets_base import SecretsBase
+    from factorywager.api.secrets_base import SecretsBase
+
     from .host_guard import AffectedHost, Revocation
 
 T = TypeVar("T")

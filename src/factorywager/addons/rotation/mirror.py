@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Protocol
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...flow import Flow
-    from ...model import Ref, Secret
+    from factorywager.flow import Flow
+    from factorywager.model import Ref, Secret
 
 
 class Mirror(Protocol):

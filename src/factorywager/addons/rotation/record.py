@@ -7,16 +7,16 @@ from contextlib import closing, suppress
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ...errors import ConflictError, FactoryWagerError
-from ...model import Ref
-from ...model.ref import format_ref_arguments
-from ...model.stored_format import StoredFormat
-from ...records.journal import Codec, Journal, Stage
-from ...records.reader import JournalKind, JournalReader
+from factorywager.errors import ConflictError, FactoryWagerError
+from factorywager.model import Ref
+from factorywager.model.ref import format_ref_arguments
+from factorywager.model.stored_format import StoredFormat
+from factorywager.records.journal import Codec, Journal, Stage
+from factorywager.records.reader import JournalKind, JournalReader
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...operations import Operations
+    from factorywager.flow import Flow
+    from factorywager.operations import Operations
 
 # The overlap of a rotation by `rotate --exposed`, which only that command ends. Earlier versions wait for 136 years.
 UNTIL_DEPLOYED: Final = 1 << 32

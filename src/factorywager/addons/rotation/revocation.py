@@ -22,21 +22,22 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 from urllib.parse import quote
 
-from ...detection.heuristics import Appearance, classify_value
-from ...detection.login import Login
-from ...detection.tokens import find_tokens
-from ...errors import CorruptError, PlatformError
-from ...flow import Deadline, Flow, Pause
-from ...matching.logins import contains_secret
-from ...matching.parts import SecretParts, find_secret_parts
-from ...model import Ref, Secret
-from ...stores.provider import is_user_store
+from factorywager.detection.heuristics import Appearance, classify_value
+from factorywager.detection.login import Login
+from factorywager.detection.tokens import find_tokens
+from factorywager.errors import CorruptError, PlatformError
+from factorywager.flow import Deadline, Flow, Pause
+from factorywager.matching.logins import contains_secret
+from factorywager.matching.parts import SecretParts, find_secret_parts
+from factorywager.model import Ref, Secret
+from factorywager.stores.provider import is_user_store
+
 from .copies import read_text_values
 from .embedded_secret import select_innermost
 
 if TYPE_CHECKING:
-    from ...operations import Operations
-    from ...system.http import HttpResponse
+    from factorywager.operations import Operations
+    from factorywager.system.http import HttpResponse
 
 
 class RevocationRequest(NamedTuple):
@@ -286,7 +287,7 @@ def _accepts(operations: Operations, at: str, check: RevocationRequest) -> Flow[
 
 
 def _send(operations: Operations, at: str, call: RevocationRequest) -> Flow[HttpResponse]:
-    from ...system.http import HttpClient, HttpRequest
+    from factorywager.system.http import HttpClient, HttpRequest
 
     client, deadline = HttpClient(), Deadline(operations.timeout)
     try:

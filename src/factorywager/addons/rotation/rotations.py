@@ -7,14 +7,15 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
-from ...errors import ArgumentValueError, HistoryWarning, NotFoundError, StoreError, warn
-from ...flow import Flow
-from ...matching.logins import contains_secret, find_logins, list_contained_secrets
-from ...model import Ref, Secret
-from ...operations import Operations, leaks
-from ...records.journal import Journal, Stage
-from ...records.reader import JournalReader, open_persistent_journals
-from ...records.writer import JournalWriter
+from factorywager.errors import ArgumentValueError, HistoryWarning, NotFoundError, StoreError, warn
+from factorywager.flow import Flow
+from factorywager.matching.logins import contains_secret, find_logins, list_contained_secrets
+from factorywager.model import Ref, Secret
+from factorywager.operations import Operations, leaks
+from factorywager.records.journal import Journal, Stage
+from factorywager.records.reader import JournalReader, open_persistent_journals
+from factorywager.records.writer import JournalWriter
+
 from .copies import read_text_values
 from .driver import Checking, Driver, Facts, Means
 from .host_guard import HostGuard, Revocation

@@ -6,21 +6,22 @@ from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...errors import AccessDeniedError, NotFoundError
-from ...flow import Flow
-from ...formats.document import join_key_path
-from ...model import Ref
-from ...model.reference import format_reference
-from ...project.hints import format_project_command
-from ...project.manifest.policy import DueDate, has_policy, is_within_window, parse_seconds
-from ...project.outcome import ValueStatus, wipe_outcomes
+from factorywager.errors import AccessDeniedError, NotFoundError
+from factorywager.flow import Flow
+from factorywager.formats.document import join_key_path
+from factorywager.model import Ref
+from factorywager.model.reference import format_reference
+from factorywager.project.hints import format_project_command
+from factorywager.project.manifest.policy import DueDate, has_policy, is_within_window, parse_seconds
+from factorywager.project.outcome import ValueStatus, wipe_outcomes
+
 from .drivers import DRIVERS
 from .rotations import RotationTask
 
 if TYPE_CHECKING:
-    from ...operations.leaks import Leak
-    from ...project.manifest.compiled import Declaration
-    from ...project.resolver import Resolver
+    from factorywager.operations.leaks import Leak
+    from factorywager.project.manifest.compiled import Declaration
+    from factorywager.project.resolver import Resolver
 
 _LOCAL_DRIVERS: Final = frozenset({"generated"})  # the value goes nowhere but into the store
 

@@ -5,12 +5,20 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import AccessDeniedError, ArgumentValueError, ConflictError, PlatformError, StoreError, TooLongError
-from ...flow import Flow
-from ...matching.logins import apply_secret_change
-from ...model import Ref, Secret
-from ...operations import Operations
-from ...records.journal import Journal, Stage
+from factorywager.errors import (
+    AccessDeniedError,
+    ArgumentValueError,
+    ConflictError,
+    PlatformError,
+    StoreError,
+    TooLongError,
+)
+from factorywager.flow import Flow
+from factorywager.matching.logins import apply_secret_change
+from factorywager.model import Ref, Secret
+from factorywager.operations import Operations
+from factorywager.records.journal import Journal, Stage
+
 from .acceptance import check_new_values, wait_for_answer
 from .claims import RotationClaims
 from .driver import Driver, Facts
@@ -18,7 +26,8 @@ from .host_guard import Action, HostGuard, Revocation
 from .record import RotationRecord, RotationState
 
 if TYPE_CHECKING:
-    from ...records.writer import JournalWriter
+    from factorywager.records.writer import JournalWriter
+
     from .mirror import Mirror
 
 

@@ -11,31 +11,32 @@ from functools import partial
 from itertools import zip_longest
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...errors import CanceledError, CorruptError, FactoryWagerError, UnavailableError
-from ...model import Ref
-from ...model.paths import format_path
-from ...model.ref import describe_own_store
-from ...operations.leaks import LeakRecords, read_leak_records
-from ...operations.previous_versions import find_previous_versions
-from ...project.deployment.local_values import list_input_entries
-from ...project.deployment.pushed_copies import describe_record, locate_records, open_target_resolver
-from ...project.team.checkout import find_exposed_entries, find_exposed_values, find_replaced_values
-from ...project.team.copies import TeamCopies, find_exposed_in_store, read_entries, wipe_entries
-from ...records import keys
+from factorywager.errors import CanceledError, CorruptError, FactoryWagerError, UnavailableError
+from factorywager.model import Ref
+from factorywager.model.paths import format_path
+from factorywager.model.ref import describe_own_store
+from factorywager.operations.leaks import LeakRecords, read_leak_records
+from factorywager.operations.previous_versions import find_previous_versions
+from factorywager.project.deployment.local_values import list_input_entries
+from factorywager.project.deployment.pushed_copies import describe_record, locate_records, open_target_resolver
+from factorywager.project.team.checkout import find_exposed_entries, find_exposed_values, find_replaced_values
+from factorywager.project.team.copies import TeamCopies, find_exposed_in_store, read_entries, wipe_entries
+from factorywager.records import keys
+
 from .copies import strip_profile
 from .deployed_values import guess_entries
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from ...flow import Flow
-    from ...model import Secret
-    from ...operations import Operations
-    from ...project.hints import HintBuilder
-    from ...project.project import Project
-    from ...project.resolver import Resolver
-    from ...records.pushes import PushRecord
-    from ...stores.team.admin import TeamStatus
+    from factorywager.flow import Flow
+    from factorywager.model import Secret
+    from factorywager.operations import Operations
+    from factorywager.project.hints import HintBuilder
+    from factorywager.project.project import Project
+    from factorywager.project.resolver import Resolver
+    from factorywager.records.pushes import PushRecord
+    from factorywager.stores.team.admin import TeamStatus
 
 
 class StrayReport(NamedTuple):
@@ -104,8 +105,8 @@ class StrayValues:
 
     def _find_lines(self, resolver: Resolver, listed: Collection[Ref]) -> Flow[dict[Ref, str]]:
         """Find the exposed values that are in plaintext, as after `import --undo`. No rotation changes a line."""
-        from ...migration.checkout import find_checkout
-        from ...migration.write_back import read_dotenvs, read_line_entries
+        from factorywager.migration.checkout import find_checkout
+        from factorywager.migration.write_back import read_dotenvs, read_line_entries
 
         found = {}
         for file in read_dotenvs(find_checkout(resolver.project.directory), (), {}):

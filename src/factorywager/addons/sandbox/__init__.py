@@ -14,13 +14,14 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import ArgumentValueError, PlatformError
-from ...model.home import user_home
-from ...project.location import get_current_directory, is_within
-from ...system.launch import Program
-from ...system.processes import find_program
-from ..broker.environment import LOOPBACK_NO_PROXY
-from ..broker.hosts import list_allowed_hosts, list_loopback_ports
+from factorywager.addons.broker.environment import LOOPBACK_NO_PROXY
+from factorywager.addons.broker.hosts import list_allowed_hosts, list_loopback_ports
+from factorywager.errors import ArgumentValueError, PlatformError
+from factorywager.model.home import user_home
+from factorywager.project.location import get_current_directory, is_within
+from factorywager.system.launch import Program
+from factorywager.system.processes import find_program
+
 from .agent_files import hide_agent_servers, share_agent_files
 from .mounts import Mounts
 from .network import mount_network_files, summarize_network
@@ -29,7 +30,8 @@ from .system import list_system_mounts
 from .view import ToolView
 
 if TYPE_CHECKING:
-    from ...project.project import Project
+    from factorywager.project.project import Project
+
     from .project import Workspace
     from .storage import SandboxStorage
 

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from fnmatch import fnmatchcase
 from typing import Final
 
-from ...model.home import user_home
+from factorywager.model.home import user_home
 
 _PREFIX: Final = "bin sbin lib lib32 lib64 libexec include share"
 # A file that marks the root of an installation, and the installation's parts.

@@ -10,17 +10,18 @@ import os
 import re
 from typing import TYPE_CHECKING, Final
 
-from ...errors import make_untrusted_error
-from ...model.digests import sha256
-from ...model.home import state_directory
-from ...project.location import PYPROJECT, get_current_directory, is_within
-from ...project.trust import Trust
+from factorywager.errors import make_untrusted_error
+from factorywager.model.digests import sha256
+from factorywager.model.home import state_directory
+from factorywager.project.location import PYPROJECT, get_current_directory, is_within
+from factorywager.project.trust import Trust
+
 from .state import SharedState, locate_state, read_record
 from .untrusted import read_file
 
 if TYPE_CHECKING:
-    from ...project.manifest_file import ManifestChange
-    from ...project.project import Project
+    from factorywager.project.manifest_file import ManifestChange
+    from factorywager.project.project import Project
 
 STATE_KIND: Final = "project"  # the kind of `SharedState` whose record has the hashes
 START_HASHES: Final = "files"  # in that record, while a sandbox runs: each file's hash when it started

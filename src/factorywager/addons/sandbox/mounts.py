@@ -6,8 +6,8 @@ import os
 from collections.abc import Sequence
 from contextlib import suppress
 
-from ...errors import ArgumentValueError
-from ...model.home import (
+from factorywager.errors import ArgumentValueError
+from factorywager.model.home import (
     cache_directory,
     config_directory,
     data_home,
@@ -15,7 +15,7 @@ from ...model.home import (
     state_directory,
     user_home,
 )
-from ...project.location import is_within
+from factorywager.project.location import is_within
 
 
 class Mounts:

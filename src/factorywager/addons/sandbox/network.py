@@ -11,11 +11,12 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Final
 
-from ...model.plurals import format_count
-from ...system.system_cas import list_distribution_bundles
-from ..broker.hosts import format_host_command
-from ..broker.sandbox_network.network_sockets import MAX_PORTS, NetworkSockets
-from ..broker.sandbox_network.redirection import NAME_SERVER
+from factorywager.addons.broker.hosts import format_host_command
+from factorywager.addons.broker.sandbox_network.network_sockets import MAX_PORTS, NetworkSockets
+from factorywager.addons.broker.sandbox_network.redirection import NAME_SERVER
+from factorywager.model.plurals import format_count
+from factorywager.system.system_cas import list_distribution_bundles
+
 from .java_keystore import add_certificates, list_keystores
 from .mounts import Mounts
 

@@ -14,12 +14,12 @@ import sys
 from collections.abc import Sequence
 from typing import Final, NoReturn
 
-from ...errors import PlatformError
-from ...system.files.descriptor import redirect_to_null
-from ...system.launch import NOT_EXECUTABLE, NotStartedError, Program, drop_inherited_state
-from ...system.libc import call
-from ...system.processes import IMPORT_PATH, python_argv
-from ..broker.sandbox_network.network_sockets import MAX_DESCRIPTORS, NetworkSockets
+from factorywager.addons.broker.sandbox_network.network_sockets import MAX_DESCRIPTORS, NetworkSockets
+from factorywager.errors import PlatformError
+from factorywager.system.files.descriptor import redirect_to_null
+from factorywager.system.launch import NOT_EXECUTABLE, NotStartedError, Program, drop_inherited_state
+from factorywager.system.libc import call
+from factorywager.system.processes import IMPORT_PATH, python_argv
 
 CODE: Final = (
     "import sys; sys.path.insert(0, sys.argv.pop()); "
@@ -56,7 +56,7 @@ class PrivateNetwork:
             raise NotImplementedError
         import fcntl  # noqa: F401 - the child must import nothing: a thread that it lost may hold the lock
 
-        from ...system.supervision.child import fork_child
+        from factorywager.system.supervision.child import fork_child
 
         self._channel, theirs = socket.socketpair()
         with theirs:

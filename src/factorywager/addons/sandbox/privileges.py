@@ -9,7 +9,7 @@ import struct
 import sys
 from typing import Final
 
-from ...system.libc import call
+from factorywager.system.libc import call
 
 if sys.platform != "linux":
     raise ImportError("this module is for Linux")

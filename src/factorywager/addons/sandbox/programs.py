@@ -16,10 +16,11 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from ...model.home import user_home
-from ...project.location import get_current_directory, is_within
-from ...system.files.reading import read_regular_file
-from ...system.processes import IMPORT_PATH
+from factorywager.model.home import user_home
+from factorywager.project.location import get_current_directory, is_within
+from factorywager.system.files.reading import read_regular_file
+from factorywager.system.processes import IMPORT_PATH
+
 from .installations import InstallationFinder, is_project, list_companions, list_names, match_paths
 from .mounts import list_private_directories
 from .redaction import has_secret

@@ -6,9 +6,10 @@ import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 
-from ...errors import FactoryWagerError, PlatformError
-from ...model.home import state_directory, user_home
-from ...project.location import is_within
+from factorywager.errors import FactoryWagerError, PlatformError
+from factorywager.model.home import state_directory, user_home
+from factorywager.project.location import is_within
+
 from . import manifests
 from .git.config import GitRunner, GitSettings, find_git, format_path, format_paths
 from .git.dotenv_files import list_untracked_dotenv_files

@@ -29,7 +29,7 @@ def redact_settings(name: str, text: str) -> str:
         if name.endswith((".toml", "cargo/config")):
             import tomllib
 
-            from ...formats.structured.toml_writing import write_document
+            from factorywager.formats.structured.toml_writing import write_document
 
             return write_document(_redact_value("", tomllib.loads(text)))
         return _redact_maven(text) if name.endswith(".xml") else _redact_lines(text)
@@ -44,7 +44,7 @@ def redact_requirements(text: str) -> str:
 
 def has_secret(script: str) -> bool:
     """Whether a script seems to contain a credential."""
-    from ...detection.tokens import identify_token
+    from factorywager.detection.tokens import identify_token
 
     if identify_token(script) is not None or re.search(r"://[^\s/:@$]+:[^\s/@${]+@", script):
         return True
@@ -52,7 +52,7 @@ def has_secret(script: str) -> bool:
 
 
 def _is_suspect(key: str, value: str) -> bool:
-    from ...formats.classification import find_suspicion
+    from factorywager.formats.classification import find_suspicion
 
     return find_suspicion(key, value) is not None
 

@@ -8,29 +8,30 @@ import sys
 from importlib.machinery import PathFinder
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from ...cli.project.current import load_project
-from ...errors import ArgumentValueError, CanceledError, FactoryWagerError, NotFoundError, PlatformError
-from ...model.home import user_home
-from ...model.ref import HELPERS_SERVICE
-from ...model.settings import is_behind_broker
-from ...project.location import may_have_project, resolve_start_directory
-from ...running.child_environment import ChildEnvironment
-from ...running.plan import CommandInput, RunPlan
-from ...running.references import find_references, resolve_references
-from ...running.run_notes import is_started_at_terminal
-from ..broker.brokered_run import BrokeredRun
-from ..broker.environment import build_proxy_environment
-from ..broker.process import BrokerProcess
-from ..broker.sandbox_network.network_sockets import MAX_DESCRIPTORS
+from factorywager.addons.broker.brokered_run import BrokeredRun
+from factorywager.addons.broker.environment import build_proxy_environment
+from factorywager.addons.broker.process import BrokerProcess
+from factorywager.addons.broker.sandbox_network.network_sockets import MAX_DESCRIPTORS
+from factorywager.cli.project.current import load_project
+from factorywager.errors import ArgumentValueError, CanceledError, FactoryWagerError, NotFoundError, PlatformError
+from factorywager.model.home import user_home
+from factorywager.model.ref import HELPERS_SERVICE
+from factorywager.model.settings import is_behind_broker
+from factorywager.project.location import may_have_project, resolve_start_directory
+from factorywager.running.child_environment import ChildEnvironment
+from factorywager.running.plan import CommandInput, RunPlan
+from factorywager.running.references import find_references, resolve_references
+from factorywager.running.run_notes import is_started_at_terminal
+
 from . import Sandbox
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ...cli.session import Session
-    from ...flow import Flow
-    from ...running.options import Options
-    from ...running.resources import RunResources
+    from factorywager.cli.session import Session
+    from factorywager.flow import Flow
+    from factorywager.running.options import Options
+    from factorywager.running.resources import RunResources
 
 T = TypeVar("T")
 _INTERRUPTED: Final = 130  # Ctrl-C, as shells and bubblewrap report it
@@ -54,7 +55,7 @@ class SandboxedRun(BrokeredRun):
                 hint=f"run it in {'WSL 2' if sys.platform == 'win32' else 'a Linux virtual machine'}",
             )
         if PathFinder.find_spec("h11") is None:
-            from ...model.installation import format_extra_hint
+            from factorywager.model.installation import format_extra_hint
 
             raise PlatformError("--sandbox requires the `broker` extra", hint=format_extra_hint("broker"))
         self._session, self._options = session, options
@@ -133,7 +134,7 @@ class SandboxedRun(BrokeredRun):
             return ()
         if not (hosts := project.manifest.agents.get("hosts", ())):
             return ()
-        from ...project.trust import Trust
+        from factorywager.project.trust import Trust
 
         return [*hosts] if Trust().is_allowed(project) else ()
 
@@ -167,8 +168,8 @@ class _RegistryCredentials:
         return os.fsdecode(found[name]) if found else None
 
     def read_login(self, tool: str, places: tuple[str, ...]) -> tuple[str, str] | None:
-        from ...model.credential_request import CredentialRequest
-        from ..integrations.helpers.lookup import look_up
+        from factorywager.addons.integrations.helpers.lookup import look_up
+        from factorywager.model.credential_request import CredentialRequest
 
         question = CredentialRequest(tool, "get", places, None if tool == "git" else "")
         found = self._read(lambda: look_up(self._session.operations, HELPERS_SERVICE, question))
@@ -180,7 +181,7 @@ class _RegistryCredentials:
         return found.user, password
 
     def read_password(self, service: str, user: str) -> str | None:
-        from ..integrations.passwords import Passwords
+        from factorywager.addons.integrations.passwords import Passwords
 
         return self._read(lambda: Passwords(self._session.operations).get(service, user))
 

@@ -11,11 +11,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final, Literal
 
-from ...errors import CorruptError, PlatformError, UnavailableError
-from ...model.digests import sha256
-from ...model.home import state_directory
-from ...model.stored_format import StoredFormat
-from ...system.files.private import make_private_directory
+from factorywager.errors import CorruptError, PlatformError, UnavailableError
+from factorywager.model.digests import sha256
+from factorywager.model.home import state_directory
+from factorywager.model.stored_format import StoredFormat
+from factorywager.system.files.private import make_private_directory
+
 from .untrusted import read_file, write_file
 
 FORMAT: Final = StoredFormat("a sandbox's record", 1)

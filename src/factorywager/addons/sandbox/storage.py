@@ -13,10 +13,11 @@ from contextlib import suppress
 from shlex import quote
 from typing import Final
 
-from ...model.digests import sha256
-from ...model.home import user_home
-from ...project.location import is_within
-from ...system.files.writing import write_atomically
+from factorywager.model.digests import sha256
+from factorywager.model.home import user_home
+from factorywager.project.location import is_within
+from factorywager.system.files.writing import write_atomically
+
 from . import untrusted
 from .state import SharedState
 from .tree import scan_tree

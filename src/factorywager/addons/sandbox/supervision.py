@@ -14,9 +14,16 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import Final, NoReturn
 
-from ...system.launch import NOT_EXECUTABLE, NotStartedError, Program
-from ...system.libc import call
-from ...system.supervision.child import FORWARDED_SIGNALS, ExecStatusPipe, exit_like_child, fork_child, signal_own_group
+from factorywager.system.launch import NOT_EXECUTABLE, NotStartedError, Program
+from factorywager.system.libc import call
+from factorywager.system.supervision.child import (
+    FORWARDED_SIGNALS,
+    ExecStatusPipe,
+    exit_like_child,
+    fork_child,
+    signal_own_group,
+)
+
 from .privileges import block_terminal_injection, drop_privileges
 
 if sys.platform != "linux":

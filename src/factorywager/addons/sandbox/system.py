@@ -5,7 +5,8 @@ from __future__ import annotations
 import os
 from typing import Final
 
-from ...model.settings import SANDBOX_MARK
+from factorywager.model.settings import SANDBOX_MARK
+
 from .installations import match_paths
 
 SYSTEM_DIRECTORIES: Final = ("/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/libx32")

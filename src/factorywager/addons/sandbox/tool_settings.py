@@ -8,9 +8,10 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Final
 
-from ...model.home import user_home
-from ...project.location import is_within
-from ...system.files.reading import read_regular_file
+from factorywager.model.home import user_home
+from factorywager.project.location import is_within
+from factorywager.system.files.reading import read_regular_file
+
 from .installations import expand_path, list_settings_below, match_paths
 from .mounts import Mounts, list_private_directories
 from .programs import ProgramSearch, resolve_path

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from ...project.location import PYPROJECT
+from factorywager.project.location import PYPROJECT
 
 _SUFFIXES: Final = (".toml", ".team")
 

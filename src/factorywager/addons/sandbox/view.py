@@ -6,9 +6,10 @@ import json
 import os
 from collections.abc import Sequence
 
-from ...model.home import user_home
-from ...project.location import is_within
-from ...system.launch import NOT_EXECUTABLE, NOT_FOUND, NotStartedError, Program
+from factorywager.model.home import user_home
+from factorywager.project.location import is_within
+from factorywager.system.launch import NOT_EXECUTABLE, NOT_FOUND, NotStartedError, Program
+
 from .mounts import Mounts
 from .programs import ProgramSearch, find_command, list_needed_files
 from .system import is_system_path, list_tool_files

@@ -8,17 +8,19 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...errors import ArgumentValueError, CorruptError, NotFoundError
-from ...flow import Deadline, Flow, Work
-from ...model.stored_format import StoredFormat
-from ...system.files.descriptor import FileErrors
-from ...system.files.reading import FileKind, describe_path, read_user_file_flow
-from ...system.files.writing import check_can_write, write_atomically
+from factorywager.errors import ArgumentValueError, CorruptError, NotFoundError
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.model.stored_format import StoredFormat
+from factorywager.system.files.descriptor import FileErrors
+from factorywager.system.files.reading import FileKind, describe_path, read_user_file_flow
+from factorywager.system.files.writing import check_can_write, write_atomically
+
 from .document import finding_document
 from .identity import is_keyless
 
 if TYPE_CHECKING:
-    from ...records.fingerprints import Fingerprints
+    from factorywager.records.fingerprints import Fingerprints
+
     from .legacy_baseline import LegacyFindings
     from .scan import ScanReport
 

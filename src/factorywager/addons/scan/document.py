@@ -11,8 +11,8 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from ...model import Ref
-from ...model.plurals import format_count
+from factorywager.model import Ref
+from factorywager.model.plurals import format_count
 
 if TYPE_CHECKING:
     from .finding import Finding

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ...flow.time_slices import Steps
-from ...project.exclusions import FWIGNORE, IGNORE_FILE_TOO_LARGE, MAX_IGNORE_FILE_SIZE, ExclusionRules
+from factorywager.flow.time_slices import Steps
+from factorywager.project.exclusions import FWIGNORE, IGNORE_FILE_TOO_LARGE, MAX_IGNORE_FILE_SIZE, ExclusionRules
 
 if TYPE_CHECKING:
     from collections.abc import Callable

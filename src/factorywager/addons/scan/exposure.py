@@ -8,9 +8,10 @@ from collections.abc import Sequence
 from enum import StrEnum
 from typing import Final
 
-from ...errors import PlatformError
-from ...flow.time_slices import Steps
-from ...model.paths import identify_path
+from factorywager.errors import PlatformError
+from factorywager.flow.time_slices import Steps
+from factorywager.model.paths import identify_path
+
 from .finding import Finding
 from .program_output import read_git_output
 

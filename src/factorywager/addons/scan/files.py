@@ -12,11 +12,11 @@ from pathlib import Path
 from time import gmtime, strftime
 from typing import Final, NamedTuple
 
-from ...flow import Deadline
-from ...flow.time_slices import Steps
-from ...model.paths import identify_path
-from ...project.exclusions import ExclusionRules
-from ...system.files.descriptor import (
+from factorywager.flow import Deadline
+from factorywager.flow.time_slices import Steps
+from factorywager.model.paths import identify_path
+from factorywager.project.exclusions import ExclusionRules
+from factorywager.system.files.descriptor import (
     CLOUD_ONLY_REASON,
     describe_skip_reason,
     ends_at,
@@ -26,8 +26,9 @@ from ...system.files.descriptor import (
     read_blocking,
     read_into,
 )
-from ...system.files.reading import STDIN, open_no_follow
-from ...system.repositories import REPOSITORY_ENTRIES, resolve_git_file
+from factorywager.system.files.reading import STDIN, open_no_follow
+from factorywager.system.repositories import REPOSITORY_ENTRIES, resolve_git_file
+
 from .archives import ArchiveSearch
 from .finding import Findings, ScanTarget
 from .locator import FileLocator

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple
 
-from ...model import Ref
+from factorywager.model import Ref
 
 # Places in which others may have seen a value, so that it has to be replaced.
 SEEN_BY_OTHERS: Final = frozenset({"git", "log", "process", "journal"})

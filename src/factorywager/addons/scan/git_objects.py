@@ -10,14 +10,15 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...errors import CorruptError
-from ...flow.time_slices import Steps
+from factorywager.errors import CorruptError
+from factorywager.flow.time_slices import Steps
+
 from .finding import Finding, HitLocation, ScanTarget
 from .locator import LineCounter, Window
 from .unpacking import ARCHIVE_SIGNATURES
 
 if TYPE_CHECKING:
-    from ...matching.copies import Hit
+    from factorywager.matching.copies import Hit
 
 
 _MISSING: Final = b" missing\n"

@@ -7,18 +7,19 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ...errors import StoreError
-from ...model.paths import identify_path, make_relative_path
-from ...operations.named_listing import list_modified_times
-from ...records.fingerprints import SHOWN_DIGITS
+from factorywager.errors import StoreError
+from factorywager.model.paths import identify_path, make_relative_path
+from factorywager.operations.named_listing import list_modified_times
+from factorywager.records.fingerprints import SHOWN_DIGITS
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from datetime import datetime
 
-    from ...flow import Flow
-    from ...model import Ref
-    from ...operations import Operations
+    from factorywager.flow import Flow
+    from factorywager.model import Ref
+    from factorywager.operations import Operations
+
     from .finding import Finding, Findings, ScanTarget
 
 _ON_A_DISK: Final = frozenset({"file", "archive", "history", "editor", "log"})

@@ -11,9 +11,9 @@ from base64 import urlsafe_b64encode
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ...model.paths import make_relative_path
-from ...system.files.descriptor import read_blocking
-from ...system.files.reading import open_no_follow, read_regular_file
+from factorywager.model.paths import make_relative_path
+from factorywager.system.files.descriptor import read_blocking
+from factorywager.system.files.reading import open_no_follow, read_regular_file
 
 if TYPE_CHECKING:
     from .finding import Findings, ScanTarget

@@ -11,12 +11,13 @@ import os
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from ...records.fingerprints import SHOWN_DIGITS
+from factorywager.records.fingerprints import SHOWN_DIGITS
+
 from .finding import ScanTarget
 from .identity import CanonicalPaths
 
 if TYPE_CHECKING:
-    from ...records.fingerprints import Fingerprints
+    from factorywager.records.fingerprints import Fingerprints
 
 _ANY: Final = ""  # in place of the kind of an unknown secret: version 1.3 knew fewer kinds
 

@@ -8,18 +8,20 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ...errors import DeadlineError, PlatformError
-from ...flow import Deadline
-from ...flow.time_slices import Steps
-from ...system.child import ChildProcess
-from ...system.processes import Command, find_program
+from factorywager.errors import DeadlineError, PlatformError
+from factorywager.flow import Deadline
+from factorywager.flow.time_slices import Steps
+from factorywager.system.child import ChildProcess
+from factorywager.system.processes import Command, find_program
+
 from .finding import Findings, HitLocation, ScanTarget
 from .locator import FileLocator
 from .program_output import cancelable_read
 from .scanner import Scanner
 
 if TYPE_CHECKING:
-    from ...matching.copies import Hit
+    from factorywager.matching.copies import Hit
+
     from .locator import Window
 
 _PROC: Final = Path("/proc")

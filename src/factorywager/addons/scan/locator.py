@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 from .finding import HitLocation, ScanTarget
 
 if TYPE_CHECKING:
-    from ...matching.copies import Hit
+    from factorywager.matching.copies import Hit
 
 
 class Window:

@@ -8,11 +8,13 @@ from bisect import bisect_right
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from ...flow.time_slices import Steps
+from factorywager.flow.time_slices import Steps
+
 from .finding import HitLocation, ScanTarget
 
 if TYPE_CHECKING:
-    from ...matching.copies import Hit
+    from factorywager.matching.copies import Hit
+
     from .finding import Findings
     from .locator import Window
     from .scanner import Scanner

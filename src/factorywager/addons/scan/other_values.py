@@ -5,9 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from ...errors import FactoryWagerError
-    from ...model import Info, Ref
-    from ...operations import Operations
+    from factorywager.errors import FactoryWagerError
+    from factorywager.model import Info, Ref
+    from factorywager.operations import Operations
+
     from .finding import UnsearchedPath
     from .stored_values import SkippedEntry, StoredValue
 

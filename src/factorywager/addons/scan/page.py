@@ -12,8 +12,9 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
-from ...model.plurals import format_count, join_first
-from ...model.ref import describe_store
+from factorywager.model.plurals import format_count, join_first
+from factorywager.model.ref import describe_store
+
 from .document import append_gaps, describe_entry, describe_places, describe_reason
 
 _MAX_PLACES: Final = 8  # of one entry that are listed; the JSON has all

@@ -7,12 +7,12 @@ from contextlib import contextmanager
 from time import sleep
 from typing import TYPE_CHECKING, Final
 
-from ...errors import PlatformError
-from ...flow import Deadline
-from ...flow.time_slices import Steps
-from ...system.child import ChildProcess
-from ...system.git import git_command
-from ...system.processes import Command
+from factorywager.errors import PlatformError
+from factorywager.flow import Deadline
+from factorywager.flow.time_slices import Steps
+from factorywager.system.child import ChildProcess
+from factorywager.system.git import git_command
+from factorywager.system.processes import Command
 
 if TYPE_CHECKING:
     from .scanner import ReadInto

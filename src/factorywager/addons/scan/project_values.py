@@ -7,25 +7,26 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, closing, suppress
 from typing import Final
 
-from ...errors import AccessDeniedError, ArgumentValueError, CanceledError, FactoryWagerError, NotFoundError
-from ...flow import Flow
-from ...model import Ref, Secret, __version__
-from ...model.paths import identify_path
-from ...model.reference import SCHEME
-from ...model.settings import FORWARDED_STORE, Settings, is_behind_broker
-from ...operations import Operations
-from ...project.exclusions import ExclusionRules
-from ...project.inventory import Inventory, ValueLocation, take_inventory
-from ...project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, may_have_project
-from ...project.needs.usage import has_manifest
-from ...project.project import Project, load_project
-from ...project.resolver import Resolver
-from ...project.sources.team_precedence import find_excluding_profile
-from ...project.trust import Trust
-from ...stores.team import storage as team_place
-from ...stores.team.file import STORE
-from ...system.files.walking import walk_directory
-from ...system.repositories import list_search_path
+from factorywager.errors import AccessDeniedError, ArgumentValueError, CanceledError, FactoryWagerError, NotFoundError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret, __version__
+from factorywager.model.paths import identify_path
+from factorywager.model.reference import SCHEME
+from factorywager.model.settings import FORWARDED_STORE, Settings, is_behind_broker
+from factorywager.operations import Operations
+from factorywager.project.exclusions import ExclusionRules
+from factorywager.project.inventory import Inventory, ValueLocation, take_inventory
+from factorywager.project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, may_have_project
+from factorywager.project.needs.usage import has_manifest
+from factorywager.project.project import Project, load_project
+from factorywager.project.resolver import Resolver
+from factorywager.project.sources.team_precedence import find_excluding_profile
+from factorywager.project.trust import Trust
+from factorywager.stores.team import storage as team_place
+from factorywager.stores.team.file import STORE
+from factorywager.system.files.walking import walk_directory
+from factorywager.system.repositories import list_search_path
+
 from .files import list_virtual_devices
 from .finding import Findings, UnsearchedPath
 from .other_values import OtherStore, OtherValues, describe_failure

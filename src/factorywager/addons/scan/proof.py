@@ -6,13 +6,14 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from ...flow import Flow
-from ...flow.progress import OnProgress, ignore_progress
-from ...model.reference import format_entry_arguments
-from ...model.shell import quote_argument
-from ...operations import leaks
-from ...records import keys, signing
-from ...records.fingerprints import Fingerprints
+from factorywager.flow import Flow
+from factorywager.flow.progress import OnProgress, ignore_progress
+from factorywager.model.reference import format_entry_arguments
+from factorywager.model.shell import quote_argument
+from factorywager.operations import leaks
+from factorywager.records import keys, signing
+from factorywager.records.fingerprints import Fingerprints
+
 from .document import build_document
 from .finding import NOT_STORES, SEEN_BY_OTHERS
 from .scan import ScanReport, Scope, scan, scan_with_key
@@ -22,7 +23,7 @@ from .stored_values import CONFIGURATION_ONLY
 if TYPE_CHECKING:
     from datetime import datetime
 
-    from ...operations import Operations
+    from factorywager.operations import Operations
 
 
 def prove(

@@ -8,13 +8,14 @@ from contextlib import AbstractContextManager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...errors import CorruptError, PlatformError
-from ...flow.time_slices import Steps
-from ...system.child import ChildProcess
-from ...system.files.descriptor import describe_skip_reason, read_at
-from ...system.files.reading import open_no_follow
-from ...system.files.walking import walk_directory
-from ...system.git import git_command
+from factorywager.errors import CorruptError, PlatformError
+from factorywager.flow.time_slices import Steps
+from factorywager.system.child import ChildProcess
+from factorywager.system.files.descriptor import describe_skip_reason, read_at
+from factorywager.system.files.reading import open_no_follow
+from factorywager.system.files.walking import walk_directory
+from factorywager.system.git import git_command
+
 from .archives import TEXT, ArchiveSearch
 from .finding import ScanTarget
 from .git_objects import ALL_COMMITS, COMMIT_MESSAGE_SUFFIX, CatFileParser, ObjectLocator, trace_commits

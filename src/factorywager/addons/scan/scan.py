@@ -10,16 +10,17 @@ from pathlib import Path
 from time import perf_counter
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...flow import Flow
-from ...flow.progress import OnProgress, Progress, ignore_progress
-from ...flow.time_slices import Steps, run_in_slices
-from ...model import Ref
-from ...model.home import user_home
-from ...model.paths import identify_path
-from ...project.exclusions import FWIGNORE, GITIGNORE, ExclusionRules
-from ...records import keys
-from ...records.fingerprints import SHOWN_DIGITS, Fingerprints
-from ...system.files.reading import STDIN
+from factorywager.flow import Flow
+from factorywager.flow.progress import OnProgress, Progress, ignore_progress
+from factorywager.flow.time_slices import Steps, run_in_slices
+from factorywager.model import Ref
+from factorywager.model.home import user_home
+from factorywager.model.paths import identify_path
+from factorywager.project.exclusions import FWIGNORE, GITIGNORE, ExclusionRules
+from factorywager.records import keys
+from factorywager.records.fingerprints import SHOWN_DIGITS, Fingerprints
+from factorywager.system.files.reading import STDIN
+
 from .archives import ArchiveSearch
 from .baseline import Baseline
 from .exclusions import CommittedRules
@@ -41,8 +42,8 @@ from .stored_values import FROM_COMMAND, PROTECTED, UNREADABLE, SearchValues, Sk
 from .unpacking import UnpackLimits
 
 if TYPE_CHECKING:
-    from ...matching.detector import SecretDetector
-    from ...operations import Operations
+    from factorywager.matching.detector import SecretDetector
+    from factorywager.operations import Operations
 
 # Places that need no path.
 PATHLESS_PLACES: Final = ("history", "editor", "log", "trash", "process", "journal")
@@ -324,7 +325,7 @@ def _search(
 
 
 def _detector() -> SecretDetector:
-    from ...matching.detector import SecretDetector  # its expressions are for this search only
+    from factorywager.matching.detector import SecretDetector  # its expressions are for this search only
 
     return SecretDetector()
 

@@ -8,12 +8,13 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from ...detection.tokens import identify_token_in_buffer
-from ...flow.time_slices import Steps
-from ...matching.copies import UNKNOWN, Hit
-from ...matching.forms import KEY_LINE_KIND
-from ...model.paths import identify_path
-from ...records.fingerprints import SHOWN_DIGITS
+from factorywager.detection.tokens import identify_token_in_buffer
+from factorywager.flow.time_slices import Steps
+from factorywager.matching.copies import UNKNOWN, Hit
+from factorywager.matching.forms import KEY_LINE_KIND
+from factorywager.model.paths import identify_path
+from factorywager.records.fingerprints import SHOWN_DIGITS
+
 from .finding import MAX_LISTED, Finding, Findings, HitLocation, ScanTarget
 from .identity import CanonicalPaths, make_keyless_id
 from .installed_files import InstalledFiles
@@ -21,10 +22,11 @@ from .locator import FileLocator, Locator, Window
 from .places import place_of
 
 if TYPE_CHECKING:
-    from ...detection.private_keys import DetectedKey
-    from ...matching.detector import SecretDetector
-    from ...model import Ref
-    from ...records.fingerprints import Fingerprints
+    from factorywager.detection.private_keys import DetectedKey
+    from factorywager.matching.detector import SecretDetector
+    from factorywager.model import Ref
+    from factorywager.records.fingerprints import Fingerprints
+
     from .legacy_baseline import LegacyFindings
     from .searcher import Searcher
     from .stored_values import StoredValue
@@ -240,7 +242,7 @@ class Scanner:
     def _inspect_key(self, hit: Hit) -> DetectedKey | None:
         if not hit.is_unknown or hit.kind not in ("private key", "PuTTY private key"):
             return None
-        from ...detection.private_keys import MAX_KEY_SIZE, inspect_key
+        from factorywager.detection.private_keys import MAX_KEY_SIZE, inspect_key
 
         return inspect_key(self._view[hit.begin : min(hit.begin + MAX_KEY_SIZE, self.window.filled)].tobytes(), 0)
 

@@ -19,19 +19,19 @@ import re
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ...errors import AuthenticationError, CorruptError, NotFoundError
-from ...flow import Deadline, Flow
-from ...model import Ref
-from ...model.ref import SCAN_SERVICE
-from ...model.stored_format import StoredFormat
-from ...records import keys, signing
-from ...records.fingerprints import Fingerprints
-from ...system.files.descriptor import FileErrors
-from ...system.files.reading import FileKind, describe_path, read_user_file_flow
+from factorywager.errors import AuthenticationError, CorruptError, NotFoundError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Ref
+from factorywager.model.ref import SCAN_SERVICE
+from factorywager.model.stored_format import StoredFormat
+from factorywager.records import keys, signing
+from factorywager.records.fingerprints import Fingerprints
+from factorywager.system.files.descriptor import FileErrors
+from factorywager.system.files.reading import FileKind, describe_path, read_user_file_flow
 
 if TYPE_CHECKING:
-    from ...operations import Operations
-    from ...records.signing import Signer, VerifyingKey
+    from factorywager.operations import Operations
+    from factorywager.records.signing import Signer, VerifyingKey
 
 # 1 has neither `plan` nor `excluded`; 2 names neither the host nor the entries
 FORMAT: Final = StoredFormat("the report", 3)

@@ -15,7 +15,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ...matching.anchors import (
+from factorywager.matching.anchors import (
     PREFIX_LENGTHS,
     SearchPattern,
     escape_literal,
@@ -23,12 +23,13 @@ from ...matching.anchors import (
     iter_anchors,
     survives_line_breaks,
 )
-from ...matching.comparison import CONTEXT_BYTES, MAX_EXPANSION, match_form
-from ...matching.copies import Hit, IdenticalCopies
-from ...matching.forms import EncodedForm, MatchMode, iter_forms
-from ...matching.notations import PLAIN
-from ...matching.vectorscan import compile_patterns
-from ...model.locked import LockedBuffer
+from factorywager.matching.comparison import CONTEXT_BYTES, MAX_EXPANSION, match_form
+from factorywager.matching.copies import Hit, IdenticalCopies
+from factorywager.matching.forms import EncodedForm, MatchMode, iter_forms
+from factorywager.matching.notations import PLAIN
+from factorywager.matching.vectorscan import compile_patterns
+from factorywager.model.locked import LockedBuffer
+
 from .embedded import EMBEDDED_MARKERS, EMBEDDED_START
 
 if TYPE_CHECKING:

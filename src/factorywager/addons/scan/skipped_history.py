@@ -9,14 +9,14 @@ import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from ...errors import DeadlineError
-from ...flow import Deadline, Flow
-from ...model.paths import format_path, identify_path, make_relative_path
-from ...model.shell import join_arguments
-from ...project.location import is_within
-from ...system.files.reading import STDIN
-from ...system.git import read_git
-from ...system.repositories import find_checkout_root
+from factorywager.errors import DeadlineError
+from factorywager.flow import Deadline, Flow
+from factorywager.model.paths import format_path, identify_path, make_relative_path
+from factorywager.model.shell import join_arguments
+from factorywager.project.location import is_within
+from factorywager.system.files.reading import STDIN
+from factorywager.system.git import read_git
+from factorywager.system.repositories import find_checkout_root
 
 if TYPE_CHECKING:
     from .scan import Scope

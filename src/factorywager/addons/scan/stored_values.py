@@ -8,28 +8,30 @@ from contextlib import contextmanager
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...detection.common_words import MAX_ORDINARY_LENGTH, is_common_word
-from ...detection.names import classify_name
-from ...detection.tokens import find_tokens
-from ...errors import BestPracticeWarning, CanceledError, FactoryWagerError, NotFoundError, StoreError, warn
-from ...flow import Flow
-from ...matching.parts import find_secret_parts
-from ...model import Info, Ref, Secret
-from ...model.ref import describe_store
-from ...model.standard_names import DATABASE_ENTRIES
-from ...model.suggestions import suggest_name
-from ...operations import leaks, previous_versions
-from ...operations.follow import follow
-from ...operations.named_listing import list_undated
-from ...operations.previous_versions import PreviousVersion
-from ...stores.provider import is_user_store
+from factorywager.detection.common_words import MAX_ORDINARY_LENGTH, is_common_word
+from factorywager.detection.names import classify_name
+from factorywager.detection.tokens import find_tokens
+from factorywager.errors import BestPracticeWarning, CanceledError, FactoryWagerError, NotFoundError, StoreError, warn
+from factorywager.flow import Flow
+from factorywager.matching.parts import find_secret_parts
+from factorywager.model import Info, Ref, Secret
+from factorywager.model.ref import describe_store
+from factorywager.model.standard_names import DATABASE_ENTRIES
+from factorywager.model.suggestions import suggest_name
+from factorywager.operations import leaks, previous_versions
+from factorywager.operations.follow import follow
+from factorywager.operations.named_listing import list_undated
+from factorywager.operations.previous_versions import PreviousVersion
+from factorywager.stores.provider import is_user_store
+
 from .finding import NOT_STORES, UnsearchedPath
 from .other_values import OtherStore, OtherValues, describe_failure
 
 if TYPE_CHECKING:
     from datetime import datetime
 
-    from ...operations import Operations
+    from factorywager.operations import Operations
+
     from .scan import Scope
 
 TOO_SHORT: Final = "too short"

@@ -6,11 +6,12 @@ from collections.abc import Mapping
 from json import dumps, loads
 from typing import Final
 
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.stored_format import StoredFormat
-from ...records.reader import JournalReader
-from ...stores.store import PLAIN
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.stored_format import StoredFormat
+from factorywager.records.reader import JournalReader
+from factorywager.stores.store import PLAIN
+
 from .merging import SyncedState
 from .record import AppliedChange
 

@@ -7,18 +7,20 @@ from itertools import groupby
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias, TypeVar
 
-from ...errors import ArgumentError, ConflictError, DeadlineError, FactoryWagerError, StoreError, TooLongError
-from ...flow import Flow
-from ...records.journal import Stage
-from ...stores.remote import request_each
+from factorywager.errors import ArgumentError, ConflictError, DeadlineError, FactoryWagerError, StoreError, TooLongError
+from factorywager.flow import Flow
+from factorywager.records.journal import Stage
+from factorywager.stores.remote import request_each
+
 from .merging import EntryChange, SyncAction, SyncedState
 from .record import AppliedChange
 from .side import ABSENT, PER_ENTRY_ERRORS, SideState, SyncSide
 
 if TYPE_CHECKING:
-    from ...model import Secret
-    from ...operations import Operations
-    from ...records.writer import JournalWriter
+    from factorywager.model import Secret
+    from factorywager.operations import Operations
+    from factorywager.records.writer import JournalWriter
+
     from .base import SyncBase
     from .remote import SyncRemote
 

@@ -13,13 +13,15 @@ from collections.abc import Collection, Mapping, Sequence
 from json import dumps, loads
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...stores.store import PLAIN
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.stores.store import PLAIN
+
 from .merging import SyncedState
 
 if TYPE_CHECKING:
-    from ...records.reader import JournalReader
+    from factorywager.records.reader import JournalReader
+
     from .record import AppliedChange
     from .side import SideState, SyncSide
 

@@ -6,17 +6,18 @@ import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, TypeVar
 
-from ...api.results import SyncChange, SyncPlan
-from ...errors import ArgumentTypeError, FactoryWagerError
-from ...flow import Flow
+from factorywager.api.results import SyncChange, SyncPlan
+from factorywager.errors import ArgumentTypeError, FactoryWagerError
+from factorywager.flow import Flow
+
 from .merging import EntryChange, SyncConsent
 from .remote import SyncRemote
 from .spellings import ProjectNames
 from .syncer import Syncer
 
 if TYPE_CHECKING:
-    from ...api.secrets_base import SecretsBase
-    from ...api.signatures import SyncPermissions
+    from factorywager.api.secrets_base import SecretsBase
+    from factorywager.api.signatures import SyncPermissions
 
 T = TypeVar("T")
 

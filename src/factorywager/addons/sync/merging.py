@@ -7,8 +7,9 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Any, Final, NamedTuple
 
-from ...errors import ArgumentValueError
-from ...model.suggestions import suggest_name
+from factorywager.errors import ArgumentValueError
+from factorywager.model.suggestions import suggest_name
+
 from .remote import SyncRemote
 from .side import ABSENT, ProtectedState, SideState
 

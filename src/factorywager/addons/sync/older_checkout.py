@@ -5,14 +5,16 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ...project.team.checkout import find_older_entries
-from ...stores.team.file import STORE
+from factorywager.project.team.checkout import find_older_entries
+from factorywager.stores.team.file import STORE
+
 from .merging import EntryChange, SyncAction, SyncConsent
 from .side import ABSENT
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...project.project import Project
+    from factorywager.flow import Flow
+    from factorywager.project.project import Project
+
     from .side import SyncSide
 
 
@@ -33,7 +35,7 @@ def find_older_changes(
     # The user's store is the same on every branch, so a secret that only a newer branch declares looks removed here.
     deletions = [change.name for change in changes if _may_delete(change) and change.name not in advice_by_name]
     if project is not None and deletions:
-        from ...project.newer_declarations import find_newer_declarations, warn_of_unchecked_branches
+        from factorywager.project.newer_declarations import find_newer_declarations, warn_of_unchecked_branches
 
         yield from warn_of_unchecked_branches(project, deletions)
         advice_by_name |= find_newer_declarations(project, deletions)

@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...stores.fields import is_field_revision
+from factorywager.stores.fields import is_field_revision
 
 if TYPE_CHECKING:
     from .merging import SyncedState

@@ -6,15 +6,17 @@ from collections.abc import Collection, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import ConflictError
-from ...model.ref import variable_to_entry_name
-from ...project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.errors import ConflictError
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+
 from .places import SyncPlace, has_synced_write
 from .side import PER_ENTRY_ERRORS, SideState, SyncSide
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...project.project import Project
+    from factorywager.flow import Flow
+    from factorywager.project.project import Project
+
     from .base import SyncBase
     from .remote import SyncRemote
 

@@ -5,18 +5,19 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ...flow import Flow, Work
-from ...model.stored_format import StoredFormat
-from ...records.fingerprints import SHOWN_DIGITS, Fingerprints
-from ...records.journal import Codec
-from ...records.reader import JournalKind
-from ...stores.vault.translate import VAULT_FILE_ERRORS
-from ...system.files.private import create_private, try_remove
+from factorywager.flow import Flow, Work
+from factorywager.model.stored_format import StoredFormat
+from factorywager.records.fingerprints import SHOWN_DIGITS, Fingerprints
+from factorywager.records.journal import Codec
+from factorywager.records.reader import JournalKind
+from factorywager.stores.vault.translate import VAULT_FILE_ERRORS
+from factorywager.system.files.private import create_private, try_remove
+
 from .merging import SyncedState
 
 if TYPE_CHECKING:
-    from ...records.journal import Journal
-    from ...records.reader import JournalReader
+    from factorywager.records.journal import Journal
+    from factorywager.records.reader import JournalReader
 
 
 class AppliedChange(NamedTuple):

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from ...errors import ArgumentValueError, NotFoundError
-from ...model.suggestions import suggest_name
-from ...project.manifest.compiled import Manifest
+from factorywager.errors import ArgumentValueError, NotFoundError
+from factorywager.model.suggestions import suggest_name
+from factorywager.project.manifest.compiled import Manifest
 
 _HINT: Final = 'add a [sync.NAME] table, for example with store = "openbao://HOST/MOUNT"'
 

@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from ...model.ref import looks_like_variable, variable_to_entry_name
+from factorywager.model.ref import looks_like_variable, variable_to_entry_name
+
 from .merging import EntryChange, SyncAction, SyncConsent, SyncedState
 from .side import ABSENT, SideNames
 

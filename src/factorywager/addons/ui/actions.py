@@ -10,12 +10,12 @@ import shlex
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 
-from ...model import Ref
-from ..diagnostics.attention import AttentionItem, AttentionReason, FixableDetail
+from factorywager.addons.diagnostics.attention import AttentionItem, AttentionReason, FixableDetail
+from factorywager.model import Ref
 
 if TYPE_CHECKING:
-    from ...cli.options import CommonOptions
-    from ..diagnostics.overview.overview import Overview
+    from factorywager.addons.diagnostics.overview.overview import Overview
+    from factorywager.cli.options import CommonOptions
 
 RunMode: TypeAlias = Literal["at once", "asks", "completed", "terminal"]
 """How a command runs: at once; once confirmed; once completed and confirmed; or, once confirmed, with the terminal."""

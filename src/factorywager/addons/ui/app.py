@@ -20,11 +20,12 @@ from textual.message import Message
 from textual.widgets import Input, Static
 from textual.worker import WorkerFailed
 
-from ...errors import FactoryWagerError
-from ...model import Ref
-from ...model.ref import escape_text
-from ..diagnostics.overview.details import EntryDetails
-from ..diagnostics.overview.overview import Overview
+from factorywager.addons.diagnostics.overview.details import EntryDetails
+from factorywager.addons.diagnostics.overview.overview import Overview
+from factorywager.errors import FactoryWagerError
+from factorywager.model import Ref
+from factorywager.model.ref import escape_text
+
 from .actions import ACTIONS, ActionContext, list_forwarded_options
 from .command_runner import CommandRunnerApp
 from .keys import FilterInput, Help, KeyBar
@@ -39,7 +40,7 @@ from .style import STYLE
 from .value import ValueView
 
 if TYPE_CHECKING:
-    from ...cli.options import CommonOptions
+    from factorywager.cli.options import CommonOptions
 
 _POLL_INTERVAL: Final = 2.0  # seconds between two looks at the files
 _POLLS_PER_RELOAD: Final = 15  # looks between two gatherings, if the store does not report changes

@@ -13,9 +13,9 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Final
 
-from ...model.settings import INTERACTIVE
-from ...system.processes import IMPORT_PATH, Command
-from ...system.start import StartedProcess, start_process
+from factorywager.model.settings import INTERACTIVE
+from factorywager.system.processes import IMPORT_PATH, Command
+from factorywager.system.start import StartedProcess, start_process
 
 _CHUNK: Final = 1 << 16
 _MAX_OUTPUT_BYTES: Final = 1 << 24  # bytes of standard output that are kept

@@ -14,16 +14,17 @@ from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
 from textual.app import App, SuspendNotSupported
 
-from ...cli.options import ClipboardOptions
-from ...cli.reader import HelpRequested, parse_options, split_command_line
-from ...cli.registry import NAMES, load
-from ...errors import ArgumentValueError, FactoryWagerError, PlatformError
-from ...flow import Deadline
-from ...model import Ref
-from ...system.files.descriptor import wait_readable
-from ...system.processes import Command
-from ...system.start import run_at_terminal
-from ..diagnostics.overview.overview import Overview, add_plaintext_copies
+from factorywager.addons.diagnostics.overview.overview import Overview, add_plaintext_copies
+from factorywager.cli.options import ClipboardOptions
+from factorywager.cli.reader import HelpRequested, parse_options, split_command_line
+from factorywager.cli.registry import NAMES, load
+from factorywager.errors import ArgumentValueError, FactoryWagerError, PlatformError
+from factorywager.flow import Deadline
+from factorywager.model import Ref
+from factorywager.system.files.descriptor import wait_readable
+from factorywager.system.processes import Command
+from factorywager.system.start import run_at_terminal
+
 from .actions import ACTIONS, ActionContext, find_suggested_command, is_interactive
 from .child_command import ChildCommand, build_fw_argv
 from .panel import CommandPanel, Question
@@ -31,7 +32,8 @@ from .rows import Tone
 from .value import REVEAL_SECONDS, ValueView
 
 if TYPE_CHECKING:
-    from ...cli.options import CommonOptions
+    from factorywager.cli.options import CommonOptions
+
     from .source import OverviewSource
 
 _FOUND: Final = (20, 21)  # of `scan`: copies, or places that could not be searched

@@ -13,7 +13,8 @@ from textual.screen import ModalScreen
 from textual.widget import Widget
 from textual.widgets import Input, Static
 
-from ...model.ref import escape_text
+from factorywager.model.ref import escape_text
+
 from .actions import ACTIONS, ActionContext
 from .lists import RowList
 from .navigation import Pane

@@ -15,7 +15,8 @@ from textual.message import Message
 from textual.scroll_view import ScrollView
 from textual.strip import Strip
 
-from ...model import Ref
+from factorywager.model import Ref
+
 from .navigation import NAVIGATION, count_lines
 from .rows import ListRow, Tone
 

@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from ...cli.times import format_age, format_local
-from ...model import Ref
-from ...model.plurals import format_count
-from ...model.ref import describe_store, escape_text
-from ..diagnostics.overview.details import EntryDetails
-from ..diagnostics.overview.overview import Overview
-from ..diagnostics.overview.summary import describe_outcome, list_unchecked
-from ..diagnostics.overview.usage import CHART_DAYS, EntryUsage
+from factorywager.addons.diagnostics.overview.details import EntryDetails
+from factorywager.addons.diagnostics.overview.overview import Overview
+from factorywager.addons.diagnostics.overview.summary import describe_outcome, list_unchecked
+from factorywager.addons.diagnostics.overview.usage import CHART_DAYS, EntryUsage
+from factorywager.cli.times import format_age, format_local
+from factorywager.model import Ref
+from factorywager.model.plurals import format_count
+from factorywager.model.ref import describe_store, escape_text
+
 from .actions import split_fix
 from .rows import MARKS, StyledText, Tone, render_date, wrap_text
 

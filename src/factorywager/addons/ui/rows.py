@@ -11,14 +11,15 @@ from typing import Final, NamedTuple, TypeAlias
 
 from rich.cells import chop_cells
 
-from ...cli.times import format_age
-from ...model import Info, Ref
-from ...model.ref import escape_text
-from ...model.suggestions import fold_text
-from ...system.terminal.width import display_width as width_of
-from ...system.terminal.width import wrap_lines
-from ..diagnostics.attention import AttentionItem, AttentionReason
-from ..diagnostics.overview.overview import Overview
+from factorywager.addons.diagnostics.attention import AttentionItem, AttentionReason
+from factorywager.addons.diagnostics.overview.overview import Overview
+from factorywager.cli.times import format_age
+from factorywager.model import Info, Ref
+from factorywager.model.ref import escape_text
+from factorywager.model.suggestions import fold_text
+from factorywager.system.terminal.width import display_width as width_of
+from factorywager.system.terminal.width import wrap_lines
+
 from .actions import split_fix
 
 ALL_SERVICES: Final = ""  # the key of all services in their list

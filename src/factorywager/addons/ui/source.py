@@ -11,27 +11,27 @@ from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from ...cli.command_session import CommandSession
-from ...cli.output import Output
-from ...cli.project import current
-from ...cli.reader import parse_options, split_command_line
-from ...cli.registry import load
-from ...cli.session import Session
-from ...errors import ArgumentValueError, FactoryWagerError
-from ...model.home import default_vault_directory, state_directory
-from ...model.paths import get_unresolved_directory
-from ...project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
-from ...stores.team import storage
-from ...stores.team.profiles import locate_profile_file
-from ..diagnostics.overview.current import create_overview_builder
-from ..diagnostics.overview.details import EntryDetails, read_entry_details
-from ..diagnostics.overview.overview import Overview
+from factorywager.addons.diagnostics.overview.current import create_overview_builder
+from factorywager.addons.diagnostics.overview.details import EntryDetails, read_entry_details
+from factorywager.addons.diagnostics.overview.overview import Overview
+from factorywager.cli.command_session import CommandSession
+from factorywager.cli.output import Output
+from factorywager.cli.project import current
+from factorywager.cli.reader import parse_options, split_command_line
+from factorywager.cli.registry import load
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError, FactoryWagerError
+from factorywager.model.home import default_vault_directory, state_directory
+from factorywager.model.paths import get_unresolved_directory
+from factorywager.project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
+from factorywager.stores.team import storage
+from factorywager.stores.team.profiles import locate_profile_file
 
 if TYPE_CHECKING:
-    from ...cli.options import CommonOptions
-    from ...cli.results import Result
-    from ...model import Ref
-    from ...stores.abilities import Watch
+    from factorywager.cli.options import CommonOptions
+    from factorywager.cli.results import Result
+    from factorywager.model import Ref
+    from factorywager.stores.abilities import Watch
 
 _FILES: Final = (MANIFEST_NAME, LOCAL_MANIFEST_NAME, PYPROJECT)
 

@@ -13,11 +13,11 @@ from textual.strip import Strip
 from textual.timer import Timer
 from textual.widget import Widget
 
-from ...model.ref import escape_text
-from ...system.terminal.width import display_width as width_of
+from factorywager.model.ref import escape_text
+from factorywager.system.terminal.width import display_width as width_of
 
 if TYPE_CHECKING:
-    from ...model import Secret
+    from factorywager.model import Secret
 
 REVEAL_SECONDS: Final = 10
 _MAX_LINES: Final = 5

@@ -5,21 +5,21 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Final
 
-from ...model.operation import Verb
-from ...model.plurals import join_first
-from ...model.ref import is_reserved
-from ...system.terminal.width import terminal_width
-from ..output import STDOUT, fit_line, format_sentence
-from ..registry import get_display_name
-from ..secrets.labels import label_service
-from ..secrets.naming import find_manifest, find_variable, match_name
+from factorywager.cli.output import STDOUT, fit_line, format_sentence
+from factorywager.cli.registry import get_display_name
+from factorywager.cli.secrets.labels import label_service
+from factorywager.cli.secrets.naming import find_manifest, find_variable, match_name
+from factorywager.model.operation import Verb
+from factorywager.model.plurals import join_first
+from factorywager.model.ref import is_reserved
+from factorywager.system.terminal.width import terminal_width
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from ...middleware.audit.format.event import AuditEvent
-    from ...model import Ref
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.middleware.audit.format.event import AuditEvent
+    from factorywager.model import Ref
 
 _LOOKUPS: Final = frozenset({Verb.EXISTS.name, Verb.LIST.name})
 _MAX_INTERNAL_NAME_LENGTH: Final = 20  # characters

@@ -22,9 +22,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal, get_args
 
-from ..options import CommonOptions, argument
-from ..results import Result
-from ..session import Session
+from factorywager.cli.options import CommonOptions, argument
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
 
 if TYPE_CHECKING:
     from .documents import Completion
@@ -40,8 +40,8 @@ def run(session: Session, options: Options) -> Result[Completion]:
     from argcomplete.shell_integration import shellcode
 
     if options.shell == "powershell":
-        from ..powershell_completion import build_script
-        from ..program_path import locate_program
+        from factorywager.cli.powershell_completion import build_script
+        from factorywager.cli.program_path import locate_program
 
         script = build_script(locate_program())
     else:

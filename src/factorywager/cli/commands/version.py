@@ -5,16 +5,17 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING, Final
 
-from ... import __path__ as package_path
-from ...errors import DeadlineError, PlatformError
-from ...model import __version__
-from ..help import format_python_version, format_version
-from ..options import CommonOptions
-from ..results import Result
-from ..session import Session
+from factorywager import __path__ as package_path
+from factorywager.cli.help import format_python_version, format_version
+from factorywager.cli.options import CommonOptions
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import DeadlineError, PlatformError
+from factorywager.model import __version__
 
 if TYPE_CHECKING:
-    from ...model.build import Build
+    from factorywager.model.build import Build
+
     from .documents import VersionInfo
 
 _GIT_TIMEOUT: Final = 10  # seconds
@@ -25,7 +26,7 @@ class Options(CommonOptions):
 
 
 def run(session: Session, options: Options) -> Result[VersionInfo]:
-    from ...model.build import find_build
+    from factorywager.model.build import find_build
 
     build = find_build(package_path[0], _run_git)
     document: VersionInfo = {
@@ -47,8 +48,8 @@ def _describe_build(build: Build) -> str:
 
 
 def _run_git(arguments: list[str], environment: dict[str, str]) -> bytes:
-    from ...flow.request import Deadline
-    from ...system.processes import Command, RunProcess, find_program
+    from factorywager.flow.request import Deadline
+    from factorywager.system.processes import Command, RunProcess, find_program
 
     try:
         finished = RunProcess(

@@ -10,10 +10,10 @@ import sys
 from hmac import compare_digest
 from typing import TYPE_CHECKING, Any, Final
 
-from ...model.named_tuple import NamedTuple
-from ...system.files.descriptor import fill_standard_descriptor, reopen_for_reading
-from ...system.files.reading import read_regular_file
-from ...system.proc_stat import read_proc_stat
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.system.files.descriptor import fill_standard_descriptor, reopen_for_reading
+from factorywager.system.files.reading import read_regular_file
+from factorywager.system.proc_stat import read_proc_stat
 
 assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
 

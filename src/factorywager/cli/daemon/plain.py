@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import sys
 
-from ..main import program
+from factorywager.cli.main import program
 
 # Nothing else here: `program` prepares the interpreter before anything large is imported.
 TYPE_CHECKING = False

@@ -7,17 +7,17 @@ from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from ...flow import Deadline, Flow
-from ..command_session import CommandSession
-from ..main import run_command_line
-from ..output import Output, make_write_error, set_color_mode
-from ..reader import parse_options, split_command_line
-from ..registry import load
+from factorywager.cli.command_session import CommandSession
+from factorywager.cli.main import run_command_line
+from factorywager.cli.output import Output, make_write_error, set_color_mode
+from factorywager.cli.reader import parse_options, split_command_line
+from factorywager.cli.registry import load
+from factorywager.flow import Deadline, Flow
 
 if TYPE_CHECKING:
-    from ...middleware.stack import CallNext, OperationContext
-    from ...model.operation import Operation
-    from ..options import CommonOptions
+    from factorywager.cli.options import CommonOptions
+    from factorywager.middleware.stack import CallNext, OperationContext
+    from factorywager.model.operation import Operation
 
 
 def run_after_wait(spent: float, argv: Sequence[str], output: Output, ends_process: bool) -> int:

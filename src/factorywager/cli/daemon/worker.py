@@ -16,20 +16,21 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
-from ...errors import StoreError
-from ...flow import Flow
-from ...middleware.stack import CallNext, OperationContext
-from ...model.home import default_vault_directory, state_directory
-from ...model.operation import Operation
-from ...model.settings import PREFIX
-from ...stores.secret_service.connection import KeyringConnection
-from ...system.files.descriptor import WRITE_ACCESS_MASK
-from ...system.files.key_files import is_descriptor_path
-from ...system.launch import Program, list_candidate_paths
-from ...system.libc import disable_core_dumps
-from ..command_session import CommandSession
-from ..main import run_command_line
-from ..output import STDERR, STDOUT, Output
+from factorywager.cli.command_session import CommandSession
+from factorywager.cli.main import run_command_line
+from factorywager.cli.output import STDERR, STDOUT, Output
+from factorywager.errors import StoreError
+from factorywager.flow import Flow
+from factorywager.middleware.stack import CallNext, OperationContext
+from factorywager.model.home import default_vault_directory, state_directory
+from factorywager.model.operation import Operation
+from factorywager.model.settings import PREFIX
+from factorywager.stores.secret_service.connection import KeyringConnection
+from factorywager.system.files.descriptor import WRITE_ACCESS_MASK
+from factorywager.system.files.key_files import is_descriptor_path
+from factorywager.system.launch import Program, list_candidate_paths
+from factorywager.system.libc import disable_core_dumps
+
 from .plain import HELPERS
 
 assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for other systems
@@ -37,9 +38,9 @@ assert sys.platform == "linux" or not TYPE_CHECKING  # mypy skips the rest for o
 from .caller import ClientProcess, adopt_client_context  # noqa: E402
 
 if TYPE_CHECKING:
-    from ...model import Ref
-    from ...system.terminal.prompts import Prompts
-    from ..options import CommonOptions
+    from factorywager.cli.options import CommonOptions
+    from factorywager.model import Ref
+    from factorywager.system.terminal.prompts import Prompts
 
 ANSWERED: Final = "answered"
 REJECTED: Final = "refused"

@@ -5,13 +5,13 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import FactoryWagerError
-from ...model.ref import variable_to_entry_name
+from factorywager.errors import FactoryWagerError
+from factorywager.model.ref import variable_to_entry_name
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..session import Session
+    from factorywager.cli.session import Session
 
 
 def use_shared_service(session: Session, problem: FactoryWagerError, names: Sequence[str]) -> None:

@@ -7,19 +7,19 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ...errors import FactoryWagerError, NotFoundError
+from factorywager.errors import FactoryWagerError, NotFoundError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ...model import Info, Secret
-    from ...project.inventory import Inventory
-    from ...project.manifest.compiled import Declaration, Manifest
-    from ...project.ownership.guard import ServiceGuard
-    from ...project.project import Project
-    from ...project.resolver import Resolver
-    from ...project.sources.lease_source import LeaseProvider
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.model import Info, Secret
+    from factorywager.project.inventory import Inventory
+    from factorywager.project.manifest.compiled import Declaration, Manifest
+    from factorywager.project.ownership.guard import ServiceGuard
+    from factorywager.project.project import Project
+    from factorywager.project.resolver import Resolver
+    from factorywager.project.sources.lease_source import LeaseProvider
 
 
 def project(session: Session) -> Project:
@@ -38,8 +38,8 @@ def _load_current_project(session: Session) -> Project:
 
 def load_project(session: Session, profiles: Sequence[str], directory: str | None = None) -> Project:
     """Read a project with other profiles than the settings', or of a different directory."""
-    from ...model import __version__
-    from ...project.project import load_project
+    from factorywager.model import __version__
+    from factorywager.project.project import load_project
 
     found = load_project(directory, profiles, os.environ, __version__)
     for warning in found.warnings:
@@ -50,7 +50,7 @@ def load_project(session: Session, profiles: Sequence[str], directory: str | Non
 
 def add_guard(session: Session, project: Project) -> ServiceGuard:
     """Have the session check its operations on the services that a project's manifest names."""
-    from ...project.ownership.guard import ServiceGuard
+    from factorywager.project.ownership.guard import ServiceGuard
 
     guard = ServiceGuard(project, partial(_is_allowed, project))
     session.guards.append(guard)
@@ -58,7 +58,7 @@ def add_guard(session: Session, project: Project) -> ServiceGuard:
 
 
 def _is_allowed(project: Project) -> bool:
-    from ...project.trust import Trust
+    from factorywager.project.trust import Trust
 
     return Trust().is_allowed(project)
 
@@ -69,7 +69,7 @@ def manifest(session: Session) -> Manifest | None:
     Raises:
         ArgumentValueError: the project's manifests are wrong.
     """
-    from ...project.location import get_current_directory, may_have_project
+    from factorywager.project.location import get_current_directory, may_have_project
 
     if may_have_project(get_current_directory()):  # a quick check
         with suppress(NotFoundError):
@@ -107,7 +107,7 @@ def make_listed_entries(_: Session) -> list[Info]:
 def _take_inventory(session: Session) -> Inventory | None:
     if manifest(session) is None:
         return None
-    from ...project.inventory import take_inventory
+    from factorywager.project.inventory import take_inventory
 
     return session.run(take_inventory(resolver(session), listed=session.get_cached(make_listed_entries)))
 
@@ -119,7 +119,7 @@ def create_resolver(
     leases: LeaseProvider | None = None,
 ) -> Resolver:
     """A resolver of a project's values; the caller closes it."""
-    from ...project.resolver import Resolver
+    from factorywager.project.resolver import Resolver
 
     return Resolver(
         project,

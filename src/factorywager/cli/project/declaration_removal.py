@@ -6,14 +6,15 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ...errors import ConflictError
-from ...model.paths import format_path
+from factorywager.errors import ConflictError
+from factorywager.model.paths import format_path
+
 from . import current
 
 if TYPE_CHECKING:
-    from ...project.dotenv.layout import DotenvLayout
-    from ...project.manifest_file import ManifestChange, ManifestFile
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.manifest_file import ManifestChange, ManifestFile
 
 
 class DeclarationRemoval(NamedTuple):
@@ -38,8 +39,9 @@ class DeclarationRemoval(NamedTuple):
 
     def apply(self, session: Session) -> str:
         """Write the manifest and the dotenv files, and return a note about that."""
-        from ...project.manifest_file import lock_project_files
-        from ...project.permission_keeping import keep_permission
+        from factorywager.project.manifest_file import lock_project_files
+        from factorywager.project.permission_keeping import keep_permission
+
         from .unlinking import describe_removal, remove_links
 
         name = self.variable
@@ -59,7 +61,7 @@ def require_only_in(session: Session, variable: str, profiles: Sequence[str]) ->
     Raises:
         ConflictError: the manifest cannot be edited.
     """
-    from ...project.permission_keeping import keep_permission
+    from factorywager.project.permission_keeping import keep_permission
 
     file = _find_declaring_file(_read_manifests(session), variable, hint="")
     with keep_permission(variable, session.settings.profiles):
@@ -79,7 +81,7 @@ def plan_removal(session: Session, variable: str, *, hint: str) -> DeclarationRe
     Raises:
         ConflictError: the manifests mention it elsewhere too, or cannot be edited.
     """
-    from ...project.manifest.writing import UneditableManifestError, remove_declaration
+    from factorywager.project.manifest.writing import UneditableManifestError, remove_declaration
 
     files = _read_manifests(session)
     file = _find_declaring_file(files, variable, hint=hint)
@@ -96,7 +98,7 @@ def plan_removal(session: Session, variable: str, *, hint: str) -> DeclarationRe
 
 
 def _read_manifests(session: Session) -> list[ManifestFile]:
-    from ...project.manifest_file import read_manifest_file
+    from factorywager.project.manifest_file import read_manifest_file
 
     project = current.project(session)
     project.require_checked_out()

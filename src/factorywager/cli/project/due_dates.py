@@ -9,13 +9,13 @@ from . import current
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ...project.outcome import ValueOutcome
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.project.outcome import ValueOutcome
 
 
 def describe_due_dates(session: Session, outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:
     """The due date of each value with a policy and a date, as a clause; stores are asked only for those."""
-    from ...project.manifest.policy import has_policy
+    from factorywager.project.manifest.policy import has_policy
 
     if not any(has_policy(each.declaration) for each in outcomes.values()):
         return {}

@@ -5,20 +5,21 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ConflictError, FactoryWagerError
-from ...model.paths import identify_path
-from ...model.suggestions import suggest_name
-from ...project.manifest.check import is_valid_name
-from ...project.manifest.writing import UneditableManifestError, add_profile
-from ...project.manifest_file import find_nearest_manifest
-from ...project.project import list_apps_with_profile
-from ...system.files.reading import STDIN
-from ...system.terminal.prompts import is_in_foreground
+from factorywager.errors import ConflictError, FactoryWagerError
+from factorywager.model.paths import identify_path
+from factorywager.model.suggestions import suggest_name
+from factorywager.project.manifest.check import is_valid_name
+from factorywager.project.manifest.writing import UneditableManifestError, add_profile
+from factorywager.project.manifest_file import find_nearest_manifest
+from factorywager.project.project import list_apps_with_profile
+from factorywager.system.files.reading import STDIN
+from factorywager.system.terminal.prompts import is_in_foreground
+
 from . import current
 
 if TYPE_CHECKING:
-    from ...project.project import Project
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.project.project import Project
 
 _STORING_COMMANDS: Final = ("set", "edit", "import")
 _UNATTENDED_OPTIONS: Final = ("yes", "dry_run", "json", "undo")  # with these, an unknown profile stays an error

@@ -5,16 +5,16 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ...model.paths import format_path
-from ...project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.model.paths import format_path
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from ...project.deployment.value_origins import OutsideSource
-    from ...project.outcome import ValueOutcome
-    from ...project.resolver import Resolver
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.project.deployment.value_origins import OutsideSource
+    from factorywager.project.outcome import ValueOutcome
+    from factorywager.project.resolver import Resolver
 
 
 def report_origins(
@@ -33,7 +33,7 @@ def report_origins(
     """
     if not names or is_default_profile(resolver):
         return
-    from ...project.deployment.value_origins import ValueOrigins
+    from factorywager.project.deployment.value_origins import ValueOrigins
 
     origins = ValueOrigins(resolver, outcomes, names)
     session.run(origins.locate_inputs())
@@ -62,8 +62,8 @@ def _report_source(
     session: Session, resolver: Resolver, source: OutsideSource, names: str, *, has_except_option: bool
 ) -> None:
     """Warn of values that may be meant for this computer only. Those that the project has chosen get a note."""
-    from ...project.hints import format_project_command
-    from ...system.git import is_tracked
+    from factorywager.project.hints import format_project_command
+    from factorywager.system.git import is_tracked
 
     output = session.output
     profile = resolver.manifest.profiles[-1]

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...project.manifest.compiled import DEFAULT_PROFILE
-from ...stores.team import storage
-from ...stores.team.profiles import list_team_files
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.stores.team import storage
+from factorywager.stores.team.profiles import list_team_files
+
 from . import current
 
 if TYPE_CHECKING:
-    from ..session import Session
+    from factorywager.cli.session import Session
 
 
 class ProfileSummary(NamedTuple):

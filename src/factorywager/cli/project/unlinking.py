@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING
 
-from ...errors import FactoryWagerError
-from ...model.paths import format_path
-from ...model.plurals import join_with_and
-from ...project.dotenv.editing.linking import plan_edit
-from ...project.dotenv.editing.rewriting import remove_link, rename_link, rename_uses
-from ...project.dotenv.values import list_built_lines
-from ...project.location import is_within
+from factorywager.errors import FactoryWagerError
+from factorywager.model.paths import format_path
+from factorywager.model.plurals import join_with_and
+from factorywager.project.dotenv.editing.linking import plan_edit
+from factorywager.project.dotenv.editing.rewriting import remove_link, rename_link, rename_uses
+from factorywager.project.dotenv.values import list_built_lines
+from factorywager.project.location import is_within
 
 if TYPE_CHECKING:
-    from ...project.dotenv.layout import DotenvFile, DotenvLayout
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
 
 
 def remove_links(session: Session, layout: DotenvLayout, variable: str, *, every_profile: bool = False) -> list[str]:

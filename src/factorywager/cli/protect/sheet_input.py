@@ -6,13 +6,14 @@ import re
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ArgumentValueError, AuthenticationError, CanceledError
-from ...formats.age.keys import SECRET_PREFIX, PrivateKey, decode_age_key
+from factorywager.errors import ArgumentValueError, AuthenticationError, CanceledError
+from factorywager.formats.age.keys import SECRET_PREFIX, PrivateKey, decode_age_key
+
 from .sheet_text import SheetDraft, correct_draft, find_sheets
 from .sheets import SHEET_LENGTH, Sheet, recover_key
 
 if TYPE_CHECKING:
-    from ..session import Session
+    from factorywager.cli.session import Session
 
 _MAX_TRIES: Final = 3  # for each sheet
 _MAX_EMPTY_ANSWERS: Final = 3  # answers in a row; two empty lines separate printed sheets

@@ -17,8 +17,8 @@ from datetime import date
 from functools import cache
 from typing import Any, Final, NamedTuple
 
-from ...errors import ArgumentValueError, AuthenticationError, UnavailableError
-from ...formats.age.keys import PrivateKey, derive_key
+from factorywager.errors import ArgumentValueError, AuthenticationError, UnavailableError
+from factorywager.formats.age.keys import PrivateKey, derive_key
 
 SECRET_BYTES: Final = 16
 SHEET_LENGTH: Final = 20  # words

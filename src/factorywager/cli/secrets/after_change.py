@@ -11,19 +11,20 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from ...errors import FactoryWagerError
-from ...model.plurals import join_first
-from ...model.settings import Settings
-from ...model.standard_names import variable_for_name
-from ...project.manifest.compiled import DEFAULT_PROFILE
-from ..project import current
+from factorywager.cli.project import current
+from factorywager.errors import FactoryWagerError
+from factorywager.model.plurals import join_first
+from factorywager.model.settings import Settings
+from factorywager.model.standard_names import variable_for_name
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+
 from . import naming
 
 if TYPE_CHECKING:
-    from ...model import Ref
-    from ...project.project import Project
-    from ...project.resolver import Resolver
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref
+    from factorywager.project.project import Project
+    from factorywager.project.resolver import Resolver
 
 
 def check_changes(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> None:
@@ -143,8 +144,8 @@ def _warn_of_app_lines(session: Session, project: Project, variables: Collection
     """In a monorepo, name the apps' lines that win over the shared values."""
     if not project.manifest.members:
         return
-    from ...project.dotenv.checks.hiding import find_hidden_values
-    from ...project.dotenv.grouping import group_warnings
+    from factorywager.project.dotenv.checks.hiding import find_hidden_values
+    from factorywager.project.dotenv.grouping import group_warnings
 
     with closing(current.create_resolver(session, project)) as resolver:
         for member in resolver.open_members():

@@ -6,21 +6,22 @@ import os
 import re
 from typing import TYPE_CHECKING, Final
 
-from ...model.paths import format_path
-from ...model.plurals import join_first
-from ...model.ref import escape_text
-from ...model.shell import chain_commands, join_arguments, quote_argument
-from ...model.standard_names import variable_for_name
+from factorywager.model.paths import format_path
+from factorywager.model.plurals import join_first
+from factorywager.model.ref import escape_text
+from factorywager.model.shell import chain_commands, join_arguments, quote_argument
+from factorywager.model.standard_names import variable_for_name
+
 from .hints import get_hint_builder
 from .naming import find_declaration, find_first_existing, find_manifest, list_apps_declaring
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...errors import FactoryWagerError
-    from ...model import Ref
-    from ...project.project import Project
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.errors import FactoryWagerError
+    from factorywager.model import Ref
+    from factorywager.project.project import Project
 
 _MAX_APPS: Final = 3  # named in one message
 _PLAIN_WORD: Final = re.compile(r"-{0,2}\w[\w,.-]*")  # not a URL, a path or KEY=VALUE, which may hold a password

@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...model.fields import InvalidValueError
-from ...model.storable import require_storable
-from ...project.manifest import conversion
+from factorywager.model.fields import InvalidValueError
+from factorywager.model.storable import require_storable
+from factorywager.project.manifest import conversion
+
 from .naming import list_declarations
 from .remaining_values import make_reported_variables
 
 if TYPE_CHECKING:
-    from ...model import Ref, Secret
-    from ...project.manifest.compiled import Declaration
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref, Secret
+    from factorywager.project.manifest.compiled import Declaration
 
 
 def find_value_problem(declaration: Declaration, value: Secret) -> str | None:

@@ -6,10 +6,11 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
-from ...model.ref import variable_to_entry_name
-from ...model.settings import Settings
-from ...project.inventory import take_inventory
-from ..project import current
+from factorywager.cli.project import current
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.model.settings import Settings
+from factorywager.project.inventory import take_inventory
+
 from . import naming
 from .hints import get_hint_builder
 from .remaining_values import (
@@ -21,11 +22,11 @@ from .remaining_values import (
 )
 
 if TYPE_CHECKING:
-    from ...model import Ref
-    from ...project.dotenv.layout import DotenvLayout
-    from ...project.inventory import ValueLocation
-    from ...project.project import Project
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.inventory import ValueLocation
+    from factorywager.project.project import Project
 
 # The kinds of places that are listed only if they have a value.
 _KINDS_WITH_VALUES: Final = ("store", "dotenv", "file", "env")
@@ -82,7 +83,7 @@ def unlink_undeclared(session: Session, project: Project, refs: Collection[Ref])
 
 def _unlink(session: Session, layout: DotenvLayout | None, name: str) -> None:
     if layout is not None:
-        from ..project.unlinking import describe_removal, remove_links
+        from factorywager.cli.project.unlinking import describe_removal, remove_links
 
         if files := remove_links(session, layout, name):
             session.output.note(describe_removal(session, name, files))

@@ -16,12 +16,12 @@ from contextlib import suppress
 from time import monotonic
 from typing import Final
 
-from ...errors import ArgumentValueError, PlatformError, TooLongError
-from ...model.paths import identify_path
-from ...system.files.descriptor import add_line_ending, find_value_span
-from ...system.files.reading import read_regular_file
-from ...system.launch import NotStartedError, Program
-from ...system.supervision.private_folder import open_private_folder
+from factorywager.errors import ArgumentValueError, PlatformError, TooLongError
+from factorywager.model.paths import identify_path
+from factorywager.system.files.descriptor import add_line_ending, find_value_span
+from factorywager.system.files.reading import read_regular_file
+from factorywager.system.launch import NotStartedError, Program
+from factorywager.system.supervision.private_folder import open_private_folder
 
 _MAX_TEXT_SIZE: Final = 1 << 20  # bytes, as on standard input
 _MAX_OVERHEAD: Final = 5  # bytes: a byte-order mark, and the line end of Windows
@@ -84,7 +84,7 @@ class Editor:
             self._words = ["/bin/sh", "-c", f'{line.strip()} "$@"', "sh"]  # as git runs it
         self._name = re.sub(r"[^\w.]+", "-", name)[-100:].lstrip("-.") or "value"
         if sys.platform == "win32":
-            from ...system.supervision.windows_folder import delete_leftovers
+            from factorywager.system.supervision.windows_folder import delete_leftovers
 
             delete_leftovers()
             # no reserved name such as `aux`; and without an extension, Notepad would save under another name
@@ -142,12 +142,12 @@ def _split_on_windows(line: str) -> list[str]:
 
 def _run_editor(argv: Sequence[str], environment: Mapping[str, str], folder: str) -> int:
     if sys.platform == "win32":
-        from ...system.supervision.windows_supervisor import WindowsSupervisor as Supervisor
-        from ...system.windows_environment import restore_case
+        from factorywager.system.supervision.windows_supervisor import WindowsSupervisor as Supervisor
+        from factorywager.system.windows_environment import restore_case
 
         environment = restore_case({**environment, "TEMP": folder, "TMP": folder})
     else:
-        from ...system.supervision.supervisor import Supervisor
+        from factorywager.system.supervision.supervisor import Supervisor
 
     variables = {os.fsencode(name): os.fsencode(text) for name, text in {**environment, "TMPDIR": folder}.items()}
     return Supervisor(Program([os.fsencode(word) for word in argv], variables)).run()

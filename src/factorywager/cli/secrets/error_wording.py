@@ -5,18 +5,19 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...detection.tokens import identify_token
-from ...errors import FactoryWagerError, NotFoundError
-from ...model.ref import format_list_hint
-from ...model.shell import quote_argument
+from factorywager.detection.tokens import identify_token
+from factorywager.errors import FactoryWagerError, NotFoundError
+from factorywager.model.ref import format_list_hint
+from factorywager.model.shell import quote_argument
+
 from .hints import rewrite_library_commands
 from .labels import label_secret
 from .naming import find_manifest, find_variable
 from .not_found_hints import advise_not_found
 
 if TYPE_CHECKING:
-    from ...model import Ref
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref
 
 
 def reword_error(session: Session, error: FactoryWagerError, ref: Ref) -> None:

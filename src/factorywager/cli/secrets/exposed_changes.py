@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...project.team.copies import find_exposed_in_store
+from factorywager.project.team.copies import find_exposed_in_store
+
 from .hints import get_hint_builder
 from .labels import label_secret
 from .team_changes import get_team_copy_updater
@@ -12,8 +13,8 @@ from .team_changes import get_team_copy_updater
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
-    from ...model import Ref
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref
 
 
 def warn_of_exposed_values(session: Session, changes: Mapping[tuple[str, Ref], bool]) -> bool:

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from ...errors import CorruptError
-from ...formats.password_managers.totp import find_seed_line
-from ...model import Secret
+from factorywager.errors import CorruptError
+from factorywager.formats.password_managers.totp import find_seed_line
+from factorywager.model import Secret
 
 _BREAK: Final = re.compile(rb"\r?\n")
 _LOGIN_FIELD: Final = re.compile(r"(?im)^(?:login|user|user ?name|e-?mail|url|website|pin|notes?|comments?):[ \t]")

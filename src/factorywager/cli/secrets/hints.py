@@ -6,12 +6,12 @@ import re
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ...errors import FactoryWagerError
-from ...model import Ref
+from factorywager.errors import FactoryWagerError
+from factorywager.model import Ref
 
 if TYPE_CHECKING:
-    from ...project.hints import HintBuilder
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.project.hints import HintBuilder
 
 # A command around `format_ref_arguments`, unless the entry needs quotes.
 _LIBRARY_COMMAND: Final = re.compile(
@@ -41,7 +41,7 @@ def rewrite_library_commands(session: Session, text: str, store: str | None = No
 
     It calls no store, because a warning may come from within a call.
     """
-    from ...project.hints import HintBuilder
+    from factorywager.project.hints import HintBuilder
 
     def rewrite(found: re.Match[str]) -> str:
         ref = Ref(found["service"], found["name"])
@@ -60,7 +60,7 @@ def get_hint_builder(session: Session) -> HintBuilder:
 
 def create_hint_builder(session: Session, *, may_change_folder: bool = True) -> HintBuilder:
     """Create a builder; see `HintBuilder` for the argument."""
-    from ...project.hints import HintBuilder
+    from factorywager.project.hints import HintBuilder
 
     def has_entry(store: str | None, ref: Ref) -> bool:
         if (store or session.settings.store) == "team":
@@ -76,6 +76,6 @@ def create_hint_builder(session: Session, *, may_change_folder: bool = True) -> 
 
 
 def _list_team_entries(_: Session) -> set[Ref]:
-    from ...project.team.file import list_team_entries
+    from factorywager.project.team.file import list_team_entries
 
     return set(list_team_entries())

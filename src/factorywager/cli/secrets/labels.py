@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...model.paths import format_path
+from factorywager.model.paths import format_path
+
 from .naming import find_manifest, find_project, find_variable
 
 if TYPE_CHECKING:
-    from ...model import Ref
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref
 
 
 def label_secret(session: Session, ref: Ref) -> str:

@@ -21,20 +21,20 @@ import os
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ...errors import AccessDeniedError, ArgumentValueError, ConflictError, FactoryWagerError
-from ...model import Ref
-from ...model.ref import looks_like_variable, variable_to_entry_name
-from ...project.location import get_current_directory, may_have_project
-from ..project import current
-from ..registry import get_display_name
+from factorywager.cli.project import current
+from factorywager.cli.registry import get_display_name
+from factorywager.errors import AccessDeniedError, ArgumentValueError, ConflictError, FactoryWagerError
+from factorywager.model import Ref
+from factorywager.model.ref import looks_like_variable, variable_to_entry_name
+from factorywager.project.location import get_current_directory, may_have_project
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from ...operations import Operations
-    from ...project.manifest.compiled import Declaration, Manifest
-    from ...project.project import Project
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.operations import Operations
+    from factorywager.project.manifest.compiled import Declaration, Manifest
+    from factorywager.project.project import Project
 
 LOCAL_STORES: Final = ("secret-service", "keychain", "credential-manager", "vault", "team", "memory")
 """The stores that answer fast enough for a lookup that only improves a message."""
@@ -141,7 +141,7 @@ def find_entry(session: Session, name: str, *, reading: bool = True) -> Ref | No
     requested = session.ref(name)
     usual_name = variable_to_entry_name(requested.name)
     if variable_to_entry_name(entry.name) != usual_name:
-        from ...project.legacy_names import get_alternate_ref
+        from factorywager.project.legacy_names import get_alternate_ref
 
         if entry == get_alternate_ref(Ref(entry.service, usual_name)):
             session.output.warning(
@@ -221,7 +221,7 @@ def _list_legacy_candidates(
     session: Session, services: Iterable[str], name: str, *, is_declared: bool
 ) -> Iterator[Ref]:
     """Yield the entries in which another version of `migrate` may have stored the same variable."""
-    from ...project.legacy_names import get_alternate_ref
+    from factorywager.project.legacy_names import get_alternate_ref
 
     for service in services:
         alternate = get_alternate_ref(Ref(service, name))
@@ -257,7 +257,7 @@ def match_name(session: Session, pattern: str, ref: Ref) -> bool:
     """Return whether a name or a pattern with wildcards matches an entry, by its stored name or by its variable."""
     from fnmatch import fnmatchcase
 
-    from ...model.standard_names import variable_for_name
+    from factorywager.model.standard_names import variable_for_name
 
     names = [ref.name, variable_to_entry_name(ref.name), variable_for_name(ref.service, ref.name)]
     if is_project_service(session, ref.service):
@@ -301,7 +301,7 @@ def _is_in_project_service(session: Session, name: str) -> bool:
 
 def is_fixed_name(session: Session, name: str) -> bool:
     """Return whether `store-token`, `store-db` or `generate-jwt` keeps this name in the shared service."""
-    from ...model.standard_names import NAME_OF_VARIABLE
+    from factorywager.model.standard_names import NAME_OF_VARIABLE
 
     return name in NAME_OF_VARIABLE.values() and find_named_declaration(session, name) is None
 
@@ -347,7 +347,7 @@ def _list_spellings(name: str) -> list[str]:
 
 def _find_migrated_name(name: str) -> str:
     """Return the name under which `migrate` stores a variable outside a project: ``db-host`` for ``DATABASE_HOST``."""
-    from ...model.standard_names import NAME_OF_VARIABLE
+    from factorywager.model.standard_names import NAME_OF_VARIABLE
 
     usual_name = variable_to_entry_name(name) if looks_like_variable(name) else name
     for variable, fixed_name in NAME_OF_VARIABLE.items():
@@ -366,7 +366,7 @@ def _name_new_entry(session: Session, name: str, *, is_exact: bool) -> Ref:
     ref = session.ref(name)
     if not _is_in_project_service(session, name):
         return ref
-    from ...project.legacy_names import prefers_variable_names
+    from factorywager.project.legacy_names import prefers_variable_names
 
     project = find_project(session, ref.service)
     declaration = None if project is None else find_declaration(project.manifest, ref.name)
@@ -452,7 +452,7 @@ def list_apps_declaring(session: Session, variable: str) -> list[Project]:
 
 def list_project_services(session: Session) -> set[str]:
     """Return the services that `is_project_service` accepts here, or in any folder that was imported or set up."""
-    from ...project.folder_services import list_folder_services
+    from factorywager.project.folder_services import list_folder_services
 
     services = set(session.get_cached(_map_services_to_projects))
     for folder, service in list_folder_services():
@@ -469,8 +469,8 @@ def _map_services_to_projects(session: Session, folder: str | None = None) -> di
     """
     if not may_have_project(folder or get_current_directory()):
         return {}
-    from ...model import __version__
-    from ...project.project import load_project
+    from factorywager.model import __version__
+    from factorywager.project.project import load_project
 
     projects: dict[str, Project] = {}
     selected_profiles = tuple(session.settings.profiles)
@@ -495,7 +495,7 @@ def _map_services_to_projects(session: Session, folder: str | None = None) -> di
 
 def _find_folder_service(_: Session) -> str | None:
     """Return the service that `migrate` gave the current folder. The argument is for `Session.get_cached`."""
-    from ...project.folder_services import find_folder_service
+    from factorywager.project.folder_services import find_folder_service
 
     with suppress(FactoryWagerError):
         return find_folder_service(get_current_directory())
@@ -567,7 +567,7 @@ def _explain_stored_name(session: Session, typed_name: str, ref: Ref, *, is_exac
 
 def _warn_of_duplicate_spelling(session: Session, ref: Ref) -> None:
     """Warn if an entry that is about to be written also exists under another spelling of its name."""
-    from ...stores.spelling import ignores_case
+    from factorywager.stores.spelling import ignores_case
 
     other_spellings = _list_spellings(ref.name)[1:]
     if not other_spellings:

@@ -5,16 +5,16 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import FactoryWagerError
-from ...middleware.verbs.protecting import can_protect
-from ...model import Ref
-from ...model.ref import PROTECTION_SERVICE
+from factorywager.errors import FactoryWagerError
+from factorywager.middleware.verbs.protecting import can_protect
+from factorywager.model import Ref
+from factorywager.model.ref import PROTECTION_SERVICE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from ...flow import Flow
-    from ...operations import Operations
+    from factorywager.flow import Flow
+    from factorywager.operations import Operations
 
 
 def has_protection_key(operations: Operations) -> Flow[bool]:

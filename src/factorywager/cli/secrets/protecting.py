@@ -10,22 +10,23 @@ from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
-from ...errors import ArgumentValueError, ConflictError, PlatformError
-from ...flow import Flow
-from ...model import Info, Ref, Secret
-from ...model.operation import Verb
-from ...model.reference import holds_reference
-from ...model.secret import is_protected
-from ...operations import Operations, leaks
-from ...operations.checked import overwrite
-from ...project.team.known_copies import update_copy_date
-from ...stores.abilities import Former
-from ...stores.full_entry import FullEntry, TransfersFullEntries
-from ...stores.store import Options, Store, Terms
+from factorywager.errors import ArgumentValueError, ConflictError, PlatformError
+from factorywager.flow import Flow
+from factorywager.model import Info, Ref, Secret
+from factorywager.model.operation import Verb
+from factorywager.model.reference import holds_reference
+from factorywager.model.secret import is_protected
+from factorywager.operations import Operations, leaks
+from factorywager.operations.checked import overwrite
+from factorywager.project.team.known_copies import update_copy_date
+from factorywager.stores.abilities import Former
+from factorywager.stores.full_entry import FullEntry, TransfersFullEntries
+from factorywager.stores.store import Options, Store, Terms
+
 from .purging import delete_undo_records, find_undo_records, rekey_history
 
 if TYPE_CHECKING:
-    from ...middleware.history.store import HistoryStore
+    from factorywager.middleware.history.store import HistoryStore
 
 _ATTEMPTS: Final = 3  # against another program that keeps writing the entry
 

@@ -7,20 +7,20 @@ from collections.abc import Mapping, Sequence
 from contextlib import closing
 from typing import Any, Final, NamedTuple
 
-from ...errors import ArgumentValueError, ConflictError, PlatformError
-from ...flow import Flow
-from ...middleware.history import RECORD_KIND
-from ...model import Ref, Secret
-from ...model.home import records_directory
-from ...model.secret import is_protected
-from ...operations import Operations, leaks, make_offline_middleware
-from ...project.migrated.file_records import MIGRATION_JOURNALS
-from ...records.addon_journals import ADDON_JOURNALS, load_journal_kind
-from ...records.journal import Journal
-from ...records.reader import JournalKind, JournalReader
-from ...records.undo_copies import MIN_SEARCH_LENGTH, ValueSearch, journal_names_entry, may_have_stored_entry
-from ...records.vaults import KeyStore, RecordVault
-from ...records.writer import JournalWriter
+from factorywager.errors import ArgumentValueError, ConflictError, PlatformError
+from factorywager.flow import Flow
+from factorywager.middleware.history import RECORD_KIND
+from factorywager.model import Ref, Secret
+from factorywager.model.home import records_directory
+from factorywager.model.secret import is_protected
+from factorywager.operations import Operations, leaks, make_offline_middleware
+from factorywager.project.migrated.file_records import MIGRATION_JOURNALS
+from factorywager.records.addon_journals import ADDON_JOURNALS, load_journal_kind
+from factorywager.records.journal import Journal
+from factorywager.records.reader import JournalKind, JournalReader
+from factorywager.records.undo_copies import MIN_SEARCH_LENGTH, ValueSearch, journal_names_entry, may_have_stored_entry
+from factorywager.records.vaults import KeyStore, RecordVault
+from factorywager.records.writer import JournalWriter
 
 PURGE_LIMITATIONS: Final = (
     "the issuer still accepts the value until you revoke it",

@@ -9,17 +9,18 @@ from __future__ import annotations
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
-from ...errors import FactoryWagerError
-from ...model.paths import format_path
-from ...model.ref import describe_store
-from ..project import current
+from factorywager.cli.project import current
+from factorywager.errors import FactoryWagerError
+from factorywager.model.paths import format_path
+from factorywager.model.ref import describe_store
+
 from . import naming
 from .labels import label_service
 
 if TYPE_CHECKING:
-    from ...model import Ref
-    from ...project.inventory import ValueLocation
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref
+    from factorywager.project.inventory import ValueLocation
 
 
 def warn_of_other_entry(session: Session, name: str, removed: Ref) -> None:
@@ -42,7 +43,7 @@ def warn_of_hiding_line(session: Session, ref: Ref) -> None:
     project = naming.find_project(session, ref.service)
     if project is None or not project.manifest.dotenvs:
         return
-    from ...project.dotenv.checks.hiding import find_hidden_values
+    from factorywager.project.dotenv.checks.hiding import find_hidden_values
 
     names = [declaration.variable for declaration in naming.list_declarations(session, ref)]
     with suppress(FactoryWagerError), closing(current.create_resolver(session, project)) as resolver:
@@ -55,7 +56,7 @@ def find_used_place(session: Session, name: str) -> ValueLocation | None:
     declaration = naming.find_named_declaration(session, name)
     if declaration is None:
         return None
-    from ...project.inventory import take_inventory
+    from factorywager.project.inventory import take_inventory
 
     inventory = session.run(take_inventory(current.resolver(session), [declaration.variable], everywhere=False))
     return next((place for place in inventory.places if place.is_used and place.error is None), None)
@@ -67,8 +68,8 @@ def is_only_value(session: Session, variable: str, ref: Ref, *, in_team: bool = 
     Args:
         in_team: whether the team's entry of the same name counts as this one.
     """
-    from ...project.inventory import take_inventory
-    from ...project.team.file import list_team_entries
+    from factorywager.project.inventory import take_inventory
+    from factorywager.project.team.file import list_team_entries
 
     # The inventory omits the restricted profiles of which the user is no member.
     namesakes = [entry for entry in list_team_entries() if entry.name == ref.name] if in_team else []

@@ -7,24 +7,25 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
-from ...errors import FactoryWagerError, join_hint
-from ...model.paths import format_path
-from ...project.dotenv.grouping import group_warnings
-from ...project.hints import HintBuilder, format_project_command
-from ...project.inventory import take_inventory
-from ...project.manifest.conversion import accepts_any_text, is_delivered_as_stored
-from ...project.outcome import ValueStatus, wipe_outcomes
-from ...project.resolver import Resolver
-from ..project import current
+from factorywager.cli.project import current
+from factorywager.errors import FactoryWagerError, join_hint
+from factorywager.model.paths import format_path
+from factorywager.project.dotenv.grouping import group_warnings
+from factorywager.project.hints import HintBuilder, format_project_command
+from factorywager.project.inventory import take_inventory
+from factorywager.project.manifest.conversion import accepts_any_text, is_delivered_as_stored
+from factorywager.project.outcome import ValueStatus, wipe_outcomes
+from factorywager.project.resolver import Resolver
+
 from .remaining_values import advise_removal, is_place_of, make_reported_entries, make_reported_variables
 
 if TYPE_CHECKING:
-    from ...model import Ref
-    from ...project.dotenv.layout import DotenvLayout
-    from ...project.inventory import Inventory, ValueLocation
-    from ...project.outcome import ValueOutcome
-    from ...project.project import Project
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.inventory import Inventory, ValueLocation
+    from factorywager.project.outcome import ValueOutcome
+    from factorywager.project.project import Project
 
 _REASON: Final = "checked after a change"
 _SIDE_EFFECT_KINDS: Final = ("command", "prompt", "lease")  # places that only `run` may ask
@@ -93,7 +94,7 @@ def _link_lines(
     is_named: bool,
 ) -> bool:
     """Update the dotenv files, and return whether any changed."""
-    from ..project.linking import link_variables
+    from factorywager.cli.project.linking import link_variables
 
     # Only its special characters matter, so a protected value need not be unlocked.
     stored = {
@@ -132,7 +133,7 @@ def _find_problem(
     """Why `run` does not deliver the entry's value, with the next step; ``None`` if it does."""
     # A line such as `STRIPE_KEY=` in .env hides the stored value.
     if resolver.manifest.dotenvs and any(place.ref is not None for place in places):
-        from ...project.dotenv.checks.hiding import find_hiding_line
+        from factorywager.project.dotenv.checks.hiding import find_hiding_line
 
         if (hiding := find_hiding_line(resolver, name)) is not None:
             return hiding.warning
@@ -176,7 +177,7 @@ def _find_overridden_profiles(resolver: Resolver, layout: DotenvLayout, name: st
     files = layout.list_overridden_files(name)
     # Without a line of its own, as in a project with only .env.development, it is set directly, except for tests.
     if layout.find_base_file(name) is None:
-        from ...project.dotenv.usage.modes import TEST, is_loaded_in
+        from factorywager.project.dotenv.usage.modes import TEST, is_loaded_in
 
         rivals = layout.find_rivals(name, None)
         files = [file for file in rivals if not is_loaded_in(file.path, layout.table.directory, {TEST})]
@@ -208,7 +209,7 @@ def _find_unexpanded_use(resolver: Resolver, layout: DotenvLayout, name: str) ->
     """Warn of a line that is built from the variable, if the loader finds its parts only in the file."""
     if not any(loader.name == "godotenv" for loader in layout.loaders):
         return None
-    from ...project.dotenv.values import list_used_variables
+    from factorywager.project.dotenv.values import list_used_variables
 
     lines = (line for file in layout.imported for line in file.lines.values() if line.form == "value")
     built = next((line.name for line in lines if name in list_used_variables(line.text)), None)
@@ -220,7 +221,7 @@ def _find_unexpanded_use(resolver: Resolver, layout: DotenvLayout, name: str) ->
 
 def _try_delivery(session: Session, resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> None:
     """Pass on what `run` would say about these variables, such as a character that the loader would alter."""
-    from ...project.dotenv.delivery.dry_run import try_delivery
+    from factorywager.project.dotenv.delivery.dry_run import try_delivery
 
     warnings: list[str] = []
     error = session.run(try_delivery(resolver, outcomes, warnings))

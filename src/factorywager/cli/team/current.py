@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...errors import ArgumentValueError
+from factorywager.errors import ArgumentValueError
 
 if TYPE_CHECKING:
-    from ...operations import Operations
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.operations import Operations
+
     from .team import TeamOperations
 
 

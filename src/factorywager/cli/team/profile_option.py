@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..options import DryRunOptions, ProjectOptions
-from ..project.current import project
+from factorywager.cli.options import DryRunOptions, ProjectOptions
+from factorywager.cli.project.current import project
+
 from . import current
 
 if TYPE_CHECKING:
-    from ..session import Session
+    from factorywager.cli.session import Session
 
 
 class MemberOptions(DryRunOptions, ProjectOptions):

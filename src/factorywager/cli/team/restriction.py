@@ -8,24 +8,24 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...errors import ArgumentValueError, ConflictError, FactoryWagerError, NotFoundError
-from ...model import Ref, __version__
-from ...model.paths import format_path, identify_path
-from ...model.plurals import join_first
-from ...project.location import MANIFEST_NAME, PYPROJECT, is_within
-from ...project.manifest.compiled import DEFAULT_PROFILE, Manifest
-from ...project.manifest.problem import suggest_similar
-from ...project.manifest.writing import UneditableManifestError, set_keys
-from ...project.manifest_file import ManifestChange, ManifestFile, find_manifest_in
-from ...project.project import Project, load_project, parse_version
-from ...project.team.entries import list_team_refs
-from ...stores.team.profiles import find_profile
-from ...system.git import list_files_named
-from ...system.repositories import list_search_path
-from ..project import current
+from factorywager.cli.project import current
+from factorywager.errors import ArgumentValueError, ConflictError, FactoryWagerError, NotFoundError
+from factorywager.model import Ref, __version__
+from factorywager.model.paths import format_path, identify_path
+from factorywager.model.plurals import join_first
+from factorywager.project.location import MANIFEST_NAME, PYPROJECT, is_within
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE, Manifest
+from factorywager.project.manifest.problem import suggest_similar
+from factorywager.project.manifest.writing import UneditableManifestError, set_keys
+from factorywager.project.manifest_file import ManifestChange, ManifestFile, find_manifest_in
+from factorywager.project.project import Project, load_project, parse_version
+from factorywager.project.team.entries import list_team_refs
+from factorywager.stores.team.profiles import find_profile
+from factorywager.system.git import list_files_named
+from factorywager.system.repositories import list_search_path
 
 if TYPE_CHECKING:
-    from ..session import Session
+    from factorywager.cli.session import Session
 
 # The first version that knows restricted profiles. An older one would give its development values to such a profile.
 REQUIRED_VERSION: Final = "1.6"

@@ -9,21 +9,21 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple, TypeVar, cast
 
-from ...errors import ConflictError, StoreError, UnavailableError
-from ...flow import Flow, Work
-from ...model import Ref, Secret
-from ...model.operation import Verb
-from ...operations import Operations
-from ...stores.store import Options, Store, Terms
-from ...stores.team.file import STORE
-from ...stores.team.other_branches import check_second_team
-from ...stores.team.profiles import MAIN, OutsiderError, list_team_files
-from ...system.git import read_committed_file, read_deleted_file, warn_if_git_fails
+from factorywager.errors import ConflictError, StoreError, UnavailableError
+from factorywager.flow import Flow, Work
+from factorywager.model import Ref, Secret
+from factorywager.model.operation import Verb
+from factorywager.operations import Operations
+from factorywager.stores.store import Options, Store, Terms
+from factorywager.stores.team.file import STORE
+from factorywager.stores.team.other_branches import check_second_team
+from factorywager.stores.team.profiles import MAIN, OutsiderError, list_team_files
+from factorywager.system.git import read_committed_file, read_deleted_file, warn_if_git_fails
 
 if TYPE_CHECKING:
-    from ...stores.team.admin import Removal, TeamAdmin, TeamStatus
-    from ...stores.team.store import TeamStore
-    from ...stores.team.trusting import RecordDifferences
+    from factorywager.stores.team.admin import Removal, TeamAdmin, TeamStatus
+    from factorywager.stores.team.store import TeamStore
+    from factorywager.stores.team.trusting import RecordDifferences
 
 T = TypeVar("T")
 

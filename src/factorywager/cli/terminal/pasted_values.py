@@ -6,8 +6,8 @@ import re
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from ...model import Secret
-    from ..output import Output
+    from factorywager.cli.output import Output
+    from factorywager.model import Secret
 
 
 def warn_of_pasted_extras(output: Output, name: str, value: Secret) -> None:

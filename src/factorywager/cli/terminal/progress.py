@@ -6,12 +6,12 @@ import time
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
-from ...flow.progress import Progress, search_progress
+from factorywager.flow.progress import Progress, search_progress
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from ..output import Output
+    from factorywager.cli.output import Output
 
 _INITIAL_DELAY: Final = 0.5  # seconds; work that takes less shows no progress
 

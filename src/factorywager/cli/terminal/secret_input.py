@@ -6,14 +6,14 @@ import os
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ArgumentValueError, InteractionNotAllowedError, TooLongError
-from ...flow import Deadline
-from ...model import Secret
-from ...model.locked import MAX_INPUT_SIZE, LockedBuffer
-from ...system.files.descriptor import find_value_span, read_into
+from factorywager.errors import ArgumentValueError, InteractionNotAllowedError, TooLongError
+from factorywager.flow import Deadline
+from factorywager.model import Secret
+from factorywager.model.locked import MAX_INPUT_SIZE, LockedBuffer
+from factorywager.system.files.descriptor import find_value_span, read_into
 
 if TYPE_CHECKING:
-    from ..session import Session
+    from factorywager.cli.session import Session
 
 
 _STDIN = 0
@@ -44,7 +44,7 @@ def read_secret(
         DeadlineError: stdin did not end in time.
         InteractionNotAllowedError, CanceledError: see `Prompts`.
     """
-    from ...model.storable import require_storable  # credential helpers import this module and do not need it
+    from factorywager.model.storable import require_storable  # credential helpers import this module and do not need it
 
     if argument is not None and argument != "-":
         raw = Secret(argument)

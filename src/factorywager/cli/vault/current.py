@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...errors import ArgumentValueError
-from ...model.ref import describe_store
+from factorywager.errors import ArgumentValueError
+from factorywager.model.ref import describe_store
 
 if TYPE_CHECKING:
-    from ...operations import Operations
-    from ...stores.vault.store import VaultStore
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.operations import Operations
+    from factorywager.stores.vault.store import VaultStore
+
     from .vault import VaultOperations
 
 
@@ -35,7 +36,7 @@ def check_store_is_vault(session: Session) -> None:
     action = session.command.removeprefix("vault ")
     if action in ("init", "backup", "restore") or (store := session.store) == "vault":
         return
-    from ...stores.vault.home import VaultDirectory
+    from factorywager.stores.vault.home import VaultDirectory
 
     has_vault = VaultDirectory(settings=session.settings).header_identity() is not None
     if session.options.store is None and (has_vault or action in ("status", "repair")):

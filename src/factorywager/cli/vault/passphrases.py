@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from ...model import Secret
-    from ...stores.vault.keys import PassphrasePrompt
-    from ..session import Session
+    from factorywager.cli.session import Session
+    from factorywager.model import Secret
+    from factorywager.stores.vault.keys import PassphrasePrompt
 
 
 def make_passphrase_prompt(session: Session) -> PassphrasePrompt | None:
@@ -24,7 +24,7 @@ def make_passphrase_reader(session: Session, path: str) -> PassphrasePrompt:
     """Reads a new passphrase from a file."""
 
     def read() -> Secret:
-        from ...stores.vault.passphrase_file import read_passphrase_file
+        from factorywager.stores.vault.passphrase_file import read_passphrase_file
 
         return warn_if_weak(session, read_passphrase_file(path))
 

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from contextlib import closing, suppress
 from typing import Any
 
-from ...errors import (
+from factorywager.errors import (
     AccessDeniedError,
     ConflictError,
     InteractionNotAllowedError,
@@ -18,19 +18,19 @@ from ...errors import (
     PlatformError,
     TooLongError,
 )
-from ...flow import Flow
-from ...middleware.history.store import HistoryStore
-from ...model import Info, Ref, Secret
-from ...model.operation import Verb
-from ...model.shell import quote_argument
-from ...operations import Operations
-from ...stores.abilities import Former
-from ...stores.full_entry import FullEntry
-from ...stores.keychain.translate import format_delete_command
-from ...stores.limits import check_limits
-from ...stores.saving import wait_until_saved
-from ...stores.split import SplitKeyring
-from ...stores.store import Options
+from factorywager.flow import Flow
+from factorywager.middleware.history.store import HistoryStore
+from factorywager.model import Info, Ref, Secret
+from factorywager.model.operation import Verb
+from factorywager.model.shell import quote_argument
+from factorywager.operations import Operations
+from factorywager.stores.abilities import Former
+from factorywager.stores.full_entry import FullEntry
+from factorywager.stores.keychain.translate import format_delete_command
+from factorywager.stores.limits import check_limits
+from factorywager.stores.saving import wait_until_saved
+from factorywager.stores.split import SplitKeyring
+from factorywager.stores.store import Options
 
 
 class ProjectMove:

@@ -11,25 +11,25 @@ import re
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
-from ...errors import AuthenticationError, CorruptError, FactoryWagerError, NotFoundError
-from ...flow import Flow
-from ...middleware.offline.copies import RECORD_KIND as OFFLINE
-from ...records.journal import JOURNAL_SERVICE, is_saved_value
-from ...records.vaults import KeyStore, list_record_directories, open_record_vault
-from ...stores.abilities import Diagnosis
-from ...stores.provider import is_system_keyring, is_user_store
-from ...stores.registry import PROVIDERS, Registry, open_provider, open_user_store
-from ...stores.store import LostValueError
-from ...stores.team import storage
-from ...stores.team.file import STORE as TEAM
-from ...stores.vault.examine import examine_contents
-from ...stores.vault.translate import REPAIR_HINT
+from factorywager.errors import AuthenticationError, CorruptError, FactoryWagerError, NotFoundError
+from factorywager.flow import Flow
+from factorywager.middleware.offline.copies import RECORD_KIND as OFFLINE
+from factorywager.records.journal import JOURNAL_SERVICE, is_saved_value
+from factorywager.records.vaults import KeyStore, list_record_directories, open_record_vault
+from factorywager.stores.abilities import Diagnosis
+from factorywager.stores.provider import is_system_keyring, is_user_store
+from factorywager.stores.registry import PROVIDERS, Registry, open_provider, open_user_store
+from factorywager.stores.store import LostValueError
+from factorywager.stores.team import storage
+from factorywager.stores.team.file import STORE as TEAM
+from factorywager.stores.vault.examine import examine_contents
+from factorywager.stores.vault.translate import REPAIR_HINT
 
 if TYPE_CHECKING:
-    from ...model.settings import Settings
-    from ...operations import Operations
-    from ...stores.vault.salvage import RepairResult
-    from ...stores.vault.store import VaultStore
+    from factorywager.model.settings import Settings
+    from factorywager.operations import Operations
+    from factorywager.stores.vault.salvage import RepairResult
+    from factorywager.stores.vault.store import VaultStore
 
 T = TypeVar("T")
 

@@ -8,22 +8,22 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, TypeVar, cast
 
-from ...errors import AuthenticationError, CorruptError, NotFoundError
-from ...flow import Flow
-from ...flow.progress import OnProgress, ignore_progress
-from ...model.operation import Verb
-from ...model.ref import is_reserved
-from ...operations import Operations
-from ...stores.store import Store, Terms
-from ...stores.vault.admin import VaultAdmin, VaultState
-from ...stores.vault.salvage import RepairResult
+from factorywager.errors import AuthenticationError, CorruptError, NotFoundError
+from factorywager.flow import Flow
+from factorywager.flow.progress import OnProgress, ignore_progress
+from factorywager.model.operation import Verb
+from factorywager.model.ref import is_reserved
+from factorywager.operations import Operations
+from factorywager.stores.store import Store, Terms
+from factorywager.stores.vault.admin import VaultAdmin, VaultState
+from factorywager.stores.vault.salvage import RepairResult
 
 __all__ = ["VaultOperations", "VaultState"]
 
 if TYPE_CHECKING:
-    from ...stores.vault.keys import PassphrasePrompt
-    from ...stores.vault.store import VaultStore
-    from ...stores.vault.wire import Mode
+    from factorywager.stores.vault.keys import PassphrasePrompt
+    from factorywager.stores.vault.store import VaultStore
+    from factorywager.stores.vault.wire import Mode
 
 T = TypeVar("T")
 
@@ -76,8 +76,8 @@ class VaultOperations:
         """
 
         def rekey(store: Store, terms: Terms) -> Flow[VaultState]:
-            from ...records.vaults import rekey_record_vaults
-            from ...stores.dry_run import DryRunStore
+            from factorywager.records.vaults import rekey_record_vaults
+            from factorywager.stores.dry_run import DryRunStore
 
             status = yield from cast("VaultStore", store).admin.rekey(mode, terms, ask, key_file, progress)
             if not isinstance(store, DryRunStore):
@@ -94,8 +94,8 @@ class VaultOperations:
         """
 
         def repair(store: Store, terms: Terms) -> Flow[RepairResult]:
-            from ...stores.dry_run import DryRunStore
-            from ...stores.vault.keys import WRONG_PASSPHRASE
+            from factorywager.stores.dry_run import DryRunStore
+            from factorywager.stores.vault.keys import WRONG_PASSPHRASE
 
             admin = cast("VaultStore", store).admin
             try:

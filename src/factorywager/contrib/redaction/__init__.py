@@ -7,11 +7,11 @@ from copy import copy
 from threading import Lock
 from typing import TYPE_CHECKING, Any
 
-from ...errors import ArgumentTypeError
-from ...model import Secret
+from factorywager.errors import ArgumentTypeError
+from factorywager.model import Secret
 
 if TYPE_CHECKING:
-    from ...matching.masker import Masker
+    from factorywager.matching.masker import Masker
 
 
 def project_values() -> Mapping[str, str]:
@@ -28,7 +28,8 @@ def project_values() -> Mapping[str, str]:
 
 
 def _read_project_secrets() -> Sequence[tuple[str, str]]:
-    from ...flow import blocking
+    from factorywager.flow import blocking
+
     from .declared import read_secret_values
 
     return blocking.run(read_secret_values())
@@ -63,8 +64,8 @@ class Redactor:
 
     def _add_or_read(self, values: Mapping[str, str | Secret] | None) -> None:
         """Mask these values, or else the project's secrets."""
-        from ...matching.masked_forms import list_forms_of_pairs
-        from ...matching.masker import Masker, PurePythonFinder
+        from factorywager.matching.masked_forms import list_forms_of_pairs
+        from factorywager.matching.masker import Masker, PurePythonFinder
 
         pairs = _read_project_secrets() if values is None else values.items()
         for name, value in pairs:

@@ -6,14 +6,14 @@ import os
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
-from ...api.project import open_project
-from ...model.reference import is_reference
-from ...project.delivery import list_deliverable
-from ...project.outcome import reveal_and_wipe
+from factorywager.api.project import open_project
+from factorywager.model.reference import is_reference
+from factorywager.project.delivery import list_deliverable
+from factorywager.project.outcome import reveal_and_wipe
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...project.resolver import Resolver
+    from factorywager.flow import Flow
+    from factorywager.project.resolver import Resolver
 
 
 def read_secret_values() -> Flow[list[tuple[str, str]]]:
@@ -26,7 +26,7 @@ def read_secret_values() -> Flow[list[tuple[str, str]]]:
         stored = reveal_and_wipe(outcomes)
         others = [(name, text) for name in names for text in _list_other_values(resolver, name, stored)]
         if resolver.manifest.dotenvs:
-            from ...project.dotenv.settings import list_kept_secrets
+            from factorywager.project.dotenv.settings import list_kept_secrets
 
             others += list_kept_secrets(resolver.dotenv.layouts, declared)
     return [*stored.items(), *((name, text) for name, text in others if text and not is_reference(text))]
@@ -39,7 +39,7 @@ def _list_other_values(resolver: Resolver, name: str, stored: Mapping[str, str])
     layout = resolver.dotenv.layout_by_variable.get(name) if resolver.manifest.dotenvs else None
     if layout is None:
         return
-    from ...project.dotenv.settings import expand_settings
+    from factorywager.project.dotenv.settings import expand_settings
 
     if resolver.dotenv.find_overriding_file(name) is not None:
         yield expand_settings({name: layout}, resolver.environment, stored, is_final=True).get(name)

@@ -9,7 +9,8 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
-from ...errors import ArgumentValueError, AuthenticationError, CorruptError, LockedError, UnavailableError
+from factorywager.errors import ArgumentValueError, AuthenticationError, CorruptError, LockedError, UnavailableError
+
 from .keys import KEY_BYTES, Identity, PluginUnwrapper, Recipient, Stanza, decode_base64, derive_key, encode_base64
 
 MAX_HEADER_SIZE: Final = 1 << 20  # bytes; a recipient takes 100, or 400 to 2,800 if it is an RSA key

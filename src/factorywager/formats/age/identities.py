@@ -13,7 +13,8 @@ from functools import cached_property
 from hashlib import sha512
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ArgumentValueError, AuthenticationError, CorruptError, UnavailableError
+from factorywager.errors import ArgumentValueError, AuthenticationError, CorruptError, UnavailableError
+
 from .armor import decode_text, is_armored, remove_armor
 from .file import VERSION_LINE, decrypt, parse_header
 from .keys import (

@@ -6,7 +6,7 @@ import os
 from base64 import b64decode, b64encode
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, runtime_checkable
 
-from ...errors import CorruptError
+from factorywager.errors import CorruptError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -10,7 +10,8 @@ from base64 import b64decode
 from collections.abc import Callable
 from typing import Final
 
-from ...errors import ArgumentValueError
+from factorywager.errors import ArgumentValueError
+
 from .keys import KEY_BYTES, PublicKey, RsaPublicKey, convert_ed25519, decode_age_key, is_bech32, split_ssh_fields
 from .plugins import PluginRecipient, parse_plugin_name
 

@@ -9,7 +9,8 @@ import hashlib
 import hmac
 from typing import Final, NamedTuple
 
-from ...errors import ArgumentValueError
+from factorywager.errors import ArgumentValueError
+
 from .keys import Stanza, decode_age_key, encode_base64
 
 _LABEL: Final = b"age-encryption.org/p256tag"

@@ -13,11 +13,12 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-from ...errors import CorruptError
-from ..document import Document, KeyPath, check_value_limits, has_surrogate, join_key_path
-from ..found import FoundValue, ValueOrigin
-from ..nested import get_dict, get_list, get_str, make_unique_paths
-from ..structured.json_text import parse_json
+from factorywager.errors import CorruptError
+from factorywager.formats.document import Document, KeyPath, check_value_limits, has_surrogate, join_key_path
+from factorywager.formats.found import FoundValue, ValueOrigin
+from factorywager.formats.nested import get_dict, get_list, get_str, make_unique_paths
+from factorywager.formats.structured.json_text import parse_json
+
 from .google_authenticator import Transfer, read_transfer
 from .totp import Totp, decode_seed, split_label, split_url
 

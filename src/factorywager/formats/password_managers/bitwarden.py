@@ -9,11 +9,12 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ..document import Document, drop_unsafe_slots, join_key_path
-from ..found import FoundValue, ValueOrigin
-from ..nested import equals_one, get_dict, get_list, get_str, make_unique_paths
-from ..structured import json
-from ..structured.json_text import parse_json
+from factorywager.formats.document import Document, drop_unsafe_slots, join_key_path
+from factorywager.formats.found import FoundValue, ValueOrigin
+from factorywager.formats.nested import equals_one, get_dict, get_list, get_str, make_unique_paths
+from factorywager.formats.structured import json
+from factorywager.formats.structured.json_text import parse_json
+
 from .items import MISSING_ATTACHMENT, add_accounts_to_titles, mark_seed
 
 name = "bitwarden"

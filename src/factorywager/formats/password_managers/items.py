@@ -7,13 +7,14 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from ...errors import CorruptError
-from ...model.ref import variable_to_entry_name
-from ..columns import fold_name, strip_decoration
-from ..document import KeyPath, join_key_path
-from ..found import FoundValue, ValueOrigin
-from ..names import may_be_secret
-from ..nested import make_unique_paths
+from factorywager.errors import CorruptError
+from factorywager.formats.columns import fold_name, strip_decoration
+from factorywager.formats.document import KeyPath, join_key_path
+from factorywager.formats.found import FoundValue, ValueOrigin
+from factorywager.formats.names import may_be_secret
+from factorywager.formats.nested import make_unique_paths
+from factorywager.model.ref import variable_to_entry_name
+
 from .totp import Totp
 
 MAX_ATTACHMENT_SIZE: Final = 32 << 10  # bytes: any key or certificate chain, but no documents

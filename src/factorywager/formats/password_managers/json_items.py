@@ -6,10 +6,11 @@ import re
 from collections.abc import Container, Iterable, Mapping
 from typing import Final, NamedTuple
 
-from ..columns import is_password_name
-from ..document import KeyPath, join_key_path
-from ..names import may_be_secret
-from ..nested import UNLABELLED_FIELD, NestedField, make_unique_paths
+from factorywager.formats.columns import is_password_name
+from factorywager.formats.document import KeyPath, join_key_path
+from factorywager.formats.names import may_be_secret
+from factorywager.formats.nested import UNLABELLED_FIELD, NestedField, make_unique_paths
+
 from .items import NOTE_LABELS, find_account, fold_label, list_secret_labels
 
 _TITLES: Final = ("title", "name")

@@ -13,11 +13,12 @@ from contextvars import ContextVar
 from io import BytesIO
 from typing import Any, Final, NamedTuple
 
-from ...errors import AuthenticationError, CorruptError, TooLongError
-from ..document import KeyPath, import_optional, join_key_path
-from ..found import FoundValue, ValueOrigin
-from ..names import redact_keys
-from ..nested import make_unique_paths
+from factorywager.errors import AuthenticationError, CorruptError, TooLongError
+from factorywager.formats.document import KeyPath, import_optional, join_key_path
+from factorywager.formats.found import FoundValue, ValueOrigin
+from factorywager.formats.names import redact_keys
+from factorywager.formats.nested import make_unique_paths
+
 from .items import add_accounts_to_titles, read_attachment
 from .keepass_placeholders import EntryFields, KeePassPlaceholders, UnresolvedError
 from .keepass_seeds import OTP_SETTING_FIELDS, convert_seed, is_seed

@@ -11,8 +11,9 @@ from base64 import b64decode
 from collections.abc import Mapping
 from typing import Final
 
-from ...errors import CorruptError
-from ..found import FoundValue
+from factorywager.errors import CorruptError
+from factorywager.formats.found import FoundValue
+
 from .items import flag_unusable, mark_seed
 from .totp import Totp, decode_seed, split_query, split_url
 

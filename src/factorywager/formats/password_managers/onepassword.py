@@ -10,11 +10,12 @@ from contextlib import contextmanager
 from io import BytesIO
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import CorruptError, TooLongError
-from ..document import Document, KeyPath, check_value_limits, has_surrogate, join_key_path
-from ..found import FoundValue, ValueOrigin
-from ..names import make_display_key
-from ..nested import get_dict, get_list, get_str, make_unique_paths
+from factorywager.errors import CorruptError, TooLongError
+from factorywager.formats.document import Document, KeyPath, check_value_limits, has_surrogate, join_key_path
+from factorywager.formats.found import FoundValue, ValueOrigin
+from factorywager.formats.names import make_display_key
+from factorywager.formats.nested import get_dict, get_list, get_str, make_unique_paths
+
 from .items import MAX_ATTACHMENT_SIZE, add_accounts_to_titles, find_account, fold_label, mark_seed, read_attachment
 
 if TYPE_CHECKING:

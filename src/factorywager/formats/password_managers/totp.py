@@ -13,7 +13,7 @@ from base64 import b32decode, b32encode
 from typing import Final, NamedTuple
 from urllib.parse import quote, unquote, unquote_plus
 
-from ...errors import CorruptError
+from factorywager.errors import CorruptError
 
 MIN_SEED_LENGTH: Final = 10  # bytes; RFC 4226 requires 16, but many sites issue 10
 

@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from ..document import (
+from factorywager.formats.document import (
     Document,
     KeyPath,
     describe_duplicates,
@@ -19,8 +19,8 @@ from ..document import (
     join_key_path,
     quote_json,
 )
-from ..found import FoundValue
-from ..nested import (
+from factorywager.formats.found import FoundValue
+from factorywager.formats.nested import (
     UNLABELLED_FIELD,
     find_field_labels,
     find_true_paths,
@@ -29,8 +29,9 @@ from ..nested import (
     make_assignment_writer,
     split_assignment,
 )
-from ..password_managers.items import add_accounts_to_titles
-from ..password_managers.json_items import find_items
+from factorywager.formats.password_managers.items import add_accounts_to_titles
+from factorywager.formats.password_managers.json_items import find_items
+
 from . import kube_manifests, terraform_state
 from .json_text import parse_json
 

@@ -10,8 +10,8 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
-from ...errors import CorruptError
-from ..document import Document
+from factorywager.errors import CorruptError
+from factorywager.formats.document import Document
 
 _COMMENT: Final = re.compile(r'"(?>[^"\\]|\\.)*+"|//[^\r\n]*+|/\*.*?\*/', re.DOTALL)
 _TRAILING_COMMA: Final = re.compile(r'"(?>[^"\\]|\\.)*+"|,(?=\s*+[}\]])', re.DOTALL)

@@ -15,7 +15,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from ..found import FoundValue, Slot, ValueOrigin
+from factorywager.formats.found import FoundValue, Slot, ValueOrigin
 
 _OBJECT: Final = re.compile(r"(\[[0-9]+\]\.)?(items\[[0-9]+\]\.)?")  # of a file with several documents, of a List
 _OBJECT_KIND: Final = ValueOrigin("identifies the kind of Kubernetes object", is_external=True)

@@ -11,9 +11,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-from ..document import Document, KeyPath, join_key_path
-from ..found import FoundValue
-from ..nested import get_dict, get_list
+from factorywager.formats.document import Document, KeyPath, join_key_path
+from factorywager.formats.found import FoundValue
+from factorywager.formats.nested import get_dict, get_list
+
 from .json_text import parse_json
 
 _MARK: Final = '"lineage"'  # a member of every state

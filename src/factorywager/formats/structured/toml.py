@@ -9,10 +9,10 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ...errors import CorruptError
-from ..document import Document, KeyPath, drop_unsafe_slots, is_key_too_long, join_key_path
-from ..found import FoundValue
-from ..nested import (
+from factorywager.errors import CorruptError
+from factorywager.formats.document import Document, KeyPath, drop_unsafe_slots, is_key_too_long, join_key_path
+from factorywager.formats.found import FoundValue
+from factorywager.formats.nested import (
     UNLABELLED_FIELD,
     find_field_labels,
     find_true_paths,
@@ -21,6 +21,7 @@ from ..nested import (
     make_assignment_writer,
     split_assignment,
 )
+
 from .toml_text import TomlWalk, describe_toml_error
 from .toml_writing import format_toml_value
 

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 import yaml
 
-from ..document import (
+from factorywager.formats.document import (
     MAX_DEPTH,
     Document,
     KeyPath,
@@ -22,8 +22,9 @@ from ..document import (
     group_by_key,
     join_key_path,
 )
-from ..found import FoundValue, ValueOrigin
-from ..nested import UNLABELLED_FIELD, find_field_labels, make_assignment_writer, split_assignment
+from factorywager.formats.found import FoundValue, ValueOrigin
+from factorywager.formats.nested import UNLABELLED_FIELD, find_field_labels, make_assignment_writer, split_assignment
+
 from . import kube_manifests
 
 name = "yaml"

@@ -11,7 +11,7 @@ from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator
 from typing import Any, Final
 
-from ..document import MAX_DEPTH, Document
+from factorywager.formats.document import MAX_DEPTH, Document
 
 _QUOTED: Final = r"\"(?:[^\"\\]|\\.)*\"|'(?:[^']|'')*'"
 _COMMENT: Final = re.compile(rf"(?<=[\s\[{{,])(?:{_QUOTED})|(?:(?m:^)|(?<=[ \t]))#[^\n]*", re.DOTALL)

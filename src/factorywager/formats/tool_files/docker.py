@@ -6,10 +6,10 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
-from ..document import Document, drop_unsafe_slots, mark_unrewritable
-from ..found import FoundValue, Slot, path_ends_with
-from ..structured import json
-from ..structured.kube_manifests import decode_base64_text, make_base64_writer
+from factorywager.formats.document import Document, drop_unsafe_slots, mark_unrewritable
+from factorywager.formats.found import FoundValue, Slot, path_ends_with
+from factorywager.formats.structured import json
+from factorywager.formats.structured.kube_manifests import decode_base64_text, make_base64_writer
 
 name = "docker"
 

@@ -9,9 +9,9 @@ from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 from urllib.parse import quote, unquote_to_bytes
 
-from ..document import Document, describe_duplicates, drop_unsafe_slots, group_by_key
-from ..found import FoundValue, path_ends_with
-from ..names import may_be_secret
+from factorywager.formats.document import Document, describe_duplicates, drop_unsafe_slots, group_by_key
+from factorywager.formats.found import FoundValue, path_ends_with
+from factorywager.formats.names import may_be_secret
 
 name = "git-credentials"
 

@@ -12,10 +12,11 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
-from ...errors import CorruptError
-from ..document import join_key_path
-from ..found import FoundValue, Slot, ValueOwner
-from ..structured.kube_manifests import decode_base64_text, make_base64_writer
+from factorywager.errors import CorruptError
+from factorywager.formats.document import join_key_path
+from factorywager.formats.found import FoundValue, Slot, ValueOwner
+from factorywager.formats.structured.kube_manifests import decode_base64_text, make_base64_writer
+
 from . import rawconfig
 
 name = "keyring"

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Mapping
 
-from ...model.reference import is_reference
-from ..document import Document, drop_unsafe_slots
-from ..found import FoundValue, Slot, path_ends_with
-from ..structured import kube_manifests, yaml
-from ..structured.kube_manifests import decode_base64_text, make_base64_writer
+from factorywager.formats.document import Document, drop_unsafe_slots
+from factorywager.formats.found import FoundValue, Slot, path_ends_with
+from factorywager.formats.structured import kube_manifests, yaml
+from factorywager.formats.structured.kube_manifests import decode_base64_text, make_base64_writer
+from factorywager.model.reference import is_reference
 
 name = "kube"
 

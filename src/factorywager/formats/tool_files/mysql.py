@@ -9,8 +9,15 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from ..document import REMOVE_BOM_HINT, Document, describe_duplicates, drop_unsafe_slots, group_by_key, join_key_path
-from ..found import FoundValue, Slot, path_ends_with
+from factorywager.formats.document import (
+    REMOVE_BOM_HINT,
+    Document,
+    describe_duplicates,
+    drop_unsafe_slots,
+    group_by_key,
+    join_key_path,
+)
+from factorywager.formats.found import FoundValue, Slot, path_ends_with
 
 name = "mysql"
 

@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from ..document import (
+from factorywager.formats.document import (
     Document,
     KeyPath,
     describe_duplicates,
@@ -18,8 +18,8 @@ from ..document import (
     join_key_path,
     make_unwritable_error,
 )
-from ..found import FoundValue, path_ends_with
-from ..names import may_be_secret
+from factorywager.formats.found import FoundValue, path_ends_with
+from factorywager.formats.names import may_be_secret
 
 name = "netrc"
 

@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple, NoReturn
 
-from ..document import (
+from factorywager.formats.document import (
     Document,
     KeyPath,
     check_value_limits,
@@ -21,8 +21,8 @@ from ..document import (
     make_unwritable_error,
     quote_json,
 )
-from ..found import FoundValue, ValueOrigin, path_ends_with
-from ..names import describe_variables
+from factorywager.formats.found import FoundValue, ValueOrigin, path_ends_with
+from factorywager.formats.names import describe_variables
 
 name = "npmrc"
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from ..document import (
+from factorywager.formats.document import (
     REMOVE_BOM_HINT,
     Document,
     describe_duplicates,
@@ -14,7 +14,7 @@ from ..document import (
     group_by_key,
     make_unwritable_error,
 )
-from ..found import FoundValue, path_ends_with
+from factorywager.formats.found import FoundValue, path_ends_with
 
 name = "pgpass"
 

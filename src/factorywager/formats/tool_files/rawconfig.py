@@ -9,9 +9,15 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, NamedTuple
 
-from ...errors import CorruptError
-from ..document import Document, drop_unsafe_slots, join_key_path, make_unwritable_error, mark_unrewritable
-from ..found import FoundValue
+from factorywager.errors import CorruptError
+from factorywager.formats.document import (
+    Document,
+    drop_unsafe_slots,
+    join_key_path,
+    make_unwritable_error,
+    mark_unrewritable,
+)
+from factorywager.formats.found import FoundValue
 
 name = "rawconfig"
 

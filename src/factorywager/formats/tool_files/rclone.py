@@ -12,8 +12,9 @@ from base64 import urlsafe_b64decode, urlsafe_b64encode
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from ..document import Document
-from ..found import FoundValue, Slot, path_ends_with
+from factorywager.formats.document import Document
+from factorywager.formats.found import FoundValue, Slot, path_ends_with
+
 from . import rawconfig
 
 name = "rclone"

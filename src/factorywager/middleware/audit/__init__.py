@@ -24,15 +24,16 @@ import os
 from time import monotonic
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import UnavailableError, UnrecordedError
-from ...flow import Flow
-from ...model.home import default_vault_directory
-from ...model.operation import Operation, Verb
-from ...stores.choice import get_isolated_store
-from ..stack import CallNext, OperationContext
+from factorywager.errors import UnavailableError, UnrecordedError
+from factorywager.flow import Flow
+from factorywager.middleware.stack import CallNext, OperationContext
+from factorywager.model.home import default_vault_directory
+from factorywager.model.operation import Operation, Verb
+from factorywager.stores.choice import get_isolated_store
 
 if TYPE_CHECKING:
-    from ..cache import Cache
+    from factorywager.middleware.cache import Cache
+
     from .recorder import AuditRecorder
 
 _RECHECK_SECONDS: Final = 5.0  # seconds after which a program that runs already notices that the log has been turned on

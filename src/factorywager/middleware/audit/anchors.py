@@ -12,18 +12,20 @@ from collections.abc import Callable
 from time import time_ns
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...errors import StoreError
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.ref import AUDIT_SERVICE
-from ...stores.store import PLAIN
-from ...system.keyctl import keyctl, make_key_updater
+from factorywager.errors import StoreError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import AUDIT_SERVICE
+from factorywager.stores.store import PLAIN
+from factorywager.system.keyctl import keyctl, make_key_updater
+
 from .format.record import RecordDraft, draft_record
 from .format.state import LogState
 
 if TYPE_CHECKING:
-    from ...stores.store import Store, Terms
-    from .. import BaseOperations
+    from factorywager.middleware import BaseOperations
+    from factorywager.stores.store import Store, Terms
+
     from .log import AuditLog
 
 # A store's anchor costs some milliseconds (GNOME Keyring: 6), and follows a write that cost as much.

@@ -11,12 +11,14 @@ import weakref
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
-from ...flow import forks
-from ...model import Ref
+from factorywager.flow import forks
+from factorywager.model import Ref
+
 from .format.record import RecordDraft, draft_record
 
 if TYPE_CHECKING:
-    from ..cache import Cache
+    from factorywager.middleware.cache import Cache
+
     from .log import AuditLog
 
 _SECONDS: Final = 60.0

@@ -8,18 +8,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ...errors import AuthenticationError, CorruptError, NotFoundError
-from ...flow import Deadline, Flow
-from ...records import signing
-from ...system.files.reading import FileKind, describe_path, read_user_file_flow
+from factorywager.errors import AuthenticationError, CorruptError, NotFoundError
+from factorywager.flow import Deadline, Flow
+from factorywager.records import signing
+from factorywager.system.files.reading import FileKind, describe_path, read_user_file_flow
+
 from .format import note
 from .format.note import Checkpoint, SignedCheckpoint
 from .format.tree import MerkleTree
 from .writing import ERROR_STORE_NAME
 
 if TYPE_CHECKING:
-    from ...records.signing import VerifyingKey
-    from .. import BaseOperations
+    from factorywager.middleware import BaseOperations
+    from factorywager.records.signing import VerifyingKey
 
 _FILE: Final = FileKind("a checkpoint", 1 << 16)
 _READ_TIMEOUT: Final = 60.0  # seconds, if it is a pipe

@@ -11,9 +11,9 @@ import sys
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ...stores.host_environment import detect_host_environments
-from ...system.files.reading import read_regular_file
-from ...system.proc_stat import ProcStat, read_proc_stat
+from factorywager.stores.host_environment import detect_host_environments
+from factorywager.system.files.reading import read_regular_file
+from factorywager.system.proc_stat import ProcStat, read_proc_stat
 
 _MAX_PARENTS: Final = 8
 _MAX_READ: Final = 4096  # bytes of a file of /proc

@@ -7,9 +7,10 @@ from collections.abc import Sequence
 from time import monotonic, sleep, time_ns
 from typing import Final
 
-from ...errors import DeadlineError, StoreError
-from ...flow import Deadline, Flow, NonReentrantMutex, Pause, Work, forks
-from ...system.files.lock import FileLock
+from factorywager.errors import DeadlineError, StoreError
+from factorywager.flow import Deadline, Flow, NonReentrantMutex, Pause, Work, forks
+from factorywager.system.files.lock import FileLock
+
 from . import anchors
 from .format.record import RecordDraft, draft_record
 from .format.state import ON, LogState

@@ -7,9 +7,10 @@ from collections.abc import Sequence
 from time import time
 from typing import Final, NamedTuple
 
-from ...flow import Flow
-from ...system.files.private import remove
-from ...system.files.writing import write_atomically
+from factorywager.flow import Flow
+from factorywager.system.files.private import remove
+from factorywager.system.files.writing import write_atomically
+
 from .format.record import decode_record, draft_record, peek_time
 from .format.tree import MerkleTree
 from .log import AuditLog

@@ -6,19 +6,21 @@ from collections.abc import Mapping
 from time import perf_counter
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import FactoryWagerError, StoreError, UnrecordedError
-from ...flow import Flow
-from ...model import Secret
-from ...model.operation import Operation
-from ..observers import Outcome, get_affected_names, get_outcome
-from ..stack import CallNext, OperationContext, warn_observer_failure
+from factorywager.errors import FactoryWagerError, StoreError, UnrecordedError
+from factorywager.flow import Flow
+from factorywager.middleware.observers import Outcome, get_affected_names, get_outcome
+from factorywager.middleware.stack import CallNext, OperationContext, warn_observer_failure
+from factorywager.model import Secret
+from factorywager.model.operation import Operation
+
 from . import anchors
 from .format.record import RecordDraft, draft_record
 from .format.state import DURABLE, REQUIRED, LogState
 from .log import AuditLog
 
 if TYPE_CHECKING:
-    from ..cache import Cache
+    from factorywager.middleware.cache import Cache
+
     from .cached_reads import CachedReads
 
 _BEGUN: Final = "begun"  # the outcome in the record that precedes a write, if there must be one

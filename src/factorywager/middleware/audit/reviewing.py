@@ -8,7 +8,8 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final, NamedTuple
 
-from ...model import Ref
+from factorywager.model import Ref
+
 from .format.event import AuditEvent
 from .reading import TimeCutoff
 

@@ -6,7 +6,8 @@ import os
 import re
 from typing import Final, NamedTuple
 
-from ...system.files.reading import read_regular_file
+from factorywager.system.files.reading import read_regular_file
+
 from .format.checking import RecordPosition
 from .format.ratchet import RatchetStep, advance_to
 from .format.record import MAC_SLICE, decode_record, peek_number

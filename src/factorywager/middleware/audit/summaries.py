@@ -15,7 +15,8 @@ from hashlib import sha256
 from time import time_ns
 from typing import Final, NamedTuple
 
-from ...model import Ref
+from factorywager.model import Ref
+
 from .format.event import AuditEvent
 from .format.ratchet import RatchetStep, first_step
 from .format.record import LogRecord, decode_record

@@ -17,10 +17,11 @@ from hashlib import blake2b
 from io import BytesIO
 from typing import Final, NamedTuple
 
-from ...errors import FactoryWagerError
-from ...model import Ref
-from ...system.files.private import read_private, try_remove
-from ...system.files.writing import write_atomically
+from factorywager.errors import FactoryWagerError
+from factorywager.model import Ref
+from factorywager.system.files.private import read_private, try_remove
+from factorywager.system.files.writing import write_atomically
+
 from .format.ratchet import RatchetStep
 from .segments import Segment
 from .writing import FILE_ERRORS

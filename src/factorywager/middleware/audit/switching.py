@@ -10,12 +10,13 @@ import os
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ArgumentValueError, CorruptError, NotFoundError
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.home import default_vault_directory
-from ...model.ref import AUDIT_SERVICE
-from ...system.files.private import check_can_make_directory, make_private_directory
+from factorywager.errors import ArgumentValueError, CorruptError, NotFoundError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.home import default_vault_directory
+from factorywager.model.ref import AUDIT_SERVICE
+from factorywager.system.files.private import check_can_make_directory, make_private_directory
+
 from .format.checking import RecordPosition, check_segment
 from .format.ratchet import SEED_BYTES, first_step
 from .format.record import INITIAL_MAC, decode_record, draft_record
@@ -25,7 +26,7 @@ from .segments import list_segments
 from .writing import FILE_ERRORS, read_log_state
 
 if TYPE_CHECKING:
-    from .. import BaseOperations
+    from factorywager.middleware import BaseOperations
 
 _IDENTITY_BYTES: Final = 8
 _MAX_SEGMENT_RECORDS: Final = 1 << 20  # records of a segment, whatever a line claims: 16 MiB have 150,000

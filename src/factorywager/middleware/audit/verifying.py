@@ -9,9 +9,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...errors import StoreError
-from ...flow import Flow
-from ...model.ref import describe_store
+from factorywager.errors import StoreError
+from factorywager.flow import Flow
+from factorywager.model.ref import describe_store
+
 from . import anchors
 from .anchors import LogAnchor
 from .format.checking import CheckedSegment, RecordPosition, check_segment
@@ -25,7 +26,8 @@ from .writing import read_log_state
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .. import BaseOperations
+    from factorywager.middleware import BaseOperations
+
     from .format.state import LogState
 
 

@@ -17,10 +17,11 @@ from collections.abc import Callable, Sequence
 from time import time_ns
 from typing import Final
 
-from ...errors import CorruptError
-from ...system.files.descriptor import FileErrors
-from ...system.files.private import read_private
-from ...system.files.shared import SharedFile
+from factorywager.errors import CorruptError
+from factorywager.system.files.descriptor import FileErrors
+from factorywager.system.files.private import read_private
+from factorywager.system.files.shared import SharedFile
+
 from .format.ratchet import next_step
 from .format.record import MAC_SLICE, RecordDraft, draft_record, encode_record, verify_lines
 from .format.state import CLEAR_NAMES, FORMAT, STATE_BYTES, LogState, decode, encode

@@ -12,13 +12,13 @@ from functools import partial
 from time import time
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import UnavailableError
-from ...flow import Flow
-from ...model.home import records_directory
-from ...model.operation import Operation, Verb
-from ...stores.provider import is_system_keyring
-from ...stores.store import Store
-from ..stack import CallNext, OperationContext
+from factorywager.errors import UnavailableError
+from factorywager.flow import Flow
+from factorywager.middleware.stack import CallNext, OperationContext
+from factorywager.model.home import records_directory
+from factorywager.model.operation import Operation, Verb
+from factorywager.stores.provider import is_system_keyring
+from factorywager.stores.store import Store
 
 if TYPE_CHECKING:
     from .store import HistoryStore

@@ -8,25 +8,26 @@ from contextlib import suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from ...errors import CorruptError
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.named_tuple import NamedTuple
-from ...model.ref import HISTORY_SERVICE
-from ...model.stored_format import StoredFormat
-from ...records.vaults import RecordVault
-from ...stores.store import VERSIONS_KEPT
-from ...stores.vault.entries import VaultEntries, from_microseconds
-from ...stores.vault.translate import VAULT_FILE_ERRORS
-from ...system.files.private import create_private, try_remove
+from factorywager.errors import CorruptError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.ref import HISTORY_SERVICE
+from factorywager.model.stored_format import StoredFormat
+from factorywager.records.vaults import RecordVault
+from factorywager.stores.store import VERSIONS_KEPT
+from factorywager.stores.vault.entries import VaultEntries, from_microseconds
+from factorywager.stores.vault.translate import VAULT_FILE_ERRORS
+from factorywager.system.files.private import create_private, try_remove
+
 from . import BACKDATED_MARKER
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ...model.info import Version
-    from ...stores.abilities import Former, PreviousVersionRows
-    from ...stores.store import Store, Terms
+    from factorywager.model.info import Version
+    from factorywager.stores.abilities import Former, PreviousVersionRows
+    from factorywager.stores.store import Store, Terms
 
 T = TypeVar("T")
 
@@ -84,7 +85,7 @@ class HistoryArchive:
 
     def read_history(self, ref: Ref, terms: Terms) -> Flow[VersionHistory]:
         """Return the previous versions of an entry."""
-        from ...model import Version
+        from factorywager.model import Version
 
         def read(entries: VaultEntries) -> VersionHistory:
             versions = [

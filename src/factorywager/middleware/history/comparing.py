@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
-from ...model import Secret
+from factorywager.model import Secret
 
 if TYPE_CHECKING:
-    from ...records.fingerprints import Fingerprints
+    from factorywager.records.fingerprints import Fingerprints
 
 WHOLE: Final = "value"  # the name of the only part of a value that has no parts
 

@@ -8,7 +8,7 @@ from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import (
+from factorywager.errors import (
     AccessDeniedError,
     AmbiguousError,
     CorruptError,
@@ -18,18 +18,20 @@ from ...errors import (
     understood,
     warn,
 )
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.home import records_directory
-from ...model.ref import TEAM_KEYS_SERVICE, VAULT_KEYS_SERVICE, describe_store, is_reserved
-from ...stores.store import Options, Store, Terms
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.home import records_directory
+from factorywager.model.ref import TEAM_KEYS_SERVICE, VAULT_KEYS_SERVICE, describe_store, is_reserved
+from factorywager.stores.store import Options, Store, Terms
+
 from . import RECORD_KIND, get_expiry_marker_path, has_backdated, read_earliest_expiry
 
 if TYPE_CHECKING:
     from datetime import datetime
 
-    from ...model.info import Info, Version
-    from ...stores.abilities import Former, PreviousVersionRows
+    from factorywager.model.info import Info, Version
+    from factorywager.stores.abilities import Former, PreviousVersionRows
+
     from .archive import Backdate, ExpiryRecord, HistoryArchive
 
 # The capabilities that the archive has no part in.
@@ -161,7 +163,7 @@ class HistoryStore:
 
     def versions(self, ref: Ref, terms: Terms) -> Flow[list[Version]]:
         """The versions, the oldest first; none of them is the current one if another program has deleted the entry."""
-        from ...model import Version
+        from factorywager.model import Version
 
         history = yield from self._archive.read_history(ref, terms)
         found = list(history.versions)
@@ -200,7 +202,7 @@ class HistoryStore:
     def restore(self, ref: Ref, number: int, terms: Terms) -> Flow[None]:
         value = yield from self.get_version(ref, number, terms)
         if value is None:
-            from ...stores.abilities import no_version
+            from factorywager.stores.abilities import no_version
 
             raise no_version(self.name, ref, number)
         try:

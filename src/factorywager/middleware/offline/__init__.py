@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
-from ...errors import (
+from factorywager.errors import (
     AccessDeniedError,
     AuthenticationError,
     DeadlineError,
@@ -22,16 +22,17 @@ from ...errors import (
     understood,
     warn,
 )
-from ...flow import Deadline, Flow
-from ...model.operation import Operation, Verb
-from ...model.ref import is_reserved
-from ..stack import CallNext, OperationContext
+from factorywager.flow import Deadline, Flow
+from factorywager.middleware.stack import CallNext, OperationContext
+from factorywager.model.operation import Operation, Verb
+from factorywager.model.ref import is_reserved
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ...stores.store import Store, Terms
-    from .. import BaseOperations
+    from factorywager.middleware import BaseOperations
+    from factorywager.stores.store import Store, Terms
+
     from .copies import CachedValues, OfflineCache
 
 T = TypeVar("T")
@@ -145,7 +146,7 @@ def _is_access_revoked(error: StoreError) -> bool:
 
 
 def _as_partial_values(operation: Operation, found: Any) -> Any:
-    from ...model.partial_values import PartialValues
+    from factorywager.model.partial_values import PartialValues
 
     if operation.verb is Verb.GET_MANY:
         return found

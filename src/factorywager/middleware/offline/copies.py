@@ -7,18 +7,18 @@ import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.home import records_directory
-from ...model.named_tuple import NamedTuple
-from ...model.partial_values import PartialValues
-from ...model.ref import OFFLINE_SERVICE
-from ...records.vaults import KeyStore, RecordVault
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.home import records_directory
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.partial_values import PartialValues
+from factorywager.model.ref import OFFLINE_SERVICE
+from factorywager.records.vaults import KeyStore, RecordVault
 
 if TYPE_CHECKING:
-    from ...stores.store import Terms
-    from ...stores.vault.entries import VaultEntries
-    from .. import BaseOperations
+    from factorywager.middleware import BaseOperations
+    from factorywager.stores.store import Terms
+    from factorywager.stores.vault.entries import VaultEntries
 
 RECORD_KIND: Final = "offline"
 

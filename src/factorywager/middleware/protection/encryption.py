@@ -7,7 +7,7 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ...errors import (
+from factorywager.errors import (
     CorruptError,
     FactoryWagerError,
     InteractionNotAllowedError,
@@ -17,19 +17,20 @@ from ...errors import (
     UnreadableWarning,
     warn_and_continue,
 )
-from ...flow import Deadline, Flow, Work
-from ...flow.request import pause_deadlines
-from ...model import Ref, Secret
-from ...model.reference import format_reference
-from ...model.secret import is_protected
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.flow.request import pause_deadlines
+from factorywager.model import Ref, Secret
+from factorywager.model.reference import format_reference
+from factorywager.model.secret import is_protected
+
 from .envelope import Envelope, encrypt_value
 from .keys import KeyRecord, read_records
 
 if TYPE_CHECKING:
-    from ...formats.age.keys import PrivateKey
-    from ...model.partial_values import PartialValues
-    from ...stores.store import Store, Terms
-    from ..stack import Unlocker
+    from factorywager.formats.age.keys import PrivateKey
+    from factorywager.middleware.stack import Unlocker
+    from factorywager.model.partial_values import PartialValues
+    from factorywager.stores.store import Store, Terms
 
 
 def encrypt_values(

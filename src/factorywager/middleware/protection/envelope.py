@@ -11,12 +11,12 @@ from base64 import b64decode, b64encode
 from hashlib import sha256
 from typing import Final, NamedTuple
 
-from ...errors import AuthenticationError, CorruptError
-from ...formats.age.file import decrypt, encrypt, parse_header
-from ...formats.age.keys import PrivateKey, PublicKey, Stanza
-from ...model import Ref, Secret
-from ...model.secret import PROTECTED_PREFIX
-from ...model.stored_format import StoredFormat
+from factorywager.errors import AuthenticationError, CorruptError
+from factorywager.formats.age.file import decrypt, encrypt, parse_header
+from factorywager.formats.age.keys import PrivateKey, PublicKey, Stanza
+from factorywager.model import Ref, Secret
+from factorywager.model.secret import PROTECTED_PREFIX
+from factorywager.model.stored_format import StoredFormat
 
 FORMAT: Final = StoredFormat("the protected value", 1)
 

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from functools import cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...errors import (
+from factorywager.errors import (
     AccessDeniedError,
     ArgumentValueError,
     AuthenticationError,
@@ -18,16 +18,16 @@ from ...errors import (
     PlatformError,
     UnavailableError,
 )
-from ...flow import Deadline
-from ...formats.age.file import decrypt, encrypt
-from ...formats.age.identities import SshIdentity, read_identities
-from ...formats.age.keys import PrivateKey, Recipient
-from ...formats.age.plugins import PluginIdentity, PluginRecipient
-from ...formats.age.recipients import has_private_key, is_public_key, parse_recipient
-from ...formats.age.tagged import TaggedKey
-from ...stores.vault.passphrase_file import reveal_unicode_variants
-from ...system.age_plugin import AgePlugin
-from ...system.files.reading import FileKind, read_user_file
+from factorywager.flow import Deadline
+from factorywager.formats.age.file import decrypt, encrypt
+from factorywager.formats.age.identities import SshIdentity, read_identities
+from factorywager.formats.age.keys import PrivateKey, Recipient
+from factorywager.formats.age.plugins import PluginIdentity, PluginRecipient
+from factorywager.formats.age.recipients import has_private_key, is_public_key, parse_recipient
+from factorywager.formats.age.tagged import TaggedKey
+from factorywager.stores.vault.passphrase_file import reveal_unicode_variants
+from factorywager.system.age_plugin import AgePlugin
+from factorywager.system.files.reading import FileKind, read_user_file
 
 if TYPE_CHECKING:
     from .prompter import UserPrompter

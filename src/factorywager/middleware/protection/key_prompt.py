@@ -7,14 +7,21 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ...errors import AuthenticationError, InteractionNotAllowedError, LockedError, StoreError, UnavailableError
-from ...formats.age.keys import Passphrase, PrivateKey
-from ...stores.vault.passphrase_file import reveal_unicode_variants
+from factorywager.errors import (
+    AuthenticationError,
+    InteractionNotAllowedError,
+    LockedError,
+    StoreError,
+    UnavailableError,
+)
+from factorywager.formats.age.keys import Passphrase, PrivateKey
+from factorywager.stores.vault.passphrase_file import reveal_unicode_variants
+
 from .keys import IDENTITY, PASSPHRASE, PLUGIN, KeyRecord, UnlockOption
 from .prompter import UserPrompter, describe_request
 
 if TYPE_CHECKING:
-    from ...model import Ref, Secret
+    from factorywager.model import Ref, Secret
 
 _RECOVERY_HINT: Final = "if it is lost, run `fw protect --rekey` and enter the words of your recovery sheet"
 

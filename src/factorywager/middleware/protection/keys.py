@@ -12,18 +12,19 @@ from base64 import b64decode, b64encode
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
-from ...errors import ArgumentValueError, AuthenticationError, CorruptError
-from ...formats.age.file import decrypt, encrypt
-from ...formats.age.keys import SECRET_PREFIX, Identity, PrivateKey, PublicKey, Recipient, decode_age_key
-from ...model import Ref, Secret
-from ...model.ref import PROTECTION_SERVICE
-from ...model.stored_format import StoredFormat
+from factorywager.errors import ArgumentValueError, AuthenticationError, CorruptError
+from factorywager.formats.age.file import decrypt, encrypt
+from factorywager.formats.age.keys import SECRET_PREFIX, Identity, PrivateKey, PublicKey, Recipient, decode_age_key
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import PROTECTION_SERVICE
+from factorywager.model.stored_format import StoredFormat
+
 from .envelope import identify_key
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...stores.abilities import Lists
-    from ...stores.store import Store, Terms
+    from factorywager.flow import Flow
+    from factorywager.stores.abilities import Lists
+    from factorywager.stores.store import Store, Terms
 
 FORMAT: Final = StoredFormat("the key for protected secrets", 1)
 

@@ -8,16 +8,16 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from typing import Final, TypeVar
 
-from ...errors import AuthenticationError, LockedError, PlatformError
-from ...flow.request import pause_deadlines
-from ...model import Secret
-from ...model.paths import identify_path
-from ...model.plurals import join_first
-from ...model.ref import HELPERS_SERVICE, escape_text
-from ...model.settings import has_display
-from ...system.pinentry import Pinentry, list_pinentries
-from ...system.terminal.prompts import Prompts, is_in_foreground
-from ..audit.identity import describe_process
+from factorywager.errors import AuthenticationError, LockedError, PlatformError
+from factorywager.flow.request import pause_deadlines
+from factorywager.middleware.audit.identity import describe_process
+from factorywager.model import Secret
+from factorywager.model.paths import identify_path
+from factorywager.model.plurals import join_first
+from factorywager.model.ref import HELPERS_SERVICE, escape_text
+from factorywager.model.settings import has_display
+from factorywager.system.pinentry import Pinentry, list_pinentries
+from factorywager.system.terminal.prompts import Prompts, is_in_foreground
 
 T = TypeVar("T")
 

@@ -8,12 +8,13 @@ from __future__ import annotations
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from ...errors import ArgumentValueError
+from factorywager.errors import ArgumentValueError
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...model import Info, Ref
-    from ...stores.store import Store, Terms
+    from factorywager.flow import Flow
+    from factorywager.model import Info, Ref
+    from factorywager.stores.store import Store, Terms
+
     from . import entries, making, reading
 
 __all__ = ["entries", "making", "reading"]
@@ -21,7 +22,7 @@ __all__ = ["entries", "making", "reading"]
 
 def list_entries(store: Store, terms: Terms, service: str | None) -> Flow[list[Info]]:
     """The action of ``list``, which several of the modules need."""
-    from ...stores.abilities import Lists
+    from factorywager.stores.abilities import Lists
 
     if not isinstance(store, Lists):
         raise ArgumentValueError(f"the {store.name} store does not support listing secrets")

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ...errors import ArgumentValueError, StoreError
-from ...flow import Flow
-from ...model import Foreign, Ref, Secret, Version
-from ...model.ref import describe_store
-from ...stores import abilities as ability
-from ...stores.abilities import Watch
-from ...stores.store import PLAIN, Options, Store, Terms, check_options, check_value
+from factorywager.errors import ArgumentValueError, StoreError
+from factorywager.flow import Flow
+from factorywager.model import Foreign, Ref, Secret, Version
+from factorywager.model.ref import describe_store
+from factorywager.stores import abilities as ability
+from factorywager.stores.abilities import Watch
+from factorywager.stores.store import PLAIN, Options, Store, Terms, check_options, check_value
 
 if TYPE_CHECKING:
-    from .. import BaseOperations
+    from factorywager.middleware import BaseOperations
 
 
 def write(
@@ -26,7 +26,8 @@ def write(
         yield from store.delete(ref, terms)
     else:
         check_value(store, value)
-        from ..best_practices import check_best_practices
+        from factorywager.middleware.best_practices import check_best_practices
+
         from .protecting import encrypt_if_protected
 
         check_best_practices(ref, value, operations.strict)
@@ -62,7 +63,8 @@ def write_many(
     options: Options,
     operations: BaseOperations,
 ) -> Flow[None]:
-    from ..best_practices import check_best_practices
+    from factorywager.middleware.best_practices import check_best_practices
+
     from .protecting import encrypt_if_protected
 
     check_options(store, options)
@@ -88,7 +90,8 @@ def write_many(
 def create_many(
     store: Store, terms: Terms, service: str, values: Mapping[str, Secret], operations: BaseOperations
 ) -> Flow[Sequence[str]]:
-    from ..best_practices import check_best_practices
+    from factorywager.middleware.best_practices import check_best_practices
+
     from .protecting import encrypt_if_protected
 
     if not isinstance(store, ability.CreatesMany):

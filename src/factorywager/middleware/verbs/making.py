@@ -14,17 +14,17 @@ from contextlib import suppress
 from threading import get_ident
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import AccessDeniedError, ArgumentValueError, PlatformError, StorageFullError
-from ...flow import Deadline, Flow, Lock, Request, Work
-from ...flow.abandoned_calls import run_after_abandoned_calls
-from ...model import Ref, Secret
-from ...model.home import state_directory
-from ...stores.abilities import Creates
-from ...stores.store import PLAIN, Store, Terms, check_value
+from factorywager.errors import AccessDeniedError, ArgumentValueError, PlatformError, StorageFullError
+from factorywager.flow import Deadline, Flow, Lock, Request, Work
+from factorywager.flow.abandoned_calls import run_after_abandoned_calls
+from factorywager.model import Ref, Secret
+from factorywager.model.home import state_directory
+from factorywager.stores.abilities import Creates
+from factorywager.stores.store import PLAIN, Store, Terms, check_value
 
 if TYPE_CHECKING:
-    from ...system.files.lock import FileLock
-    from .. import BaseOperations
+    from factorywager.middleware import BaseOperations
+    from factorywager.system.files.lock import FileLock
 
 _TRIES: Final = 5  # to create an entry that others delete in the same moment
 
@@ -71,7 +71,8 @@ def _make_and_store(
         if value.empty:
             raise ArgumentValueError("Expected 'make' to return a value that is not empty")
         check_value(store, value)
-        from ..best_practices import check_best_practices
+        from factorywager.middleware.best_practices import check_best_practices
+
         from .protecting import encrypt_if_protected
 
         check_best_practices(ref, value, operations.strict)
@@ -163,8 +164,8 @@ def _create_if_absent(store: Store, terms: Terms, ref: Ref, value: Secret) -> Fl
 
 
 def _acquire_file_lock(terms: Terms) -> Flow[FileLock | None]:
-    from ...system.files import lock
-    from ...system.files.private import make_private_directory
+    from factorywager.system.files import lock
+    from factorywager.system.files.private import make_private_directory
 
     directory = state_directory()
     if directory is None:

@@ -10,18 +10,26 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ...errors import AccessDeniedError, ArgumentValueError, ConflictError, CorruptError, StoreError, UnavailableError
-from ...model import Ref, Secret
-from ...model.home import default_vault_directory
-from ...model.ref import PROTECTION_SERVICE, is_reserved
-from ...model.secret import find_protected, is_protected
-from ...stores.provider import is_system_keyring
+from factorywager.errors import (
+    AccessDeniedError,
+    ArgumentValueError,
+    ConflictError,
+    CorruptError,
+    StoreError,
+    UnavailableError,
+)
+from factorywager.model import Ref, Secret
+from factorywager.model.home import default_vault_directory
+from factorywager.model.ref import PROTECTION_SERVICE, is_reserved
+from factorywager.model.secret import find_protected, is_protected
+from factorywager.stores.provider import is_system_keyring
+
 from . import list_entries
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...stores.store import Store, Terms
-    from .. import BaseOperations
+    from factorywager.flow import Flow
+    from factorywager.middleware import BaseOperations
+    from factorywager.stores.store import Store, Terms
 
 _UNREADABLE: Final = (AccessDeniedError, ConflictError, CorruptError)  # such a value can still be replaced
 
@@ -88,7 +96,7 @@ def encrypt_if_protected(
     to_encrypt = {name: values[name] for name in names_to_encrypt}
     if not to_encrypt:
         return values
-    from ..protection.encryption import encrypt_values
+    from factorywager.middleware.protection.encryption import encrypt_values
 
     encrypted = yield from encrypt_values(store, terms, service, to_encrypt, existing)
     for name, stored in encrypted.items():
@@ -103,7 +111,7 @@ def _read_replaced(
     unreadable: list[str] = []
     protected = yield from read_protected(store, terms, service, names, unreadable)
     if unreadable and not operations.protection_override:
-        from ..protection.encryption import warn_of_lost_protection
+        from factorywager.middleware.protection.encryption import warn_of_lost_protection
 
         yield from warn_of_lost_protection(store, terms, [Ref(service, name) for name in unreadable])
     return protected
@@ -141,7 +149,7 @@ def _may_have_protected(operations: BaseOperations, store: str) -> bool:
 def mark_has_protected(store: str) -> None:
     """Record that a keyring has protected entries."""
     if is_system_keyring(store):
-        from ...system.files.private import create_private, make_private_directory
+        from factorywager.system.files.private import create_private, make_private_directory
 
         with suppress(OSError, StoreError):  # it exists, or the home directory is read-only
             make_private_directory(default_vault_directory())

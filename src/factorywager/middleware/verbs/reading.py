@@ -8,12 +8,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ...errors import ConflictError, CorruptError, ExpiredWarning, warn
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.partial_values import PartialValues
-from ...model.ref import format_ref_arguments
-from ...stores.store import Store, Terms
+from factorywager.errors import ConflictError, CorruptError, ExpiredWarning, warn
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.partial_values import PartialValues
+from factorywager.model.ref import format_ref_arguments
+from factorywager.stores.store import Store, Terms
+
 from . import list_entries
 
 if TYPE_CHECKING:

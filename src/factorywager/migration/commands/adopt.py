@@ -11,13 +11,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, cast
 
-from ...cli.intent import Intent
-from ...cli.options import DryRunOptions, flag, remaining, repeated
-from ...cli.results import Result, Table
-from ...cli.session import Session
-from ...cli.terminal import progress as line
-from .. import adopt
-from ..adopt import Adoption
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import DryRunOptions, flag, remaining, repeated
+from factorywager.cli.results import Result, Table
+from factorywager.cli.session import Session
+from factorywager.cli.terminal import progress as line
+from factorywager.migration import adopt
+from factorywager.migration.adopt import Adoption
 
 if TYPE_CHECKING:
     from .documents import Adopted, Adoptions

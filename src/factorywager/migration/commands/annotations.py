@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from ...model.paths import identify_path, make_relative_path
+from factorywager.model.paths import identify_path, make_relative_path
 
 _LOCATION: Final = re.compile(r"(.+?):([0-9]+)(?::([0-9]+))?")
 _PROBLEM: Final = re.compile(r"(?m)^ *(\S.*?:[0-9]+:[0-9]+): (.+)$")

@@ -22,30 +22,32 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ...cli.options import ScopedOptions, flag
-from ...cli.output import adapt_program_name
-from ...cli.project import current
-from ...cli.project.due_dates import describe_due_dates
-from ...cli.results import Result, Table
-from ...cli.session import Session
-from ...cli.terminal.progress import make_scan_progress
-from ...errors import ArgumentValueError, FactoryWagerError, NotFoundError
-from ...model.home import start_hooks_directory
-from ...model.paths import format_path
-from ...model.plurals import format_count, join_first
-from ...model.ref import escape_text
-from ...project.dotenv.grouping import VariableWarning, group_warnings
-from ...project.hints import format_project_command
-from ...project.requirement import describe_problem, describe_search
-from ...project.start_hooks.python_hooks import find_unrecorded_environment
+from factorywager.cli.options import ScopedOptions, flag
+from factorywager.cli.output import adapt_program_name
+from factorywager.cli.project import current
+from factorywager.cli.project.due_dates import describe_due_dates
+from factorywager.cli.results import Result, Table
+from factorywager.cli.session import Session
+from factorywager.cli.terminal.progress import make_scan_progress
+from factorywager.errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from factorywager.model.home import start_hooks_directory
+from factorywager.model.paths import format_path
+from factorywager.model.plurals import format_count, join_first
+from factorywager.model.ref import escape_text
+from factorywager.project.dotenv.grouping import VariableWarning, group_warnings
+from factorywager.project.hints import format_project_command
+from factorywager.project.requirement import describe_problem, describe_search
+from factorywager.project.start_hooks.python_hooks import find_unrecorded_environment
+
 from .annotations import Annotation, annotate_manifest_problems, is_github_actions
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from ...project.manifest.compiled import Manifest
-    from ...project.needs.usage import LocatedRead, UndeclaredUse, UsageComparison
-    from ...project.outcome import ValueOutcome
+    from factorywager.project.manifest.compiled import Manifest
+    from factorywager.project.needs.usage import LocatedRead, UndeclaredUse, UsageComparison
+    from factorywager.project.outcome import ValueOutcome
+
     from .documents import Checked, VariableChecked
 
 # The statuses that fail the check.
@@ -126,7 +128,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
 
 def _check_values(session: Session, manifest: Manifest, names: Sequence[str]) -> _Findings:
     """Read the values as `fw run` would, check them, and wipe them."""
-    from ...project.outcome import wipe_outcomes
+    from factorywager.project.outcome import wipe_outcomes
 
     outcomes = session.run(current.resolver(session).predict_run(names))
     try:
@@ -136,7 +138,7 @@ def _check_values(session: Session, manifest: Manifest, names: Sequence[str]) ->
         findings.groups = list(map(str, manifest.find_violated_groups(_list_present(outcomes), names)))
         findings.failure = _find_failure(session, outcomes)
         if findings.failure is None and manifest.dotenvs:
-            from ...project.dotenv.delivery.dry_run import try_delivery
+            from factorywager.project.dotenv.delivery.dry_run import try_delivery
 
             findings.delivery_error = session.run(try_delivery(current.resolver(session), outcomes, findings.warnings))
         return findings
@@ -192,15 +194,15 @@ def _check_start_hooks(session: Session, *, offline: bool) -> list[str]:
     directory = current.project(session).directory
     if not (os.path.isdir(start_hooks_directory()) or find_unrecorded_environment(directory)):
         return []
-    from ..hook_problems import find_hook_warnings
+    from factorywager.migration.hook_problems import find_hook_warnings
 
     return session.run(find_hook_warnings(current.resolver(session), offline=offline))
 
 
 def _check_members(session: Session, warnings: list[str], *, offline: bool) -> tuple[int, FactoryWagerError | None]:
     """How many apps of a monorepo were checked, and the error of the first one that has a problem."""
-    from ...project.dotenv.delivery.dry_run import try_delivery
-    from ...project.outcome import wipe_outcomes
+    from factorywager.project.dotenv.delivery.dry_run import try_delivery
+    from factorywager.project.outcome import wipe_outcomes
 
     count = 0
     for member in current.resolver(session).open_members():
@@ -231,7 +233,7 @@ def _find_inherited(session: Session, names: Sequence[str]) -> dict[str, str]:
     parents = [profile for profile in manifest.profiles[:-1] if profile not in selected]
     if not parents:
         return {}
-    from ...project.inventory import take_inventory
+    from factorywager.project.inventory import take_inventory
 
     secrets = [name for name in names if manifest.declarations[name].secret]
     inherited = {}
@@ -271,7 +273,7 @@ def _list_names_to_check(session: Session, options: Options) -> list[str]:
     manifest = current.project(session).manifest
     if options.scope is None:
         return list(manifest.declarations)
-    from ...project.delivery import list_deliverable
+    from factorywager.project.delivery import list_deliverable
 
     deliverable = {name for level in ("get", "broker") for name in list_deliverable(manifest, level, options.scope)}
     return [name for name in manifest.declarations if name in deliverable]
@@ -291,7 +293,7 @@ def _find_failure(session: Session, outcomes: Mapping[str, ValueOutcome]) -> Fac
 
 
 def _compare_with_code(session: Session) -> UsageComparison:
-    from ...project.needs.usage import compare_with_code
+    from factorywager.project.needs.usage import compare_with_code
 
     project = current.project(session)
     with make_scan_progress(session.output) as progress:
@@ -309,9 +311,9 @@ def _drop_settings(usage: UsageComparison, manifest: Manifest, root: str) -> lis
     A setting has a value in a dotenv file or an example.
     A line that `import` left in place of a secret does not count: without its declaration, nothing delivers the value.
     """
-    from ...detection.names import classify_name
-    from ...project.dotenv.layout import DotenvLayout
-    from ...system.repositories import find_worktree_root
+    from factorywager.detection.names import classify_name
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.system.repositories import find_worktree_root
 
     layouts = [DotenvLayout(table, find_worktree_root(root) or root) for table in manifest.dotenvs]
     with_value = set()

@@ -5,17 +5,18 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ...cli.project import current
-from ...cli.terminal.progress import show_search_progress
-from ...model.home import default_vault_directory
-from ...project.dotenv.checks.other_setters import SetterWarning
-from ...project.dotenv.grouping import VariableWarning
-from ...records.vaults import has_vault
-from ..importing.dotenv_warnings import find_dotenv_warnings
+from factorywager.cli.project import current
+from factorywager.cli.terminal.progress import show_search_progress
+from factorywager.migration.importing.dotenv_warnings import find_dotenv_warnings
+from factorywager.model.home import default_vault_directory
+from factorywager.project.dotenv.checks.other_setters import SetterWarning
+from factorywager.project.dotenv.grouping import VariableWarning
+from factorywager.records.vaults import has_vault
+
 from .temporary_vault import TEMPORARY_VAULT, is_vault_temporary
 
 if TYPE_CHECKING:
-    from ...cli.session import Session
+    from factorywager.cli.session import Session
 
 
 def collect_warnings(session: Session, run_warnings: Sequence[str], *, offline: bool) -> list[str]:

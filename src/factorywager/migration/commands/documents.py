@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict, get_args
 
-from ...cli.documents import KeyringLibrary, Status
-from ...cli.schemas import DryRun, Schema, Timestamp
+from factorywager.cli.documents import KeyringLibrary, Status
+from factorywager.cli.schemas import DryRun, Schema, Timestamp
 
 
 class MigratedFile(TypedDict):

@@ -8,36 +8,36 @@ import sys
 from contextlib import closing, contextmanager, suppress
 from typing import TYPE_CHECKING, Any, Final
 
-from ...cli import registry
-from ...cli.command_session import CommandSession
-from ...cli.output import STDOUT
-from ...cli.project import current
-from ...cli.reader import parse_options
-from ...errors import FactoryWagerError, join_hint
-from ...model.home import start_hooks_directory
-from ...model.paths import format_path, identify_path
-from ...model.ref import escape_text
-from ...model.settings import is_behind_broker
-from ...model.shell import chain_commands
-from ...project.dotenv.syntax.loaders import NODE, PYTHON
-from ...project.location import is_within
-from ...project.start_hooks.checkouts import is_own_project
-from ...project.start_hooks.node_hook import is_node_hook_broken
-from ...project.start_hooks.python_hooks import find_environment, is_environment, list_python_hooks
-from ...project.start_hooks.switches import TESTS_NOTICE, is_node_hook_on
-from ..hook_fit import (
+from factorywager.cli import registry
+from factorywager.cli.command_session import CommandSession
+from factorywager.cli.output import STDOUT
+from factorywager.cli.project import current
+from factorywager.cli.reader import parse_options
+from factorywager.errors import FactoryWagerError, join_hint
+from factorywager.migration.hook_fit import (
     describe_overwritten_options,
     find_unloadable,
     list_app_folders,
     map_runtimes,
 )
-from ..hook_problems import format_python_command
+from factorywager.migration.hook_problems import format_python_command
+from factorywager.model.home import start_hooks_directory
+from factorywager.model.paths import format_path, identify_path
+from factorywager.model.ref import escape_text
+from factorywager.model.settings import is_behind_broker
+from factorywager.model.shell import chain_commands
+from factorywager.project.dotenv.syntax.loaders import NODE, PYTHON
+from factorywager.project.location import is_within
+from factorywager.project.start_hooks.checkouts import is_own_project
+from factorywager.project.start_hooks.node_hook import is_node_hook_broken
+from factorywager.project.start_hooks.python_hooks import find_environment, is_environment, list_python_hooks
+from factorywager.project.start_hooks.switches import TESTS_NOTICE, is_node_hook_on
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from ...cli.session import Session
-    from ...project.project import Project
+    from factorywager.cli.session import Session
+    from factorywager.project.project import Project
 
 _INTEGRATE: Final = "integrate"
 

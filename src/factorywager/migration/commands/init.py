@@ -14,21 +14,21 @@ import os
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from ...cli.options import DryRunOptions, ProjectOptions, repeated
-from ...cli.project import current
-from ...cli.results import Result, Table
-from ...cli.session import Session
-from ...cli.terminal.progress import make_scan_progress
-from ...errors import FactoryWagerError, StoreError
-from ...flow import Deadline
-from ...model.paths import format_path, identify_path
-from ...model.plurals import format_count, join_first
-from ...model.settings import DEFAULT_SERVICE
-from ...model.shell import join_arguments, quote_argument
-from ...project.dotenv.syntax.file_names import is_dotenv_name
-from ...project.manifest_file import ManifestChange
-from ...project.needs.discovery import discover_variables
-from ...project.needs.initial import (
+from factorywager.cli.options import DryRunOptions, ProjectOptions, repeated
+from factorywager.cli.project import current
+from factorywager.cli.results import Result, Table
+from factorywager.cli.session import Session
+from factorywager.cli.terminal.progress import make_scan_progress
+from factorywager.errors import FactoryWagerError, StoreError
+from factorywager.flow import Deadline
+from factorywager.model.paths import format_path, identify_path
+from factorywager.model.plurals import format_count, join_first
+from factorywager.model.settings import DEFAULT_SERVICE
+from factorywager.model.shell import join_arguments, quote_argument
+from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
+from factorywager.project.manifest_file import ManifestChange
+from factorywager.project.needs.discovery import discover_variables
+from factorywager.project.needs.initial import (
     InitialManifest,
     build_initial_manifest,
     derive_subproject_service,
@@ -38,9 +38,10 @@ from ...project.needs.initial import (
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from ...model import Ref
-    from ...project.needs.declaration_drafts import DeclarationDrafts
-    from ...project.value_files import ValueFile
+    from factorywager.model import Ref
+    from factorywager.project.needs.declaration_drafts import DeclarationDrafts
+    from factorywager.project.value_files import ValueFile
+
     from .documents import Initialized
 
 
@@ -134,7 +135,7 @@ def _infer_stored_types(session: Session, drafts: DeclarationDrafts) -> None:
 
 def _find_legacy_names(session: Session, service: str, variables: Iterable[str]) -> Mapping[str, str]:
     """The entries that have names of version 1.3.8, as far as they can be found without a prompt."""
-    from ...project.legacy_names import find_legacy_names
+    from factorywager.project.legacy_names import find_legacy_names
 
     operations = session.operations.internally("names")
     operations.interactive = False
@@ -145,8 +146,8 @@ def _find_legacy_names(session: Session, service: str, variables: Iterable[str])
 
 def _propose_service(session: Session, directory: str) -> str | None:
     """The service that `migrate` proposes here; the store is not needed for it, and may be locked."""
-    from ...project.migrated.journals import read_journals
-    from ..project_services import ProjectServices
+    from factorywager.migration.project_services import ProjectServices
+    from factorywager.project.migrated.journals import read_journals
 
     file = os.path.join(directory, ".env")
     try:

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, cast
 
-from ...cli.times import format_iso_seconds
-from ...records.fingerprints import SHOWN_DIGITS
+from factorywager.cli.times import format_iso_seconds
+from factorywager.records.fingerprints import SHOWN_DIGITS
 
 if TYPE_CHECKING:
-    from ...cli.session import Session
-    from ..plan import MigrationStep
-    from ..transaction import MigrationProgress
+    from factorywager.cli.session import Session
+    from factorywager.migration.plan import MigrationStep
+    from factorywager.migration.transaction import MigrationProgress
+
     from .documents import Migrated
 
 _OUTCOMES: Final = {"new": "migrated", "conflict": "replaced"}

@@ -5,19 +5,19 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...cli.project import current
-from ...errors import FactoryWagerError
-from ...model import Ref, Secret
-from ...model.paths import format_path
-from ..importing.cautions import join_names
-from ..write_back import read_line_entries
+from factorywager.cli.project import current
+from factorywager.errors import FactoryWagerError
+from factorywager.migration.importing.cautions import join_names
+from factorywager.migration.write_back import read_line_entries
+from factorywager.model import Ref, Secret
+from factorywager.model.paths import format_path
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from ...cli.session import Session
-    from ..plan import MigrationPlan, MigrationStep
-    from ..write_back import FileWithPlaceholders
+    from factorywager.cli.session import Session
+    from factorywager.migration.plan import MigrationPlan, MigrationStep
+    from factorywager.migration.write_back import FileWithPlaceholders
 
 
 def label_step(service: str, step: MigrationStep) -> str:
@@ -38,7 +38,7 @@ def warn_of_old_values(session: Session, conflicts: Mapping[str, Sequence[Migrat
 
 def describe_switched_values(session: Session, plans: Iterable[MigrationPlan]) -> str | None:
     """Return a warning if the app follows the team after these migrations, because their values are outdated copies."""
-    from ...cli.secrets.team_changes import find_outdated_copies
+    from factorywager.cli.secrets.team_changes import find_outdated_copies
 
     labels = {}
     for plan in plans:
@@ -93,8 +93,8 @@ def _compare_with_team(
     session: Session, service: str, entries: Mapping[str, tuple[Ref, Secret]], replaced: list[str], exposed: list[str]
 ) -> None:
     """Add the labels of one service's entries to ``replaced`` and ``exposed``."""
-    from ...cli.secrets.team_changes import get_team_copy_updater
-    from ...project.team.checkout import find_exposed_values, find_replaced_values
+    from factorywager.cli.secrets.team_changes import get_team_copy_updater
+    from factorywager.project.team.checkout import find_exposed_values, find_replaced_values
 
     updater = get_team_copy_updater(session)
     if updater is None or (copies := updater.find_copies(service)) is None:

@@ -7,18 +7,18 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
-from ...errors import FactoryWagerError
-from ...project.folder_services import list_folder_services
-from ...project.manifest_file import find_manifest_in
-from ...project.ownership.claims import build_foreign_error, claim_service, release_service, share_service
-from ...project.ownership.guard import find_ownership
-from ...project.ownership.owners import can_be_owned, strip_profile
+from factorywager.errors import FactoryWagerError
+from factorywager.project.folder_services import list_folder_services
+from factorywager.project.manifest_file import find_manifest_in
+from factorywager.project.ownership.claims import build_foreign_error, claim_service, release_service, share_service
+from factorywager.project.ownership.guard import find_ownership
+from factorywager.project.ownership.owners import can_be_owned, strip_profile
 
 if TYPE_CHECKING:
-    from ...cli.session import Session
-    from ...project.migrated.file_records import FileRecord
-    from ...records.journal import Journal
-    from ..importing.targets import ImportTarget
+    from factorywager.cli.session import Session
+    from factorywager.migration.importing.targets import ImportTarget
+    from factorywager.project.migrated.file_records import FileRecord
+    from factorywager.records.journal import Journal
 
 
 def check_service(session: Session, folder: str, service: str, *, may_share: bool = True) -> None:

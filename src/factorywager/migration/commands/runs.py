@@ -5,23 +5,25 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, cast
 
-from ...cli.results import Result, Table
-from ...cli.times import format_iso_seconds
-from ...errors import NotFoundError
-from ...model.paths import get_current_directory
-from ...model.plurals import format_count
-from ...records.journal import Stage
-from ..checkout import find_checkout
-from ..leftover_drafts import list_remaining_drafts
-from ..moves import find_relocated_migrations, select_project_journals
-from ..runs import MigrationSelector
+from factorywager.cli.results import Result, Table
+from factorywager.cli.times import format_iso_seconds
+from factorywager.errors import NotFoundError
+from factorywager.migration.checkout import find_checkout
+from factorywager.migration.leftover_drafts import list_remaining_drafts
+from factorywager.migration.moves import find_relocated_migrations, select_project_journals
+from factorywager.migration.runs import MigrationSelector
+from factorywager.model.paths import get_current_directory
+from factorywager.model.plurals import format_count
+from factorywager.records.journal import Stage
+
 from .labels import DRY_RUN_HEADING
 
 if TYPE_CHECKING:
-    from ...cli.session import Session
-    from ...project.migrated.file_records import FileRecord
-    from ...records.journal import Journal
-    from ..undo_entries import UndoneItem
+    from factorywager.cli.session import Session
+    from factorywager.migration.undo_entries import UndoneItem
+    from factorywager.project.migrated.file_records import FileRecord
+    from factorywager.records.journal import Journal
+
     from .documents import Forgotten, MigrationRun, MigrationRuns, Reverted
 
 _STATES: Final = {Stage.DONE: "done", Stage.ACTING: "interrupted", Stage.UNDOING: "undoing interrupted"}

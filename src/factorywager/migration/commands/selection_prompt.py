@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
-    from ...cli.session import Session
+    from factorywager.cli.session import Session
 
 
 def ask_which(session: Session, verb: str, reasons: Mapping[str, str], proposed: Collection[str]) -> frozenset[str]:

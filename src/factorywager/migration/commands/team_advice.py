@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ...cli.secrets.team_changes import get_team_copy_updater
-from ...cli.team.team import TeamOperations
-from ...errors import FactoryWagerError, join_hint
-from ...model import Ref
-from ...project.team.file import MANUAL_SETUP_HINT, TeamFileIndex, find_in_team_file
-from ...stores.team.file import STORE
+from factorywager.cli.secrets.team_changes import get_team_copy_updater
+from factorywager.cli.team.team import TeamOperations
+from factorywager.errors import FactoryWagerError, join_hint
+from factorywager.model import Ref
+from factorywager.project.team.file import MANUAL_SETUP_HINT, TeamFileIndex, find_in_team_file
+from factorywager.stores.team.file import STORE
 
 if TYPE_CHECKING:
-    from ...cli.session import Session
-    from ...project.manifest.compiled import Manifest
-    from ..importing.planning import FolderPlan
+    from factorywager.cli.session import Session
+    from factorywager.migration.importing.planning import FolderPlan
+    from factorywager.project.manifest.compiled import Manifest
 
 
 def report_unshared(session: Session, plan: FolderPlan) -> None:

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ...model.home import default_vault_directory
-from ...project.migrated.file_records import FileTreatment
-from ...stores.container_volumes import is_on_container_volume
+from factorywager.model.home import default_vault_directory
+from factorywager.project.migrated.file_records import FileTreatment
+from factorywager.stores.container_volumes import is_on_container_volume
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from ...cli.session import Session
-    from ..migrations import MigrationJob
+    from factorywager.cli.session import Session
+    from factorywager.migration.migrations import MigrationJob
 
 TEMPORARY_VAULT: Final = (
     "rebuilding or removing this container will delete the vault, and the only copy of the secrets in it; import on "

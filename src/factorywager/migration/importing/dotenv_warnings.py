@@ -6,20 +6,21 @@ from functools import cache
 from itertools import chain
 from typing import TYPE_CHECKING
 
-from ...flow import Deadline, Flow
-from ...project.dotenv.checks.hiding import find_hidden_values
-from ...project.dotenv.checks.other_setters import list_setter_warnings
-from ...project.dotenv.checks.team_lines import describe_retired_plaintext, find_typed_lines
-from ...project.dotenv.settings import describe_own_settings
-from ...project.dotenv.usage.committed_examples import CommittedExamples, read_committed_examples
-from ...system.repositories import find_worktree_root
+from factorywager.flow import Deadline, Flow
+from factorywager.project.dotenv.checks.hiding import find_hidden_values
+from factorywager.project.dotenv.checks.other_setters import list_setter_warnings
+from factorywager.project.dotenv.checks.team_lines import describe_retired_plaintext, find_typed_lines
+from factorywager.project.dotenv.settings import describe_own_settings
+from factorywager.project.dotenv.usage.committed_examples import CommittedExamples, read_committed_examples
+from factorywager.system.repositories import find_worktree_root
+
 from .cautions import list_guard_warnings, list_reader_warnings
 from .plaintext import READ_TIMEOUT, list_plaintext_warnings
 from .readers import RepositorySurvey
 from .start_warnings import describe_lasting_starts, list_moved_secrets
 
 if TYPE_CHECKING:
-    from ...project.resolver import Resolver
+    from factorywager.project.resolver import Resolver
 
 
 def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[list[str]]:

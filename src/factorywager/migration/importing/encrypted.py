@@ -9,34 +9,36 @@ import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ...cli.secrets.declaration_rules import find_value_problem
-from ...errors import ArgumentValueError, ConflictError
-from ...formats import sops
-from ...model import Secret
-from ...model.op_references import has_op_reference
-from ...model.ref import variable_to_entry_name
-from ...model.reference import is_reference
-from ...model.shell import quote_argument
-from ...project.dotenv.layout import DotenvFile
-from ...project.dotenv.syntax.file_names import parse_mode
-from ...project.folder_services import plan_service_record
-from ...project.manifest import conversion
-from ...project.migrated.file_records import FileTreatment
-from ...project.needs.declarable import is_declarable
-from ..migrations import MigrationJob
-from ..plan import PrecomputedEdit
-from ..selection import ChosenValue
+from factorywager.cli.secrets.declaration_rules import find_value_problem
+from factorywager.errors import ArgumentValueError, ConflictError
+from factorywager.formats import sops
+from factorywager.migration.migrations import MigrationJob
+from factorywager.migration.plan import PrecomputedEdit
+from factorywager.migration.selection import ChosenValue
+from factorywager.model import Secret
+from factorywager.model.op_references import has_op_reference
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.model.reference import is_reference
+from factorywager.model.shell import quote_argument
+from factorywager.project.dotenv.layout import DotenvFile
+from factorywager.project.dotenv.syntax.file_names import parse_mode
+from factorywager.project.folder_services import plan_service_record
+from factorywager.project.manifest import conversion
+from factorywager.project.migrated.file_records import FileTreatment
+from factorywager.project.needs.declarable import is_declarable
+
 from .entry_names import EntryNamer
 from .manifests import declare_variables
 from .verifying import check_stored
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...formats.found import FoundValue
-    from ...operations import Operations
-    from ...project.manifest_file import ManifestChange
-    from ...project.sops_decryption import DecryptedFile
-    from ...project.value_files import ValueFile
+    from factorywager.flow import Flow
+    from factorywager.formats.found import FoundValue
+    from factorywager.operations import Operations
+    from factorywager.project.manifest_file import ManifestChange
+    from factorywager.project.sops_decryption import DecryptedFile
+    from factorywager.project.value_files import ValueFile
+
     from .choosing import ImportSelection
     from .targets import ImportTarget
 

@@ -7,19 +7,20 @@ from collections.abc import Sequence
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ArgumentValueError, CorruptError
-from ...formats.found import FoundValue
-from ...model import Ref, standard_names
-from ...model.reference import is_reference, parse
-from ...project import legacy_names
-from ...project.dotenv.syntax.lines import get_shadowed_entry_name
-from ...project.outcome import reveal_and_wipe
-from ..checkout import load_project, open_resolver
+from factorywager.errors import ArgumentValueError, CorruptError
+from factorywager.formats.found import FoundValue
+from factorywager.migration.checkout import load_project, open_resolver
+from factorywager.model import Ref, standard_names
+from factorywager.model.reference import is_reference, parse
+from factorywager.project import legacy_names
+from factorywager.project.dotenv.syntax.lines import get_shadowed_entry_name
+from factorywager.project.outcome import reveal_and_wipe
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...operations import Operations
-    from ...project.dotenv.layout import DotenvFile
+    from factorywager.flow import Flow
+    from factorywager.operations import Operations
+    from factorywager.project.dotenv.layout import DotenvFile
+
     from .targets import ImportTarget
 
 UNREAD_VALUE: Final = "unread-value"  # stands in for an earlier secret that is protected, missing or out of reach

@@ -6,10 +6,10 @@ import json
 import os
 from collections.abc import Collection, Iterator
 
-from ...flow import Deadline, Flow
-from ...model.paths import format_path, identify_path
-from ...model.shell import quote_argument
-from ...system.git import warn_if_git_fails
+from factorywager.flow import Deadline, Flow
+from factorywager.model.paths import format_path, identify_path
+from factorywager.model.shell import quote_argument
+from factorywager.system.git import warn_if_git_fails
 
 
 def warn_of_unchecked_copies(path: str, deadline: Deadline) -> Flow[None]:

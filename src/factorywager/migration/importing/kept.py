@@ -10,12 +10,12 @@ import re
 from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Final
 
-from ...model.dangerous_variables import is_dangerous
-from ...project.manifest_file import find_manifest_in
+from factorywager.model.dangerous_variables import is_dangerous
+from factorywager.project.manifest_file import find_manifest_in
 
 if TYPE_CHECKING:
-    from ...project.manifest.compiled import DotenvTable
-    from ...project.project import Project
+    from factorywager.project.manifest.compiled import DotenvTable
+    from factorywager.project.project import Project
 
 SETTING_KEYS: Final = {"secret": False, "required": False}
 _COMMENT: Final = "# fw import --except "
@@ -34,7 +34,7 @@ def find_kept_variables(project: Project | None, table: DotenvTable) -> set[str]
 
 def can_keep(name: str) -> bool:
     """Whether a manifest can declare a variable without needing `fw allow` for it."""
-    from ...project.needs.declarable import is_declarable
+    from factorywager.project.needs.declarable import is_declarable
 
     return is_declarable(name) and not is_dangerous(name)
 

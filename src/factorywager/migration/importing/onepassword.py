@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...errors import (
+from factorywager.errors import (
     AuthenticationError,
     CorruptError,
     FactoryWagerError,
@@ -15,14 +15,15 @@ from ...errors import (
     PlatformError,
     UnavailableError,
 )
-from ...formats import sops
-from ...formats.classification import find_suspicion
-from ...model.op_references import OP_REFERENCE, has_op_reference
-from ...model.shell import quote_argument
+from factorywager.formats import sops
+from factorywager.formats.classification import find_suspicion
+from factorywager.model.op_references import OP_REFERENCE, has_op_reference
+from factorywager.model.shell import quote_argument
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...formats.found import FoundValue
+    from factorywager.flow import Flow
+    from factorywager.formats.found import FoundValue
+
     from .reading import ImportFile
 
 OP_REASON: Final = "a 1Password reference"
@@ -86,7 +87,7 @@ def read_op_values(values: Sequence[OpValue], timeout: float | None, *, at_termi
         AuthenticationError: it is signed out, or the user did not authorize it.
         NotFoundError, CorruptError, PlatformError, DeadlineError: a reference cannot be read.
     """
-    from ...system.user_programs import is_installed, run_user_program
+    from factorywager.system.user_programs import is_installed, run_user_program
 
     if not is_installed("op"):
         raise UnavailableError(
@@ -152,7 +153,7 @@ def _expand(file: ImportFile, found: FoundValue, known: Mapping[str, str]) -> tu
 
 
 def _find_problem(op_value: OpValue, parts: Mapping[str, str | None]) -> str | None:
-    from ...project.needs.declarable import is_declarable
+    from factorywager.project.needs.declarable import is_declarable
 
     if not is_declarable(op_value.name):
         return "its name is not valid in factorywager.toml"

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from ...formats.classification import is_public_name
-from ...model.paths import identify_path
-from ...project.dotenv.layout import DotenvLayout
+from factorywager.formats.classification import is_public_name
+from factorywager.model.paths import identify_path
+from factorywager.project.dotenv.layout import DotenvLayout
 
 if TYPE_CHECKING:
-    from ...formats.found import FoundValue
+    from factorywager.formats.found import FoundValue
+
     from .planning import FolderPlan
 
 # `is_public_name` also decides what an import moves, so adding these there would leave values in plaintext.
@@ -48,7 +49,7 @@ def describe_published_tokens(values: Iterable[FoundValue]) -> Iterator[str]:
     bundled = [variable for variable in values if is_bundled_name(variable.key)]
     if not bundled:
         return
-    from ...detection.private_tokens import name_private_token
+    from factorywager.detection.private_tokens import name_private_token
 
     labels = {}
     for variable in bundled:

@@ -9,11 +9,12 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from ...model.paths import identify_path, make_relative_path
-from ...project.dotenv.syntax.file_names import is_example, parse_mode
-from ...project.dotenv.syntax.loaders import LOADERS, RUNNERS, TOX, TURBO, UNKNOWN
-from ...project.dotenv.usage.source_files import read_source
-from ...project.location import is_within
+from factorywager.model.paths import identify_path, make_relative_path
+from factorywager.project.dotenv.syntax.file_names import is_example, parse_mode
+from factorywager.project.dotenv.syntax.loaders import LOADERS, RUNNERS, TOX, TURBO, UNKNOWN
+from factorywager.project.dotenv.usage.source_files import read_source
+from factorywager.project.location import is_within
+
 from .detection.code import LANGUAGES
 from .detection.mentions import DotenvMention, find_mentions
 from .detection.search import find_uses

@@ -7,11 +7,11 @@ from codecs import BOM_UTF8
 from collections.abc import Collection, Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from ...project.dotenv.syntax.header import add_header
-from ..merging_edits import split_statements
+from factorywager.migration.merging_edits import split_statements
+from factorywager.project.dotenv.syntax.header import add_header
 
 if TYPE_CHECKING:
-    from ...formats.found import FoundValue
+    from factorywager.formats.found import FoundValue
 
 _NEWLINE: Final = re.compile(rb"\r\n?|\n")
 

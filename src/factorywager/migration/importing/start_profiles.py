@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
-from ...project.dotenv.syntax.loaders import ANY_MODE, LOADERS
-from ...project.dotenv.usage.modes import TEST, find_modes, normalize_modes
-from ..starting.folder import TASK_FILES, ProjectFolder
+from factorywager.migration.starting.folder import TASK_FILES, ProjectFolder
+from factorywager.project.dotenv.syntax.loaders import ANY_MODE, LOADERS
+from factorywager.project.dotenv.usage.modes import TEST, find_modes, normalize_modes
 
 if TYPE_CHECKING:
     from .planning import FolderPlan

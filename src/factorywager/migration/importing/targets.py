@@ -8,26 +8,27 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ...errors import ConflictError, NotFoundError
-from ...model import __version__
-from ...model.paths import identify_path
-from ...model.settings import DEFAULT_SERVICE
-from ...project.location import may_have_project
-from ...project.manifest.compiled import DotenvTable
-from ...project.manifest_file import ManifestFile, find_manifest_in
-from ...project.needs.declaration_drafts import DeclarationDrafts
-from ...project.needs.initial import derive_subproject_service
-from ...project.project import Project, load_project
-from ..project_services import ProjectServices
+from factorywager.errors import ConflictError, NotFoundError
+from factorywager.migration.project_services import ProjectServices
+from factorywager.model import __version__
+from factorywager.model.paths import identify_path
+from factorywager.model.settings import DEFAULT_SERVICE
+from factorywager.project.location import may_have_project
+from factorywager.project.manifest.compiled import DotenvTable
+from factorywager.project.manifest_file import ManifestFile, find_manifest_in
+from factorywager.project.needs.declaration_drafts import DeclarationDrafts
+from factorywager.project.needs.initial import derive_subproject_service
+from factorywager.project.project import Project, load_project
+
 from .finding import can_manifest_cover, is_app
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ...project.manifest.compiled import Declaration
-    from ...project.migrated.file_records import FileRecord
-    from ...project.value_files import ValueFile
-    from ...records.journal import Journal
+    from factorywager.project.manifest.compiled import Declaration
+    from factorywager.project.migrated.file_records import FileRecord
+    from factorywager.project.value_files import ValueFile
+    from factorywager.records.journal import Journal
 
 
 class ImportTarget(NamedTuple):

@@ -6,27 +6,29 @@ import os
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ...errors import ConflictError, LockedError, NotFoundError
-from ...formats import dotenv
-from ...model.dangerous_variables import is_dangerous
-from ...project.delivery import list_deliverable
-from ...project.dotenv.delivery.delivery import DotenvDelivery
-from ...project.dotenv.forms import encode_value
-from ...project.dotenv.grouping import group_warnings
-from ...project.dotenv.request import DeliveryRequest
-from ...project.dotenv.syntax.lines import index_lines
-from ...project.dotenv.syntax.loaders import LOADERS
-from ...project.nested_runs.inheritance import InheritedEnvironment
-from ...project.outcome import ValueStatus, reveal_and_wipe
-from ...system.files.reading import decode_file_text
-from ..checkout import open_resolver
+from factorywager.errors import ConflictError, LockedError, NotFoundError
+from factorywager.formats import dotenv
+from factorywager.migration.checkout import open_resolver
+from factorywager.model.dangerous_variables import is_dangerous
+from factorywager.project.delivery import list_deliverable
+from factorywager.project.dotenv.delivery.delivery import DotenvDelivery
+from factorywager.project.dotenv.forms import encode_value
+from factorywager.project.dotenv.grouping import group_warnings
+from factorywager.project.dotenv.request import DeliveryRequest
+from factorywager.project.dotenv.syntax.lines import index_lines
+from factorywager.project.dotenv.syntax.loaders import LOADERS
+from factorywager.project.nested_runs.inheritance import InheritedEnvironment
+from factorywager.project.outcome import ValueStatus, reveal_and_wipe
+from factorywager.system.files.reading import decode_file_text
+
 from .entry_names import UNREAD_VALUE
 from .targets import find_project
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...operations import Operations
-    from ...project.project import Project
+    from factorywager.flow import Flow
+    from factorywager.operations import Operations
+    from factorywager.project.project import Project
+
     from .planning import FolderPlan, SecretMove
     from .reading import ImportFile
 

@@ -11,14 +11,15 @@ from collections.abc import Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
-from ...project.dotenv.syntax.loaders import PYTHON, DotenvLoader
-from ...project.dotenv.usage.source_files import read_source, remove_comments, walk_sources
-from ...project.dotenv.values import collect_dependencies
+from factorywager.project.dotenv.syntax.loaders import PYTHON, DotenvLoader
+from factorywager.project.dotenv.usage.source_files import read_source, remove_comments, walk_sources
+from factorywager.project.dotenv.values import collect_dependencies
+
 from .detection.tree import MAX_ENTRIES
 from .public_names import is_bundled_name
 
 if TYPE_CHECKING:
-    from ...project.dotenv.layout import DotenvLayout
+    from factorywager.project.dotenv.layout import DotenvLayout
 
 _SERVER_LOADERS: Final = ("phpdotenv", "symfony", "ruby-dotenv", "viper", "viper-env", "godotenv", "dotenvy")
 _SERVER_SUFFIXES: Final = (".py", ".php", ".rb", ".go", ".rs")

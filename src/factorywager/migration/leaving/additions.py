@@ -7,26 +7,26 @@ from collections.abc import Container, Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...flow import Deadline
-from ...model import Ref, Secret
-from ...model.paths import format_path, identify_path
-from ...project.delivery import list_deliverable
-from ...project.dotenv.syntax.file_names import LOCAL_SUFFIX, is_example, parse_mode
-from ...project.dotenv.values import is_sample
-from ...project.location import is_within
-from ...project.manifest.compiled import DEFAULT_PROFILE
-from ...system.git import is_tracked
-from ...system.repositories import find_worktree_root
-from ..checkout import load_project, open_resolver
+from factorywager.flow import Deadline
+from factorywager.migration.checkout import load_project, open_resolver
+from factorywager.model import Ref, Secret
+from factorywager.model.paths import format_path, identify_path
+from factorywager.project.delivery import list_deliverable
+from factorywager.project.dotenv.syntax.file_names import LOCAL_SUFFIX, is_example, parse_mode
+from factorywager.project.dotenv.values import is_sample
+from factorywager.project.location import is_within
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.system.git import is_tracked
+from factorywager.system.repositories import find_worktree_root
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...operations import Operations
-    from ...project.dotenv.layout import DotenvLayout
-    from ...project.project import Project
-    from ...project.resolver import Resolver
-    from ..placeholder_values import PlaceholderValues
-    from ..write_back import FileWithPlaceholders
+    from factorywager.flow import Flow
+    from factorywager.migration.placeholder_values import PlaceholderValues
+    from factorywager.migration.write_back import FileWithPlaceholders
+    from factorywager.operations import Operations
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.project import Project
+    from factorywager.project.resolver import Resolver
 
 
 class Addition(NamedTuple):

@@ -5,23 +5,23 @@ from __future__ import annotations
 from collections.abc import Container, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...flow import Deadline
-from ...model import Ref
-from ...project.migrated import file_records
-from ...system.git import read_committed_file
-from ..attachments import save_move
-from ..undo import keep_shared_entries
-from ..undo_entries import DryRunState, UndoneItem, decide_verdicts, mark_undeleted, undo_entries
-from ..undo_manifests import undo_manifests
+from factorywager.flow import Deadline
+from factorywager.migration.attachments import save_move
+from factorywager.migration.undo import keep_shared_entries
+from factorywager.migration.undo_entries import DryRunState, UndoneItem, decide_verdicts, mark_undeleted, undo_entries
+from factorywager.migration.undo_manifests import undo_manifests
+from factorywager.model import Ref
+from factorywager.project.migrated import file_records
+from factorywager.system.git import read_committed_file
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...project.migrated.file_records import FileRecord
-    from ...records.fingerprints import Fingerprints
-    from ...records.journal import Journal
-    from ...records.reader import JournalReader
-    from ...records.writer import JournalWriter
-    from ..transaction import MigrationContext
+    from factorywager.flow import Flow
+    from factorywager.migration.transaction import MigrationContext
+    from factorywager.project.migrated.file_records import FileRecord
+    from factorywager.records.fingerprints import Fingerprints
+    from factorywager.records.journal import Journal
+    from factorywager.records.reader import JournalReader
+    from factorywager.records.writer import JournalWriter
 
 
 class Cleanup(NamedTuple):

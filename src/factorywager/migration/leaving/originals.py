@@ -6,24 +6,24 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...errors import FactoryWagerError
-from ...model import Ref, Secret
-from ...model.paths import identify_path
-from ...project.dotenv.syntax.lines import index_lines
-from ...project.migrated import file_records
-from ...project.migrated.file_records import EntryRecord, FileRecord, FileTreatment
-from ..mcp.undoing import revert_import
-from ..merging import merge_original_lines, recompute_rewrite
-from ..merging_edits import DotenvStatement, revert_edit, split_statements
-from ..undo import read_backup
-from ..write_back import has_value
+from factorywager.errors import FactoryWagerError
+from factorywager.migration.mcp.undoing import revert_import
+from factorywager.migration.merging import merge_original_lines, recompute_rewrite
+from factorywager.migration.merging_edits import DotenvStatement, revert_edit, split_statements
+from factorywager.migration.undo import read_backup
+from factorywager.migration.write_back import has_value
+from factorywager.model import Ref, Secret
+from factorywager.model.paths import identify_path
+from factorywager.project.dotenv.syntax.lines import index_lines
+from factorywager.project.migrated import file_records
+from factorywager.project.migrated.file_records import EntryRecord, FileRecord, FileTreatment
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...project.dotenv.syntax.loaders import DotenvLoader
-    from ...records.fingerprints import Fingerprints
-    from ...records.journal import Journal
-    from ...records.reader import JournalReader
+    from factorywager.flow import Flow
+    from factorywager.project.dotenv.syntax.loaders import DotenvLoader
+    from factorywager.records.fingerprints import Fingerprints
+    from factorywager.records.journal import Journal
+    from factorywager.records.reader import JournalReader
 
 
 class ImportedFile(NamedTuple):

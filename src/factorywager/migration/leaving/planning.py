@@ -6,18 +6,14 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ...model import Ref, Secret
-from ...model.paths import format_path
-from ...project.dotenv.syntax.lines import list_disabled
-from ...project.migrated.file_records import FileTreatment
-from .. import drafts
-from ..config_write_back import plan_config_write_back
-from ..mcp.configs import is_mcp_file
-from ..mcp.undoing import plan_mcp_write_back, remove_idle_wrappers
-from ..merging_edits import DotenvStatement, add_as_comments, is_overwritten, list_lost_settings
-from ..undo import build_missing_error, list_removed_entries
-from ..undo_files import LoaderFinder, filter_by_service, read_files
-from ..write_back import (
+from factorywager.migration import drafts
+from factorywager.migration.config_write_back import plan_config_write_back
+from factorywager.migration.mcp.configs import is_mcp_file
+from factorywager.migration.mcp.undoing import plan_mcp_write_back, remove_idle_wrappers
+from factorywager.migration.merging_edits import DotenvStatement, add_as_comments, is_overwritten, list_lost_settings
+from factorywager.migration.undo import build_missing_error, list_removed_entries
+from factorywager.migration.undo_files import LoaderFinder, filter_by_service, read_files
+from factorywager.migration.write_back import (
     FileWithPlaceholders,
     Placeholder,
     StoredEntry,
@@ -27,15 +23,20 @@ from ..write_back import (
     list_written_values,
     plan_write_back,
 )
+from factorywager.model import Ref, Secret
+from factorywager.model.paths import format_path
+from factorywager.project.dotenv.syntax.lines import list_disabled
+from factorywager.project.migrated.file_records import FileTreatment
+
 from .additions import Addition, AdditionFinder
 from .originals import ImportedFile, restore_config, restore_dotenv_lines
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...operations import Operations
-    from ...project.project import Project
-    from ..checkout import Checkout
-    from ..placeholder_values import PlaceholderValues
+    from factorywager.flow import Flow
+    from factorywager.migration.checkout import Checkout
+    from factorywager.migration.placeholder_values import PlaceholderValues
+    from factorywager.operations import Operations
+    from factorywager.project.project import Project
 
 _NO_REFERENCE: Final = "the file has no reference in its place, and was edited or has a secret that has changed"
 

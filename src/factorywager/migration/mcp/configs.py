@@ -9,17 +9,17 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial, reduce
 from typing import Any, Final, NamedTuple
 
-from ...errors import CorruptError
-from ...formats.document import Document, KeyPath
-from ...formats.found import path_ends_with
-from ...formats.names import make_display_key
-from ...formats.structured import json_text, toml
-from ...formats.structured.json_editing import edit_values, load_json
-from ...model.home import user_home
-from ...model.paths import identify_path
-from ...project.value_files import MAX_FILE_BYTES
-from ...system.files.reading import read_regular_file
-from ...system.repositories import find_worktree_root
+from factorywager.errors import CorruptError
+from factorywager.formats.document import Document, KeyPath
+from factorywager.formats.found import path_ends_with
+from factorywager.formats.names import make_display_key
+from factorywager.formats.structured import json_text, toml
+from factorywager.formats.structured.json_editing import edit_values, load_json
+from factorywager.model.home import user_home
+from factorywager.model.paths import identify_path
+from factorywager.project.value_files import MAX_FILE_BYTES
+from factorywager.system.files.reading import read_regular_file
+from factorywager.system.repositories import find_worktree_root
 
 OTHER_AGENT: Final = "agent"
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 import os
 from typing import Final
 
-from ...model.agent_variables import FORWARDED_VARIABLES
-from ...model.settings import BROKER_ENV, HOME, VAULT_KEY_FILE, VAULT_PASSPHRASE_FILE
-from ...system.processes import require_in_path
+from factorywager.model.agent_variables import FORWARDED_VARIABLES
+from factorywager.model.settings import BROKER_ENV, HOME, VAULT_KEY_FILE, VAULT_PASSPHRASE_FILE
+from factorywager.system.processes import require_in_path
+
 from .configs import McpConfig
 from .wrapping import STORE_LOCATION_VARIABLES, McpLauncher
 

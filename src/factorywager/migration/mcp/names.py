@@ -6,9 +6,9 @@ import os
 import re
 from typing import Final
 
-from ...errors import FactoryWagerError
-from ..importing.targets import find_project
-from ..project_services import ProjectServices
+from factorywager.errors import FactoryWagerError
+from factorywager.migration.importing.targets import find_project
+from factorywager.migration.project_services import ProjectServices
 
 USER_SERVICE: Final = "user.mcp"
 

@@ -8,18 +8,19 @@ import shutil
 from collections.abc import Collection, Container, Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from ...detection.names import classify_name
-from ...detection.tokens import identify_token
-from ...errors import FactoryWagerError
-from ...formats.classification import find_suspicion, is_literal_value
-from ...formats.document import KeyPath
-from ...formats.names import make_display_key, may_be_secret
-from ...formats.structured.json_text import blank_comments
-from ...model.paths import identify_path
-from ...model.reference import SCHEME
-from ...model.settings import PREFIX
-from ...model.shell import chain_commands
-from .. import drafts
+from factorywager.detection.names import classify_name
+from factorywager.detection.tokens import identify_token
+from factorywager.errors import FactoryWagerError
+from factorywager.formats.classification import find_suspicion, is_literal_value
+from factorywager.formats.document import KeyPath
+from factorywager.formats.names import make_display_key, may_be_secret
+from factorywager.formats.structured.json_text import blank_comments
+from factorywager.migration import drafts
+from factorywager.model.paths import identify_path
+from factorywager.model.reference import SCHEME
+from factorywager.model.settings import PREFIX
+from factorywager.model.shell import chain_commands
+
 from .configs import McpConfig, McpServerEntry, is_mcp_file, list_project_configs, parse_config
 from .launching import PROGRAM
 from .wrapping import STORE_LOCATION_VARIABLES, read_wrapper

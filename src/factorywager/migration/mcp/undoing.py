@@ -10,20 +10,27 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import ConflictError, CorruptError, FactoryWagerError
-from ...model.paths import identify_path
-from ...model.reference import parse
-from .. import drafts
-from ..write_back import FileWithPlaceholders, Placeholder, StoredEntry, WriteBack, describe_foreign_placeholder
+from factorywager.errors import ConflictError, CorruptError, FactoryWagerError
+from factorywager.migration import drafts
+from factorywager.migration.write_back import (
+    FileWithPlaceholders,
+    Placeholder,
+    StoredEntry,
+    WriteBack,
+    describe_foreign_placeholder,
+)
+from factorywager.model.paths import identify_path
+from factorywager.model.reference import parse
+
 from .configs import McpConfig, is_mcp_file, list_project_configs, parse_config
 from .names import choose_mcp_service
 from .wrapping import WrappedReference, get_value, list_references, read_wrapper, restore_values, unwrap_servers
 
 if TYPE_CHECKING:
-    from ...formats.document import KeyPath
-    from ...model import Secret
-    from ...project.migrated.file_records import FileRecord
-    from ..checkout import Checkout
+    from factorywager.formats.document import KeyPath
+    from factorywager.migration.checkout import Checkout
+    from factorywager.model import Secret
+    from factorywager.project.migrated.file_records import FileRecord
 
 
 def revert_import(file: FileRecord, before: bytes, after: bytes, now: bytes) -> bytes:

@@ -9,10 +9,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Final, NamedTuple
 
-from ...formats.document import KeyPath
-from ...formats.structured import json_editing, toml_editing
-from ...model.reference import SCHEME
-from ...model.settings import HOME, STORE
+from factorywager.formats.document import KeyPath
+from factorywager.formats.structured import json_editing, toml_editing
+from factorywager.model.reference import SCHEME
+from factorywager.model.settings import HOME, STORE
+
 from .configs import McpConfig, McpServerEntry
 
 STORE_LOCATION_VARIABLES: Final = (

@@ -14,11 +14,12 @@ from itertools import zip_longest
 from shlex import split
 from typing import Final, NamedTuple
 
-from ...errors import CorruptError
-from ...formats.compose import parse_services
-from ...model.paths import format_path
-from ...project.needs.env_reads.languages import is_compose
-from ..unparsed import redact_secrets
+from factorywager.errors import CorruptError
+from factorywager.formats.compose import parse_services
+from factorywager.migration.unparsed import redact_secrets
+from factorywager.model.paths import format_path
+from factorywager.project.needs.env_reads.languages import is_compose
+
 from . import files, passing
 from .folder import TASK_FILES, ProjectFolder
 

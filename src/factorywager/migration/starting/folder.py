@@ -6,9 +6,9 @@ import json
 import os
 from typing import Any, Final
 
-from ...formats.structured.json_text import blank_comments
-from ...formats.structured.yaml_tree import decode_yaml
-from ...system.files.reading import read_regular_file
+from factorywager.formats.structured.json_text import blank_comments
+from factorywager.formats.structured.yaml_tree import decode_yaml
+from factorywager.system.files.reading import read_regular_file
 
 _MAX_BYTES: Final = 1 << 20  # no file written by hand is larger
 

@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final, NamedTuple
 
-from ...formats.structured.json_text import blank_comments
+from factorywager.formats.structured.json_text import blank_comments
 
 
 class PassThroughLine(NamedTuple):

@@ -7,20 +7,21 @@ from contextlib import closing
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...stores.team.file import STORE
-from ..outcome import ValueOutcome, ValueStatus, wipe_outcomes
-from ..resolver import Resolver
-from ..sources.source import EnvironmentSource
+from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from factorywager.project.resolver import Resolver
+from factorywager.project.sources.source import EnvironmentSource
+from factorywager.stores.team.file import STORE
+
 from .value_origins import ValueOrigin, ValueOrigins
 from .variable_inputs import collect_inputs, resolve_variables
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...model import Ref, Secret
-    from ...records.fingerprints import Fingerprints
-    from ..inventory import ValueLocation
-    from ..manifest.compiled import Declaration
-    from ..sources.source import SourceAttempt
+    from factorywager.flow import Flow
+    from factorywager.model import Ref, Secret
+    from factorywager.project.inventory import ValueLocation
+    from factorywager.project.manifest.compiled import Declaration
+    from factorywager.project.sources.source import SourceAttempt
+    from factorywager.records.fingerprints import Fingerprints
 
 _ENCRYPTED: Final = "encrypted:"  # starts the fingerprint of a protected value
 

@@ -7,16 +7,17 @@ from contextlib import closing
 from functools import cached_property
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias, get_args
 
-from ..inventory import ValueLocation, take_inventory
-from ..manifest.compiled import DEFAULT_PROFILE
-from ..outcome import ValueOutcome, ValueStatus
+from factorywager.project.inventory import ValueLocation, take_inventory
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.project.outcome import ValueOutcome, ValueStatus
+
 from .variable_inputs import collect_inputs, find_deciding_file, has_sample_line, is_built_by_line, is_secret
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ..dotenv.layout import DotenvFile
-    from ..manifest.compiled import Manifest
-    from ..resolver import Resolver
+    from factorywager.flow import Flow
+    from factorywager.project.dotenv.layout import DotenvFile
+    from factorywager.project.manifest.compiled import Manifest
+    from factorywager.project.resolver import Resolver
 
 ValueOrigin: TypeAlias = Literal["profile", "inherited", "environment", "dotenv"]  # most trusted first
 

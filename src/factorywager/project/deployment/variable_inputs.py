@@ -10,17 +10,17 @@ import os
 from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING
 
-from ...formats.classification import find_suspicion
-from ...model import Secret
-from ..dotenv.values import DotenvExpander, is_sample, list_used_variables
-from ..manifest.compiled import Declaration
-from ..manifest.composing import list_inputs
-from ..outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
+from factorywager.formats.classification import find_suspicion
+from factorywager.model import Secret
+from factorywager.project.dotenv.values import DotenvExpander, is_sample, list_used_variables
+from factorywager.project.manifest.compiled import Declaration
+from factorywager.project.manifest.composing import list_inputs
+from factorywager.project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ..dotenv.layout import DotenvFile, DotenvLayout
-    from ..resolver import Resolver
+    from factorywager.flow import Flow
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
+    from factorywager.project.resolver import Resolver
 
 
 def find_deciding_file(resolver: Resolver, name: str) -> DotenvFile | None:
@@ -76,7 +76,7 @@ def list_secret_variables(resolver: Resolver) -> dict[str, Declaration]:
 
 def limit_to_scope(resolver: Resolver, names: Collection[str], scope: str | None) -> list[str]:
     """Return those that a scope lists, and the dotenv lines whose declared inputs it lists."""
-    from ..delivery import list_deliverable
+    from factorywager.project.delivery import list_deliverable
 
     manifest = resolver.manifest
     if scope is None:

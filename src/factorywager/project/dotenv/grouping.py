@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
-from ...model.plurals import join_first
+from factorywager.model.plurals import join_first
 
 
 class VariableWarning(str):

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from ...errors import UnreadableWarning, warn
-from ...model.paths import format_path
+from factorywager.errors import UnreadableWarning, warn
+from factorywager.model.paths import format_path
 
 if TYPE_CHECKING:
-    from ..resolver import Resolver
-    from ..sources.search import ChainLookup
+    from factorywager.project.resolver import Resolver
+    from factorywager.project.sources.search import ChainLookup
+
     from .layout import DotenvFile
 
 
@@ -38,7 +39,7 @@ def find_lost_entries(resolver: Resolver, lookups: Mapping[str, ChainLookup]) ->
 
 def warn_of_lost_entries(resolver: Resolver, lost: Mapping[str, str]) -> None:
     """Warn once for the result of `find_lost_entries`."""
-    from ..hints import format_project_command
+    from factorywager.project.hints import format_project_command
 
     files = ", ".join(map(format_path, dict.fromkeys(lost.values())))
     warn(

@@ -6,7 +6,8 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ...model.fields import InvalidValueError
+from factorywager.model.fields import InvalidValueError
+
 from .kind import KindOption, ValueKind
 
 _LABEL: Final = re.compile(r"(?!-)[A-Za-z0-9-]{1,63}(?<!-)")  # RFC 1123, section 2.1

@@ -7,8 +7,9 @@ import time
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ...detection.tokens import TOKENS
-from ...model.fields import InvalidValueError
+from factorywager.detection.tokens import TOKENS
+from factorywager.model.fields import InvalidValueError
+
 from .kind import KindOption, ValueKind
 
 # RFC 7468, section 3, in its lax form: white space within the base64 text is allowed.

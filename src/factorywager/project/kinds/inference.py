@@ -5,11 +5,12 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
-from ...detection.indirect_values import describe_indirect_value
-from ...detection.placeholders import is_placeholder
-from ...detection.tokens import identify_token
-from ...model.fields import InvalidValueError
-from ...model.reference import is_reference
+from factorywager.detection.indirect_values import describe_indirect_value
+from factorywager.detection.placeholders import is_placeholder
+from factorywager.detection.tokens import identify_token
+from factorywager.model.fields import InvalidValueError
+from factorywager.model.reference import is_reference
+
 from .encoded import parse_issuer
 from .registry import parse_type
 

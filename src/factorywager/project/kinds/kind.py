@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, Literal, TypeAlias
 
-from ...model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
 
 # The form of an option's own value in a manifest.
 OptionShape: TypeAlias = Literal["integer", "number", "boolean", "text", "texts", "type"]

@@ -7,7 +7,8 @@ import warnings
 from collections.abc import Mapping
 from typing import Any, Final, TypeVar
 
-from ...model.fields import InvalidValueError
+from factorywager.model.fields import InvalidValueError
+
 from .kind import KindOption, ValueKind
 
 N = TypeVar("N", int, float)

@@ -6,8 +6,9 @@ from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Any, Final
 
-from ...model.fields import InvalidValueError
-from ...model.named_tuple import NamedTuple
+from factorywager.model.fields import InvalidValueError
+from factorywager.model.named_tuple import NamedTuple
+
 from . import addresses, encoded, plain
 from .kind import PYTHON_TYPES, KindOption, ValueKind
 
@@ -170,6 +171,6 @@ def _check_option(kind: ValueKind, key: str, value: object) -> None:
 
 
 def _suggest(name: str, known: Iterable[str]) -> str | None:
-    from ...model.suggestions import suggest_name
+    from factorywager.model.suggestions import suggest_name
 
     return suggest_name(name, known) or next((each for each in known if name.lower().startswith(each)), None)

@@ -6,9 +6,10 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-from ...formats.structured.toml_text import TomlPath
-from ...model.fields import InvalidValueError
-from ..kinds.registry import TypeSpecificationError, parse_type
+from factorywager.formats.structured.toml_text import TomlPath
+from factorywager.model.fields import InvalidValueError
+from factorywager.project.kinds.registry import TypeSpecificationError, parse_type
+
 from .grammar import CHAIN_ITEM, ROOT, ManifestKey
 from .problem import ManifestProblem, suggest_similar
 from .requests import parse_host, parse_request_rule

@@ -10,8 +10,8 @@ from functools import cached_property, lru_cache
 from itertools import cycle
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
-from ...model.named_tuple import NamedTuple
-from ...model.ref import Ref, variable_to_entry_name
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.ref import Ref, variable_to_entry_name
 
 if TYPE_CHECKING:
     from .requests import AllowedRequest

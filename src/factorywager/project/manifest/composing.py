@@ -10,8 +10,8 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from ...model.filters import FILTER_NAMES, apply_filters, check_length, find_unknown_filter
-from ...model.named_tuple import NamedTuple
+from factorywager.model.filters import FILTER_NAMES, apply_filters, check_length, find_unknown_filter
+from factorywager.model.named_tuple import NamedTuple
 
 _PART: Final = re.compile(r"\$\$|\$\{([A-Za-z_][A-Za-z0-9_]*)((?:\|[a-z0-9]*)*)\}|\$")
 

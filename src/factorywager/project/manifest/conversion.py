@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from ...model.fields import InvalidValueError, extract_field
+from factorywager.model.fields import InvalidValueError, extract_field
+
 from .compiled import Declaration
 
 
@@ -81,11 +82,11 @@ def convert_to_python(declaration: Declaration, text: str) -> Any:
         raise InvalidValueError(f"must be at most {declaration.max_length} characters long, not {size}")
     value: Any = text
     if declaration.type != "string":
-        from ..kinds.registry import parse_type
+        from factorywager.project.kinds.registry import parse_type
 
         value = parse_type(declaration.type).convert(text)
     if declaration.pattern is not None:
-        from ..patterns import match_pattern
+        from factorywager.project.patterns import match_pattern
 
         if not match_pattern(declaration.pattern, text):
             raise InvalidValueError("does not match the `pattern` in the manifest")

@@ -9,7 +9,8 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from ..dotenv.syntax.loaders import LOADERS, RUNNERS
+from factorywager.project.dotenv.syntax.loaders import LOADERS, RUNNERS
+
 from .merging import ManifestLayer, is_imported
 from .problem import ManifestProblem, suggest_similar
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final, Literal, TypeAlias
 
-from ...model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
+
 from .compiled import DELIVERIES
 
 KeyShape: TypeAlias = Literal[

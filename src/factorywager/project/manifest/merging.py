@@ -9,8 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, Literal, TypeAlias
 
-from ...formats.structured.toml_text import TomlPath
-from ...model.named_tuple import NamedTuple
+from factorywager.formats.structured.toml_text import TomlPath
+from factorywager.model.named_tuple import NamedTuple
+
 from .grammar import LOCAL_KEYS, SECRET, USER_TABLES
 from .problem import FilePosition, ManifestProblem
 from .tree import ManifestTree

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...errors import ArgumentValueError
-from ...model.named_tuple import NamedTuple
+from factorywager.errors import ArgumentValueError
+from factorywager.model.named_tuple import NamedTuple
+
 from .compiled import Declaration
 
 if TYPE_CHECKING:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from ...model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
 
 
 class FilePosition(NamedTuple):
@@ -43,7 +43,7 @@ class ManifestProblem(NamedTuple):
 
 def suggest_similar(name: str, known: Iterable[str]) -> str | None:
     """The hint for an unknown name: the known one that was probably meant."""
-    from ...model.suggestions import suggest_name
+    from factorywager.model.suggestions import suggest_name
 
     suggestion = suggest_name(name, known)
     return f"did you mean {suggestion}?" if suggestion else None

@@ -17,8 +17,8 @@ import re
 from functools import lru_cache
 from typing import Final
 
-from ...model.fields import InvalidValueError
-from ...model.named_tuple import NamedTuple
+from factorywager.model.fields import InvalidValueError
+from factorywager.model.named_tuple import NamedTuple
 
 SECRET_MARKER: Final = "{secret}"  # noqa: S105 - the marker, not a secret
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ..kinds.kind import KindOption, ValueKind
-from ..kinds.registry import KINDS
+from factorywager.project.kinds.kind import KindOption, ValueKind
+from factorywager.project.kinds.registry import KINDS
+
 from .check import DURATION_PATTERN
 from .grammar import CHAIN_ITEM, ROOT, ManifestKey
 from .requests import RULE_PATTERN

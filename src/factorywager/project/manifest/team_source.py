@@ -6,8 +6,9 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from ...formats.structured.toml_text import TomlWalk
-from ...formats.structured.toml_writing import format_toml_key, format_toml_value
+from factorywager.formats.structured.toml_text import TomlWalk
+from factorywager.formats.structured.toml_writing import format_toml_key, format_toml_value
+
 from .writing import UneditableManifestError, find_table_end, insert_lines, verify_edit
 
 TEAM_SOURCE: Final = "team"

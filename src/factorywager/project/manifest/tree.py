@@ -7,8 +7,9 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import Any, Final
 
-from ...formats.structured.toml_text import TomlPath, TomlWalk, describe_toml_error
-from ...model.named_tuple import NamedTuple
+from factorywager.formats.structured.toml_text import TomlPath, TomlWalk, describe_toml_error
+from factorywager.model.named_tuple import NamedTuple
+
 from .problem import FilePosition, ManifestProblem
 
 MAX_MANIFEST_BYTES: Final = 1 << 20  # bytes of one file; files written by hand have a hundredth of it
@@ -56,7 +57,7 @@ def parse_manifest(raw: bytes, file: str) -> ManifestTree | ManifestProblem:
     try:
         text = raw.decode("utf-8-sig")
     except UnicodeDecodeError as error:
-        from ...formats.document import describe_encoding_error
+        from factorywager.formats.document import describe_encoding_error
 
         return ManifestProblem(FilePosition(file, raw.count(b"\n", 0, error.start) + 1), *describe_encoding_error(raw))
     text = text.replace("\r\n", "\n")

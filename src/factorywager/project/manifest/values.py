@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ..kinds.registry import DeclaredType, parse_type
+from factorywager.project.kinds.registry import DeclaredType, parse_type
+
 from .compiled import Declaration, Manifest
 
 _TYPES: Final = {"int": "integer", "port": "integer", "float": "number", "bool": "boolean"}  # all others are texts

@@ -14,8 +14,8 @@ from contextlib import suppress
 from itertools import islice
 from typing import Any, Final
 
-from ...formats.structured.toml_text import TomlWalk
-from ...formats.structured.toml_writing import format_toml_key, format_toml_value, write_document
+from factorywager.formats.structured.toml_text import TomlWalk
+from factorywager.formats.structured.toml_writing import format_toml_key, format_toml_value, write_document
 
 _REST_OF_LINE: Final = re.compile(r"[ \t]*(,?)[ \t]*(?:#[^\n]*)?\n")  # of a line, after an item of a list
 _EMPTY_INLINE_TABLE: Final = re.compile(r"[^=\n]+=[ \t]*(\{[ \t]*\})")  # NAME = {}

@@ -8,16 +8,16 @@ from collections.abc import Sequence
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ...model.stored_format import StoredFormat
-from ...records.journal import Codec, Journal
-from ...records.reader import JournalKind, LegacyJournalKind
-from ...system.files.exchange import Permissions
-from ..manifest_file import ManifestChange
+from factorywager.model.stored_format import StoredFormat
+from factorywager.project.manifest_file import ManifestChange
+from factorywager.records.journal import Codec, Journal
+from factorywager.records.reader import JournalKind, LegacyJournalKind
+from factorywager.system.files.exchange import Permissions
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...records.reader import JournalReader, LegacyRecords
-    from ...stores.vault.store import VaultStore
+    from factorywager.flow import Flow
+    from factorywager.records.reader import JournalReader, LegacyRecords
+    from factorywager.stores.vault.store import VaultStore
 
 
 class EntryRecord(NamedTuple):

@@ -7,14 +7,15 @@ from collections.abc import Collection, Mapping
 from functools import partial
 from typing import Final, NamedTuple
 
-from ...flow import Flow, Work
-from ...model import Ref
-from ...model.reference import SCHEME, format_reference
-from ...operations import Operations
-from ...records.reader import JournalReader
-from ...system.files.reading import read_regular_file
-from ..dotenv.syntax.lines import DotenvLine, get_shadowed_entry_name, index_lines
-from ..value_files import MAX_FILE_BYTES
+from factorywager.flow import Flow, Work
+from factorywager.model import Ref
+from factorywager.model.reference import SCHEME, format_reference
+from factorywager.operations import Operations
+from factorywager.project.dotenv.syntax.lines import DotenvLine, get_shadowed_entry_name, index_lines
+from factorywager.project.value_files import MAX_FILE_BYTES
+from factorywager.records.reader import JournalReader
+from factorywager.system.files.reading import read_regular_file
+
 from .file_records import MIGRATION_JOURNALS
 
 _MENTION: Final = rf"(?={SCHEME}(?:[a-z0-9-]+@)?([A-Za-z0-9._~%-]+/[A-Za-z0-9._~%-]+))"  # captures service/name

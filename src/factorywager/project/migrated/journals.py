@@ -8,17 +8,19 @@ from collections.abc import Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
-from ...model.paths import respell_path
-from ...records.reader import JournalReader
-from ...stores.abilities import Lasting
-from ..dotenv.syntax.file_names import parse_profile
-from ..folder_services import find_folder_service
+from factorywager.model.paths import respell_path
+from factorywager.project.dotenv.syntax.file_names import parse_profile
+from factorywager.project.folder_services import find_folder_service
+from factorywager.records.reader import JournalReader
+from factorywager.stores.abilities import Lasting
+
 from . import file_records
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...operations import Operations
-    from ...records.journal import Journal
+    from factorywager.flow import Flow
+    from factorywager.operations import Operations
+    from factorywager.records.journal import Journal
+
     from .file_records import FileRecord
 
 BATCH_ATTACHMENT: Final = "batch"  # `FileRecord.batch`

@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...records.journal import (
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.records.journal import (
     FINGERPRINT_KEY_REF,
     JOURNAL_SERVICE,
     PREVIOUS_FINGERPRINT_KEY_REF,
@@ -20,13 +20,14 @@ from ...records.journal import (
     Stage,
     encode_journal,
 )
+
 from .file_records import LEGACY_SERVICE, MIGRATION_JOURNALS, EntryRecord, FileRecord, FileTreatment
 
 if TYPE_CHECKING:
-    from ...model import Info
-    from ...stores.store import Terms
-    from ...stores.vault.entries import VaultEntries
-    from ...stores.vault.store import VaultStore
+    from factorywager.model import Info
+    from factorywager.stores.store import Terms
+    from factorywager.stores.vault.entries import VaultEntries
+    from factorywager.stores.vault.store import VaultStore
 
 _JOURNAL: Final = "journal/"
 _STAGES: Final = {"writing": Stage.ACTING, "done": Stage.DONE, "undoing": Stage.UNDOING}

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from ...formats.names import may_be_secret
-from ...model.settings import DELIVERED_VARIABLE
+from factorywager.formats.names import may_be_secret
+from factorywager.model.settings import DELIVERED_VARIABLE
+
 from .env_reads.env_read import VARIABLE_NAME
 
 

@@ -12,20 +12,28 @@ from collections.abc import Iterable, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, Final
 
-from ...detection.names import classify_name
-from ...formats.classification import CONFIGURATION, PLACEHOLDER, PUBLIC, PUBLIC_ON_WEB, is_public_name, judge_value
-from ...formats.dotenv import find_commented_references
-from ...formats.found import FoundValue
-from ...formats.names import may_be_secret
-from ...model import Ref
-from ...model.dangerous_variables import is_dangerous
-from ...model.ref import is_reserved, variable_to_entry_name
-from ...model.reference import is_reference, parse
-from ...model.standard_names import name_for_variable
-from ..dotenv.syntax.file_names import parse_profile
-from ..folder_services import find_folder_service
-from ..kinds.inference import infer_type
-from ..value_files import ValueFile
+from factorywager.detection.names import classify_name
+from factorywager.formats.classification import (
+    CONFIGURATION,
+    PLACEHOLDER,
+    PUBLIC,
+    PUBLIC_ON_WEB,
+    is_public_name,
+    judge_value,
+)
+from factorywager.formats.dotenv import find_commented_references
+from factorywager.formats.found import FoundValue
+from factorywager.formats.names import may_be_secret
+from factorywager.model import Ref
+from factorywager.model.dangerous_variables import is_dangerous
+from factorywager.model.ref import is_reserved, variable_to_entry_name
+from factorywager.model.reference import is_reference, parse
+from factorywager.model.standard_names import name_for_variable
+from factorywager.project.dotenv.syntax.file_names import parse_profile
+from factorywager.project.folder_services import find_folder_service
+from factorywager.project.kinds.inference import infer_type
+from factorywager.project.value_files import ValueFile
+
 from .declarable import is_declarable
 from .env_reads.env_read import EnvRead, is_ambient_variable
 from .foreign_manifests import ForeignDeclaration

@@ -8,14 +8,15 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from ...errors import FactoryWagerError
-from ...flow import Deadline, Flow
-from ...flow.progress import OnProgress, ignore_progress
-from ...formats import dotenv, shell
-from ...model.paths import identify_path
-from .. import value_files
-from ..dotenv.syntax.file_names import is_backup_copy, is_example
-from ..location import MANIFEST_NAME
+from factorywager.errors import FactoryWagerError
+from factorywager.flow import Deadline, Flow
+from factorywager.flow.progress import OnProgress, ignore_progress
+from factorywager.formats import dotenv, shell
+from factorywager.model.paths import identify_path
+from factorywager.project import value_files
+from factorywager.project.dotenv.syntax.file_names import is_backup_copy, is_example
+from factorywager.project.location import MANIFEST_NAME
+
 from . import foreign_manifests, varlock, wrangler
 from .declaration_drafts import DeclarationDrafts
 from .env_reads.languages import find_reader, is_compose

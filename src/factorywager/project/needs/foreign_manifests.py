@@ -8,8 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from ...errors import CorruptError
-from ..manifest.tree import ManifestTree, parse_manifest
+from factorywager.errors import CorruptError
+from factorywager.project.manifest.tree import ManifestTree, parse_manifest
+
 from .env_reads.env_read import VARIABLE_NAME
 
 SECRETSPEC: Final = "secretspec.toml"

@@ -8,18 +8,19 @@ from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ...errors import ConflictError
-from ...formats.structured.toml_writing import format_toml_key, format_toml_value
-from ...model.settings import DEFAULT_SERVICE
-from ...stores.team.file import TEAM_FILE_NAME as TEAM_FILE
-from ..location import MANIFEST_NAME, PYPROJECT
-from ..manifest.team_source import add_team_source
-from ..manifest.writing import format_declaration
-from ..manifest_file import find_manifest_in, reject_other_branch
+from factorywager.errors import ConflictError
+from factorywager.formats.structured.toml_writing import format_toml_key, format_toml_value
+from factorywager.model.settings import DEFAULT_SERVICE
+from factorywager.project.location import MANIFEST_NAME, PYPROJECT
+from factorywager.project.manifest.team_source import add_team_source
+from factorywager.project.manifest.writing import format_declaration
+from factorywager.project.manifest_file import find_manifest_in, reject_other_branch
+from factorywager.stores.team.file import TEAM_FILE_NAME as TEAM_FILE
+
 from .declaration_drafts import DeclarationDrafts, list_dotenv_sources
 
 if TYPE_CHECKING:
-    from ..manifest.compiled import Manifest
+    from factorywager.project.manifest.compiled import Manifest
 
 _HEAD: Final = """\
 # Declares the environment variables that this project needs. It contains no secret values, so commit it.

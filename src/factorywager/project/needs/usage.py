@@ -8,17 +8,18 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from ...errors import CorruptError, FactoryWagerError
-from ...flow.progress import OnProgress, Progress, ignore_progress
-from ...formats.structured.yaml_tree import decode_yaml
-from ...model.paths import identify_path, make_relative_path
-from ...model.settings import PREFIX
-from ...system.files.descriptor import is_link
-from ...system.files.reading import convert_to_utf8, read_regular_file
-from ..exclusions import FWIGNORE, GITIGNORE, ExclusionRules
-from ..location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
-from ..manifest.compiled import Manifest
-from ..manifest.composing import list_inputs
+from factorywager.errors import CorruptError, FactoryWagerError
+from factorywager.flow.progress import OnProgress, Progress, ignore_progress
+from factorywager.formats.structured.yaml_tree import decode_yaml
+from factorywager.model.paths import identify_path, make_relative_path
+from factorywager.model.settings import PREFIX
+from factorywager.project.exclusions import FWIGNORE, GITIGNORE, ExclusionRules
+from factorywager.project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT
+from factorywager.project.manifest.compiled import Manifest
+from factorywager.project.manifest.composing import list_inputs
+from factorywager.system.files.descriptor import is_link
+from factorywager.system.files.reading import convert_to_utf8, read_regular_file
+
 from .env_reads import compose
 from .env_reads.env_read import EnvRead, is_ambient_variable
 from .env_reads.languages import find_reader, is_compose

@@ -13,8 +13,9 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from ...errors import CorruptError
-from ...formats.structured.json_text import blank_comments
+from factorywager.errors import CorruptError
+from factorywager.formats.structured.json_text import blank_comments
+
 from .env_reads.env_read import VARIABLE_NAME
 from .foreign_manifests import ForeignDeclaration, IncludedFile
 

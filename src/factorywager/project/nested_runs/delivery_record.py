@@ -13,15 +13,15 @@ import time
 from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, Final
 
-from ...errors import FactoryWagerError
-from ...model.digests import blake2b
-from ...model.home import state_directory
-from ...model.settings import DELIVERED_VARIABLE, PROFILE, SOURCE_SETTINGS, STORE, is_behind_broker
-from ...system.files.private import make_private_directory, read_private
+from factorywager.errors import FactoryWagerError
+from factorywager.model.digests import blake2b
+from factorywager.model.home import state_directory
+from factorywager.model.settings import DELIVERED_VARIABLE, PROFILE, SOURCE_SETTINGS, STORE, is_behind_broker
+from factorywager.system.files.private import make_private_directory, read_private
 
 if TYPE_CHECKING:
-    from ...model.settings import Settings
-    from ..manifest.compiled import Manifest
+    from factorywager.model.settings import Settings
+    from factorywager.project.manifest.compiled import Manifest
 
 # `run` only adds to these, so they stay the caller's.
 EXTENDED_VARIABLES: Final = ("NODE_OPTIONS", "RUBYLIB", "RUBYOPT", "TOX_OVERRIDE", "WSLENV", "MSYS2_ENV_CONV_EXCL")
@@ -53,7 +53,7 @@ def read_key(directory: str, *, create: bool) -> bytes | None:
         return bytes(raw)
     if not create:
         return None
-    from ...system.files.writing import create_atomically
+    from factorywager.system.files.writing import create_atomically
 
     make_private_directory(os.path.dirname(path))
     create_atomically(path, os.urandom(_KEY_SIZE))  # another process may be first

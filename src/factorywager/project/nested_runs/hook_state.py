@@ -13,13 +13,14 @@ from base64 import urlsafe_b64decode, urlsafe_b64encode
 from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import UnavailableError
-from ...model.digests import blake2b
-from ...model.home import state_directory
-from ...model.named_tuple import NamedTuple
-from ...system.files.private import make_private_directory
-from ...system.files.store_changes import changes_path
-from ...system.files.writing import write_atomically
+from factorywager.errors import UnavailableError
+from factorywager.model.digests import blake2b
+from factorywager.model.home import state_directory
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.system.files.private import make_private_directory
+from factorywager.system.files.store_changes import changes_path
+from factorywager.system.files.writing import write_atomically
+
 from .delivery_record import read_key
 
 if TYPE_CHECKING:

@@ -14,13 +14,14 @@ from collections import UserDict
 from collections.abc import Collection, Mapping, MutableMapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ...flow import Deadline
-from ...model import Secret
-from ...model.msys import build_msys_exclusions
-from ...model.settings import HOOK_STATE, PROFILE, STORE, Settings
-from ...model.wsl import build_wslenv
-from ...system.files.reading import FileKind, read_user_file
-from ..outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from factorywager.flow import Deadline
+from factorywager.model import Secret
+from factorywager.model.msys import build_msys_exclusions
+from factorywager.model.settings import HOOK_STATE, PROFILE, STORE, Settings
+from factorywager.model.wsl import build_wslenv
+from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from factorywager.system.files.reading import FileKind, read_user_file
+
 from .delivery_record import (
     EXTENDED_VARIABLES,
     KIND_DECLARED,
@@ -38,11 +39,11 @@ from .delivery_record import (
 )
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...model import Info
-    from ..manifest.compiled import Declaration
-    from ..project import Project
-    from ..resolver import Resolver
+    from factorywager.flow import Flow
+    from factorywager.model import Info
+    from factorywager.project.manifest.compiled import Declaration
+    from factorywager.project.project import Project
+    from factorywager.project.resolver import Resolver
 
 OUTER_RUN: Final = "an outer `fw run`"
 

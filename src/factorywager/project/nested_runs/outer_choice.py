@@ -6,12 +6,13 @@ import os
 from collections.abc import Mapping
 from functools import cache
 
-from ...errors import ArgumentValueError
-from ...model import __version__
-from ...model.named_tuple import NamedTuple
-from ...model.settings import DELIVERED_VARIABLE, PROFILE, STORE, Settings
-from ..manifest.compiled import DEFAULT_PROFILE
-from ..project import Project, load_project
+from factorywager.errors import ArgumentValueError
+from factorywager.model import __version__
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.settings import DELIVERED_VARIABLE, PROFILE, STORE, Settings
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.project.project import Project, load_project
+
 from .delivery_record import STEP_PREFIX, Choice, VariableOrigin, read_delivery_record
 from .inheritance import is_related
 

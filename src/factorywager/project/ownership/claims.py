@@ -7,9 +7,10 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-from ...errors import AccessDeniedError, StoreError, UnavailableError
-from ...model.home import shorten_path
-from ..folder_services import list_folders_by_age
+from factorywager.errors import AccessDeniedError, StoreError, UnavailableError
+from factorywager.model.home import shorten_path
+from factorywager.project.folder_services import list_folders_by_age
+
 from .owners import (
     FORMAT,
     LOCAL_PREFIX,
@@ -111,7 +112,7 @@ def claim_service(folder: str, service: str) -> None:
 
 def release_service(folder: str, service: str) -> None:
     """Forget that the project in a folder owns a service, which is empty again."""
-    from ...system.files.private import remove
+    from factorywager.system.files.private import remove
 
     path = locate_record(service)
     if path is not None and decide_ownership(find_checkout(folder), service, read_record(service)).relation == "own":
@@ -221,8 +222,8 @@ def _merge_checkout(record: dict[str, Any], checkout: Checkout, commits: Iterabl
 def _write_record(record: dict[str, Any]) -> None:
     from json import dumps
 
-    from ...system.files.private import make_private_directory
-    from ...system.files.writing import write_atomically
+    from factorywager.system.files.private import make_private_directory
+    from factorywager.system.files.writing import write_atomically
 
     path = locate_record(record["service"])
     if path is None:

@@ -10,18 +10,19 @@ from collections.abc import Callable, Iterable
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import AccessDeniedError, format_trust_hint
-from ...model.operation import Verb
-from ...model.ref import DEMO_SERVICE
-from ...model.settings import DEFAULT_SERVICE, Settings
-from ..manifest.compiled import READ_ONLY_KINDS
+from factorywager.errors import AccessDeniedError, format_trust_hint
+from factorywager.model.operation import Verb
+from factorywager.model.ref import DEMO_SERVICE
+from factorywager.model.settings import DEFAULT_SERVICE, Settings
+from factorywager.project.manifest.compiled import READ_ONLY_KINDS
+
 from .owners import BUILT_IN_PREFIX, Ownership, can_be_owned, find_checkout, read_record, strip_profile
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...middleware.stack import CallNext, OperationContext
-    from ...model.operation import Operation
-    from ..project import Project
+    from factorywager.flow import Flow
+    from factorywager.middleware.stack import CallNext, OperationContext
+    from factorywager.model.operation import Operation
+    from factorywager.project.project import Project
 
 # These work on the whole store, whichever directory they are started in.
 _STORE_COMMANDS: Final = ("scan", "prove", "checkup", "doctor", "vault backup", "vault restore", "store export")
@@ -47,7 +48,7 @@ def find_ownership(folder: str, service: str) -> Ownership:
     checkout = find_checkout(folder)
     if record is not None and record["checkouts"].get(checkout.path) == checkout.stamp:
         return Ownership("own")
-    from ..folder_services import has_folder_records
+    from factorywager.project.folder_services import has_folder_records
 
     if record is None and not has_folder_records():
         return Ownership("unowned")
@@ -188,7 +189,7 @@ class ServiceGuard:
 
     def _reject_unless_absent(self, operation: Operation, context: OperationContext, service: str) -> Flow[None]:
         """Let a read through if it finds nothing, so that the next source is asked, as in CI."""
-        from ...middleware.verbs import list_entries
+        from factorywager.middleware.verbs import list_entries
 
         if not operation.verb.writes:
             if not operation.verb.reads:
@@ -204,14 +205,14 @@ class ServiceGuard:
         )
 
     def _format_allow_command(self) -> str:
-        from ..hints import HintBuilder
+        from factorywager.project.hints import HintBuilder
 
         return HintBuilder(Settings.current()).format_command("allow", project=self.project)
 
 
 def _find_nothing(verb: Verb) -> object:
     """The result of a lookup in an empty service. `find_protected` expects names from ``EXISTS``."""
-    from ...model.partial_values import PartialValues
+    from factorywager.model.partial_values import PartialValues
 
     return {Verb.GET: None, Verb.GET_MANY: PartialValues()}.get(verb, [])
 

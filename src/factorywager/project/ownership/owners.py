@@ -14,13 +14,13 @@ import json
 import os
 from typing import Any, Final, Literal, TypeAlias
 
-from ...errors import CorruptError
-from ...model.digests import blake2b
-from ...model.home import state_directory
-from ...model.named_tuple import NamedTuple
-from ...model.stored_format import StoredFormat
-from ...system.files.reading import read_regular_file, read_trusted_file
-from ...system.repositories import find_worktree_root, resolve_git_file
+from factorywager.errors import CorruptError
+from factorywager.model.digests import blake2b
+from factorywager.model.home import state_directory
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.stored_format import StoredFormat
+from factorywager.system.files.reading import read_regular_file, read_trusted_file
+from factorywager.system.repositories import find_worktree_root, resolve_git_file
 
 FORMAT: Final = StoredFormat("the record of a service's owner", 1)
 LOCAL_PREFIX: Final = "local."

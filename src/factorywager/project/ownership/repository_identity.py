@@ -8,8 +8,9 @@ from collections.abc import Collection
 from contextlib import suppress
 from typing import Final
 
-from ...model.paths import identify_path
-from ...system.files.reading import decode_file_text, read_regular_file
+from factorywager.model.paths import identify_path
+from factorywager.system.files.reading import decode_file_text, read_regular_file
+
 from .owners import Checkout
 
 _MAX_BYTES: Final = 1 << 20  # bytes of git's config file
@@ -103,6 +104,6 @@ def is_shallow(checkout: Checkout) -> bool:
 
 def _run_git(checkout: Checkout, *arguments: str, stdin: bytes | None = None) -> bytes | None:
     """The output; ``None`` if git is missing or fails. The variables of a hook do not choose the repository."""
-    from ...system.git import run_git
+    from factorywager.system.git import run_git
 
     return run_git(None, *arguments, stdin=stdin, repository=checkout.git_directory) if checkout.git_directory else None

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from ...errors import AuthenticationError, PlatformError
-from ...flow import Deadline, Flow
-from ...model import Secret
-from ...system.processes import Command, ProcessResult, RunProcess, find_program
+from factorywager.errors import AuthenticationError, PlatformError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Secret
+from factorywager.system.processes import Command, ProcessResult, RunProcess, find_program
 
 AGE_HEADERS: Final = (b"age-encryption.org/v1", b"-----BEGIN AGE ENCRYPTED FILE-----")
 

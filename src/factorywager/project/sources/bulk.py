@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 
-from ...errors import AccessDeniedError, FactoryWagerError, NotFoundError, make_untrusted_error
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.named_tuple import NamedTuple
-from ...model.ref import format_list_hint, is_reserved
-from ...model.reference import Reference
-from ...operations import Operations
+from factorywager.errors import AccessDeniedError, FactoryWagerError, NotFoundError, make_untrusted_error
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.ref import format_list_hint, is_reserved
+from factorywager.model.reference import Reference
+from factorywager.operations import Operations
 
 
 class ReferenceResults(NamedTuple):
@@ -74,7 +74,7 @@ def read_references(
 def _read_from_provider(
     operations: Operations, provider: str, services: Mapping[str, list[Reference]], results: ReferenceResults
 ) -> Flow[None]:
-    from ...stores.registry import open_store_by_name
+    from factorywager.stores.registry import open_store_by_name
 
     try:
         other = operations.on(open_store_by_name(provider))
@@ -114,7 +114,7 @@ def _read(operations: Operations, services: Mapping[str, list[Reference]], resul
 
 def _add_result(operations: Operations, reference: Reference, value: Secret, results: ReferenceResults) -> None:
     if reference.field is not None:
-        from ...operations.follow import select_field
+        from factorywager.operations.follow import select_field
 
         try:
             value = select_field(operations, reference.ref, value, reference.field)
@@ -132,7 +132,7 @@ def build_not_found_error(operations: Operations, missing: Mapping[str, Referenc
 
     .. versionadded:: 1.4
     """
-    from ...model.suggestions import suggest_name
+    from factorywager.model.suggestions import suggest_name
 
     messages, listed = [], {}
     for reference in dict.fromkeys(missing.values()):

@@ -5,10 +5,11 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 
-from ...flow import Deadline, Flow
-from ...model import Ref, Secret
-from ...operations import Operations
-from ..manifest.compiled import Declaration
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Ref, Secret
+from factorywager.operations import Operations
+from factorywager.project.manifest.compiled import Declaration
+
 from .source import Source, SourceAnswer
 
 

@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ...errors import FactoryWagerError
-from ...flow import Deadline, Flow
-from ...model import Secret
-from ..manifest.compiled import Declaration
+from factorywager.errors import FactoryWagerError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Secret
+from factorywager.project.manifest.compiled import Declaration
+
 from .source import SourceAnswer
 
 if TYPE_CHECKING:
-    from ...system.programs import ProjectCommandRunner
+    from factorywager.system.programs import ProjectCommandRunner
 
 
 class CommandSource:

@@ -5,18 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from ...errors import (
-    CorruptError,
-    FactoryWagerError,
-    LockedError,
-    NotFoundError,
-    make_untrusted_error,
-)
-from ...flow import Deadline, Flow, Work
-from ...model import Secret
-from ...model.paths import identify_path
-from ..location import is_within
-from ..manifest.compiled import Declaration
+from factorywager.errors import CorruptError, FactoryWagerError, LockedError, NotFoundError, make_untrusted_error
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.model import Secret
+from factorywager.model.paths import identify_path
+from factorywager.project.location import is_within
+from factorywager.project.manifest.compiled import Declaration
+
 from .source import NO_FILE, SourceAnswer
 
 _MAX_BYTES: Final = 1 << 24  # bytes
@@ -58,7 +53,8 @@ class FileSource:
         return f"{self.name} ({self._path})"
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
-        from ...formats.recognition import detect_format
+        from factorywager.formats.recognition import detect_format
+
         from .age_files import AGE_HEADERS
 
         try:
@@ -84,7 +80,7 @@ class FileSource:
         return SourceAnswer(values, failures)
 
     def _read_bytes(self, deadline: Deadline) -> bytes:
-        from ...system.files.reading import FileKind, read_user_file
+        from factorywager.system.files.reading import FileKind, read_user_file
 
         real = identify_path(self._path)
         if not is_within(real, identify_path(self._root)) and not self._allowed():
@@ -111,7 +107,7 @@ class FileSource:
 
 
 def _is_encrypted(text: str) -> bool:
-    from ...detection.indirect_values import describe_indirect_value
+    from factorywager.detection.indirect_values import describe_indirect_value
 
     description = describe_indirect_value(text.strip())
     return description is not None and description.startswith("encrypted")

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from ...errors import FactoryWagerError
-from ...flow import Flow
-from ...model import Secret
-from ...operations import Operations
-from ...stores.forwarded.protocol import format_variables_service
-from ..manifest.compiled import Declaration, Manifest
+from factorywager.errors import FactoryWagerError
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.operations import Operations
+from factorywager.project.manifest.compiled import Declaration, Manifest
+from factorywager.stores.forwarded.protocol import format_variables_service
 
 
 def read_forwarded(

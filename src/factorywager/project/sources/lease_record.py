@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple, TypeAlias
 
-from ...flow import Deadline, Flow
-from ...model import Secret
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Secret
 
 ISSUERS: Final = {
     "aws": ("AWS", "role"),
@@ -84,7 +84,7 @@ def build_openbao_config(
         path: where the server issues credentials: ``database/creds/ROLE``, or ``openbao://HOST/database/creds/ROLE``.
         request: the data to write to this path; ``None`` if it is read instead.
     """
-    from ...stores.openbao.access import read_bao_variable
+    from factorywager.stores.openbao.access import read_bao_variable
 
     if request is None and CREATE_TOKEN_PATH in path:
         request = {}

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Protocol
 
-from ...errors import make_untrusted_error
-from ...flow import Deadline, Flow
-from ...model import Secret
-from ..manifest.compiled import Declaration
+from factorywager.errors import make_untrusted_error
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Secret
+from factorywager.project.manifest.compiled import Declaration
+
 from .source import SourceAnswer
 
 if TYPE_CHECKING:

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from ...errors import ArgumentValueError, NotFoundError, make_untrusted_error
-from ...flow import Deadline, Flow
-from ...model import Secret
-from ...model.settings import Settings
-from ...stores import registry
-from ...stores.fields import FieldsStore
-from ...stores.openbao.any_version import AnyVersionStore
-from ...stores.registry import BUILT_IN_BY_NAME
-from ...stores.store import Store, Terms
+from factorywager.errors import ArgumentValueError, NotFoundError, make_untrusted_error
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Secret
+from factorywager.model.settings import Settings
+from factorywager.stores import registry
+from factorywager.stores.fields import FieldsStore
+from factorywager.stores.openbao.any_version import AnyVersionStore
+from factorywager.stores.registry import BUILT_IN_BY_NAME
+from factorywager.stores.store import Store, Terms
 
 _AUTH_KEYS: Final = ("token", "role_id", "secret_id", "username", "password")
 

@@ -7,12 +7,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from ...errors import CorruptError, FactoryWagerError, NotFoundError
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.embedded_references import find_references, replace_references
-from ...model.reference import SCHEME, Reference
-from ...operations import Operations
+from factorywager.errors import CorruptError, FactoryWagerError, NotFoundError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.embedded_references import find_references, replace_references
+from factorywager.model.reference import SCHEME, Reference
+from factorywager.operations import Operations
+
 from .bulk import ReferenceResults, build_not_found_error, read_references
 from .search import ChainLookup
 

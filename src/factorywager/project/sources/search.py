@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from ...errors import FactoryWagerError
-from ...flow import Deadline, Flow
-from ...model import Secret
-from ...model.named_tuple import NamedTuple
-from ..manifest.compiled import ChainItem, Declaration
+from factorywager.errors import FactoryWagerError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Secret
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.project.manifest.compiled import ChainItem, Declaration
+
 from .source import NO_VALUE, Source, SourceAnswer, SourceAttempt
 
 
@@ -136,7 +137,7 @@ class ChainSearch:
             if not each.source.may_block or len(slow) == 1:
                 self._record_answer(each, (yield from self._read(each)))
         if len(slow) > 1:
-            from ...flow.gather import Gather
+            from factorywager.flow.gather import Gather
 
             flows = [self._read(each) for each in slow]
             for each, outcome in zip(

@@ -10,11 +10,11 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Final, Protocol
 
-from ...errors import ArgumentValueError, CorruptError, FactoryWagerError
-from ...flow import Deadline, Flow, Work
-from ...model import Secret
-from ...model.named_tuple import NamedTuple
-from ..manifest.compiled import Declaration
+from factorywager.errors import ArgumentValueError, CorruptError, FactoryWagerError
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.model import Secret
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.project.manifest.compiled import Declaration
 
 ONLY_INHERITED: Final = "has only an inherited value"  # see `team_precedence`
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Final
 
-from ...errors import (
+from factorywager.errors import (
     AccessDeniedError,
     ArgumentValueError,
     BestPracticeWarning,
@@ -16,13 +16,14 @@ from ...errors import (
     make_untrusted_error,
     warn,
 )
-from ...flow import Deadline, Flow
-from ...model import Ref, Secret
-from ...model.partial_values import PartialValues
-from ...model.reference import is_reference, parse
-from ...operations import Operations
-from ...operations.follow import read, reject_reserved_service
-from ..manifest.compiled import Declaration, Manifest
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.partial_values import PartialValues
+from factorywager.model.reference import is_reference, parse
+from factorywager.operations import Operations
+from factorywager.operations.follow import read, reject_reserved_service
+from factorywager.project.manifest.compiled import Declaration, Manifest
+
 from .source import SourceAnswer
 
 # These stores read a service in one request, so a second spelling costs nothing.
@@ -85,8 +86,8 @@ class StoreSource:
         It is in the same project, or the current value would hide it, and in the selected profile, or other profiles
         would get it too.
         """
-        from ...stores.spelling import ignores_case
-        from ..legacy_names import has_other_spelling
+        from factorywager.project.legacy_names import has_other_spelling
+        from factorywager.stores.spelling import ignores_case
 
         refs, variable = self.list_usual_refs(declaration), self._find_other_spelling(declaration)
         for at, ref in enumerate(refs):
@@ -106,7 +107,7 @@ class StoreSource:
         return (yield from self.choose_new_ref(declaration))
 
     def _choose_ref_in_service(self, service: str, declaration: Declaration) -> Flow[Ref]:
-        from ..legacy_names import prefers_variable_names
+        from factorywager.project.legacy_names import prefers_variable_names
 
         variable = self._find_other_spelling(declaration)
         if variable and (yield from prefers_variable_names(self.operations, service)):
@@ -220,7 +221,7 @@ class StoreSource:
             with suppress(NotFoundError):
                 value = yield from read(operations, reference)
         else:
-            from ...operations.tool_credentials import read_password
+            from factorywager.operations.tool_credentials import read_password
 
             value = yield from read_password(operations, foreign_entry)
             if value is None:

@@ -10,18 +10,20 @@ from collections.abc import Collection, Iterable, Mapping
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ...errors import FactoryWagerError, NotFoundError, UnavailableError
-from ...model import Ref
-from ..manifest.compiled import Declaration
-from ..team.entries import find_source, list_team_refs
+from factorywager.errors import FactoryWagerError, NotFoundError, UnavailableError
+from factorywager.model import Ref
+from factorywager.project.manifest.compiled import Declaration
+from factorywager.project.team.entries import find_source, list_team_refs
+
 from .source import SourceAttempt
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...model.settings import Settings
-    from ..manifest.compiled import Manifest
-    from ..project import Project
-    from ..team.file import TeamFileIndex
+    from factorywager.flow import Flow
+    from factorywager.model.settings import Settings
+    from factorywager.project.manifest.compiled import Manifest
+    from factorywager.project.project import Project
+    from factorywager.project.team.file import TeamFileIndex
+
     from .search import ChainLookup, ChainSearch
 
 
@@ -65,7 +67,7 @@ class ProfileEntries:
 
         Somebody without a key or a team file works with values of their own, unless they once had the team's.
         """
-        from ..team.known_copies import list_unrecorded
+        from factorywager.project.team.known_copies import list_unrecorded
 
         shared = [each for each in lookups if find_source(self._manifest, each.declaration, "team")]
         refs = {each.declaration.variable: Ref(each.service or "", each.declaration.entry) for each in shared}
@@ -74,8 +76,8 @@ class ProfileEntries:
 
     @cached_property
     def _index(self) -> TeamFileIndex:
-        from ...stores.provider import find_store_address
-        from ..team.file import TeamFileIndex
+        from factorywager.project.team.file import TeamFileIndex
+        from factorywager.stores.provider import find_store_address
 
         return TeamFileIndex(find_store_address("team", self._settings) or self._project.locate_team_file())
 
@@ -84,7 +86,7 @@ def find_excluding_profile(error: BaseException | None) -> str | None:
     """Return the restricted profile, if an error says that the user is not one of its members."""
     if not isinstance(error, FactoryWagerError) or error.store != "team":
         return None
-    from ...stores.team.profiles import OutsiderError
+    from factorywager.stores.team.profiles import OutsiderError
 
     return error.profile if isinstance(error, OutsiderError) else None
 
@@ -111,7 +113,7 @@ def replace_with_team_values(
 
 
 def _is_foreign(error: FactoryWagerError | None) -> bool:
-    from ...stores.team.access import ForeignFileError
+    from factorywager.stores.team.access import ForeignFileError
 
     return isinstance(error, ForeignFileError)
 

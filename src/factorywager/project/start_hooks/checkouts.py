@@ -5,20 +5,26 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ...model import __version__
-from ...model.home import user_home
-from ...model.paths import identify_path
-from ...model.settings import is_behind_broker
-from ...system.repositories import find_worktree_root, list_search_path
-from ..folder_services import MIGRATED, SET_UP, find_folder_service, list_folder_services, plan_service_record
-from ..location import MANIFEST_NAME, is_within, may_have_project
-from ..ownership.guard import ServiceGuard, find_ownership
-from ..project import Project, load_project
+from factorywager.model import __version__
+from factorywager.model.home import user_home
+from factorywager.model.paths import identify_path
+from factorywager.model.settings import is_behind_broker
+from factorywager.project.folder_services import (
+    MIGRATED,
+    SET_UP,
+    find_folder_service,
+    list_folder_services,
+    plan_service_record,
+)
+from factorywager.project.location import MANIFEST_NAME, is_within, may_have_project
+from factorywager.project.ownership.guard import ServiceGuard, find_ownership
+from factorywager.project.project import Project, load_project
+from factorywager.system.repositories import find_worktree_root, list_search_path
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..manifest_file import ManifestChange
+    from factorywager.project.manifest_file import ManifestChange
 
 
 def plan_checkout_record(folder: str, service: str) -> ManifestChange | None:

@@ -8,12 +8,13 @@ import re
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from ...model.home import state_directory
-from ...model.settings import POWERSHELL_PID
+from factorywager.model.home import state_directory
+from factorywager.model.settings import POWERSHELL_PID
+
 from .switches import format_node_option, is_node_hook_on, locate_node_hook
 
 if TYPE_CHECKING:
-    from ..project import Project
+    from factorywager.project.project import Project
 
 
 def format_settings_line(settings: Mapping[str, object]) -> str:

@@ -11,15 +11,15 @@ import os
 import stat
 from typing import Final, NamedTuple
 
-from ...errors import CorruptError
-from ...model.home import start_hooks_directory
-from ...model.paths import identify_path, make_relative_path
-from ...model.stored_format import StoredFormat
-from ...system.files.private import make_private_directory, remove
-from ...system.files.reading import read_trusted_file
-from ...system.files.writing import write_atomically
-from ...system.repositories import find_worktree_root, list_search_path
-from ..location import is_within
+from factorywager.errors import CorruptError
+from factorywager.model.home import start_hooks_directory
+from factorywager.model.paths import identify_path, make_relative_path
+from factorywager.model.stored_format import StoredFormat
+from factorywager.project.location import is_within
+from factorywager.system.files.private import make_private_directory, remove
+from factorywager.system.files.reading import read_trusted_file
+from factorywager.system.files.writing import write_atomically
+from factorywager.system.repositories import find_worktree_root, list_search_path
 
 FORMAT: Final = StoredFormat("the record of a Python start hook", 1)
 MODULE: Final = "factorywager_start"

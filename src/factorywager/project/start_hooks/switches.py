@@ -6,8 +6,8 @@ import os
 from collections.abc import Mapping
 from typing import Final
 
-from ...model.home import start_hooks_directory
-from ...model.settings import PROFILE, STORE
+from factorywager.model.home import start_hooks_directory
+from factorywager.model.settings import PROFILE, STORE
 
 # Turborepo passes on only TURBO_*. So it drops `PLACE` with the secrets, and its tasks ask again.
 MARK: Final = "TURBO_FW_STARTED"  # "on" or `OFF`. A hook of 1.6.0 would encrypt the variables that it listed

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 from typing import TYPE_CHECKING, TypeVar, cast
 
-from ...model.operation import Verb
+from factorywager.model.operation import Verb
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...model import Ref, Secret
-    from ...operations import Operations
-    from ...stores.store import Terms
-    from ...stores.team.advice import CheckoutAdvice
-    from ...stores.team.checkout import Purpose, Readers, TeamCheckout
-    from ...stores.team.store import TeamStore
+    from factorywager.flow import Flow
+    from factorywager.model import Ref, Secret
+    from factorywager.operations import Operations
+    from factorywager.stores.store import Terms
+    from factorywager.stores.team.advice import CheckoutAdvice
+    from factorywager.stores.team.checkout import Purpose, Readers, TeamCheckout
+    from factorywager.stores.team.store import TeamStore
 
 T = TypeVar("T")
 
@@ -55,7 +55,7 @@ def find_readers(team: Operations, service: str) -> Flow[Readers]:
 
 def is_outsider(team: Operations, service: str) -> Flow[bool]:
     """Whether a service is in a restricted profile, of which the user is no member."""
-    from ...stores.team.profiles import OutsiderError
+    from factorywager.stores.team.profiles import OutsiderError
 
     if (yield from find_readers(team, service)).profile:
         try:

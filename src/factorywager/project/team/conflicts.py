@@ -5,16 +5,17 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from ...errors import FactoryWagerError, again
-from ...model import Ref
-from ...model.settings import Settings
-from ...stores.team.file import STORE, MergeConflictError
+from factorywager.errors import FactoryWagerError, again
+from factorywager.model import Ref
+from factorywager.model.settings import Settings
+from factorywager.stores.team.file import STORE, MergeConflictError
+
 from .checkout import find_older_entries
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...operations import Operations
-    from ..hints import HintBuilder
+    from factorywager.flow import Flow
+    from factorywager.operations import Operations
+    from factorywager.project.hints import HintBuilder
 
 K = TypeVar("K")
 

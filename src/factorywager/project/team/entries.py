@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from ...model import Ref
-    from ..manifest.compiled import Declaration, Manifest
+    from factorywager.model import Ref
+    from factorywager.project.manifest.compiled import Declaration, Manifest
 
 
 def find_source(manifest: Manifest, declaration: Declaration, *kinds: str) -> str | None:

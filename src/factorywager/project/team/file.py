@@ -6,20 +6,20 @@ import os
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ConflictError, FactoryWagerError
-from ...formats.structured.toml_writing import format_toml_value
-from ...model import Ref
-from ...model.ref import variable_to_entry_name
-from ...stores.team import storage
-from ...stores.team.file import STORE, TEAM_FILE_NAME, TeamFileContents, decode_team_file
-from ...stores.team.profiles import MAIN, find_profile, is_entry, list_team_files
-from ..manifest.compiled import Manifest
-from ..manifest.team_source import TEAM_CHAIN, TEAM_SOURCE, add_team_source
-from ..manifest.writing import UneditableManifestError
-from ..manifest_file import find_manifest_in
+from factorywager.errors import ConflictError, FactoryWagerError
+from factorywager.formats.structured.toml_writing import format_toml_value
+from factorywager.model import Ref
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.project.manifest.compiled import Manifest
+from factorywager.project.manifest.team_source import TEAM_CHAIN, TEAM_SOURCE, add_team_source
+from factorywager.project.manifest.writing import UneditableManifestError
+from factorywager.project.manifest_file import find_manifest_in
+from factorywager.stores.team import storage
+from factorywager.stores.team.file import STORE, TEAM_FILE_NAME, TeamFileContents, decode_team_file
+from factorywager.stores.team.profiles import MAIN, find_profile, is_entry, list_team_files
 
 if TYPE_CHECKING:
-    from ..project import Project
+    from factorywager.project.project import Project
 
 MANUAL_SETUP_HINT: Final = (
     f'add [sources.{TEAM_SOURCE}] with `kind = "{STORE}"` to the manifest, '

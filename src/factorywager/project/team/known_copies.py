@@ -12,11 +12,11 @@ from contextlib import suppress
 from datetime import datetime
 from typing import Final, Literal, TypeAlias
 
-from ...errors import StoreError
-from ...model import Ref
-from ...model.digests import blake2b
-from ...model.home import records_directory
-from ...system.files.private import create_private, make_private_directory, try_remove
+from factorywager.errors import StoreError
+from factorywager.model import Ref
+from factorywager.model.digests import blake2b
+from factorywager.model.home import records_directory
+from factorywager.system.files.private import create_private, make_private_directory, try_remove
 
 ChangedSide: TypeAlias = Literal["neither", "own", "team", "unknown"]
 CopyDates: TypeAlias = tuple[datetime | None, datetime | None]  # when the user's entry and the team's last changed

@@ -10,18 +10,18 @@ from collections.abc import Collection, Mapping
 from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING
 
-from ...errors import AccessDeniedError, CorruptError, NotFoundError, UnavailableError
-from ...flow import Deadline
-from ...model.home import records_directory
-from ...stores.team import storage
-from ...stores.team.file import STORE
+from factorywager.errors import AccessDeniedError, CorruptError, NotFoundError, UnavailableError
+from factorywager.flow import Deadline
+from factorywager.model.home import records_directory
+from factorywager.stores.team import storage
+from factorywager.stores.team.file import STORE
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...operations import Operations
-    from ...stores.team.checkout import Purpose
-    from ..deployment.local_values import LocalValue
-    from ..resolver import Resolver
+    from factorywager.flow import Flow
+    from factorywager.operations import Operations
+    from factorywager.project.deployment.local_values import LocalValue
+    from factorywager.project.resolver import Resolver
+    from factorywager.stores.team.checkout import Purpose
 
 
 def find_older_variables(
@@ -49,7 +49,7 @@ def find_older_variables(
             except (AccessDeniedError, NotFoundError, UnavailableError):
                 found = {}  # a user who is no member deploys values of their own
     if undeclared := [name for name in expected if name not in resolver.manifest.declarations]:
-        from ..newer_declarations import find_newer_declarations, warn_of_unchecked_branches
+        from factorywager.project.newer_declarations import find_newer_declarations, warn_of_unchecked_branches
 
         if purpose == "push":
             yield from warn_of_unchecked_branches(resolver.project, undeclared)
@@ -97,14 +97,14 @@ def is_profile_closed(resolver: Resolver) -> Flow[bool]:
 
 def _warn_if_git_fails(resolver: Resolver) -> Flow[None]:
     """Without git, a value that a fetched branch has replaced seems to be the newest."""
-    from ...system.git import UNCHECKED_BRANCHES, warn_if_git_fails
+    from factorywager.system.git import UNCHECKED_BRANCHES, warn_if_git_fails
 
     yield from warn_if_git_fails(resolver.project.root, UNCHECKED_BRANCHES, Deadline(resolver.operations.timeout))
 
 
 def _open_team(resolver: Resolver, resources: ExitStack) -> Operations | None:
     """Return the project's team store. A branch from before the team reads it from a branch that has the file."""
-    from ...stores.registry import open_store_by_name
+    from factorywager.stores.registry import open_store_by_name
 
     if resolver.operations.name == STORE:
         return resolver.operations

@@ -15,9 +15,10 @@ from contextlib import suppress
 from datetime import datetime
 from typing import Literal, TypeAlias
 
-from ...errors import StoreError
-from ...model import Ref
-from ...system.files.private import create_private, make_private_directory, try_remove
+from factorywager.errors import StoreError
+from factorywager.model import Ref
+from factorywager.system.files.private import create_private, make_private_directory, try_remove
+
 from .known_copies import locate_records
 
 RecordKind: TypeAlias = Literal["override", "choice"]

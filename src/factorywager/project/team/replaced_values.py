@@ -7,22 +7,23 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ...stores.team.advice import REPLACED_VALUE, advise_merge
-from ...stores.team.file import STORE, TEAM_FILE_NAME
-from ...system.branches import Branch, find_unmerged_branch
-from ...system.repositories import find_worktree_root
+from factorywager.stores.team.advice import REPLACED_VALUE, advise_merge
+from factorywager.stores.team.file import STORE, TEAM_FILE_NAME
+from factorywager.system.branches import Branch, find_unmerged_branch
+from factorywager.system.repositories import find_worktree_root
+
 from .checkout import find_exposed_values, find_replaced_values
 from .copies import TeamCopies, read_entries, wipe_entries
 from .entries import list_team_refs
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ...model import Ref, Secret
-    from ...operations import Operations
-    from ...stores.team.checkout import Purpose
-    from ..deployment.local_values import LocalValue
-    from ..inventory import ValueLocation
-    from ..resolver import Resolver
+    from factorywager.flow import Flow
+    from factorywager.model import Ref, Secret
+    from factorywager.operations import Operations
+    from factorywager.project.deployment.local_values import LocalValue
+    from factorywager.project.inventory import ValueLocation
+    from factorywager.project.resolver import Resolver
+    from factorywager.stores.team.checkout import Purpose
 
 
 class ReplacedValues:

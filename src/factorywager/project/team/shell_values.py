@@ -6,15 +6,16 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import BestPracticeWarning, FactoryWagerError, warn_and_continue
-from ..hints import format_project_command
+from factorywager.errors import BestPracticeWarning, FactoryWagerError, warn_and_continue
+from factorywager.project.hints import format_project_command
+
 from .copies import open_team_source, read_entries, wipe_entries
 from .entries import find_source, list_team_refs
 
 if TYPE_CHECKING:
-    from ...flow import Flow
-    from ..resolver import Resolver
-    from ..sources.search import ChainLookup
+    from factorywager.flow import Flow
+    from factorywager.project.resolver import Resolver
+    from factorywager.project.sources.search import ChainLookup
 
 
 def warn_of_shell_values(resolver: Resolver, lookups: Iterable[ChainLookup], *, is_start: bool) -> Flow[None]:

@@ -1,5 +1,5 @@
 """The driver for values that are generated locally."""
 
-from ...addons.rotation.drivers.generated import Generated
+from factorywager.addons.rotation.drivers.generated import Generated
 
 __all__ = ["Generated"]

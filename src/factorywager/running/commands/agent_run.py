@@ -8,10 +8,11 @@ Put options before COMMAND; everything after it is passed to the agent. The exit
 
 from __future__ import annotations
 
-from ...cli.options import flag, repeated
-from ...cli.results import Result
-from ...cli.session import Session
-from ..options import Options as RunOptions
+from factorywager.cli.options import flag, repeated
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.running.options import Options as RunOptions
+
 from . import run as run_command
 
 

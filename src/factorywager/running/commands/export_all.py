@@ -6,11 +6,11 @@ import sys
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ...cli.project import current
-from ...cli.results import Result
-from ...cli.statuses import EXIT_NEEDS_ATTENTION
-from ...cli.times import format_iso
-from ...errors import (
+from factorywager.cli.project import current
+from factorywager.cli.results import Result
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
+from factorywager.cli.times import format_iso
+from factorywager.errors import (
     AccessDeniedError,
     ArgumentValueError,
     CanceledError,
@@ -18,15 +18,23 @@ from ...errors import (
     FactoryWagerError,
     NotFoundError,
 )
-from ...model import Ref, Secret
-from ...model.plurals import format_count
-from ..exports.managers import MANAGER_FORMATS, MANAGERS, ExportedEntry, PasswordManager, describe_steam_seed
-from ..exports.seeds import find_seed
+from factorywager.model import Ref, Secret
+from factorywager.model.plurals import format_count
+from factorywager.running.exports.managers import (
+    MANAGER_FORMATS,
+    MANAGERS,
+    ExportedEntry,
+    PasswordManager,
+    describe_steam_seed,
+)
+from factorywager.running.exports.seeds import find_seed
+
 from .export_file import write_output
 
 if TYPE_CHECKING:
-    from ...cli.session import Session
-    from ...project.inventory import Inventory, ValueLocation
+    from factorywager.cli.session import Session
+    from factorywager.project.inventory import Inventory, ValueLocation
+
     from .documents import ExportedAll
     from .export import Options
 
@@ -96,7 +104,7 @@ def _split_exportable(session: Session, manager: PasswordManager) -> tuple[list[
 
 
 def _export_to_pass(session: Session) -> Result[Any]:
-    from ..pass_export import PassExporter
+    from factorywager.running.pass_export import PassExporter
 
     exporter = PassExporter()
     count, skipped, altered = 0, [], []

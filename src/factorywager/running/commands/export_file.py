@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...errors import ConflictError
-from ...flow import Deadline
+from factorywager.errors import ConflictError
+from factorywager.flow import Deadline
 
 if TYPE_CHECKING:
-    from ...cli.session import Session
+    from factorywager.cli.session import Session
+
     from .export import Options
 
 
@@ -18,9 +19,9 @@ def write_output(session: Session, options: Options, text: str) -> None:
     Raises:
         ConflictError: it exists, and ``--force`` was not given.
     """
-    from ...system.files.leftovers import remove_leftovers
-    from ...system.files.modes import warn_unless_private
-    from ...system.files.writing import create_atomically, write_atomically
+    from factorywager.system.files.leftovers import remove_leftovers
+    from factorywager.system.files.modes import warn_unless_private
+    from factorywager.system.files.writing import create_atomically, write_atomically
 
     assert options.output is not None
     raw = text.encode("utf-8", "backslashreplace")
@@ -38,7 +39,7 @@ def write_output(session: Session, options: Options, text: str) -> None:
 
 
 def _warn_if_committable(session: Session, path: str) -> None:
-    from ...system.git import is_committable
+    from factorywager.system.git import is_committable
 
     if session.run(is_committable(path, Deadline(session.operations.timeout))):
         session.output.warning(f"git does not ignore {path}, which has plaintext secrets; do not commit it")

@@ -5,14 +5,14 @@ from __future__ import annotations
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from ...cli.project.origin_warnings import is_default_profile, report_origins
+from factorywager.cli.project.origin_warnings import is_default_profile, report_origins
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
-    from ...cli.session import Session
-    from ...project.outcome import ValueOutcome
-    from ...project.resolver import Resolver
+    from factorywager.cli.session import Session
+    from factorywager.project.outcome import ValueOutcome
+    from factorywager.project.resolver import Resolver
 
 
 def report_export_origins(
@@ -45,8 +45,8 @@ def warn_of_older_values(session: Session, resolver: Resolver, chosen: Mapping[s
     secrets = {name: outcome for name, outcome in chosen.items() if outcome.declaration.secret and name in declared}
     if not secrets:
         return
-    from ...project.deployment.local_values import locate_values
-    from ...project.team.older_checkout import describe_older_values
+    from factorywager.project.deployment.local_values import locate_values
+    from factorywager.project.team.older_checkout import describe_older_values
 
     values = session.run(locate_values(resolver, secrets))
     for warning in session.run(describe_older_values(resolver, values)):
@@ -59,7 +59,7 @@ def warn_of_deployed_lines(
     """Name the committed dotenv lines that would spoil an exported secret on a server."""
     if is_default_profile(resolver) or not resolver.manifest.dotenvs:
         return
-    from ...project.dotenv.checks.deployed_files import describe_expanding_lines, describe_overriding_lines
+    from factorywager.project.dotenv.checks.deployed_files import describe_expanding_lines, describe_overriding_lines
 
     with_dollar = [name for name in secret if "$" in values.get(name, "")]
     for layout in resolver.dotenv.layouts:
@@ -76,7 +76,7 @@ def describe_kept_escapes(resolver: Resolver, values: Mapping[str, str]) -> list
     with_dollar = [name for name, value in values.items() if "$" in value]
     if not with_dollar or not resolver.manifest.dotenvs:
         return []
-    from ...project.dotenv.syntax.loaders import keeps_escaped_dollar
+    from factorywager.project.dotenv.syntax.loaders import keeps_escaped_dollar
 
     titles: set[str] = set()
     for layout in resolver.dotenv.layouts:

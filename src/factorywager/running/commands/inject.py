@@ -16,16 +16,16 @@ import sys
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...cli.options import DryRunOptions, ScopedOptions, argument, flag, option, parse_output_path
-from ...cli.output import write
-from ...cli.project import current
-from ...cli.project.origin_warnings import report_origins
-from ...cli.results import Result
-from ...cli.session import Session
-from ...errors import ArgumentValueError, CorruptError, NotFoundError
-from ...flow import Deadline
-from ...model.plurals import format_count
-from ..template import TemplateError, TemplateSlot, parse_template, render_template
+from factorywager.cli.options import DryRunOptions, ScopedOptions, argument, flag, option, parse_output_path
+from factorywager.cli.output import write
+from factorywager.cli.project import current
+from factorywager.cli.project.origin_warnings import report_origins
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError, CorruptError, NotFoundError
+from factorywager.flow import Deadline
+from factorywager.model.plurals import format_count
+from factorywager.running.template import TemplateError, TemplateSlot, parse_template, render_template
 
 if TYPE_CHECKING:
     from .documents import Injected
@@ -50,7 +50,7 @@ def run(session: Session, options: Options) -> Result[Injected]:
     if options.output is not None:
         _reject_overwriting_template(options.template, options.output)
     if options.output is not None and not options.force:
-        from ...system.git import reject_tracked
+        from factorywager.system.git import reject_tracked
 
         reject_tracked(options.output)
     parts = _read_template(options)
@@ -58,9 +58,9 @@ def run(session: Session, options: Options) -> Result[Injected]:
     values = _resolve_values(session, options, slots)
     text = render_template(parts, values)
     if options.output is not None:
-        from ...system.files.leftovers import remove_leftovers
-        from ...system.files.modes import warn_unless_private
-        from ...system.files.writing import check_can_write, write_atomically
+        from factorywager.system.files.leftovers import remove_leftovers
+        from factorywager.system.files.modes import warn_unless_private
+        from factorywager.system.files.writing import check_can_write, write_atomically
 
         if options.dry_run:
             check_can_write(options.output)
@@ -107,14 +107,14 @@ def _reject_overwriting_template(template: str, output: str) -> None:
 
 
 def _read_template(options: Options) -> list[str | TemplateSlot]:
-    from ...system.files.reading import FileKind, read_user_file
+    from factorywager.system.files.reading import FileKind, read_user_file
 
     name = options.template if options.template != "-" else "standard input"
     raw = read_user_file(options.template, FileKind("a template", _MAX_TEMPLATE_BYTES), Deadline(options.timeout)).raw
     try:
         return parse_template(raw.decode())
     except UnicodeDecodeError:
-        from ...formats.document import describe_encoding_error
+        from factorywager.formats.document import describe_encoding_error
 
         what, hint = describe_encoding_error(raw)
         raise CorruptError(f"{name}: {what}", hint=hint) from None
@@ -123,8 +123,8 @@ def _read_template(options: Options) -> list[str | TemplateSlot]:
 
 
 def _resolve_values(session: Session, options: Options, slots: list[TemplateSlot]) -> dict[str, str]:
-    from ...model.reference import is_reference
-    from ...model.reference import parse as parse_reference
+    from factorywager.model.reference import is_reference
+    from factorywager.model.reference import parse as parse_reference
 
     variables = list(dict.fromkeys(slot.target for slot in slots if not is_reference(slot.target)))
     session.allow_protected()
@@ -138,11 +138,11 @@ def _resolve_values(session: Session, options: Options, slots: list[TemplateSlot
 def _resolve_variables(
     session: Session, options: Options, slots: list[TemplateSlot], variables: list[str]
 ) -> dict[str, str]:
-    from ...project.delivery import list_deliverable
-    from ...project.manifest.problem import suggest_similar
-    from ...project.outcome import reveal_and_wipe
-    from ..redirection import warn_of_emptied_input
-    from ..selection import collect_blanks
+    from factorywager.project.delivery import list_deliverable
+    from factorywager.project.manifest.problem import suggest_similar
+    from factorywager.project.outcome import reveal_and_wipe
+    from factorywager.running.redirection import warn_of_emptied_input
+    from factorywager.running.selection import collect_blanks
 
     manifest = current.project(session).manifest
     if not manifest.declarations.keys() >= {*variables}:  # the others are settings
@@ -180,8 +180,8 @@ def _resolve_variables(
 
 
 def _resolve_references(session: Session, options: Options, slots: list[TemplateSlot]) -> dict[str, str]:
-    from ...model.reference import parse as parse_reference
-    from ...project.sources.bulk import read_references
+    from factorywager.model.reference import parse as parse_reference
+    from factorywager.project.sources.bulk import read_references
 
     wanted = {slot.target: parse_reference(slot.target) for slot in slots}
     answer = session.run(read_references(session.operations, wanted.values()))

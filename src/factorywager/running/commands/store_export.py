@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...cli.options import option
-from ...cli.results import Result
-from ...cli.session import Session
-from ..exports.managers import MANAGER_FORMATS
+from factorywager.cli.options import option
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.running.exports.managers import MANAGER_FORMATS
+
 from . import export
 from .export_all import export_all
 

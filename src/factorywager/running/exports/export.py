@@ -9,8 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 
-from ...errors import ArgumentValueError
-from ...model.named_tuple import NamedTuple
+from factorywager.errors import ArgumentValueError
+from factorywager.model.named_tuple import NamedTuple
+
 from .reserved_names import ZSH_RESERVED, describe_reserved, select_reserved
 
 

@@ -13,9 +13,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 
-from ...model.named_tuple import NamedTuple
-from ...model.powershell import quote_powershell
-from ...model.settings import HOOK_STATE
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.powershell import quote_powershell
+from factorywager.model.settings import HOOK_STATE
+
 from .powershell_hook import POWERSHELL_SCRIPT
 from .quoting import join_lines, quote_fish, quote_nushell, quote_sh
 

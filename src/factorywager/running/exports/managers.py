@@ -11,8 +11,9 @@ from collections.abc import Callable, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, Final
 
-from ...formats.password_managers.keepass_placeholders import has_placeholder
-from ...model.named_tuple import NamedTuple
+from factorywager.formats.password_managers.keepass_placeholders import has_placeholder
+from factorywager.model.named_tuple import NamedTuple
+
 from .seeds import ExportedSeed, find_seed
 
 # Bitwarden's server counts the characters of encrypted texts: 5,000 for a password and 10,000 for a note

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from ...model.powershell import REMOVE_ALIAS
-from ...model.settings import HOOK_STATE
+from factorywager.model.powershell import REMOVE_ALIAS
+from factorywager.model.settings import HOOK_STATE
 
 # - In a location such as Env: or HKCU:, programs start in the last file system location, so that one counts.
 # - The program is started through .NET, which leaves $LASTEXITCODE alone. With `&`, PowerShell would discard its

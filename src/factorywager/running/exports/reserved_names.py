@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import Final
 
-from ...model.ref import looks_like_variable
+from factorywager.model.ref import looks_like_variable
 
 
 def _words(text: str) -> frozenset[str]:

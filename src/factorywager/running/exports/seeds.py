@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from ...errors import CorruptError
-from ...formats.password_managers.totp import MIN_SEED_LENGTH, Totp, find_seed_line, split_url
-from ...model.named_tuple import NamedTuple
+from factorywager.errors import CorruptError
+from factorywager.formats.password_managers.totp import MIN_SEED_LENGTH, Totp, find_seed_line, split_url
+from factorywager.model.named_tuple import NamedTuple
 
 # A setup key alone looks like a password, so the secret's name must say what it is.
 _SEED_NAME: Final = re.compile(r"(?i)(?:^|[^a-z])(?:t?otp|2fa|mfa|one-time password)(?:[^a-z](?:seed|secret|key))?\Z")

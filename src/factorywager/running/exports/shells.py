@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from ...model.powershell import quote_powershell
+from factorywager.model.powershell import quote_powershell
+
 from .export import ExportFormat
 from .quoting import join_lines, quote_fish, quote_nushell, quote_sh
 from .reserved_names import ZSH_RESERVED

@@ -1,5 +1,5 @@
 """`factorywager.scan.scan`, by its former name."""
 
-from ...addons.scan.scan import Scope, scan
+from factorywager.addons.scan.scan import Scope, scan
 
 __all__ = ["Scope", "scan"]

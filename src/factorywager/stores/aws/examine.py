@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import os
 
-from ...errors import FactoryWagerError
-from ...flow import Flow
-from ..abilities import Diagnosis
-from ..store import Terms
+from factorywager.errors import FactoryWagerError
+from factorywager.flow import Flow
+from factorywager.stores.abilities import Diagnosis
+from factorywager.stores.store import Terms
+
 from .identity import AwsAccess
 from .session import AwsSession
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 import json
 from itertools import count
 
-from ...errors import ConflictError, CorruptError
-from ...flow import Flow
-from ...model import Ref, Secret
-from ..abilities import revised
-from ..fields import Fields, FieldsChange
-from ..remote import back_off
-from ..store import Terms
+from factorywager.errors import ConflictError, CorruptError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.stores.abilities import revised
+from factorywager.stores.fields import Fields, FieldsChange
+from factorywager.stores.remote import back_off
+from factorywager.stores.store import Terms
+
 from .store import AwsStore
 
 

@@ -7,11 +7,12 @@ from collections.abc import Mapping
 from typing import Final
 from urllib.parse import urlencode
 
-from ...errors import DeadlineError, PlatformError, StoreError, UnavailableError
-from ...flow import Deadline, Flow
-from ...system.http import HttpClient, HttpRequest, HttpResponse
-from ..remote import Throttle, send_with_retries
-from ..rest import RestResponse
+from factorywager.errors import DeadlineError, PlatformError, StoreError, UnavailableError
+from factorywager.flow import Deadline, Flow
+from factorywager.stores.remote import Throttle, send_with_retries
+from factorywager.stores.rest import RestResponse
+from factorywager.system.http import HttpClient, HttpRequest, HttpResponse
+
 from .identity import AwsAccess
 
 _VERSIONS: Final = {"iam": "2010-05-08", "sts": "2011-06-15"}

@@ -15,21 +15,22 @@ from contextlib import closing, contextmanager, nullcontext, suppress
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final, TypeAlias, TypeVar
 
-from ...errors import (
+from factorywager.errors import (
     AuthenticationError,
     FactoryWagerError,
     FallbackWarning,
     InteractionNotAllowedError,
     warn,
 )
-from ...flow import Deadline, Flow, Lock, blocking
-from ...flow.request import pause_deadlines
-from ...model import Ref, Secret
-from ...model.home import user_home
-from ...model.ref import AWS_SESSIONS_SERVICE
-from ..provider import KeyPrompt
-from ..registry import open_user_store
-from ..store import PLAIN, Store, Terms
+from factorywager.flow import Deadline, Flow, Lock, blocking
+from factorywager.flow.request import pause_deadlines
+from factorywager.model import Ref, Secret
+from factorywager.model.home import user_home
+from factorywager.model.ref import AWS_SESSIONS_SERVICE
+from factorywager.stores.provider import KeyPrompt
+from factorywager.stores.registry import open_user_store
+from factorywager.stores.store import PLAIN, Store, Terms
+
 from .endpoints import AwsConfig
 
 T = TypeVar("T")

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from ...model import Ref
+from factorywager.model import Ref
 
 ROOT_SERVICE: Final = "/"
 """The service of parameters whose name has no slash."""

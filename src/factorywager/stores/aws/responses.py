@@ -7,8 +7,8 @@ import json
 import re
 from typing import Any, Final
 
-from ...errors import CorruptError
-from ..rest import RestResponse
+from factorywager.errors import CorruptError
+from factorywager.stores.rest import RestResponse
 
 INVALID_CREDENTIAL_ERRORS: Final = frozenset(
     {

@@ -8,10 +8,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ...errors import StoreError
-from ...flow import Flow
-from ..rest import RestClient, RestResponse
-from ..store import Terms
+from factorywager.errors import StoreError
+from factorywager.flow import Flow
+from factorywager.stores.rest import RestClient, RestResponse
+from factorywager.stores.store import Terms
+
 from .identity import SECRETS_MANAGER, AwsIdentity, AwsService
 from .responses import EXPIRED_SESSION_ERRORS, parse_response
 from .translate import STORE, translate

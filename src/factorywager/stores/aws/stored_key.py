@@ -10,9 +10,9 @@ import json
 import re
 from typing import Any, Final
 
-from ...errors import CorruptError
-from ...model import Secret
-from ...model.named_tuple import NamedTuple
+from factorywager.errors import CorruptError
+from factorywager.model import Secret
+from factorywager.model.named_tuple import NamedTuple
 
 KEY_FORMAT_HINT: Final = (
     "store the output of `aws configure export-credentials`, or the two lines aws_access_key_id=… and "

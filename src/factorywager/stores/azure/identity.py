@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import os
 
-from ...errors import UnavailableError
-from ...flow import Flow
-from ...system.http import HttpClient, HttpRequest
-from ..origin import parse_base_url
-from ..remote import CachedLogin, Throttle
-from ..rest import BearerAccess, RestAccess, send_unauthenticated
-from ..store import Terms
+from factorywager.errors import UnavailableError
+from factorywager.flow import Flow
+from factorywager.stores.origin import parse_base_url
+from factorywager.stores.remote import CachedLogin, Throttle
+from factorywager.stores.rest import BearerAccess, RestAccess, send_unauthenticated
+from factorywager.stores.store import Terms
+from factorywager.system.http import HttpClient, HttpRequest
+
 from .login import MIN_TOKEN_LIFETIME, AzureLogin
 from .translate import PUBLIC_CLOUD_RESOURCE, STORE, parse_resource, parse_response, translate
 

@@ -10,14 +10,15 @@ from datetime import datetime
 from typing import Any, Final, NamedTuple
 from urllib.parse import quote, urlencode
 
-from ...errors import AuthenticationError, FactoryWagerError, PlatformError
-from ...flow import Flow
-from ...system.http import HttpClient, HttpRequest
-from ..origin import parse_origin
-from ..programs import run_store_command
-from ..remote import Throttle
-from ..rest import RestResponse, send_unauthenticated
-from ..store import Terms
+from factorywager.errors import AuthenticationError, FactoryWagerError, PlatformError
+from factorywager.flow import Flow
+from factorywager.stores.origin import parse_origin
+from factorywager.stores.programs import run_store_command
+from factorywager.stores.remote import Throttle
+from factorywager.stores.rest import RestResponse, send_unauthenticated
+from factorywager.stores.store import Terms
+from factorywager.system.http import HttpClient, HttpRequest
+
 from .translate import STORE, translate
 
 MIN_TOKEN_LIFETIME: Final = 300.0

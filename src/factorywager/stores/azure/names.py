@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from hashlib import sha256
 from typing import Any, Final
 
-from ...model import Ref
+from factorywager.model import Ref
 
 ROOT_SERVICE: Final = "/"
 """The service of secrets that others have named."""

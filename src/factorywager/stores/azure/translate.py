@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from ...errors import AccessDeniedError, AuthenticationError, ConflictError
-from ..rest import RestResponse, ServiceErrors
+from factorywager.errors import AccessDeniedError, AuthenticationError, ConflictError
+from factorywager.stores.rest import RestResponse, ServiceErrors
 
 STORE: Final = "azure"
 PUBLIC_CLOUD_RESOURCE: Final = "https://vault.azure.net"

@@ -19,9 +19,9 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from ...errors import ArgumentValueError
-from ...model import Ref
-from ...model.named_tuple import NamedTuple
+from factorywager.errors import ArgumentValueError
+from factorywager.model import Ref
+from factorywager.model.named_tuple import NamedTuple
 
 _KEYS: Final = ("get", "set", "delete", "list", "missing", "entry", "line")
 _TEXTS: Final = ("missing", "entry", "line")

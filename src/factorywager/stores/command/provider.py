@@ -5,15 +5,16 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import ArgumentValueError
-from ...model.home import config_directory, is_in_closed_home
-from ...system.files.reading import FileKind, read_trusted_file
-from ..provider import BUILT_IN_NAMES
+from factorywager.errors import ArgumentValueError
+from factorywager.model.home import config_directory, is_in_closed_home
+from factorywager.stores.provider import BUILT_IN_NAMES
+from factorywager.system.files.reading import FileKind, read_trusted_file
+
 from .config import StoreCommands, parse_store_commands
 
 if TYPE_CHECKING:
-    from ...model.settings import Settings
-    from ..store import Store
+    from factorywager.model.settings import Settings
+    from factorywager.stores.store import Store
 
 FILE: Final = "stores.toml"
 _MAX_FILE_SIZE: Final = 1 << 20  # bytes
@@ -54,8 +55,8 @@ def load_command_providers() -> dict[str, CommandProvider]:
     try:
         tables: dict[str, Any] = tomllib.loads(raw.decode("utf-8-sig"))
     except (ValueError, RecursionError) as error:
-        from ...formats.document import describe_encoding_error
-        from ...formats.structured.toml_text import describe_toml_error
+        from factorywager.formats.document import describe_encoding_error
+        from factorywager.formats.structured.toml_text import describe_toml_error
 
         tables = {}
         what = (

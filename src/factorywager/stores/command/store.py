@@ -7,14 +7,15 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from ...errors import ArgumentValueError, PlatformError
-from ...flow import Flow
-from ...model import Info, Ref, Secret
-from ...model.settings import DEFAULT_SERVICE
-from ...system.files.descriptor import add_line_ending, find_value_span
-from ...system.processes import ProcessResult
-from ..programs import run_store_command
-from ..store import Options, Terms
+from factorywager.errors import ArgumentValueError, PlatformError
+from factorywager.flow import Flow
+from factorywager.model import Info, Ref, Secret
+from factorywager.model.settings import DEFAULT_SERVICE
+from factorywager.stores.programs import run_store_command
+from factorywager.stores.store import Options, Terms
+from factorywager.system.files.descriptor import add_line_ending, find_value_span
+from factorywager.system.processes import ProcessResult
+
 from .config import StoreCommands
 
 

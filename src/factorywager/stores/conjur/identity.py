@@ -8,13 +8,14 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 from urllib.parse import quote
 
-from ...errors import AuthenticationError, UnavailableError
-from ...flow import Flow
-from ...system.http import HttpClient, HttpRequest
-from ..origin import parse_base_url
-from ..remote import CachedLogin, Throttle
-from ..rest import RestAccess, send_unauthenticated
-from ..store import Terms
+from factorywager.errors import AuthenticationError, UnavailableError
+from factorywager.flow import Flow
+from factorywager.stores.origin import parse_base_url
+from factorywager.stores.remote import CachedLogin, Throttle
+from factorywager.stores.rest import RestAccess, send_unauthenticated
+from factorywager.stores.store import Terms
+from factorywager.system.http import HttpClient, HttpRequest
+
 from .translate import RAW_BODY_KEY, STORE, parse_response, translate
 
 _LOGIN_TTL: Final = 300.0  # seconds; a token lasts eight minutes

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from ...model import Ref
+from factorywager.model import Ref
 
 ROOT_SERVICE: Final = "/"
 """The service of variables outside of any branch."""

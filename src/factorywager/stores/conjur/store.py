@@ -7,13 +7,14 @@ import json
 from typing import Any, Final
 from urllib.parse import quote
 
-from ...errors import ArgumentValueError, CorruptError
-from ...flow import Flow
-from ...model import Info, Ref, Secret
-from ...model.info import Version
-from ..remote import ConcurrentBulkMixin, RestoreByRewriteMixin
-from ..rest import RestClient, RestResponse, RestStore
-from ..store import Options, Terms
+from factorywager.errors import ArgumentValueError, CorruptError
+from factorywager.flow import Flow
+from factorywager.model import Info, Ref, Secret
+from factorywager.model.info import Version
+from factorywager.stores.remote import ConcurrentBulkMixin, RestoreByRewriteMixin
+from factorywager.stores.rest import RestClient, RestResponse, RestStore
+from factorywager.stores.store import Options, Terms
+
 from .identity import ConjurIdentity
 from .names import decode_ref, encode_variable_id
 from .translate import RAW_BODY_KEY, STORE, is_absent_or_hidden, parse_response, translate

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from ...errors import AccessDeniedError, AuthenticationError, TooLongError
-from ..rest import RestResponse, ServiceErrors
+from factorywager.errors import AccessDeniedError, AuthenticationError, TooLongError
+from factorywager.stores.rest import RestResponse, ServiceErrors
 
 STORE: Final = "conjur"
 RAW_BODY_KEY: Final = "raw"

@@ -13,8 +13,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-from ...errors import UnavailableError
-from ...model.locked import LockedBuffer
+from factorywager.errors import UnavailableError
+from factorywager.model.locked import LockedBuffer
+
 from .translate import NOT_FOUND, STORE, translate
 
 GENERIC: Final = 1  # CRED_TYPE_GENERIC

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ConflictError, CorruptError, TooLongError
-from ...model import Ref, Secret
-from ...model.locked import LockedBuffer
+from factorywager.errors import ConflictError, CorruptError, TooLongError
+from factorywager.model import Ref, Secret
+from factorywager.model.locked import LockedBuffer
+
 from .advapi import GENERIC, MAX_BLOB_SIZE, MAX_TARGET_LENGTH, MAX_USER_LENGTH, Credential
 from .translate import STORE, USE_VAULT_HINT
 

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import ctypes
 
-from ...errors import FactoryWagerError
-from ...flow import Flow
-from ...model import Info
-from ...model.plurals import format_count
-from ..abilities import Diagnosis
+from factorywager.errors import FactoryWagerError
+from factorywager.flow import Flow
+from factorywager.model import Info
+from factorywager.model.plurals import format_count
+from factorywager.stores.abilities import Diagnosis
+
 from . import advapi
 
 

@@ -17,9 +17,10 @@ go-keyring's ``keyring_windows.go``.
 
 from __future__ import annotations
 
-from ...errors import CorruptError
-from ...model import Foreign, Ref, Secret
-from ...model.ref import is_encodable
+from factorywager.errors import CorruptError
+from factorywager.model import Foreign, Ref, Secret
+from factorywager.model.ref import is_encodable
+
 from . import advapi, entry
 from .translate import STORE
 

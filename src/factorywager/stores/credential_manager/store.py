@@ -9,17 +9,18 @@ from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
 
-from ...errors import ArgumentValueError, ConflictError, CorruptError, TooLongError
-from ...flow import Deadline, Flow, Work
-from ...model import Foreign, Info, Ref, Secret
-from ..store import Option, Options, Terms
+from factorywager.errors import ArgumentValueError, ConflictError, CorruptError, TooLongError
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.model import Foreign, Info, Ref, Secret
+from factorywager.stores.store import Option, Options, Terms
+
 from . import advapi, entry
 from .translate import STORE, translate
 
 if TYPE_CHECKING:
-    from ...model.partial_values import PartialValues
-    from ..abilities import Diagnosis, Watch
-    from ..snapshots import Snapshot
+    from factorywager.model.partial_values import PartialValues
+    from factorywager.stores.abilities import Diagnosis, Watch
+    from factorywager.stores.snapshots import Snapshot
 
 T = TypeVar("T")
 
@@ -108,7 +109,7 @@ class CredentialManagerStore:
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[PartialValues[Secret]]:
         """One call for a whole service; for some names, one call each, all on one worker thread."""
-        from ...model.partial_values import PartialValues
+        from factorywager.model.partial_values import PartialValues
 
         def act() -> PartialValues[Secret]:
             values: PartialValues[Secret] = PartialValues()
@@ -144,7 +145,7 @@ class CredentialManagerStore:
 
     def watch(self, service: str | None, terms: Terms) -> Flow[Watch]:
         """Poll, because Windows does not report changes. Each poll reads all credentials, then wipes their values."""
-        from ..snapshots import SnapshotWatch
+        from factorywager.stores.snapshots import SnapshotWatch
 
         key = os.urandom(16)  # so that a fingerprint reveals nothing about the value
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from ...errors import (
+from factorywager.errors import (
     AccessDeniedError,
     CanceledError,
     CorruptError,
@@ -19,7 +19,7 @@ from ...errors import (
     TooLongError,
     UnavailableError,
 )
-from ...model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
 
 STORE: Final = "credential-manager"
 

@@ -5,12 +5,13 @@ from __future__ import annotations
 import os
 from typing import Final
 
-from ...errors import AuthenticationError, UnavailableError
-from ...flow import Flow
-from ...system.http import HttpClient
-from ..origin import parse_base_url
-from ..rest import BearerAccess
-from ..store import Terms
+from factorywager.errors import AuthenticationError, UnavailableError
+from factorywager.flow import Flow
+from factorywager.stores.origin import parse_base_url
+from factorywager.stores.rest import BearerAccess
+from factorywager.stores.store import Terms
+from factorywager.system.http import HttpClient
+
 from .translate import STORE
 
 _DEFAULT_URL: Final = "https://api.doppler.com"

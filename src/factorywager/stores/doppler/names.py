@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from ...model import Ref
+from factorywager.model import Ref
 
 ROOT_SERVICE: Final = "/"
 """The service of secrets that have no other one."""

@@ -8,15 +8,16 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final, Literal
 from urllib.parse import urlencode
 
-from ...errors import AccessDeniedError, ArgumentValueError, StoreError
-from ...flow import Flow
-from ...model import Info, Ref, Secret
-from ...model.partial_values import PartialValues
-from ..abilities import revised
-from ..interpolation import has_doppler_reference as refers
-from ..remote import BatchWriteMixin, find_ignored_writes
-from ..rest import RestClient, RestResponse, RestStore
-from ..store import Terms
+from factorywager.errors import AccessDeniedError, ArgumentValueError, StoreError
+from factorywager.flow import Flow
+from factorywager.model import Info, Ref, Secret
+from factorywager.model.partial_values import PartialValues
+from factorywager.stores.abilities import revised
+from factorywager.stores.interpolation import has_doppler_reference as refers
+from factorywager.stores.remote import BatchWriteMixin, find_ignored_writes
+from factorywager.stores.rest import RestClient, RestResponse, RestStore
+from factorywager.stores.store import Terms
+
 from .identity import DopplerIdentity
 from .names import decode_ref, encode_secret_name
 from .translate import STORE, parse_response, translate

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import os
 
-from ...model.settings import FORWARDED_STORE, STORE, Settings
-from ..default_store import list_used_stores
-from ..provider import AUTO
+from factorywager.model.settings import FORWARDED_STORE, STORE, Settings
+from factorywager.stores.default_store import list_used_stores
+from factorywager.stores.provider import AUTO
 
 
 def find_local_store(settings: Settings, *, create: bool = False) -> str | None:

@@ -10,14 +10,15 @@ from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Final, NoReturn, TypeVar
 
-from ...errors import AccessDeniedError, CorruptError, TooLongError, UnavailableError
-from ...flow import Deadline, Flow, Work
-from ...model import Info, Ref, Secret
-from ...model.partial_values import PartialValues
-from ...model.ref import is_reserved
-from ...model.settings import FORWARDED_STORE, SOCKET
-from ...system.sockets import dial_unix
-from ..store import Options, Terms
+from factorywager.errors import AccessDeniedError, CorruptError, TooLongError, UnavailableError
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.model import Info, Ref, Secret
+from factorywager.model.partial_values import PartialValues
+from factorywager.model.ref import is_reserved
+from factorywager.model.settings import FORWARDED_STORE, SOCKET
+from factorywager.stores.store import Options, Terms
+from factorywager.system.sockets import dial_unix
+
 from .protocol import MAX_REQUEST, MAX_RESPONSE, VersionError, decode_message, encode_message
 
 T = TypeVar("T")

@@ -5,12 +5,13 @@ from __future__ import annotations
 import os
 from typing import Final
 
-from ...errors import UnavailableError
-from ...flow import Flow
-from ..origin import parse_base_url
-from ..remote import CachedLogin
-from ..rest import RestAccess
-from ..store import Terms
+from factorywager.errors import UnavailableError
+from factorywager.flow import Flow
+from factorywager.stores.origin import parse_base_url
+from factorywager.stores.remote import CachedLogin
+from factorywager.stores.rest import RestAccess
+from factorywager.stores.store import Terms
+
 from .login import GoogleLogin
 from .translate import STORE
 

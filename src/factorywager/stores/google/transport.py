@@ -11,9 +11,9 @@ from typing import Any, Final
 from google.auth.exceptions import TransportError
 from google.auth.transport import Request, Response
 
-from ...errors import FactoryWagerError
-from ...flow import Deadline
-from ...system.http import HttpClient, HttpRequest, HttpResponse
+from factorywager.errors import FactoryWagerError
+from factorywager.flow import Deadline
+from factorywager.system.http import HttpClient, HttpRequest, HttpResponse
 
 _TIMEOUT: Final = 120.0  # seconds, as google-auth's transports have it
 

@@ -6,13 +6,14 @@ import json
 import os
 from typing import Final
 
-from ...errors import AuthenticationError, UnavailableError
-from ...flow import Flow
-from ...system.http import HttpClient, HttpRequest
-from ..origin import parse_base_url
-from ..remote import CachedLogin, Throttle
-from ..rest import BearerAccess, RestAccess, send_unauthenticated
-from ..store import Terms
+from factorywager.errors import AuthenticationError, UnavailableError
+from factorywager.flow import Flow
+from factorywager.stores.origin import parse_base_url
+from factorywager.stores.remote import CachedLogin, Throttle
+from factorywager.stores.rest import BearerAccess, RestAccess, send_unauthenticated
+from factorywager.stores.store import Terms
+from factorywager.system.http import HttpClient, HttpRequest
+
 from .translate import STORE, parse_response, translate
 
 _DEFAULT_URL: Final = "https://app.infisical.com"

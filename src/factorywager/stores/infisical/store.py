@@ -10,17 +10,18 @@ from collections.abc import Container, Mapping, Sequence
 from typing import Any, Final, Literal
 from urllib.parse import urlencode
 
-from ...errors import AccessDeniedError, ArgumentValueError, StoreError
-from ...flow import Flow
-from ...model import Info, Ref, Secret
-from ...model.partial_values import PartialValues
-from ..abilities import revised
-from ..google.names import decode_ref, encode_secret_name  # Infisical allows these names, too
-from ..interpolation import find_infisical_references as references
-from ..interpolation import has_doppler_reference
-from ..remote import BatchWriteMixin, find_ignored_writes, request_each
-from ..rest import RestClient, RestResponse, RestStore
-from ..store import PLAIN, Terms
+from factorywager.errors import AccessDeniedError, ArgumentValueError, StoreError
+from factorywager.flow import Flow
+from factorywager.model import Info, Ref, Secret
+from factorywager.model.partial_values import PartialValues
+from factorywager.stores.abilities import revised
+from factorywager.stores.google.names import decode_ref, encode_secret_name  # Infisical allows these names, too
+from factorywager.stores.interpolation import find_infisical_references as references
+from factorywager.stores.interpolation import has_doppler_reference
+from factorywager.stores.remote import BatchWriteMixin, find_ignored_writes, request_each
+from factorywager.stores.rest import RestClient, RestResponse, RestStore
+from factorywager.stores.store import PLAIN, Terms
+
 from .identity import InfisicalIdentity
 from .translate import NO_ROUTE, STORE, make_hidden_value_error, parse_response, translate
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from ...errors import AccessDeniedError, AuthenticationError, UnavailableError
-from ..rest import RestResponse, ServiceErrors
+from factorywager.errors import AccessDeniedError, AuthenticationError, UnavailableError
+from factorywager.stores.rest import RestResponse, ServiceErrors
 
 STORE: Final = "infisical"
 NO_ROUTE: Final = "NoRoute"

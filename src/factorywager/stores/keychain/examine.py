@@ -6,9 +6,10 @@ from collections.abc import Callable
 from ctypes import byref, c_int64, c_void_p
 from typing import Final, NamedTuple
 
-from ...errors import FactoryWagerError
-from ...flow import Flow
-from ..abilities import Diagnosis
+from factorywager.errors import FactoryWagerError
+from factorywager.flow import Flow
+from factorywager.stores.abilities import Diagnosis
+
 from .frameworks import Frameworks
 from .items import find_default_keychain
 from .pool import ReleasePool

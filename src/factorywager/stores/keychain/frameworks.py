@@ -12,7 +12,8 @@ from ctypes import POINTER, c_char_p, c_double, c_int32, c_long, c_ubyte, c_uint
 from functools import cache
 from typing import Any, Final
 
-from ...errors import PlatformError, UnavailableError
+from factorywager.errors import PlatformError, UnavailableError
+
 from .interaction import DialogGate
 from .translate import STORE
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from .translate import check_status
 
 if TYPE_CHECKING:
-    from ..store import Terms
+    from factorywager.stores.store import Terms
 
 
 class DialogGate:

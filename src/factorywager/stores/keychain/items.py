@@ -15,9 +15,10 @@ from collections.abc import Iterator
 from ctypes import byref, c_uint32, c_void_p
 from typing import TYPE_CHECKING, Final
 
-from ...errors import StoreError
-from ...model import Info, Ref, Secret
-from ...model.named_tuple import NamedTuple
+from factorywager.errors import StoreError
+from factorywager.model import Info, Ref, Secret
+from factorywager.model.named_tuple import NamedTuple
+
 from .frameworks import Frameworks
 from .pool import ReleasePool
 from .translate import (

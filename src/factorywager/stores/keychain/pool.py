@@ -9,9 +9,10 @@ from collections.abc import Mapping, Sequence
 from ctypes import c_char, c_long, c_uint32, c_void_p
 from typing import Final
 
-from ...errors import PlatformError
-from ...model import Secret
-from ...model.locked import LockedBuffer
+from factorywager.errors import PlatformError
+from factorywager.model import Secret
+from factorywager.model.locked import LockedBuffer
+
 from .frameworks import UTF8, CFRange, Frameworks
 from .translate import STORE, check_status
 

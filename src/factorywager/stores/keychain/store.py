@@ -5,17 +5,19 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, TypeVar
 
-from ...errors import AccessDeniedError, DeadlineError, HistoryWarning, warn
-from ...flow import Abandonable, Flow
-from ...flow.request import wait_for_dialog
-from ...model import Info, Ref, Secret
-from ..store import Option, Options, Terms
+from factorywager.errors import AccessDeniedError, DeadlineError, HistoryWarning, warn
+from factorywager.flow import Abandonable, Flow
+from factorywager.flow.request import wait_for_dialog
+from factorywager.model import Info, Ref, Secret
+from factorywager.stores.store import Option, Options, Terms
+
 from . import frameworks
 from .items import KeychainItems, find_default_keychain
 from .translate import NOT_THE_OWNER, STORE, format_delete_command
 
 if TYPE_CHECKING:
-    from ..abilities import Diagnosis
+    from factorywager.stores.abilities import Diagnosis
+
     from .frameworks import Frameworks
 
 T = TypeVar("T")

@@ -12,10 +12,11 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
-from ...errors import ArgumentValueError, CorruptError
-from ...flow import Flow
-from ..programs import run_store_command
-from ..store import Terms
+from factorywager.errors import ArgumentValueError, CorruptError
+from factorywager.flow import Flow
+from factorywager.stores.programs import run_store_command
+from factorywager.stores.store import Terms
+
 from .translate import STORE, parse_failure_reason
 
 PAGE_SIZE: Final = 100  # objects in one response

@@ -10,7 +10,7 @@ import base64
 import re
 from typing import Final
 
-from ...errors import ArgumentValueError
+from factorywager.errors import ArgumentValueError
 
 _MAX_NAME_LENGTH: Final = 253  # characters, of both
 _LABEL: Final = "[a-z0-9](?:[-a-z0-9]*[a-z0-9])?"

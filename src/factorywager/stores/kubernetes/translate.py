@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from ...errors import (
+from factorywager.errors import (
     AccessDeniedError,
     AuthenticationError,
     ConflictError,

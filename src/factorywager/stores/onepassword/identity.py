@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import os
 
-from ...errors import UnavailableError
-from ...flow import Flow
-from ...system.http import HttpClient
-from ..origin import parse_base_url
-from ..rest import BearerAccess, RestAccess
-from ..store import Terms
+from factorywager.errors import UnavailableError
+from factorywager.flow import Flow
+from factorywager.stores.origin import parse_base_url
+from factorywager.stores.rest import BearerAccess, RestAccess
+from factorywager.stores.store import Terms
+from factorywager.system.http import HttpClient
+
 from .translate import STORE
 
 

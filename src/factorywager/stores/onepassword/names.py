@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 from urllib.parse import quote, unquote
 
-from ...model import Ref
+from factorywager.model import Ref
 
 ROOT_SERVICE: Final = "/"
 """The service of items that others have named."""

@@ -9,13 +9,14 @@ from datetime import UTC, datetime
 from typing import Any, Final, Literal
 from urllib.parse import quote
 
-from ...errors import ConflictError, UnavailableError
-from ...flow import Flow
-from ...model import Info, Ref, Secret
-from ..abilities import revised
-from ..remote import CachedLogin, ConcurrentBulkMixin
-from ..rest import RestClient, RestResponse, RestStore
-from ..store import Options, Terms
+from factorywager.errors import ConflictError, UnavailableError
+from factorywager.flow import Flow
+from factorywager.model import Info, Ref, Secret
+from factorywager.stores.abilities import revised
+from factorywager.stores.remote import CachedLogin, ConcurrentBulkMixin
+from factorywager.stores.rest import RestClient, RestResponse, RestStore
+from factorywager.stores.store import Options, Terms
+
 from .identity import OnePasswordIdentity
 from .names import ROOT_SERVICE, decode_ref, encode_title
 from .translate import STORE, find_secret_field, is_absent, is_entry, parse_response, translate

@@ -6,8 +6,8 @@ import json
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ...errors import AccessDeniedError, AuthenticationError, TooLongError, UnavailableError
-from ..rest import RestResponse, ServiceErrors
+from factorywager.errors import AccessDeniedError, AuthenticationError, TooLongError, UnavailableError
+from factorywager.stores.rest import RestResponse, ServiceErrors
 
 STORE: Final = "onepassword"
 CATEGORIES: Final = frozenset({"API_CREDENTIAL", "DATABASE", "LOGIN", "PASSWORD", "SERVER"})

@@ -12,9 +12,10 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 from urllib.parse import quote
 
-from ...errors import ArgumentValueError, AuthenticationError
-from ...system.http import HttpClient
-from ...system.http_network import Proxy, is_localhost, parse_proxy_url
+from factorywager.errors import ArgumentValueError, AuthenticationError
+from factorywager.system.http import HttpClient
+from factorywager.system.http_network import Proxy, is_localhost, parse_proxy_url
+
 from .location import UNIX_PREFIX, OpenBaoLocation, parse_location
 from .translate import STORE
 

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import builtins
 
-from ...flow import Flow
-from ...model import Info, Ref, Secret
-from ..fields import Fields
-from ..store import Terms
+from factorywager.flow import Flow
+from factorywager.model import Info, Ref, Secret
+from factorywager.stores.fields import Fields
+from factorywager.stores.store import Terms
+
 from .store import OpenBaoStore
 from .unversioned import UnversionedStore
 

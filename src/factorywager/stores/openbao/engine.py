@@ -10,13 +10,14 @@ from collections.abc import Callable, Mapping
 from datetime import datetime
 from typing import Any, ClassVar, Final, Literal
 
-from ...errors import ConflictError
-from ...flow import Flow
-from ...model import Info, Secret
-from ...model.ref import looks_like_variable
-from ..abilities import Diagnosis
-from ..remote import ConcurrentBulkMixin
-from ..store import Terms
+from factorywager.errors import ConflictError
+from factorywager.flow import Flow
+from factorywager.model import Info, Secret
+from factorywager.model.ref import looks_like_variable
+from factorywager.stores.abilities import Diagnosis
+from factorywager.stores.remote import ConcurrentBulkMixin
+from factorywager.stores.store import Terms
+
 from .paths import decode_ref, encode_folder
 from .responses import VALUE_FIELD, OpenBaoResponse, parse_names
 from .session import OpenBaoSession

@@ -8,9 +8,10 @@ from math import inf
 from time import monotonic
 from typing import Any, Final
 
-from ...errors import ArgumentValueError, AuthenticationError
-from ...flow import Flow, Lock
-from ..store import Terms
+from factorywager.errors import ArgumentValueError, AuthenticationError
+from factorywager.flow import Flow, Lock
+from factorywager.stores.store import Terms
+
 from .access import build_login_request, find_wrapping_token, read_bao_variable
 from .responses import OpenBaoResponse
 from .saved_token import find_saved_token

@@ -6,9 +6,9 @@ import os
 import re
 from typing import Final
 
-from ...errors import ArgumentValueError
-from ...model.named_tuple import NamedTuple
-from ..origin import parse_base_url, parse_origin
+from factorywager.errors import ArgumentValueError
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.stores.origin import parse_base_url, parse_origin
 
 SCHEME: Final = "openbao"
 ADDRESS_SYNTAX: Final = f"{SCHEME}://HOST[:PORT][,HOST[:PORT]…][/MOUNT]"

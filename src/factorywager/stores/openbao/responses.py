@@ -13,9 +13,9 @@ from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, Final, Literal
 
-from ...errors import CorruptError, StoreError
-from ...model.info import Version
-from ...model.named_tuple import NamedTuple
+from factorywager.errors import CorruptError, StoreError
+from factorywager.model.info import Version
+from factorywager.model.named_tuple import NamedTuple
 
 VALUE_FIELD: Final = "value"
 """The field that holds an entry's value: ``bao kv get -field=value``."""

@@ -8,12 +8,13 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
-from ...errors import ArgumentValueError, AuthenticationError, DeadlineError
-from ...flow import Deadline, Flow
-from ...model.home import user_home
-from ...model.paths import identify_path
-from ...model.settings import PREFIX
-from ...system.files.private import read_private
+from factorywager.errors import ArgumentValueError, AuthenticationError, DeadlineError
+from factorywager.flow import Deadline, Flow
+from factorywager.model.home import user_home
+from factorywager.model.paths import identify_path
+from factorywager.model.settings import PREFIX
+from factorywager.system.files.private import read_private
+
 from .access import MAX_TOKEN_SIZE, read_bao_variable
 from .translate import STORE
 
@@ -88,7 +89,7 @@ def _read_helper_setting(path: str, deadline: Deadline) -> str:
 
 
 def _run_helper(helper: str, address: str, deadline: Deadline) -> Flow[str]:
-    from ...system.processes import Command, ProcessResult, RunProcess
+    from factorywager.system.processes import Command, ProcessResult, RunProcess
 
     environment = {name: text for name, text in os.environ.items() if not name.startswith(f"{PREFIX}VAULT_")}
     environment |= {"BAO_ADDR": address, "VAULT_ADDR": address}
@@ -108,7 +109,7 @@ def _read_file(path: str, deadline: Deadline) -> str:
     """A file's text; empty if there is no such file, as for the CLIs."""
     if path == os.devnull or not os.path.exists(path):
         return ""
-    from ...system.files.reading import FileKind, read_user_file
+    from factorywager.system.files.reading import FileKind, read_user_file
 
     kind = FileKind("a token or a CLI configuration", _MAX_FILE_SIZE, hint="specify a file, or set VAULT_TOKEN")
     return read_user_file(os.path.join(os.curdir, path) if path == "-" else path, kind, deadline).raw.decode(

@@ -13,11 +13,12 @@ import os
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from ...errors import AuthenticationError, DeadlineError, StoreError, UnavailableError
-from ...flow import Deadline, Flow
-from ...system.http import HttpRequest, HttpResponse
-from ..remote import Throttle, back_off
-from ..store import Terms
+from factorywager.errors import AuthenticationError, DeadlineError, StoreError, UnavailableError
+from factorywager.flow import Deadline, Flow
+from factorywager.stores.remote import Throttle, back_off
+from factorywager.stores.store import Terms
+from factorywager.system.http import HttpRequest, HttpResponse
+
 from .access import OpenBaoAccess, build_access
 from .identity import OpenBaoIdentity
 from .location import KV_V1_SUFFIX, UNIX_PREFIX, parse_address

@@ -12,14 +12,15 @@ from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Final
 
-from ...errors import NotFoundError, StoreError
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.info import Version
-from ..abilities import revised
-from ..fields import Fields, FieldsChange
-from ..remote import request_each
-from ..store import Options, Terms
+from factorywager.errors import NotFoundError, StoreError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.info import Version
+from factorywager.stores.abilities import revised
+from factorywager.stores.fields import Fields, FieldsChange
+from factorywager.stores.remote import request_each
+from factorywager.stores.store import Options, Terms
+
 from .engine import OpenBaoEngine, encode_body, replace_value
 from .paths import decode_ref, encode_folder, encode_path, quote_path
 from .responses import (

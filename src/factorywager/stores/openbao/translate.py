@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ...errors import (
+from factorywager.errors import (
     AccessDeniedError,
     ConflictError,
     PlatformError,
@@ -10,6 +10,7 @@ from ...errors import (
     TooLongError,
     UnavailableError,
 )
+
 from .responses import OpenBaoResponse
 
 STORE = "openbao"

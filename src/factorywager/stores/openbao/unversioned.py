@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ...flow import Flow
-from ...model import Ref, Secret
-from ..fields import Fields, FieldsChange
-from ..store import Options, Terms
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.stores.fields import Fields, FieldsChange
+from factorywager.stores.store import Options, Terms
+
 from .engine import OpenBaoEngine, encode_body, replace_value
 from .location import KV_V1_SUFFIX
 from .paths import encode_path, quote_path

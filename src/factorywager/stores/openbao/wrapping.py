@@ -9,9 +9,10 @@ import json
 from collections.abc import Callable
 from typing import Final
 
-from ...errors import AuthenticationError
-from ...flow import Flow, Lock
-from ..store import Terms
+from factorywager.errors import AuthenticationError
+from factorywager.flow import Flow, Lock
+from factorywager.stores.store import Terms
+
 from .responses import OpenBaoResponse
 from .translate import STORE, translate
 

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ...errors import AmbiguousError, CorruptError, StoreError
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.partial_values import PartialValues
+from factorywager.errors import AmbiguousError, CorruptError, StoreError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.partial_values import PartialValues
+
 from . import messages as api
 from .conversation import Conversation
 from .items import (

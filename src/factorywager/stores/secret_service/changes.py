@@ -10,13 +10,14 @@ import weakref
 from functools import partial
 from itertools import count
 
-from ...errors import StoreError
-from ...flow import Deadline
-from ...system.bus.blocking import BlockingBus
-from ...system.bus.opening import batch_first_calls
-from ...system.bus.wire import conversation as dbus
-from ...system.bus.wire.conversation import Subscription
-from ..abilities import Stamp
+from factorywager.errors import StoreError
+from factorywager.flow import Deadline
+from factorywager.stores.abilities import Stamp
+from factorywager.system.bus.blocking import BlockingBus
+from factorywager.system.bus.opening import batch_first_calls
+from factorywager.system.bus.wire import conversation as dbus
+from factorywager.system.bus.wire.conversation import Subscription
+
 from . import messages as api
 from .translate import check_reply
 

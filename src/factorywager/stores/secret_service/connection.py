@@ -11,15 +11,16 @@ from _weakrefset import WeakSet  # see `flow.forks`
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from ...errors import PlatformError, TooLongError, UnavailableError
-from ...flow import Deadline, Flow, Lock, ReentryGuard
-from ...model import Ref, Secret
-from ...system.bus.connection import Bus
-from ...system.bus.opening import batch_first_calls
-from ...system.bus.requests import CURRENT_LOOP, BusCall, ConnectBus
-from ...system.bus.wire import conversation as dbus
-from ...system.bus.wire.message import MethodCall
-from ...system.bus.wire.received import IncomingMessage
+from factorywager.errors import PlatformError, TooLongError, UnavailableError
+from factorywager.flow import Deadline, Flow, Lock, ReentryGuard
+from factorywager.model import Ref, Secret
+from factorywager.system.bus.connection import Bus
+from factorywager.system.bus.opening import batch_first_calls
+from factorywager.system.bus.requests import CURRENT_LOOP, BusCall, ConnectBus
+from factorywager.system.bus.wire import conversation as dbus
+from factorywager.system.bus.wire.message import MethodCall
+from factorywager.system.bus.wire.received import IncomingMessage
+
 from . import messages as api
 from .daemon import KeyringDaemon
 from .paths import KnownPaths

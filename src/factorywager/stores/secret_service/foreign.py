@@ -23,9 +23,10 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Final
 
-from ...errors import LockedError
-from ...flow import Flow
-from ...model import Foreign, Ref, Secret
+from factorywager.errors import LockedError
+from factorywager.flow import Flow
+from factorywager.model import Foreign, Ref, Secret
+
 from . import messages as api
 from .conversation import Conversation
 from .items import (

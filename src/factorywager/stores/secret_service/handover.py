@@ -20,14 +20,15 @@ import sys
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import StoreError
-from ...flow import Deadline, Flow
-from ...model.home import data_home
-from ...model.named_tuple import NamedTuple
-from ...system.bus.blocking import BlockingBus
-from ...system.bus.opening import batch_first_calls
-from ...system.bus.requests import BusCall, ConnectBus
-from ...system.bus.wire import conversation as dbus
+from factorywager.errors import StoreError
+from factorywager.flow import Deadline, Flow
+from factorywager.model.home import data_home
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.system.bus.blocking import BlockingBus
+from factorywager.system.bus.opening import batch_first_calls
+from factorywager.system.bus.requests import BusCall, ConnectBus
+from factorywager.system.bus.wire import conversation as dbus
+
 from . import messages as api
 
 if sys.platform != "linux":

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ...errors import AmbiguousError, CorruptError, LockedError, PlatformError
-from ...flow import Deadline, Flow
-from ...model import Ref, Secret
-from ...model.named_tuple import NamedTuple
-from ...system.bus.wire.received import IncomingMessage
-from ..store import LostValueError
+from factorywager.errors import AmbiguousError, CorruptError, LockedError, PlatformError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.stores.store import LostValueError
+from factorywager.system.bus.wire.received import IncomingMessage
+
 from . import messages as api
 from .connection import KeyringConnection
 from .conversation import Conversation
@@ -22,7 +23,7 @@ from .translate import STORE, StaleSessionError, VanishedError, check_reply
 if TYPE_CHECKING:
     from datetime import datetime
 
-    from ...errors import StoreError
+    from factorywager.errors import StoreError
 
 
 class SearchResult(NamedTuple):

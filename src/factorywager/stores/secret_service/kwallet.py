@@ -11,12 +11,13 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any, Final
 
-from ...errors import AccessDeniedError, DeadlineError, PlatformError, UnavailableError
-from ...flow import Deadline, Flow, Pause
-from ...flow.progress import OnProgress, Progress
-from ...flow.request import pause_deadlines
-from ...system.bus.wire import conversation as dbus
-from ...system.bus.wire.message import MethodCall
+from factorywager.errors import AccessDeniedError, DeadlineError, PlatformError, UnavailableError
+from factorywager.flow import Deadline, Flow, Pause
+from factorywager.flow.progress import OnProgress, Progress
+from factorywager.flow.request import pause_deadlines
+from factorywager.system.bus.wire import conversation as dbus
+from factorywager.system.bus.wire.message import MethodCall
+
 from . import messages as api
 from .connection import KeyringConnection
 from .translate import STORE, StaleSessionError, VanishedError, check_reply

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
-from ...errors import PlatformError
-from ...flow import Flow
-from ...model import Info, Ref
+from factorywager.errors import PlatformError
+from factorywager.flow import Flow
+from factorywager.model import Info, Ref
+
 from . import messages as api
 from .conversation import Conversation
 from .items import convert_timestamp, describe_items, identify_items, search, search_service

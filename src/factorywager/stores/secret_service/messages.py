@@ -11,12 +11,19 @@ from collections.abc import Mapping, Sequence
 from functools import cache, lru_cache
 from typing import Any, Final, TypeAlias
 
-from ...errors import PlatformError
-from ...model import Ref
-from ...model.named_tuple import NamedTuple
-from ...system.bus.wire import conversation as dbus
-from ...system.bus.wire.message import MethodCall, marshal_attributes, marshal_bytes, marshal_paths, marshal_text
-from ...system.bus.wire.received import UINT32, IncomingMessage, make_protocol_error
+from factorywager.errors import PlatformError
+from factorywager.model import Ref
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.system.bus.wire import conversation as dbus
+from factorywager.system.bus.wire.message import (
+    MethodCall,
+    marshal_attributes,
+    marshal_bytes,
+    marshal_paths,
+    marshal_text,
+)
+from factorywager.system.bus.wire.received import UINT32, IncomingMessage, make_protocol_error
+
 from .session import ALGORITHM
 
 BUS_NAME: Final = "org.freedesktop.secrets"

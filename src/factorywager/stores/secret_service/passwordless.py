@@ -12,10 +12,11 @@ from mmap import ACCESS_READ, mmap
 from typing import Final
 from urllib.parse import unquote
 
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.home import data_home
-from ...model.ref import DOCTOR_SERVICE
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.home import data_home
+from factorywager.model.ref import DOCTOR_SERVICE
+
 from . import messages as api
 from .connection import encrypt_value
 from .conversation import Conversation

@@ -11,9 +11,10 @@ from __future__ import annotations
 import threading
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from ...model import Ref
-from ...system.bus.wire import conversation as dbus
-from ...system.bus.wire.conversation import Router
+from factorywager.model import Ref
+from factorywager.system.bus.wire import conversation as dbus
+from factorywager.system.bus.wire.conversation import Router
+
 from . import messages as api
 from .states import ItemState
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 
-from ...errors import CanceledError, DeadlineError, InteractionNotAllowedError, LockedError, UnavailableError
-from ...flow import Flow, Lock, forks
-from ...flow.request import wait_for_dialog
-from ...system.bus.requests import BusCall, WaitForSignal
-from ...system.bus.wire import conversation as dbus
-from ...system.bus.wire.received import IncomingMessage
-from ..store import Terms
+from factorywager.errors import CanceledError, DeadlineError, InteractionNotAllowedError, LockedError, UnavailableError
+from factorywager.flow import Flow, Lock, forks
+from factorywager.flow.request import wait_for_dialog
+from factorywager.stores.store import Terms
+from factorywager.system.bus.requests import BusCall, WaitForSignal
+from factorywager.system.bus.wire import conversation as dbus
+from factorywager.system.bus.wire.received import IncomingMessage
+
 from . import messages as api
 from .connection import KeyringConnection
 from .states import COOL_DOWN, PROMPT_TRANSITIONS, PromptEvent, PromptState

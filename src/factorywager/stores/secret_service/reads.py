@@ -10,19 +10,20 @@ from __future__ import annotations
 import threading
 from typing import TYPE_CHECKING, Any
 
-from ...errors import DeadlineError, LockedError, StoreError, again
-from ...flow import Deadline, Request
-from ...system.bus.connection import NO_RESPONSE_MESSAGE, Bus
-from ...system.bus.wire.message import MethodCall
-from ...system.bus.wire.received import IncomingMessage
+from factorywager.errors import DeadlineError, LockedError, StoreError, again
+from factorywager.flow import Deadline, Request
+from factorywager.system.bus.connection import NO_RESPONSE_MESSAGE, Bus
+from factorywager.system.bus.wire.message import MethodCall
+from factorywager.system.bus.wire.received import IncomingMessage
+
 from . import messages as api
 from .translate import StaleSessionError, VanishedError, check_reply
 
 if TYPE_CHECKING:
     import asyncio
 
-    from ...flow.wakeup import Wakeup
-    from ...system.bus.asynchronous import AsyncBus
+    from factorywager.flow.wakeup import Wakeup
+    from factorywager.system.bus.asynchronous import AsyncBus
 
 # Secrets in one reply: 128 MiB, the largest message (D-Bus Specification), if each has a mebibyte.
 MAX_SECRETS_PER_CALL = 128
@@ -110,7 +111,7 @@ class ReadBatcher:
         """Read an item. The first reader in a loop iteration schedules one call for all readers in it."""
         import asyncio
 
-        from ...flow.wakeup import Wakeup
+        from factorywager.flow.wakeup import Wakeup
 
         loop = asyncio.get_running_loop()
         if not self._waiting:

@@ -13,7 +13,7 @@ import os
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
-from ...model.locked import LockedBuffer
+from factorywager.model.locked import LockedBuffer
 
 if TYPE_CHECKING:
     from .session_key import SessionKey

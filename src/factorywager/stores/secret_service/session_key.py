@@ -11,8 +11,9 @@ from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
-from ...model import Secret
-from ...model.locked import LockedBuffer
+from factorywager.model import Secret
+from factorywager.model.locked import LockedBuffer
+
 from .translate import BadCiphertextError
 
 _KEY_BYTES: Final = 16

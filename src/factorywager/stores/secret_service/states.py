@@ -24,7 +24,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, Literal, TypeAlias
 
-from ...model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
 
 ConnectionState: TypeAlias = Literal[
     "absent",

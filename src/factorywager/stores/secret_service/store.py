@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, TypeVar
 
-from ...errors import StoreError, UnavailableError
-from ...flow import Flow, Work
-from ...model import Ref, Secret
-from ..store import Options, Terms
+from factorywager.errors import StoreError, UnavailableError
+from factorywager.flow import Flow, Work
+from factorywager.model import Ref, Secret
+from factorywager.stores.store import Options, Terms
+
 from . import messages as api
 from .connection import KeyringConnections
 from .conversation import Conversation, drop_if_truncated, run_conversation
@@ -19,9 +20,9 @@ from .translate import STORE, StaleSessionError, VanishedError
 if TYPE_CHECKING:
     from typing import TypeAlias
 
-    from ...flow.progress import OnProgress
-    from ...model import Foreign, Info
-    from ..abilities import Diagnosis, Stamps, Watch
+    from factorywager.flow.progress import OnProgress
+    from factorywager.model import Foreign, Info
+    from factorywager.stores.abilities import Diagnosis, Stamps, Watch
 
     Infos: TypeAlias = list[Info]  # inside the class, `list` is a method
     ForeignEntries: TypeAlias = list[Foreign]

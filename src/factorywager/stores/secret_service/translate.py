@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from ...errors import (
+from factorywager.errors import (
     AccessDeniedError,
     DeadlineError,
     FactoryWagerError,
@@ -17,8 +17,8 @@ from ...errors import (
     StorageFullError,
     UnavailableError,
 )
-from ...system.bus.wire import conversation as dbus
-from ...system.bus.wire.received import IncomingMessage
+from factorywager.system.bus.wire import conversation as dbus
+from factorywager.system.bus.wire.received import IncomingMessage
 
 STORE: Final = "secret-service"
 

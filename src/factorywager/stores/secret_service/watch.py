@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from ...errors import UnavailableError
-from ...flow import Deadline, Flow
-from ...model import Change, ChangeKind, Ref
-from ...system.bus.requests import WaitForSignal
-from ...system.bus.wire import conversation as dbus
-from ...system.bus.wire.conversation import Subscription
-from ...system.bus.wire.received import IncomingMessage
-from ..abilities import Watch
+from factorywager.errors import UnavailableError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Change, ChangeKind, Ref
+from factorywager.stores.abilities import Watch
+from factorywager.system.bus.requests import WaitForSignal
+from factorywager.system.bus.wire import conversation as dbus
+from factorywager.system.bus.wire.conversation import Subscription
+from factorywager.system.bus.wire.received import IncomingMessage
+
 from . import messages as api
 from .connection import KeyringConnection
 from .conversation import Conversation

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
-from ...errors import ArgumentValueError, ConflictError, CorruptError, NotFoundError, UnavailableError
-from ...flow import Flow
-from ...model import Ref, Secret
-from ...model.named_tuple import NamedTuple
-from ..store import Terms
+from factorywager.errors import ArgumentValueError, ConflictError, CorruptError, NotFoundError, UnavailableError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.stores.store import Terms
+
 from .file import STORE, TEAM_FILE_NAME, TeamFileContents, TeamLine, compute_key_id, new_key
 from .identity import check_public_keys, generate_identity
 from .key_holders import list_key_holders

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ...flow import Flow, Work
-from ...model.shell import quote_argument
-from ..store import Terms
+from factorywager.flow import Flow, Work
+from factorywager.model.shell import quote_argument
+from factorywager.stores.store import Terms
+
 from .history import find_branches
 
 if TYPE_CHECKING:
-    from ...system.branches import Branch
+    from factorywager.system.branches import Branch
 
 OLDER_CHECKOUT: Final = "this checkout is older than one that you have used or fetched"
 REPLACED_VALUE: Final = "the team has replaced this value"  # in a checkout that is not older: the value is a copy

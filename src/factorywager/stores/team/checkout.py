@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
-from ...flow import Flow, Work
-from ...model import Ref, Secret
-from ...model.named_tuple import NamedTuple
-from ..store import Terms
+from factorywager.flow import Flow, Work
+from factorywager.model import Ref, Secret
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.stores.store import Terms
+
 from .advice import REPLACED_VALUE, UNMERGED_VALUE, CheckoutAdvice, advise_team_update, advise_update
 from .history import read_past_lines
 from .older import find_older_key, find_older_lines, has_line, locate_newer_lines
@@ -17,7 +18,8 @@ from .seen import SeenLine, SeenRecord
 from .status import list_exposed_values
 
 if TYPE_CHECKING:
-    from ...system.branches import Branch
+    from factorywager.system.branches import Branch
+
     from .access import TeamAccess
     from .file import TeamFileContents
     from .main_access import MainAccess

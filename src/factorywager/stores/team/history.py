@@ -7,19 +7,20 @@ import re
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ...system.files.reading import may_be_planted
-from ...system.repositories import find_worktree_root
+from factorywager.system.files.reading import may_be_planted
+from factorywager.system.repositories import find_worktree_root
+
 from .file import TeamFileContents, decode_team_file, parse_line_names
 
 if TYPE_CHECKING:
-    from ...system.branches import Branch
+    from factorywager.system.branches import Branch
 
 _SEPARATOR: Final = re.compile(r'"|\\n')  # around a JSON string, and between a member's keys
 
 
 def find_branches(paths: Sequence[str], marks: Collection[str]) -> dict[str, Branch]:
     """Return an unmerged branch for each mark that one has: the ID of a key or line, a note, or a public key."""
-    from ...system.branch_files import read_unmerged_versions
+    from factorywager.system.branch_files import read_unmerged_versions
 
     top = _find_repository(paths[0])
     if not top:
@@ -36,8 +37,8 @@ def read_long_branches(path: str) -> dict[bytes, bool]:
     top = _find_repository(path)
     if top is None:
         return {}
-    from ...system.branch_files import read_versions
-    from ...system.branches import list_long_branches
+    from factorywager.system.branch_files import read_versions
+    from factorywager.system.branches import list_long_branches
 
     branches = sorted(list_long_branches(top), key=lambda branch: not branch.is_main)
     return {raw: branch.is_main for raw, branch in read_versions(top, branches, [path]).items()}
@@ -45,7 +46,7 @@ def read_long_branches(path: str) -> dict[bytes, bool]:
 
 def read_past_lines(paths: Sequence[str]) -> TeamFileContents:
     """Return the lines that these files have had in git. Anybody who can commit may have added one."""
-    from ...system.branch_files import read_added_lines
+    from factorywager.system.branch_files import read_added_lines
 
     top = _find_repository(paths[0])
     rows = [*filter(parse_line_names, read_added_lines(top, paths) if top else ())]

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...flow import Flow
-from ...model.shell import quote_argument
-from ..store import Terms
+from factorywager.flow import Flow
+from factorywager.model.shell import quote_argument
+from factorywager.stores.store import Terms
+
 from .advice import locate_marks
 
 if TYPE_CHECKING:

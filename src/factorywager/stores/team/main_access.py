@@ -5,11 +5,12 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import ArgumentValueError, BestPracticeWarning, ConflictError, StoreError, join_hint, warn
-from ...flow import Flow, Work
-from ...model import Ref
-from ...model.ref import TEAM_KEYS_SERVICE
-from ..store import Store, Terms
+from factorywager.errors import ArgumentValueError, BestPracticeWarning, ConflictError, StoreError, join_hint, warn
+from factorywager.flow import Flow, Work
+from factorywager.model import Ref
+from factorywager.model.ref import TEAM_KEYS_SERVICE
+from factorywager.stores.store import Store, Terms
+
 from . import storage
 from .access import TeamAccess, make_foreign_error
 from .file import STORE, TeamFileContents

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence, Set
 
-from ...errors import ArgumentValueError, ConflictError, NotFoundError
-from ...model.locked import LockedBuffer
-from ...model.shell import quote_argument
-from ...model.suggestions import suggest_name
+from factorywager.errors import ArgumentValueError, ConflictError, NotFoundError
+from factorywager.model.locked import LockedBuffer
+from factorywager.model.shell import quote_argument
+from factorywager.model.suggestions import suggest_name
+
 from .exposure import note_exposed_values
 from .file import STORE, TeamFileContents, TeamLine, compute_key_id, encrypt_line, join_keys, new_key
 from .unlocked_file import UnlockedTeamFile, encrypt_keys_to_members

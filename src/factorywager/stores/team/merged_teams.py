@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ...errors import AccessDeniedError, CorruptError
+from factorywager.errors import AccessDeniedError, CorruptError
+
 from .file import STORE, LineNames, TeamFileContents, TeamLine, decode_keys
 from .profiles import is_entry
 

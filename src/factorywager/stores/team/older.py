@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from ...flow import Flow
-from ...model import Ref
-from ..store import Terms
+from factorywager.flow import Flow
+from factorywager.model import Ref
+from factorywager.stores.store import Terms
+
 from .advice import CheckoutAdvice, advise_team_update, advise_update, locate_marks
 
 if TYPE_CHECKING:
-    from ...system.branches import Branch
+    from factorywager.system.branches import Branch
+
     from .access import TeamAccess
     from .file import TeamFileContents
     from .seen import SeenLine

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import os
 
-from ...errors import BestPracticeWarning, ConflictError, warn
-from ...model.paths import identify_path
-from ...model.shell import quote_argument
-from ...system.branches import Branch, find_unmerged_branch
-from ...system.repositories import find_worktree_root, list_search_path
+from factorywager.errors import BestPracticeWarning, ConflictError, warn
+from factorywager.model.paths import identify_path
+from factorywager.model.shell import quote_argument
+from factorywager.system.branches import Branch, find_unmerged_branch
+from factorywager.system.repositories import find_worktree_root, list_search_path
+
 from . import storage
 from .file import STORE, TEAM_FILE_NAME
 

@@ -6,19 +6,20 @@ import os
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
-from ...errors import NotFoundError
-from ...flow import Flow, Work
-from ...model import Secret
-from ...model.ref import describe_store
-from ...model.settings import DELIVERED_VARIABLE, TEAM_IDENTITY_FILE
-from ..store import PLAIN, Store, Terms
+from factorywager.errors import NotFoundError
+from factorywager.flow import Flow, Work
+from factorywager.model import Secret
+from factorywager.model.ref import describe_store
+from factorywager.model.settings import DELIVERED_VARIABLE, TEAM_IDENTITY_FILE
+from factorywager.stores.store import PLAIN, Store, Terms
+
 from . import storage
 from .file import STORE
 from .identity import IDENTITY_REF, TeamIdentity, read_team_identities
 
 if TYPE_CHECKING:
-    from ...model.settings import Settings
-    from ..choice import StoreChoice
+    from factorywager.model.settings import Settings
+    from factorywager.stores.choice import StoreChoice
 
 
 class OwnKeys:

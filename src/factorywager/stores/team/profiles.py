@@ -11,8 +11,9 @@ import re
 from contextlib import suppress
 from typing import Final
 
-from ...errors import AccessDeniedError, StoreError
-from ...model.ref import TEAM_KEYS_SERVICE
+from factorywager.errors import AccessDeniedError, StoreError
+from factorywager.model.ref import TEAM_KEYS_SERVICE
+
 from . import storage
 from .file import LineNames, TeamFileContents, decode_team_file
 

@@ -9,11 +9,12 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ...errors import ArgumentValueError, ConflictError
-from ...flow import Flow, Work
-from ...model import Ref
-from ...model.shell import quote_argument
-from ..store import Terms
+from factorywager.errors import ArgumentValueError, ConflictError
+from factorywager.flow import Flow, Work
+from factorywager.model import Ref
+from factorywager.model.shell import quote_argument
+from factorywager.stores.store import Terms
+
 from . import storage
 from .exposure import note_exposed_values
 from .file import STORE, LineNames, TeamFileContents, TeamLine, compute_key_id, new_key

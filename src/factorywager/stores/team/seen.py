@@ -10,15 +10,17 @@ import json
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ...errors import AccessDeniedError, CorruptError
-from ...model.digests import blake2b
-from ...model.named_tuple import NamedTuple
-from ...model.stored_format import StoredFormat
+from factorywager.errors import AccessDeniedError, CorruptError
+from factorywager.model.digests import blake2b
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.stored_format import StoredFormat
+
 from .file import STORE, LineNames, TeamFileContents, TeamLine
 from .profiles import MAIN, MARKER, find_profile, is_entry, list_notes, name_note
 
 if TYPE_CHECKING:
-    from ...model.locked import LockedBuffer
+    from factorywager.model.locked import LockedBuffer
+
     from .unlocked_file import UnlockedTeamFile
 
 EXPOSED: Final = "exposed/"  # a note whose value lists the fingerprints of exposed values

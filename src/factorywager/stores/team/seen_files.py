@@ -11,18 +11,19 @@ from collections.abc import Callable
 from contextlib import nullcontext, suppress
 from typing import TYPE_CHECKING, Final
 
-from ...errors import CorruptError, StoreError, UnreadableWarning, warn
-from ...flow import Deadline, Flow, Work
-from ...flow.abandoned_calls import run_after_abandoned_calls
-from ...model.digests import blake2b
-from ...model.home import records_directory
-from ...model.paths import identify_path, make_relative_path
-from ...system.files import lock
-from ...system.files.descriptor import FileErrors
-from ...system.files.private import make_private_directory
-from ...system.files.reading import read_regular_file
-from ...system.files.writing import write_atomically
-from ...system.repositories import find_repository, find_worktree_root
+from factorywager.errors import CorruptError, StoreError, UnreadableWarning, warn
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.flow.abandoned_calls import run_after_abandoned_calls
+from factorywager.model.digests import blake2b
+from factorywager.model.home import records_directory
+from factorywager.model.paths import identify_path, make_relative_path
+from factorywager.system.files import lock
+from factorywager.system.files.descriptor import FileErrors
+from factorywager.system.files.private import make_private_directory
+from factorywager.system.files.reading import read_regular_file
+from factorywager.system.files.writing import write_atomically
+from factorywager.system.repositories import find_repository, find_worktree_root
+
 from .file import MAX_FILE_SIZE, STORE
 from .seen import FORMAT, SeenRecord, make_record_error
 

@@ -6,11 +6,12 @@ from collections.abc import Mapping, Sequence, Set
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import StoreError
-from ...flow import Flow
-from ...model import Ref
-from ...model.named_tuple import NamedTuple
-from ..store import Terms
+from factorywager.errors import StoreError
+from factorywager.flow import Flow
+from factorywager.model import Ref
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.stores.store import Terms
+
 from .advice import CheckoutAdvice, advise_update
 from .file import TeamLine
 from .key_holders import describe_key_holders

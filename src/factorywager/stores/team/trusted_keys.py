@@ -8,13 +8,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from ...flow import Flow, Work
-from ...model import Ref
-from ...model.named_tuple import NamedTuple
-from ...model.paths import identify_path
-from ...model.ref import TEAM_KEYS_SERVICE
-from ..abilities import Lists
-from ..store import Store, Terms
+from factorywager.flow import Flow, Work
+from factorywager.model import Ref
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.paths import identify_path
+from factorywager.model.ref import TEAM_KEYS_SERVICE
+from factorywager.stores.abilities import Lists
+from factorywager.stores.store import Store, Terms
+
 from .seen_files import is_spelling
 
 _PREVIOUS_SUFFIX: Final = " before"  # of the record that lists the keys before the trusted one

@@ -6,10 +6,11 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...errors import UnavailableError
-from ...flow import Flow, Work
-from ...model import Ref
-from ..store import Terms
+from factorywager.errors import UnavailableError
+from factorywager.flow import Flow, Work
+from factorywager.model import Ref
+from factorywager.stores.store import Terms
+
 from .profile_access import is_vouched_for
 from .profiles import MAIN, OutsiderError
 from .seen import SeenRecord

@@ -8,11 +8,12 @@ from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
-from ...errors import AuthenticationError, CorruptError, NotFoundError, StoreError, UnavailableError
-from ...flow import Deadline, Flow, Lock, NonReentrantMutex, Work, forks
-from ...flow.fork_guard import fork_guard
-from ...model.locked import LockedBuffer
-from ...model.named_tuple import NamedTuple
+from factorywager.errors import AuthenticationError, CorruptError, NotFoundError, StoreError, UnavailableError
+from factorywager.flow import Deadline, Flow, Lock, NonReentrantMutex, Work, forks
+from factorywager.flow.fork_guard import fork_guard
+from factorywager.model.locked import LockedBuffer
+from factorywager.model.named_tuple import NamedTuple
+
 from .engine import VaultEngine
 from .entries import VaultEntries
 from .home import CurrentHeader, FileIdentity, VaultDirectory
@@ -21,8 +22,8 @@ from .translate import REPAIR_HINT
 from .wire import STORE, ValueCipher, VaultHeader, derive_database_key
 
 if TYPE_CHECKING:
-    from ..abilities import Stamp
-    from ..store import Terms
+    from factorywager.stores.abilities import Stamp
+    from factorywager.stores.store import Terms
 
 T = TypeVar("T")
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...errors import ArgumentValueError, ConflictError, NotFoundError
-from ...flow import Flow, Work
-from ...flow.progress import OnProgress, ignore_progress
+from factorywager.errors import ArgumentValueError, ConflictError, NotFoundError
+from factorywager.flow import Flow, Work
+from factorywager.flow.progress import OnProgress, ignore_progress
+
 from . import generations, header_copies, kernel_keyring
 from .access import ReopenNeeded, VaultAccess
 from .keys import PassphrasePrompt
@@ -15,7 +16,7 @@ from .salvage import RepairResult
 from .wire import FORMAT, STORE, Mode, VaultHeader
 
 if TYPE_CHECKING:
-    from ..store import Terms
+    from factorywager.stores.store import Terms
 
 
 class VaultState(NamedTuple):

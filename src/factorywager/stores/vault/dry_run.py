@@ -5,13 +5,14 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ...flow import Flow, Work
-from ...flow.progress import OnProgress, ignore_progress
-from ...model import Ref, Secret
-from ...model.locked import LockedBuffer
-from ...model.ref import VAULT_KEYS_SERVICE
-from ...system.files.private import check_can_make_directory, check_writable
-from ..store import Options
+from factorywager.flow import Flow, Work
+from factorywager.flow.progress import OnProgress, ignore_progress
+from factorywager.model import Ref, Secret
+from factorywager.model.locked import LockedBuffer
+from factorywager.model.ref import VAULT_KEYS_SERVICE
+from factorywager.stores.store import Options
+from factorywager.system.files.private import check_can_make_directory, check_writable
+
 from . import generations, strays
 from .access import ReopenNeeded
 from .admin import VaultAdmin, VaultState, make_exists_error
@@ -22,7 +23,7 @@ from .translate import VAULT_FILE_ERRORS
 from .wire import KEY_BYTES, Mode, VaultHeader, new_identity
 
 if TYPE_CHECKING:
-    from ..store import Terms
+    from factorywager.stores.store import Terms
 
 
 class DryRunVaultAdmin(VaultAdmin):
@@ -126,7 +127,7 @@ class DryRunVaultAdmin(VaultAdmin):
                 directory = os.path.dirname(header.key_file)
                 yield Work(lambda: check_can_make_directory(directory, VAULT_FILE_ERRORS, exists=True), terms.deadline)
         elif mode is Mode.SEALED:
-            from ..dry_run import DryRunStore
+            from factorywager.stores.dry_run import DryRunStore
 
             value = Secret("0" * 2 * KEY_BYTES)
             try:

@@ -11,11 +11,12 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from ...errors import CorruptError, StoreError, UnavailableError
-from ...flow import Deadline, forks
-from ...flow.fork_guard import fork_guard
-from ...model.locked import LockedBuffer
-from ...system.files.private import check_private, create_private
+from factorywager.errors import CorruptError, StoreError, UnavailableError
+from factorywager.flow import Deadline, forks
+from factorywager.flow.fork_guard import fork_guard
+from factorywager.model.locked import LockedBuffer
+from factorywager.system.files.private import check_private, create_private
+
 from .translate import REPAIR_HINT, VAULT_FILE_ERRORS, translate
 from .wire import STORE
 
@@ -138,7 +139,7 @@ class VaultEngine:
             ids = self.fetch_value("pragma application_id"), self.fetch_value("pragma user_version")
             if ids != (_APPLICATION_ID, _SCHEMA_VERSION):
                 if ids[0] == _APPLICATION_ID and ids[1] > _SCHEMA_VERSION:
-                    from ...model.stored_format import StoredFormat  # no read of a vault of today needs it
+                    from factorywager.model.stored_format import StoredFormat  # no read of a vault of today needs it
 
                     StoredFormat("the vault's database", _SCHEMA_VERSION).check_version(ids[1], STORE)
                 raise CorruptError(f"{self.path} is not a vault database", hint=REPAIR_HINT, store=STORE)
@@ -324,7 +325,7 @@ def import_apsw() -> Any:
         apsw = None  # type: ignore[assignment]
     # Plain `apsw` has the same module name, and would write everything unencrypted, without an error.
     if not hasattr(apsw, "mc_version"):
-        from ...model.installation import format_replace_hint
+        from factorywager.model.installation import format_replace_hint
 
         raise UnavailableError(
             "the vault requires the apsw-sqlite3mc package, which is not installed"

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...errors import CorruptError, FactoryWagerError, LockedError
-from ...flow import Flow, Work
-from ...model.plurals import format_count
-from ...model.ref import format_ref_arguments
-from ..abilities import Diagnosis
-from ..store import Terms
+from factorywager.errors import CorruptError, FactoryWagerError, LockedError
+from factorywager.flow import Flow, Work
+from factorywager.model.plurals import format_count
+from factorywager.model.ref import format_ref_arguments
+from factorywager.stores.abilities import Diagnosis
+from factorywager.stores.store import Terms
+
 from . import header_copies, strays
 from .access import VaultAccess
 from .admin import VaultAdmin

@@ -6,11 +6,12 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import IO, Any, Final, NamedTuple
 
-from ...errors import CorruptError
-from ...model import Ref
-from ...system.files.descriptor import DEFAULT_FILE_ERRORS
-from ..abilities import Former
-from ..full_entry import FullEntry, MergeFunction
+from factorywager.errors import CorruptError
+from factorywager.model import Ref
+from factorywager.stores.abilities import Former
+from factorywager.stores.full_entry import FullEntry, MergeFunction
+from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
+
 from .entries import VaultEntries, from_microseconds, from_optional_microseconds, to_microseconds
 
 _MAX_SPOOL_MEMORY: Final = 16 << 20  # bytes of a snapshot in memory; what is more lies in a file without a name

@@ -10,10 +10,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from ...errors import CorruptError, StoreError
-from ...flow import Deadline, Flow, Work
-from ...flow.progress import OnProgress, ignore_progress
-from ...model.locked import LockedBuffer
+from factorywager.errors import CorruptError, StoreError
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.flow.progress import OnProgress, ignore_progress
+from factorywager.model.locked import LockedBuffer
+
 from . import header_copies, salvage, strays
 from .access import ReopenNeeded, VaultAccess
 from .engine import VaultEngine
@@ -25,7 +26,7 @@ from .salvage import RepairResult
 from .wire import Mode, ValueCipher, VaultHeader, derive_database_key, new_identity, random_key, wrap
 
 if TYPE_CHECKING:
-    from ..store import Terms
+    from factorywager.stores.store import Terms
 
 
 def create(access: VaultAccess, mode: Mode, terms: Terms, ask: PassphrasePrompt | None = None) -> Flow[bool]:

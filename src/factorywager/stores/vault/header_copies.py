@@ -17,14 +17,15 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ...errors import BestPracticeWarning, CorruptError, StoreError, warn
-from ...flow import Deadline, Flow, Work
-from ...model import Ref
-from ...model.locked import LockedBuffer
-from ...model.ref import VAULT_KEYS_SERVICE
-from ...system.files.exchange import replace
-from ...system.files.private import create_private, make_private_directory, read_private
-from ...system.files.writing import create_atomically
+from factorywager.errors import BestPracticeWarning, CorruptError, StoreError, warn
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.model import Ref
+from factorywager.model.locked import LockedBuffer
+from factorywager.model.ref import VAULT_KEYS_SERVICE
+from factorywager.system.files.exchange import replace
+from factorywager.system.files.private import create_private, make_private_directory, read_private
+from factorywager.system.files.writing import create_atomically
+
 from .translate import VAULT_FILE_ERRORS
 from .wire import (
     KEY_BYTES,
@@ -42,7 +43,8 @@ from .wire import (
 )
 
 if TYPE_CHECKING:
-    from ..store import Store, Terms
+    from factorywager.stores.store import Store, Terms
+
     from .access import VaultAccess
     from .engine import VaultEngine
     from .home import CurrentHeader, FileIdentity, VaultDirectory

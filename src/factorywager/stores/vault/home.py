@@ -18,13 +18,14 @@ import contextlib
 import os
 from typing import TypeAlias
 
-from ...errors import CorruptError, UnavailableError
-from ...model.home import default_vault_directory
-from ...model.locked import LockedBuffer
-from ...model.named_tuple import NamedTuple
-from ...model.settings import Settings
-from ...system.files.descriptor import check_owner_and_mode
-from ...system.files.private import create_private, make_private_directory, read_private, try_remove
+from factorywager.errors import CorruptError, UnavailableError
+from factorywager.model.home import default_vault_directory
+from factorywager.model.locked import LockedBuffer
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.settings import Settings
+from factorywager.system.files.descriptor import check_owner_and_mode
+from factorywager.system.files.private import create_private, make_private_directory, read_private, try_remove
+
 from .translate import VAULT_FILE_ERRORS, translate
 from .wire import (
     KEY_BYTES,
@@ -209,7 +210,7 @@ class VaultDirectory:
 
     def commit_first(self, header: VaultHeader) -> bool:
         """Commit a proposed header if the vault has none yet. Returns ``False`` if another process was faster."""
-        from ...system.files.exchange import rename_no_replace, sync_directory
+        from factorywager.system.files.exchange import rename_no_replace, sync_directory
 
         try:
             sync_directory(self.path)
@@ -228,7 +229,7 @@ class VaultDirectory:
             before: the current header.  It becomes a proposal, so that the next rekey removes its generation if this
                 process is killed.
         """
-        from ...system.files.exchange import replace, sync_directory
+        from factorywager.system.files.exchange import replace, sync_directory
 
         with contextlib.suppress(FileExistsError):
             self.propose_header(before)
@@ -242,7 +243,7 @@ class VaultDirectory:
 
     def _sync(self) -> None:
         """Make a commit survive a crash.  It has happened, so a failure here must not be reported as its failure."""
-        from ...system.files.exchange import sync_directory
+        from factorywager.system.files.exchange import sync_directory
 
         with contextlib.suppress(OSError):
             sync_directory(self.path)
@@ -256,7 +257,7 @@ class VaultDirectory:
 
     def read_proposal(self, generation: str) -> VaultHeader | None:
         """The header that was proposed for a generation; ``None`` if there is none, or if it is damaged."""
-        from ...system.files.reading import read_regular_file
+        from factorywager.system.files.reading import read_regular_file
 
         try:
             return decode_header(read_regular_file(self.file(f"vault-{generation}.header"), MAX_HEADER_SIZE))
@@ -332,7 +333,7 @@ def read_or_create_key(path: str) -> LockedBuffer:
     try:
         key = read_key_file(path)
         if key is None:
-            from ...system.files.writing import create_atomically
+            from factorywager.system.files.writing import create_atomically
 
             create_atomically(path, fresh.view, VAULT_FILE_ERRORS)
             key = read_key_file(path)

@@ -18,10 +18,11 @@ import struct
 import sys
 import time
 
-from ...errors import UnavailableError
-from ...model.locked import LockedBuffer
-from ...model.named_tuple import NamedTuple
-from ...system.keyctl import QUOTA_HINT, SESSION, add_key, keyctl
+from factorywager.errors import UnavailableError
+from factorywager.model.locked import LockedBuffer
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.system.keyctl import QUOTA_HINT, SESSION, add_key, keyctl
+
 from .wire import KEY_BYTES, STORE, VaultHeader, fingerprint
 
 _THREAD_KEYRING = -1

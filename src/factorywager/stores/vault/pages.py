@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
-    from ...model.locked import LockedBuffer
+    from factorywager.model.locked import LockedBuffer
 
 PAGE_SIZE: Final = 4096  # bytes; `VaultEngine` leaves SQLite its default
 _BLOCK: Final = 16  # bytes of a nonce, of a tag, and of what Poly1305 takes at a time

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import errno
 
-from ...errors import ArgumentValueError
-from ...model import Secret
-from ...system.files.descriptor import find_value_span
-from ...system.files.key_files import read_key_file
+from factorywager.errors import ArgumentValueError
+from factorywager.model import Secret
+from factorywager.system.files.descriptor import find_value_span
+from factorywager.system.files.key_files import read_key_file
+
 from .translate import VAULT_FILE_ERRORS, translate
 
 _MAX_PASSPHRASE_SIZE = 4096  # bytes

@@ -12,10 +12,11 @@ from __future__ import annotations
 import os
 from contextlib import suppress
 
-from ...errors import AuthenticationError, BestPracticeWarning, StoreError, warn
-from ...model.home import state_directory
-from ...model.settings import VAULT_KEY_FILE, VAULT_MODE, VAULT_PASSPHRASE_FILE, describe_origin
-from ...system.files.private import create_private, make_private_directory, try_remove
+from factorywager.errors import AuthenticationError, BestPracticeWarning, StoreError, warn
+from factorywager.model.home import state_directory
+from factorywager.model.settings import VAULT_KEY_FILE, VAULT_MODE, VAULT_PASSPHRASE_FILE, describe_origin
+from factorywager.system.files.private import create_private, make_private_directory, try_remove
+
 from .home import VaultDirectory
 from .wire import STORE, Mode
 

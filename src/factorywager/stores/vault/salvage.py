@@ -6,19 +6,21 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ...errors import BestPracticeWarning, CorruptError, StoreError, warn
-from ...flow import Deadline, Flow, Work
-from ...flow.fork_guard import fork_guard
-from ...flow.progress import OnProgress, Progress
-from ...model import Ref
-from ...model.locked import LockedBuffer
+from factorywager.errors import BestPracticeWarning, CorruptError, StoreError, warn
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.flow.fork_guard import fork_guard
+from factorywager.flow.progress import OnProgress, Progress
+from factorywager.model import Ref
+from factorywager.model.locked import LockedBuffer
+
 from .engine import BusyHandler, VaultEngine, import_apsw
 from .pages import PAGE_SIZE, DamagedDatabase, repair_page
 from .translate import translate
 from .wire import ValueCipher, derive_database_key
 
 if TYPE_CHECKING:
-    from ..store import Terms
+    from factorywager.stores.store import Terms
+
     from .access import VaultAccess
     from .home import CurrentHeader
 

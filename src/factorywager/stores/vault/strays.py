@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import os
 
-from ...errors import ConflictError
+from factorywager.errors import ConflictError
+
 from . import header_copies
 from .home import VaultDirectory
 from .wire import STORE, VaultHeader, parse_generation

@@ -5,7 +5,7 @@ from __future__ import annotations
 import errno
 import os
 
-from ...errors import (
+from factorywager.errors import (
     AccessDeniedError,
     CorruptError,
     DeadlineError,
@@ -17,8 +17,9 @@ from ...errors import (
     UnavailableError,
     out_of_files,
 )
-from ...system.files.descriptor import FileErrors
-from ...system.files.private import get_denial_errno
+from factorywager.system.files.descriptor import FileErrors
+from factorywager.system.files.private import get_denial_errno
+
 from .wire import STORE
 
 REPAIR_HINT = "run `fw store repair` to recover what is readable and list what is lost"

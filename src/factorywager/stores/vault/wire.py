@@ -24,10 +24,10 @@ import os
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
-from ...errors import CorruptError
-from ...model import Ref
-from ...model.locked import LockedBuffer
-from ...model.named_tuple import NamedTuple
+from factorywager.errors import CorruptError
+from factorywager.model import Ref
+from factorywager.model.locked import LockedBuffer
+from factorywager.model.named_tuple import NamedTuple
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.ciphers.aead import AESGCM
@@ -143,7 +143,7 @@ def _decode_header(data: bytes) -> VaultHeader:
     fields = dict(line.split(" ", 1) for line in lines[:-1])
     number = int(fields[_MAGIC])
     if number != FORMAT:
-        from ...model.stored_format import StoredFormat  # no read of a vault of today needs it
+        from factorywager.model.stored_format import StoredFormat  # no read of a vault of today needs it
 
         StoredFormat("vault.header", FORMAT).check_version(number, STORE)
     mode = Mode(fields.get("mode", ""))

@@ -12,10 +12,11 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
 
-from ...errors import UnavailableError
-from ...model.home import vault_directory_without_env
-from ...model.named_tuple import NamedTuple
-from ...model.settings import Settings
+from factorywager.errors import UnavailableError
+from factorywager.model.home import vault_directory_without_env
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.settings import Settings
+
 from .connection import NO_BUS_HINT, make_unreachable_error
 
 _RUNTIME: Final = "/run/user"  # pam_systemd(8) makes a directory there for each user who is logged in

@@ -10,10 +10,11 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from ...errors import StoreError
-from ...flow import Deadline
-from ...flow.asynchronous import run
-from ...flow.wakeup import Wakeup
+from factorywager.errors import StoreError
+from factorywager.flow import Deadline
+from factorywager.flow.asynchronous import run
+from factorywager.flow.wakeup import Wakeup
+
 from .connection import (
     NO_RESPONSE_MESSAGE,
     Bus,

@@ -9,8 +9,9 @@ from _socket import SHUT_RDWR
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
-from ...errors import StoreError
-from ...flow import Deadline, ReentryGuard, blocking
+from factorywager.errors import StoreError
+from factorywager.flow import Deadline, ReentryGuard, blocking
+
 from .connection import (
     NO_RESPONSE_MESSAGE,
     Bus,

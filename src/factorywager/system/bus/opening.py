@@ -13,7 +13,8 @@ import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from ...flow import Deadline, Flow, Request
+from factorywager.flow import Deadline, Flow, Request
+
 from .address import BusAddress, session_bus_addresses
 from .connection import (
     RECV_SIZE,

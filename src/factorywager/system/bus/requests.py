@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from ...flow import Deadline, Request
+from factorywager.flow import Deadline, Request
+
 from .connection import Bus
 from .wire.conversation import Subscription
 from .wire.message import MethodCall

@@ -6,9 +6,9 @@ import os
 from collections.abc import Collection, Mapping
 from typing import Final
 
-from ...errors import ArgumentValueError
-from ...model.paths import identify_path
-from ..files.reading import read_regular_file
+from factorywager.errors import ArgumentValueError
+from factorywager.model.paths import identify_path
+from factorywager.system.files.reading import read_regular_file
 
 _MAX_FILE_SIZE: Final = 1 << 20  # bytes of an option file
 # PostgreSQL's manual, "Environment Variables"

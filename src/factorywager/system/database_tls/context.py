@@ -7,8 +7,9 @@ import ssl
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from ...errors import ArgumentValueError
-from ..system_cas import load_system_cas
+from factorywager.errors import ArgumentValueError
+from factorywager.system.system_cas import load_system_cas
+
 from .policy import TlsMode, TlsPolicy
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from ...errors import ArgumentValueError
-from ...matching.tls_names import Syntax, normalize_name
+from factorywager.errors import ArgumentValueError
+from factorywager.matching.tls_names import Syntax, normalize_name
 
 # libpq rejects every other spelling of a name, and other clients ignore it.
 _LIBPQ_NAMES: Final = (

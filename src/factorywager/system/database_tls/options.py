@@ -13,8 +13,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final, Literal, get_args
 from urllib.parse import SplitResult, unquote
 
-from ...errors import ArgumentValueError
-from ...matching.tls_names import Syntax, is_tls_option, normalize_name
+from factorywager.errors import ArgumentValueError
+from factorywager.matching.tls_names import Syntax, is_tls_option, normalize_name
+
 from .client_defaults import read_libpq_defaults, read_mysql_defaults
 from .dialects import Dialect
 from .policy import TlsMode, TlsPolicy

@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import NamedTuple
 
-from ...errors import PlatformError
+from factorywager.errors import PlatformError
 
 
 class TlsMode(IntEnum):

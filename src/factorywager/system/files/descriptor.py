@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Final, Literal, TypeAlias
 
-from ...errors import (
+from factorywager.errors import (
     CLOSE_FILES,
     AccessDeniedError,
     FactoryWagerError,
@@ -20,8 +20,8 @@ from ...errors import (
     StoreError,
     out_of_files,
 )
-from ...flow.request import Deadline
-from ...model.named_tuple import NamedTuple
+from factorywager.flow.request import Deadline
+from factorywager.model.named_tuple import NamedTuple
 
 # What the program was doing with the file; it becomes a part of the message.
 FileAction: TypeAlias = Literal["read", "write to", "replace", "remove", "use"]
@@ -397,7 +397,7 @@ def _format_chmod_hint(found: os.stat_result, path: str) -> str:
     """The command that keeps other users out of a file.  All that is in this program's home must be private."""
     from shlex import quote
 
-    from ...model.home import default_vault_directory
+    from factorywager.model.home import default_vault_directory
 
     with suppress(FactoryWagerError):
         home = default_vault_directory()

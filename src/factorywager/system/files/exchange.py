@@ -15,9 +15,10 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final, TypeAlias
 
-from ...errors import ConflictError, NotFoundError
-from ...flow.request import Deadline
-from ...model.named_tuple import NamedTuple
+from factorywager.errors import ConflictError, NotFoundError
+from factorywager.flow.request import Deadline
+from factorywager.model.named_tuple import NamedTuple
+
 from .descriptor import CREATE_FLAGS, flush_file
 from .private import get_denial_errno, try_remove, write_all
 from .reading import FileKind, read_user_file

@@ -6,10 +6,11 @@ import os
 import stat
 from typing import Final
 
-from ...errors import ArgumentValueError
-from ...flow.request import Deadline
-from ...model import Secret
-from ...model.paths import identify_path
+from factorywager.errors import ArgumentValueError
+from factorywager.flow.request import Deadline
+from factorywager.model import Secret
+from factorywager.model.paths import identify_path
+
 from .descriptor import FileErrors
 from .private import read_private
 

@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 
-from ...model.paths import identify_path
+from factorywager.model.paths import identify_path
 
 
 @contextmanager

@@ -7,9 +7,10 @@ import os
 import sys
 from typing import TYPE_CHECKING, Final
 
-from ...flow import Deadline, Flow, Pause, Work, forks
-from ...flow.abandoned_calls import get_abandoned_calls
-from ...flow.fork_guard import fork_guard
+from factorywager.flow import Deadline, Flow, Pause, Work, forks
+from factorywager.flow.abandoned_calls import get_abandoned_calls
+from factorywager.flow.fork_guard import fork_guard
+
 from .descriptor import DEFAULT_FILE_ERRORS, LOCK_FILE_FLAGS, READ_NOFOLLOW_FLAGS, FileErrors
 
 if TYPE_CHECKING:

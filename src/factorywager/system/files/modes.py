@@ -7,7 +7,7 @@ import stat
 import sys
 from typing import Final
 
-from ...model.paths import identify_path
+from factorywager.model.paths import identify_path
 
 _ALL: Final = 0o777
 
@@ -32,7 +32,7 @@ def advise_chmod(path: str, command: str) -> str:
 
 def warn_unless_private(path: str) -> None:
     """Warn if a file with secrets that was just written with mode 0600 did not get that mode."""
-    from ...errors import BestPracticeWarning, warn
+    from factorywager.errors import BestPracticeWarning, warn
 
     if sys.platform != "win32" and os.path.isfile(path) and os.stat(path).st_mode & 0o077:
         warn(f"other users may be able to read {path}, because its drive has no file permissions", BestPracticeWarning)

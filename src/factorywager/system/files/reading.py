@@ -8,15 +8,16 @@ import stat
 import sys
 from typing import TYPE_CHECKING, Final
 
-from ...errors import AccessDeniedError, ArgumentValueError, PlatformError, TooLongError
-from ...flow.request import Deadline
-from ...model.named_tuple import NamedTuple
+from factorywager.errors import AccessDeniedError, ArgumentValueError, PlatformError, TooLongError
+from factorywager.flow.request import Deadline
+from factorywager.model.named_tuple import NamedTuple
+
 from .descriptor import DEFAULT_FILE_ERRORS, READ_FLAGS, READ_NOFOLLOW_FLAGS, FileErrors, read_blocking, read_into
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from ...flow import Flow
+    from factorywager.flow import Flow
 
 
 STDIN: Final = "-"
@@ -97,7 +98,7 @@ def read_user_file(path: str, kind: FileKind, deadline: Deadline) -> FileContent
 
 def read_user_file_flow(path: str, kind: FileKind, deadline: Deadline) -> Flow[FileContents]:
     """Read a file as `read_user_file` does, in a flow: other tasks go on while a pipe's writer takes its time."""
-    from ...flow import Work
+    from factorywager.flow import Work
 
     contents: FileContents = yield Work(lambda: read_user_file(path, kind, deadline), deadline)
     return contents

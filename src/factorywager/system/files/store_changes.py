@@ -6,7 +6,7 @@ import os
 from collections.abc import Mapping
 from typing import Final
 
-from ...model.home import data_home, state_directory
+from factorywager.model.home import data_home, state_directory
 
 # The directories of GNOME Keyring and KWallet, below $XDG_DATA_HOME.  When any program changes an entry, they replace a
 # file, and that gives the directory a new time.

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from queue import Empty, SimpleQueue
 from typing import Final
 
-from ...flow.request import Deadline
-from ...model.locked import LockedBuffer
+from factorywager.flow.request import Deadline
+from factorywager.model.locked import LockedBuffer
 
 _LARGEST_READ: Final = 1 << 16  # bytes; more than a pipe holds on Windows
 

@@ -10,9 +10,10 @@ from contextlib import suppress
 from functools import cache
 from typing import TYPE_CHECKING, Any, Final
 
-from ...errors import AccessDeniedError, UnavailableError
-from ...model.home import default_vault_directory, state_directory
-from ...model.shell import join_arguments
+from factorywager.errors import AccessDeniedError, UnavailableError
+from factorywager.model.home import default_vault_directory, state_directory
+from factorywager.model.shell import join_arguments
+
 from .windows import check_result, load_library
 
 if sys.platform == "win32":

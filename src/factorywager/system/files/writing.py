@@ -15,8 +15,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Final
 
-from ...errors import ArgumentValueError, ConflictError
-from ...model.paths import identify_path
+from factorywager.errors import ArgumentValueError, ConflictError
+from factorywager.model.paths import identify_path
+
 from .descriptor import APPEND_FLAGS, CREATE_FLAGS, DEFAULT_FILE_ERRORS, FileErrors, flush_file, read_at
 from .exchange import rename_no_replace, replace, sync_directory
 from .private import create_private, require_write_access, try_remove, write_all

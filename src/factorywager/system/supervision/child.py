@@ -15,9 +15,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Final, NoReturn
 
-from .. import keyctl, launch  # noqa: F401 - a child must import nothing: a thread that it lost may hold the lock
-from ..files.descriptor import redirect_to_null
-from ..launch import NotStartedError, Program
+from factorywager.system import keyctl, launch  # noqa: F401 - a child must import nothing: a thread that it lost may hold the lock
+from factorywager.system.files.descriptor import redirect_to_null
+from factorywager.system.launch import NotStartedError, Program
 
 _PR_SET_PDEATHSIG: Final = 1  # prctl(2)
 
@@ -217,7 +217,7 @@ def start_background_thread(function: Callable[[], None], name: str) -> threadin
     if sys.platform == "win32":  # only the main thread gets any there
         thread.start()
         return thread
-    from ..start import block_signals
+    from factorywager.system.start import block_signals
 
     mask = block_signals(signal.valid_signals())
     try:

@@ -13,9 +13,9 @@ import sys
 import threading
 from typing import Final
 
-from ...errors import PlatformError
-from ..processes import Command, python_argv
-from ..start import start_process
+from factorywager.errors import PlatformError
+from factorywager.system.processes import Command, python_argv
+from factorywager.system.start import start_process
 
 if sys.platform == "win32":
     raise ImportError("this module is for Unix")

@@ -16,12 +16,13 @@ from contextlib import ExitStack, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ...errors import PlatformError
-from ...model.paths import identify_path
-from ..files.descriptor import DEFAULT_FILE_ERRORS
-from ..files.private import write_all
-from ..files.reading import open_no_follow
-from ..files.writing import write_atomically
+from factorywager.errors import PlatformError
+from factorywager.model.paths import identify_path
+from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
+from factorywager.system.files.private import write_all
+from factorywager.system.files.reading import open_no_follow
+from factorywager.system.files.writing import write_atomically
+
 from .child import run_after_exit
 from .named_pipe import make_exists_error
 

@@ -17,8 +17,9 @@ import time
 from contextlib import suppress
 from typing import Final, NoReturn
 
-from ...errors import ConflictError, PlatformError
-from ..files.descriptor import DEFAULT_FILE_ERRORS
+from factorywager.errors import ConflictError, PlatformError
+from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
+
 from .child import fork_child, run_after_exit
 
 if sys.platform == "win32":

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING, Protocol
 
-from ...errors import PlatformError
+from factorywager.errors import PlatformError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

@@ -15,9 +15,16 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import Final
 
-from ...model.settings import WATCH_MARK_VARIABLE
-from ..descendants import ProcessInfo, create_mark, has_mark, list_processes, search_environments, set_mark
-from ..launch import Program
+from factorywager.model.settings import WATCH_MARK_VARIABLE
+from factorywager.system.descendants import (
+    ProcessInfo,
+    create_mark,
+    has_mark,
+    list_processes,
+    search_environments,
+    set_mark,
+)
+from factorywager.system.launch import Program
 
 if sys.platform == "win32":
     raise ImportError("this module is for Unix")

@@ -14,9 +14,10 @@ from contextlib import suppress
 from shutil import rmtree
 from typing import Final
 
-from ...errors import PlatformError
-from ...flow.request import Deadline
-from ..processes import Command, RunProcess
+from factorywager.errors import PlatformError
+from factorywager.flow.request import Deadline
+from factorywager.system.processes import Command, RunProcess
+
 from .child import run_silently
 
 # Absolute, on a volume that macOS seals.

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
 
-from ...model.named_tuple import NamedTuple
-from ..files.descriptor import is_open_for_writing
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.system.files.descriptor import is_open_for_writing
 
 if sys.platform == "win32":
     raise ImportError("this module is for Unix")

@@ -10,7 +10,8 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Final, NoReturn
 
-from ..files.descriptor import redirect_to_null
+from factorywager.system.files.descriptor import redirect_to_null
+
 from .child import close_other_descriptors, fork_child
 from .relay import OutputRelay
 

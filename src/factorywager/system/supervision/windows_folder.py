@@ -15,9 +15,9 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ...errors import ArgumentValueError, BestPracticeWarning, PlatformError, warn
-from ...model.home import cache_directory
-from ...model.paths import identify_path
+from factorywager.errors import ArgumentValueError, BestPracticeWarning, PlatformError, warn
+from factorywager.model.home import cache_directory
+from factorywager.model.paths import identify_path
 
 assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
@@ -38,10 +38,10 @@ class WindowsFolder:
     """
 
     def __init__(self) -> None:
-        from ..detached import start_tied_to_parent
-        from ..files.descriptor import DEFAULT_FILE_ERRORS
-        from ..files.windows_private import create_private_file, create_private_folder
-        from ..processes import IMPORT_PATH, Command, python_argv
+        from factorywager.system.detached import start_tied_to_parent
+        from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
+        from factorywager.system.files.windows_private import create_private_file, create_private_folder
+        from factorywager.system.processes import IMPORT_PATH, Command, python_argv
 
         base = _find_base()
         if base is None:
@@ -68,10 +68,10 @@ class WindowsFolder:
             ArgumentValueError: Windows does not allow this name.
             AccessDeniedError, StorageFullError, PlatformError: it cannot be written.
         """
-        from ..files.descriptor import DEFAULT_FILE_ERRORS
-        from ..files.private import write_all
-        from ..files.windows import replace
-        from ..files.windows_private import create_private_file
+        from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
+        from factorywager.system.files.private import write_all
+        from factorywager.system.files.windows import replace
+        from factorywager.system.files.windows_private import create_private_file
 
         name = re.split(r"[\\/]", name)[-1]
         if _INVALID.search(name):

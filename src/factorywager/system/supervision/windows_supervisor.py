@@ -12,16 +12,17 @@ import sys
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ..launch_windows import start_program, wait_for_exit
-from ..windows_jobs import SUSPENDED, Job
+from factorywager.system.launch_windows import start_program, wait_for_exit
+from factorywager.system.windows_jobs import SUSPENDED, Job
 
 assert sys.platform == "win32" or not TYPE_CHECKING  # mypy skips the rest for other systems
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ..launch import Program
-    from ..start import StartedProcess
+    from factorywager.system.launch import Program
+    from factorywager.system.start import StartedProcess
+
     from .relay import OutputFilter
     from .reload_policy import ReloadPolicy
     from .windows_relay import WindowsRelay

@@ -14,10 +14,10 @@ from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from typing import Final
 
-from ...errors import CanceledError, StoreError
-from ...flow import Deadline
-from ..files.lock import FileLock
-from ..proc_stat import read_proc_stat
+from factorywager.errors import CanceledError, StoreError
+from factorywager.flow import Deadline
+from factorywager.system.files.lock import FileLock
+from factorywager.system.proc_stat import read_proc_stat
 
 _PAUSE: Final = 0.05  # seconds between attempts: flock(2) has no timeout
 _MAX_STOPPED_ATTEMPTS: Final = 40  # attempts; Ctrl-Z and `fg` do not reach the processes of a job at the same instant

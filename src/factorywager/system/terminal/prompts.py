@@ -7,11 +7,12 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING
 
-from ...errors import CanceledError, InteractionNotAllowedError
-from ...flow import Deadline
-from ...model import Secret
-from ...model.locked import LockedBuffer
-from ...model.ref import escape_text
+from factorywager.errors import CanceledError, InteractionNotAllowedError
+from factorywager.flow import Deadline
+from factorywager.model import Secret
+from factorywager.model.locked import LockedBuffer
+from factorywager.model.ref import escape_text
+
 from .prompt_lock import lock_prompts
 from .width import terminal_width, wrap_lines
 

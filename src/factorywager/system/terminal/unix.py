@@ -7,10 +7,11 @@ import sys
 from contextlib import suppress
 from typing import Final
 
-from ...errors import CanceledError, TooLongError
-from ...flow import Deadline
-from ...model.locked import MAX_INPUT_SIZE, LockedBuffer
-from ..files.descriptor import open_terminal, read_into, wait_readable
+from factorywager.errors import CanceledError, TooLongError
+from factorywager.flow import Deadline
+from factorywager.model.locked import MAX_INPUT_SIZE, LockedBuffer
+from factorywager.system.files.descriptor import open_terminal, read_into, wait_readable
+
 from .input_buffer import InputBuffer
 from .no_echo import NoEcho
 

@@ -6,9 +6,10 @@ import os
 from functools import partial
 from typing import Any, Final
 
-from ...flow import Abandonable, Deadline
-from ...model.locked import LockedBuffer
-from ..files.descriptor import open_terminal
+from factorywager.flow import Abandonable, Deadline
+from factorywager.model.locked import LockedBuffer
+from factorywager.system.files.descriptor import open_terminal
+
 from .input_buffer import InputBuffer
 from .windows_console import enable_raw_input, read_unit, write_utf8
 

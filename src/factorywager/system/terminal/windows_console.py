@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from functools import cache
 from typing import Any, Final
 
-from ...model.locked import LockedBuffer
+from factorywager.model.locked import LockedBuffer
 
 _UTF8: Final = 65001  # CP_UTF8
 _CHUNK: Final = 8192  # bytes; older consoles fail on a write of more than about 32,000 characters

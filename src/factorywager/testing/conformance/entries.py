@@ -12,9 +12,9 @@ from factorywager import Secret
 from factorywager.errors import ArgumentValueError, CorruptError, PlatformError, UnreadableWarning
 from factorywager.stores.abilities import Limited, Lists, TextOnly
 from factorywager.stores.store import Store
+from factorywager.testing.caller import Caller, in_threads
+from factorywager.testing.samples import LONG, ODD_TEXTS
 
-from ..caller import Caller, in_threads
-from ..samples import LONG, ODD_TEXTS
 from .fixtures import Fixtures, assert_names, assert_refused, assert_too_long, shares_places
 
 

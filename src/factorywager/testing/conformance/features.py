@@ -20,8 +20,8 @@ from factorywager.flow import blocking
 from factorywager.operations.dry_run import DryRunOperations
 from factorywager.stores.abilities import KeepsExpiry, Lists
 from factorywager.stores.store import Store
+from factorywager.testing.caller import Caller, close_caller, make_caller
 
-from ..caller import Caller, close_caller, make_caller
 from .fixtures import Fixtures, keeps
 
 

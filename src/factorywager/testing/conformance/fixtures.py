@@ -14,8 +14,7 @@ from factorywager.model.ref import describe_store
 from factorywager.stores.abilities import KeepsExpiry, KeepsVersions, Limited, Lists, Watches
 from factorywager.stores.provider import is_system_keyring
 from factorywager.stores.store import Store
-
-from ..caller import FACADES, Caller, callers
+from factorywager.testing.caller import FACADES, Caller, callers
 
 T = TypeVar("T", bound=Callable[..., None])
 

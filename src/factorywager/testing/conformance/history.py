@@ -15,8 +15,8 @@ from factorywager.operations import Operations
 from factorywager.records.fingerprints import Fingerprints
 from factorywager.stores.abilities import KeepsVersions, Lists
 from factorywager.stores.store import Store
+from factorywager.testing.caller import Caller
 
-from ..caller import Caller
 from .fixtures import Fixtures, needs
 
 

@@ -12,8 +12,8 @@ from factorywager.flow.blocking import run
 from factorywager.operations import Operations
 from factorywager.stores.abilities import Lists
 from factorywager.stores.store import Store
+from factorywager.testing.caller import Caller
 
-from ..caller import Caller
 from .fixtures import Fixtures, assert_names, needs
 
 

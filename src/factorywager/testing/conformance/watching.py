@@ -8,9 +8,9 @@ from collections.abc import Callable
 from factorywager import Change
 from factorywager.stores.abilities import Watches
 from factorywager.stores.store import Store
+from factorywager.testing.caller import Caller
+from factorywager.testing.waiting import eventually
 
-from ..caller import Caller
-from ..waiting import eventually
 from .fixtures import Fixtures, needs
 
 

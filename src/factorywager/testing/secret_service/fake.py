@@ -9,7 +9,8 @@ import tempfile
 import threading
 from pathlib import Path
 
-from ..waiting import eventually
+from factorywager.testing.waiting import eventually
+
 from .bus import MessageBus
 from .daemon import Daemon
 from .faults import Fault, Faults

@@ -6,25 +6,25 @@ import os
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
-from ....cli.protect.sheet_input import prompt_for_sheets, read_sheet_file
-from ....cli.protect.sheet_text import has_sheet
-from ....cli.terminal.secret_input import read_stdin
-from ....cli.vault.passphrases import warn_if_weak
-from ....errors import ArgumentValueError, AuthenticationError, InteractionNotAllowedError
-from ....flow import Deadline
-from ....formats.age.identities import is_encrypted, read_identities
-from ....formats.age.keys import Passphrase
-from ....formats.age.plugins import PluginIdentity
-from ....formats.age.recipients import has_private_key, is_public_key, list_key_lines
-from ....model import Secret
-from ....stores.vault.passphrase_file import reveal_unicode_variants
-from ....system.files.reading import FileKind, decode_file_text, describe_path, read_user_file
+from factorywager.cli.protect.sheet_input import prompt_for_sheets, read_sheet_file
+from factorywager.cli.protect.sheet_text import has_sheet
+from factorywager.cli.terminal.secret_input import read_stdin
+from factorywager.cli.vault.passphrases import warn_if_weak
+from factorywager.errors import ArgumentValueError, AuthenticationError, InteractionNotAllowedError
+from factorywager.flow import Deadline
+from factorywager.formats.age.identities import is_encrypted, read_identities
+from factorywager.formats.age.keys import Passphrase
+from factorywager.formats.age.plugins import PluginIdentity
+from factorywager.formats.age.recipients import has_private_key, is_public_key, list_key_lines
+from factorywager.model import Secret
+from factorywager.stores.vault.passphrase_file import reveal_unicode_variants
+from factorywager.system.files.reading import FileKind, decode_file_text, describe_path, read_user_file
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....cli.session import Session
-    from ....formats.age.keys import Identity, PluginUnwrapper, Stanza
+    from factorywager.cli.session import Session
+    from factorywager.formats.age.keys import Identity, PluginUnwrapper, Stanza
 
 _KEY_FILE: Final = FileKind("a key file", 1 << 18)
 _KEY_FILE_HINT: Final = "pass --key FILE, where FILE contains the private key or the recovery sheet's words"

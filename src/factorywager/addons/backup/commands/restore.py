@@ -14,29 +14,31 @@ from collections import Counter
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from ....cli.history.versions import restore_version
-from ....cli.intent import Intent
-from ....cli.options import DryRunOptions, argument, option, optional, parse_version_number
-from ....cli.results import Result, Table
-from ....cli.secrets.hints import format_entry_command
-from ....cli.secrets.labels import label_secret
-from ....cli.session import Session
-from ....cli.statuses import EXIT_NEEDS_ATTENTION
-from ....cli.times import format_iso, format_local
-from ....errors import ArgumentValueError
-from ....model.plurals import format_count
-from ....model.ref import describe_store
-from ....model.shell import join_arguments
-from ....stores.team.identity import IDENTITY_REF
-from ....system.files.descriptor import FileErrors
-from ..file import open_backup
-from ..local_backups import find_newest_of_each
-from ..merging import RestoreOutcome
-from ..restorer import BackupRestorer
+from factorywager.addons.backup.file import open_backup
+from factorywager.addons.backup.local_backups import find_newest_of_each
+from factorywager.addons.backup.merging import RestoreOutcome
+from factorywager.addons.backup.restorer import BackupRestorer
+from factorywager.cli.history.versions import restore_version
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import DryRunOptions, argument, option, optional, parse_version_number
+from factorywager.cli.results import Result, Table
+from factorywager.cli.secrets.hints import format_entry_command
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.session import Session
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
+from factorywager.cli.times import format_iso, format_local
+from factorywager.errors import ArgumentValueError
+from factorywager.model.plurals import format_count
+from factorywager.model.ref import describe_store
+from factorywager.model.shell import join_arguments
+from factorywager.stores.team.identity import IDENTITY_REF
+from factorywager.system.files.descriptor import FileErrors
+
 from .keys import load_identities
 
 if TYPE_CHECKING:
-    from ....cli.documents import RestoreResult
+    from factorywager.cli.documents import RestoreResult
+
     from .documents import BackupRestored, EntryMerged
 
 _MAX_ROWS: Final = 8  # rows of one kind, so that all fits on a screen

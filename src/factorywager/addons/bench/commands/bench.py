@@ -10,20 +10,21 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
-from ....cli.options import DryRunOptions, option, parse_output_path
-from ....cli.output import BOLD, colorize
-from ....cli.results import Result, Table
-from ....cli.session import Session
-from ....cli.terminal.interrupts import guarantee_cleanup
-from ....errors import ArgumentValueError, StoreError
-from ....model import __version__
-from ....model.ref import describe_store
-from ....system.files.descriptor import DEFAULT_FILE_ERRORS
-from ....system.files.private import check_writable
+from factorywager.cli.options import DryRunOptions, option, parse_output_path
+from factorywager.cli.output import BOLD, colorize
+from factorywager.cli.results import Result, Table
+from factorywager.cli.session import Session
+from factorywager.cli.terminal.interrupts import guarantee_cleanup
+from factorywager.errors import ArgumentValueError, StoreError
+from factorywager.model import __version__
+from factorywager.model.ref import describe_store
+from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
+from factorywager.system.files.private import check_writable
 
 if TYPE_CHECKING:
-    from ....flow.progress import Progress
-    from ..cases import Bench, BenchOutcome
+    from factorywager.addons.bench.cases import Bench, BenchOutcome
+    from factorywager.flow.progress import Progress
+
     from .documents import Benchmark
 
 _MAX_ROUNDS = 10_000
@@ -44,9 +45,9 @@ class Options(DryRunOptions):
 
 def run(session: Session, options: Options) -> Result[Benchmark]:
     # Outside the layers (see addons/bench/__init__.py), so imported only when the command runs.
-    from .. import chart, report
-    from ..analysis import analyze_results
-    from ..cases import Bench
+    from factorywager.addons.bench import chart, report
+    from factorywager.addons.bench.analysis import analyze_results
+    from factorywager.addons.bench.cases import Bench
 
     bench = Bench(session.operations)
     if options.dry_run:
@@ -68,7 +69,7 @@ def run(session: Session, options: Options) -> Result[Benchmark]:
 
 def _report_dry_run(session: Session, options: Options, bench: Bench) -> Result[Benchmark]:
     """Report on a dry run, which checks that the entries and the chart could be written."""
-    from .. import report
+    from factorywager.addons.bench import report
 
     session.run(bench.check_writable())
     if options.svg is not None:

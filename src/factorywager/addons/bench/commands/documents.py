@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict
 
-from ....cli.schemas import Schema, Timestamp
+from factorywager.cli.schemas import Schema, Timestamp
 
 
 class Machine(TypedDict):

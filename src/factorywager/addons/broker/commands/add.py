@@ -16,24 +16,25 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from ....cli.options import DryRunOptions, ProjectOptions, option, optional
-from ....cli.output import write_stderr
-from ....cli.project import current
-from ....cli.results import Result
-from ....cli.session import Session
-from ....errors import ArgumentValueError, CanceledError, InteractionNotAllowedError
-from ....model.fields import InvalidValueError
-from ....model.ref import escape_text
-from ....model.shell import quote_argument
-from ....project.delivery import check_declared
-from ....project.manifest.requests import AllowedRequest, parse_host, parse_request_rule
-from ....project.trust import Trust
-from ..rules.rule_change import RuleChange, plan_host, plan_rule
-from ..rules.suggestions import list_sdk_settings, suggest_rule
+from factorywager.addons.broker.rules.rule_change import RuleChange, plan_host, plan_rule
+from factorywager.addons.broker.rules.suggestions import list_sdk_settings, suggest_rule
+from factorywager.cli.options import DryRunOptions, ProjectOptions, option, optional
+from factorywager.cli.output import write_stderr
+from factorywager.cli.project import current
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError, CanceledError, InteractionNotAllowedError
+from factorywager.model.fields import InvalidValueError
+from factorywager.model.ref import escape_text
+from factorywager.model.shell import quote_argument
+from factorywager.project.delivery import check_declared
+from factorywager.project.manifest.requests import AllowedRequest, parse_host, parse_request_rule
+from factorywager.project.trust import Trust
 
 if TYPE_CHECKING:
-    from ....project.manifest.compiled import Declaration
-    from ....project.project import Project
+    from factorywager.project.manifest.compiled import Declaration
+    from factorywager.project.project import Project
+
     from .documents import RuleAdded
 
 
@@ -41,7 +42,7 @@ def parse_rule_argument(
     text: str, read: Callable[[str], AllowedRequest] = parse_request_rule, what: str = "rule"
 ) -> AllowedRequest:
     """Parse a rule from the command line, rejecting one that contains a secret."""
-    from ....detection.tokens import identify_token
+    from factorywager.detection.tokens import identify_token
 
     if identify_token(text) is not None:
         raise ArgumentValueError(
@@ -148,8 +149,8 @@ def _build_result(
 
 def _propose_rule(session: Session, declaration: Declaration) -> AllowedRequest:
     """The rule that fits the value, or the API of the issuer in the type or name; else the user is asked."""
-    from ....detection.tokens import ISSUER_API_PATTERNS
-    from ....project.kinds.registry import parse_type
+    from factorywager.detection.tokens import ISSUER_API_PATTERNS
+    from factorywager.project.kinds.registry import parse_type
 
     kind, options = parse_type(declaration.type)
     issuer = options.get("issuer") if kind.name == "token" else None

@@ -11,16 +11,16 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import TYPE_CHECKING
 
-from ....cli.options import ProjectOptions
-from ....cli.project import current
-from ....cli.results import Result, Table
-from ....cli.session import Session
-from ....cli.times import format_iso_seconds, format_local
-from ....project.manifest.requests import AllowedRequest, parse_host
-from ....project.trust import Trust
-from ..hosts import format_host_command, is_allowed
-from ..rules.suggestions import explain_rejection
-from ..usage_log import RuleUsageLog, RuleUse, find_matching_rule
+from factorywager.addons.broker.hosts import format_host_command, is_allowed
+from factorywager.addons.broker.rules.suggestions import explain_rejection
+from factorywager.addons.broker.usage_log import RuleUsageLog, RuleUse, find_matching_rule
+from factorywager.cli.options import ProjectOptions
+from factorywager.cli.project import current
+from factorywager.cli.results import Result, Table
+from factorywager.cli.session import Session
+from factorywager.cli.times import format_iso_seconds, format_local
+from factorywager.project.manifest.requests import AllowedRequest, parse_host
+from factorywager.project.trust import Trust
 
 if TYPE_CHECKING:
     from .documents import HostShown, RuleShown, RulesListed

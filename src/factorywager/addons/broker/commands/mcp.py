@@ -14,11 +14,11 @@ import signal
 import sys
 from importlib.util import find_spec
 
-from ....cli.options import ReadingOptions, optional
-from ....cli.results import Result
-from ....cli.session import Session
-from ....errors import ArgumentValueError, UnavailableError
-from ....project.location import resolve_start_directory
+from factorywager.cli.options import ReadingOptions, optional
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError, UnavailableError
+from factorywager.project.location import resolve_start_directory
 
 
 class Options(ReadingOptions):
@@ -26,7 +26,8 @@ class Options(ReadingOptions):
 
 
 def run(session: Session, options: Options) -> Result[None]:
-    from ....running.agent_variables import read_agent_environment, restore_variables
+    from factorywager.running.agent_variables import read_agent_environment, restore_variables
+
     from .mcp_server import build_server
 
     if options.json:
@@ -35,7 +36,7 @@ def run(session: Session, options: Options) -> Result[None]:
             hint="remove --json",
         )
     if find_spec("h11") is None:
-        from ....model.installation import format_extra_hint
+        from factorywager.model.installation import format_extra_hint
 
         raise UnavailableError("the MCP server requires the `agents` extra", hint=format_extra_hint("agents"))
     if options.directory is not None:

@@ -8,13 +8,13 @@ from codecs import getincrementaldecoder
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ....errors import DeadlineError
-from ....flow import Deadline
-from ....matching.masker import Masker
-from ....running.masking import choose_finder, list_forms
-from ....system.child import ChildProcess
-from ....system.process_tree import stop_tree
-from ....system.processes import Command
+from factorywager.errors import DeadlineError
+from factorywager.flow import Deadline
+from factorywager.matching.masker import Masker
+from factorywager.running.masking import choose_finder, list_forms
+from factorywager.system.child import ChildProcess
+from factorywager.system.process_tree import stop_tree
+from factorywager.system.processes import Command
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

@@ -7,25 +7,26 @@ from contextlib import suppress
 from copy import copy
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ....cli.command_session import CommandSession
-from ....cli.project import current
-from ....errors import ArgumentValueError, FactoryWagerError, UnavailableError
-from ....flow import blocking
-from ....model.paths import get_current_directory, identify_path
-from ....model.settings import BROKER, BROKER_ENV, Settings, has_broker_address
-from ....model.shell import quote_argument
-from ....project.delivery import check_declared
-from ....project.location import is_within
-from ....project.manifest.compiled import Manifest
-from ....project.outcome import ValueStatus, wipe_outcomes
-from ....running.broker_status import fetch_status
-from ....running.environment import looks_secret, read_own_environment
-from ....system.processes import IMPORT_PATH, python_argv
+from factorywager.cli.command_session import CommandSession
+from factorywager.cli.project import current
+from factorywager.errors import ArgumentValueError, FactoryWagerError, UnavailableError
+from factorywager.flow import blocking
+from factorywager.model.paths import get_current_directory, identify_path
+from factorywager.model.settings import BROKER, BROKER_ENV, Settings, has_broker_address
+from factorywager.model.shell import quote_argument
+from factorywager.project.delivery import check_declared
+from factorywager.project.location import is_within
+from factorywager.project.manifest.compiled import Manifest
+from factorywager.project.outcome import ValueStatus, wipe_outcomes
+from factorywager.running.broker_status import fetch_status
+from factorywager.running.environment import looks_secret, read_own_environment
+from factorywager.system.processes import IMPORT_PATH, python_argv
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ....cli.output import Output
+    from factorywager.cli.output import Output
+
     from .mcp import Options
 
 # Starts this program, whatever is in the current directory.

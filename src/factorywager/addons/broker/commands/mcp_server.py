@@ -5,17 +5,19 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
-from ....cli.output import adapt_program_name
-from ....errors import ArgumentValueError, FactoryWagerError
-from ....model import __version__
-from ....model.paths import get_unresolved_directory
-from ....model.settings import BROKER_ENV
+from factorywager.cli.output import adapt_program_name
+from factorywager.errors import ArgumentValueError, FactoryWagerError
+from factorywager.model import __version__
+from factorywager.model.paths import get_unresolved_directory
+from factorywager.model.settings import BROKER_ENV
+
 from .mcp_protocol import McpServer, ToolCall
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
-    from ....cli.output import Output
+    from factorywager.cli.output import Output
+
     from .mcp import Options
 
 DEFAULT_TIMEOUT: Final = 50  # seconds; the MCP SDKs, and so OpenCode and Cursor, give up after 60
@@ -157,7 +159,7 @@ def _is_codex_entry_outdated() -> bool:
     """Whether the nearest Codex configuration with our server lacks the variable that leads to the broker."""
     from pathlib import Path
 
-    from ...integrations.setup.codex import load_toml
+    from factorywager.addons.integrations.setup.codex import load_toml
 
     current = Path(get_unresolved_directory())
     for directory in (current, *current.parents, Path.home()):

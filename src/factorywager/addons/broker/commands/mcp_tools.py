@@ -5,11 +5,12 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any, Final
 
-from ....errors import ArgumentValueError, DeadlineError, PlatformError
-from ....flow import Deadline
-from ....system.processes import IMPORT_PATH, python_argv
-from ..client import VARIABLE_PATTERN
-from ..rejection import get_command_name
+from factorywager.addons.broker.client import VARIABLE_PATTERN
+from factorywager.addons.broker.rejection import get_command_name
+from factorywager.errors import ArgumentValueError, DeadlineError, PlatformError
+from factorywager.flow import Deadline
+from factorywager.system.processes import IMPORT_PATH, python_argv
+
 from .mcp_programs import run_program
 from .mcp_server import DEFAULT_TIMEOUT
 

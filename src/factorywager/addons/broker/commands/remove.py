@@ -11,19 +11,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....cli.options import DryRunOptions, ProjectOptions, option, optional
-from ....cli.project import current
-from ....cli.results import Result
-from ....cli.session import Session
-from ....errors import ArgumentValueError, NotFoundError
-from ....project.delivery import check_declared
-from ....project.manifest.requests import AllowedRequest, parse_request_rule
-from ....project.trust import Trust
-from ..rules.rule_change import RuleChange, plan_host_removal, plan_rule_removal
+from factorywager.addons.broker.rules.rule_change import RuleChange, plan_host_removal, plan_rule_removal
+from factorywager.cli.options import DryRunOptions, ProjectOptions, option, optional
+from factorywager.cli.project import current
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError, NotFoundError
+from factorywager.project.delivery import check_declared
+from factorywager.project.manifest.requests import AllowedRequest, parse_request_rule
+from factorywager.project.trust import Trust
+
 from .add import parse_host_argument, parse_rule_argument
 
 if TYPE_CHECKING:
-    from ....project.project import Project
+    from factorywager.project.project import Project
+
     from .documents import RuleRemoved
 
 _LIST_HINT = "run `fw agent rule list` to see the rules"

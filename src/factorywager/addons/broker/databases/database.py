@@ -8,10 +8,10 @@ from hmac import compare_digest
 from typing import Final, NamedTuple
 from urllib.parse import SplitResult, urlsplit
 
-from ....detection.login import SCHEME, Login, find_userinfo, parse_login, strip_login
-from ....project.manifest.requests import AllowedRequest
-from ..credential import BrokerCredential
-from ..rejection import Rejection, no_rule_error, not_stored_error
+from factorywager.addons.broker.credential import BrokerCredential
+from factorywager.addons.broker.rejection import Rejection, no_rule_error, not_stored_error
+from factorywager.detection.login import SCHEME, Login, find_userinfo, parse_login, strip_login
+from factorywager.project.manifest.requests import AllowedRequest
 
 POSTGRESQL, REDIS = "PostgreSQL", "Redis"
 _ENGINES: Final = (

@@ -6,10 +6,11 @@ from collections.abc import Mapping
 from typing import Final
 from urllib.parse import SplitResult, quote, unquote, urlsplit
 
-from ....errors import ArgumentValueError
-from ....matching.tls_names import is_tls_option
-from ....system.database_tls.client_defaults import read_libpq_defaults
-from ....system.database_tls.options import split_options
+from factorywager.errors import ArgumentValueError
+from factorywager.matching.tls_names import is_tls_option
+from factorywager.system.database_tls.client_defaults import read_libpq_defaults
+from factorywager.system.database_tls.options import split_options
+
 from .database import POSTGRESQL, parse_database_url
 
 # What overrides a client's own defaults for the unencrypted connection to the broker.

@@ -12,17 +12,18 @@ from contextlib import suppress
 from struct import unpack
 from typing import Final
 
-from ....errors import FactoryWagerError, PlatformError
-from ....system.database_tls.context import create_tls_context
-from ....system.database_tls.options import read_tls_policy
-from ....system.database_tls.policy import TlsMode, TlsPolicy, UnverifiedServerError
-from ....system.sockets import describe_tls_error
-from ...databases.postgresql import messages
-from ...databases.postgresql.proof import PasswordProof
-from ..injector import CredentialInjector
-from ..rejection import Rejection
-from ..routes import Connector, reject_on_error
-from ..streams import Stream, tunnel
+from factorywager.addons.broker.injector import CredentialInjector
+from factorywager.addons.broker.rejection import Rejection
+from factorywager.addons.broker.routes import Connector, reject_on_error
+from factorywager.addons.broker.streams import Stream, tunnel
+from factorywager.addons.databases.postgresql import messages
+from factorywager.addons.databases.postgresql.proof import PasswordProof
+from factorywager.errors import FactoryWagerError, PlatformError
+from factorywager.system.database_tls.context import create_tls_context
+from factorywager.system.database_tls.options import read_tls_policy
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy, UnverifiedServerError
+from factorywager.system.sockets import describe_tls_error
+
 from .database import POSTGRESQL, DatabaseTarget
 
 _MAX_STARTUP_BYTES: Final = 10_000  # bytes, as for the server (`MAX_STARTUP_PACKET_LENGTH` in its pqcomm.h)

@@ -9,14 +9,15 @@ import ssl
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from ....system.database_tls.context import create_tls_context
-from ....system.database_tls.options import read_tls_policy
-from ....system.database_tls.policy import TlsMode
-from ....system.sockets import describe_tls_error
-from ..injector import CredentialInjector
-from ..rejection import Rejection
-from ..routes import Connector, reject_on_error
-from ..streams import Stream, tunnel
+from factorywager.addons.broker.injector import CredentialInjector
+from factorywager.addons.broker.rejection import Rejection
+from factorywager.addons.broker.routes import Connector, reject_on_error
+from factorywager.addons.broker.streams import Stream, tunnel
+from factorywager.system.database_tls.context import create_tls_context
+from factorywager.system.database_tls.options import read_tls_policy
+from factorywager.system.database_tls.policy import TlsMode
+from factorywager.system.sockets import describe_tls_error
+
 from .database import REDIS, DatabaseTarget
 
 _MAX_COMMAND_BYTES: Final = 1 << 16  # bytes of a command before the login, and of each of its words

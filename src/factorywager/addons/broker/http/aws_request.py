@@ -11,10 +11,16 @@ import re
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
-from ....stores.aws.signature import build_canonical_request, canonicalize_path, compute_signature, format_authorization
+from factorywager.stores.aws.signature import (
+    build_canonical_request,
+    canonicalize_path,
+    compute_signature,
+    format_authorization,
+)
 
 if TYPE_CHECKING:
-    from ..credential import BrokerCredential
+    from factorywager.addons.broker.credential import BrokerCredential
+
     from .exchange import ClientRequest, Headers
 
 _SCHEME: Final = "AWS4-HMAC-SHA256 "

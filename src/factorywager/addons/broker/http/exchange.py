@@ -8,11 +8,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple, TypeAlias
 from urllib.parse import quote, unquote_to_bytes
 
-from ....project.manifest.requests import SECRET_MARKER, AllowedRequest, describe_as_rule, is_ambiguous_path
-from ..credential import BrokerCredential
-from ..placeholders.parts import PATH
-from ..placeholders.substitution import Substitution, list_substitutions
-from ..rejection import (
+from factorywager.addons.broker.credential import BrokerCredential
+from factorywager.addons.broker.placeholders.parts import PATH
+from factorywager.addons.broker.placeholders.substitution import Substitution, list_substitutions
+from factorywager.addons.broker.rejection import (
     Rejection,
     aws_signature_error,
     changed_format_error,
@@ -21,6 +20,8 @@ from ..rejection import (
     no_rule_error,
     not_stored_error,
 )
+from factorywager.project.manifest.requests import SECRET_MARKER, AllowedRequest, describe_as_rule, is_ambiguous_path
+
 from .aws_request import AwsRequest
 from .body_fields import parse_body_fields
 

@@ -15,10 +15,11 @@ from typing import Final, TypeAlias
 
 import h11
 
-from ..injector import CredentialInjector
-from ..rejection import Rejection
-from ..routes import Connector
-from ..streams import MAX_HEAD_BYTES, Stream, tunnel
+from factorywager.addons.broker.injector import CredentialInjector
+from factorywager.addons.broker.rejection import Rejection
+from factorywager.addons.broker.routes import Connector
+from factorywager.addons.broker.streams import MAX_HEAD_BYTES, Stream, tunnel
+
 from .aws_request import needs_digest
 from .body_fields import has_fields
 from .exchange import AdmittedRequest, ClientRequest, Headers, admit_request

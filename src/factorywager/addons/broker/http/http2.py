@@ -26,10 +26,11 @@ from hyperframe.frame import (
     WindowUpdateFrame,
 )
 
-from ..injector import CredentialInjector
-from ..rejection import Rejection
-from ..routes import Connector
-from ..streams import Stream
+from factorywager.addons.broker.injector import CredentialInjector
+from factorywager.addons.broker.rejection import Rejection
+from factorywager.addons.broker.routes import Connector
+from factorywager.addons.broker.streams import Stream
+
 from .exchange import AdmittedRequest, ClientRequest, Headers
 from .http2_peer import MAX_FRAME_BYTES, Http2Peer, ReceivedFrame
 from .response_masker import GrpcResponseMasker, ResponseMasker

@@ -9,7 +9,7 @@ from hpack import Decoder, Encoder, HeaderTuple
 from hyperframe.exceptions import InvalidFrameError
 from hyperframe.frame import ContinuationFrame, Frame, HeadersFrame, SettingsFrame
 
-from ..streams import CHUNK_SIZE, MAX_HEAD_BYTES, Stream
+from factorywager.addons.broker.streams import CHUNK_SIZE, MAX_HEAD_BYTES, Stream
 
 MAX_FRAME_BYTES: Final = 1 << 14  # bytes of a frame that everybody takes (RFC 9113, 4.2)
 _FRAME_HEADER_BYTES: Final = 9  # bytes in front of a frame's own

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import h11
 
-from ..hosts import HTTP
-from ..rejection import Rejection
+from factorywager.addons.broker.hosts import HTTP
+from factorywager.addons.broker.rejection import Rejection
+
 from .exchange import AdmittedRequest, ClientRequest
 from .forwarding import Forwarder, HttpPeer
 

@@ -10,12 +10,13 @@ from typing import Final
 
 import h11
 
-from ..certificates import CertificateAuthority
-from ..hosts import HTTP, HTTPS, BlockedHostRejection
-from ..injector import CredentialInjector
-from ..rejection import Rejection
-from ..routes import Connector
-from ..streams import Stream
+from factorywager.addons.broker.certificates import CertificateAuthority
+from factorywager.addons.broker.hosts import HTTP, HTTPS, BlockedHostRejection
+from factorywager.addons.broker.injector import CredentialInjector
+from factorywager.addons.broker.rejection import Rejection
+from factorywager.addons.broker.routes import Connector
+from factorywager.addons.broker.streams import Stream
+
 from .exchange import ClientRequest
 from .forwarding import Forwarder, HttpPeer
 

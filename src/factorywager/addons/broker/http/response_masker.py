@@ -8,9 +8,9 @@ from collections.abc import Mapping
 from typing import Final
 from urllib.parse import quote
 
-from ..credential import BrokerCredential
-from ..placeholders.parts import PATH, USER
-from ..placeholders.substitution import list_substitutions
+from factorywager.addons.broker.credential import BrokerCredential
+from factorywager.addons.broker.placeholders.parts import PATH, USER
+from factorywager.addons.broker.placeholders.substitution import list_substitutions
 
 _MIN_SECRET_BYTES: Final = 8  # bytes; a shorter value stands in many answers by chance
 _MIN_ID_BYTES: Final = 16  # bytes; a shorter user name or path segment is likely an ordinary word

@@ -12,8 +12,9 @@ from secrets import choice, token_hex
 from string import ascii_letters, digits, punctuation
 from typing import Final
 
-from ....detection.tokens import GENERIC_TOKENS, TOKENS, identify_token
-from ....project.kinds.encoded import parse_issuer
+from factorywager.detection.tokens import GENERIC_TOKENS, TOKENS, identify_token
+from factorywager.project.kinds.encoded import parse_issuer
+
 from .shapes import imitate_key, imitate_structure
 
 _RANDOM_LENGTH: Final = 24  # characters, of which nobody guesses one

@@ -6,7 +6,8 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 from urllib.parse import unquote_to_bytes
 
-from ..credential import BrokerCredential
+from factorywager.addons.broker.credential import BrokerCredential
+
 from .parts import PATH, URL, USER, find_parts
 
 _MIN_PART_LENGTH: Final = 16  # characters; a shorter part, such as the id in a Telegram token, could appear by chance

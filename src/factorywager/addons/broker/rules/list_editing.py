@@ -6,8 +6,8 @@ import re
 from collections.abc import Collection
 from typing import Any, Final
 
-from ....formats.structured.toml_text import TomlWalk
-from ....project.manifest.writing import verify_edit
+from factorywager.formats.structured.toml_text import TomlWalk
+from factorywager.project.manifest.writing import verify_edit
 
 _SEPARATOR: Final = re.compile(r"[ \t]*,[ \t]*")
 

@@ -8,16 +8,17 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple, cast
 
-from ....errors import ArgumentValueError, ConflictError, FactoryWagerError
-from ....model import __version__
-from ....project.location import resolve_start_directory
-from ....project.manifest import profiles
-from ....project.manifest.tree import ManifestTree, parse_manifest
-from ....project.manifest.writing import UneditableManifestError, append_to_list, set_keys
-from ....project.manifest_file import ManifestChange, ManifestFile, find_nearest_manifest, read_manifest_file
-from ....project.manifest_search import ManifestSearch
-from ....project.project import Project, load_project
-from ....project.trust import Trust
+from factorywager.errors import ArgumentValueError, ConflictError, FactoryWagerError
+from factorywager.model import __version__
+from factorywager.project.location import resolve_start_directory
+from factorywager.project.manifest import profiles
+from factorywager.project.manifest.tree import ManifestTree, parse_manifest
+from factorywager.project.manifest.writing import UneditableManifestError, append_to_list, set_keys
+from factorywager.project.manifest_file import ManifestChange, ManifestFile, find_nearest_manifest, read_manifest_file
+from factorywager.project.manifest_search import ManifestSearch
+from factorywager.project.project import Project, load_project
+from factorywager.project.trust import Trust
+
 from .list_editing import remove_from_list
 
 
@@ -70,7 +71,7 @@ class RuleChange(NamedTuple):
             if self._is_only_change(project.manifest.document, after.manifest.document):
                 Trust().allow(after)
         if sys.platform == "linux":
-            from ...sandbox.manifests import record_own_change
+            from factorywager.addons.sandbox.manifests import record_own_change
 
             with suppress(OSError, FactoryWagerError):  # the rule is written; at worst, a sandbox warns about it
                 record_own_change(self.change)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-from ..hosts import HostPolicy
+from factorywager.addons.broker.hosts import HostPolicy
 
 _REFRESH_TIMEOUT: Final = 20  # seconds for reading the rules again, which may wait for a store
 _POLL_INTERVAL: Final = 0.5  # seconds between two checks, each of which is two calls of stat(2)

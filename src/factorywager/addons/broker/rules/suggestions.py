@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from ....model.fields import InvalidValueError
-from ....project.manifest.requests import SECRET_MARKER, AllowedRequest, parse_request_rule
-from ..databases.database import parse_database_url
-from ..placeholders.parts import PATH, URL, find_parts
-from ..placeholders.shapes import TELEGRAM_TOKEN
+from factorywager.addons.broker.databases.database import parse_database_url
+from factorywager.addons.broker.placeholders.parts import PATH, URL, find_parts
+from factorywager.addons.broker.placeholders.shapes import TELEGRAM_TOKEN
+from factorywager.model.fields import InvalidValueError
+from factorywager.project.manifest.requests import SECRET_MARKER, AllowedRequest, parse_request_rule
 
 _TWILIO_ACCOUNT: Final = re.compile("AC[0-9a-f]{32}")
 _DISCORD: Final = re.compile(r"(?:\w+\.)?discord(?:app)?\.com")

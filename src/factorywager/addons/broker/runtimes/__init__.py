@@ -6,10 +6,10 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ....model.settings import BROKER_HOSTS
+from factorywager.model.settings import BROKER_HOSTS
 
 if TYPE_CHECKING:
-    from ....project.manifest.requests import AllowedRequest
+    from factorywager.project.manifest.requests import AllowedRequest
 
 DIRECTORY: Final = os.path.dirname(os.path.abspath(__file__))
 _PRELOAD: Final = os.path.join(DIRECTORY, "preload.cjs").replace(os.sep, "/")

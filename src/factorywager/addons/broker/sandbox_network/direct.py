@@ -8,8 +8,9 @@ from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import Final
 
-from ..hosts import LOOPBACK_NAMES, HostPolicy, list_loopback_ports
-from ..streams import Stream, accept_clients
+from factorywager.addons.broker.hosts import LOOPBACK_NAMES, HostPolicy, list_loopback_ports
+from factorywager.addons.broker.streams import Stream, accept_clients
+
 from .name_server import NameServer
 from .network_sockets import NetworkSockets
 from .redirection import find_destination

@@ -9,7 +9,8 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Final
 
-from ....system.libc import create_memory_file
+from factorywager.system.libc import create_memory_file
+
 from .redirection import redirect_traffic
 
 MAX_PORTS: Final = 16  # that can be forwarded; only a process inside the network can create the sockets for them

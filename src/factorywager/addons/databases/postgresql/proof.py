@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ....detection.login import Login
-from ....errors import PlatformError
-from ....system.database_tls.policy import TlsPolicy, UnverifiedServerError
+from factorywager.detection.login import Login
+from factorywager.errors import PlatformError
+from factorywager.system.database_tls.policy import TlsPolicy, UnverifiedServerError
+
 from . import messages
 
 if TYPE_CHECKING:

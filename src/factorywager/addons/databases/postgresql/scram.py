@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 from scramp import ScramClient, ScramException
 from scramp.utils import saslprep
 
-from ....errors import AuthenticationError, PlatformError
+from factorywager.errors import AuthenticationError, PlatformError
 
 if TYPE_CHECKING:
     from ssl import SSLObject, SSLSocket

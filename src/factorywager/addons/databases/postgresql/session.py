@@ -7,11 +7,12 @@ from functools import partial
 from struct import unpack, unpack_from
 from typing import Final
 
-from ....detection.login import Login
-from ....errors import AuthenticationError, PlatformError, UnavailableError
-from ....flow import Deadline
-from ....system.database_tls.policy import TlsMode, TlsPolicy
-from ....system.sockets import ServerSession
+from factorywager.detection.login import Login
+from factorywager.errors import AuthenticationError, PlatformError, UnavailableError
+from factorywager.flow import Deadline
+from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
+from factorywager.system.sockets import ServerSession
+
 from . import messages
 from .proof import PasswordProof
 

@@ -9,13 +9,14 @@ from __future__ import annotations
 from textwrap import wrap
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ....cli.options import DryRunOptions
-from ....cli.output import BOLD, CYAN, adapt_program_name, colorize
-from ....cli.results import Result
-from ....cli.session import Session
-from ....cli.terminal.interrupts import guarantee_cleanup
-from ....model import __version__
-from ....system.terminal.width import terminal_width
+from factorywager.cli.options import DryRunOptions
+from factorywager.cli.output import BOLD, CYAN, adapt_program_name, colorize
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.terminal.interrupts import guarantee_cleanup
+from factorywager.model import __version__
+from factorywager.system.terminal.width import terminal_width
+
 from .example_project import ENTRIES, ExampleProject
 
 if TYPE_CHECKING:

@@ -14,16 +14,17 @@ from collections.abc import Collection, Sequence
 from functools import partial
 from typing import Final
 
-from ....errors import DeadlineError, FactoryWagerError, join_hint
-from ....flow import Deadline, Flow, blocking
-from ....formats import registry
-from ....migration.importing.finding import is_home
-from ....model.home import shorten_path
-from ....model.paths import identify_path, make_relative_path
-from ....model.ref import Ref
-from ....model.shell import chain_commands, quote_argument
-from ....project.location import COMMON_DOTENV_NAMES
-from ....system.files.modes import ignores_modes
+from factorywager.errors import DeadlineError, FactoryWagerError, join_hint
+from factorywager.flow import Deadline, Flow, blocking
+from factorywager.formats import registry
+from factorywager.migration.importing.finding import is_home
+from factorywager.model.home import shorten_path
+from factorywager.model.paths import identify_path, make_relative_path
+from factorywager.model.ref import Ref
+from factorywager.model.shell import chain_commands, quote_argument
+from factorywager.project.location import COMMON_DOTENV_NAMES
+from factorywager.system.files.modes import ignores_modes
+
 from .dry_runs import FixPlanner, FixPreview, slugify_path
 from .findings import Exposure, ExposureFix
 

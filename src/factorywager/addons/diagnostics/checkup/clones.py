@@ -7,10 +7,10 @@ import os
 from functools import cached_property
 from typing import Final
 
-from ....errors import FactoryWagerError
-from ....flow import Deadline
-from ....system.git import git_command
-from ....system.processes import RunProcess
+from factorywager.errors import FactoryWagerError
+from factorywager.flow import Deadline
+from factorywager.system.git import git_command
+from factorywager.system.processes import RunProcess
 
 _GIT_TIMEOUT: Final = 3.0
 _MAX_OUTPUT_BYTES: Final = 64 << 20  # bytes of the list of files

@@ -8,36 +8,37 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
 from typing import Final, NamedTuple
 
-from ....errors import ConflictError, PlatformError
-from ....flow import Deadline, Flow
-from ....migration.importing.batch import ImportBatch, plan_batch
-from ....migration.importing.choosing import ImportSelection
-from ....migration.importing.finding import locate_file
-from ....migration.importing.gathering import gather_input
-from ....migration.importing.planning import FolderPlan, ImportContext
-from ....migration.importing.targets import ServiceDefaults
-from ....migration.mcp.configs import parse_config
-from ....migration.mcp.names import choose_mcp_service
-from ....migration.mcp.planning import plan_mcp_import
-from ....migration.mcp.tokens import find_tokens
-from ....migration.mcp.wrapping import McpLauncher
-from ....migration.migrations import MigrationJob
-from ....migration.selection import MigrationSelection, select_values
-from ....model.home import shorten_path
-from ....model.paths import identify_path
-from ....model.ref import HELPERS_SERVICE, Ref
-from ....model.reference import Reference
-from ....model.settings import DEFAULT_SERVICE
-from ....model.standard_names import NAME_OF_VARIABLE
-from ....operations import Operations
-from ....project import value_files
-from ....stores.memory import MemoryStore
-from ....system.files.exchange import read_if_exists
-from ....system.processes import Command, RunProcess, find_program, require_in_path
-from ....system.repositories import find_worktree_root, resolve_git_file
-from ...integrations import registry
-from ...integrations.setup import npm
-from ...integrations.setup.files import CONFIGURATION_FILE, plan_change, tool_paths
+from factorywager.addons.integrations import registry
+from factorywager.addons.integrations.setup import npm
+from factorywager.addons.integrations.setup.files import CONFIGURATION_FILE, plan_change, tool_paths
+from factorywager.errors import ConflictError, PlatformError
+from factorywager.flow import Deadline, Flow
+from factorywager.migration.importing.batch import ImportBatch, plan_batch
+from factorywager.migration.importing.choosing import ImportSelection
+from factorywager.migration.importing.finding import locate_file
+from factorywager.migration.importing.gathering import gather_input
+from factorywager.migration.importing.planning import FolderPlan, ImportContext
+from factorywager.migration.importing.targets import ServiceDefaults
+from factorywager.migration.mcp.configs import parse_config
+from factorywager.migration.mcp.names import choose_mcp_service
+from factorywager.migration.mcp.planning import plan_mcp_import
+from factorywager.migration.mcp.tokens import find_tokens
+from factorywager.migration.mcp.wrapping import McpLauncher
+from factorywager.migration.migrations import MigrationJob
+from factorywager.migration.selection import MigrationSelection, select_values
+from factorywager.model.home import shorten_path
+from factorywager.model.paths import identify_path
+from factorywager.model.ref import HELPERS_SERVICE, Ref
+from factorywager.model.reference import Reference
+from factorywager.model.settings import DEFAULT_SERVICE
+from factorywager.model.standard_names import NAME_OF_VARIABLE
+from factorywager.operations import Operations
+from factorywager.project import value_files
+from factorywager.stores.memory import MemoryStore
+from factorywager.system.files.exchange import read_if_exists
+from factorywager.system.processes import Command, RunProcess, find_program, require_in_path
+from factorywager.system.repositories import find_worktree_root, resolve_git_file
+
 from .findings import Exposure
 from .locations import CredentialFile, list_locations
 from .reading import examine_file

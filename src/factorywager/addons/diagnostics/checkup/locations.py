@@ -8,7 +8,7 @@ import sys
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple
 
-from ....project.dotenv.syntax.file_names import is_backup_copy, is_dotenv_name, is_example
+from factorywager.project.dotenv.syntax.file_names import is_backup_copy, is_dotenv_name, is_example
 
 
 class CredentialFile(NamedTuple):

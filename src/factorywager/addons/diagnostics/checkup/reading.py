@@ -10,23 +10,24 @@ from contextlib import suppress
 from functools import cache
 from typing import Final
 
-from ....detection.heuristics import Appearance, classify_value
-from ....detection.private_keys import inspect_key, list_keys
-from ....errors import FactoryWagerError, UnavailableError
-from ....formats import registry, sops
-from ....formats.classification import find_suspicion, is_literal_value, is_public_name, judge_found_value
-from ....formats.found import FoundValue
-from ....formats.names import make_display_key
-from ....matching.copies import Hit
-from ....matching.detector import SecretDetector, find_possible_secrets
-from ....migration.importing.finding import find_repository_root, is_home
-from ....migration.importing.readers import is_project_folder
-from ....migration.mcp.configs import is_mcp_file, parse_config
-from ....migration.mcp.tokens import find_tokens
-from ....model.op_references import has_op_reference
-from ....model.paths import identify_path
-from ....model.plurals import format_count
-from ....system.files.reading import decode_file_text
+from factorywager.detection.heuristics import Appearance, classify_value
+from factorywager.detection.private_keys import inspect_key, list_keys
+from factorywager.errors import FactoryWagerError, UnavailableError
+from factorywager.formats import registry, sops
+from factorywager.formats.classification import find_suspicion, is_literal_value, is_public_name, judge_found_value
+from factorywager.formats.found import FoundValue
+from factorywager.formats.names import make_display_key
+from factorywager.matching.copies import Hit
+from factorywager.matching.detector import SecretDetector, find_possible_secrets
+from factorywager.migration.importing.finding import find_repository_root, is_home
+from factorywager.migration.importing.readers import is_project_folder
+from factorywager.migration.mcp.configs import is_mcp_file, parse_config
+from factorywager.migration.mcp.tokens import find_tokens
+from factorywager.model.op_references import has_op_reference
+from factorywager.model.paths import identify_path
+from factorywager.model.plurals import format_count
+from factorywager.system.files.reading import decode_file_text
+
 from .findings import CheckupGap, Exposure, ExposureKind
 from .locations import CredentialFile
 from .scope import is_code, suggests_credentials

@@ -7,8 +7,9 @@ import sys
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
-from ....migration.importing.detection.tree import is_project_file
-from ....project.dotenv.syntax.file_names import is_example
+from factorywager.migration.importing.detection.tree import is_project_file
+from factorywager.project.dotenv.syntax.file_names import is_example
+
 from .clones import GitClone
 
 # What these rules exclude, for the report.

@@ -17,15 +17,16 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Final, NamedTuple, get_args
 
-from ....errors import NotFoundError
-from ....flow.progress import OnProgress, Progress
-from ....flow.request import DIALOG_SECONDS
-from ....model.home import user_home
-from ....model.paths import identify_path
-from ....project.location import is_within
-from ....system.files.descriptor import CLOUD_ONLY_REASON, describe_skip_reason, is_in_cloud, is_link
-from ....system.files.reading import read_regular_file
-from ....system.repositories import find_worktree_root
+from factorywager.errors import NotFoundError
+from factorywager.flow.progress import OnProgress, Progress
+from factorywager.flow.request import DIALOG_SECONDS
+from factorywager.model.home import user_home
+from factorywager.model.paths import identify_path
+from factorywager.project.location import is_within
+from factorywager.system.files.descriptor import CLOUD_ONLY_REASON, describe_skip_reason, is_in_cloud, is_link
+from factorywager.system.files.reading import read_regular_file
+from factorywager.system.repositories import find_worktree_root
+
 from .clones import GitClone
 from .findings import CheckupGap, Exposure, ExposureKind
 from .locations import SETTINGS_VARIABLES, CredentialFile, list_locations, list_referenced, recognize_file

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from ....flow import Flow
-from ....middleware.verbs.protecting import can_protect
-from ....model.plurals import format_count
-from ....model.ref import Ref, is_reserved
-from ....model.reference import Reference
-from ....operations import Operations
+from factorywager.flow import Flow
+from factorywager.middleware.verbs.protecting import can_protect
+from factorywager.model.plurals import format_count
+from factorywager.model.ref import Ref, is_reserved
+from factorywager.model.reference import Reference
+from factorywager.operations import Operations
+
 from .findings import Exposure
 
 

@@ -20,27 +20,28 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ....cli.options import CommonOptions, remaining
-from ....cli.output import BOLD, STDOUT, adapt_program_name, colorize
-from ....cli.results import Result
-from ....cli.session import Session
-from ....cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
-from ....cli.terminal.progress import make_scan_progress
-from ....errors import ArgumentValueError, FactoryWagerError
-from ....model.home import shorten_path, user_home
-from ....model.plurals import format_count
-from ....model.ref import describe_store, escape_text
-from ....model.settings import has_display
-from ....system.terminal.width import display_width, terminal_width, wrap_lines
-from ..checkup.advice import MANUAL_PREFIX, list_fixes
-from ..checkup.findings import CheckupGap, Exposure, ExposureFix
-from ..checkup.reading import examine_environment
-from ..checkup.scope import NOT_SEARCHED
-from ..checkup.search import search_files
-from ..checkup.store import examine_store
+from factorywager.addons.diagnostics.checkup.advice import MANUAL_PREFIX, list_fixes
+from factorywager.addons.diagnostics.checkup.findings import CheckupGap, Exposure, ExposureFix
+from factorywager.addons.diagnostics.checkup.reading import examine_environment
+from factorywager.addons.diagnostics.checkup.scope import NOT_SEARCHED
+from factorywager.addons.diagnostics.checkup.search import search_files
+from factorywager.addons.diagnostics.checkup.store import examine_store
+from factorywager.cli.options import CommonOptions, remaining
+from factorywager.cli.output import BOLD, STDOUT, adapt_program_name, colorize
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
+from factorywager.cli.terminal.progress import make_scan_progress
+from factorywager.errors import ArgumentValueError, FactoryWagerError
+from factorywager.model.home import shorten_path, user_home
+from factorywager.model.plurals import format_count
+from factorywager.model.ref import describe_store, escape_text
+from factorywager.model.settings import has_display
+from factorywager.system.terminal.width import display_width, terminal_width, wrap_lines
 
 if TYPE_CHECKING:
-    from ....model import Ref
+    from factorywager.model import Ref
+
     from .documents import Checkup
 
 _MAX_GAPS: Final = 10

@@ -15,18 +15,28 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
-from ....cli.options import DryRunOptions, flag
-from ....cli.output import BOLD, GREEN, RED, STDOUT, YELLOW, adapt_program_name, colorize, fit_line, rewrite_as_options
-from ....cli.results import Result
-from ....cli.secrets.naming import list_duplicate_spellings
-from ....cli.session import Session
-from ....errors import CorruptError, FactoryWagerError
-from ....model.ref import describe_store, escape_text
-from ....stores.abilities import Diagnosis
-from ...backup.timer_warnings import find_timer_warnings
-from ...scan.hook import find_hook_warnings
-from .. import doctor
-from ..start_hooks import check_start_hooks
+from factorywager.addons.backup.timer_warnings import find_timer_warnings
+from factorywager.addons.diagnostics import doctor
+from factorywager.addons.diagnostics.start_hooks import check_start_hooks
+from factorywager.addons.scan.hook import find_hook_warnings
+from factorywager.cli.options import DryRunOptions, flag
+from factorywager.cli.output import (
+    BOLD,
+    GREEN,
+    RED,
+    STDOUT,
+    YELLOW,
+    adapt_program_name,
+    colorize,
+    fit_line,
+    rewrite_as_options,
+)
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.naming import list_duplicate_spellings
+from factorywager.cli.session import Session
+from factorywager.errors import CorruptError, FactoryWagerError
+from factorywager.model.ref import describe_store, escape_text
+from factorywager.stores.abilities import Diagnosis
 
 if TYPE_CHECKING:
     from .documents import Examination

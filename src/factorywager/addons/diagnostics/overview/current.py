@@ -7,13 +7,14 @@ from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ....cli.project import current
-from ....cli.secrets.hints import create_hint_builder
-from ....cli.secrets.labels import label_service
+from factorywager.cli.project import current
+from factorywager.cli.secrets.hints import create_hint_builder
+from factorywager.cli.secrets.labels import label_service
+
 from .builder import OverviewBuilder, OverviewScope
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
+    from factorywager.cli.session import Session
 
 DEFAULT_UNUSED_SECONDS: Final = 90 * 86_400  # seconds
 

@@ -6,14 +6,14 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ....errors import FactoryWagerError, NotFoundError
-from ....flow import Flow
-from ....model import Ref, Version
-from ....operations import Operations
+from factorywager.errors import FactoryWagerError, NotFoundError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Version
+from factorywager.operations import Operations
 
 if TYPE_CHECKING:
-    from ....project.manifest.compiled import Declaration
-    from ....project.resolver import Resolver
+    from factorywager.project.manifest.compiled import Declaration
+    from factorywager.project.resolver import Resolver
 
 
 class EntryDetails(NamedTuple):
@@ -43,7 +43,7 @@ def read_entry_details(
         resolver: of this directory's project; raises `NotFoundError` outside of one.
         variable: the project's, if it has one for the entry.
     """
-    from ....project.migrated.file_references import find_file_references
+    from factorywager.project.migrated.file_references import find_file_references
 
     versions: Sequence[Version] = ()
     with suppress(FactoryWagerError):  # the store keeps none

@@ -7,13 +7,14 @@ from datetime import datetime
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ....model import Info, Ref
-from ....model.ref import variable_to_entry_name
-from ....project.dotenv.grouping import group_warnings
-from ..attention import AttentionItem, AttentionReason, find_attention_items
+from factorywager.addons.diagnostics.attention import AttentionItem, AttentionReason, find_attention_items
+from factorywager.model import Info, Ref
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.project.dotenv.grouping import group_warnings
 
 if TYPE_CHECKING:
-    from ...scan.scan import ScanReport
+    from factorywager.addons.scan.scan import ScanReport
+
     from .usage import EntryUsage
 
 

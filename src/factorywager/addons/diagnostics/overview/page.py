@@ -10,10 +10,11 @@ from html import escape
 from itertools import groupby
 from typing import Final
 
-from ....flow import Deadline, Flow, Work
-from ....model import Info, Ref
-from ....system.files.writing import check_can_write, write_atomically
-from ..attention import AttentionItem, AttentionReason
+from factorywager.addons.diagnostics.attention import AttentionItem, AttentionReason
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.model import Info, Ref
+from factorywager.system.files.writing import check_can_write, write_atomically
+
 from .overview import Overview
 from .summary import LABELS, describe_missing, format_summary, list_unchecked
 from .usage import CHART_DAYS, EntryUsage

@@ -6,10 +6,11 @@ from collections import Counter
 from datetime import timedelta
 from typing import Final
 
-from ....model.plurals import format_count, join_first
-from ....model.ref import describe_store
-from ....project.location import get_current_directory, may_have_project
-from ..attention import AttentionReason
+from factorywager.addons.diagnostics.attention import AttentionReason
+from factorywager.model.plurals import format_count, join_first
+from factorywager.model.ref import describe_store
+from factorywager.project.location import get_current_directory, may_have_project
+
 from .overview import Overview
 
 _MAX_LISTED: Final = 3  # services or variables in a note

@@ -8,13 +8,13 @@ from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
-from ....flow import Flow
-from ....middleware.audit.summaries import AuditActivity, summarize_log
-from ....middleware.audit.switching import get_log_directory, read_seed
-from ....middleware.audit.writing import read_log_state
-from ....model import Ref
-from ....operations import Operations
-from ..attention import is_use
+from factorywager.addons.diagnostics.attention import is_use
+from factorywager.flow import Flow
+from factorywager.middleware.audit.summaries import AuditActivity, summarize_log
+from factorywager.middleware.audit.switching import get_log_directory, read_seed
+from factorywager.middleware.audit.writing import read_log_state
+from factorywager.model import Ref
+from factorywager.operations import Operations
 
 CHART_DAYS: Final = 90  # that a chart shows
 _DAY: Final = 86_400 * 10**6  # microseconds

@@ -6,15 +6,16 @@ from collections import Counter
 from collections.abc import Container, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ....model import Info, Ref
-from ....model.paths import format_path
-from ....project.manifest.policy import compute_due_date
-from ....project.sources.source import describe_failure
+from factorywager.model import Info, Ref
+from factorywager.model.paths import format_path
+from factorywager.project.manifest.policy import compute_due_date
+from factorywager.project.sources.source import describe_failure
+
 from .overview import Overview, SecretOrigin
 
 if TYPE_CHECKING:
-    from ....project.inventory import Inventory, ValueLocation
-    from ....project.resolver import Resolver
+    from factorywager.project.inventory import Inventory, ValueLocation
+    from factorywager.project.resolver import Resolver
 
 
 def add_variables(overview: Overview, inventory: Inventory, *, is_whole: bool) -> Overview:

@@ -13,11 +13,12 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
-from ....cli.options import argument, command
-from ....cli.results import Result
-from ....cli.session import Session
-from ....errors import ArgumentValueError
-from ....model.ref import escape_text
+from factorywager.cli.options import argument, command
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError
+from factorywager.model.ref import escape_text
+
 from .serving import ForwardingOptions, check_usable, serve_secrets
 
 

@@ -6,21 +6,28 @@ import sys
 from collections.abc import Callable, Sequence
 from contextlib import closing
 
-from ....cli.options import ScopedOptions, repeated
-from ....cli.project import current
-from ....cli.project.origin_warnings import report_origins
-from ....cli.secrets import naming
-from ....cli.session import Session
-from ....errors import ArgumentValueError, NotFoundError, PlatformError
-from ....model import Ref
-from ....model.ref import HELPERS_SERVICE, escape_text
-from ....operations.tool_credentials import find_login
-from ....project.dotenv.request import make_name_filter
-from ....project.inventory import Inventory
-from ....system.launch import NotStartedError
-from ..collect import add_entry, add_variables, choose_variables, hold_back, list_stored, select_folders
-from ..responder import Responder
-from ..snapshot import ForwardedSecrets
+from factorywager.addons.forwarding.collect import (
+    add_entry,
+    add_variables,
+    choose_variables,
+    hold_back,
+    list_stored,
+    select_folders,
+)
+from factorywager.addons.forwarding.responder import Responder
+from factorywager.addons.forwarding.snapshot import ForwardedSecrets
+from factorywager.cli.options import ScopedOptions, repeated
+from factorywager.cli.project import current
+from factorywager.cli.project.origin_warnings import report_origins
+from factorywager.cli.secrets import naming
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError, NotFoundError, PlatformError
+from factorywager.model import Ref
+from factorywager.model.ref import HELPERS_SERVICE, escape_text
+from factorywager.operations.tool_credentials import find_login
+from factorywager.project.dotenv.request import make_name_filter
+from factorywager.project.inventory import Inventory
+from factorywager.system.launch import NotStartedError
 
 
 class ForwardingOptions(ScopedOptions):
@@ -61,8 +68,8 @@ def serve_secrets(
         prepare: gets the socket's path once it is ready, and returns the command.
     """
     assert sys.platform != "win32"
-    from ....system.libc import disable_core_dumps
-    from ..endpoint import SocketEndpoint
+    from factorywager.addons.forwarding.endpoint import SocketEndpoint
+    from factorywager.system.libc import disable_core_dumps
 
     disable_core_dumps()
     with closing(SocketEndpoint(directory)) as endpoint, closing(ForwardedSecrets()) as snapshot:

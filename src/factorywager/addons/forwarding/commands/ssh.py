@@ -13,13 +13,14 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
-from ....cli.options import command
-from ....cli.results import Result
-from ....cli.session import Session
-from ....errors import ArgumentValueError
-from ....model.settings import PROFILE, REASON
-from ....system.processes import find_program
-from ..ssh_line import build_argv, read_config, split_ssh_arguments
+from factorywager.addons.forwarding.ssh_line import build_argv, read_config, split_ssh_arguments
+from factorywager.cli.options import command
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError
+from factorywager.model.settings import PROFILE, REASON
+from factorywager.system.processes import find_program
+
 from .serving import ForwardingOptions, check_usable, serve_secrets
 
 _SSH_FAILED = 255

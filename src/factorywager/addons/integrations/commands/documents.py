@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TypedDict
 
-from ....cli.schemas import DryRun
+from factorywager.cli.schemas import DryRun
 
 
 class IntegratedFile(TypedDict):

@@ -10,22 +10,22 @@ import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, cast
 
-from ....cli.command_session import CommandSession
-from ....cli.options import CommonOptions, argument, flag, remaining
-from ....cli.output import write
-from ....cli.reader import parse_options
-from ....cli.results import Result
-from ....cli.session import Session
-from ....errors import ArgumentValueError, FactoryWagerError
-from ....model import Secret
-from ....model.credential_request import HELPER_TOOLS, CredentialRequest, ToolReply, require_single_line
-from ....model.ref import HELPERS_SERVICE
-from ....model.settings import FORWARDED_STORE, has_broker_address
-from .. import registry
+from factorywager.addons.integrations import registry
+from factorywager.cli.command_session import CommandSession
+from factorywager.cli.options import CommonOptions, argument, flag, remaining
+from factorywager.cli.output import write
+from factorywager.cli.reader import parse_options
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError, FactoryWagerError
+from factorywager.model import Secret
+from factorywager.model.credential_request import HELPER_TOOLS, CredentialRequest, ToolReply, require_single_line
+from factorywager.model.ref import HELPERS_SERVICE
+from factorywager.model.settings import FORWARDED_STORE, has_broker_address
 
 if TYPE_CHECKING:
-    from ....operations import Operations
-    from ..interfaces import ForwardingTool, GreetingTool, Tool
+    from factorywager.addons.integrations.interfaces import ForwardingTool, GreetingTool, Tool
+    from factorywager.operations import Operations
 
 
 class Options(CommonOptions):
@@ -39,7 +39,7 @@ def run(session: Session, options: Options) -> Result[None]:
     session.purpose = options.tool
     session.output.as_json = False  # the tool's protocol sets the form of the answer
     if options.tool == "askpass" and len(options.words) == 2:  # a prompt, which a server may write, is one word
-        from ..helpers.ssh_agent import ADD_KEY, add_key
+        from factorywager.addons.integrations.helpers.ssh_agent import ADD_KEY, add_key
 
         if options.words[0] == ADD_KEY:
             session.run(add_key(options.words[1], os.environ))
@@ -83,7 +83,7 @@ def _reply(session: Session, options: Options, tool: Tool, data: bytes) -> ToolR
             )
         places = question.places
         if has_broker_address():
-            from ..placeholders import should_answer
+            from factorywager.addons.integrations.placeholders import should_answer
 
             if not should_answer(question, _read_parent_name(session)):
                 return ToolReply()
@@ -91,7 +91,9 @@ def _reply(session: Session, options: Options, tool: Tool, data: bytes) -> ToolR
             session.allow_protected(program=[options.tool])
         elif question.value is None:
             question = question._replace(value=_prompt_for_value(session, question))
-        from ..helpers.lookup import respond  # git often has questions that need no store
+        from factorywager.addons.integrations.helpers.lookup import (
+            respond,  # git often has questions that need no store
+        )
 
         service = options.service or HELPERS_SERVICE
         return session.run(respond(_choose_store(session, service, question), service, tool, question))
@@ -102,8 +104,8 @@ def _reply(session: Session, options: Options, tool: Tool, data: bytes) -> ToolR
 def _choose_store(session: Session, service: str, question: CredentialRequest) -> Operations:
     """Under `fw project ssh`, credentials that were not forwarded come from this machine's own store."""
     if session.settings.store == FORWARDED_STORE:
-        from ....stores.forwarded.own_store import find_local_store
-        from ..helpers.lookup import has_credentials
+        from factorywager.addons.integrations.helpers.lookup import has_credentials
+        from factorywager.stores.forwarded.own_store import find_local_store
 
         name = find_local_store(session.settings)
         if name is not None and not session.run(has_credentials(session.operations, service, question)):
@@ -115,7 +117,7 @@ def _choose_store(session: Session, service: str, question: CredentialRequest) -
 
 def _read_parent_name(session: Session) -> str:
     """The name of the program that has started this one; empty where the system does not report it."""
-    from ....system.files.reading import read_regular_file
+    from factorywager.system.files.reading import read_regular_file
 
     try:
         return read_regular_file(f"/proc/{session.parent_pid}/comm", 64).decode(errors="replace").strip()
@@ -134,7 +136,7 @@ def _prompt_for_value(session: Session, question: CredentialRequest) -> Secret:
 def _report_failure(
     session: Session, options: Options, tool: Tool, error: FactoryWagerError, place: str = ""
 ) -> ToolReply:
-    from ..helpers.failures import record_failure
+    from factorywager.addons.integrations.helpers.failures import record_failure
 
     record_failure(options.tool, place, error)
     reply = tool.failed(error)
@@ -144,7 +146,7 @@ def _report_failure(
 
 
 def _read_input(session: Session, *, line: bool = False) -> bytes:
-    from ....cli.terminal.secret_input import read_stdin
+    from factorywager.cli.terminal.secret_input import read_stdin
 
     with Secret.adopt(read_stdin(session.start_deadline(), line=line)).lease() as view:
         return bytes(view)

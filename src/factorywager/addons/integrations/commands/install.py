@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....cli.options import argument
-from ....cli.results import Result
-from ....cli.session import Session
-from ..registry import AGENTS
+from factorywager.addons.integrations.registry import AGENTS
+from factorywager.cli.options import argument
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+
 from . import integrate
 
 if TYPE_CHECKING:

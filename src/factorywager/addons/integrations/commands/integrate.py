@@ -18,29 +18,30 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ....cli.options import DryRunOptions, flag, optional, remaining
-from ....cli.output import STDOUT, adapt_program_name
-from ....cli.project import current
-from ....cli.results import Result, Table
-from ....cli.session import Session
-from ....errors import ArgumentValueError, FactoryWagerError, join_hint
-from ....model.credential_request import INTEGRATION_TOOLS
-from ....model.home import shorten_path
-from ....model.paths import get_current_directory
-from ....model.ref import escape_text
-from ....model.settings import SOCKET, Settings
-from ....model.shell import quote_argument
-from ....model.suggestions import suggest_name
-from ....project.start_hooks.switches import TESTS_NOTICE
-from ....stores.forwarded.own_store import find_local_store
-from ....system.repositories import find_worktree_root
-from ..registry import AGENTS
-from ..start_hooks.hook import RUNTIMES, load_hook
-from ..verification_report import describe_verifications, make_unverified_prompt
+from factorywager.addons.integrations.registry import AGENTS
+from factorywager.addons.integrations.start_hooks.hook import RUNTIMES, load_hook
+from factorywager.addons.integrations.verification_report import describe_verifications, make_unverified_prompt
+from factorywager.cli.options import DryRunOptions, flag, optional, remaining
+from factorywager.cli.output import STDOUT, adapt_program_name
+from factorywager.cli.project import current
+from factorywager.cli.results import Result, Table
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError, FactoryWagerError, join_hint
+from factorywager.model.credential_request import INTEGRATION_TOOLS
+from factorywager.model.home import shorten_path
+from factorywager.model.paths import get_current_directory
+from factorywager.model.ref import escape_text
+from factorywager.model.settings import SOCKET, Settings
+from factorywager.model.shell import quote_argument
+from factorywager.model.suggestions import suggest_name
+from factorywager.project.start_hooks.switches import TESTS_NOTICE
+from factorywager.stores.forwarded.own_store import find_local_store
+from factorywager.system.repositories import find_worktree_root
 
 if TYPE_CHECKING:
-    from ..setup.integrations import IntegrationOutcome, Integrations
-    from ..setup.states import IntegrationState
+    from factorywager.addons.integrations.setup.integrations import IntegrationOutcome, Integrations
+    from factorywager.addons.integrations.setup.states import IntegrationState
+
     from .documents import Integrable, Integrated, IntegratedFile
 
 _TOOLS: Final = (*INTEGRATION_TOOLS, *RUNTIMES, *AGENTS)
@@ -144,7 +145,7 @@ def update_start_hooks(session: Session) -> None:
 
 
 def _describe_shell_readers(session: Session) -> list[str]:
-    from ....migration.hook_fit import describe_shell_readers
+    from factorywager.migration.hook_fit import describe_shell_readers
 
     with suppress(FactoryWagerError):  # Node's hook needs no project
         if caveat := describe_shell_readers(current.project(session)):
@@ -153,7 +154,7 @@ def _describe_shell_readers(session: Session) -> list[str]:
 
 
 def _open_integrations(session: Session, tool: str = "", root: str | None = None) -> Integrations:
-    from ..setup.integrations import Integrations
+    from factorywager.addons.integrations.setup.integrations import Integrations
 
     # Under `fw project ssh`, the setup must outlast the connection.
     own_store = find_local_store(session.settings, create=bool(tool))
@@ -236,7 +237,7 @@ def _report_outcome(
 
 
 def _list_tools(session: Session) -> Result[Integrated | list[Integrable]]:
-    from ..setup.agents import check_server
+    from factorywager.addons.integrations.setup.agents import check_server
 
     states = _list_configurations(session)
     # All agents start the same MCP server, so one check covers them.
@@ -260,7 +261,7 @@ def _list_tools(session: Session) -> Result[Integrated | list[Integrable]]:
 
 def _list_configurations(session: Session) -> list[IntegrationState]:
     """Return the state of each tool and agent here, and then the other files that were set up."""
-    from ..setup.states import list_integration_states
+    from factorywager.addons.integrations.setup.states import list_integration_states
 
     root = _find_project(session)
     states = list_integration_states(root=root or _find_checkout())

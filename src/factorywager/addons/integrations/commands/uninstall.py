@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....cli.results import Result
-from ....cli.session import Session
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+
 from . import install
 
 if TYPE_CHECKING:

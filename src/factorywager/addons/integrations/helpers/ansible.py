@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from ....errors import FactoryWagerError
-from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply, require_single_line
+from factorywager.errors import FactoryWagerError
+from factorywager.model.credential_request import CredentialRequest, FoundCredential, ToolReply, require_single_line
 
 _UNKNOWN: Final = 2  # ansible's status for "there is no such label here" (lib/ansible/parsing/vault)
 _FAILED: Final = 1

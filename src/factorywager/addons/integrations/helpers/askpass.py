@@ -11,14 +11,15 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 from urllib.parse import unquote
 
-from ....errors import ArgumentValueError, CorruptError, FactoryWagerError
-from ....model.credential_request import (
+from factorywager.errors import ArgumentValueError, CorruptError, FactoryWagerError
+from factorywager.model.credential_request import (
     CredentialRequest,
     FoundCredential,
     ToolReply,
     list_url_prefixes,
     require_single_line,
 )
+
 from .git import is_token
 
 # A user's name may be an address.  Git writes it percent-encoded, and from 2.48 on the path, too.

@@ -10,9 +10,9 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from ....errors import AuthenticationError, CorruptError, FactoryWagerError
-from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply
-from ....stores.aws.stored_key import KEY_FORMAT_HINT, parse_credential_fields
+from factorywager.errors import AuthenticationError, CorruptError, FactoryWagerError
+from factorywager.model.credential_request import CredentialRequest, FoundCredential, ToolReply
+from factorywager.stores.aws.stored_key import KEY_FORMAT_HINT, parse_credential_fields
 
 _SECRET_LINE: Final = re.compile(r"""^aws_secret_access_key[ \t]*[=:][ \t]*([^\s"']\S*)[ \t\r]*$""", re.MULTILINE)
 

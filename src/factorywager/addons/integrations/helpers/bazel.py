@@ -10,8 +10,8 @@ from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ....errors import ArgumentValueError, FactoryWagerError
-from ....model.credential_request import (
+from factorywager.errors import ArgumentValueError, FactoryWagerError
+from factorywager.model.credential_request import (
     CredentialRequest,
     FoundCredential,
     ToolReply,

@@ -11,9 +11,9 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from ....errors import ArgumentValueError, FactoryWagerError
-from ....model import Secret, __version__
-from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply
+from factorywager.errors import ArgumentValueError, FactoryWagerError
+from factorywager.model import Secret, __version__
+from factorywager.model.credential_request import CredentialRequest, FoundCredential, ToolReply
 
 # docker-credential-helpers, credentials/error.go
 _NOT_FOUND: Final = "credentials not found in native keychain"

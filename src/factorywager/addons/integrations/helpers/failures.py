@@ -11,14 +11,14 @@ import time
 from collections.abc import Sequence
 from typing import Final
 
-from ....detection.login import strip_login
-from ....errors import FactoryWagerError
-from ....model.home import state_directory
-from ....model.named_tuple import NamedTuple
-from ....model.settings import Settings
-from ....system.files.private import make_private_directory
-from ....system.files.reading import read_trusted_file
-from ....system.files.writing import append, write_atomically
+from factorywager.detection.login import strip_login
+from factorywager.errors import FactoryWagerError
+from factorywager.model.home import state_directory
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.settings import Settings
+from factorywager.system.files.private import make_private_directory
+from factorywager.system.files.reading import read_trusted_file
+from factorywager.system.files.writing import append, write_atomically
 
 # The reason for the requests of tools that `fw integrate` has started: their failures are reported at once.
 VERIFICATION_REASON: Final = "factorywager integrate makes sure of the answer"

@@ -10,16 +10,16 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from ....errors import ArgumentValueError, CorruptError, FactoryWagerError
-from ....model import Secret
-from ....model.credential_request import (
+from factorywager.errors import ArgumentValueError, CorruptError, FactoryWagerError
+from factorywager.model import Secret
+from factorywager.model.credential_request import (
     CredentialRequest,
     FoundCredential,
     ToolReply,
     list_url_prefixes,
     require_single_line,
 )
-from ....model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
 
 # The name beside a token for any user: GitHub, GitLab and Azure take every name, and gh gives this one.
 _TOKEN_USER: Final = "x-access-token"  # noqa: S105
@@ -71,7 +71,7 @@ def is_token(user: str | None) -> bool:
     """Whether a token stands in the user's place: lists, errors and the audit log would show it in an entry's name."""
     if user is None or len(user) < _MIN_TOKEN_LENGTH or "@" in user:
         return False
-    from ....formats.names import may_be_secret
+    from factorywager.formats.names import may_be_secret
 
     return may_be_secret(user)
 

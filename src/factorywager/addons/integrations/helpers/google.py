@@ -6,8 +6,8 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from ....errors import ArgumentValueError, FactoryWagerError
-from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply, require_single_line
+from factorywager.errors import ArgumentValueError, FactoryWagerError
+from factorywager.model.credential_request import CredentialRequest, FoundCredential, ToolReply, require_single_line
 
 _SAML: Final = "urn:ietf:params:oauth:token-type:saml2"
 _JWT: Final = "urn:ietf:params:oauth:token-type:jwt"

@@ -9,8 +9,8 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from ....errors import ArgumentValueError, CorruptError, FactoryWagerError
-from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply
+from factorywager.errors import ArgumentValueError, CorruptError, FactoryWagerError
+from factorywager.model.credential_request import CredentialRequest, FoundCredential, ToolReply
 
 _GROUP: Final = "client.authentication.k8s.io/"
 _VERSIONS: Final = (f"{_GROUP}v1beta1", f"{_GROUP}v1")  # kubectl before 1.19 names none, and wants the first

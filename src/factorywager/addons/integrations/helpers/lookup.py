@@ -10,17 +10,17 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ....errors import ArgumentValueError, CorruptError, LockedError, NotFoundError, StoreError
-from ....flow import Deadline, Flow
-from ....model import Ref, Secret
-from ....model.credential_request import CredentialRequest, FoundCredential, format_credential_name
-from ....model.settings import has_broker_address, is_sandboxed
-from ....operations import Operations
-from ....operations.tool_credentials import ToolEntry, find_candidates, rank_entries, read_first
+from factorywager.errors import ArgumentValueError, CorruptError, LockedError, NotFoundError, StoreError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.credential_request import CredentialRequest, FoundCredential, format_credential_name
+from factorywager.model.settings import has_broker_address, is_sandboxed
+from factorywager.operations import Operations
+from factorywager.operations.tool_credentials import ToolEntry, find_candidates, rank_entries, read_first
 
 if TYPE_CHECKING:
-    from ....model.credential_request import ToolReply
-    from ..interfaces import Tool
+    from factorywager.addons.integrations.interfaces import Tool
+    from factorywager.model.credential_request import ToolReply
 
 
 def respond(operations: Operations, service: str, tool: Tool, question: CredentialRequest) -> Flow[ToolReply]:
@@ -30,13 +30,13 @@ def respond(operations: Operations, service: str, tool: Tool, question: Credenti
         StoreError: the store could not be asked, or holds a value that the tool cannot take: answer with `Tool.failed`.
     """
     if question.action == "get" and is_sandboxed():
-        from ..sandboxed import find_placeholder
+        from factorywager.addons.integrations.sandboxed import find_placeholder
 
         placeholder = find_placeholder(question.places, format_credential_name(question.tool, question.places[-1]))
         return tool.answer(question, FoundCredential(question.user or "", Secret(placeholder)))
     found = yield from look_up(operations, service, question)
     if found is not None and has_broker_address():
-        from ..placeholders import swap_for_placeholder
+        from factorywager.addons.integrations.placeholders import swap_for_placeholder
 
         found = yield from swap_for_placeholder(question, found, Deadline(operations.timeout))
     try:
@@ -152,7 +152,7 @@ def _read_erasable(
     except LockedError as error:
         if not error.is_protected:
             raise
-        from ..passwords import reject_deletion
+        from factorywager.addons.integrations.passwords import reject_deletion
 
         raise reject_deletion(operations, Ref(error.service or service, error.name or entries[0].name)) from None
 

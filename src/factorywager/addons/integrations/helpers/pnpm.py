@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from ....errors import ArgumentValueError, FactoryWagerError
-from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply, require_single_line
+from factorywager.errors import ArgumentValueError, FactoryWagerError
+from factorywager.model.credential_request import CredentialRequest, FoundCredential, ToolReply, require_single_line
 
 
 def reads(words: Sequence[str]) -> bool:

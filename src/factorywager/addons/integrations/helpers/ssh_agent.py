@@ -12,9 +12,9 @@ from collections.abc import Mapping
 from typing import Final
 from urllib.parse import quote, unquote
 
-from ....errors import PlatformError
-from ....flow import Deadline, Flow
-from ....system.processes import Command, RunProcess, find_program
+from factorywager.errors import PlatformError
+from factorywager.flow import Deadline, Flow
+from factorywager.system.processes import Command, RunProcess, find_program
 
 PROGRAM: Final = "factorywager-askpass"
 ADD_KEY: Final = "--add-key"

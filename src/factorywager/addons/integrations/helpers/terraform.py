@@ -6,9 +6,9 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ....errors import ArgumentValueError, FactoryWagerError
-from ....model import Secret
-from ....model.credential_request import CredentialRequest, FoundCredential, ToolReply, require_single_line
+from factorywager.errors import ArgumentValueError, FactoryWagerError
+from factorywager.model import Secret
+from factorywager.model.credential_request import CredentialRequest, FoundCredential, ToolReply, require_single_line
 
 
 def reads(words: Sequence[str]) -> bool:

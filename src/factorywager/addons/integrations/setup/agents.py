@@ -10,11 +10,12 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from ....errors import ArgumentValueError, ConflictError, CorruptError, PlatformError, UnavailableError
-from ....flow import Deadline, Flow
-from ....formats.structured.json_editing import delete_value, load_json, set_value
-from ....formats.structured.json_text import blank_comments
-from ....system.processes import Command, ProcessResult, RunProcess, require_in_path
+from factorywager.errors import ArgumentValueError, ConflictError, CorruptError, PlatformError, UnavailableError
+from factorywager.flow import Deadline, Flow
+from factorywager.formats.structured.json_editing import delete_value, load_json, set_value
+from factorywager.formats.structured.json_text import blank_comments
+from factorywager.system.processes import Command, ProcessResult, RunProcess, require_in_path
+
 from . import codex
 from .change import Exists, LoginCall, ToolChange, ToolLogin, parse_json_object, setting_conflict_error
 from .logins import StoredLogins

@@ -6,8 +6,9 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from ....flow import Flow
-from ....model.credential_request import format_credential_name
+from factorywager.flow import Flow
+from factorywager.model.credential_request import format_credential_name
+
 from .change import (
     Exists,
     LoginCall,

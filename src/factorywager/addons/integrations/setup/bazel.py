@@ -7,9 +7,10 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from ....errors import ArgumentValueError
-from ....flow import Flow
-from ....model.credential_request import format_credential_name
+from factorywager.errors import ArgumentValueError
+from factorywager.flow import Flow
+from factorywager.model.credential_request import format_credential_name
+
 from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block
 from .logins import StoredLogins
 from .windows import use_slashes

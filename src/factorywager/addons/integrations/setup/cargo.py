@@ -11,10 +11,11 @@ import tomllib
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from ....errors import ArgumentValueError, CorruptError
-from ....flow import Flow
-from ....formats.structured.toml_writing import format_toml_value
-from ....model.credential_request import format_credential_name
+from factorywager.errors import ArgumentValueError, CorruptError
+from factorywager.flow import Flow
+from factorywager.formats.structured.toml_writing import format_toml_value
+from factorywager.model.credential_request import format_credential_name
+
 from .change import (
     Exists,
     LoginCall,

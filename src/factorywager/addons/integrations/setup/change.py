@@ -12,8 +12,8 @@ from shlex import quote
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple, TypeAlias
 
-from ....errors import ConflictError, CorruptError, NotFoundError
-from ....model.paths import identify_path
+from factorywager.errors import ConflictError, CorruptError, NotFoundError
+from factorywager.model.paths import identify_path
 
 Exists: TypeAlias = Callable[[str], bool]
 
@@ -112,8 +112,8 @@ def build_launcher(path: str, text: str | None, program: str, beginning: str = S
         name = program.rpartition("/")[2]
         return f'{beginning}program={quote(program)}\n[ -x "$program" ] || program={name}\nexec "$program" "$@"\n'
     if text is None:
-        from ....system.files.exchange import read_if_exists
-        from ....system.files.reading import FileKind
+        from factorywager.system.files.exchange import read_if_exists
+        from factorywager.system.files.reading import FileKind
 
         # an installer's launcher has the path of its Python, so it works under any name and in any directory
         launcher = read_if_exists(identify_path(program), FileKind("an executable", 16 << 20))

@@ -9,9 +9,10 @@ from collections.abc import Mapping, Sequence
 from textwrap import wrap
 from typing import Any, Final
 
-from ....errors import CorruptError
-from ....formats.structured.toml_text import TomlWalk
-from ....model.agent_variables import FORWARDED_VARIABLES
+from factorywager.errors import CorruptError
+from factorywager.formats.structured.toml_text import TomlWalk
+from factorywager.model.agent_variables import FORWARDED_VARIABLES
+
 from .change import ToolChange, setting_conflict_error
 
 TOOL_TIMEOUT: Final = 3660  # seconds; a minute more than the longest `timeout` that the server's tools accept

@@ -7,8 +7,8 @@ import re
 from difflib import SequenceMatcher
 from typing import Final
 
-from ....formats.names import may_be_secret
-from ....formats.structured.json_editing import load_json
+from factorywager.formats.names import may_be_secret
+from factorywager.formats.structured.json_editing import load_json
 
 _VALUE: Final = re.compile(r"([=:]\s*)\S.*")
 _URL_LOGIN: Final = re.compile(r'(?<=://)[^/\s"]+(?=@)')

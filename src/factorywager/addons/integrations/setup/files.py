@@ -6,21 +6,22 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
-from ....errors import ConflictError, UnavailableError
-from ....flow import Flow
-from ....model.home import user_home
-from ....model.paths import identify_path
-from ....system.files.descriptor import FileErrors
-from ....system.files.exchange import FileDraft, Permissions, read_if_exists
-from ....system.files.private import make_public_directory, remove
-from ....system.files.reading import FileKind
-from ....system.files.writing import check_can_write
-from .. import registry
+from factorywager.addons.integrations import registry
+from factorywager.errors import ConflictError, UnavailableError
+from factorywager.flow import Flow
+from factorywager.model.home import user_home
+from factorywager.model.paths import identify_path
+from factorywager.system.files.descriptor import FileErrors
+from factorywager.system.files.exchange import FileDraft, Permissions, read_if_exists
+from factorywager.system.files.private import make_public_directory, remove
+from factorywager.system.files.reading import FileKind
+from factorywager.system.files.writing import check_can_write
+
 from .change import ToolChange, is_executable
 from .difference import format_diff
 
 if TYPE_CHECKING:
-    from ..interfaces import FindsSetting, HasSetting, Integrable, LayeredIntegration
+    from factorywager.addons.integrations.interfaces import FindsSetting, HasSetting, Integrable, LayeredIntegration
 
 CONFIGURATION_FILE: Final = FileKind("a configuration file", 16 << 20, FileErrors(hints={ConflictError: "try again"}))
 

@@ -11,11 +11,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Final, NamedTuple
 
-from ....errors import PlatformError
-from ....flow import Deadline, Flow
-from ....model.paths import identify_path
-from ....model.settings import is_behind_broker
-from ....system.processes import Command, RunProcess, find_program
+from factorywager.errors import PlatformError
+from factorywager.flow import Deadline, Flow
+from factorywager.model.paths import identify_path
+from factorywager.model.settings import is_behind_broker
+from factorywager.system.processes import Command, RunProcess, find_program
 
 _TIMEOUT: Final = 30.0  # seconds
 _QUERY: Final = ("--includes", "--show-origin", "--null", "--get-regexp", r"^(credential|include|includeif)\.")

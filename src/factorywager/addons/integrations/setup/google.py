@@ -11,9 +11,10 @@ import shlex
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from ....errors import ArgumentValueError, NotFoundError
-from ....flow import Flow
-from ....model.credential_request import format_credential_name
+from factorywager.errors import ArgumentValueError, NotFoundError
+from factorywager.flow import Flow
+from factorywager.model.credential_request import format_credential_name
+
 from .change import (
     Exists,
     LoginCall,

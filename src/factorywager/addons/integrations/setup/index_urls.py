@@ -12,13 +12,14 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Final
 from urllib.parse import quote, unquote
 
-from ....flow import Flow
-from ....model.home import user_home
-from ....model.reference import SCHEME
-from ....model.shell import quote_argument
-from ....operations import Operations
-from ..helpers.git import normalize_account
-from ..passwords import Passwords
+from factorywager.addons.integrations.helpers.git import normalize_account
+from factorywager.addons.integrations.passwords import Passwords
+from factorywager.flow import Flow
+from factorywager.model.home import user_home
+from factorywager.model.reference import SCHEME
+from factorywager.model.shell import quote_argument
+from factorywager.operations import Operations
+
 from .change import IndexLogin, name_passwords, setting_conflict_error
 from .logins import Entry, StoredLogins
 

@@ -13,11 +13,12 @@ from base64 import b64decode, b64encode
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from ....errors import CorruptError, NotFoundError
-from ....flow import Flow
-from ....model import Secret
-from ....model.credential_request import CredentialRequest, FoundCredential, format_credential_name
-from ..helpers import kubectl as helper
+from factorywager.addons.integrations.helpers import kubectl as helper
+from factorywager.errors import CorruptError, NotFoundError
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.model.credential_request import CredentialRequest, FoundCredential, format_credential_name
+
 from .change import Exists, LoginCall, ToolChange, ToolLogin, setting_conflict_error, split_path_list
 from .logins import StoredLogins
 
@@ -195,7 +196,7 @@ def _is_complete(fields: Mapping[str, str]) -> bool:
 
 def _find_plugin(block: str) -> tuple[str, str]:
     """The lines of our plug-in in a user's block, which kubectl reformats, and the name that it asks for."""
-    from ....formats.structured.yaml_tree import read_documents
+    from factorywager.formats.structured.yaml_tree import read_documents
 
     found = _EXEC.search(block)
     if found and _OWN_COMMAND in found[0]:

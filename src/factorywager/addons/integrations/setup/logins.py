@@ -6,13 +6,13 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, TypeAlias
 
-from ....errors import CorruptError, LockedError
-from ....flow import Flow
-from ....model import Ref
-from ....model.ref import HELPERS_SERVICE, describe_store
+from factorywager.errors import CorruptError, LockedError
+from factorywager.flow import Flow
+from factorywager.model import Ref
+from factorywager.model.ref import HELPERS_SERVICE, describe_store
 
 if TYPE_CHECKING:
-    from ....operations import Operations
+    from factorywager.operations import Operations
 
 Entry: TypeAlias = tuple[str, str]  # service and name
 
@@ -93,8 +93,8 @@ class StoredLogins:
 
 def read_stored_value(operations: Operations, entry: Entry) -> Flow[str | None]:
     """Return what a tool gets for an entry, which may refer to another one."""
-    from ....operations.follow import follow
-    from ..passwords import Passwords
+    from factorywager.addons.integrations.passwords import Passwords
+    from factorywager.operations.follow import follow
 
     if entry[0] != HELPERS_SERVICE:
         return (yield from Passwords(operations).get(*entry))

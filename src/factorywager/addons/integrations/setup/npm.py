@@ -13,14 +13,15 @@ import sys
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from ....errors import ConflictError
-from ....flow import Flow
-from ....model import Ref
-from ....model.credential_request import format_credential_name, parse_credential_name
-from ....model.ref import HELPERS_SERVICE
-from ....model.reference import SCHEME, format_reference
-from ....running.npm_files import LEGACY_REFERENCE, LOGIN_LINE, list_missing_variables, list_npm_files
-from ....system.processes import python_argv
+from factorywager.errors import ConflictError
+from factorywager.flow import Flow
+from factorywager.model import Ref
+from factorywager.model.credential_request import format_credential_name, parse_credential_name
+from factorywager.model.ref import HELPERS_SERVICE
+from factorywager.model.reference import SCHEME, format_reference
+from factorywager.running.npm_files import LEGACY_REFERENCE, LOGIN_LINE, list_missing_variables, list_npm_files
+from factorywager.system.processes import python_argv
+
 from .change import LoginCall, ToolChange, ToolLogin, append_block, expect_output, setting_conflict_error
 from .logins import StoredLogins
 
@@ -35,7 +36,7 @@ paths = list_npm_files
 
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
-    from ....formats.tool_files.npmrc import parse_npmrc_value  # `run` needs none of it
+    from factorywager.formats.tool_files.npmrc import parse_npmrc_value  # `run` needs none of it
 
     listed, text = texts
     chosen = [normalize_registry(place) for place in places]
@@ -82,7 +83,7 @@ def restore_tokens(
     texts: Sequence[str | None], logins: StoredLogins, is_chosen: Callable[[str, str], bool]
 ) -> Flow[Sequence[str | None]]:
     """Move logins from our list back to the user's file, chosen by their registry and the name of their entry."""
-    from ....formats.tool_files.npmrc import quote_npmrc_value
+    from factorywager.formats.tool_files.npmrc import quote_npmrc_value
 
     listed, npmrc = (text or "" for text in texts)
     references = [login for login in LOGIN_LINE.finditer(listed) if login[4].startswith(SCHEME)]

@@ -12,19 +12,20 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple, cast
 
-from ....errors import ConflictError
-from ....flow import Flow
-from ....model.paths import format_path
-from ....model.ref import HELPERS_SERVICE
-from ....operations import Operations
-from ....records.reader import JournalReader
-from .. import registry
+from factorywager.addons.integrations import registry
+from factorywager.errors import ConflictError
+from factorywager.flow import Flow
+from factorywager.model.paths import format_path
+from factorywager.model.ref import HELPERS_SERVICE
+from factorywager.operations import Operations
+from factorywager.records.reader import JournalReader
+
 from .files import ChangedFile, find_setting, read_text
 from .logins import Entry, read_stored_value
 from .runs import IntegrationRecord, IntegrationRun, read_run
 
 if TYPE_CHECKING:
-    from ..interfaces import ComparesLogins, FindsUsedEntry, NamesEntries
+    from factorywager.addons.integrations.interfaces import ComparesLogins, FindsUsedEntry, NamesEntries
 
 
 class _Owner(NamedTuple):

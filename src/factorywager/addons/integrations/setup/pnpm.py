@@ -11,10 +11,11 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from ....errors import ArgumentValueError
-from ....flow import Flow
-from ....formats.tool_files.npmrc import parse_npmrc_value, quote_npmrc_value
-from ....model.credential_request import format_credential_name, parse_credential_name
+from factorywager.errors import ArgumentValueError
+from factorywager.flow import Flow
+from factorywager.formats.tool_files.npmrc import parse_npmrc_value, quote_npmrc_value
+from factorywager.model.credential_request import format_credential_name, parse_credential_name
+
 from . import npm
 from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, expect_output, setting_conflict_error
 from .logins import StoredLogins

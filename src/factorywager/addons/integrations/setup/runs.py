@@ -10,12 +10,13 @@ import json
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from ....flow import Flow
-from ....model import Secret
-from ....model.paths import identify_path
-from ....model.stored_format import StoredFormat
-from ....records.journal import Codec, Journal
-from ....records.reader import JournalKind, JournalReader
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.model.paths import identify_path
+from factorywager.model.stored_format import StoredFormat
+from factorywager.records.journal import Codec, Journal
+from factorywager.records.reader import JournalKind, JournalReader
+
 from .logins import Entry
 
 

@@ -11,11 +11,12 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from ....errors import ArgumentValueError, NotFoundError
-from ....flow import Flow
-from ....model.credential_request import format_credential_name
-from ..helpers import ssh_agent
-from ..helpers.askpass import normalize_key_path
+from factorywager.addons.integrations.helpers import ssh_agent
+from factorywager.addons.integrations.helpers.askpass import normalize_key_path
+from factorywager.errors import ArgumentValueError, NotFoundError
+from factorywager.flow import Flow
+from factorywager.model.credential_request import format_credential_name
+
 from .change import Exists, LoginCall, ToolChange, ToolLogin, append_block, expect_output
 from .logins import StoredLogins
 from .windows import is_windows_path, shorten_directory, use_slashes

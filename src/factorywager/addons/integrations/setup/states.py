@@ -7,12 +7,13 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from ....errors import FactoryWagerError, PlatformError
-from ....flow import Flow
-from ....model.credential_request import INTEGRATION_TOOLS
-from ....model.plurals import format_count
-from ....system.processes import require_in_path
-from .. import registry
+from factorywager.addons.integrations import registry
+from factorywager.errors import FactoryWagerError, PlatformError
+from factorywager.flow import Flow
+from factorywager.model.credential_request import INTEGRATION_TOOLS
+from factorywager.model.plurals import format_count
+from factorywager.system.processes import require_in_path
+
 from .files import find_setting, plan_change, read_text, tool_paths
 from .git_config import read_config
 from .git_helpers import find_overrides

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from ....errors import ConflictError
-from ....flow import Flow
-from ....model import Ref, Secret
-from ....model.ref import HELPERS_SERVICE
-from ....model.settings import Settings
-from ....operations import Operations
-from ....stores.abilities import KeepsVersions
-from ....stores.provider import is_system_keyring
-from ..passwords import Passwords, encode_password, locate_password
+from factorywager.addons.integrations.passwords import Passwords, encode_password, locate_password
+from factorywager.errors import ConflictError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import HELPERS_SERVICE
+from factorywager.model.settings import Settings
+from factorywager.operations import Operations
+from factorywager.stores.abilities import KeepsVersions
+from factorywager.stores.provider import is_system_keyring
+
 from .logins import Entry
 
 

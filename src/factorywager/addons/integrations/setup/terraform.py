@@ -12,10 +12,11 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from ....errors import ArgumentValueError
-from ....flow import Flow
-from ....model.credential_request import format_credential_name
-from ....system.files.exchange import read_if_exists
+from factorywager.errors import ArgumentValueError
+from factorywager.flow import Flow
+from factorywager.model.credential_request import format_credential_name
+from factorywager.system.files.exchange import read_if_exists
+
 from .change import (
     Exists,
     LoginCall,

@@ -10,8 +10,9 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Final
 
-from ....errors import ArgumentValueError, CorruptError
-from ....flow import Flow
+from factorywager.errors import ArgumentValueError, CorruptError
+from factorywager.flow import Flow
+
 from . import keyring
 from .change import Exists, LoginCall, ToolChange, ToolLogin, expect_output, setting_conflict_error
 from .index_urls import strip_passwords

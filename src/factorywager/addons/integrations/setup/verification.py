@@ -13,14 +13,15 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from ....errors import DeadlineError, InteractionNotAllowedError, LockedError, PlatformError, StoreError
-from ....flow import Deadline, Flow
-from ....model import Ref
-from ....model.ref import HELPERS_SERVICE
-from ....model.settings import INTERACTIVE, REASON, STORE
-from ....operations import Operations
-from ....system.processes import Command, ProcessResult, RunProcess, find_program
-from ..helpers.failures import VERIFICATION_REASON
+from factorywager.addons.integrations.helpers.failures import VERIFICATION_REASON
+from factorywager.errors import DeadlineError, InteractionNotAllowedError, LockedError, PlatformError, StoreError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Ref
+from factorywager.model.ref import HELPERS_SERVICE
+from factorywager.model.settings import INTERACTIVE, REASON, STORE
+from factorywager.operations import Operations
+from factorywager.system.processes import Command, ProcessResult, RunProcess, find_program
+
 from .change import LoginCall, ToolLogin
 
 _TIMEOUT: Final = 30.0  # seconds, if the user has set no limit
@@ -119,7 +120,7 @@ class LoginVerifier:
 
     def _is_locked(self, login: ToolLogin) -> Flow[bool]:
         """Whether a program that may not prompt cannot open the store, though this one has."""
-        from ....stores.registry import open_store_lazily
+        from factorywager.stores.registry import open_store_lazily
 
         operations = Operations(open_store_lazily(self._store))
         try:

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, cast
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....cli.session import Session
-    from ..setup.states import IntegrationState
+    from factorywager.addons.integrations.setup.states import IntegrationState
+    from factorywager.cli.session import Session
 
 RUNTIMES: Final = ("node", "python")
 

@@ -10,17 +10,18 @@ from contextlib import suppress
 from importlib.resources import files
 from typing import TYPE_CHECKING, Final
 
-from ....cli.program_path import locate_program
-from ....cli.project import current
-from ....errors import AccessDeniedError, ArgumentValueError, CorruptError, FactoryWagerError, PlatformError
-from ....flow.request import Deadline
-from ....model.home import start_hooks_directory
-from ....model.paths import format_path, get_current_directory, identify_path
-from ....model.settings import PROFILE, is_behind_broker
-from ....project.folder_services import find_folder_service, plan_service_record
-from ....project.location import is_within
-from ....project.start_hooks.checkouts import is_own_project
-from ....project.start_hooks.python_hooks import (
+from factorywager.addons.integrations.setup.states import IntegrationState
+from factorywager.cli.program_path import locate_program
+from factorywager.cli.project import current
+from factorywager.errors import AccessDeniedError, ArgumentValueError, CorruptError, FactoryWagerError, PlatformError
+from factorywager.flow.request import Deadline
+from factorywager.model.home import start_hooks_directory
+from factorywager.model.paths import format_path, get_current_directory, identify_path
+from factorywager.model.settings import PROFILE, is_behind_broker
+from factorywager.project.folder_services import find_folder_service, plan_service_record
+from factorywager.project.location import is_within
+from factorywager.project.start_hooks.checkouts import is_own_project
+from factorywager.project.start_hooks.python_hooks import (
     MODULE,
     PythonHook,
     find_environment,
@@ -35,20 +36,20 @@ from ....project.start_hooks.python_hooks import (
     remove_python_hook,
     write_record,
 )
-from ....system.files.private import remove
-from ....system.files.reading import read_regular_file
-from ....system.files.writing import check_can_write, write_atomically
-from ....system.processes import Command, RunProcess, find_program
-from ....system.repositories import list_search_path
-from ..setup.states import IntegrationState
+from factorywager.system.files.private import remove
+from factorywager.system.files.reading import read_regular_file
+from factorywager.system.files.writing import check_can_write, write_atomically
+from factorywager.system.processes import Command, RunProcess, find_program
+from factorywager.system.repositories import list_search_path
+
 from .hook import HookChange
 from .programs import INSTALL_EVENTS, INSTALL_PATTERN, LAUNCHER_PATTERN, MANAGER_PATTERN, QUOTING_PATTERN, TEST_WORDS
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....cli.session import Session
-    from ....project.project import Project
+    from factorywager.cli.session import Session
+    from factorywager.project.project import Project
 
 _OLDEST: Final = [3, 10]  # has `sys.orig_argv`
 # It ignores the .pth file's import (PEP 829). 3.15 reads .start files too, but one delays every start by 12 ms.

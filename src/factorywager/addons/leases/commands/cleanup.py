@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....cli.options import DryRunOptions
-from ....cli.results import Result
-from ....cli.session import Session
+from factorywager.cli.options import DryRunOptions
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+
 from .common import open_lease_ledger, report_revocations
 
 if TYPE_CHECKING:

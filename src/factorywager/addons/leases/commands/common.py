@@ -7,12 +7,13 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from ....cli.results import Result
-from ....errors import StoreError
-from ..lease_ledger import LeaseJournal, LeaseLedger, get_lease_id
+from factorywager.addons.leases.lease_ledger import LeaseJournal, LeaseLedger, get_lease_id
+from factorywager.cli.results import Result
+from factorywager.errors import StoreError
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
+    from factorywager.cli.session import Session
+
     from .documents import LeasesRevoked
 
 

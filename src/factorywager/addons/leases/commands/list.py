@@ -7,11 +7,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....cli.options import CommonOptions
-from ....cli.results import Result, Table
-from ....cli.session import Session
-from ....cli.times import format_iso_seconds
-from ..lease_ledger import get_lease_id
+from factorywager.addons.leases.lease_ledger import get_lease_id
+from factorywager.cli.options import CommonOptions
+from factorywager.cli.results import Result, Table
+from factorywager.cli.session import Session
+from factorywager.cli.times import format_iso_seconds
+
 from .common import open_lease_ledger
 
 if TYPE_CHECKING:

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....cli.options import DryRunOptions, flag, remaining
-from ....cli.results import Result
-from ....cli.session import Session
-from ....errors import ArgumentValueError, NotFoundError, StoreError
-from ..lease_ledger import LeaseJournal, find_leases
+from factorywager.addons.leases.lease_ledger import LeaseJournal, find_leases
+from factorywager.cli.options import DryRunOptions, flag, remaining
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError, NotFoundError, StoreError
+
 from .common import open_lease_ledger, report_revocations
 
 if TYPE_CHECKING:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TypedDict
 
-from ..plan import Action, SkipReason
+from factorywager.addons.push.plan import Action, SkipReason
 
 
 class PushedSecretShown(TypedDict):

@@ -17,28 +17,30 @@ from contextlib import ExitStack, closing
 from itertools import product
 from typing import TYPE_CHECKING
 
-from ....cli.options import DryRunOptions, ScopedOptions, flag, option, optional, remaining, repeated
-from ....cli.project import current
-from ....cli.results import Result
-from ....cli.session import Session
-from ....cli.statuses import EXIT_FOUND, EXIT_NEEDS_ATTENTION
-from ....errors import ArgumentValueError, FactoryWagerError
-from ....project.deployment.pushed_copies import locate_records
-from ....records import keys
-from ....records.fingerprints import Fingerprints
-from ..destinations import has_rival_writes
-from ..hosts import HOSTS
-from ..journal import doubt_rival_writes
-from ..plan import PushRequest
-from ..pushing import Push
-from ..sending import lock_pushes, push_targets
+from factorywager.addons.push.destinations import has_rival_writes
+from factorywager.addons.push.hosts import HOSTS
+from factorywager.addons.push.journal import doubt_rival_writes
+from factorywager.addons.push.plan import PushRequest
+from factorywager.addons.push.pushing import Push
+from factorywager.addons.push.sending import lock_pushes, push_targets
+from factorywager.cli.options import DryRunOptions, ScopedOptions, flag, option, optional, remaining, repeated
+from factorywager.cli.project import current
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_NEEDS_ATTENTION
+from factorywager.errors import ArgumentValueError, FactoryWagerError
+from factorywager.project.deployment.pushed_copies import locate_records
+from factorywager.records import keys
+from factorywager.records.fingerprints import Fingerprints
+
 from .targets import build_record, select_records
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....project.resolver import Resolver
-    from ....records.pushes import PushRecord, PushRecords
+    from factorywager.project.resolver import Resolver
+    from factorywager.records.pushes import PushRecord, PushRecords
+
     from .documents import Pushed, PushTargetShown
 
 

@@ -5,22 +5,23 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ....detection.tokens import identify_token
-from ....errors import ArgumentValueError, NotFoundError
-from ....model.paths import identify_path, make_relative_path
-from ....project.dotenv.usage.modes import normalize_modes
-from ....project.manifest.compiled import DEFAULT_PROFILE
-from ....records.pushes import PushRecord, PushTarget
-from ..destinations import NO_ARGUMENTS, format_label
-from ..hosts import HOSTS
-from ..hosts.command import NAME_PLACEHOLDER
-from ..hosts.vercel import Vercel
+from factorywager.addons.push.destinations import NO_ARGUMENTS, format_label
+from factorywager.addons.push.hosts import HOSTS
+from factorywager.addons.push.hosts.command import NAME_PLACEHOLDER
+from factorywager.addons.push.hosts.vercel import Vercel
+from factorywager.detection.tokens import identify_token
+from factorywager.errors import ArgumentValueError, NotFoundError
+from factorywager.model.paths import identify_path, make_relative_path
+from factorywager.project.dotenv.usage.modes import normalize_modes
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.records.pushes import PushRecord, PushTarget
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....cli.session import Session
-    from ....project.project import Project
+    from factorywager.cli.session import Session
+    from factorywager.project.project import Project
+
     from .push import Options
 
 _TOKEN_OPTIONS: Final = ("--token", "--access-token", "-t")  # of vercel and fly

@@ -7,19 +7,20 @@ import re
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from ....errors import ArgumentValueError, ConflictError
-from ....project.dotenv.usage.modes import normalize_modes
-from ....project.manifest.compiled import DEFAULT_PROFILE
-from ....records.pushes import Destination
+from factorywager.errors import ArgumentValueError, ConflictError
+from factorywager.project.dotenv.usage.modes import normalize_modes
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.records.pushes import Destination
+
 from .host import Call, Changes, Host, Listing
 from .wrangler_config import ACCOUNT_VARIABLE, ENVIRONMENT_VARIABLE, Worker, find_worker
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ....flow import Flow
-    from ....project.project import Project
-    from ..client import HostClient
+    from factorywager.addons.push.client import HostClient
+    from factorywager.flow import Flow
+    from factorywager.project.project import Project
 
 # A warning goes on in indented lines, with empty ones between its paragraphs.
 _WARNING: Final = re.compile(r"^▲ \[WARNING\].*(?:\n+[ \t].*)*", re.MULTILINE)

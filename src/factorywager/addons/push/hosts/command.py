@@ -4,17 +4,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ....model.shell import join_arguments
-from ....records.pushes import Destination
+from factorywager.model.shell import join_arguments
+from factorywager.records.pushes import Destination
+
 from .host import Call, Changes, Host
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ....flow import Flow
-    from ....project.project import Project
-    from ....records.pushes import PushTarget
-    from ..client import HostClient
+    from factorywager.addons.push.client import HostClient
+    from factorywager.flow import Flow
+    from factorywager.project.project import Project
+    from factorywager.records.pushes import PushTarget
 
 NAME_PLACEHOLDER: Final = "{name}"
 

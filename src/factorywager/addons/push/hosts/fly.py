@@ -9,20 +9,21 @@ import tomllib
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from ....errors import ArgumentValueError, CorruptError
-from ....flow import Deadline
-from ....formats.structured.yaml_tree import decode_yaml, read_documents
-from ....model.paths import format_path
-from ....records.pushes import Destination
-from ....system.files.reading import FileKind, read_user_file
+from factorywager.errors import ArgumentValueError, CorruptError
+from factorywager.flow import Deadline
+from factorywager.formats.structured.yaml_tree import decode_yaml, read_documents
+from factorywager.model.paths import format_path
+from factorywager.records.pushes import Destination
+from factorywager.system.files.reading import FileKind, read_user_file
+
 from .host import Call, Changes, Host, Listing
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ....flow import Flow
-    from ....project.project import Project
-    from ..client import HostClient
+    from factorywager.addons.push.client import HostClient
+    from factorywager.flow import Flow
+    from factorywager.project.project import Project
 
 _CONFIG_FILES: Final = ("fly.toml", "fly.json", "fly.yaml")  # flyctl reads the first that exists
 _OPTION: Final = re.compile(r"(?:--(?P<long>app|config)(?:=|$)|-(?P<short>[ac])=?)(?P<value>.*)")

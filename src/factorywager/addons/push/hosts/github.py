@@ -6,16 +6,17 @@ import os
 import re
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ....errors import ArgumentValueError, PlatformError
-from ....records.pushes import Destination
+from factorywager.errors import ArgumentValueError, PlatformError
+from factorywager.records.pushes import Destination
+
 from .host import Call, Changes, Host, Listing
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
-    from ....flow import Flow
-    from ....project.project import Project
-    from ..client import HostClient
+    from factorywager.addons.push.client import HostClient
+    from factorywager.flow import Flow
+    from factorywager.project.project import Project
 
 _LETTERS: Final = {"repo": "R", "env": "e", "app": "a", "org": "o", "user": "u", "visibility": "v", "repos": "r"}
 _FLAGS: Final = {spelling: flag for flag, letter in _LETTERS.items() for spelling in (f"--{flag}", f"-{letter}")}

@@ -7,10 +7,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
-    from ....flow import Flow
-    from ....project.project import Project
-    from ....records.pushes import Destination, PushTarget
-    from ..client import HostClient
+    from factorywager.addons.push.client import HostClient
+    from factorywager.flow import Flow
+    from factorywager.project.project import Project
+    from factorywager.records.pushes import Destination, PushTarget
 
 Listing: TypeAlias = dict[str, str | None]  # each secret's modification time or digest, if the host reports one
 Changes: TypeAlias = Mapping[str, bytes | None]  # the new values; None deletes

@@ -11,16 +11,17 @@ import re
 import sys
 from typing import TYPE_CHECKING, Any, Final
 
-from ....errors import ArgumentValueError, PlatformError
-from ....records.pushes import Destination
+from factorywager.errors import ArgumentValueError, PlatformError
+from factorywager.records.pushes import Destination
+
 from .host import Call, Changes, Host, Listing
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ....flow import Flow
-    from ....project.project import Project
-    from ..client import HostClient
+    from factorywager.addons.push.client import HostClient
+    from factorywager.flow import Flow
+    from factorywager.project.project import Project
 
 # "team/project", after the escape sequence that starts a hyperlink, if there is one.
 _LISTED_PROJECT: Final = re.compile(r"Environment Variables found for (?:\S*\x07)?([\w.-]+)/([\w.-]+)")

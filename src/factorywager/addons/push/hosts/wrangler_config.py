@@ -11,11 +11,11 @@ from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from ....errors import ArgumentValueError, CorruptError
-from ....flow import Deadline
-from ....model.paths import format_path, identify_path
-from ....project.needs.wrangler import parse_config
-from ....system.files.reading import FileKind, read_user_file
+from factorywager.errors import ArgumentValueError, CorruptError
+from factorywager.flow import Deadline
+from factorywager.model.paths import format_path, identify_path
+from factorywager.project.needs.wrangler import parse_config
+from factorywager.system.files.reading import FileKind, read_user_file
 
 ENVIRONMENT_VARIABLE: Final = "CLOUDFLARE_ENV"
 ACCOUNT_VARIABLE: Final = "CLOUDFLARE_ACCOUNT_ID"

@@ -8,30 +8,32 @@ from contextlib import closing, suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple, cast
 
-from ....cli.project import current
-from ....cli.results import Result, Table
-from ....cli.secrets.hints import format_entry_command
-from ....cli.secrets.labels import label_secret
-from ....cli.statuses import EXIT_NEEDS_ATTENTION
-from ....cli.times import format_iso, format_local
-from ....errors import FactoryWagerError, NotFoundError
-from ....model import Ref
-from ....operations.leaks import list_leaks
-from ....project.hints import format_project_command
-from ....project.manifest.policy import has_policy
-from ....project.team.file import find_in_team_file
-from ....project.trust import Trust
-from ....records.journal import Journal, Stage
-from ..host_guard import HostInUseError
-from ..record import RotationRecord
-from ..schedule import ScheduledRotation
-from ..schedule import plan_rotations as planned
+from factorywager.addons.rotation.host_guard import HostInUseError
+from factorywager.addons.rotation.record import RotationRecord
+from factorywager.addons.rotation.schedule import ScheduledRotation
+from factorywager.addons.rotation.schedule import plan_rotations as planned
+from factorywager.cli.project import current
+from factorywager.cli.results import Result, Table
+from factorywager.cli.secrets.hints import format_entry_command
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
+from factorywager.cli.times import format_iso, format_local
+from factorywager.errors import FactoryWagerError, NotFoundError
+from factorywager.model import Ref
+from factorywager.operations.leaks import list_leaks
+from factorywager.project.hints import format_project_command
+from factorywager.project.manifest.policy import has_policy
+from factorywager.project.team.file import find_in_team_file
+from factorywager.project.trust import Trust
+from factorywager.records.journal import Journal, Stage
+
 from .host_question import HostQuestion
 from .report import build_rotations_result, describe_rotation, warn_of_copies
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ..rotations import Rotations, RotationTask
+    from factorywager.addons.rotation.rotations import Rotations, RotationTask
+    from factorywager.cli.session import Session
+
     from .documents import RotationsShown
 
 

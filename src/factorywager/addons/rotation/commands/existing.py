@@ -5,24 +5,26 @@ from __future__ import annotations
 from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING, TypeAlias
 
-from ....cli.secrets.hints import format_entry_command
-from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import find_manifest, find_project, resolve_for_changing, select_writable_service
-from ....cli.secrets.team_changes import get_team_copy_updater
-from ....errors import ConflictError, FactoryWagerError, NotFoundError
-from ....model.plurals import format_count
-from ..copies import strip_profile
+from factorywager.addons.rotation.copies import strip_profile
+from factorywager.cli.secrets.hints import format_entry_command
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.naming import find_manifest, find_project, resolve_for_changing, select_writable_service
+from factorywager.cli.secrets.team_changes import get_team_copy_updater
+from factorywager.errors import ConflictError, FactoryWagerError, NotFoundError
+from factorywager.model.plurals import format_count
+
 from .host_question import HostQuestion
 from .opening import open_team_rotations
 from .report import build_rotations_result
 from .team_mirror import TeamStores, is_team_selected
 
 if TYPE_CHECKING:
-    from ....cli.results import Result
-    from ....cli.session import Session
-    from ....records.journal import Journal
-    from ..record import RotationRecord
-    from ..rotations import Rotations
+    from factorywager.addons.rotation.record import RotationRecord
+    from factorywager.addons.rotation.rotations import Rotations
+    from factorywager.cli.results import Result
+    from factorywager.cli.session import Session
+    from factorywager.records.journal import Journal
+
     from .documents import RotationsShown
     from .rotate import Options
 

@@ -9,19 +9,20 @@ import time
 from contextlib import closing, contextmanager, suppress
 from typing import TYPE_CHECKING, Any, Final
 
-from ....cli.results import Result, Table
-from ....cli.secrets.hints import get_hint_builder
-from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import resolve_for_changing
-from ....cli.statuses import EXIT_NEEDS_ATTENTION
-from ....errors import CanceledError, FactoryWagerError
-from ....model.plurals import format_count, join_first
-from ....model.ref import escape_text
-from ....operations import leaks
-from ....operations.previous_versions import PreviousVersion
-from ....project.manifest.compiled import DEFAULT_PROFILE
-from ....stores.team.file import STORE
-from ....stores.team.profiles import find_profile
+from factorywager.cli.results import Result, Table
+from factorywager.cli.secrets.hints import get_hint_builder
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.naming import resolve_for_changing
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
+from factorywager.errors import CanceledError, FactoryWagerError
+from factorywager.model.plurals import format_count, join_first
+from factorywager.model.ref import escape_text
+from factorywager.operations import leaks
+from factorywager.operations.previous_versions import PreviousVersion
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.stores.team.file import STORE
+from factorywager.stores.team.profiles import find_profile
+
 from . import revoking
 from .exposed_checklist import ExposedChecklist, ExposedItem, ExposedState, needs_revoking, reveal_text
 from .exposed_replacing import ExposedReplacer
@@ -30,10 +31,11 @@ from .team_mirror import TeamStores
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
 
-    from ....cli.session import Session
-    from ....model import Ref, Secret
-    from ....records.journal import Journal
-    from ..record import RotationRecord
+    from factorywager.addons.rotation.record import RotationRecord
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref, Secret
+    from factorywager.records.journal import Journal
+
     from .documents import RotationsShown
     from .rotate import Options
 

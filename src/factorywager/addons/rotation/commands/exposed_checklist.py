@@ -9,31 +9,32 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
-from ....cli.secrets.hints import format_entry_command, get_hint_builder
-from ....cli.secrets.labels import label_secret
-from ....cli.team.team import TeamOperations
-from ....errors import ConflictError, FactoryWagerError
-from ....matching.logins import contains_secret, list_contained_secrets
-from ....model import Ref, Secret
-from ....model.ref import describe_own_store
-from ....model.settings import Settings
-from ....project.team.copies import find_exposed_in_store
-from ....records.journal import Stage
-from ..copies import read_text_values
-from ..exposure import describe_lost_access
-from ..record import list_unfinished
-from ..stray_values import StrayValues
+from factorywager.addons.rotation.copies import read_text_values
+from factorywager.addons.rotation.exposure import describe_lost_access
+from factorywager.addons.rotation.record import list_unfinished
+from factorywager.addons.rotation.stray_values import StrayValues
+from factorywager.cli.secrets.hints import format_entry_command, get_hint_builder
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.team.team import TeamOperations
+from factorywager.errors import ConflictError, FactoryWagerError
+from factorywager.matching.logins import contains_secret, list_contained_secrets
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import describe_own_store
+from factorywager.model.settings import Settings
+from factorywager.project.team.copies import find_exposed_in_store
+from factorywager.records.journal import Stage
+
 from .exposed_hosts import OldCopy, RecordedHosts
 from .team_mirror import TeamStores
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
 
-    from ....cli.session import Session
-    from ....records.journal import Journal
-    from ....stores.team.admin import TeamStatus
-    from ..record import RotationRecord
-    from ..rotations import Rotations
+    from factorywager.addons.rotation.record import RotationRecord
+    from factorywager.addons.rotation.rotations import Rotations
+    from factorywager.cli.session import Session
+    from factorywager.records.journal import Journal
+    from factorywager.stores.team.admin import TeamStatus
 
 ExposedStep: TypeAlias = Literal["replace", "deploy", "revoke", "done"]
 

@@ -5,26 +5,27 @@ from __future__ import annotations
 from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING, NamedTuple
 
-from ....cli.project import current
-from ....cli.secrets.hints import get_hint_builder
-from ....cli.secrets.naming import find_project
-from ....errors import CanceledError, FactoryWagerError, UnavailableError
-from ....project.deployment.local_values import list_secret_inputs
-from ....project.deployment.pushed_copies import locate_records, open_target_resolver
-from ....project.team.copies import TeamCopies
-from ....stores.team.file import STORE
-from ...push.plan import PushRequest
-from ...push.sending import update_target
-from ..deployed_values import advise_skipped, find_deployed_values
+from factorywager.addons.push.plan import PushRequest
+from factorywager.addons.push.sending import update_target
+from factorywager.addons.rotation.deployed_values import advise_skipped, find_deployed_values
+from factorywager.cli.project import current
+from factorywager.cli.secrets.hints import get_hint_builder
+from factorywager.cli.secrets.naming import find_project
+from factorywager.errors import CanceledError, FactoryWagerError, UnavailableError
+from factorywager.project.deployment.local_values import list_secret_inputs
+from factorywager.project.deployment.pushed_copies import locate_records, open_target_resolver
+from factorywager.project.team.copies import TeamCopies
+from factorywager.stores.team.file import STORE
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
-    from ....cli.session import Session
-    from ....model import Ref, Secret
-    from ....operations import Operations
-    from ....project.resolver import Resolver
-    from ....records.pushes import PushRecord
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref, Secret
+    from factorywager.operations import Operations
+    from factorywager.project.resolver import Resolver
+    from factorywager.records.pushes import PushRecord
+
     from .team_mirror import TeamStores
 
 

@@ -6,23 +6,24 @@ import os
 from contextlib import closing
 from typing import TYPE_CHECKING, Any, Final
 
-from ....cli.project import current
-from ....cli.secrets.hints import format_entry_command, get_hint_builder
-from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import resolve_for_changing
-from ....cli.terminal.secret_input import read_secret
-from ....detection.tokens import identify_token
-from ....errors import AccessDeniedError, ConflictError
-from ....matching.logins import contains_secret, list_contained_secrets
-from ....model.ref import escape_text
-from ....project.team.checkout import find_exposed_values
-from ....project.trust import Trust
-from ....records.journal import Journal, Stage
-from ....stores.team.file import STORE
-from ..drivers import ENGINES, detect_driver
-from ..record import UNTIL_DEPLOYED, RotationRecord
-from ..rotations import RotationTask
-from ..schedule import plan_entry
+from factorywager.addons.rotation.drivers import ENGINES, detect_driver
+from factorywager.addons.rotation.record import UNTIL_DEPLOYED, RotationRecord
+from factorywager.addons.rotation.rotations import RotationTask
+from factorywager.addons.rotation.schedule import plan_entry
+from factorywager.cli.project import current
+from factorywager.cli.secrets.hints import format_entry_command, get_hint_builder
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.naming import resolve_for_changing
+from factorywager.cli.terminal.secret_input import read_secret
+from factorywager.detection.tokens import identify_token
+from factorywager.errors import AccessDeniedError, ConflictError
+from factorywager.matching.logins import contains_secret, list_contained_secrets
+from factorywager.model.ref import escape_text
+from factorywager.project.team.checkout import find_exposed_values
+from factorywager.project.trust import Trust
+from factorywager.records.journal import Journal, Stage
+from factorywager.stores.team.file import STORE
+
 from .exposed_checklist import reveal_text
 from .menu import choose_action
 from .opening import open_team_rotations
@@ -32,8 +33,9 @@ from .team_mirror import TeamStores
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ....cli.session import Session
-    from ....model import Ref, Secret
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref, Secret
+
     from .rotate import Options
 
 _EXPOSED_TOO: Final = "that value is exposed too: a removed member, or somebody outside its profile, can read it"

@@ -4,23 +4,24 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ....cli.secrets.hints import format_entry_command
-from ....cli.secrets.labels import label_secret
-from ....cli.secrets.team_changes import get_team_copy_updater
-from ....errors import ConflictError
-from ....model.ref import escape_text
-from ....model.settings import Settings
-from ....stores.team.file import STORE
-from ..host_guard import HostGuard, join_labels
+from factorywager.addons.rotation.host_guard import HostGuard, join_labels
+from factorywager.cli.secrets.hints import format_entry_command
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.team_changes import get_team_copy_updater
+from factorywager.errors import ConflictError
+from factorywager.model.ref import escape_text
+from factorywager.model.settings import Settings
+from factorywager.stores.team.file import STORE
+
 from .team_mirror import TeamStores
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....cli.session import Session
-    from ....model import Ref
-    from ....operations import Operations
-    from ..host_guard import AffectedHost, Revocation
+    from factorywager.addons.rotation.host_guard import AffectedHost, Revocation
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref
+    from factorywager.operations import Operations
 
 _EFFECTS: Final = {
     "revoke": "the old value of {name} may still be in use on {hosts}",

@@ -8,29 +8,31 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ....cli.project import current
-from ....cli.results import Result, Table
-from ....cli.secrets.hints import format_entry_command
-from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import find_declared_variable
-from ....cli.statuses import EXIT_NEEDS_ATTENTION
-from ....errors import CanceledError, CorruptError, FactoryWagerError, UnavailableError
-from ....model.plurals import format_count
-from ....model.ref import describe_store
-from ....model.ref import escape_text as escape
-from ....model.reference import format_reference
-from ....project.deployment.pushed_copies import describe_record
-from ....records.pushes import PushRecord, PushRecords
-from ..checklist import Checklist, Step
+from factorywager.addons.rotation.checklist import Checklist, Step
+from factorywager.cli.project import current
+from factorywager.cli.results import Result, Table
+from factorywager.cli.secrets.hints import format_entry_command
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.naming import find_declared_variable
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
+from factorywager.errors import CanceledError, CorruptError, FactoryWagerError, UnavailableError
+from factorywager.model.plurals import format_count
+from factorywager.model.ref import describe_store
+from factorywager.model.ref import escape_text as escape
+from factorywager.model.reference import format_reference
+from factorywager.project.deployment.pushed_copies import describe_record
+from factorywager.records.pushes import PushRecord, PushRecords
+
 from . import revoking
 from .menu import choose_action
 from .report import describe_rotation
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....model import Ref
-    from ....project.resolver import Resolver
-    from ..rotations import Rotations, RotationTask
+    from factorywager.addons.rotation.rotations import Rotations, RotationTask
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref
+    from factorywager.project.resolver import Resolver
+
     from .documents import RotationsShown
     from .rotate import Options
 

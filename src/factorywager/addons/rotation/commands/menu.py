@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....errors import CanceledError
+from factorywager.errors import CanceledError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....cli.session import Session
-    from ..rotations import RotationTask
+    from factorywager.addons.rotation.rotations import RotationTask
+    from factorywager.cli.session import Session
 
 
 def choose_action(session: Session, title: str, task: RotationTask, extra: Sequence[str]) -> str:

@@ -8,27 +8,28 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, TypeAlias
 
-from ....cli.project import current
-from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import find_variable
-from ....cli.secrets.team_changes import get_team_copy_updater
-from ....cli.terminal.secret_input import read_secret
-from ....errors import FactoryWagerError
-from ....model import Ref
-from ....model.ref import escape_text
-from ..drivers import ENGINES, by_hand, make
-from ..rotations import Rotations
+from factorywager.addons.rotation.drivers import ENGINES, by_hand, make
+from factorywager.addons.rotation.rotations import Rotations
+from factorywager.cli.project import current
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.naming import find_variable
+from factorywager.cli.secrets.team_changes import get_team_copy_updater
+from factorywager.cli.terminal.secret_input import read_secret
+from factorywager.errors import FactoryWagerError
+from factorywager.model import Ref
+from factorywager.model.ref import escape_text
+
 from .host_question import HostQuestion
 from .team_mirror import TeamMirror, TeamStores, is_team_selected
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ....cli.session import Session
-    from ....flow import Flow
-    from ....model import Secret
-    from ..driver import Driver, Means
-    from ..host_guard import HostGuard
+    from factorywager.addons.rotation.driver import Driver, Means
+    from factorywager.addons.rotation.host_guard import HostGuard
+    from factorywager.cli.session import Session
+    from factorywager.flow import Flow
+    from factorywager.model import Secret
 
     _AskForValue: TypeAlias = Callable[[Ref, str], Secret]  # gets the entry and the question
 
@@ -78,7 +79,7 @@ def _make_driver(session: Session, ask: _AskForValue | None, name: str, means: M
 
 def _read_address_settings(session: Session) -> Flow[dict[str, str]]:
     """Return ``PGPORT`` and the like from the project's dotenv files: the app gets them, and so must a timer."""
-    from ..drivers.redirections import ADDRESS_VARIABLES
+    from factorywager.addons.rotation.drivers.redirections import ADDRESS_VARIABLES
 
     outcomes = yield from current.resolver(session).read_settings(ADDRESS_VARIABLES, unlock=False)
     return {name: outcome.value.reveal() for name, outcome in outcomes.items() if outcome.value is not None}

@@ -7,24 +7,26 @@ from contextlib import contextmanager, suppress
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, cast
 
-from ....cli.results import Result, Table
-from ....cli.secrets.hints import format_entry_command
-from ....cli.secrets.labels import label_secret
-from ....cli.secrets.team_changes import get_team_copy_updater
-from ....cli.statuses import EXIT_NEEDS_ATTENTION
-from ....cli.times import format_iso_seconds, format_local
-from ....errors import CorruptError, FactoryWagerError
-from ....matching.logins import contains_secret, list_contained_secrets
-from ....matching.parts import find_secret_parts
-from ....model import Ref
-from ....records.journal import Journal, Stage
-from ..copies import read_text_values
-from ..record import RotationRecord, describe_state
+from factorywager.addons.rotation.copies import read_text_values
+from factorywager.addons.rotation.record import RotationRecord, describe_state
+from factorywager.cli.results import Result, Table
+from factorywager.cli.secrets.hints import format_entry_command
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.team_changes import get_team_copy_updater
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
+from factorywager.cli.times import format_iso_seconds, format_local
+from factorywager.errors import CorruptError, FactoryWagerError
+from factorywager.matching.logins import contains_secret, list_contained_secrets
+from factorywager.matching.parts import find_secret_parts
+from factorywager.model import Ref
+from factorywager.records.journal import Journal, Stage
+
 from .host_question import HostQuestion
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ..rotations import Rotations, RotationTask
+    from factorywager.addons.rotation.rotations import Rotations, RotationTask
+    from factorywager.cli.session import Session
+
     from .documents import RotationsShown
 
 

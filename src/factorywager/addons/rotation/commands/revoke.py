@@ -11,25 +11,27 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ....cli.intent import Intent
-from ....cli.options import DryRunOptions, argument, flag, option
-from ....cli.results import Result
-from ....cli.secrets.hints import format_entry_command
-from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import resolve_for_changing
-from ....cli.secrets.team_changes import choose_session, get_team_copy_updater, get_team_session
-from ....cli.session import Session
-from ....errors import FactoryWagerError, InteractionRequiredError, NotFoundError
-from ....operations import leaks
-from ..host_guard import Revocation
+from factorywager.addons.rotation.host_guard import Revocation
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import DryRunOptions, argument, flag, option
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.hints import format_entry_command
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.naming import resolve_for_changing
+from factorywager.cli.secrets.team_changes import choose_session, get_team_copy_updater, get_team_session
+from factorywager.cli.session import Session
+from factorywager.errors import FactoryWagerError, InteractionRequiredError, NotFoundError
+from factorywager.operations import leaks
+
 from . import revoking
 from .host_question import HostQuestion
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....model import Ref
-    from ....operations.previous_versions import PreviousVersion
+    from factorywager.model import Ref
+    from factorywager.operations.previous_versions import PreviousVersion
+
     from .documents import Revoked
 
 

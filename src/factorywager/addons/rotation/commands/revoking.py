@@ -11,22 +11,22 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ....cli.output import format_sentence
-from ....cli.secrets.hints import format_entry_command
-from ....cli.secrets.labels import label_secret
-from ....cli.secrets.team_changes import get_team_copy_updater
-from ....detection.tokens import find_tokens
-from ....errors import ConflictError, FactoryWagerError
-from ....model import Secret
-from ....model.ref import escape_text
-from ....operations import leaks
-from ....operations.previous_versions import PreviousVersion, find_previous_versions
-from ....stores.origin import parse_origin
-from .. import revocation
+from factorywager.addons.rotation import revocation
+from factorywager.cli.output import format_sentence
+from factorywager.cli.secrets.hints import format_entry_command
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.team_changes import get_team_copy_updater
+from factorywager.detection.tokens import find_tokens
+from factorywager.errors import ConflictError, FactoryWagerError
+from factorywager.model import Secret
+from factorywager.model.ref import escape_text
+from factorywager.operations import leaks
+from factorywager.operations.previous_versions import PreviousVersion, find_previous_versions
+from factorywager.stores.origin import parse_origin
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....model import Ref
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref
 
 
 def parse_issuer_url(text: str) -> str:

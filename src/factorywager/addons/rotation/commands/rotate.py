@@ -29,32 +29,33 @@ from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from ....api import database
-from ....cli.intent import Intent
-from ....cli.options import DryRunOptions, ReadingOptions, flag, option, optional, repeated
-from ....cli.project import current
-from ....cli.results import Result
-from ....cli.secrets.hints import format_entry_command
-from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import (
+from factorywager.addons.rotation.drivers import DRIVERS, detect_driver
+from factorywager.addons.rotation.drivers import names as list_driver_names
+from factorywager.addons.rotation.host_guard import HostInUseError
+from factorywager.addons.rotation.rotations import Rotations, RotationTask
+from factorywager.addons.rotation.schedule import plan_rotations
+from factorywager.api import database
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import DryRunOptions, ReadingOptions, flag, option, optional, repeated
+from factorywager.cli.project import current
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.hints import format_entry_command
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.naming import (
     find_named_declaration,
     find_project,
     list_declarations,
     resolve_for_changing,
 )
-from ....cli.secrets.team_changes import choose_session
-from ....cli.session import Session
-from ....cli.times import parse_duration_option
-from ....errors import ArgumentValueError, NotFoundError
-from ....model import Ref, standard_names
-from ....model.storable import EmptyValueError
-from ....project.trust import Trust
-from ....system.timers import AUTO, KINDS
-from ..drivers import DRIVERS, detect_driver
-from ..drivers import names as list_driver_names
-from ..host_guard import HostInUseError
-from ..rotations import Rotations, RotationTask
-from ..schedule import plan_rotations
+from factorywager.cli.secrets.team_changes import choose_session
+from factorywager.cli.session import Session
+from factorywager.cli.times import parse_duration_option
+from factorywager.errors import ArgumentValueError, NotFoundError
+from factorywager.model import Ref, standard_names
+from factorywager.model.storable import EmptyValueError
+from factorywager.project.trust import Trust
+from factorywager.system.timers import AUTO, KINDS
+
 from .existing import manage_existing
 from .host_question import HostQuestion
 from .opening import open_rotations

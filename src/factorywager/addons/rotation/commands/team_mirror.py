@@ -5,30 +5,30 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, cast
 
-from ....cli.secrets.hints import get_hint_builder
-from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import find_project
-from ....cli.secrets.remaining_values import make_reported_entries
-from ....cli.secrets.team_changes import get_team_copy_updater
-from ....errors import CanceledError, ConflictError, FactoryWagerError
-from ....model import Ref, Secret
-from ....model.operation import Verb
-from ....model.ref import describe_own_store
-from ....model.settings import Settings
-from ....project.team.copies import EntryPair, TeamCopies, read_entries, wipe_entries
-from ....project.team.file import list_team_entries
-from ....stores.team.file import STORE
-from ..record import list_unfinished
+from factorywager.addons.rotation.record import list_unfinished
+from factorywager.cli.secrets.hints import get_hint_builder
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.naming import find_project
+from factorywager.cli.secrets.remaining_values import make_reported_entries
+from factorywager.cli.secrets.team_changes import get_team_copy_updater
+from factorywager.errors import CanceledError, ConflictError, FactoryWagerError
+from factorywager.model import Ref, Secret
+from factorywager.model.operation import Verb
+from factorywager.model.ref import describe_own_store
+from factorywager.model.settings import Settings
+from factorywager.project.team.copies import EntryPair, TeamCopies, read_entries, wipe_entries
+from factorywager.project.team.file import list_team_entries
+from factorywager.stores.team.file import STORE
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from ....cli.session import Session
-    from ....flow import Flow
-    from ....operations import Operations
-    from ....project.project import Project
-    from ....stores.store import Store, Terms
-    from ....stores.team.store import TeamStore
+    from factorywager.cli.session import Session
+    from factorywager.flow import Flow
+    from factorywager.operations import Operations
+    from factorywager.project.project import Project
+    from factorywager.stores.store import Store, Terms
+    from factorywager.stores.team.store import TeamStore
 
 
 class TeamStores:

@@ -5,14 +5,15 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ....cli.project import current
-from ....cli.timers import install, warn_if_passphrase_needed
-from ....errors import NotFoundError
-from ....system.timers import ScheduledCommand, hash_timer_name
+from factorywager.cli.project import current
+from factorywager.cli.timers import install, warn_if_passphrase_needed
+from factorywager.errors import NotFoundError
+from factorywager.system.timers import ScheduledCommand, hash_timer_name
 
 if TYPE_CHECKING:
-    from ....cli.results import Result
-    from ....cli.session import Session
+    from factorywager.cli.results import Result
+    from factorywager.cli.session import Session
+
     from .documents import RotationsShown
     from .rotate import Options
 

@@ -13,14 +13,14 @@ from importlib import import_module
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
-from ....detection.tokens import GENERIC_TOKENS, identify_token_in_buffer
-from ....errors import ArgumentValueError, CorruptError
-from ....flow import Flow
-from ....matching.logins import find_logins
-from ....model import Secret
-from ....model.suggestions import suggest_name
-from ....stores.plugins import Plugins
-from ..driver import Driver, Means
+from factorywager.addons.rotation.driver import Driver, Means
+from factorywager.detection.tokens import GENERIC_TOKENS, identify_token_in_buffer
+from factorywager.errors import ArgumentValueError, CorruptError
+from factorywager.flow import Flow
+from factorywager.matching.logins import find_logins
+from factorywager.model import Secret
+from factorywager.model.suggestions import suggest_name
+from factorywager.stores.plugins import Plugins
 
 if TYPE_CHECKING:  # as in `stores.provider`
     from . import (  # noqa: F401

@@ -18,8 +18,10 @@ from datetime import datetime
 from typing import Any, Final
 from uuid import NAMESPACE_OID, uuid5
 
-from ....detection.login import Login
-from ....errors import (
+from factorywager.addons.rotation.driver import Facts, Means
+from factorywager.addons.rotation.embedded_secret import MEMBER_OPTION, extract_secret, replace_credentials
+from factorywager.detection.login import Login
+from factorywager.errors import (
     AccessDeniedError,
     ArgumentValueError,
     ConflictError,
@@ -27,19 +29,18 @@ from ....errors import (
     PlatformError,
     UnavailableError,
 )
-from ....flow import Deadline, Flow
-from ....matching.logins import find_logins
-from ....model import Ref, Secret
-from ....stores.aws.endpoints import find_global_endpoint
-from ....stores.aws.forms import FormClient, find_xml_text
-from ....stores.aws.identity import AwsAccess, find_region, read_aws_config
-from ....stores.aws.responses import extract_value, is_absent
-from ....stores.aws.session import AwsSession
-from ....stores.aws.signature import AwsCredentials
-from ....stores.aws.stored_key import KEY_FORMAT_HINT, StoredKey, parse_stored_key
-from ....system.http import HttpClient
-from ..driver import Facts, Means
-from ..embedded_secret import MEMBER_OPTION, extract_secret, replace_credentials
+from factorywager.flow import Deadline, Flow
+from factorywager.matching.logins import find_logins
+from factorywager.model import Ref, Secret
+from factorywager.stores.aws.endpoints import find_global_endpoint
+from factorywager.stores.aws.forms import FormClient, find_xml_text
+from factorywager.stores.aws.identity import AwsAccess, find_region, read_aws_config
+from factorywager.stores.aws.responses import extract_value, is_absent
+from factorywager.stores.aws.session import AwsSession
+from factorywager.stores.aws.signature import AwsCredentials
+from factorywager.stores.aws.stored_key import KEY_FORMAT_HINT, StoredKey, parse_stored_key
+from factorywager.system.http import HttpClient
+
 from .generated import Generated
 from .issuer import IssuerDriver
 

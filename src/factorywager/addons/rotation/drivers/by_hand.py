@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Final
 
-from ....detection.tokens import identify_token_in_buffer
-from ....errors import ConflictError, InteractionNotAllowedError, InteractionRequiredError, PlatformError
-from ....flow import Deadline, Flow
-from ....model import Secret
-from ....model.ref import format_ref_arguments
-from ..driver import Facts, Means
-from ..embedded_secret import MEMBER_OPTION, EmbeddedSecretDriver
+from factorywager.addons.rotation.driver import Facts, Means
+from factorywager.addons.rotation.embedded_secret import MEMBER_OPTION, EmbeddedSecretDriver
+from factorywager.detection.tokens import identify_token_in_buffer
+from factorywager.errors import ConflictError, InteractionNotAllowedError, InteractionRequiredError, PlatformError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Secret
+from factorywager.model.ref import format_ref_arguments
 
 OPTIONS: Final = {
     "page": "web page where tokens are created and revoked",
@@ -52,8 +52,8 @@ class ManualDriver:
         yield from ()
 
     def verify(self, value: Secret) -> Flow[bool]:
-        from ....stores.rest import fetch_page
-        from ....system.http import HttpClient
+        from factorywager.stores.rest import fetch_page
+        from factorywager.system.http import HttpClient
 
         headers = {"Authorization": f"Bearer {Secret(value.bytes).reveal()}"}
         deadline = Deadline(self._means.operations.timeout)

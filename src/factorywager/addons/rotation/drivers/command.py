@@ -24,11 +24,12 @@ import json
 from collections.abc import Mapping
 from typing import Any, Final, TypeVar
 
-from ....errors import ArgumentValueError, ConflictError, CorruptError, PlatformError
-from ....flow import Deadline, Flow
-from ....model import Secret
-from ....system.programs import ProjectCommandRunner
-from ..driver import Facts, Means
+from factorywager.addons.rotation.driver import Facts, Means
+from factorywager.errors import ArgumentValueError, ConflictError, CorruptError, PlatformError
+from factorywager.flow import Deadline, Flow
+from factorywager.model import Secret
+from factorywager.system.programs import ProjectCommandRunner
+
 from .generated import OPTIONS as RECIPE
 from .generated import Generated
 

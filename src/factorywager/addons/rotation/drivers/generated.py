@@ -6,12 +6,12 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from ....errors import ArgumentValueError
-from ....flow import Flow
-from ....model import Secret
-from ....project.generation import generate_random
-from ..driver import Facts, Means
-from ..embedded_secret import MEMBER_OPTION, extract_secret, replace_secret
+from factorywager.addons.rotation.driver import Facts, Means
+from factorywager.addons.rotation.embedded_secret import MEMBER_OPTION, extract_secret, replace_secret
+from factorywager.errors import ArgumentValueError
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.project.generation import generate_random
 
 OPTIONS: Final = {
     "kind": "password, hex, base64 or uuid (default: password; with no option set, a hex or base64 key stays one)",

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from ....errors import DeadlineError
-from ....flow import Deadline, Flow, Pause
-from ....model import Secret
-from ..driver import Facts
+from factorywager.addons.rotation.driver import Facts
+from factorywager.errors import DeadlineError
+from factorywager.flow import Deadline, Flow, Pause
+from factorywager.model import Secret
+
 from .generated import Generated
 
 _TIMEOUT: Final = 120.0  # seconds for a server that answers first, and replaces the value then

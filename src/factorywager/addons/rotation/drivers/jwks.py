@@ -13,15 +13,15 @@ from functools import partial
 from types import MappingProxyType
 from typing import Any, Final
 
-from ....errors import ArgumentValueError, CorruptError, PlatformError
-from ....flow import Deadline, Flow, Work
-from ....model import Secret
-from ....project.manifest.policy import parse_seconds
-from ....system.files.exchange import read_if_exists
-from ....system.files.reading import FileKind
-from ....system.files.writing import write_atomically
-from ..driver import Facts, Means
-from ..key_pairs import new_signing_key, public_jwk
+from factorywager.addons.rotation.driver import Facts, Means
+from factorywager.addons.rotation.key_pairs import new_signing_key, public_jwk
+from factorywager.errors import ArgumentValueError, CorruptError, PlatformError
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.model import Secret
+from factorywager.project.manifest.policy import parse_seconds
+from factorywager.system.files.exchange import read_if_exists
+from factorywager.system.files.reading import FileKind
+from factorywager.system.files.writing import write_atomically
 
 OPTIONS: Final = {
     "file": "JWKS file that holds the public keys",
@@ -99,8 +99,8 @@ class JwksDriver:
         return read_if_exists(self._path, _KIND) or b'{"keys": []}'
 
     def _fetch(self) -> Flow[bytes]:
-        from ....stores.rest import fetch_page
-        from ....system.http import HttpClient
+        from factorywager.stores.rest import fetch_page
+        from factorywager.system.http import HttpClient
 
         reply = yield from fetch_page(HttpClient(), str(self._url), Deadline(self._timeout))
         if reply.status != 200:

@@ -11,16 +11,17 @@ from functools import partial
 from typing import Final
 from urllib.parse import SplitResult
 
-from ....detection.login import Login
-from ....errors import AuthenticationError, ConflictError, PlatformError, UnavailableError
-from ....flow import Flow
-from ....model import Secret
-from ....model.paths import identify_path
-from ....system.database_tls.policy import TlsMode
-from ...databases.mariadb import quote_string
-from ...databases.mariadb_plugins import NATIVE, PLUGINS
-from ...databases.mariadb_session import MariaDbSession
-from ..driver import Facts
+from factorywager.addons.databases.mariadb import quote_string
+from factorywager.addons.databases.mariadb_plugins import NATIVE, PLUGINS
+from factorywager.addons.databases.mariadb_session import MariaDbSession
+from factorywager.addons.rotation.driver import Facts
+from factorywager.detection.login import Login
+from factorywager.errors import AuthenticationError, ConflictError, PlatformError, UnavailableError
+from factorywager.flow import Flow
+from factorywager.model import Secret
+from factorywager.model.paths import identify_path
+from factorywager.system.database_tls.policy import TlsMode
+
 from . import ENGINES, server
 from .server import ServerDriver, mark_outcome_unknown
 

@@ -13,16 +13,17 @@ from typing import Any, Final
 from urllib.parse import quote
 from uuid import uuid4
 
-from ....detection.login import Login
-from ....errors import ArgumentValueError, ConflictError, PlatformError
-from ....flow import Flow
-from ....model import Ref, Secret
-from ....stores.openbao.location import SCHEME
-from ....stores.openbao.responses import OpenBaoResponse
-from ....stores.openbao.session import OpenBaoSession
-from ....stores.openbao.translate import translate
-from ..driver import Facts, Means
-from ..embedded_secret import MEMBER_OPTION, EmbeddedSecretDriver, replace_credentials
+from factorywager.addons.rotation.driver import Facts, Means
+from factorywager.addons.rotation.embedded_secret import MEMBER_OPTION, EmbeddedSecretDriver, replace_credentials
+from factorywager.detection.login import Login
+from factorywager.errors import ArgumentValueError, ConflictError, PlatformError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret
+from factorywager.stores.openbao.location import SCHEME
+from factorywager.stores.openbao.responses import OpenBaoResponse
+from factorywager.stores.openbao.session import OpenBaoSession
+from factorywager.stores.openbao.translate import translate
+
 from . import detect_driver
 from .generated import Generated
 from .issuer import IssuerDriver

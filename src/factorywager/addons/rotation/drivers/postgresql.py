@@ -13,19 +13,14 @@ from hashlib import sha256
 from typing import Final
 from urllib.parse import SplitResult, unquote
 
-from ....detection.login import Login
-from ....errors import (
-    BestPracticeWarning,
-    ConflictError,
-    PlatformError,
-    UnavailableError,
-    warn,
-)
-from ....flow import Flow
-from ....model import Secret
-from ...databases.postgresql.messages import md5_verifier, quote_identifier, quote_literal
-from ...databases.postgresql.scram import ROUNDS, verifier
-from ...databases.postgresql.session import TOO_MANY_CONNECTIONS, PostgreSQLSession
+from factorywager.addons.databases.postgresql.messages import md5_verifier, quote_identifier, quote_literal
+from factorywager.addons.databases.postgresql.scram import ROUNDS, verifier
+from factorywager.addons.databases.postgresql.session import TOO_MANY_CONNECTIONS, PostgreSQLSession
+from factorywager.detection.login import Login
+from factorywager.errors import BestPracticeWarning, ConflictError, PlatformError, UnavailableError, warn
+from factorywager.flow import Flow
+from factorywager.model import Secret
+
 from . import ENGINES, server
 from .server import ServerDriver, mark_outcome_unknown
 

@@ -10,12 +10,13 @@ from hashlib import sha256
 from typing import Final
 from urllib.parse import SplitResult
 
-from ....detection.login import Login
-from ....errors import ConflictError, PlatformError
-from ....flow import Flow
-from ....model import Secret
-from ...databases.redis_session import RedisSession
-from ..driver import Facts
+from factorywager.addons.databases.redis_session import RedisSession
+from factorywager.addons.rotation.driver import Facts
+from factorywager.detection.login import Login
+from factorywager.errors import ConflictError, PlatformError
+from factorywager.flow import Flow
+from factorywager.model import Secret
+
 from . import ENGINES, server
 from .redis_config import find_rewrite_risk
 from .server import ServerDriver

@@ -12,11 +12,11 @@ import shlex
 from collections.abc import Iterator
 from typing import Final
 
-from ....errors import PlatformError
-from ....model.paths import identify_path
-from ....system.files.reading import read_regular_file
-from ....system.http_network import is_localhost
-from ...databases.redis_session import RedisReply, RedisSession
+from factorywager.addons.databases.redis_session import RedisReply, RedisSession
+from factorywager.errors import PlatformError
+from factorywager.model.paths import identify_path
+from factorywager.system.files.reading import read_regular_file
+from factorywager.system.http_network import is_localhost
 
 _MAX_FILE_SIZE: Final = 1 << 22  # bytes of a configuration file
 _MAX_INCLUDE_DEPTH: Final = 8  # includes within includes

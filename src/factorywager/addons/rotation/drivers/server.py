@@ -13,17 +13,18 @@ from functools import partial
 from typing import Any, ClassVar, Final, Self, TypeVar
 from urllib.parse import SplitResult, parse_qsl, quote, unquote, urlencode, urlsplit
 
-from ....detection.login import Login
-from ....errors import ArgumentValueError, AuthenticationError, ConflictError, PlatformError, UnavailableError
-from ....flow import Deadline, Flow, Work
-from ....matching.logins import FoundLogin, apply_libpq_parameters, find_logins, replace_login
-from ....matching.parts import find_secret_parts
-from ....matching.tls_names import detect_syntax
-from ....model import Ref, Secret
-from ....system.database_tls.options import TLS_SCHEMES, Engine, mark_syntax, read_tls_policy
-from ....system.database_tls.policy import TlsPolicy
-from ..driver import Facts, Means
-from ..embedded_secret import MEMBER_OPTION, ambiguous_secret_error
+from factorywager.addons.rotation.driver import Facts, Means
+from factorywager.addons.rotation.embedded_secret import MEMBER_OPTION, ambiguous_secret_error
+from factorywager.detection.login import Login
+from factorywager.errors import ArgumentValueError, AuthenticationError, ConflictError, PlatformError, UnavailableError
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.matching.logins import FoundLogin, apply_libpq_parameters, find_logins, replace_login
+from factorywager.matching.parts import find_secret_parts
+from factorywager.matching.tls_names import detect_syntax
+from factorywager.model import Ref, Secret
+from factorywager.system.database_tls.options import TLS_SCHEMES, Engine, mark_syntax, read_tls_policy
+from factorywager.system.database_tls.policy import TlsPolicy
+
 from . import ENGINES
 from .generated import Generated
 from .redirections import reject_redirection

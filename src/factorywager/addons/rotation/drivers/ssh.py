@@ -9,12 +9,12 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from ....errors import ArgumentValueError, ConflictError, PlatformError
-from ....flow import Deadline, Flow, Work
-from ....model import Secret
-from ....model.shell import redirect_input
-from ..driver import Facts, Means
-from ..key_pairs import new_ssh_key, public_ssh_key
+from factorywager.addons.rotation.driver import Facts, Means
+from factorywager.addons.rotation.key_pairs import new_ssh_key, public_ssh_key
+from factorywager.errors import ArgumentValueError, ConflictError, PlatformError
+from factorywager.flow import Deadline, Flow, Work
+from factorywager.model import Secret
+from factorywager.model.shell import redirect_input
 
 OPTIONS: Final = {
     "host": "user and server: USER@HOST",
@@ -128,8 +128,8 @@ class SshKeyDriver:
     def _run_blocking(self, key: bytes, script: str, words: tuple[str, ...]) -> bool:
         from shlex import join
 
-        from ....system.processes import Command, RunProcess, find_program
-        from ....system.supervision.private_folder import open_private_folder
+        from factorywager.system.processes import Command, RunProcess, find_program
+        from factorywager.system.supervision.private_folder import open_private_folder
 
         environment = self._means.environment
         files = open_private_folder(environment)

@@ -7,9 +7,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from io import BytesIO
 
-from ....errors import FactoryWagerError
-from ....system.repositories import find_worktree_root
-from ..untrusted import read_file
+from factorywager.addons.sandbox.untrusted import read_file
+from factorywager.errors import FactoryWagerError
+from factorywager.system.repositories import find_worktree_root
+
 from .config import GitRunner, find_git
 from .layout import RepositoryLayout, find_repository
 

@@ -9,10 +9,10 @@ from functools import cache
 from shlex import join, quote
 from typing import Final
 
-from ....errors import PlatformError
-from ....flow import Deadline
-from ....formats.classification import find_suspicion
-from ....system.processes import Command, ProcessResult, RunProcess, find_program
+from factorywager.errors import PlatformError
+from factorywager.flow import Deadline
+from factorywager.formats.classification import find_suspicion
+from factorywager.system.processes import Command, ProcessResult, RunProcess, find_program
 
 GitSettings = dict[str, list[str]]  # the values of each key; in a set of changes, none means that the key is removed
 

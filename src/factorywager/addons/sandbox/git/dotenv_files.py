@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import os
 
-from ....project.dotenv.syntax.file_names import is_dotenv_example
+from factorywager.project.dotenv.syntax.file_names import is_dotenv_example
+
 from .config import GitRunner
 from .user_config import select_environment
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 import os
 from typing import NamedTuple
 
-from ....project.location import is_within
-from ....system.repositories import find_worktree_root
-from ..untrusted import list_names, read_file
+from factorywager.addons.sandbox.untrusted import list_names, read_file
+from factorywager.project.location import is_within
+from factorywager.system.repositories import find_worktree_root
+
 from .config import GitRunner
 
 

@@ -7,7 +7,8 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from ....project.location import is_within
+from factorywager.project.location import is_within
+
 from .config import GitSettings
 
 # `*` stands for a subsection. See git-config(1).

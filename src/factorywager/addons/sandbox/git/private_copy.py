@@ -15,11 +15,12 @@ from contextlib import contextmanager, suppress
 from shlex import quote
 from typing import Final
 
-from ....errors import PlatformError
-from ....model.digests import sha256
-from .. import untrusted
-from ..mounts import Mounts
-from ..state import SharedState
+from factorywager.addons.sandbox import untrusted
+from factorywager.addons.sandbox.mounts import Mounts
+from factorywager.addons.sandbox.state import SharedState
+from factorywager.errors import PlatformError
+from factorywager.model.digests import sha256
+
 from .config import GitRunner, GitSettings, format_commands, format_path, list_changes
 from .policy import GitConfigPolicy
 

@@ -12,9 +12,10 @@ from collections.abc import Collection, Iterator
 from contextlib import suppress
 from typing import Any
 
-from ....errors import PlatformError
-from .. import untrusted
-from ..tree import ScannedTree
+from factorywager.addons.sandbox import untrusted
+from factorywager.addons.sandbox.tree import ScannedTree
+from factorywager.errors import PlatformError
+
 from .config import GitRunner, format_path, list_changes
 from .layout import read_pointer
 from .policy import GitConfigPolicy

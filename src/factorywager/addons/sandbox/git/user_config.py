@@ -8,10 +8,11 @@ from contextlib import suppress
 from itertools import repeat
 from typing import Any, Final
 
-from ....formats.classification import find_suspicion
-from ....project.location import is_within
-from .. import untrusted
-from ..mounts import Mounts, list_private_directories
+from factorywager.addons.sandbox import untrusted
+from factorywager.addons.sandbox.mounts import Mounts, list_private_directories
+from factorywager.formats.classification import find_suspicion
+from factorywager.project.location import is_within
+
 from .config import GitRunner, GitSettings, format_commands, format_config, group_settings, list_changes
 
 # Other sections belong to other tools, which keep tokens there, or need a network or keys that the sandbox lacks.

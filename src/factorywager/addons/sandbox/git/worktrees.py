@@ -6,9 +6,10 @@ import os
 from contextlib import suppress
 from shlex import quote
 
-from .. import untrusted
-from ..mounts import Mounts
-from ..storage import SandboxStorage
+from factorywager.addons.sandbox import untrusted
+from factorywager.addons.sandbox.mounts import Mounts
+from factorywager.addons.sandbox.storage import SandboxStorage
+
 from .layout import list_worktrees, read_pointer
 
 

@@ -6,7 +6,8 @@ import os
 import re
 from typing import Any, Final
 
-from ...integrations.setup import cargo
+from factorywager.addons.integrations.setup import cargo
+
 from .registries import Registries, RegistryServer, has_secret_name, parse_server, remove_logins
 from .toml_settings import read_user_toml, write_toml
 from .workspace import get_nested, read_toml

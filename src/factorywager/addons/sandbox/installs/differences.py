@@ -7,10 +7,11 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from ....errors import ArgumentValueError
-from ....project.location import is_within
-from ..installations import expand_path
-from ..untrusted import list_names
+from factorywager.addons.sandbox.installations import expand_path
+from factorywager.addons.sandbox.untrusted import list_names
+from factorywager.errors import ArgumentValueError
+from factorywager.project.location import is_within
+
 from .installation import InstallTarget
 from .installers import NODE, OUTSIDE_SOURCE_HINT, PYTHON, identify_installer
 from .masked_files import find_hooks_directory

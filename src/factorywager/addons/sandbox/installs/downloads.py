@@ -13,17 +13,17 @@ from typing import Any, Final
 
 import h11
 
-from ....project.manifest.requests import AllowedRequest
-from ...broker.credential import BrokerCredential
-from ...broker.hosts import HTTP, LOOPBACK_NAMES, HostPolicy, format_server, is_listed
-from ...broker.http.exchange import AdmittedRequest, ClientRequest, Headers
-from ...broker.http.forwarding import HttpPeer
-from ...broker.http.plain_http import PlainHttpForwarder
-from ...broker.injector import CredentialInjector
-from ...broker.proxy import Broker, accept_tunnel, parse_proxy_request
-from ...broker.rejection import Rejection
-from ...broker.routes import Connector
-from ...broker.streams import Stream
+from factorywager.addons.broker.credential import BrokerCredential
+from factorywager.addons.broker.hosts import HTTP, LOOPBACK_NAMES, HostPolicy, format_server, is_listed
+from factorywager.addons.broker.http.exchange import AdmittedRequest, ClientRequest, Headers
+from factorywager.addons.broker.http.forwarding import HttpPeer
+from factorywager.addons.broker.http.plain_http import PlainHttpForwarder
+from factorywager.addons.broker.injector import CredentialInjector
+from factorywager.addons.broker.proxy import Broker, accept_tunnel, parse_proxy_request
+from factorywager.addons.broker.rejection import Rejection
+from factorywager.addons.broker.routes import Connector
+from factorywager.addons.broker.streams import Stream
+from factorywager.project.manifest.requests import AllowedRequest
 
 _FETCH: Final = "/**/git-upload-pack"
 _MAX_REPORTED: Final = 5

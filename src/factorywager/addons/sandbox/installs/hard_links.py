@@ -11,9 +11,9 @@ import os
 from collections.abc import Sequence
 from contextlib import suppress
 
-from ....errors import PlatformError
-from ....system.files.hard_links import copy_linked_files
-from .. import untrusted
+from factorywager.addons.sandbox import untrusted
+from factorywager.errors import PlatformError
+from factorywager.system.files.hard_links import copy_linked_files
 
 
 class InstalledFiles:

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from urllib.parse import unquote, urlsplit
 
-from ....errors import CorruptError
+from factorywager.errors import CorruptError
+
 from .registries import TOKEN_LENGTH, Registries, RegistryServer, parse_server
 
 

@@ -8,8 +8,8 @@ from collections.abc import Collection, Mapping, Sequence
 from itertools import pairwise
 from typing import Final, NoReturn
 
-from ....errors import ArgumentValueError
-from ....project.location import is_within
+from factorywager.errors import ArgumentValueError
+from factorywager.project.location import is_within
 
 NODE, PYTHON, CARGO = "node", "python", "cargo"
 ECOSYSTEMS: Final = (NODE, PYTHON, CARGO)

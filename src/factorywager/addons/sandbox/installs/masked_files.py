@@ -9,12 +9,13 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from ....errors import ArgumentValueError
-from ....project.dotenv.syntax.file_names import is_dotenv_name, is_example
-from ....project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, is_within
-from ..git.committed import compare_with_head
-from ..git.config import format_paths
-from ..tree import is_team_file
+from factorywager.addons.sandbox.git.committed import compare_with_head
+from factorywager.addons.sandbox.git.config import format_paths
+from factorywager.addons.sandbox.tree import is_team_file
+from factorywager.errors import ArgumentValueError
+from factorywager.project.dotenv.syntax.file_names import is_dotenv_name, is_example
+from factorywager.project.location import LOCAL_MANIFEST_NAME, MANIFEST_NAME, PYPROJECT, is_within
+
 from .npm_settings import conceal_project_npmrc
 from .registries import Registries, remove_logins
 from .workspace import read_text

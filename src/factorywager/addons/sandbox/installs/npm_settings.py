@@ -10,7 +10,8 @@ from collections.abc import Iterator, Sequence
 from shutil import which
 from typing import Final
 
-from ....model.settings import PREFIX
+from factorywager.model.settings import PREFIX
+
 from .registries import TOKEN_LENGTH, Registries, RegistryServer, has_secret_name, parse_server, remove_logins
 
 _LOGIN: Final = re.compile(r"(?:(//.+):)?(_authToken|_auth|_password)", re.IGNORECASE)
@@ -33,7 +34,7 @@ _STANDARD_TOKEN_VARIABLES: Final = {
 
 def load_npm_settings(registries: Registries) -> str | None:
     """Give the command the user's settings, and return the directory of pnpm's store if they name one."""
-    from ...integrations.setup import npm
+    from factorywager.addons.integrations.setup import npm
 
     environment = registries.environment
     listed, user_file = npm.paths(environment, registries.home, os.path.lexists)
@@ -113,7 +114,7 @@ def _format_line(key: str, value: str) -> str:
 def _unquote(text: str) -> str:
     if not re.search(r"""["';#\\]""", text):
         return text.strip()
-    from ....formats.tool_files.npmrc import parse_npmrc_value  # most lines need none of it
+    from factorywager.formats.tool_files.npmrc import parse_npmrc_value  # most lines need none of it
 
     return parse_npmrc_value(text)
 

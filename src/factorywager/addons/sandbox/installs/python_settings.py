@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
-from ....errors import CorruptError
+from factorywager.errors import CorruptError
+
 from .registries import Registries, has_secret_name, parse_server, remove_logins
 from .toml_settings import read_user_toml, write_toml
 from .workspace import get_nested, read_toml

@@ -7,19 +7,20 @@ import re
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Final
 
-from ....errors import PlatformError
-from ....model.home import data_home
-from ....project.location import get_current_directory, is_within
-from ....system.launch import Program
-from ...broker.environment import LOOPBACK_NO_PROXY
-from ...broker.hosts import LOOPBACK_NAMES
-from .. import Sandbox
-from ..installations import expand_path, match_paths
-from ..mounts import Mounts
-from ..state import locate_state
-from ..storage import SandboxStorage
-from ..system import is_system_path
-from ..view import ToolView
+from factorywager.addons.broker.environment import LOOPBACK_NO_PROXY
+from factorywager.addons.broker.hosts import LOOPBACK_NAMES
+from factorywager.addons.sandbox import Sandbox
+from factorywager.addons.sandbox.installations import expand_path, match_paths
+from factorywager.addons.sandbox.mounts import Mounts
+from factorywager.addons.sandbox.state import locate_state
+from factorywager.addons.sandbox.storage import SandboxStorage
+from factorywager.addons.sandbox.system import is_system_path
+from factorywager.addons.sandbox.view import ToolView
+from factorywager.errors import PlatformError
+from factorywager.model.home import data_home
+from factorywager.project.location import get_current_directory, is_within
+from factorywager.system.launch import Program
+
 from .differences import LIMITS_DOC, check_differences, list_skipped_hooks
 from .hard_links import InstalledFiles
 from .host_logins import load_git_logins, load_netrc

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from ....errors import CorruptError
+from factorywager.errors import CorruptError
+
 from .registries import Registries, has_secret_name
 
 
@@ -31,7 +32,7 @@ def write_toml(table: Mapping[str, Any], conceal: Callable[[str, str], str]) -> 
     Args:
         conceal: takes a key and its text, and returns the text to write.
     """
-    from ....formats.structured.toml_writing import write_document
+    from factorywager.formats.structured.toml_writing import write_document
 
     def redact(key: str, value: Any) -> Any:
         if isinstance(value, dict):

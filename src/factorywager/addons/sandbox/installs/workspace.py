@@ -12,11 +12,12 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final
 
-from ....errors import ArgumentValueError
-from ....project.location import is_within
-from ....system.files.reading import read_regular_file
-from ..mounts import list_private_directories
-from ..system import SYSTEM_DIRECTORIES
+from factorywager.addons.sandbox.mounts import list_private_directories
+from factorywager.addons.sandbox.system import SYSTEM_DIRECTORIES
+from factorywager.errors import ArgumentValueError
+from factorywager.project.location import is_within
+from factorywager.system.files.reading import read_regular_file
+
 from .installers import CARGO, NODE, PYTHON, identify_installer
 
 _MARKERS: Final = {NODE: "package.json", PYTHON: "pyproject.toml", CARGO: "Cargo.toml"}
@@ -168,8 +169,8 @@ def find_outer_repository(root: str, home: str) -> list[str]:
     """Return the git directory of a worktree or submodule, if the project is one.  Builds ask git for their version."""
     if not os.path.isfile(f"{root}/.git"):
         return []
-    from ..git.config import GitRunner, find_git
-    from ..git.layout import find_repository
+    from factorywager.addons.sandbox.git.config import GitRunner, find_git
+    from factorywager.addons.sandbox.git.layout import find_repository
 
     program = find_git(root)
     repository = None if program is None else find_repository(GitRunner(program), root, home)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Final, Literal, NotRequired, TypedDict
 
-from ....cli.schemas import Schema, Timestamp
+from factorywager.cli.schemas import Schema, Timestamp
 
 _CLEAN: Final = "no copy was found, and every requested path was searched for every secret"
 

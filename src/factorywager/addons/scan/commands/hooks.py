@@ -7,23 +7,25 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from ....cli.results import Result
-from ....errors import ArgumentValueError, NotFoundError
-from ....flow import Deadline
-from ....matching.vectorscan import load_engine
-from ....model.paths import make_relative_path
-from ....model.plurals import format_count
-from ....system.files.descriptor import FileErrors, read_into
-from ....system.files.reading import FileKind, read_user_file_flow
-from .. import git_changes, hook
-from ..document import describe_places
+from factorywager.addons.scan import git_changes, hook
+from factorywager.addons.scan.document import describe_places
+from factorywager.cli.results import Result
+from factorywager.errors import ArgumentValueError, NotFoundError
+from factorywager.flow import Deadline
+from factorywager.matching.vectorscan import load_engine
+from factorywager.model.paths import make_relative_path
+from factorywager.model.plurals import format_count
+from factorywager.system.files.descriptor import FileErrors, read_into
+from factorywager.system.files.reading import FileKind, read_user_file_flow
+
 from .report import state_outcome, warn_of_keys_in_examples, warn_of_unsearched
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....cli.session import Session
-    from ..scan import ScanReport
+    from factorywager.addons.scan.scan import ScanReport
+    from factorywager.cli.session import Session
+
     from .scan import Options
 
 # Options that a hook gets, beside --baseline.

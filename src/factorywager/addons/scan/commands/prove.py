@@ -15,19 +15,20 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
 
-from ....cli.options import flag, option
-from ....cli.output import BOLD, STDOUT, colorize, fit_line
-from ....cli.results import Result
-from ....cli.session import Session
-from ....cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
-from ....cli.terminal import progress as line
-from ....errors import ArgumentValueError
-from ....model import __version__
-from ....model.ref import escape_text
-from ....records import signing
-from .. import page, proof, sealing
-from ..page import PageLine
-from ..skipped_history import describe_skipped_history
+from factorywager.addons.scan import page, proof, sealing
+from factorywager.addons.scan.page import PageLine
+from factorywager.addons.scan.skipped_history import describe_skipped_history
+from factorywager.cli.options import flag, option
+from factorywager.cli.output import BOLD, STDOUT, colorize, fit_line
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
+from factorywager.cli.terminal import progress as line
+from factorywager.errors import ArgumentValueError
+from factorywager.model import __version__
+from factorywager.model.ref import escape_text
+from factorywager.records import signing
+
 from .scan import COMPLETERS as SCAN_COMPLETERS
 from .scan import ScopeOptions, build_scope
 from .sources import open_main_store

@@ -5,18 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ....cli.results import Table
-from ....cli.secrets.hints import format_entry_command
-from ....cli.secrets.labels import label_secret
-from ....cli.secrets.naming import find_manifest
-from ....model.plurals import format_count, join_first
-from ....model.settings import FORWARDED_STORE
-from ....model.shell import quote_argument
-from ....system.files.descriptor import BLOCKED_BY_MACOS
-from ..document import append_gaps, coverage, describe_places, describe_reason
-from ..exposure import Exposure
-from ..finding import NOT_STORES, SEEN_BY_OTHERS, Finding, SkippedPath
-from ..stored_values import (
+from factorywager.addons.scan.document import append_gaps, coverage, describe_places, describe_reason
+from factorywager.addons.scan.exposure import Exposure
+from factorywager.addons.scan.finding import NOT_STORES, SEEN_BY_OTHERS, Finding, SkippedPath
+from factorywager.addons.scan.stored_values import (
     CONFIGURATION_ONLY,
     DEFAULT_PASSWORD,
     FORGOTTEN,
@@ -31,12 +23,21 @@ from ..stored_values import (
     UNREADABLE,
     SkippedEntry,
 )
+from factorywager.cli.results import Table
+from factorywager.cli.secrets.hints import format_entry_command
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.naming import find_manifest
+from factorywager.model.plurals import format_count, join_first
+from factorywager.model.settings import FORWARDED_STORE
+from factorywager.model.shell import quote_argument
+from factorywager.system.files.descriptor import BLOCKED_BY_MACOS
+
 from .sources import open_main_store
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....model import Ref
-    from ..scan import ScanReport
+    from factorywager.addons.scan.scan import ScanReport
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref
 
 _MAX_NAMED: Final = 10  # entries in one note
 _MAX_GAPS: Final = 3  # skipped paths that are named without --verbose

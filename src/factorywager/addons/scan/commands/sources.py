@@ -5,21 +5,21 @@ from __future__ import annotations
 from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING
 
-from ....model.settings import FORWARDED_STORE
-from ....project.exclusions import FWIGNORE, GITIGNORE
-from ....project.location import get_current_directory
-from ....stores.forwarded.own_store import find_local_store
-from ....stores.registry import list_other_local_stores
-from ....system.repositories import find_worktree_root
-from ..other_values import OtherStore
-from ..project_values import add_projects, find_projects
+from factorywager.addons.scan.other_values import OtherStore
+from factorywager.addons.scan.project_values import add_projects, find_projects
+from factorywager.model.settings import FORWARDED_STORE
+from factorywager.project.exclusions import FWIGNORE, GITIGNORE
+from factorywager.project.location import get_current_directory
+from factorywager.stores.forwarded.own_store import find_local_store
+from factorywager.stores.registry import list_other_local_stores
+from factorywager.system.repositories import find_worktree_root
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....flow import Flow
-    from ....operations import Operations
-    from ..other_values import OtherValues
-    from ..scan import Scope
+    from factorywager.addons.scan.other_values import OtherValues
+    from factorywager.addons.scan.scan import Scope
+    from factorywager.cli.session import Session
+    from factorywager.flow import Flow
+    from factorywager.operations import Operations
 
 
 def open_main_store(session: Session) -> Operations:

@@ -10,16 +10,17 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Final
 
-from ....cli.options import flag, option
-from ....cli.results import Result
-from ....cli.session import Session
-from ....cli.statuses import EXIT_NEEDS_ATTENTION
-from ....errors import ArgumentValueError, CorruptError
-from ....flow import Deadline
-from ....model.plurals import format_count
-from ....model.stored_format import StoredFormat
-from ....system.files.reading import FileKind, read_user_file
-from ..merging import SyncConsent
+from factorywager.addons.sync.merging import SyncConsent
+from factorywager.cli.options import flag, option
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
+from factorywager.errors import ArgumentValueError, CorruptError
+from factorywager.flow import Deadline
+from factorywager.model.plurals import format_count
+from factorywager.model.stored_format import StoredFormat
+from factorywager.system.files.reading import FileKind, read_user_file
+
 from .common import (
     DEFAULT_CONSENT,
     SyncOptions,
@@ -34,7 +35,8 @@ from .common import (
 )
 
 if TYPE_CHECKING:
-    from ..execution import ChangePlan
+    from factorywager.addons.sync.execution import ChangePlan
+
     from .documents import SyncPlanned
 
 

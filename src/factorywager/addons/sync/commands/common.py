@@ -7,27 +7,28 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, cast
 
-from ....cli.intent import Intent
-from ....cli.options import DryRunOptions, ProjectOptions, flag, option, optional, repeated
-from ....cli.output import write_stderr
-from ....cli.project import current
-from ....cli.results import Table
-from ....cli.secrets.labels import label_service
-from ....errors import ArgumentValueError, CanceledError, FactoryWagerError
-from ....model.ref import escape_text
-from ....project.team.copies import TeamCopies
-from ....project.trust import Trust
-from ..execution import ChangePlan
-from ..merging import PROTECTED, EntryChange, SyncAction, SyncConsent
-from ..remote import SyncRemote, read_remotes, select_remote
-from ..spellings import ProjectNames
-from ..syncer import Syncer
+from factorywager.addons.sync.execution import ChangePlan
+from factorywager.addons.sync.merging import PROTECTED, EntryChange, SyncAction, SyncConsent
+from factorywager.addons.sync.remote import SyncRemote, read_remotes, select_remote
+from factorywager.addons.sync.spellings import ProjectNames
+from factorywager.addons.sync.syncer import Syncer
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import DryRunOptions, ProjectOptions, flag, option, optional, repeated
+from factorywager.cli.output import write_stderr
+from factorywager.cli.project import current
+from factorywager.cli.results import Table
+from factorywager.cli.secrets.labels import label_service
+from factorywager.errors import ArgumentValueError, CanceledError, FactoryWagerError
+from factorywager.model.ref import escape_text
+from factorywager.project.team.copies import TeamCopies
+from factorywager.project.trust import Trust
 
 if TYPE_CHECKING:
     from typing import Literal
 
-    from ....cli.session import Session
-    from ....project.manifest.compiled import Manifest
+    from factorywager.cli.session import Session
+    from factorywager.project.manifest.compiled import Manifest
+
     from .documents import SyncAllowed, SyncPlanned
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict
 
-from ....cli.schemas import DryRun, Schema, Timestamp
-from ..one_way import Verdict
+from factorywager.addons.sync.one_way import Verdict
+from factorywager.cli.schemas import DryRun, Schema, Timestamp
 
 
 class SyncChange(TypedDict):

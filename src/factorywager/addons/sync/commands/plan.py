@@ -10,11 +10,12 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
-from ....cli.options import flag, option, parse_output_path
-from ....cli.results import Result
-from ....cli.session import Session
-from ....cli.statuses import EXIT_FOUND
-from ....system.files.writing import write_atomically
+from factorywager.cli.options import flag, option, parse_output_path
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.statuses import EXIT_FOUND
+from factorywager.system.files.writing import write_atomically
+
 from .apply import FORMAT
 from .common import SyncOptions, build_plan_document, build_plan_table, list_notes, open_sync
 

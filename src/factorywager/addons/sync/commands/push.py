@@ -11,11 +11,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....cli.intent import Intent
-from ....cli.options import flag
-from ....cli.results import Result
-from ....cli.session import Session
-from ..one_way import Transfer
+from factorywager.addons.sync.one_way import Transfer
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import flag
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+
 from .team_transfer import TransferOptions, transfer_secrets
 
 if TYPE_CHECKING:

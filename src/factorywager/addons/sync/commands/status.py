@@ -9,12 +9,13 @@ import os
 from datetime import datetime
 from typing import TYPE_CHECKING
 
-from ....cli.options import ProjectOptions
-from ....cli.output import STDOUT
-from ....cli.results import Result, Table
-from ....cli.session import Session
-from ....cli.times import format_iso_seconds, format_local
-from ..syncer import Syncer
+from factorywager.addons.sync.syncer import Syncer
+from factorywager.cli.options import ProjectOptions
+from factorywager.cli.output import STDOUT
+from factorywager.cli.results import Result, Table
+from factorywager.cli.session import Session
+from factorywager.cli.times import format_iso_seconds, format_local
+
 from .common import list_remotes
 
 if TYPE_CHECKING:

@@ -12,11 +12,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from ....cli.options import CommonOptions, flag, option, parse_output_path
-from ....cli.results import Result
-from ....cli.session import Session
-from ....cli.times import parse_duration_option
-from ....errors import ArgumentValueError
+from factorywager.cli.options import CommonOptions, flag, option, parse_output_path
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.times import parse_duration_option
+from factorywager.errors import ArgumentValueError
+
 from . import apply, plan, status, undo, watch
 
 if TYPE_CHECKING:

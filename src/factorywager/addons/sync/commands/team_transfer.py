@@ -7,32 +7,34 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Final
 
-from ....cli.options import DryRunOptions, ProjectOptions, flag, parse_new_name, remaining
-from ....cli.project import current
-from ....cli.results import Result, Table
-from ....cli.secrets.exposed_changes import warn_of_exposed_entries
-from ....cli.statuses import EXIT_NEEDS_ATTENTION
-from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError, TooLongError
-from ....model.paths import format_path
-from ....model.plurals import format_count, join_first
-from ....model.ref import variable_to_entry_name
-from ....project.inventory import list_other_entries
-from ....project.location import MANIFEST_NAME
-from ....project.ownership.guard import find_ownership
-from ....project.team.file import MANUAL_SETUP_HINT
-from ....project.trust import Trust
-from ....stores.team import storage
-from ....stores.team.file import STORE, TEAM_FILE_NAME
-from ....stores.team.profiles import MAIN, find_profile
-from ..one_way import Transfer
-from ..side import ABSENT
-from ..syncer import Syncer
+from factorywager.addons.sync.one_way import Transfer
+from factorywager.addons.sync.side import ABSENT
+from factorywager.addons.sync.syncer import Syncer
+from factorywager.cli.options import DryRunOptions, ProjectOptions, flag, parse_new_name, remaining
+from factorywager.cli.project import current
+from factorywager.cli.results import Result, Table
+from factorywager.cli.secrets.exposed_changes import warn_of_exposed_entries
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
+from factorywager.errors import ArgumentValueError, FactoryWagerError, NotFoundError, TooLongError
+from factorywager.model.paths import format_path
+from factorywager.model.plurals import format_count, join_first
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.project.inventory import list_other_entries
+from factorywager.project.location import MANIFEST_NAME
+from factorywager.project.ownership.guard import find_ownership
+from factorywager.project.team.file import MANUAL_SETUP_HINT
+from factorywager.project.trust import Trust
+from factorywager.stores.team import storage
+from factorywager.stores.team.file import STORE, TEAM_FILE_NAME
+from factorywager.stores.team.profiles import MAIN, find_profile
+
 from .common import confirm_changes
 from .team_plan import PlannedSecret, TeamPlanner
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....stores.team.checkout import Readers
+    from factorywager.cli.session import Session
+    from factorywager.stores.team.checkout import Readers
+
     from .documents import TeamTransferred
 
 _STAYS_IN_TEAM_FILE: Final = f"it is too long for your store, so it stays in {TEAM_FILE_NAME}, where `fw run` reads it"
@@ -104,7 +106,7 @@ def _check_request(session: Session, options: TransferOptions, transfer: Transfe
         )
     project = current.project(session)
     if not os.path.lexists(storage.find("")):
-        from ....stores.team.other_branches import advise_joining, find_team_branch
+        from factorywager.stores.team.other_branches import advise_joining, find_team_branch
 
         branch = find_team_branch(storage.find(""))
         hint = f"{advise_joining(branch)} to get it" if branch else "run `fw team init YOUR_NAME` to create it"

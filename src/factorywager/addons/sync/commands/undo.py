@@ -8,13 +8,14 @@ from __future__ import annotations
 from datetime import datetime
 from typing import TYPE_CHECKING
 
-from ....cli.intent import Intent
-from ....cli.options import DryRunOptions, ProjectOptions, optional
-from ....cli.results import Result
-from ....cli.session import Session
-from ....cli.statuses import EXIT_NEEDS_ATTENTION
-from ....cli.times import format_iso_seconds, format_local
-from ....model.plurals import format_count
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import DryRunOptions, ProjectOptions, optional
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
+from factorywager.cli.times import format_iso_seconds, format_local
+from factorywager.model.plurals import format_count
+
 from .common import open_sync
 
 if TYPE_CHECKING:

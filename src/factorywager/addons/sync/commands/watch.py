@@ -13,13 +13,14 @@ from functools import partial
 from json import dumps
 from typing import TYPE_CHECKING, Final
 
-from ....cli.intent import Intent
-from ....cli.options import ProjectOptions, flag, option, optional
-from ....cli.results import Result
-from ....cli.session import Session
-from ....cli.times import parse_duration_option
-from ....errors import ArgumentValueError, StoreError
-from ..merging import SyncAction
+from factorywager.addons.sync.merging import SyncAction
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import ProjectOptions, flag, option, optional
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.times import parse_duration_option
+from factorywager.errors import ArgumentValueError, StoreError
+
 from .common import build_plan_document, describe_change, explain_skip, list_notes, open_sync
 
 if TYPE_CHECKING:

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 import os
 
-from ....cli.options import CommonOptions
-from ....cli.results import Result
-from ....cli.session import Session
-from ....errors import InteractionNotAllowedError, UnavailableError
+from factorywager.cli.options import CommonOptions
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import InteractionNotAllowedError, UnavailableError
 
 
 class Options(CommonOptions):
@@ -28,11 +28,11 @@ def run(session: Session, options: Options) -> Result[None]:
     for name in [name for name in os.environ if name.startswith("TEXTUAL")]:
         del os.environ[name]  # with some of them, Textual writes what is typed and shown into a file
     try:
-        from ..app import OverviewApp
+        from factorywager.addons.ui.app import OverviewApp
     except ModuleNotFoundError as error:
         if error.name is None or not error.name.startswith(("textual", "rich")):
             raise
-        from ....model.installation import format_extra_hint
+        from factorywager.model.installation import format_extra_hint
 
         raise UnavailableError("the terminal UI requires the Textual package", hint=format_extra_hint("ui")) from None
     session.interactive = False  # the screen is the app's, so no key's plugin may ask on it

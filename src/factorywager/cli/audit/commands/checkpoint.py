@@ -12,17 +12,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....errors import ArgumentValueError
-from ....middleware.audit import checkpoint_storage, checkpoints, pruning
-from ....middleware.audit.switching import read_seed
-from ....system.files.writing import write_atomically
-from ...audit_log import find_log
-from ...options import DryRunOptions, option, parse_output_path
-from ...results import Result
-from ...session import Session
+from factorywager.cli.audit_log import find_log
+from factorywager.cli.options import DryRunOptions, option, parse_output_path
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError
+from factorywager.middleware.audit import checkpoint_storage, checkpoints, pruning
+from factorywager.middleware.audit.switching import read_seed
+from factorywager.system.files.writing import write_atomically
 
 if TYPE_CHECKING:
-    from ....operations import Operations
+    from factorywager.operations import Operations
 
 
 class Options(DryRunOptions):

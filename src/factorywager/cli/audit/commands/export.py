@@ -9,20 +9,20 @@ from __future__ import annotations
 from socket import gethostname
 from typing import Final
 
-from ....errors import ArgumentValueError, CorruptError, NotFoundError
-from ....flow import Deadline
-from ....middleware.audit.format.collectors import FORMATTERS
-from ....middleware.audit.format.event import AuditEvent
-from ....middleware.audit.reading import METADATA_OPS, LogReader
-from ....middleware.audit.writing import ERROR_STORE_NAME
-from ....model.stored_format import StoredFormat
-from ....system.files.reading import FileKind, read_user_file
-from ....system.files.writing import write_atomically
-from ...audit_log import find_log_and_seed
-from ...options import CommonOptions, argument, option, parse_output_path
-from ...output import write
-from ...results import Result
-from ...session import Session
+from factorywager.cli.audit_log import find_log_and_seed
+from factorywager.cli.options import CommonOptions, argument, option, parse_output_path
+from factorywager.cli.output import write
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError, CorruptError, NotFoundError
+from factorywager.flow import Deadline
+from factorywager.middleware.audit.format.collectors import FORMATTERS
+from factorywager.middleware.audit.format.event import AuditEvent
+from factorywager.middleware.audit.reading import METADATA_OPS, LogReader
+from factorywager.middleware.audit.writing import ERROR_STORE_NAME
+from factorywager.model.stored_format import StoredFormat
+from factorywager.system.files.reading import FileKind, read_user_file
+from factorywager.system.files.writing import write_atomically
 
 _CURSOR: Final = FileKind("an export cursor", 1 << 10)
 # ``LOG NUMBER``; a later form has its number as a third word, which this one lacks because earlier versions reject it

@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...options import DryRunOptions
-from ...results import Result
-from ...session import Session
+from factorywager.cli.options import DryRunOptions
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+
 from .on import build_state_document
 
 if TYPE_CHECKING:
@@ -21,8 +22,8 @@ class Options(DryRunOptions):
 
 
 def run(session: Session, options: Options) -> Result[AuditState]:
-    from ....middleware.audit.switching import get_log_directory, turn_off
-    from ....middleware.audit.writing import read_log_state
+    from factorywager.middleware.audit.switching import get_log_directory, turn_off
+    from factorywager.middleware.audit.writing import read_log_state
 
     state = session.run(turn_off(dry_run=options.dry_run))
     if state is None:

@@ -12,13 +12,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....errors import AccessDeniedError
-from ....middleware.audit.format.state import CLEAR_NAMES, DURABLE, ON, REQUIRED, LogState
-from ....model.ref import describe_store, escape_text
-from ....model.settings import is_behind_broker
-from ...options import DryRunOptions, flag
-from ...results import Result
-from ...session import Session
+from factorywager.cli.options import DryRunOptions, flag
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import AccessDeniedError
+from factorywager.middleware.audit.format.state import CLEAR_NAMES, DURABLE, ON, REQUIRED, LogState
+from factorywager.model.ref import describe_store, escape_text
+from factorywager.model.settings import is_behind_broker
 
 if TYPE_CHECKING:
     from .documents import AuditState
@@ -31,8 +31,8 @@ class Options(DryRunOptions):
 
 
 def run(session: Session, options: Options) -> Result[AuditState]:
-    from ....middleware.audit.switching import get_log_directory, turn_on
-    from ....middleware.audit.writing import read_log_state
+    from factorywager.middleware.audit.switching import get_log_directory, turn_on
+    from factorywager.middleware.audit.writing import read_log_state
 
     chosen = {REQUIRED: options.required, CLEAR_NAMES: options.clear_names, DURABLE: options.durable}
     flags = sum((switch for switch, is_set in chosen.items() if is_set), 0)

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....middleware.audit import pruning
-from ...audit_log import find_log_and_seed
-from ...options import DryRunOptions, argument
-from ...results import Result
-from ...session import Session
-from ...times import parse_past_time
+from factorywager.cli.audit_log import find_log_and_seed
+from factorywager.cli.options import DryRunOptions, argument
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.times import parse_past_time
+from factorywager.middleware.audit import pruning
 
 if TYPE_CHECKING:
     from .documents import AuditPruned

@@ -9,15 +9,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ....middleware.audit.format.event import AuditEvent
-from ....middleware.audit.verifying import verify
-from ....model.operation import Verb
-from ...audit_log import describe_verdict, find_log, read_latest_events
-from ...options import CommonOptions, option
-from ...results import Result, Table
-from ...session import Session
-from ...times import parse_past_time
-from ..display import format_verdict_lines
+from factorywager.cli.audit.display import format_verdict_lines
+from factorywager.cli.audit_log import describe_verdict, find_log, read_latest_events
+from factorywager.cli.options import CommonOptions, option
+from factorywager.cli.results import Result, Table
+from factorywager.cli.session import Session
+from factorywager.cli.times import parse_past_time
+from factorywager.middleware.audit.format.event import AuditEvent
+from factorywager.middleware.audit.verifying import verify
+from factorywager.model.operation import Verb
 
 if TYPE_CHECKING:
     from .documents import AuditReport

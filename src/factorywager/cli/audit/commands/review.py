@@ -11,15 +11,15 @@ from datetime import UTC, datetime
 from time import time
 from typing import TYPE_CHECKING, Final
 
-from ....middleware.audit.reviewing import UnusualReason, find_unusual_events
-from ....model.ref import escape_text
-from ...audit_log import read_events
-from ...options import CommonOptions, option
-from ...output import STDOUT
-from ...results import Result, Table
-from ...session import Session
-from ...times import format_iso, format_local, parse_past_time
-from ..display import is_audit_key_read, label_entries, label_program
+from factorywager.cli.audit.display import is_audit_key_read, label_entries, label_program
+from factorywager.cli.audit_log import read_events
+from factorywager.cli.options import CommonOptions, option
+from factorywager.cli.output import STDOUT
+from factorywager.cli.results import Result, Table
+from factorywager.cli.session import Session
+from factorywager.cli.times import format_iso, format_local, parse_past_time
+from factorywager.middleware.audit.reviewing import UnusualReason, find_unusual_events
+from factorywager.model.ref import escape_text
 
 if TYPE_CHECKING:
     from .documents import AuditFinding

@@ -20,23 +20,24 @@ from functools import partial
 from time import sleep
 from typing import TYPE_CHECKING, Final, NoReturn
 
-from ....errors import ArgumentValueError
-from ....model.operation import Verb
-from ....model.plurals import format_count
-from ....model.ref import escape_text
-from ...audit_log import follow_events, read_latest_events
-from ...options import CommonOptions, flag, option, optional
-from ...output import STDOUT
-from ...results import Result, Table
-from ...secrets.naming import match_name
-from ...session import Session
-from ...times import format_iso, format_local, parse_past_time
-from ..display import is_routine, label_entries, label_program, label_reason
+from factorywager.cli.audit.display import is_routine, label_entries, label_program, label_reason
+from factorywager.cli.audit_log import follow_events, read_latest_events
+from factorywager.cli.options import CommonOptions, flag, option, optional
+from factorywager.cli.output import STDOUT
+from factorywager.cli.results import Result, Table
+from factorywager.cli.secrets.naming import match_name
+from factorywager.cli.session import Session
+from factorywager.cli.times import format_iso, format_local, parse_past_time
+from factorywager.errors import ArgumentValueError
+from factorywager.model.operation import Verb
+from factorywager.model.plurals import format_count
+from factorywager.model.ref import escape_text
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ....middleware.audit.format.event import AuditEvent
+    from factorywager.middleware.audit.format.event import AuditEvent
+
     from .documents import AuditRecord
 
 _CHANGING: Final = frozenset(verb.name for verb in Verb.ALL if verb.writes)

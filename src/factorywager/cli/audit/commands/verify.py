@@ -11,24 +11,25 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
-from ....middleware.audit import checkpoint_storage, checkpoints, pruning
-from ....middleware.audit.switching import read_seed
-from ....middleware.audit.verifying import accept_faults, verify
-from ....model.plurals import format_count
-from ....model.ref import AUDIT_SERVICE, describe_store
-from ....records import signing
-from ...audit_log import OpenedLog, describe_verdict, find_log
-from ...options import CommonOptions, flag, option
-from ...results import Result
-from ...session import Session
-from ..display import format_verdict_lines
+from factorywager.cli.audit.display import format_verdict_lines
+from factorywager.cli.audit_log import OpenedLog, describe_verdict, find_log
+from factorywager.cli.options import CommonOptions, flag, option
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError, CorruptError, NotFoundError, StoreError
+from factorywager.middleware.audit import checkpoint_storage, checkpoints, pruning
+from factorywager.middleware.audit.switching import read_seed
+from factorywager.middleware.audit.verifying import accept_faults, verify
+from factorywager.model.plurals import format_count
+from factorywager.model.ref import AUDIT_SERVICE, describe_store
+from factorywager.records import signing
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....middleware.audit.format.note import SignedCheckpoint
-    from ....middleware.audit.verifying import LogVerdict
+    from factorywager.middleware.audit.format.note import SignedCheckpoint
+    from factorywager.middleware.audit.verifying import LogVerdict
+
     from .documents import AuditVerdict
 
 

@@ -8,16 +8,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....middleware.history.comparing import compare
-from ....model import Ref, Secret
-from ....records import keys
-from ....records.fingerprints import SHOWN_DIGITS, Fingerprints
-from ....stores.abilities import no_version
-from ...options import CommonOptions, argument, optional, parse_version_number
-from ...results import Result, Table
-from ...secrets.naming import resolve_for_reading
-from ...session import Session
-from ..versions import find_latest_two_versions, list_version_numbers
+from factorywager.cli.history.versions import find_latest_two_versions, list_version_numbers
+from factorywager.cli.options import CommonOptions, argument, optional, parse_version_number
+from factorywager.cli.results import Result, Table
+from factorywager.cli.secrets.naming import resolve_for_reading
+from factorywager.cli.session import Session
+from factorywager.middleware.history.comparing import compare
+from factorywager.model import Ref, Secret
+from factorywager.records import keys
+from factorywager.records.fingerprints import SHOWN_DIGITS, Fingerprints
+from factorywager.stores.abilities import no_version
 
 if TYPE_CHECKING:
     from .documents import VersionDiff

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict
 
-from ...schemas import Schema
+from factorywager.cli.schemas import Schema
 
 
 class PartDiff(TypedDict):

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...intent import Intent
-from ...options import DryRunOptions, argument, optional, parse_version_number
-from ...results import Result
-from ...session import Session
-from ..versions import restore_version
+from factorywager.cli.history.versions import restore_version
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import DryRunOptions, argument, optional, parse_version_number
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
 
 if TYPE_CHECKING:
-    from ...documents import RestoreResult
+    from factorywager.cli.documents import RestoreResult
 
 
 class Options(DryRunOptions):

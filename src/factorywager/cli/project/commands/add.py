@@ -11,20 +11,21 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Any
 
-from ....errors import ArgumentValueError, ConflictError
-from ....model.paths import identify_path
-from ....model.ref import variable_to_entry_name
-from ....project.kinds.registry import TypeSpecificationError, parse_type
-from ....project.manifest.tree import ManifestTree, parse_manifest
-from ....project.manifest_file import find_nearest_manifest
-from ....project.needs.env_reads.env_read import VARIABLE_NAME
-from ...options import DryRunOptions, ProjectOptions, argument, flag, option
-from ...results import Result
-from ...session import Session
-from .. import current
+from factorywager.cli.options import DryRunOptions, ProjectOptions, argument, flag, option
+from factorywager.cli.project import current
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import ArgumentValueError, ConflictError
+from factorywager.model.paths import identify_path
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.project.kinds.registry import TypeSpecificationError, parse_type
+from factorywager.project.manifest.tree import ManifestTree, parse_manifest
+from factorywager.project.manifest_file import find_nearest_manifest
+from factorywager.project.needs.env_reads.env_read import VARIABLE_NAME
 
 if TYPE_CHECKING:
-    from ....project.manifest_file import ManifestFile
+    from factorywager.project.manifest_file import ManifestFile
+
     from .documents import Declared
 
 
@@ -129,7 +130,7 @@ def run(session: Session, options: Options) -> Result[Declared]:
 
 def _has_stored_value(session: Session, variable: str) -> bool:
     """A command that stores a value may have declared it, which a script for an earlier release does not expect."""
-    from ....project.inventory import take_inventory
+    from factorywager.project.inventory import take_inventory
 
     inventory = session.run(take_inventory(current.resolver(session), [variable], everywhere=False))
     return any(place.ref is not None for place in inventory.places)

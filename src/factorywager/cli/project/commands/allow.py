@@ -19,17 +19,18 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ....errors import FactoryWagerError
-from ....model.paths import format_path
-from ...options import DryRunOptions, ProjectOptions, flag
-from ...results import Result
-from ...session import Session
-from .. import current
+from factorywager.cli.options import DryRunOptions, ProjectOptions, flag
+from factorywager.cli.project import current
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import FactoryWagerError
+from factorywager.model.paths import format_path
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....project.project import Project
+    from factorywager.project.project import Project
+
     from .documents import TrustResult
 
 
@@ -40,7 +41,7 @@ class Options(DryRunOptions, ProjectOptions):
 
 
 def run(session: Session, options: Options) -> Result[TrustResult]:
-    from ....project.trust import Trust
+    from factorywager.project.trust import Trust
 
     trust, project = Trust(), current.project(session)
     had_shell = trust.is_shell_allowed(project)
@@ -57,7 +58,7 @@ def run(session: Session, options: Options) -> Result[TrustResult]:
 
 def _share_services(session: Session, project: Project) -> list[str]:
     """Share the services of other repositories with this project and its apps, and return a note for each."""
-    from ....project.ownership.claims import describe_owner, share_service
+    from factorywager.project.ownership.claims import describe_owner, share_service
 
     projects = [project]
     for folder in project.list_member_folders():
@@ -87,7 +88,7 @@ def _list_members(session: Session) -> list[Project]:
 
 def _describe_loading(project: Project, members: Sequence[Project], *, shell: bool) -> str:
     """What a shell loads from now on."""
-    from ....project.delivery import list_deliverable
+    from factorywager.project.delivery import list_deliverable
 
     if shell:
         apps = ", ".join(format_path(each.directory) for each in members)
@@ -111,7 +112,7 @@ def build_trust_result(
     Args:
         notes: further notes for the user.
     """
-    from ....project.trust import describe_scope
+    from factorywager.project.trust import describe_scope
 
     project = current.project(session)
     place = describe_scope(project) if allowed else project.root  # `deny` covers all apps and profiles

@@ -9,10 +9,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...options import DryRunOptions, ProjectOptions
-from ...results import Result
-from ...session import Session
-from .. import current
+from factorywager.cli.options import DryRunOptions, ProjectOptions
+from factorywager.cli.project import current
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+
 from . import allow
 
 if TYPE_CHECKING:
@@ -24,8 +25,8 @@ class Options(DryRunOptions, ProjectOptions):
 
 
 def run(session: Session, options: Options) -> Result[TrustResult]:
-    from ....project.ownership.claims import unshare_services
-    from ....project.trust import Trust
+    from factorywager.project.ownership.claims import unshare_services
+    from factorywager.project.trust import Trust
 
     project = current.project(session)
     unshared = unshare_services(project.root, dry_run=options.dry_run)

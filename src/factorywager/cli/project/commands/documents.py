@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict, get_args
 
-from ...documents import Status
-from ...schemas import DryRun, Schema
+from factorywager.cli.documents import Status
+from factorywager.cli.schemas import DryRun, Schema
 
 SchemaDocument = dict[str, object]  # of JSON Schema's own shape
 

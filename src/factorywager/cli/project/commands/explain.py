@@ -9,27 +9,28 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ....formats.structured.toml_writing import format_toml_value
-from ....model.paths import format_path
-from ....model.ref import escape_text
-from ....project.inventory import take_inventory
-from ....project.manifest.compiled import DELIVERIES
-from ....project.outcome import ValueOutcome, wipe_outcomes
-from ....project.requirement import describe_place
-from ...options import ReadingOptions, argument, flag
-from ...results import Result
-from ...session import Session
-from ...times import format_iso, format_iso_seconds
-from .. import current
-from ..due_dates import describe_due_dates
+from factorywager.cli.options import ReadingOptions, argument, flag
+from factorywager.cli.project import current
+from factorywager.cli.project.due_dates import describe_due_dates
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.times import format_iso, format_iso_seconds
+from factorywager.formats.structured.toml_writing import format_toml_value
+from factorywager.model.paths import format_path
+from factorywager.model.ref import escape_text
+from factorywager.project.inventory import take_inventory
+from factorywager.project.manifest.compiled import DELIVERIES
+from factorywager.project.outcome import ValueOutcome, wipe_outcomes
+from factorywager.project.requirement import describe_place
 
 if TYPE_CHECKING:
     from datetime import datetime
 
-    from ....middleware.audit.format.event import AuditEvent
-    from ....project.dotenv.layout import DotenvLayout
-    from ....project.manifest.compiled import Declaration, Manifest
-    from ....project.resolver import Resolver
+    from factorywager.middleware.audit.format.event import AuditEvent
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.manifest.compiled import Declaration, Manifest
+    from factorywager.project.resolver import Resolver
+
     from .documents import Explanation, KeyExplanation, LocationExplanation, SourceExplanation
 
 _HIDDEN = "(hidden because the variable is a secret)"
@@ -106,7 +107,7 @@ def _look_up_variable(session: Session, manifest: Manifest, name: str, *, is_off
     others = _list_other_locations(session, outcome)
 
     if manifest.dotenvs:
-        from ....project.dotenv.checks.hiding import find_hidden_values
+        from factorywager.project.dotenv.checks.hiding import find_hidden_values
 
         for line in session.run(find_hidden_values(resolver, [name])):
             session.output.warning(line.warning)
@@ -207,9 +208,9 @@ def _find_last_read(session: Session, declaration: Declaration) -> AuditEvent | 
     """The latest record of a read of the entry; ``None`` without one, or without an audit log."""
     from itertools import islice
 
-    from ....errors import FactoryWagerError
-    from ....model.operation import Verb
-    from ...audit_log import read_latest_events
+    from factorywager.cli.audit_log import read_latest_events
+    from factorywager.errors import FactoryWagerError
+    from factorywager.model.operation import Verb
 
     destination = current.resolver(session).find_writable_store(declaration)
     refs = set() if destination is None else {(ref.service, ref.name) for ref in destination.list_refs(declaration)}

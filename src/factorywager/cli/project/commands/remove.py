@@ -11,16 +11,16 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from ....model.paths import format_path
-from ....model.ref import describe_store
-from ....project.delivery import check_declared
-from ....project.hints import HintBuilder
-from ....project.inventory import ValueLocation, take_inventory
-from ...options import DryRunOptions, ProjectOptions, argument, parse_new_name
-from ...results import Result
-from ...session import Session
-from .. import current
-from ..declaration_removal import plan_removal
+from factorywager.cli.options import DryRunOptions, ProjectOptions, argument, parse_new_name
+from factorywager.cli.project import current
+from factorywager.cli.project.declaration_removal import plan_removal
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.model.paths import format_path
+from factorywager.model.ref import describe_store
+from factorywager.project.delivery import check_declared
+from factorywager.project.hints import HintBuilder
+from factorywager.project.inventory import ValueLocation, take_inventory
 
 if TYPE_CHECKING:
     from .documents import Undeclared

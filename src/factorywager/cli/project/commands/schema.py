@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...options import ProjectOptions, flag
-from ...results import Result
-from ...session import Session
-from .. import current
+from factorywager.cli.options import ProjectOptions, flag
+from factorywager.cli.project import current
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
 
 if TYPE_CHECKING:
     from .documents import SchemaDocument
@@ -27,14 +27,14 @@ class Options(ProjectOptions):
 
 def run(session: Session, options: Options) -> Result[SchemaDocument]:
     if options.values:
-        from ....project.manifest.values import build_values_schema
+        from factorywager.project.manifest.values import build_values_schema
 
         manifest = current.project(session).manifest
         return Result(lambda: build_values_schema(manifest), json=True)
     if options.documents:
-        from ...schemas import build_documents_schema
+        from factorywager.cli.schemas import build_documents_schema
 
         return Result(build_documents_schema, json=True)
-    from ....project.manifest.schema import build_manifest_schema
+    from factorywager.project.manifest.schema import build_manifest_schema
 
     return Result(build_manifest_schema, json=True)

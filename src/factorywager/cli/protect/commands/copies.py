@@ -8,20 +8,20 @@ from contextlib import suppress
 from glob import escape, glob
 from typing import TYPE_CHECKING, Final
 
-from ....errors import FactoryWagerError
-from ....model import Ref
-from ....model.paths import format_path
-from ....project import requirement
-from ....records.last_backup import find_last_backup
-from ...project import current
-from ...secrets.labels import label_secret
-from ...secrets.naming import find_manifest
-from ...secrets.purging import contains_value
+from factorywager.cli.project import current
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.naming import find_manifest
+from factorywager.cli.secrets.purging import contains_value
+from factorywager.errors import FactoryWagerError
+from factorywager.model import Ref
+from factorywager.model.paths import format_path
+from factorywager.project import requirement
+from factorywager.records.last_backup import find_last_backup
 
 if TYPE_CHECKING:
-    from ....project.inventory import ValueLocation
-    from ...secrets.protecting import ProtectionPlan
-    from ...session import Session
+    from factorywager.cli.secrets.protecting import ProtectionPlan
+    from factorywager.cli.session import Session
+    from factorywager.project.inventory import ValueLocation
 
 _MAX_DOTENV_SIZE: Final = 1 << 20  # bytes of a dotenv file
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, TypedDict
 
-from ...schemas import DryRun, Schema
+from factorywager.cli.schemas import DryRun, Schema
 
 
 class ProtectedSecret(TypedDict):

@@ -8,16 +8,19 @@ from collections.abc import Sequence
 from datetime import date
 from typing import TYPE_CHECKING, Final
 
-from ....errors import (
+from factorywager.cli.output import write_stderr
+from factorywager.cli.protect.sheet_input import prompt_for_sheets, read_sheet_file
+from factorywager.cli.protect.sheets import format_words, load_wordlist, new_sheets
+from factorywager.errors import (
     ArgumentValueError,
     AuthenticationError,
     CanceledError,
     InteractionNotAllowedError,
     UnavailableError,
 )
-from ....formats.age.keys import Passphrase, PrivateKey
-from ....middleware.protection.key_files import wrap_to_key_file
-from ....middleware.protection.keys import (
+from factorywager.formats.age.keys import Passphrase, PrivateKey
+from factorywager.middleware.protection.key_files import wrap_to_key_file
+from factorywager.middleware.protection.keys import (
     IDENTITY,
     PASSPHRASE,
     PLUGIN,
@@ -27,18 +30,15 @@ from ....middleware.protection.keys import (
     UnlockOption,
     read_records,
 )
-from ....middleware.protection.prompter import UserPrompter
-from ....model import Secret
-from ....operations.checked import overwrite
-from ....stores.vault.passphrase_file import read_passphrase_file
-from ....system.files.reading import FileKind, decode_file_text, describe_path, read_user_file
-from ....system.pinentry import find_pinentry
-from ...output import write_stderr
-from ..sheet_input import prompt_for_sheets, read_sheet_file
-from ..sheets import format_words, load_wordlist, new_sheets
+from factorywager.middleware.protection.prompter import UserPrompter
+from factorywager.model import Secret
+from factorywager.operations.checked import overwrite
+from factorywager.stores.vault.passphrase_file import read_passphrase_file
+from factorywager.system.files.reading import FileKind, decode_file_text, describe_path, read_user_file
+from factorywager.system.pinentry import find_pinentry
 
 if TYPE_CHECKING:
-    from ...session import Session
+    from factorywager.cli.session import Session
 
 _SUGGESTED_WORDS: Final = 7  # ten bits each
 _MIN_PASSPHRASE_LENGTH: Final = 12  # bytes of a passphrase without a warning

@@ -23,37 +23,39 @@ from collections.abc import Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Literal
 
-from ....errors import ArgumentValueError, CorruptError, NotFoundError
-from ....formats.age.keys import PrivateKey
-from ....middleware.protection.envelope import Envelope, encrypt_value
-from ....middleware.protection.keys import KeyRecords
-from ....middleware.verbs.protecting import can_protect, mark_has_protected
-from ....model import Ref, Secret
-from ....model.home import default_vault_directory
-from ....model.paths import identify_path
-from ....model.plurals import format_count
-from ....model.ref import escape_text
-from ....model.secret import is_protected
-from ....operations.limits import PlannedEntry, require_within_limits
-from ....system.files import lock
-from ....system.files.private import make_private_directory
-from ...intent import Intent
-from ...options import ConfirmedOptions, ProjectOptions, flag, option, remaining, repeated
-from ...output import STDOUT
-from ...results import Result, Table
-from ...secrets.hints import format_entry_command
-from ...secrets.labels import label_secret
-from ...secrets.naming import find_variable
-from ...secrets.protecting import ProtectionPlan, plan_protection, protect_entry, rewrite_entry
-from ...secrets.purging import list_journal_kinds
-from ...session import Session
-from ...statuses import EXIT_SCAN_INCOMPLETE
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import ConfirmedOptions, ProjectOptions, flag, option, remaining, repeated
+from factorywager.cli.output import STDOUT
+from factorywager.cli.results import Result, Table
+from factorywager.cli.secrets.hints import format_entry_command
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.naming import find_variable
+from factorywager.cli.secrets.protecting import ProtectionPlan, plan_protection, protect_entry, rewrite_entry
+from factorywager.cli.secrets.purging import list_journal_kinds
+from factorywager.cli.session import Session
+from factorywager.cli.statuses import EXIT_SCAN_INCOMPLETE
+from factorywager.errors import ArgumentValueError, CorruptError, NotFoundError
+from factorywager.formats.age.keys import PrivateKey
+from factorywager.middleware.protection.envelope import Envelope, encrypt_value
+from factorywager.middleware.protection.keys import KeyRecords
+from factorywager.middleware.verbs.protecting import can_protect, mark_has_protected
+from factorywager.model import Ref, Secret
+from factorywager.model.home import default_vault_directory
+from factorywager.model.paths import identify_path
+from factorywager.model.plurals import format_count
+from factorywager.model.ref import escape_text
+from factorywager.model.secret import is_protected
+from factorywager.operations.limits import PlannedEntry, require_within_limits
+from factorywager.system.files import lock
+from factorywager.system.files.private import make_private_directory
+
 from .copies import describe_place, list_remaining_copies
 from .key_setup import add_key_files, create_key, load_key_records, open_key, require_new_passphrase
 from .selection import list_other_places, select_named, select_project
 
 if TYPE_CHECKING:
-    from ....project.inventory import ValueLocation
+    from factorywager.project.inventory import ValueLocation
+
     from .documents import ProtectedSecret, Protection
 
 

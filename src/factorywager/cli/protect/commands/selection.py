@@ -6,19 +6,19 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ....errors import ArgumentValueError, FactoryWagerError, NotFoundError
-from ....model import Ref
-from ....model.ref import describe_store, is_reserved, looks_like_variable, variable_to_entry_name
-from ....model.reference import holds_reference
-from ....operations.tool_credentials import find_login
-from ...project import current
-from ...secrets.hints import format_command
-from ...secrets.labels import label_secret
-from ...secrets.naming import resolve_for_changing
+from factorywager.cli.project import current
+from factorywager.cli.secrets.hints import format_command
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.naming import resolve_for_changing
+from factorywager.errors import ArgumentValueError, FactoryWagerError, NotFoundError
+from factorywager.model import Ref
+from factorywager.model.ref import describe_store, is_reserved, looks_like_variable, variable_to_entry_name
+from factorywager.model.reference import holds_reference
+from factorywager.operations.tool_credentials import find_login
 
 if TYPE_CHECKING:
-    from ....project.inventory import Inventory, ValueLocation
-    from ...session import Session
+    from factorywager.cli.session import Session
+    from factorywager.project.inventory import Inventory, ValueLocation
 
 
 def select_named(session: Session, names: Sequence[str]) -> list[Ref]:

@@ -6,7 +6,7 @@ import os
 from hashlib import blake2b
 from hmac import compare_digest
 
-from ....model import Secret
+from factorywager.model import Secret
 
 
 class ValueFingerprint:

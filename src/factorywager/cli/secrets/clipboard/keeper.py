@@ -14,17 +14,18 @@ from collections.abc import Callable, Mapping
 from typing import Final, Protocol
 from zlib import crc32
 
-from ....errors import FactoryWagerError
-from ....flow import Deadline
-from ....model import Secret
-from ....model.home import state_directory
-from ....model.locked import LockedBuffer
-from ....system.clock import read_uptime
-from ....system.files.descriptor import read_into, redirect_to_null
-from ....system.files.private import make_private_directory, try_remove
-from ....system.files.reading import read_regular_file
-from ....system.files.writing import write_atomically
-from ....system.libc import disable_core_dumps
+from factorywager.errors import FactoryWagerError
+from factorywager.flow import Deadline
+from factorywager.model import Secret
+from factorywager.model.home import state_directory
+from factorywager.model.locked import LockedBuffer
+from factorywager.system.clock import read_uptime
+from factorywager.system.files.descriptor import read_into, redirect_to_null
+from factorywager.system.files.private import make_private_directory, try_remove
+from factorywager.system.files.reading import read_regular_file
+from factorywager.system.files.writing import write_atomically
+from factorywager.system.libc import disable_core_dumps
+
 from .fingerprint import ValueFingerprint
 
 DONE: Final = b"copied"

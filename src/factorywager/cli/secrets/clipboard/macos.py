@@ -13,10 +13,11 @@ from contextlib import contextmanager
 from ctypes import c_byte, c_char_p, c_long, c_ulong, c_void_p
 from typing import TYPE_CHECKING, Any, Final
 
-from ....errors import PlatformError
+from factorywager.errors import PlatformError
 
 if TYPE_CHECKING:
-    from ....model import Secret
+    from factorywager.model import Secret
+
     from .fingerprint import ValueFingerprint
 
 # Absolute, on a volume that macOS seals. dlsym(3) also finds the Objective-C runtime through it, as a dependency.

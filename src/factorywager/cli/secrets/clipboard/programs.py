@@ -10,13 +10,14 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ....errors import FactoryWagerError, PlatformError
-from ....flow import Deadline
-from ....system.detached import run_with_input
-from ....system.processes import Command, RunProcess, find_program
+from factorywager.errors import FactoryWagerError, PlatformError
+from factorywager.flow import Deadline
+from factorywager.system.detached import run_with_input
+from factorywager.system.processes import Command, RunProcess, find_program
 
 if TYPE_CHECKING:
-    from ....model import Secret
+    from factorywager.model import Secret
+
     from .fingerprint import ValueFingerprint
 
 _TIMEOUT: Final = 8.0  # seconds; termux-clipboard-set waits for ever if the app Termux:API is not installed

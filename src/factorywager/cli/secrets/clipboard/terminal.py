@@ -16,15 +16,16 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ....errors import PlatformError, TooLongError
-from ....flow import Deadline
-from ....system.detached import run_with_input
-from ....system.files.descriptor import wait_readable
-from ....system.files.private import write_all
-from ....system.processes import Command, RunProcess, find_program
+from factorywager.errors import PlatformError, TooLongError
+from factorywager.flow import Deadline
+from factorywager.system.detached import run_with_input
+from factorywager.system.files.descriptor import wait_readable
+from factorywager.system.files.private import write_all
+from factorywager.system.processes import Command, RunProcess, find_program
 
 if TYPE_CHECKING:
-    from ....model import Secret
+    from factorywager.model import Secret
+
     from .fingerprint import ValueFingerprint
 
 _MAX_VALUE_SIZE: Final = 74_994  # bytes, which become 100,000 with the sequence: what terminals take at least

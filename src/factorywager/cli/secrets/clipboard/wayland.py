@@ -16,11 +16,12 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ....errors import PlatformError
-from ....flow import Deadline
+from factorywager.errors import PlatformError
+from factorywager.flow import Deadline
 
 if TYPE_CHECKING:
-    from ....model import Secret
+    from factorywager.model import Secret
+
     from .fingerprint import ValueFingerprint
 
 assert sys.platform != "win32" or not TYPE_CHECKING  # mypy skips the rest for Windows
@@ -90,7 +91,7 @@ class WaylandClipboard:
         return self._value is not None
 
     def put(self, value: Secret) -> None:
-        from ....model import Secret
+        from factorywager.model import Secret
 
         self._source, self._value = self._allocate_id(), Secret(value.bytes)
         source = struct.pack("=I", self._source)
@@ -252,7 +253,7 @@ class WaylandClipboard:
 
     def _read(self, kind: str) -> bytes:
         """The text that another program has copied."""
-        from ....system.files.descriptor import wait_readable
+        from factorywager.system.files.descriptor import wait_readable
 
         read_end, write_end = os.pipe()
         try:

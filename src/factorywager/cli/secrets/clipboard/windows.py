@@ -12,11 +12,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
-from ....errors import PlatformError
-from ....flow import Deadline
+from factorywager.errors import PlatformError
+from factorywager.flow import Deadline
 
 if TYPE_CHECKING:
-    from ....model import Secret
+    from factorywager.model import Secret
+
     from .fingerprint import ValueFingerprint
 
 _TEXT: Final = 13  # CF_UNICODETEXT

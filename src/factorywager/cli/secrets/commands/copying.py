@@ -8,17 +8,18 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
-from ....errors import PlatformError
-from ....stores.host_environment import detect_host_environments
-from ....system.detached import start_detached
-from ....system.processes import IMPORT_PATH, Command, find_program, python_argv
-from ...results import Result
-from ..labels import label_secret
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.errors import PlatformError
+from factorywager.stores.host_environment import detect_host_environments
+from factorywager.system.detached import start_detached
+from factorywager.system.processes import IMPORT_PATH, Command, find_program, python_argv
 
 if TYPE_CHECKING:
-    from ....model import Ref, Secret
-    from ...options import ClipboardOptions
-    from ...session import Session
+    from factorywager.cli.options import ClipboardOptions
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref, Secret
+
     from .documents import ClipboardResult
 
 _DEFAULT_CLEAR_DELAY: Final = 45  # as `pass` and `gopass`
@@ -66,7 +67,7 @@ def copy_to_clipboard(value: Secret, seconds: int) -> str:
     kind = choose_clipboard(os.environ)
     terminal = None
     if kind == "terminal":
-        from ....system.files.descriptor import open_terminal
+        from factorywager.system.files.descriptor import open_terminal
 
         terminal = open_terminal("/dev/tty")
     command = Command(python_argv("-S", "-c", _HELPER_SCRIPT, kind, str(seconds), IMPORT_PATH), os.environ)
@@ -132,7 +133,7 @@ def _find_desktop_clipboard(environment: Mapping[str, str], *, in_wsl: bool) -> 
     if _is_installed("termux-clipboard-set", environment):
         return "termux"
     if sys.platform != "win32" and environment.get("WAYLAND_DISPLAY"):
-        from ..clipboard.wayland import supports_data_control
+        from factorywager.cli.secrets.clipboard.wayland import supports_data_control
 
         if supports_data_control(environment):
             return "wayland"
@@ -149,7 +150,7 @@ def _is_installed(name: str, environment: Mapping[str, str]) -> bool:
 def _has_terminal(environment: Mapping[str, str]) -> bool:
     if environment.get("TERM", "") in _TERMS_WITHOUT_CLIPBOARD:
         return False
-    from ....system.files.descriptor import open_terminal
+    from factorywager.system.files.descriptor import open_terminal
 
     try:
         os.close(open_terminal("/dev/tty"))

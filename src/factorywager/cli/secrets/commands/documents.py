@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Literal, NotRequired, TypedDict, get_args
 
-from ...documents import KeyringLibrary
-from ...schemas import DryRun, Schema, Timestamp
+from factorywager.cli.documents import KeyringLibrary
+from factorywager.cli.schemas import DryRun, Schema, Timestamp
 
 
 class StoredMany(TypedDict):

@@ -15,29 +15,37 @@ import os
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from ....errors import CanceledError, ConflictError, FactoryWagerError, InteractionNotAllowedError, PlatformError
-from ....model import Ref, Secret
-from ....model.ref import describe_store, escape_text
-from ....model.storable import require_storable
-from ....stores.store import Options as StoreOptions
-from ...disk_consent import confirm_disk
-from ...intent import Intent
-from ...options import ConfirmedOptions, InternalOptions, argument, flag, parse_new_name
-from ...project.current import team_manifest
-from ...results import Result
-from ...session import Session
-from ..app_variables import confirm_root_value
-from ..declaration_rules import warn_of_invalid_value
-from ..editor import Editor
-from ..labels import label_secret
-from ..moving import EntryLocation, find_entry_info
-from ..naming import is_fixed_name, resolve_for_changing, resolve_for_storing
-from ..remaining_values import warn_of_other_entry
+from factorywager.cli.disk_consent import confirm_disk
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import ConfirmedOptions, InternalOptions, argument, flag, parse_new_name
+from factorywager.cli.project.current import team_manifest
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.app_variables import confirm_root_value
+from factorywager.cli.secrets.declaration_rules import warn_of_invalid_value
+from factorywager.cli.secrets.editor import Editor
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.moving import EntryLocation, find_entry_info
+from factorywager.cli.secrets.naming import is_fixed_name, resolve_for_changing, resolve_for_storing
+from factorywager.cli.secrets.remaining_values import warn_of_other_entry
+from factorywager.cli.session import Session
+from factorywager.errors import (
+    CanceledError,
+    ConflictError,
+    FactoryWagerError,
+    InteractionNotAllowedError,
+    PlatformError,
+)
+from factorywager.model import Ref, Secret
+from factorywager.model.ref import describe_store, escape_text
+from factorywager.model.storable import require_storable
+from factorywager.stores.store import Options as StoreOptions
+
 from .declaring import PendingDeclaration
 from .storing import finish_storing
 
 if TYPE_CHECKING:
-    from ..team_offer import TeamOffer
+    from factorywager.cli.secrets.team_offer import TeamOffer
+
     from .documents import Edited, Outcome
 
 
@@ -58,7 +66,7 @@ def run(session: Session, options: Options) -> Result[Edited]:
     own_session = session
     has_team = team_manifest(session) is not None
     if has_team and session.in_project:
-        from ..team_changes import choose_session
+        from factorywager.cli.secrets.team_changes import choose_session
 
         session = choose_session(session, options.name)
     ref = (resolve_for_changing if is_fixed_name(session, options.name) else resolve_for_storing)(session, options.name)
@@ -66,7 +74,7 @@ def run(session: Session, options: Options) -> Result[Edited]:
     session.allow_protected([ref])
     offer = None
     if has_team:
-        from ..team_offer import open_team_offer
+        from factorywager.cli.secrets.team_offer import open_team_offer
 
         offer = open_team_offer(own_session, ref, "text", in_team=session is not own_session)
 

@@ -8,19 +8,20 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....errors import FactoryWagerError, NotFoundError
-from ....model import Ref
-from ....model.reference import format_reference
-from ....model.suggestions import fold_text
-from ...options import InternalOptions, argument
-from ...project import current
-from ...results import Result
-from ...session import Session
-from ...times import format_iso
-from ..naming import list_declarations
+from factorywager.cli.options import InternalOptions, argument
+from factorywager.cli.project import current
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.naming import list_declarations
+from factorywager.cli.session import Session
+from factorywager.cli.times import format_iso
+from factorywager.errors import FactoryWagerError, NotFoundError
+from factorywager.model import Ref
+from factorywager.model.reference import format_reference
+from factorywager.model.suggestions import fold_text
 
 if TYPE_CHECKING:
-    from ....model import Info
+    from factorywager.model import Info
+
     from .documents import FoundEntry
 
 

@@ -8,19 +8,20 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ....errors import ConflictError
-from ....flow import Flow
-from ....model import Ref, Secret, standard_names
-from ....model.locked import LockedBuffer
-from ....model.ref import describe_store
-from ...intent import Intent
-from ...options import DryRunOptions, flag
-from ...results import Result
-from ...session import Session
-from ..naming import resolve_fixed_name
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import DryRunOptions, flag
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.naming import resolve_fixed_name
+from factorywager.cli.session import Session
+from factorywager.errors import ConflictError
+from factorywager.flow import Flow
+from factorywager.model import Ref, Secret, standard_names
+from factorywager.model.locked import LockedBuffer
+from factorywager.model.ref import describe_store
 
 if TYPE_CHECKING:
-    from ....operations import Operations
+    from factorywager.operations import Operations
+
     from .documents import SigningKey
 
 _KEY_BYTES: Final = 32  # RFC 7518, section 3.2: HS256 requires a key of at least 256 bits

@@ -7,7 +7,10 @@ import string
 import warnings
 from typing import TYPE_CHECKING, Any, Final, NoReturn, cast
 
-from ....errors import (
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.first_line import has_several_lines, is_pass_entry, replace_first_line
+from factorywager.cli.secrets.naming import find_named_declaration
+from factorywager.errors import (
     AccessDeniedError,
     ArgumentValueError,
     ConflictError,
@@ -16,22 +19,21 @@ from ....errors import (
     FactoryWagerError,
     PlatformError,
 )
-from ....model import Secret
-from ....model.secret import is_protected
-from ....project.generation import generate_random, generate_value
-from ...results import Result
-from ..first_line import has_several_lines, is_pass_entry, replace_first_line
-from ..naming import find_named_declaration
+from factorywager.model import Secret
+from factorywager.model.secret import is_protected
+from factorywager.project.generation import generate_random, generate_value
+
 from .storing import store_value
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ....model import Ref
-    from ....project.manifest.compiled import Declaration
-    from ...documents import StoreResult
-    from ...session import Session
-    from ..team_offer import TeamOffer
+    from factorywager.cli.documents import StoreResult
+    from factorywager.cli.secrets.team_offer import TeamOffer
+    from factorywager.cli.session import Session
+    from factorywager.model import Ref
+    from factorywager.project.manifest.compiled import Declaration
+
     from .declaring import PendingDeclaration
     from .set import Options
 
@@ -171,7 +173,7 @@ def _generate_for_declaration(session: Session, declaration: Declaration, recipe
         spec = {**_DEFAULT_RECIPE, "length": max(min(_DEFAULT_LENGTH, longest), declaration.min_length or 0)}
 
     def reject_command(argv: list[str]) -> NoReturn:
-        from ..hints import format_command
+        from factorywager.cli.secrets.hints import format_command
 
         setup = format_command(session, "setup", declaration.variable)
         raise ArgumentValueError(

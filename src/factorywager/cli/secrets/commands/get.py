@@ -19,14 +19,14 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ....errors import NotFoundError
-from ....model import Ref, Secret
-from ....model.named_tuple import NamedTuple
-from ....model.reference import Reference, is_reference, parse
-from ....operations.follow import follow, read
-from ...options import ClipboardOptions, argument, flag, option, parse_version_number
-from ...results import Result
-from ...session import Session
+from factorywager.cli.options import ClipboardOptions, argument, flag, option, parse_version_number
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import NotFoundError
+from factorywager.model import Ref, Secret
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.reference import Reference, is_reference, parse
+from factorywager.operations.follow import follow, read
 
 if TYPE_CHECKING:
     from .documents import ClipboardResult, Value
@@ -68,12 +68,12 @@ class EntryValue(NamedTuple):
 def run(session: Session, options: Options) -> Result[Value | ClipboardResult]:
     found = find_value(session, options.name, options.version)
     if options.version is None and os.isatty(1) and session.in_project:  # scripts do not pay for reading .env
-        from ..remaining_values import warn_of_hiding_line
+        from factorywager.cli.secrets.remaining_values import warn_of_hiding_line
 
         warn_of_hiding_line(session, found.ref)
     if options.lines == "all" or not (options.lines or options.uses_clipboard):
         return output_value(session, found, options)
-    from ..first_line import has_several_lines, is_pass_entry, take_first_line
+    from factorywager.cli.secrets.first_line import has_several_lines, is_pass_entry, take_first_line
 
     note = None
     if options.lines or is_pass_entry(found.secret):
@@ -112,7 +112,7 @@ def find_value(session: Session, name: str, version: int | None = None) -> Entry
     except NotFoundError as error:
         if (error.service, error.name) != reference.ref or reference.provider is not None:
             raise
-        from ..naming import find_entry
+        from factorywager.cli.secrets.naming import find_entry
 
         other = find_entry(session, name.partition("?")[0] if is_reference(name) else name)
         if other is None or other == reference.ref:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....api import database
-from ....errors import NotFoundError
-from ....model.secret import REDACTED
-from ...options import CommonOptions, flag
-from ...results import Result, Table
-from ...session import Session
+from factorywager.api import database
+from factorywager.cli.options import CommonOptions, flag
+from factorywager.cli.results import Result, Table
+from factorywager.cli.session import Session
+from factorywager.errors import NotFoundError
+from factorywager.model.secret import REDACTED
+
 from .shortcuts import DATABASE_NAMES, find_shortcut_service
 
 if TYPE_CHECKING:
@@ -36,7 +37,7 @@ def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
             database.load(session.operations, service, lambda name: _read_variable(session, service, name))
         )
     except NotFoundError as error:
-        from ..not_found_hints import advise_legacy_service
+        from factorywager.cli.secrets.not_found_hints import advise_legacy_service
 
         error.hint = advise_legacy_service(session) or error.hint
         raise
@@ -50,8 +51,8 @@ def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
 
 def _has_profile_password(session: Session, service: str) -> bool:
     """Whether the team has the selected profile's own password, so that a service which it inherits does not count."""
-    from ....project.outcome import wipe_outcomes
-    from ...project import current
+    from factorywager.cli.project import current
+    from factorywager.project.outcome import wipe_outcomes
 
     manifest = current.manifest(session)
     if manifest is None or not manifest.reads_team or manifest.select_service(service) == service:
@@ -64,8 +65,8 @@ def _has_profile_password(session: Session, service: str) -> bool:
 
 def _read_variable(session: Session, service: str, name: str) -> str | None:
     """A part from the project's other sources or its dotenv file, if `service` is one of the project's."""
-    from ....project.outcome import reveal_and_wipe
-    from ...project import current
+    from factorywager.cli.project import current
+    from factorywager.project.outcome import reveal_and_wipe
 
     manifest = current.manifest(session)
     if manifest is None or service not in manifest.services:

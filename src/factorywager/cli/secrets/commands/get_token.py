@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....errors import NotFoundError
-from ....model import standard_names
-from ...results import Result
-from ...session import Session
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.errors import NotFoundError
+from factorywager.model import standard_names
+
 from .get import ValueOptions, find_value, output_value
 
 if TYPE_CHECKING:

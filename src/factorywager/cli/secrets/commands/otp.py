@@ -10,13 +10,14 @@ import os
 import time
 from typing import TYPE_CHECKING
 
-from ....errors import CorruptError
-from ....formats.password_managers.totp import MIN_SEED_LENGTH, Totp
-from ....model import Secret
-from ...options import ClipboardOptions, argument
-from ...results import Result
-from ...session import Session
-from ..labels import label_secret
+from factorywager.cli.options import ClipboardOptions, argument
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.session import Session
+from factorywager.errors import CorruptError
+from factorywager.formats.password_managers.totp import MIN_SEED_LENGTH, Totp
+from factorywager.model import Secret
+
 from .get import find_value
 
 if TYPE_CHECKING:

@@ -11,17 +11,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....model.plurals import format_count
-from ....model.ref import describe_store, escape_text
-from ...intent import Intent
-from ...options import ConfirmedOptions, argument
-from ...results import Result
-from ...session import Session
-from ..labels import label_secret
-from ..naming import resolve_for_changing
-from ..purging import PURGE_LIMITATIONS, purge
-from ..reference_warnings import warn_of_referring_files
-from ..remaining_values import warn_of_other_entry
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import ConfirmedOptions, argument
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.naming import resolve_for_changing
+from factorywager.cli.secrets.purging import PURGE_LIMITATIONS, purge
+from factorywager.cli.secrets.reference_warnings import warn_of_referring_files
+from factorywager.cli.secrets.remaining_values import warn_of_other_entry
+from factorywager.cli.session import Session
+from factorywager.model.plurals import format_count
+from factorywager.model.ref import describe_store, escape_text
 
 if TYPE_CHECKING:
     from .documents import Purged

@@ -7,22 +7,12 @@ from __future__ import annotations
 from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING, NamedTuple
 
-from ....errors import ArgumentValueError, CanceledError, ConflictError
-from ....middleware.verbs.protecting import can_protect
-from ....model import Ref, Secret
-from ....model.plurals import join_with_and
-from ....model.ref import describe_store, escape_text, is_reserved, looks_like_variable
-from ....model.reference import Reference, format_reference, is_reference, parse
-from ....model.secret import is_protected
-from ....operations.limits import PlannedEntry, require_within_limits
-from ....project.manifest.compiled import DEFAULT_PROFILE
-from ....stores.team.profiles import find_profile
-from ...options import ConfirmedOptions, argument, option, optional, parse_new_name
-from ...project.current import team_manifest
-from ...results import Result
-from ..hints import format_entry_command
-from ..labels import label_secret
-from ..moving import (
+from factorywager.cli.options import ConfirmedOptions, argument, option, optional, parse_new_name
+from factorywager.cli.project.current import team_manifest
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.hints import format_entry_command
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.moving import (
     EntryLocation,
     SourceEntry,
     copy_leak_records,
@@ -32,7 +22,7 @@ from ..moving import (
     remove_source,
     write_entry_copy,
 )
-from ..naming import (
+from factorywager.cli.secrets.naming import (
     find_declared_variable,
     find_entry,
     find_first_existing,
@@ -42,8 +32,19 @@ from ..naming import (
     list_declarations,
     resolve_for_storing,
 )
-from ..reference_warnings import warn_of_referring_files
-from ..remaining_values import make_reported_entries, make_reported_variables
+from factorywager.cli.secrets.reference_warnings import warn_of_referring_files
+from factorywager.cli.secrets.remaining_values import make_reported_entries, make_reported_variables
+from factorywager.errors import ArgumentValueError, CanceledError, ConflictError
+from factorywager.middleware.verbs.protecting import can_protect
+from factorywager.model import Ref, Secret
+from factorywager.model.plurals import join_with_and
+from factorywager.model.ref import describe_store, escape_text, is_reserved, looks_like_variable
+from factorywager.model.reference import Reference, format_reference, is_reference, parse
+from factorywager.model.secret import is_protected
+from factorywager.operations.limits import PlannedEntry, require_within_limits
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.stores.team.profiles import find_profile
+
 from .declaring import PendingDeclaration
 from .renaming import (
     RenamePlan,
@@ -58,8 +59,9 @@ from .renaming import (
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...session import Session
-    from ..protecting import ProtectionPlan
+    from factorywager.cli.secrets.protecting import ProtectionPlan
+    from factorywager.cli.session import Session
+
     from .documents import EntryPlace, RelocationResult
 
 
@@ -304,7 +306,7 @@ def _plan_transfer(
     session.run(require_within_limits(new.operations, [planned], _advise_target))
     kept, lost = session.run(fit_to_store(source_entry, new.operations))
     if is_move:
-        from ..purging import count_undoable_runs
+        from factorywager.cli.secrets.purging import count_undoable_runs
 
         session.run(count_undoable_runs(session.operations, old.ref))  # raises if one of them is not finished
     if old.operations.name != "team":
@@ -317,7 +319,7 @@ def _plan_transfer(
 def _warn_if_outdated(session: Session, ref: Ref) -> None:
     """Under its new name, nothing would show that the value is not the one that `run` has used."""
     if team_manifest(session) is not None:
-        from ..team_changes import find_outdated_copies
+        from factorywager.cli.secrets.team_changes import find_outdated_copies
 
         if ref in find_outdated_copies(session, [ref]):
             session.output.warning(
@@ -457,7 +459,7 @@ def _require_protection(session: Session, old: EntryLocation, new: EntryLocation
 
 def _plan_target(session: Session, new: EntryLocation) -> ProtectionPlan | None:
     """Return the plan to protect a target that exists: its versions may equal the protected value."""
-    from ..protecting import plan_protection
+    from factorywager.cli.secrets.protecting import plan_protection
 
     if not session.run(new.operations.exists(new.ref)):
         return None
@@ -468,7 +470,7 @@ def _plan_target(session: Session, new: EntryLocation) -> ProtectionPlan | None:
 def _prepare_target(
     session: Session, old: EntryLocation, new: EntryLocation, protection_plan: ProtectionPlan | None
 ) -> None:
-    from ..protecting import protect_entry
+    from factorywager.cli.secrets.protecting import protect_entry
 
     session.run(copy_protection_key(old, new))
     if protection_plan is not None:

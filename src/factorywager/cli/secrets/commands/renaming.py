@@ -5,35 +5,36 @@ from __future__ import annotations
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
-from ....errors import ConflictError, FactoryWagerError
-from ....model import Ref
-from ....model.paths import format_path
-from ....model.plurals import join_first, join_with_and
-from ....model.ref import variable_to_entry_name
-from ....project.dotenv.checks.team_lines import list_retired
-from ....project.dotenv.syntax.lines import get_shadowed_entry_name
-from ....project.inventory import ValueLocation, take_inventory
-from ....project.manifest.compiled import DEFAULT_PROFILE
-from ....project.team.checkout import find_readers
-from ....project.team.copies import read_entries, wipe_entries
-from ....project.team.file import list_team_entries
-from ....project.team.overrides import has_choice
-from ....system.git import read_committed_file
-from ...project import current
-from ...project.declaration_removal import plan_removal, require_only_in
-from ...project.unlinking import rename_links
-from ..hints import get_hint_builder
-from ..labels import label_secret
-from ..moving import EntryLocation
-from ..remaining_values import is_place_of, make_reported_entries
-from ..team_changes import find_outdated_copies, get_team_copy_updater
+from factorywager.cli.project import current
+from factorywager.cli.project.declaration_removal import plan_removal, require_only_in
+from factorywager.cli.project.unlinking import rename_links
+from factorywager.cli.secrets.hints import get_hint_builder
+from factorywager.cli.secrets.labels import label_secret
+from factorywager.cli.secrets.moving import EntryLocation
+from factorywager.cli.secrets.remaining_values import is_place_of, make_reported_entries
+from factorywager.cli.secrets.team_changes import find_outdated_copies, get_team_copy_updater
+from factorywager.errors import ConflictError, FactoryWagerError
+from factorywager.model import Ref
+from factorywager.model.paths import format_path
+from factorywager.model.plurals import join_first, join_with_and
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.project.dotenv.checks.team_lines import list_retired
+from factorywager.project.dotenv.syntax.lines import get_shadowed_entry_name
+from factorywager.project.inventory import ValueLocation, take_inventory
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.project.team.checkout import find_readers
+from factorywager.project.team.copies import read_entries, wipe_entries
+from factorywager.project.team.file import list_team_entries
+from factorywager.project.team.overrides import has_choice
+from factorywager.system.git import read_committed_file
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from ....operations import Operations
-    from ....project.manifest.compiled import Manifest
-    from ...session import Session
+    from factorywager.cli.session import Session
+    from factorywager.operations import Operations
+    from factorywager.project.manifest.compiled import Manifest
+
     from .declaring import PendingDeclaration
 
 _Move: TypeAlias = tuple[EntryLocation, EntryLocation]

@@ -27,9 +27,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....model import Secret
-from ...intent import Intent
-from ...options import (
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import (
     ClipboardOptions,
     ConfirmedOptions,
     InternalOptions,
@@ -39,19 +38,22 @@ from ...options import (
     optional,
     parse_new_name,
 )
-from ...project.current import team_manifest
-from ...results import Result
-from ...session import Session
-from ...times import parse_future_time
-from ..naming import find_project, resolve_for_storing
+from factorywager.cli.project.current import team_manifest
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.naming import find_project, resolve_for_storing
+from factorywager.cli.session import Session
+from factorywager.cli.times import parse_future_time
+from factorywager.model import Secret
+
 from .storing import read_value, store_value
 
 if TYPE_CHECKING:
     from datetime import datetime
 
-    from ....model import Ref
-    from ...documents import StoreResult
-    from ..team_offer import TeamOffer
+    from factorywager.cli.documents import StoreResult
+    from factorywager.cli.secrets.team_offer import TeamOffer
+    from factorywager.model import Ref
+
     from .declaring import PendingDeclaration
 
 
@@ -89,7 +91,8 @@ def run(session: Session, options: Options) -> Result[StoreResult]:
     ref = resolve_for_storing(session, options.name)
     if find_project(session, ref.service) is None:
         return _store_or_generate(session, options, ref, options.value)
-    from ..app_variables import confirm_root_value
+    from factorywager.cli.secrets.app_variables import confirm_root_value
+
     from .declaring import PendingDeclaration, reject_setting
 
     confirm_root_value(session, options.name, ref)
@@ -100,7 +103,7 @@ def run(session: Session, options: Options) -> Result[StoreResult]:
         )
     offer = None
     if session.can_prompt_at_terminal and team_manifest(session) is not None:
-        from ..team_offer import open_team_offer
+        from factorywager.cli.secrets.team_offer import open_team_offer
 
         offer = open_team_offer(
             session, ref, "other lines" if options.generates and options.lines != "all" else "nothing"

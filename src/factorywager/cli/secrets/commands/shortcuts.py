@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from ....model import standard_names
-from ..naming import select_writable_service
+from factorywager.cli.secrets.naming import select_writable_service
+from factorywager.model import standard_names
 
 if TYPE_CHECKING:
-    from ...session import Session
+    from factorywager.cli.session import Session
 
 
 DATABASE_NAMES: Final = (*standard_names.DATABASE_ENTRIES, *standard_names.MIGRATED_DATABASE_ENTRIES)

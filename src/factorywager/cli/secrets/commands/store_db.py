@@ -11,16 +11,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....api import database
-from ....errors import ArgumentValueError
-from ....model import Ref, Secret, standard_names
-from ....model.ref import describe_store
-from ...intent import Intent
-from ...options import ConfirmedOptions, optional
-from ...results import Result
-from ...session import Session
-from ...terminal.secret_input import read_secret
-from ..naming import find_named_declaration
+from factorywager.api import database
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import ConfirmedOptions, optional
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.naming import find_named_declaration
+from factorywager.cli.session import Session
+from factorywager.cli.terminal.secret_input import read_secret
+from factorywager.errors import ArgumentValueError
+from factorywager.model import Ref, Secret, standard_names
+from factorywager.model.ref import describe_store
+
 from .shortcuts import DATABASE_NAMES, choose_service_to_write
 from .storing import confirm_replacing
 
@@ -70,7 +71,7 @@ def _read_credentials(session: Session, options: Options) -> database.DatabaseCr
 def _warn_if_run_ignores(session: Session) -> None:
     declaration = find_named_declaration(session, "DATABASE_PASSWORD")
     if declaration is not None and declaration.entry not in standard_names.DATABASE_ENTRIES:
-        from ..hints import format_command
+        from factorywager.cli.secrets.hints import format_command
 
         command = format_command(session, "set", declaration.variable)
         session.output.warning(

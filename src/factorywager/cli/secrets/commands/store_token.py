@@ -7,16 +7,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....model import standard_names
-from ...intent import Intent
-from ...options import ConfirmedOptions, optional
-from ...results import Result
-from ...session import Session
-from ..naming import resolve_fixed_name
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import ConfirmedOptions, optional
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.naming import resolve_fixed_name
+from factorywager.cli.session import Session
+from factorywager.model import standard_names
+
 from .storing import store_value
 
 if TYPE_CHECKING:
-    from ...documents import StoreResult
+    from factorywager.cli.documents import StoreResult
 
 
 class Options(ConfirmedOptions):

@@ -15,20 +15,22 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from ....errors import ArgumentValueError
-from ....model.paths import format_path
-from ....model.ref import validate_name
-from ....stores.team.identity import MAX_RSA_BITS
-from ...options import argument, optional
-from ...public_keys import read_public_keys
-from ...results import Result
-from ...session import Session
-from .. import current
-from ..profile_option import MemberOptions, select_profile
+from factorywager.cli.options import argument, optional
+from factorywager.cli.public_keys import read_public_keys
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.team import current
+from factorywager.cli.team.profile_option import MemberOptions, select_profile
+from factorywager.errors import ArgumentValueError
+from factorywager.model.paths import format_path
+from factorywager.model.ref import validate_name
+from factorywager.stores.team.identity import MAX_RSA_BITS
+
 from .list import make_change_result
 
 if TYPE_CHECKING:
-    from ....stores.team.admin import TeamStatus
+    from factorywager.stores.team.admin import TeamStatus
+
     from .documents import TeamShown
 
 

@@ -8,18 +8,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....project.team.file import TeamFileIndex
-from ....stores.team.file import STORE
-from ...intent import Intent
-from ...options import DryRunOptions, argument
-from ...results import Result
-from ...secrets.naming import list_candidates
-from ...session import Session
-from .. import current
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import DryRunOptions, argument
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.naming import list_candidates
+from factorywager.cli.session import Session
+from factorywager.cli.team import current
+from factorywager.project.team.file import TeamFileIndex
+from factorywager.stores.team.file import STORE
+
 from .list import describe_exposure, format_rotation_command, label_team_secret
 
 if TYPE_CHECKING:
-    from ...documents import StoreResult
+    from factorywager.cli.documents import StoreResult
 
 
 class Options(DryRunOptions):

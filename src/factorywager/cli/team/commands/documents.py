@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, TypedDict
 
-from ...schemas import DryRun, Schema, Timestamp
+from factorywager.cli.schemas import DryRun, Schema, Timestamp
 
 
 class TeamMember(TypedDict):

@@ -11,15 +11,15 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ....errors import FactoryWagerError, NotFoundError
-from ....model.paths import format_path, identify_path
-from ....model.ref import validate_name
-from ....stores.team import storage
-from ...options import DryRunOptions, argument, flag
-from ...project import current
-from ...results import Result
-from ...session import Session
-from .. import current as current_team
+from factorywager.cli.options import DryRunOptions, argument, flag
+from factorywager.cli.project import current
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.team import current as current_team
+from factorywager.errors import FactoryWagerError, NotFoundError
+from factorywager.model.paths import format_path, identify_path
+from factorywager.model.ref import validate_name
+from factorywager.stores.team import storage
 
 if TYPE_CHECKING:
     from .documents import TeamBegun
@@ -46,8 +46,8 @@ def run(session: Session, options: Options) -> Result[TeamBegun]:
 
 def _connect_project(session: Session, options: Options, files: list[str]) -> str:
     """Have the project here read the team's file, and return the next step. A changed manifest is added to `files`."""
-    from ....project.team.file import MANUAL_SETUP_HINT, connect_team_file
-    from ....project.trust import Trust
+    from factorywager.project.team.file import MANUAL_SETUP_HINT, connect_team_file
+    from factorywager.project.trust import Trust
 
     try:
         if not current.project(session).manifest.reads_team:

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...options import DryRunOptions
-from ...results import Result
-from ...session import Session
-from .. import current
+from factorywager.cli.options import DryRunOptions
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.team import current
 
 if TYPE_CHECKING:
     from .documents import TeamKey

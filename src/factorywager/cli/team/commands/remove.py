@@ -15,19 +15,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....model.plurals import format_count, join_with_and
-from ...options import argument
-from ...results import Result
-from ...session import Session
-from ...statuses import EXIT_NEEDS_ATTENTION
-from .. import current
-from ..profile_option import MemberOptions, select_profile
+from factorywager.cli.options import argument
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
+from factorywager.cli.team import current
+from factorywager.cli.team.profile_option import MemberOptions, select_profile
+from factorywager.model.plurals import format_count, join_with_and
+
 from .list import advise_removals, format_rotation_command, make_change_result
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ....stores.team.admin import Removal
+    from factorywager.stores.team.admin import Removal
+
     from .documents import TeamShown
 
 

@@ -8,15 +8,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....errors import CorruptError
-from ....model.paths import format_path
-from ....model.plurals import join_with_and
-from ....model.ref import escape_text
-from ....model.shell import quote_argument
-from ...options import DryRunOptions
-from ...results import Result
-from ...session import Session
-from .. import current
+from factorywager.cli.options import DryRunOptions
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.team import current
+from factorywager.errors import CorruptError
+from factorywager.model.paths import format_path
+from factorywager.model.plurals import join_with_and
+from factorywager.model.ref import escape_text
+from factorywager.model.shell import quote_argument
 
 if TYPE_CHECKING:
     from .documents import TeamRepaired

@@ -13,18 +13,19 @@ import os
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from ....errors import ConflictError
-from ....model.paths import format_path
-from ....model.plurals import join_with_and
-from ....model.ref import validate_name
-from ....stores.team.file import STORE
-from ....stores.team.profiles import find_profile, locate_profile_file
-from ....system.git import is_ignored
-from ...options import DryRunOptions, argument, remaining
-from ...results import Result
-from ...session import Session
-from .. import current
-from ..restriction import REQUIRED_VERSION, RestrictionPlan, plan_restriction
+from factorywager.cli.options import DryRunOptions, argument, remaining
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.team import current
+from factorywager.cli.team.restriction import REQUIRED_VERSION, RestrictionPlan, plan_restriction
+from factorywager.errors import ConflictError
+from factorywager.model.paths import format_path
+from factorywager.model.plurals import join_with_and
+from factorywager.model.ref import validate_name
+from factorywager.stores.team.file import STORE
+from factorywager.stores.team.profiles import find_profile, locate_profile_file
+from factorywager.system.git import is_ignored
+
 from .list import format_rotation_command
 
 if TYPE_CHECKING:

@@ -13,18 +13,20 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from ....errors import ArgumentValueError, CanceledError, ConflictError
-from ....model.plurals import join_first, join_with_and
-from ....model.ref import escape_text
-from ....stores.team.profiles import MAIN
-from ...options import DryRunOptions, flag
-from ...results import Result
-from ...session import Session
-from .. import current
+from factorywager.cli.options import DryRunOptions, flag
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.team import current
+from factorywager.errors import ArgumentValueError, CanceledError, ConflictError
+from factorywager.model.plurals import join_first, join_with_and
+from factorywager.model.ref import escape_text
+from factorywager.stores.team.profiles import MAIN
+
 from .list import label_team_secret
 
 if TYPE_CHECKING:
-    from ....stores.team.trusting import RecordDifferences
+    from factorywager.stores.team.trusting import RecordDifferences
+
     from .documents import TeamTrusted
 
 

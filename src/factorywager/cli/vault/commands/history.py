@@ -7,13 +7,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...history.versions import list_versions
-from ...options import CommonOptions, argument
-from ...results import Result
-from ...session import Session
+from factorywager.cli.history.versions import list_versions
+from factorywager.cli.options import CommonOptions, argument
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
 
 if TYPE_CHECKING:
-    from ...documents import Version
+    from factorywager.cli.documents import Version
 
 
 class Options(CommonOptions):

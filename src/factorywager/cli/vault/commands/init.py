@@ -12,14 +12,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ....errors import ArgumentValueError
-from ....stores.vault.wire import Mode
-from ...intent import Intent
-from ...options import DryRunOptions, flag, option
-from ...results import Result
-from ...session import Session
-from .. import current
-from ..passphrases import make_passphrase_prompt
+from factorywager.cli.intent import Intent
+from factorywager.cli.options import DryRunOptions, flag, option
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.vault import current
+from factorywager.cli.vault.passphrases import make_passphrase_prompt
+from factorywager.errors import ArgumentValueError
+from factorywager.stores.vault.wire import Mode
+
 from .status import make_status_result
 
 if TYPE_CHECKING:

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...options import DryRunOptions
-from ...results import Result
-from ...session import Session
-from .. import current
+from factorywager.cli.options import DryRunOptions
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.vault import current
+
 from .status import make_status_result
 
 if TYPE_CHECKING:

@@ -7,23 +7,25 @@ from collections import Counter
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
-from ....errors import ArgumentValueError, CanceledError, ConflictError, NotFoundError
-from ....model.plurals import format_count
-from ....model.ref import describe_store, escape_text
-from ....stores.default_store import remember_keyring
-from ....stores.provider import is_system_keyring
-from ....stores.split import SplitKeyring, can_move
-from ....stores.vault.wire import Mode
-from ....system.files.private import make_private_directory
-from ....system.files.store_changes import mark_change
-from ...results import Result
-from ...secrets.naming import list_project_services
-from ..project_move import ProjectMove, describe_deletion
-from ..vault import VaultOperations
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.naming import list_project_services
+from factorywager.cli.vault.project_move import ProjectMove, describe_deletion
+from factorywager.cli.vault.vault import VaultOperations
+from factorywager.errors import ArgumentValueError, CanceledError, ConflictError, NotFoundError
+from factorywager.model.plurals import format_count
+from factorywager.model.ref import describe_store, escape_text
+from factorywager.stores.default_store import remember_keyring
+from factorywager.stores.provider import is_system_keyring
+from factorywager.stores.split import SplitKeyring, can_move
+from factorywager.stores.vault.wire import Mode
+from factorywager.system.files.private import make_private_directory
+from factorywager.system.files.store_changes import mark_change
+
 from .status import build_status_document
 
 if TYPE_CHECKING:
-    from ...session import Session
+    from factorywager.cli.session import Session
+
     from .documents import VaultStatus
     from .init import Options
 

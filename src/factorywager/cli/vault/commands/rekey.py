@@ -7,22 +7,24 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....errors import ArgumentValueError
-from ....model.paths import identify_path
-from ....model.ref import escape_text
-from ....model.settings import VAULT_KEY_FILE, VAULT_MODE, VAULT_PASSPHRASE_FILE
-from ....stores.vault.wire import Mode
-from ...options import DryRunOptions, option, parse_output_path
-from ...results import Result
-from ...session import Session
-from ...terminal.progress import make_step_progress
-from .. import current
-from ..passphrases import make_passphrase_prompt, make_passphrase_reader
+from factorywager.cli.options import DryRunOptions, option, parse_output_path
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.terminal.progress import make_step_progress
+from factorywager.cli.vault import current
+from factorywager.cli.vault.passphrases import make_passphrase_prompt, make_passphrase_reader
+from factorywager.errors import ArgumentValueError
+from factorywager.model.paths import identify_path
+from factorywager.model.ref import escape_text
+from factorywager.model.settings import VAULT_KEY_FILE, VAULT_MODE, VAULT_PASSPHRASE_FILE
+from factorywager.stores.vault.wire import Mode
+
 from .init import MODES
 from .status import make_status_result
 
 if TYPE_CHECKING:
-    from ....stores.vault.keys import PassphrasePrompt
+    from factorywager.stores.vault.keys import PassphrasePrompt
+
     from .documents import VaultStatus
 
 

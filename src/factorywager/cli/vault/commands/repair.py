@@ -8,21 +8,22 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....errors import CorruptError
-from ....model.home import default_vault_directory
-from ....model.plurals import format_count
-from ....model.ref import escape_text
-from ....records.vaults import has_vault, list_record_directories
-from ....stores.vault.examine import suggest_recovery
-from ....stores.vault.salvage import RepairResult
-from ...options import DryRunOptions, flag
-from ...results import Result
-from ...session import Session
-from ...terminal.progress import make_step_progress
-from .. import current, repairing
+from factorywager.cli.options import DryRunOptions, flag
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.terminal.progress import make_step_progress
+from factorywager.cli.vault import current, repairing
+from factorywager.errors import CorruptError
+from factorywager.model.home import default_vault_directory
+from factorywager.model.plurals import format_count
+from factorywager.model.ref import escape_text
+from factorywager.records.vaults import has_vault, list_record_directories
+from factorywager.stores.vault.examine import suggest_recovery
+from factorywager.stores.vault.salvage import RepairResult
 
 if TYPE_CHECKING:
-    from ..repairing import RecordsRepairResult
+    from factorywager.cli.vault.repairing import RecordsRepairResult
+
     from .documents import VaultRepair
 
 

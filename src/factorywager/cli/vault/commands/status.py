@@ -5,14 +5,15 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
-from ...options import CommonOptions
-from ...output import STDOUT
-from ...results import Result, Table
-from ...session import Session
-from .. import current
+from factorywager.cli.options import CommonOptions
+from factorywager.cli.output import STDOUT
+from factorywager.cli.results import Result, Table
+from factorywager.cli.session import Session
+from factorywager.cli.vault import current
 
 if TYPE_CHECKING:
-    from ....stores.vault.admin import VaultState
+    from factorywager.stores.vault.admin import VaultState
+
     from .documents import VaultStatus
 
 _LABELS: Final = {

@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....system.files.store_changes import mark_change
-from ...options import DryRunOptions, option
-from ...results import Result
-from ...session import Session
-from ...times import parse_duration_option
-from .. import current
+from factorywager.cli.options import DryRunOptions, option
+from factorywager.cli.results import Result
+from factorywager.cli.session import Session
+from factorywager.cli.times import parse_duration_option
+from factorywager.cli.vault import current
+from factorywager.system.files.store_changes import mark_change
+
 from .status import make_status_result
 
 if TYPE_CHECKING:

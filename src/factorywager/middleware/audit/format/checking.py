@@ -12,7 +12,8 @@ from functools import cached_property
 from hashlib import blake2b
 from typing import Any, Final
 
-from ....model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
+
 from .ratchet import KEY_BYTES, RatchetStep, advance_to, derive_key_batch
 from .record import (
     AFTER_MAC,

@@ -11,7 +11,8 @@ from json import dumps
 from types import MappingProxyType
 from typing import Any, Final, TypeAlias
 
-from ....model.operation import Verb
+from factorywager.model.operation import Verb
+
 from .event import AuditEvent
 
 EventFormatter: TypeAlias = Callable[[AuditEvent, str], bytes]

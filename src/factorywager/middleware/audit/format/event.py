@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
-from ....model import Ref
-from ....model.plurals import join_first
+from factorywager.model import Ref
+from factorywager.model.plurals import join_first
+
 from .record import LogRecord
 
 _MAX_SHOWN: Final = 3  # names of one event

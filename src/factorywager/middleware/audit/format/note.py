@@ -15,7 +15,7 @@ from binascii import Error, a2b_base64, b2a_base64
 from hashlib import sha256
 from typing import Final, NamedTuple
 
-from ....errors import CorruptError
+from factorywager.errors import CorruptError
 
 _ED25519: Final = b"\x01"  # signed-note's type of signature
 _KEY_ID_BYTES: Final = 4

@@ -12,7 +12,7 @@ from __future__ import annotations
 from hashlib import shake_256
 from typing import Final
 
-from ....model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
 
 STRIDE: Final = 16  # records; with it, a writer's state is smaller than a sector
 SEED_BYTES: Final = 32

@@ -17,7 +17,8 @@ from hashlib import blake2b, shake_256
 from json import JSONEncoder, loads
 from typing import Any, Final
 
-from ....model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
+
 from .ratchet import KEY_BYTES, RatchetStep, derive_key_batch
 
 MAC_HEX_LENGTH: Final = 32  # of its hexadecimal digits: 128 bits, as a code of GCM or Poly1305

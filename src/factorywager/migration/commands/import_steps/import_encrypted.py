@@ -6,33 +6,34 @@ import os
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from ....cli.results import Result
-from ....cli.statuses import EXIT_FOUND
-from ....errors import ArgumentValueError, FactoryWagerError
-from ....model.dangerous_variables import is_dangerous
-from ....model.paths import format_path, identify_path
-from ....model.plurals import format_count
-from ....project.sops_decryption import decrypt_file
-from ...importing.batch import undo_batch
-from ...importing.cautions import join_names
-from ...importing.encrypted import EncryptedPlan, check_encrypted, plan_encrypted, require_flat
-from ...importing.finding import find_app_folder, is_app, locate_file
-from ...importing.public_names import describe_published_tokens
-from ...importing.targets import find_project, find_target
-from ...transaction import MigrationProgress
-from ..migrated_document import build_migration_document, describe_step
-from ..ownership import check_service, claim_services
+from factorywager.cli.results import Result
+from factorywager.cli.statuses import EXIT_FOUND
+from factorywager.errors import ArgumentValueError, FactoryWagerError
+from factorywager.migration.commands.migrated_document import build_migration_document, describe_step
+from factorywager.migration.commands.ownership import check_service, claim_services
+from factorywager.migration.importing.batch import undo_batch
+from factorywager.migration.importing.cautions import join_names
+from factorywager.migration.importing.encrypted import EncryptedPlan, check_encrypted, plan_encrypted, require_flat
+from factorywager.migration.importing.finding import find_app_folder, is_app, locate_file
+from factorywager.migration.importing.public_names import describe_published_tokens
+from factorywager.migration.importing.targets import find_project, find_target
+from factorywager.migration.transaction import MigrationProgress
+from factorywager.model.dangerous_variables import is_dangerous
+from factorywager.model.paths import format_path, identify_path
+from factorywager.model.plurals import format_count
+from factorywager.project.sops_decryption import decrypt_file
+
 from .import_jobs import run_jobs
 from .import_prompts import confirm_overwriting, confirm_step
 from .import_report import describe_current_store, describe_manifests, describe_replaced, format_run, format_summary
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....project.value_files import ValueFile
-    from ...importing.choosing import ImportSelection
-    from ...importing.targets import ServiceDefaults
-    from ...migrations import Migrator
-    from ..documents import Migrated
+    from factorywager.cli.session import Session
+    from factorywager.migration.commands.documents import Migrated
+    from factorywager.migration.importing.choosing import ImportSelection
+    from factorywager.migration.importing.targets import ServiceDefaults
+    from factorywager.migration.migrations import Migrator
+    from factorywager.project.value_files import ValueFile
 
 
 def decrypt_all(session: Session, sources: Sequence[ValueFile]) -> list[ValueFile]:

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....cli.terminal import progress as line
-from ..temporary_vault import warn_of_temporary_vault
+from factorywager.cli.terminal import progress as line
+from factorywager.migration.commands.temporary_vault import warn_of_temporary_vault
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....cli.session import Session
-    from ...migrations import MigrationJob, Migrator
-    from ...transaction import MigrationProgress
+    from factorywager.cli.session import Session
+    from factorywager.migration.migrations import MigrationJob, Migrator
+    from factorywager.migration.transaction import MigrationProgress
 
 
 def run_jobs(

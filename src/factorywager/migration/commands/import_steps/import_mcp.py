@@ -8,35 +8,36 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Any, Final
 
-from ....cli.output import adapt_program_name
-from ....cli.program_path import locate_program
-from ....cli.results import Result
-from ....cli.statuses import EXIT_FOUND
-from ....errors import ArgumentValueError, NotFoundError
-from ....flow import Deadline
-from ....model.paths import identify_path
-from ....model.plurals import format_count
-from ....model.shell import join_arguments
-from ....project import value_files
-from ....system.git import read_committed_file, read_staged_file
-from ...importing.cautions import join_names
-from ...importing.git_copies import describe_staged, describe_tracked, warn_of_unchecked_copies
-from ...mcp.configs import McpConfig, is_mcp_file, parse_config
-from ...mcp.launching import choose_launcher, require_program
-from ...mcp.names import choose_mcp_service
-from ...mcp.planning import McpPlan, plan_mcp_import
-from ...mcp.tokens import McpToken, find_tokens
-from ...migrations import Migrator
-from ...transaction import MigrationProgress
-from .. import migrate
-from ..migrated_document import build_migration_document, describe_step
+from factorywager.cli.output import adapt_program_name
+from factorywager.cli.program_path import locate_program
+from factorywager.cli.results import Result
+from factorywager.cli.statuses import EXIT_FOUND
+from factorywager.errors import ArgumentValueError, NotFoundError
+from factorywager.flow import Deadline
+from factorywager.migration.commands import migrate
+from factorywager.migration.commands.migrated_document import build_migration_document, describe_step
+from factorywager.migration.importing.cautions import join_names
+from factorywager.migration.importing.git_copies import describe_staged, describe_tracked, warn_of_unchecked_copies
+from factorywager.migration.mcp.configs import McpConfig, is_mcp_file, parse_config
+from factorywager.migration.mcp.launching import choose_launcher, require_program
+from factorywager.migration.mcp.names import choose_mcp_service
+from factorywager.migration.mcp.planning import McpPlan, plan_mcp_import
+from factorywager.migration.mcp.tokens import McpToken, find_tokens
+from factorywager.migration.migrations import Migrator
+from factorywager.migration.transaction import MigrationProgress
+from factorywager.model.paths import identify_path
+from factorywager.model.plurals import format_count
+from factorywager.model.shell import join_arguments
+from factorywager.project import value_files
+from factorywager.system.git import read_committed_file, read_staged_file
+
 from .import_jobs import run_jobs
 from .import_prompts import confirm_overwriting, confirm_step, reject_resolve_op
 from .import_report import ImportOptions, describe_current_store, format_summary
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ..documents import Migrated
+    from factorywager.cli.session import Session
+    from factorywager.migration.commands.documents import Migrated
 
 _EXCLUDED: Final = "excluded by --only or --except"
 

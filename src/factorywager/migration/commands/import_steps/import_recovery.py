@@ -7,17 +7,17 @@ from collections.abc import Collection
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from ....errors import ConflictError, NotFoundError
-from ....model.paths import format_path
-from ....model.settings import is_behind_broker
-from ....records.journal import Stage
-from ...migrations import Migrator, is_replaceable
-from ...runs import MigrationSelector, list_known_paths
+from factorywager.errors import ConflictError, NotFoundError
+from factorywager.migration.migrations import Migrator, is_replaceable
+from factorywager.migration.runs import MigrationSelector, list_known_paths
+from factorywager.model.paths import format_path
+from factorywager.model.settings import is_behind_broker
+from factorywager.records.journal import Stage
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....project.migrated.file_records import FileRecord
-    from ....records.journal import Journal
+    from factorywager.cli.session import Session
+    from factorywager.project.migrated.file_records import FileRecord
+    from factorywager.records.journal import Journal
 
 
 def recover_interrupted(session: Session, paths: Collection[str], *, may_finish: bool) -> bool:

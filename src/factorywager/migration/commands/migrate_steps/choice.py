@@ -6,14 +6,13 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ....cli.project import current
-from ....errors import FactoryWagerError
-from ....model.ref import variable_to_entry_name
-from ....model.reference import is_reference
-from ....project.legacy_names import select_stored_verbatim
-from ....project.value_files import ValueFile
-from ...migrations import MigrationJob
-from ...selection import (
+from factorywager.cli.project import current
+from factorywager.errors import FactoryWagerError
+from factorywager.migration.commands.labels import describe_kind
+from factorywager.migration.commands.selection_prompt import ask_which
+from factorywager.migration.commands.temporary_vault import warn_of_temporary_vault
+from factorywager.migration.migrations import MigrationJob
+from factorywager.migration.selection import (
     ChosenValue,
     MigrationSelection,
     SkippedValue,
@@ -21,13 +20,15 @@ from ...selection import (
     reuse_earlier_entries,
     select_values,
 )
-from ..labels import describe_kind
-from ..selection_prompt import ask_which
-from ..temporary_vault import warn_of_temporary_vault
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.model.reference import is_reference
+from factorywager.project.legacy_names import select_stored_verbatim
+from factorywager.project.value_files import ValueFile
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ..migrate import Options
+    from factorywager.cli.session import Session
+    from factorywager.migration.commands.migrate import Options
+
     from .destination import MigrationDestination
 
 

@@ -6,22 +6,23 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from ....errors import ConflictError
-from ....formats.found import ValueOrigin
-from ....model import Ref
-from ....model.paths import identify_path
-from ....project.manifest_file import ManifestChange, find_nearest_manifest
-from ....project.needs.declarable import is_declarable
-from ....project.needs.declaration_drafts import DeclarationDrafts
-from ...selection import list_sources
+from factorywager.errors import ConflictError
+from factorywager.formats.found import ValueOrigin
+from factorywager.migration.selection import list_sources
+from factorywager.model import Ref
+from factorywager.model.paths import identify_path
+from factorywager.project.manifest_file import ManifestChange, find_nearest_manifest
+from factorywager.project.needs.declarable import is_declarable
+from factorywager.project.needs.declaration_drafts import DeclarationDrafts
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....project.needs.initial import InitialManifest
-    from ....project.project import Project
-    from ....project.value_files import ValueFile
-    from ...selection import ChosenValue
-    from ..migrate import Options
+    from factorywager.cli.session import Session
+    from factorywager.migration.commands.migrate import Options
+    from factorywager.migration.selection import ChosenValue
+    from factorywager.project.needs.initial import InitialManifest
+    from factorywager.project.project import Project
+    from factorywager.project.value_files import ValueFile
+
     from .destination import MigrationDestination
 
 _UNDECLARABLE: Final = ValueOrigin("not a valid variable name for factorywager.toml", is_external=False)
@@ -64,7 +65,7 @@ def plan_manifest(
     if project is None:
         if not options.declare:
             return ManifestPlan()
-        from ..init import describe_written_manifest, draft_manifest
+        from factorywager.migration.commands.init import describe_written_manifest, draft_manifest
 
         entries = _map_entries(chosen, destination.base_service)
         sources = list_sources(chosen)
@@ -130,7 +131,7 @@ def write_initial_manifest(
     """
     if not options.declare or destination.project is not None:
         return ()
-    from ..init import describe_written_manifest, draft_manifest
+    from factorywager.migration.commands.init import describe_written_manifest, draft_manifest
 
     draft = draft_manifest(session, options, destination.folder)
     if draft.declarations:

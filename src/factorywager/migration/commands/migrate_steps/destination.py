@@ -7,29 +7,29 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from ....cli.project import current
-from ....errors import NotFoundError
-from ....formats import dotenv
-from ....model.paths import format_path, identify_path
-from ....project import folder_services
-from ....project.dotenv.syntax.file_names import parse_profile
-from ....project.location import may_have_project
-from ....project.manifest_file import find_manifest_in
-from ....project.needs.declaration_drafts import DeclarationDrafts
-from ....project.needs.initial import derive_subproject_service
-from ....project.outcome import wipe_outcomes
-from ...importing.finding import can_manifest_cover
-from ...project_services import ProjectServices, find_common_folder, is_settings_folder
-from ...selection import find_tool_service
-from ...starting.folder import TASK_FILES
+from factorywager.cli.project import current
+from factorywager.errors import NotFoundError
+from factorywager.formats import dotenv
+from factorywager.migration.importing.finding import can_manifest_cover
+from factorywager.migration.project_services import ProjectServices, find_common_folder, is_settings_folder
+from factorywager.migration.selection import find_tool_service
+from factorywager.migration.starting.folder import TASK_FILES
+from factorywager.model.paths import format_path, identify_path
+from factorywager.project import folder_services
+from factorywager.project.dotenv.syntax.file_names import parse_profile
+from factorywager.project.location import may_have_project
+from factorywager.project.manifest_file import find_manifest_in
+from factorywager.project.needs.declaration_drafts import DeclarationDrafts
+from factorywager.project.needs.initial import derive_subproject_service
+from factorywager.project.outcome import wipe_outcomes
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....project.migrated.file_records import FileRecord
-    from ....project.project import Project
-    from ....project.value_files import ValueFile
-    from ....records.journal import Journal
-    from ..migrate import Options
+    from factorywager.cli.session import Session
+    from factorywager.migration.commands.migrate import Options
+    from factorywager.project.migrated.file_records import FileRecord
+    from factorywager.project.project import Project
+    from factorywager.project.value_files import ValueFile
+    from factorywager.records.journal import Journal
 
 
 class MigrationDestination(NamedTuple):

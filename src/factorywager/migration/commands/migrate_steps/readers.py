@@ -6,12 +6,12 @@ import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from ....project.migrated.file_records import FileTreatment
+from factorywager.project.migrated.file_records import FileTreatment
 
 if TYPE_CHECKING:
-    from ....cli.output import Output
-    from ....cli.session import Session
-    from ....project.value_files import ValueFile
+    from factorywager.cli.output import Output
+    from factorywager.cli.session import Session
+    from factorywager.project.value_files import ValueFile
 
 # by the names of `formats.registry`
 _TOOLS: Final = {
@@ -30,7 +30,7 @@ def find_helper_tool(source: ValueFile) -> str | None:
     tool = None if source.format is None else _TOOLS.get(source.format.name)
     if tool is None:
         return None
-    from ....addons.integrations.migration_offer import is_tool_file
+    from factorywager.addons.integrations.migration_offer import is_tool_file
 
     return tool if is_tool_file(tool, source.path) else None
 
@@ -51,7 +51,7 @@ def offer_credential_helpers(session: Session, sources: list[ValueFile]) -> list
         if tool is None or not session.prompts.confirm(question):
             remaining.append(source)
             continue
-        from ....addons.integrations.migration_offer import set_up_helper
+        from factorywager.addons.integrations.migration_offer import set_up_helper
 
         set_up_helper(session, tool)
     return remaining
@@ -75,10 +75,10 @@ def warn_of_readers(output: Output, sources: Sequence[ValueFile], treatment: Fil
 
 def _warn_of_direct_readers(output: Output, path: str, filename: str) -> None:
     """`fw run` cannot help a program that reads a project's script again, as make does with ``include .envrc``."""
-    from ....model.home import user_home
-    from ....system.repositories import find_worktree_root
-    from ...importing.cautions import describe_mentions
-    from ...importing.readers import RepositorySurvey
+    from factorywager.migration.importing.cautions import describe_mentions
+    from factorywager.migration.importing.readers import RepositorySurvey
+    from factorywager.model.home import user_home
+    from factorywager.system.repositories import find_worktree_root
 
     folder, name = os.path.split(path)
     top = find_worktree_root(folder) or (folder if name == ".envrc" else None)

@@ -7,37 +7,39 @@ from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
-from ....cli.project import current
-from ....cli.results import Result, Table
-from ....cli.statuses import EXIT_FOUND
-from ....flow import Deadline
-from ....formats.document import DUPLICATES_STAY_REMARK
-from ....model.paths import get_current_directory
-from ....model.shell import quote_argument
-from ....project.folder_services import list_current_services
-from ....project.location import may_have_project
-from ....project.migrated.file_records import FileTreatment
-from ....records.fingerprints import SHOWN_DIGITS
-from ....system.git import read_committed_file, read_staged_file
-from ...importing.cautions import join_names
-from ...importing.git_copies import describe_staged, has_value, warn_of_unchecked_copies
-from ...importing.public_names import describe_published_tokens
-from ...runs import belongs_to_folder
-from ...selection import find_secret_reason, list_sources
-from ...transaction import MigrationProgress
-from ..labels import describe_kind, describe_skip
-from ..migrated_document import build_migration_document, describe_step, find_outcome
+from factorywager.cli.project import current
+from factorywager.cli.results import Result, Table
+from factorywager.cli.statuses import EXIT_FOUND
+from factorywager.flow import Deadline
+from factorywager.formats.document import DUPLICATES_STAY_REMARK
+from factorywager.migration.commands.labels import describe_kind, describe_skip
+from factorywager.migration.commands.migrated_document import build_migration_document, describe_step, find_outcome
+from factorywager.migration.importing.cautions import join_names
+from factorywager.migration.importing.git_copies import describe_staged, has_value, warn_of_unchecked_copies
+from factorywager.migration.importing.public_names import describe_published_tokens
+from factorywager.migration.runs import belongs_to_folder
+from factorywager.migration.selection import find_secret_reason, list_sources
+from factorywager.migration.transaction import MigrationProgress
+from factorywager.model.paths import get_current_directory
+from factorywager.model.shell import quote_argument
+from factorywager.project.folder_services import list_current_services
+from factorywager.project.location import may_have_project
+from factorywager.project.migrated.file_records import FileTreatment
+from factorywager.records.fingerprints import SHOWN_DIGITS
+from factorywager.system.git import read_committed_file, read_staged_file
+
 from .readers import warn_of_readers
 from .starts import StartAdvice
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....project.migrated.file_records import FileRecord
-    from ....project.value_files import ValueFile
-    from ....records.journal import Journal
-    from ...plan import MigrationPlan, MigrationStep
-    from ...selection import SkippedValue
-    from ..documents import Migrated
+    from factorywager.cli.session import Session
+    from factorywager.migration.commands.documents import Migrated
+    from factorywager.migration.plan import MigrationPlan, MigrationStep
+    from factorywager.migration.selection import SkippedValue
+    from factorywager.project.migrated.file_records import FileRecord
+    from factorywager.project.value_files import ValueFile
+    from factorywager.records.journal import Journal
+
     from .choice import MigrateChoice
 
 _FILE_OUTCOMES: Final = {FileTreatment.BLANK: "blanked", FileTreatment.REPLACE: "replaced"}

@@ -8,21 +8,21 @@ from collections.abc import Iterator, Sequence
 from shlex import quote
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ....cli.project import current
-from ....errors import FactoryWagerError, NotFoundError
-from ....model.paths import format_path, identify_path
-from ....model.shell import quote_argument
-from ....project.dotenv.syntax.file_names import parse_profile
-from ....project.migrated.file_records import FileTreatment
-from ...start_command import find_start_command
-from ...starting.edits import SuggestedEdit, find_edits
-from ...starting.files import SERVED_FILE
+from factorywager.cli.project import current
+from factorywager.errors import FactoryWagerError, NotFoundError
+from factorywager.migration.start_command import find_start_command
+from factorywager.migration.starting.edits import SuggestedEdit, find_edits
+from factorywager.migration.starting.files import SERVED_FILE
+from factorywager.model.paths import format_path, identify_path
+from factorywager.model.shell import quote_argument
+from factorywager.project.dotenv.syntax.file_names import parse_profile
+from factorywager.project.migrated.file_records import FileTreatment
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....project.value_files import ValueFile
-    from ...plan import MigrationPlan
-    from ..documents import StartCommandEdit
+    from factorywager.cli.session import Session
+    from factorywager.migration.commands.documents import StartCommandEdit
+    from factorywager.migration.plan import MigrationPlan
+    from factorywager.project.value_files import ValueFile
 
 _WRANGLER_FILE: Final = ".dev.vars"  # see `project.needs.wrangler`
 # The files that programs read by default.

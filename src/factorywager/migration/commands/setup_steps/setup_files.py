@@ -7,35 +7,36 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from ....cli.project import current
-from ....cli.project.linking import link_variables
-from ....cli.project.origin_warnings import report_origins
-from ....detection.placeholders import is_setting_placeholder
-from ....flow import Deadline
-from ....model.paths import format_path
-from ....model.settings import is_behind_broker
-from ....model.shell import quote_argument
-from ....project.dotenv.checks.hiding import HidingLine, find_hidden_values
-from ....project.dotenv.checks.team_lines import read_hidden_values, select_shared
-from ....project.dotenv.editing.linking import is_fresh, list_example_only, plan_blanks, plan_copies
-from ....project.dotenv.grouping import group_warnings
-from ....project.dotenv.missing_files import describe_missing_profiles
-from ....project.dotenv.profiles import list_missing_files
-from ....project.dotenv.syntax.file_names import parse_mode
-from ....project.dotenv.values import is_sample, list_used_variables
-from ....project.folder_services import find_folder_service, plan_service_record
-from ....project.hints import format_project_command
-from ....project.inventory import take_inventory
-from ....project.manifest.compiled import DEFAULT_PROFILE
-from ....project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe
-from ....system.git import read_committed_file
-from ...importing.cautions import join_names
+from factorywager.cli.project import current
+from factorywager.cli.project.linking import link_variables
+from factorywager.cli.project.origin_warnings import report_origins
+from factorywager.detection.placeholders import is_setting_placeholder
+from factorywager.flow import Deadline
+from factorywager.migration.importing.cautions import join_names
+from factorywager.model.paths import format_path
+from factorywager.model.settings import is_behind_broker
+from factorywager.model.shell import quote_argument
+from factorywager.project.dotenv.checks.hiding import HidingLine, find_hidden_values
+from factorywager.project.dotenv.checks.team_lines import read_hidden_values, select_shared
+from factorywager.project.dotenv.editing.linking import is_fresh, list_example_only, plan_blanks, plan_copies
+from factorywager.project.dotenv.grouping import group_warnings
+from factorywager.project.dotenv.missing_files import describe_missing_profiles
+from factorywager.project.dotenv.profiles import list_missing_files
+from factorywager.project.dotenv.syntax.file_names import parse_mode
+from factorywager.project.dotenv.values import is_sample, list_used_variables
+from factorywager.project.folder_services import find_folder_service, plan_service_record
+from factorywager.project.hints import format_project_command
+from factorywager.project.inventory import take_inventory
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe
+from factorywager.system.git import read_committed_file
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....project.dotenv.layout import DotenvFile, DotenvLayout
-    from ....project.dotenv.syntax.lines import DotenvLine
-    from ....project.resolver import Resolver
+    from factorywager.cli.session import Session
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
+    from factorywager.project.dotenv.syntax.lines import DotenvLine
+    from factorywager.project.resolver import Resolver
+
     from .setup_joining import Joining
 
 

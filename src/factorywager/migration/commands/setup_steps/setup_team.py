@@ -7,43 +7,39 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ....cli.output import write_stderr
-from ....cli.project import current
-from ....cli.project.unlinking import describe_removal, remove_links, rename_links
-from ....cli.secrets.declaration_rules import find_value_problem
-from ....cli.secrets.hints import get_hint_builder
-from ....cli.secrets.team_changes import get_team_copy_updater
-from ....cli.secrets.team_offer import ask_team_question
-from ....errors import ConflictError, UnavailableError
-from ....model import Ref, Secret
-from ....model.paths import format_path
-from ....model.plurals import join_first
-from ....model.ref import escape_text, variable_to_entry_name
-from ....operations import checked
-from ....project.dotenv.checks.team_lines import (
-    describe_retired_plaintext,
-    list_retired,
-    select_shared,
-)
-from ....project.dotenv.delivery.undeclared import read_undeclared
-from ....project.dotenv.editing.linking import require_unchanged
-from ....project.dotenv.forms import choose_form
-from ....project.dotenv.grouping import group_warnings
-from ....project.dotenv.request import DeliveryRequest
-from ....project.dotenv.values import list_built_lines, list_example_values, list_used_variables
-from ....project.main_worktree import find_in_main_worktree
-from ....project.manifest.compiled import DEFAULT_PROFILE
-from ....project.team.copies import EntryPair
-from ....stores.saving import wait_until_saved
-from ..import_steps.import_prompts import confirm_step
+from factorywager.cli.output import write_stderr
+from factorywager.cli.project import current
+from factorywager.cli.project.unlinking import describe_removal, remove_links, rename_links
+from factorywager.cli.secrets.declaration_rules import find_value_problem
+from factorywager.cli.secrets.hints import get_hint_builder
+from factorywager.cli.secrets.team_changes import get_team_copy_updater
+from factorywager.cli.secrets.team_offer import ask_team_question
+from factorywager.errors import ConflictError, UnavailableError
+from factorywager.migration.commands.import_steps.import_prompts import confirm_step
+from factorywager.model import Ref, Secret
+from factorywager.model.paths import format_path
+from factorywager.model.plurals import join_first
+from factorywager.model.ref import escape_text, variable_to_entry_name
+from factorywager.operations import checked
+from factorywager.project.dotenv.checks.team_lines import describe_retired_plaintext, list_retired, select_shared
+from factorywager.project.dotenv.delivery.undeclared import read_undeclared
+from factorywager.project.dotenv.editing.linking import require_unchanged
+from factorywager.project.dotenv.forms import choose_form
+from factorywager.project.dotenv.grouping import group_warnings
+from factorywager.project.dotenv.request import DeliveryRequest
+from factorywager.project.dotenv.values import list_built_lines, list_example_values, list_used_variables
+from factorywager.project.main_worktree import find_in_main_worktree
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.project.team.copies import EntryPair
+from factorywager.stores.saving import wait_until_saved
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....project.dotenv.app_lines import AppLine
-    from ....project.dotenv.layout import DotenvLayout
-    from ....project.dotenv.syntax.lines import DotenvLine
-    from ....project.project import Project
-    from ....project.resolver import Resolver
+    from factorywager.cli.session import Session
+    from factorywager.project.dotenv.app_lines import AppLine
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.dotenv.syntax.lines import DotenvLine
+    from factorywager.project.project import Project
+    from factorywager.project.resolver import Resolver
 
 
 def ask_about_lines(

@@ -7,27 +7,27 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from ....detection.samples import has_issued_token
-from ....model.paths import format_path, identify_path, make_relative_path
-from ....model.plurals import join_first
-from ....model.settings import is_sandboxed
-from ....project.dotenv.layout import DotenvLayout
-from ....project.dotenv.syntax.file_names import USUAL_NAMES, is_backup_copy, is_dotenv_name, parse_mode
-from ....project.dotenv.syntax.lines import index_lines
-from ....project.dotenv.values import has_plaintext_secret
-from ....project.location import is_imported_file
-from ....project.main_worktree import find_main_worktree
-from ....project.manifest.compiled import DotenvTable
-from ....project.manifest_file import lock_project_files
-from ....project.value_files import CREDENTIALS_FILE
-from ....system.files.exchange import read_if_exists
-from ....system.files.writing import write_atomically
-from ....system.git import read_git
-from ....system.repositories import find_worktree_root
+from factorywager.detection.samples import has_issued_token
+from factorywager.model.paths import format_path, identify_path, make_relative_path
+from factorywager.model.plurals import join_first
+from factorywager.model.settings import is_sandboxed
+from factorywager.project.dotenv.layout import DotenvLayout
+from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES, is_backup_copy, is_dotenv_name, parse_mode
+from factorywager.project.dotenv.syntax.lines import index_lines
+from factorywager.project.dotenv.values import has_plaintext_secret
+from factorywager.project.location import is_imported_file
+from factorywager.project.main_worktree import find_main_worktree
+from factorywager.project.manifest.compiled import DotenvTable
+from factorywager.project.manifest_file import lock_project_files
+from factorywager.project.value_files import CREDENTIALS_FILE
+from factorywager.system.files.exchange import read_if_exists
+from factorywager.system.files.writing import write_atomically
+from factorywager.system.git import read_git
+from factorywager.system.repositories import find_worktree_root
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....project.resolver import Resolver
+    from factorywager.cli.session import Session
+    from factorywager.project.resolver import Resolver
 
 
 def fill_worktree(session: Session, resolver: Resolver) -> dict[str, bytes]:

@@ -12,39 +12,40 @@ from collections.abc import Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Any, Final
 
-from ....cli.results import Result
-from ....cli.secrets.labels import label_service
-from ....errors import ArgumentValueError, ConflictError, NotFoundError
-from ....model.paths import format_path, get_current_directory
-from ....model.suggestions import suggest_name
-from ....project.deployment.pushed_copies import locate_records
-from ....project.inventory import take_inventory
-from ....project.team.file import list_team_entries
-from ....system.repositories import find_worktree_root
-from ...checkout import find_checkout, list_worktrees, open_resolver
-from ...importing.cautions import join_names
-from ...importing.kept import can_keep
-from ...importing.manifests import declare_settings
-from ...importing.targets import find_existing_target
-from ...merging_edits import split_statements
-from ...migrations import Migrator
-from ...moves import select_project_journals
-from ...placeholder_values import PlaceholderValues
-from ...undo_files import LoaderFinder
-from ...write_back import find_line_entry, has_value, plan_write_back, read_dotenvs
-from ..import_steps.import_report import format_summary
-from ..migrate import check_interrupted
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.labels import label_service
+from factorywager.errors import ArgumentValueError, ConflictError, NotFoundError
+from factorywager.migration.checkout import find_checkout, list_worktrees, open_resolver
+from factorywager.migration.commands.import_steps.import_report import format_summary
+from factorywager.migration.commands.migrate import check_interrupted
+from factorywager.migration.importing.cautions import join_names
+from factorywager.migration.importing.kept import can_keep
+from factorywager.migration.importing.manifests import declare_settings
+from factorywager.migration.importing.targets import find_existing_target
+from factorywager.migration.merging_edits import split_statements
+from factorywager.migration.migrations import Migrator
+from factorywager.migration.moves import select_project_journals
+from factorywager.migration.placeholder_values import PlaceholderValues
+from factorywager.migration.undo_files import LoaderFinder
+from factorywager.migration.write_back import find_line_entry, has_value, plan_write_back, read_dotenvs
+from factorywager.model.paths import format_path, get_current_directory
+from factorywager.model.suggestions import suggest_name
+from factorywager.project.deployment.pushed_copies import locate_records
+from factorywager.project.inventory import take_inventory
+from factorywager.project.team.file import list_team_entries
+from factorywager.system.repositories import find_worktree_root
+
 from .undo_exposure import warn_of_committable
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....model import Ref, Secret
-    from ....project.resolver import Resolver
-    from ...checkout import Checkout
-    from ...importing.targets import ImportTarget
-    from ...write_back import FileWithPlaceholders, WriteBack
-    from ..documents import RevertedPart, UndoneImport
-    from ..import_steps.import_report import ImportOptions
+    from factorywager.cli.session import Session
+    from factorywager.migration.checkout import Checkout
+    from factorywager.migration.commands.documents import RevertedPart, UndoneImport
+    from factorywager.migration.commands.import_steps.import_report import ImportOptions
+    from factorywager.migration.importing.targets import ImportTarget
+    from factorywager.migration.write_back import FileWithPlaceholders, WriteBack
+    from factorywager.model import Ref, Secret
+    from factorywager.project.resolver import Resolver
 
 _PLAIN_KEYS: Final = frozenset({"about", "docs", "type", "name", "required", "secret"})  # those that suit a setting
 

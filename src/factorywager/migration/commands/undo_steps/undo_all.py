@@ -8,34 +8,36 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ....cli.secrets.team_changes import find_outdated_copies
-from ....cli.terminal import progress as line
-from ....errors import FactoryWagerError
-from ....model import Ref
-from ....model.paths import format_path, identify_path
-from ....project.location import MANIFEST_NAME
-from ....project.manifest.compiled import DEFAULT_PROFILE
-from ....project.start_hooks.python_hooks import list_python_hooks
-from ....records.deletions import record_released
-from ....system.files.exchange import Permissions
-from ...checkout import Checkout, find_checkout
-from ...leaving.planning import LeavingPlanner
-from ...undo_entries import DryRunState, UndoneItem
-from ...undo_files import read_files
-from ..old_values import warn_of_old_lines
+from factorywager.cli.secrets.team_changes import find_outdated_copies
+from factorywager.cli.terminal import progress as line
+from factorywager.errors import FactoryWagerError
+from factorywager.migration.checkout import Checkout, find_checkout
+from factorywager.migration.commands.old_values import warn_of_old_lines
+from factorywager.migration.leaving.planning import LeavingPlanner
+from factorywager.migration.undo_entries import DryRunState, UndoneItem
+from factorywager.migration.undo_files import read_files
+from factorywager.model import Ref
+from factorywager.model.paths import format_path, identify_path
+from factorywager.project.location import MANIFEST_NAME
+from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.project.start_hooks.python_hooks import list_python_hooks
+from factorywager.records.deletions import record_released
+from factorywager.system.files.exchange import Permissions
+
 from .undo_exposure import warn_of_committable
 from .undo_report import UndoReport
 from .undo_stored import list_stored_entries, report_remote_entries
 
 if TYPE_CHECKING:
-    from ....cli.results import Result
-    from ....cli.session import Session
-    from ....project.migrated.file_records import FileRecord
-    from ....records.journal import Journal
-    from ...leaving.cleanup import Cleanup
-    from ...placeholder_values import PlaceholderValues
-    from ...write_back import WriteBack
-    from ..documents import UndoneImport
+    from factorywager.cli.results import Result
+    from factorywager.cli.session import Session
+    from factorywager.migration.commands.documents import UndoneImport
+    from factorywager.migration.leaving.cleanup import Cleanup
+    from factorywager.migration.placeholder_values import PlaceholderValues
+    from factorywager.migration.write_back import WriteBack
+    from factorywager.project.migrated.file_records import FileRecord
+    from factorywager.records.journal import Journal
+
     from .undo_scope import UndoOptions, UndoScope
 
 

@@ -5,16 +5,16 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ....flow import Deadline
-from ....model.op_references import OP_REFERENCE
-from ....model.paths import format_path
-from ....system.git import is_committable, is_tracked
-from ... import drafts
+from factorywager.flow import Deadline
+from factorywager.migration import drafts
+from factorywager.model.op_references import OP_REFERENCE
+from factorywager.model.paths import format_path
+from factorywager.system.git import is_committable, is_tracked
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ....cli.session import Session
+    from factorywager.cli.session import Session
 
 
 def warn_of_committable(session: Session, contents: Mapping[str, bytes]) -> list[str]:

@@ -9,23 +9,23 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Any
 
-from ....errors import FactoryWagerError
-from ....model.home import start_hooks_directory
-from ....model.paths import format_path, get_current_directory, identify_path
-from ....project.start_hooks.checkouts import is_own_project
-from ....project.start_hooks.node_hook import has_node_package
-from ....project.start_hooks.python_hooks import list_python_hooks, remove_python_hooks
-from ....project.start_hooks.switches import is_node_hook_on
-from ....project.trust import Trust
-from ...checkout import find_checkout, load_project
-from ...undo_files import read_files
+from factorywager.errors import FactoryWagerError
+from factorywager.migration.checkout import find_checkout, load_project
+from factorywager.migration.undo_files import read_files
+from factorywager.model.home import start_hooks_directory
+from factorywager.model.paths import format_path, get_current_directory, identify_path
+from factorywager.project.start_hooks.checkouts import is_own_project
+from factorywager.project.start_hooks.node_hook import has_node_package
+from factorywager.project.start_hooks.python_hooks import list_python_hooks, remove_python_hooks
+from factorywager.project.start_hooks.switches import is_node_hook_on
+from factorywager.project.trust import Trust
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ....cli.results import Result
-    from ....cli.session import Session
-    from ....project.project import Project
+    from factorywager.cli.results import Result
+    from factorywager.cli.session import Session
+    from factorywager.project.project import Project
 
 
 def remove_unneeded_hooks(session: Session, files: Sequence[str], undo: Callable[[], Result[Any]]) -> Result[Any]:

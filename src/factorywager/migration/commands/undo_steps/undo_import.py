@@ -8,22 +8,23 @@ from collections.abc import Container, Mapping, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING
 
-from ....cli.terminal import progress as line
-from ....errors import NotFoundError
-from ....model import Ref, Secret
-from ....model.paths import format_path, get_current_directory, identify_path
-from ....model.ref import variable_to_entry_name
-from ...checkout import Checkout, find_checkout
-from ...migrations import Migrator
-from ...moves import find_relocated_migrations, select_project_journals
-from ...placeholder_values import PlaceholderValues
-from ...runs import MigrationSelector, belongs_to_folder, list_known_paths
-from ...undo_entries import DryRunState
-from ...undo_files import LoaderFinder, filter_by_service, read_files
-from ...write_back import FileWithPlaceholders, find_outdated_lines
-from ..old_values import warn_of_old_lines
-from ..ownership import check_journals
-from ..runs import ask_for_migration
+from factorywager.cli.terminal import progress as line
+from factorywager.errors import NotFoundError
+from factorywager.migration.checkout import Checkout, find_checkout
+from factorywager.migration.commands.old_values import warn_of_old_lines
+from factorywager.migration.commands.ownership import check_journals
+from factorywager.migration.commands.runs import ask_for_migration
+from factorywager.migration.migrations import Migrator
+from factorywager.migration.moves import find_relocated_migrations, select_project_journals
+from factorywager.migration.placeholder_values import PlaceholderValues
+from factorywager.migration.runs import MigrationSelector, belongs_to_folder, list_known_paths
+from factorywager.migration.undo_entries import DryRunState
+from factorywager.migration.undo_files import LoaderFinder, filter_by_service, read_files
+from factorywager.migration.write_back import FileWithPlaceholders, find_outdated_lines
+from factorywager.model import Ref, Secret
+from factorywager.model.paths import format_path, get_current_directory, identify_path
+from factorywager.model.ref import variable_to_entry_name
+
 from .undo_all import undo_all
 from .undo_exposure import warn_of_committable
 from .undo_report import UndoReport
@@ -32,12 +33,12 @@ from .undo_stored import list_stored_entries, report_remote_entries
 from .undo_timers import warn_of_rotation_timers
 
 if TYPE_CHECKING:
-    from ....cli.results import Result
-    from ....cli.session import Session
-    from ....project.manifest.compiled import Manifest
-    from ....project.migrated.file_records import FileRecord
-    from ....records.journal import Journal
-    from ..documents import UndoneImport
+    from factorywager.cli.results import Result
+    from factorywager.cli.session import Session
+    from factorywager.migration.commands.documents import UndoneImport
+    from factorywager.project.manifest.compiled import Manifest
+    from factorywager.project.migrated.file_records import FileRecord
+    from factorywager.records.journal import Journal
 
 
 def undo_import(session: Session, options: UndoOptions) -> Result[UndoneImport]:

@@ -6,26 +6,26 @@ import os
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, cast
 
-from ....cli.output import STDOUT, adapt_program_name, fit_line
-from ....cli.results import Result
-from ....cli.secrets.hints import get_hint_builder
-from ....cli.secrets.naming import find_variable
-from ....model import Ref
-from ....model.paths import format_path, identify_path
-from ....model.plurals import format_count, join_first
-from ....model.ref import escape_text
-from ....model.shell import quote_argument
-from ....project.location import MANIFEST_NAME
-from ....stores.team.file import STORE
-from ...merging_edits import list_commented
+from factorywager.cli.output import STDOUT, adapt_program_name, fit_line
+from factorywager.cli.results import Result
+from factorywager.cli.secrets.hints import get_hint_builder
+from factorywager.cli.secrets.naming import find_variable
+from factorywager.migration.merging_edits import list_commented
+from factorywager.model import Ref
+from factorywager.model.paths import format_path, identify_path
+from factorywager.model.plurals import format_count, join_first
+from factorywager.model.ref import escape_text
+from factorywager.model.shell import quote_argument
+from factorywager.project.location import MANIFEST_NAME
+from factorywager.stores.team.file import STORE
 
 if TYPE_CHECKING:
-    from ....cli.session import Session
-    from ....project.migrated.file_records import FileRecord
-    from ....records.journal import Journal
-    from ...undo_entries import UndoneItem
-    from ...write_back import FileWithPlaceholders, StoredEntry, WriteBack
-    from ..documents import RemainingSecret, RevertedPart, UndoneImport
+    from factorywager.cli.session import Session
+    from factorywager.migration.commands.documents import RemainingSecret, RevertedPart, UndoneImport
+    from factorywager.migration.undo_entries import UndoneItem
+    from factorywager.migration.write_back import FileWithPlaceholders, StoredEntry, WriteBack
+    from factorywager.project.migrated.file_records import FileRecord
+    from factorywager.records.journal import Journal
 
 _EXIT_INCOMPLETE: Final = 20  # as when `import` leaves a secret in its file
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
-from ....project.migrated import file_records
+from factorywager.project.migrated import file_records
 
 if TYPE_CHECKING:
-    from ....project.migrated.file_records import FileRecord
-    from ....records.journal import Journal
-    from ...checkout import Checkout
-    from ...migrations import Migrator
-    from ...runs import MigrationSelector
+    from factorywager.migration.checkout import Checkout
+    from factorywager.migration.migrations import Migrator
+    from factorywager.migration.runs import MigrationSelector
+    from factorywager.project.migrated.file_records import FileRecord
+    from factorywager.records.journal import Journal
 
 
 class UndoOptions(Protocol):

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....errors import FactoryWagerError
-from ....model import Ref
-from ...undo_files import find_remote_only_entries
+from factorywager.errors import FactoryWagerError
+from factorywager.migration.undo_files import find_remote_only_entries
+from factorywager.model import Ref
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Set
 
-    from ....cli.session import Session
-    from ...checkout import Checkout
+    from factorywager.cli.session import Session
+    from factorywager.migration.checkout import Checkout
+
     from .undo_report import UndoReport
 
 

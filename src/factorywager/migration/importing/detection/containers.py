@@ -7,10 +7,11 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from ....errors import CorruptError
-from ....formats.compose import expand_defaults, list_definitions, list_values
-from ....formats.structured.yaml_tree import blank_yaml_comments, decode_yaml, read_documents
-from ....model.paths import make_relative_path
+from factorywager.errors import CorruptError
+from factorywager.formats.compose import expand_defaults, list_definitions, list_values
+from factorywager.formats.structured.yaml_tree import blank_yaml_comments, decode_yaml, read_documents
+from factorywager.model.paths import make_relative_path
+
 from .paths import parse_dotenv_path
 from .tree import Caveat, LoaderUse, RepositoryTree, is_template, join_paths
 

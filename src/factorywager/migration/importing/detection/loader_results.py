@@ -6,8 +6,9 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
-from ....formats.classification import find_suspicion
-from ....project.dotenv.syntax.lines import index_lines
+from factorywager.formats.classification import find_suspicion
+from factorywager.project.dotenv.syntax.lines import index_lines
+
 from .tree import Caveat
 
 if TYPE_CHECKING:

@@ -8,9 +8,10 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from ....flow.progress import track_search
-from ....matching.gitignore import IgnoreRules
-from ....project.dotenv.syntax.file_names import is_dotenv_name
+from factorywager.flow.progress import track_search
+from factorywager.matching.gitignore import IgnoreRules
+from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
+
 from .bare_exports import ExportPipeline, find_export_pipelines, is_only_for_fw
 from .code import LANGUAGES, WRITE_MODE, is_test_file
 from .commands import SEPARATOR, expand_variables, find_script_uses, is_makefile

@@ -8,7 +8,8 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Final
 
-from ....project.dotenv.syntax.file_names import is_dotenv_name
+from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
+
 from .tree import RepositoryTree, join_paths
 
 _STRING: Final = re.compile(r"""(["'`])((?>\$\{[^{}\n]{0,120}\}|(?!\1)[^\\\n]|\\.){0,300}+)\1""")

@@ -12,12 +12,13 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-from ....errors import CorruptError
-from ....formats.classification import find_suspicion
-from ....formats.compose import list_values
-from ....formats.structured.yaml_tree import read_documents
-from ....project.dotenv.syntax.lines import DotenvLine, index_lines
-from ....project.dotenv.usage.source_files import remove_comments
+from factorywager.errors import CorruptError
+from factorywager.formats.classification import find_suspicion
+from factorywager.formats.compose import list_values
+from factorywager.formats.structured.yaml_tree import read_documents
+from factorywager.project.dotenv.syntax.lines import DotenvLine, index_lines
+from factorywager.project.dotenv.usage.source_files import remove_comments
+
 from .code import MODE_FILES
 from .dependencies import SERVERLESS_PLUGIN, PackageManifest
 from .tree import Caveat, LoaderUse, RepositoryTree, join_paths, match_path

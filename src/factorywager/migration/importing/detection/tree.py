@@ -9,9 +9,9 @@ from collections.abc import Iterable, Iterator
 from fnmatch import fnmatchcase
 from typing import Final, Literal, NamedTuple
 
-from ....project.dotenv.syntax.file_names import is_dotenv_name
-from ....project.dotenv.usage.source_files import walk_sources
-from ....system.files.reading import convert_to_utf8, read_regular_file
+from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
+from factorywager.project.dotenv.usage.source_files import walk_sources
+from factorywager.system.files.reading import convert_to_utf8, read_regular_file
 
 # Far above what large monorepos need; they end the search of a folder that is no project, such as a home directory.
 MAX_ENTRIES: Final = 100_000

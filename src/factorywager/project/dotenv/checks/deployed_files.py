@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....model.paths import format_path
-from ....system.git import is_tracked
-from ..syntax.file_names import LOCAL_SUFFIX
+from factorywager.model.paths import format_path
+from factorywager.project.dotenv.syntax.file_names import LOCAL_SUFFIX
+from factorywager.system.git import is_tracked
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from ....flow import Deadline, Flow
-    from ..layout import DotenvFile, DotenvLayout
+    from factorywager.flow import Deadline, Flow
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
 
 
 def describe_overriding_lines(layout: DotenvLayout, names: Collection[str], deadline: Deadline) -> Flow[list[str]]:

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
-from ....model.paths import format_path
-from ....model.plurals import join_with_and
-from ..grouping import VariableWarning
-from ..values import collect_dependencies, is_certain, list_line_loaders, needs_escapes
+from factorywager.model.paths import format_path
+from factorywager.model.plurals import join_with_and
+from factorywager.project.dotenv.grouping import VariableWarning
+from factorywager.project.dotenv.values import collect_dependencies, is_certain, list_line_loaders, needs_escapes
 
 if TYPE_CHECKING:
-    from ...resolver import Resolver
-    from ..layout import DotenvFile, DotenvLayout
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
+    from factorywager.project.resolver import Resolver
 
 
 def describe_doubts(resolver: Resolver, names: Iterable[str], *, is_for_program: bool = False) -> Iterator[str]:
@@ -49,7 +49,7 @@ def _describe_overridden_lines(layout: DotenvLayout, names: Iterable[str]) -> It
     """
     if not any(file.is_local and file not in layout.imported for file in layout.files):
         return
-    from ..app_lines import AppLine, find_app_lines
+    from factorywager.project.dotenv.app_lines import AppLine, find_app_lines
 
     app_lines = find_app_lines(layout)
     for name in sorted(collect_dependencies(layout, names) & app_lines.keys()):

@@ -8,16 +8,16 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from ....model.plurals import join_first
-from ..grouping import state_fact
-from ..placeholders import list_emptied
-from ..values import DotenvExpander, collect_dependencies
+from factorywager.model.plurals import join_first
+from factorywager.project.dotenv.grouping import state_fact
+from factorywager.project.dotenv.placeholders import list_emptied
+from factorywager.project.dotenv.values import DotenvExpander, collect_dependencies
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
-    from ..layout import DotenvLayout
-    from ..request import DeliveryRequest
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.dotenv.request import DeliveryRequest
 
 
 def describe_incomplete_values(

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING
 
-from ....model.paths import format_path
-from ....model.plurals import join_first
-from ..forms import find_reference_obstacle, is_store_first
-from ..usage.defaults import find_default_files_by_name
+from factorywager.model.paths import format_path
+from factorywager.model.plurals import join_first
+from factorywager.project.dotenv.forms import find_reference_obstacle, is_store_first
+from factorywager.project.dotenv.usage.defaults import find_default_files_by_name
 
 if TYPE_CHECKING:
-    from ..layout import DotenvLayout
-    from ..syntax.lines import DotenvLine
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.dotenv.syntax.lines import DotenvLine
 
 
 class SetterWarning(str):

@@ -10,23 +10,23 @@ from collections.abc import Iterable, Sequence
 from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING
 
-from ....errors import FactoryWagerError
-from ....model.paths import format_path
-from ....model.plurals import join_first
-from ...location import is_within
-from ...outcome import reveal_and_wipe
-from ...team.entries import list_team_refs
-from ...team.file import TeamFileIndex, select_retired
-from ..app_lines import AppLine, find_app_lines
-from ..editing.linking import is_fresh
-from ..grouping import VariableWarning, state_fact
-from ..values import has_plaintext_secret, is_sample, list_built_lines, list_used_variables
+from factorywager.errors import FactoryWagerError
+from factorywager.model.paths import format_path
+from factorywager.model.plurals import join_first
+from factorywager.project.dotenv.app_lines import AppLine, find_app_lines
+from factorywager.project.dotenv.editing.linking import is_fresh
+from factorywager.project.dotenv.grouping import VariableWarning, state_fact
+from factorywager.project.dotenv.values import has_plaintext_secret, is_sample, list_built_lines, list_used_variables
+from factorywager.project.location import is_within
+from factorywager.project.outcome import reveal_and_wipe
+from factorywager.project.team.entries import list_team_refs
+from factorywager.project.team.file import TeamFileIndex, select_retired
 
 if TYPE_CHECKING:
-    from ....flow import Flow
-    from ...resolver import Resolver
-    from ..layout import DotenvFile, DotenvLayout
-    from ..request import DeliveryRequest
+    from factorywager.flow import Flow
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
+    from factorywager.project.dotenv.request import DeliveryRequest
+    from factorywager.project.resolver import Resolver
 
 
 def find_typed_lines(resolver: Resolver, layout: DotenvLayout) -> dict[str, AppLine]:

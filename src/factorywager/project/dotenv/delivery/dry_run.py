@@ -6,14 +6,15 @@ import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from ....errors import ConflictError
-from ..request import DeliveryRequest
+from factorywager.errors import ConflictError
+from factorywager.project.dotenv.request import DeliveryRequest
+
 from .delivery import DotenvDelivery
 
 if TYPE_CHECKING:
-    from ....flow import Flow
-    from ...outcome import ValueOutcome
-    from ...resolver import Resolver
+    from factorywager.flow import Flow
+    from factorywager.project.outcome import ValueOutcome
+    from factorywager.project.resolver import Resolver
 
 
 def try_delivery(

@@ -9,19 +9,20 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from ..grouping import state_fact
-from ..settings import expand_settings, is_restricted
-from ..values import list_used_variables, read_caller_value, unquote_template
+from factorywager.project.dotenv.grouping import state_fact
+from factorywager.project.dotenv.settings import expand_settings, is_restricted
+from factorywager.project.dotenv.values import list_used_variables, read_caller_value, unquote_template
+
 from .delivery import DotenvDelivery
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ....flow import Flow
-    from ...resolver import Resolver
-    from ..layout import DotenvFile, DotenvLayout
-    from ..request import DeliveryRequest
-    from ..syntax.lines import DotenvLine
+    from factorywager.flow import Flow
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
+    from factorywager.project.dotenv.request import DeliveryRequest
+    from factorywager.project.dotenv.syntax.lines import DotenvLine
+    from factorywager.project.resolver import Resolver
 
 
 class StartHookDelivery(DotenvDelivery):

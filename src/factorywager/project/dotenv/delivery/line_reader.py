@@ -5,22 +5,23 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
-from ....errors import AccessDeniedError, LockedError, NotFoundError
-from ....model import Ref, Secret
-from ....model.paths import format_path
-from ....model.settings import FORWARDED_STORE
-from ...outcome import ValueOutcome, ValueStatus, reveal_and_wipe
-from ...ownership.guard import ServiceGuard
-from ..grouping import state_fact
-from ..syntax.lines import get_shadowed_entry_name
+from factorywager.errors import AccessDeniedError, LockedError, NotFoundError
+from factorywager.model import Ref, Secret
+from factorywager.model.paths import format_path
+from factorywager.model.settings import FORWARDED_STORE
+from factorywager.project.dotenv.grouping import state_fact
+from factorywager.project.dotenv.syntax.lines import get_shadowed_entry_name
+from factorywager.project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe
+from factorywager.project.ownership.guard import ServiceGuard
 
 if TYPE_CHECKING:
-    from ....flow import Flow
-    from ....operations import Operations
-    from ...resolver import Resolver
-    from ..layout import DotenvFile, DotenvLayout
-    from ..request import DeliveryRequest
-    from ..syntax.lines import DotenvLine
+    from factorywager.flow import Flow
+    from factorywager.operations import Operations
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
+    from factorywager.project.dotenv.request import DeliveryRequest
+    from factorywager.project.dotenv.syntax.lines import DotenvLine
+    from factorywager.project.resolver import Resolver
+
     from .routing import VariableRouter
 
 
@@ -114,8 +115,8 @@ class LineReader:
         self, error: AccessDeniedError, resolver: Resolver, file: DotenvFile, *, is_needed: bool
     ) -> None:
         """Only warn if the file is that of a restricted profile which the command may do without. Otherwise, raise."""
-        from ...sources.team_precedence import find_excluding_profile
-        from ..checks.deployed_files import advise_moving_references
+        from factorywager.project.dotenv.checks.deployed_files import advise_moving_references
+        from factorywager.project.sources.team_precedence import find_excluding_profile
 
         if find_excluding_profile(error.__cause__) is None:
             raise error
@@ -151,7 +152,7 @@ class LineReader:
             self._request.warn(f"the value of {name} in {format_path(file.path)} is not in the store")
             return {}
         if resolver.manifest.reads_team:
-            from ...team.copies import update_shadowed_value
+            from factorywager.project.team.copies import update_shadowed_value
 
             current = yield from update_shadowed_value(resolver, name, Secret(value))
             value = operations.text(Ref(resolver.manifest.service, entry), current)
@@ -161,8 +162,8 @@ class LineReader:
         self, resolver: Resolver, layout: DotenvLayout, file: DotenvFile, name: str, value: str
     ) -> Flow[None]:
         """Once no ``.local`` file has the variable, no line gives the app what `fw set` stores."""
-        from ..app_lines import AppLine
-        from ..checks.hiding import describe_shadowed
+        from factorywager.project.dotenv.app_lines import AppLine
+        from factorywager.project.dotenv.checks.hiding import describe_shadowed
 
         outcomes = yield from resolver.resolve_all([name], unlock=False, is_start=True)
         is_stored = resolver.dotenv.is_stored(outcomes[name])
@@ -200,7 +201,7 @@ class LineReader:
         try:
             resolver.require(outcomes)
         except NotFoundError:
-            from ...hints import format_project_command
+            from factorywager.project.hints import format_project_command
 
             missing = [name for name, outcome in outcomes.items() if outcome.status is ValueStatus.MISSING_REQUIRED]
             setup = format_project_command(resolver, "setup", *missing)

@@ -12,14 +12,14 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ....model.paths import format_path
-from ....model.plurals import join_first
-from ..grouping import VariableWarning
+from factorywager.model.paths import format_path
+from factorywager.model.plurals import join_first
+from factorywager.project.dotenv.grouping import VariableWarning
 
 if TYPE_CHECKING:
-    from ...project import Project
-    from ...resolver import Resolver
-    from ..request import DeliveryRequest
+    from factorywager.project.dotenv.request import DeliveryRequest
+    from factorywager.project.project import Project
+    from factorywager.project.resolver import Resolver
 
 
 class MemberVariables:
@@ -111,7 +111,7 @@ class MemberVariables:
             overridden_folders = [folder for folder, is_overridden in owners.items() if is_overridden]
             if not overridden_folders:
                 continue
-            from ..usage.workspaces import list_started_packages
+            from factorywager.project.dotenv.usage.workspaces import list_started_packages
 
             started_folders = list_started_packages(self._request.argv, self._root.directory)
             if started_folders and started_folders.issubset(owners):

@@ -9,16 +9,17 @@ import os
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from ....model.reference import is_reference
-from ..grouping import state_fact
-from ..settings import expand_settings, is_restricted
-from ..syntax.loaders import SCRIPT_LOADERS, is_expanded_again
-from ..values import collect_dependencies, overrides_stored_value
+from factorywager.model.reference import is_reference
+from factorywager.project.dotenv.grouping import state_fact
+from factorywager.project.dotenv.settings import expand_settings, is_restricted
+from factorywager.project.dotenv.syntax.loaders import SCRIPT_LOADERS, is_expanded_again
+from factorywager.project.dotenv.values import collect_dependencies, overrides_stored_value
 
 if TYPE_CHECKING:
-    from ..layout import DotenvLayout
-    from ..request import DeliveryRequest
-    from ..syntax.loaders import DotenvLoader
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.dotenv.request import DeliveryRequest
+    from factorywager.project.dotenv.syntax.loaders import DotenvLoader
+
     from .routing import VariableRouter
 
 
@@ -84,7 +85,7 @@ class StaleVariables:
                 if start in command or request.has_caller_value(self._layout, name):
                     names.append(name)
         if names:
-            from ..checks.incomplete import describe_incomplete_values
+            from factorywager.project.dotenv.checks.incomplete import describe_incomplete_values
 
             for warning in describe_incomplete_values(self._layout, request, names, self._values):
                 request.warn_and_continue(warning)

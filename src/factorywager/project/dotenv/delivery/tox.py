@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any, Final
 
-from ....system.files.reading import decode_file_text, read_regular_file
+from factorywager.system.files.reading import decode_file_text, read_regular_file
 
 _BASE_SECTIONS: Final = ("testenv", "env_run_base", "tool.tox.env_run_base")
 _MAX_BYTES: Final = 1 << 20  # bytes of a configuration file

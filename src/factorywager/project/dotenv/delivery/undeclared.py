@@ -8,22 +8,23 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....errors import FactoryWagerError
-from ....model import Ref
-from ....model.ref import variable_to_entry_name
-from ..grouping import state_fact
-from ..settings import is_restricted
-from ..values import list_built_lines
+from factorywager.errors import FactoryWagerError
+from factorywager.model import Ref
+from factorywager.model.ref import variable_to_entry_name
+from factorywager.project.dotenv.grouping import state_fact
+from factorywager.project.dotenv.settings import is_restricted
+from factorywager.project.dotenv.values import list_built_lines
+
 from .line_reader import read_first
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from ....flow import Flow
-    from ...resolver import Resolver
-    from ..layout import DotenvLayout
-    from ..request import DeliveryRequest
-    from ..syntax.lines import DotenvLine
+    from factorywager.flow import Flow
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.dotenv.request import DeliveryRequest
+    from factorywager.project.dotenv.syntax.lines import DotenvLine
+    from factorywager.project.resolver import Resolver
 
 
 def read_undeclared(

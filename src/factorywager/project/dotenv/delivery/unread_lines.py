@@ -8,13 +8,14 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from typing import TYPE_CHECKING
 
-from ....model.paths import format_path
-from ....model.shell import quote_argument
-from ..grouping import VariableWarning, state_fact
+from factorywager.model.paths import format_path
+from factorywager.model.shell import quote_argument
+from factorywager.project.dotenv.grouping import VariableWarning, state_fact
 
 if TYPE_CHECKING:
-    from ...resolver import Resolver
-    from ..layout import DotenvLayout
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.resolver import Resolver
+
     from .routing import VariableRouter
 
 

@@ -11,20 +11,20 @@ from collections.abc import Collection, Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ....model.paths import format_path
-from ..syntax.lines import GUARD, GUARD_VARIABLE
-from ..usage.source_files import YAML_SUFFIXES, read_source
+from factorywager.model.paths import format_path
+from factorywager.project.dotenv.syntax.lines import GUARD, GUARD_VARIABLE
+from factorywager.project.dotenv.usage.source_files import YAML_SUFFIXES, read_source
 
 if TYPE_CHECKING:
-    from ..layout import DotenvFile, DotenvLayout
-    from ..request import DeliveryRequest
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
+    from factorywager.project.dotenv.request import DeliveryRequest
 
 GUARD_EFFECT: Final = "every Compose command now needs `fw run`, also `ps`, `logs`, `exec` and `down`"
 
 
 def find_names_to_guard(path: str, loaders: Collection[str]) -> set[str]:
     """The variables of a dotenv file that a Compose file beside it gives a default, if Compose is its only loader."""
-    from ..usage.defaults import find_defaults
+    from factorywager.project.dotenv.usage.defaults import find_defaults
 
     folder, name = os.path.split(path)
     names: set[str] = set()

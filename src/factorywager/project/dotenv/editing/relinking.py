@@ -10,22 +10,23 @@ from collections.abc import Callable, Collection
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ....errors import FactoryWagerError
-from ....flow import Deadline
-from ....model.paths import format_path
-from ....model.plurals import join_first
-from ....system.files.reading import read_regular_file
-from ....system.git import read_committed_file
-from ...location import is_within
-from ...manifest_file import ManifestChange, lock_project_files
-from ..layout import MAX_DOTENV_BYTES
-from ..syntax.lines import index_lines, make_reference
-from ..syntax.loaders import TURBO
+from factorywager.errors import FactoryWagerError
+from factorywager.flow import Deadline
+from factorywager.model.paths import format_path
+from factorywager.model.plurals import join_first
+from factorywager.project.dotenv.layout import MAX_DOTENV_BYTES
+from factorywager.project.dotenv.syntax.lines import index_lines, make_reference
+from factorywager.project.dotenv.syntax.loaders import TURBO
+from factorywager.project.location import is_within
+from factorywager.project.manifest_file import ManifestChange, lock_project_files
+from factorywager.system.files.reading import read_regular_file
+from factorywager.system.git import read_committed_file
+
 from .rewriting import replace_lines
 
 if TYPE_CHECKING:
-    from ....flow import Flow
-    from ..layout import DotenvFile, DotenvLayout
+    from factorywager.flow import Flow
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
 
 _TIMEOUT: Final = 10  # seconds
 

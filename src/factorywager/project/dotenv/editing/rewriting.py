@@ -6,9 +6,9 @@ import re
 from codecs import BOM_UTF8
 from collections.abc import Callable, Iterator, Mapping
 
-from ..syntax.header import add_header
-from ..syntax.lines import DotenvLine, index_lines, list_disabled
-from ..values import list_used_variables
+from factorywager.project.dotenv.syntax.header import add_header
+from factorywager.project.dotenv.syntax.lines import DotenvLine, index_lines, list_disabled
+from factorywager.project.dotenv.values import list_used_variables
 
 
 def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:

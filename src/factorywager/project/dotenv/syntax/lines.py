@@ -16,11 +16,11 @@ import os
 import re
 from typing import TYPE_CHECKING, Final, Literal
 
-from ....model.named_tuple import NamedTuple
-from ....model.reference import SCHEME, format_reference
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.model.reference import SCHEME, format_reference
 
 if TYPE_CHECKING:
-    from ....model import Ref
+    from factorywager.model import Ref
 
 GUARD_VARIABLE: Final = "FW_RUN"
 GUARD: Final = f"${{{GUARD_VARIABLE}?start with fw run}}"
@@ -114,7 +114,7 @@ def index_lines(text: str) -> dict[str, DotenvLine]:
             is_comment = value[:1] == "#" and text[found.start("value") - 1] != "="
             value = "" if is_comment else value.replace("\t#", " #").partition(" #")[0].rstrip()
         elif found["quoted"] is None:
-            from ....formats.dotenv import trim_misquoted
+            from factorywager.formats.dotenv import trim_misquoted
 
             value = trim_misquoted(value)
         span = (begin, found.start("value") + len(value))

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from ....model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
 
 
 class DotenvLoader(NamedTuple):

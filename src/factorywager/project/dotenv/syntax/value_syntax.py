@@ -10,7 +10,7 @@ import re
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
-from ....model.named_tuple import NamedTuple
+from factorywager.model.named_tuple import NamedTuple
 
 if TYPE_CHECKING:
     from .loaders import DotenvLoader

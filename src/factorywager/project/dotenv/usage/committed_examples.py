@@ -10,18 +10,18 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final
 
-from ....detection.heuristics import Appearance, is_sample_token
-from ....detection.samples import has_issued_token
-from ....formats.classification import find_suspicion, rate_randomness
-from ....model.paths import make_relative_path
-from ....system.files.reading import decode_file_text
-from ....system.git import parse_blobs, read_git
-from ....system.repositories import find_worktree_root
-from ..syntax.file_names import is_dotenv_example
-from ..syntax.lines import index_lines
+from factorywager.detection.heuristics import Appearance, is_sample_token
+from factorywager.detection.samples import has_issued_token
+from factorywager.formats.classification import find_suspicion, rate_randomness
+from factorywager.model.paths import make_relative_path
+from factorywager.project.dotenv.syntax.file_names import is_dotenv_example
+from factorywager.project.dotenv.syntax.lines import index_lines
+from factorywager.system.files.reading import decode_file_text
+from factorywager.system.git import parse_blobs, read_git
+from factorywager.system.repositories import find_worktree_root
 
 if TYPE_CHECKING:
-    from ....flow import Deadline, Flow
+    from factorywager.flow import Deadline, Flow
 
 LIST_TREE: Final = ("ls-tree", "-r", "-z", "--full-tree")
 READ_BLOBS: Final = ("cat-file", "--batch")

@@ -12,7 +12,8 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Final
 
-from ...location import is_within
+from factorywager.project.location import is_within
+
 from .source_files import (
     MAX_ENTRIES,
     MAX_FOLDERS,

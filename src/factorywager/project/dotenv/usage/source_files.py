@@ -10,9 +10,9 @@ from contextlib import suppress
 from itertools import islice
 from typing import Final
 
-from ....model.named_tuple import NamedTuple
-from ....system.files.descriptor import is_link
-from ....system.files.reading import decode_file_text, read_regular_file
+from factorywager.model.named_tuple import NamedTuple
+from factorywager.system.files.descriptor import is_link
+from factorywager.system.files.reading import decode_file_text, read_regular_file
 
 _NOT_SEARCHED: Final = frozenset(
     {"node_modules", "vendor", "venv", "site-packages", "__pycache__", "dist", "build", "target", "coverage"}

@@ -7,7 +7,8 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from ....model.paths import format_path
+from factorywager.model.paths import format_path
+
 from .modes import add_lifecycle_scripts, find_scripts
 from .source_files import should_search_folder
 

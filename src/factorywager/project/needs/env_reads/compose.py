@@ -6,8 +6,9 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
-from ....formats.compose import list_definitions, list_values
-from ....formats.structured.yaml_tree import YamlText, read_documents
+from factorywager.formats.compose import list_definitions, list_values
+from factorywager.formats.structured.yaml_tree import YamlText, read_documents
+
 from .env_read import VARIABLE_NAME, EnvRead
 from .quoting import LinePositions
 

@@ -6,7 +6,8 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from ....formats.structured.yaml_tree import blank_yaml_comments
+from factorywager.formats.structured.yaml_tree import blank_yaml_comments
+
 from .env_read import EnvRead
 from .quoting import LinePositions
 from .ruby import find_template_reads

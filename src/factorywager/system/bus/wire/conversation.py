@@ -11,7 +11,8 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from ....errors import PlatformError, StoreError, UnavailableError, again
+from factorywager.errors import PlatformError, StoreError, UnavailableError, again
+
 from .message import (
     ERROR,
     ERROR_NAME,

@@ -14,7 +14,7 @@ from collections.abc import Mapping, Sequence
 from functools import cache, lru_cache
 from typing import Any, Final, TypeAlias
 
-from ....errors import PlatformError
+from factorywager.errors import PlatformError
 
 # Limits of one message, without its secrets, which are read elsewhere: a hundred thousand paths take 8 MiB.
 MAX_BODY_SIZE: Final = 16 * 1024 * 1024

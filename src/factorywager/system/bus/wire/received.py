@@ -10,7 +10,8 @@ import struct
 from collections.abc import Iterator
 from typing import Any, Final
 
-from ....errors import PlatformError
+from factorywager.errors import PlatformError
+
 from .message import MAX_BODY_SIZE, METHOD_CALL, SIGNAL, SIGNATURE, ValueReader
 
 # D-Bus Specification, "Message Format": 128 MiB, header and body.
