@@ -65,14 +65,14 @@ def test_setup_of_a_composed_value_asks_for_its_parts(command: CommandLine) -> N
     assert "PART would be stored" in done.err
 
 
-def test_the_projects_own_names_and_types_are_not_advised_against(command: CommandLine) -> None:
+def test_setup_gives_no_warning_for_a_declared_name_and_type(command: CommandLine) -> None:
     _begun(command, '[project]\nname = "shop"\n[secrets.DOCUMENT]\ntype = "json"\n')
     done = command("setup", "DOCUMENT", stdin=b'{"a": 1}')
     assert done.status == 0
     assert "warning" not in done.err
 
 
-def test_a_password_that_git_keeps_serves_an_allowed_project(command: CommandLine) -> None:
+def test_a_git_credential_is_readable_only_by_an_allowed_project(command: CommandLine) -> None:
     _begun(
         command,
         '[project]\nname = "com.example.shop"\n[secrets.GITHUB_TOKEN]\nfrom = "git:https://git.example.com"\n'

@@ -99,7 +99,7 @@ def _import_with_staging(shell: Shell, shop: Path) -> None:
     _prepare(shell, "fw import --yes .env .env.staging")
 
 
-def test_rules(shell: Shell, shop: Path) -> None:
+def test_the_examples_of_the_rules_page_run_as_written(shell: Shell, shop: Path) -> None:
     if not (_LOADERS / "dotenv").exists():
         pytest.skip("needs dotenv: run `.ci/prepare python3`")
     page = parts(DOCS / "rules.md")
@@ -120,7 +120,7 @@ def test_rules(shell: Shell, shop: Path) -> None:
         follow(text, shell, edit=_skip_block)
 
 
-def test_import(shell: Shell, shop: Path) -> None:
+def test_the_examples_of_the_import_guide_run_as_written(shell: Shell, shop: Path) -> None:
     require("node")  # the guide shows the offer of its hook
     _create_next_app(shop)
     original = (shop / ".env").read_text()
@@ -132,7 +132,7 @@ def test_import(shell: Shell, shop: Path) -> None:
     follow(imported, shell, edit=_skip_block, statuses={"fw run -- printenv STRIPE_KEY": 1})
 
 
-def test_import_reference(shell: Shell, shop: Path) -> None:
+def test_the_examples_of_the_import_reference_run_as_written(shell: Shell, shop: Path) -> None:
     _create_next_app(shop)
     page, _ = (DOCS / "reference/import.md").read_text().split("## Files encrypted with sops")
     _write_files(page, shop)
@@ -140,7 +140,7 @@ def test_import_reference(shell: Shell, shop: Path) -> None:
     follow(page, shell, edit=_skip_block)
 
 
-def test_run(shell: Shell, shop: Path) -> None:
+def test_the_examples_of_the_run_guide_run_as_written(shell: Shell, shop: Path) -> None:
     _create_next_app(shop)
     _prepare(shell, "fw import --yes")
     (shop / "key.json").write_text('{"type": "service_account"}\n')
@@ -150,13 +150,13 @@ def test_run(shell: Shell, shop: Path) -> None:
         follow(text, shell, edit=lambda _, block: _append_to_manifest(shop, block))
 
 
-def test_run_reference(shell: Shell, shop: Path) -> None:
+def test_the_examples_of_the_run_reference_run_as_written(shell: Shell, shop: Path) -> None:
     _create_next_app(shop)
     _import_with_staging(shell, shop)
     follow((DOCS / "reference/run.md").read_text(), shell)
 
 
-def test_start_hooks(shell: Shell, shop: Path) -> None:
+def test_the_examples_of_the_start_hooks_guide_run_as_written(shell: Shell, shop: Path) -> None:
     _create_next_app(shop)
     (shop / "app.js").write_text("console.log(process.env.STRIPE_KEY)\n")
     (shop / "app.py").write_text("import os\nprint(os.environ['STRIPE_KEY'])\n")
@@ -170,7 +170,7 @@ def _append_to_manifest(shop: Path, text: str) -> None:
         manifest.write(f"\n{text}")
 
 
-def test_projects(shell: Shell, shop: Path) -> None:
+def test_the_examples_of_the_projects_guide_run_as_written(shell: Shell, shop: Path) -> None:
     (shop / ".gitignore").write_text(_IGNORED)
     (shop / "requirements.txt").write_text("python-dotenv\n")
     (shop / ".env").write_text("API_KEY=example-dev-7Qx2Lm\nPORT=3000\n")
@@ -196,14 +196,14 @@ def test_projects(shell: Shell, shop: Path) -> None:
         )
 
 
-def test_migrate(shell: Shell, shop: Path) -> None:
+def test_the_examples_of_the_migrate_guide_run_as_written(shell: Shell, shop: Path) -> None:
     page = (GUIDES / "migrate.md").read_text()
     (export,) = re.findall(r"^\$ cat passwords.csv\n(.*?)^\$", page, re.M | re.S)
     (shop / "passwords.csv").write_text(export)
     follow(page, shell, edit=_skip_block)  # tests/stores/interop runs the example for Bun
 
 
-def test_monorepos(shell: Shell, shop: Path) -> None:
+def test_the_examples_of_the_monorepos_guide_run_as_written(shell: Shell, shop: Path) -> None:
     require("node")  # the guide shows the offer of its hook
     page = (GUIDES / "monorepos.md").read_text()
     _write_files(page, shop)

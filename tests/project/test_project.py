@@ -1,4 +1,4 @@
-"""Which files rule a directory, and that what was compiled once holds exactly as long as they do."""
+"""Which manifests apply to a directory, and when the compiled manifest's cache is invalidated."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def test_a_file_that_says_root_ends_the_search(repository: Path) -> None:
     assert _names(repository / "own") == ["B"]
 
 
-def test_outside_of_a_repository_the_nearest_file_rules_alone(home: Path) -> None:
+def test_outside_a_repository_only_the_nearest_manifest_is_read(home: Path) -> None:
     _write(home / "a/factorywager.toml", _HEAD + "[secrets.A]\n")
     _write(home / "a/b/factorywager.toml", _HEAD + "[secrets.B]\n")
     (home / "a/b/c").mkdir()
@@ -96,7 +96,7 @@ def test_profiles_have_files_of_their_own_and_local_files_win(repository: Path) 
     assert _load(repository, "dev").manifest.declarations["A"].default == "mine"
 
 
-def test_pyproject_serves_too_and_both_in_one_directory_are_an_error(repository: Path) -> None:
+def test_pyproject_can_hold_the_manifest_but_not_beside_factorywager_toml(repository: Path) -> None:
     _write(
         repository / "pyproject.toml",
         '[build-system]\nrequires = []\n[tool.factorywager.project]\nname = "p"\n[tool.factorywager.secrets.A]\n',
@@ -125,7 +125,7 @@ def test_an_extended_manifest_is_read_once_and_can_be_overridden(repository: Pat
     assert len(manifest.origin("BASE", "about")) == 2
 
 
-def test_a_project_extends_what_stands_beside_it_in_its_repository(repository: Path) -> None:
+def test_extends_accepts_a_sibling_folder_but_not_one_outside_the_repository(repository: Path) -> None:
     """The highest directory with a file is the project's own, and what it extends is beside that."""
     _write(repository / "shared/factorywager.toml", '[secrets.SHARED]\n[sources.team]\nkind = "file"\npath = "a.env"\n')
     _write(repository / "shared/a.env", "SHARED=of the team\n")
@@ -151,7 +151,7 @@ def test_a_path_is_in_the_directory_of_the_file_that_names_it(repository: Path, 
     assert resolve("A", directory=repository / "api") == "of the home directory"
 
 
-def test_parts_of_a_repository_share_its_entries_and_not_their_own(repository: Path) -> None:
+def test_subprojects_share_the_root_s_entries_but_not_each_other_s(repository: Path) -> None:
     """Two parts may each have a DATABASE_URL; before, the first one's value was the other one's too."""
     _write(repository / "factorywager.toml", '[project]\nname = "all"\nservice = "org.all"\n[secrets.SHARED]\n')
     for part in ("api", "web"):
@@ -180,7 +180,7 @@ def test_a_profile_file_replaces_the_service(repository: Path) -> None:
     assert (manifest.project, manifest.services, manifest.find_home_service("A")) == ("p", ["org.p/dev"], "org.p/dev")
 
 
-def test_a_profile_that_is_not_there_is_the_callers_mistake(repository: Path) -> None:
+def test_an_unknown_profile_fails_with_a_suggestion(repository: Path) -> None:
     _write(repository / "factorywager.toml", _HEAD + "[profiles.prod]\n")
     with pytest.raises(ArgumentValueError, match="unknown profile 'prd'") as caught:
         _load(repository, "prd")
@@ -239,7 +239,7 @@ def test_every_mistake_of_every_file_is_in_one_error(repository: Path) -> None:
     assert "2:1: unknown key 'y'" in str(caught.value)
 
 
-def test_a_compiled_manifest_serves_until_a_file_changes_comes_or_goes(
+def test_the_manifest_cache_is_used_until_a_file_is_changed_added_or_removed(
     repository: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     compiled: list[str] = []
@@ -266,7 +266,7 @@ def test_a_compiled_manifest_serves_until_a_file_changes_comes_or_goes(
     assert _names(repository, "dev") if not (repository / "pyproject.toml").unlink() else None
 
 
-def test_a_damaged_cache_is_compiled_anew(repository: Path, home: Path) -> None:
+def test_a_damaged_manifest_cache_is_rebuilt(repository: Path, home: Path) -> None:
     _write(repository / "factorywager.toml", _HEAD + "[secrets.A]\n")
     digest = _load(repository).digest
     (kept,) = (home / ".cache/factorywager/manifests").iterdir()

@@ -63,7 +63,7 @@ def test_converted_values_are_as_the_schema_says(tmp_path: Path, own_environment
 
 
 @pytest.mark.parametrize("named", ["", " , ", "dev", " base , dev "])
-def test_profiles_come_from_the_settings_and_blank_is_none(named: str) -> None:
+def test_factorywager_profile_is_split_at_commas_and_blanks_are_ignored(named: str) -> None:
     from factorywager.model.settings import Settings
 
     settings = Settings({"environment": {"FACTORYWAGER_PROFILE": named}})

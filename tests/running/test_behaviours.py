@@ -37,7 +37,7 @@ def test_a_command_behaves_as_without_run(command: CommandLine, name: str, way: 
 
 
 @pytest.mark.long
-def test_a_mask_covers_what_the_command_shows(command: CommandLine) -> None:
+def test_mask_hides_secrets_on_stdout_stderr_and_a_terminal(command: CommandLine) -> None:
     require("bash")
     assert command("set", "token", stdin=VALUE.encode()).status == 0
     env = {**command.env, "TOKEN": "fw://com.factorywager.cli/token"}
@@ -76,7 +76,7 @@ def test_a_run_within_a_run_masks_its_own_values_too(command: CommandLine) -> No
     assert caller.on_terminal(script).text == b"[masked:OUTER] [masked:INNER]\r\nterminal\r\n"
 
 
-def test_what_cannot_be_started_is_reported_under_a_mask_too(command: CommandLine) -> None:
+def test_run_mask_exits_126_or_127_if_the_command_cannot_start(command: CommandLine) -> None:
     (command.directory / "data").write_text("x")
     assert command("run", "--mask", "no-such-command").status == 127
     assert command("run", "--mask", "./data").status == 126
@@ -99,7 +99,7 @@ def test_without_the_engine_values_are_masked_too(command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_as_process_1_it_collects_what_others_have_left(command: CommandLine) -> None:
+def test_run_as_pid_1_reaps_orphaned_processes(command: CommandLine) -> None:
     (unshare,) = require("unshare")
     place = [unshare, "--map-root-user", "--pid", "--fork", "--mount-proc"]
     if subprocess.run([*place, "true"], capture_output=True, check=False).returncode != 0:

@@ -90,7 +90,7 @@ def check_nothing_is_loaded(user, reason, command):
     assert len(done.err.splitlines()) <= 6
 
 
-def test_the_answer_is_what_run_sets_and_only_once_hooks_are_on(user):
+def test_changes_returns_what_run_sets_but_only_once_hooks_are_on(user):
     import_project(user, SHOP)
     check_nothing_is_loaded(user, "no start hook is set up in this home directory", "run")
     before = parse_environment(user.do("run -- env -0"))
@@ -136,7 +136,7 @@ def test_run_says_once_that_it_replaces_an_empty_variable(shop):
     assert "ignoring" not in second.err
 
 
-def test_the_mark_lists_what_a_loader_will_set_but_not_the_callers(shop):
+def test_the_loaded_list_includes_loader_set_secrets_but_not_the_caller_s(shop):
     append(shop, ".env", "REPLICA_URL=${DATABASE_URL}-replica\n")
     given = ask(shop)
     listed = list_marked(given)
@@ -150,7 +150,7 @@ def test_the_mark_lists_what_a_loader_will_set_but_not_the_callers(shop):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_the_root_of_a_monorepo_answers_for_its_apps(user):
+def test_changes_at_a_monorepo_root_covers_the_secrets_of_its_apps(user):
     files = {"package.json": json.dumps({"workspaces": ["apps/*"]})}
     for app, key in (("api", KEY), ("web", OTHER_KEY)):
         files[f"apps/{app}/package.json"] = json.dumps({"dependencies": {"next": "15"}})
@@ -204,7 +204,7 @@ def test_a_locked_keyring_brings_up_no_dialog(keyring, tmp_path):
         prompter.stop()
 
 
-def test_only_a_checkout_on_record_is_answered(shop):
+def test_changes_returns_nothing_in_an_unrecorded_checkout(shop):
     shop.shell("cp -r . ../copy")
     shop.directory = shop.home / "copy"
     check_nothing_is_loaded(shop, "not imported or set up", "setup")
@@ -233,7 +233,7 @@ def test_the_audit_log_records_a_start_like_a_run(shop):
 @pytest.mark.parametrize(
     "outer", ["run --except API_KEY", pytest.param("agent run", marks=[pytest.mark.long, pytest.mark.smoke])]
 )
-def test_nothing_is_answered_below_a_run_that_hides_the_mark(shop, outer):
+def test_changes_fails_below_a_run_even_if_its_marker_variable_is_unset(shop, outer):
     hidden = f"-u {MARK} -u FACTORYWAGER_BROKER -u FACTORYWAGER_BROKER_ENV"
     script = f"env {hidden} sh -c 'fw {ASK} 2>&1; echo $?'; true"
     assert shop.do([*outer.split(), "--", "sh", "-c", script]) == "1\n"
@@ -329,7 +329,7 @@ def test_a_secret_that_was_removed_below_a_hook_stays_removed(shop):
     assert "DATABASE_URL" in ask(shop, **given)
 
 
-def test_the_profile_reaches_only_a_task_of_turborepo_by_its_copy(blog):
+def test_turbo_fw_profile_selects_the_profile_only_in_a_turborepo_task(blog):
     copied = {"TURBO_FW_PROFILE": "production"}
     assert ask(blog, **copied, TURBO_HASH="1")["API_KEY"] == OTHER_KEY
     assert "API_KEY" not in ask(blog, **copied)

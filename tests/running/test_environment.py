@@ -12,12 +12,12 @@ from factorywager.model.settings import SETTINGS
 from factorywager.running.environment import build_environment
 
 
-def test_what_is_given_stands_above_what_the_caller_has() -> None:
+def test_delivered_values_override_the_caller_s_variables() -> None:
     made = build_environment({b"A": b"old", b"B": b"kept \xff"}, {b"A": b"new", b"C": b"\xfe"})
     assert made == {b"A": b"new", b"B": b"kept \xff", b"C": b"\xfe"}
 
 
-def test_what_is_withheld_is_gone_whoever_sets_it() -> None:
+def test_a_withheld_variable_is_removed_whether_inherited_or_delivered() -> None:
     assert build_environment({b"A": b"a", b"B": b"b"}, {b"B": b"given"}, [b"A", b"B"]) == {}
 
 
@@ -28,7 +28,7 @@ def test_no_key_or_passphrase_of_this_program_is_passed_on() -> None:
     assert b"FACTORYWAGER_VAULT_PASSPHRASE_FILE" not in public
 
 
-def test_without_inheriting_only_what_every_program_needs_is_left() -> None:
+def test_inherit_false_keeps_only_essential_variables() -> None:
     parent = {b"PATH": b"/bin", b"LC_ALL": b"C", b"HOME": b"/h", b"API_KEY": b"k", b"FACTORYWAGER_STORE": b"vault"}
     made = build_environment(parent, {b"A": b"a"}, inherit=False)
     assert made.keys() == {b"PATH", b"LC_ALL", b"HOME", b"FACTORYWAGER_STORE", b"A"}
@@ -44,19 +44,19 @@ _HOLDING = {
 
 
 @pytest.mark.parametrize("name", _HOLDING, ids=bytes.decode)
-def test_another_tools_copy_of_a_value_goes(name: bytes) -> None:
+def test_another_tool_s_variable_is_removed_if_it_holds_a_copy_of_a_secret(name: bytes) -> None:
     stash = _HOLDING[name]
     assert build_environment({name: stash}, {b"DB_PASSWORD": b"made-up-new"}).keys() == {b"DB_PASSWORD"}
     assert build_environment({name: stash}, {}, [b"DB_PASSWORD"]) == {}
     assert build_environment({name: stash}, {b"OTHER": b"something else"})[name] == stash
 
 
-def test_a_copy_of_a_value_under_another_name_goes_too() -> None:
+def test_direnv_diff_is_removed_if_it_holds_a_secret_under_another_name() -> None:
     stash = urlsafe_b64encode(compress(json.dumps({"p": {}, "n": {"ALIAS": "made-up-new"}}).encode()))
     assert b"DIRENV_DIFF" not in build_environment({b"DIRENV_DIFF": stash}, {b"DB_PASSWORD": b"made-up-new"})
     assert b"DIRENV_DIFF" not in build_environment({b"DIRENV_DIFF": stash, b"HIDDEN": b"made-up-new"}, {}, [b"HIDDEN"])
 
 
 @pytest.mark.parametrize("stash", [b"not base64!", b"AAAA", b64encode(compress(b"x" * 99))[:9]])
-def test_a_stash_that_cannot_be_read_goes(stash: bytes) -> None:
+def test_an_unparsable_direnv_diff_is_removed(stash: bytes) -> None:
     assert build_environment({b"DIRENV_DIFF": stash}, {b"A": b"made-up"}).keys() == {b"A"}

@@ -1,4 +1,4 @@
-"""Every option of `fw run` in each of its modes: somebody has decided whether it is accepted there."""
+"""Which options of `fw run` each of its modes accepts."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def _is_accepted(*words: str, options_class: type[Options] = Options) -> bool:
     return True
 
 
-def test_every_option_is_decided_for_every_mode() -> None:
+def test_each_mode_accepts_exactly_the_expected_options() -> None:
     accepted_by = {}
     for field in Options.FIELDS:
         if field.flags:
@@ -97,7 +97,7 @@ def test_agent_run_accepts_the_options_in_its_help() -> None:
 
 
 @pytest.mark.parametrize("word", ["--files=memory", "--profile=", "--scope=", "--service="])
-def test_the_sandbox_accepts_values_that_ask_for_nothing(word: str) -> None:
+def test_the_sandbox_accepts_options_with_empty_or_default_values(word: str) -> None:
     assert _is_accepted("--sandbox", word)
 
 

@@ -93,7 +93,7 @@ def test_a_variable_set_by_the_caller_survives_nested_runs(projects: CommandLine
     assert show(projects) == "of-ci"
 
 
-def test_what_the_user_chose_for_the_outer_run_stays(projects: CommandLine) -> None:
+def test_the_outer_run_s_profile_and_env_file_apply_within_its_project(projects: CommandLine) -> None:
     write(projects, {".env.staging": f"DATABASE_URL={NEW}\n", "extra": "PORT=9\n"})
     assert projects("import", ".env.staging").status == 0
     enter(projects, "--profile", "staging", "--env-file", "extra")
@@ -103,7 +103,7 @@ def test_what_the_user_chose_for_the_outer_run_stays(projects: CommandLine) -> N
     assert projects("run", "--", "printenv", "DATABASE_URL", "PORT").out.decode().split() == [BLOG, "4000"]
 
 
-def test_the_outer_value_stands_in_where_the_store_is_out_of_reach(projects: CommandLine, tmp_path: Path) -> None:
+def test_the_outer_run_s_value_is_used_if_the_store_is_unreachable(projects: CommandLine, tmp_path: Path) -> None:
     enter(projects)
     unreachable = {"FACTORYWAGER_STORE": "secret-service", "DBUS_SESSION_BUS_ADDRESS": f"unix:path={tmp_path}/none"}
     done = projects("run", "--", *SHOW.split(), env=unreachable)
@@ -112,13 +112,15 @@ def test_the_outer_value_stands_in_where_the_store_is_out_of_reach(projects: Com
     assert show(projects, env=unreachable) == ""
 
 
-def test_in_a_container_the_values_are_the_callers(projects: CommandLine, tmp_path: Path) -> None:
+def test_a_run_in_a_container_keeps_the_inherited_values(projects: CommandLine, tmp_path: Path) -> None:
     enter(projects)
     names = ("HOME", "XDG_STATE_HOME", "XDG_DATA_HOME", "FACTORYWAGER_HOME", "TMPDIR")
     assert show(projects, env={name: str(tmp_path / "container") for name in names}) == SHOP
 
 
-def test_without_a_writable_home(projects: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> None:
+def test_another_project_gets_its_own_values_without_a_writable_home(
+    projects: CommandLine, tmp_path_factory: pytest.TempPathFactory
+) -> None:
     enter(projects, env={"XDG_STATE_HOME": "/proc/none", "TMPDIR": str(tmp_path_factory.mktemp("temporary"))})
     move(projects, "blog")
     assert show(projects) == BLOG
@@ -135,7 +137,7 @@ def test_the_record_depends_on_the_users_key(projects: CommandLine, tmp_path: Pa
 
 
 @pytest.mark.parametrize("words", ["export --secrets", "hook bash --update", "hook direnv --update"])
-def test_a_shell_that_has_loaded_the_values(projects: CommandLine, words: str) -> None:
+def test_run_replaces_another_project_s_values_that_the_shell_has_loaded(projects: CommandLine, words: str) -> None:
     manifest = projects.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("DATABASE_URL = {}", 'DATABASE_URL = { deliver = "shell" }'))
     assert projects("allow").status == 0
@@ -146,7 +148,7 @@ def test_a_shell_that_has_loaded_the_values(projects: CommandLine, words: str) -
 @pytest.mark.parametrize(
     "call", ["factorywager.load()", "from factorywager.contrib.dotenv import load_dotenv; load_dotenv('.env')"]
 )
-def test_the_library_replaces_and_records(projects: CommandLine, call: str) -> None:
+def test_load_replaces_outer_values_and_a_nested_run_replaces_its_values(projects: CommandLine, call: str) -> None:
     show_both = "printenv DATABASE_URL PORT"
     program = f"import os, factorywager\n{call}\nos.system('{show_both}; cd ../shop; fw run -- {show_both}')"
     enter(projects)

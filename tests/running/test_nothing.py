@@ -1,4 +1,4 @@
-"""Commands that bring values to programs and shells say so if they bring none, and name the command that helps."""
+"""A command that has no values to deliver reports that, and suggests the command that fixes it."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ NOTHING = "the command gets no secrets"
         ({"factorywager.toml": '[project]\nname = "p"\n[secrets.A]\nrequired = false\n'}, "`fw check`"),
     ],
 )
-def test_run_names_the_command_that_helps_once_for_a_script(
+def test_run_without_values_prints_a_hint_only_once_in_a_script(
     command: CommandLine, files: dict[str, str], helps: str
 ) -> None:
     for name, text in files.items():
@@ -35,7 +35,7 @@ def test_run_names_the_command_that_helps_once_for_a_script(
     assert command(*RUN, env={"FACTORYWAGER_STORE": "vault"}).err == ""
 
 
-def test_run_is_silent_where_the_command_gets_something(command: CommandLine) -> None:
+def test_run_prints_no_hint_if_the_command_gets_a_value(command: CommandLine) -> None:
     assert command("set", "token", stdin=b"made up").status == 0
     assert command(*RUN, env={"TOKEN": "fw://com.factorywager.cli/token"}).err == ""
     (command.directory / "plain").write_text("A=1\n")
@@ -47,7 +47,7 @@ def test_run_is_silent_where_the_command_gets_something(command: CommandLine) ->
 
 
 @pytest.mark.long
-def test_a_person_is_told_each_time(command: CommandLine) -> None:
+def test_run_without_values_prints_the_hint_every_time_at_a_terminal(command: CommandLine) -> None:
     for _ in range(2):
         argv = [sys.executable, "-m", "factorywager", *RUN]
         terminal = Terminal(argv, env={**command.env, "COLUMNS": "200"}, directory=command.directory)
@@ -56,7 +56,7 @@ def test_a_person_is_told_each_time(command: CommandLine) -> None:
         assert terminal.end() == 0
 
 
-def test_the_other_commands_say_why_they_print_nothing(command: CommandLine) -> None:
+def test_export_and_inject_explain_why_they_have_no_values(command: CommandLine) -> None:
     file = command.directory / "factorywager.toml"
     file.write_text('[project]\nname = "p"\n')
     for arguments in (("export",), ("export", "--secrets", "--format", "dotenv"), ("export", "--unset")):
@@ -73,7 +73,7 @@ def test_the_other_commands_say_why_they_print_nothing(command: CommandLine) -> 
     )
 
 
-def test_allow_says_what_a_shell_loads(command: CommandLine) -> None:
+def test_allow_reports_which_variables_the_shell_hook_will_load(command: CommandLine) -> None:
     file = command.directory / "factorywager.toml"
     file.write_text('[project]\nname = "p"\n[secrets.A]\n')
     assert "run `fw allow --shell`" in command("allow").err

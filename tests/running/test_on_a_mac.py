@@ -1,4 +1,4 @@
-"""`run` and `edit` where the system has no files in memory: a double of macOS.  See also `test_behaviours.py`."""
+"""`run` and `edit` where the system has no files in memory: a mock of macOS. See also `test_behaviours.py`."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_a_value_is_a_file_on_a_volume_in_memory(project: CommandLine, is_old: b
     assert not os.path.lexists(folder)
 
 
-def test_the_volume_goes_when_run_is_killed(project: CommandLine) -> None:
+def test_the_ram_disk_is_removed_when_run_is_killed(project: CommandLine) -> None:
     project.env["TMPDIR"] = os.environ["HOME"]
     argv = [*ON_A_MAC, "run", "sh", "-c", 'echo "$TLS_KEY"; exec sleep 600']
     process = subprocess.Popen(argv, cwd=project.directory, env=project.env, stdout=subprocess.PIPE)
@@ -62,7 +62,7 @@ def test_the_volume_goes_when_run_is_killed(project: CommandLine) -> None:
     eventually(lambda: not os.path.lexists(folder) and not volume.exists(), "it is gone")
 
 
-def test_without_a_volume_nothing_is_written(project: CommandLine) -> None:
+def test_run_starts_nothing_if_the_ram_disk_cannot_be_created(project: CommandLine) -> None:
     program = Path(os.environ["HOME"], "diskutil")
     program.write_text(
         '#!/bin/sh\ncase "$1" in mount) echo "Volume on disk4 failed to mount" >&2; exit 1;; esac\necho d\n'
@@ -75,7 +75,7 @@ def test_without_a_volume_nothing_is_written(project: CommandLine) -> None:
     assert not (project.directory / "started").exists()
 
 
-def test_an_editor_gets_a_file(project: CommandLine) -> None:
+def test_edit_saves_the_editor_s_changes(project: CommandLine) -> None:
     project.env |= {"EDITOR": "sed -i s/two/three/", "TMPDIR": os.environ["HOME"]}
     done = project.on_a_mac("edit", "--service", "com.example.shop", "tls-key")
     assert done.status == 0, done.err

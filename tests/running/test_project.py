@@ -63,7 +63,9 @@ def test_a_command_gets_what_is_delivered_to_it_and_nothing_else(project: Comman
 
 
 @pytest.mark.parametrize("option", [("--scope", "web"), ("--only", "DB_HOST"), ("--except", "API_TOKEN")])
-def test_what_is_out_of_scope_is_gone_even_if_the_caller_has_it(project: CommandLine, option: tuple[str, str]) -> None:
+def test_an_excluded_variable_is_removed_even_if_the_caller_sets_it(
+    project: CommandLine, option: tuple[str, str]
+) -> None:
     done = project("run", *option, *_SHOW, env={"API_TOKEN": "outer"})
     assert (done.out, done.status) == (b",localhost,,\n", 0), done.err
 
@@ -81,7 +83,7 @@ def test_only_says_why_a_variable_is_withheld(project: CommandLine, line: str, r
     assert (done.status, reason in done.err) == (0, True), done.err
 
 
-def test_a_file_of_variables_sets_nothing_that_is_declared(project: CommandLine) -> None:
+def test_env_file_cannot_set_a_declared_variable(project: CommandLine) -> None:
     (project.directory / ".env").write_text("DB_HOST=other\nBOOTSTRAP=b\nPLAIN=plain\n")
     done = project("run", "--env-file", ".env", "sh", "-c", 'echo "$DB_HOST,$BOOTSTRAP,$PLAIN"')
     assert done.out == b"localhost,,plain\n"
@@ -89,7 +91,7 @@ def test_a_file_of_variables_sets_nothing_that_is_declared(project: CommandLine)
 
 
 @pytest.mark.parametrize("name", ["TLS_KEY", "TLS_KEY_FILE"])
-def test_a_value_in_a_file_has_the_name_of_its_variable_too(project: CommandLine, name: str) -> None:
+def test_only_and_except_accept_either_name_of_a_secret_passed_as_a_file(project: CommandLine, name: str) -> None:
     said = _FILE + '[secrets.TLS_KEY]\nas = { file = "tls.key", variable = "TLS_KEY_FILE" }\n'
     (project.directory / "factorywager.toml").write_text(said)
     show = ("sh", "-c", 'echo "$API_TOKEN,$TLS_KEY,$(head -c 5 "$TLS_KEY_FILE")"')
@@ -100,21 +102,21 @@ def test_a_value_in_a_file_has_the_name_of_its_variable_too(project: CommandLine
 
 
 @pytest.mark.long
-def test_output_that_is_lost_behind_the_mask_is_no_success(project: CommandLine) -> None:
+def test_run_mask_fails_if_it_cannot_write_the_output(project: CommandLine) -> None:
     for end, status in (("", 1), ("; exit 7", 7)):
         done = project.shell(f"factorywager run --mask sh -c 'echo x{end}' > /dev/full")
         assert (done.status, "cannot write to file descriptor 1" in done.err) == (status, True)
 
 
 @pytest.mark.parametrize("option", ["--only", "--except"])
-def test_a_declaration_without_a_value_may_be_named(project: CommandLine, option: str) -> None:
+def test_only_and_except_accept_an_optional_variable_without_a_value(project: CommandLine, option: str) -> None:
     with (project.directory / "factorywager.toml").open("a") as file:
         file.write("[secrets.MAYBE]\nrequired = false\n")
     done = project("run", option, "MAYBE", "printenv", "MAYBE")
     assert (done.status, done.err) == (1, "")
 
 
-def test_what_is_missing_starts_nothing(project: CommandLine) -> None:
+def test_run_starts_nothing_if_a_secret_is_missing(project: CommandLine) -> None:
     assert project("delete", "--service", "com.example.shop", "api-token", "--yes").status == 0
     done = project("run", "touch", "started")
     assert done.status == 3
@@ -152,7 +154,7 @@ def test_a_profile_can_demand_a_reason(project: CommandLine) -> None:
     assert project("run", "--profile", "prod", "true", env={"FACTORYWAGER_REASON": "deploy"}).status == 0
 
 
-def test_without_a_project_nothing_of_one_can_be_asked_for(command: CommandLine) -> None:
+def test_scope_profile_and_named_commands_fail_without_a_project(command: CommandLine) -> None:
     for words in (["--scope", "web", "true"], ["--profile", "dev", "true"], ["@web"]):
         assert command("run", *words).status == 3
 
@@ -177,7 +179,7 @@ def test_a_value_is_a_private_file_while_the_command_runs(with_key: CommandLine,
     assert (rest.strip().rpartition("/")[2] == "tls.key") == (where == "folder")
 
 
-def test_a_file_without_a_name_cannot_be_changed(with_key: CommandLine) -> None:
+def test_a_memory_file_cannot_be_modified(with_key: CommandLine) -> None:
     code = "import os; os.chmod(os.environ['TLS_KEY'], 0o600); os.open(os.environ['TLS_KEY'], os.O_RDWR)"
     done = with_key("run", "--files=memory", sys.executable, "-c", code)
     reading = with_key(
@@ -302,8 +304,8 @@ def test_many_kills_leave_no_trace(with_key: CommandLine) -> None:
     _killed_at_random(with_key, often(500))
 
 
-def test_references_that_were_not_read_are_named(command: CommandLine) -> None:
-    """Without a project's file only its user may say that ``.env`` counts: it may be another person's."""
+def test_run_without_a_project_warns_of_unresolved_references_in_dotenv(command: CommandLine) -> None:
+    """Without a manifest, ``.env`` is read only if the user asks for it: it may be another person's."""
     (command.directory / ".env").write_text("TOKEN=fw://com.factorywager.cli/token\nLEVEL=debug\n")
     said = "the references in .env were not resolved"
     assert said in command("run", "true").err

@@ -35,7 +35,9 @@ def list_names(warnings: Iterable[str]) -> list[str]:
 @pytest.mark.parametrize(
     ("caller", "named"), [("KEY= PORT=81", ["KEY"]), (_READ, []), ("KEY=", []), ("TOKEN= CI=1", []), ("PORT= CI=1", [])]
 )
-def test_empty_variable_that_may_be_the_callers_is_named(shop: Checkout, caller: str, named: list[str]) -> None:
+def test_an_empty_variable_that_may_be_the_caller_s_gets_a_warning(
+    shop: Checkout, caller: str, named: list[str]
+) -> None:
     assert list_names(describe_ignored_variables(open_resolver(shop, PYTHON, caller))) == named
 
 
@@ -53,13 +55,15 @@ def test_empty_variable_that_may_be_the_callers_is_named(shop: Checkout, caller:
         *(("shell", _READ, outer, []) for outer in ("node --env-file=.env", "python debugpy/launcher")),
     ],
 )
-def test_secrets_that_a_script_has_missed_are_named(
+def test_a_warning_lists_secrets_that_a_script_read_without_their_values(
     shop: Checkout, loader: str, caller: str, outer: str, named: list[str]
 ) -> None:
     commands = [b"\0sh", f" {outer}".replace(" ", "\0").encode()]
     assert list_names(describe_script_readers(open_resolver(shop, loader, caller), lambda: commands)) == named
 
 
-def test_comment_that_an_outer_loader_has_skipped_is_not_named(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_warning_omits_a_commented_secret_that_an_outer_loader_skipped(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv(DELIVERED_VARIABLE, "1")
     assert list_names(describe_script_readers(open_resolver(shop, "shell", _READ), list)) == ["KEY"]

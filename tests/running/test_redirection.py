@@ -23,7 +23,7 @@ _SOURCE = '[sources.old]\nkind = "file"\npath = "old.env"\n'
         (".env.docker", "w", False),
     ],
 )
-def test_an_emptied_input_is_named(
+def test_redirecting_over_an_input_file_gets_a_warning(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str, mode: str, is_warned: bool
 ) -> None:
     monkeypatch.chdir(tmp_path)

@@ -36,13 +36,15 @@ def _assert_rejected(done: Done, message: str) -> None:
         ("option-file", "mysql://ada:made-up%0Akey@db.example/shop", "a newline"),
     ],
 )
-def test_a_value_that_a_format_cannot_hold(command: CommandLine, form: str, value: str, message: str) -> None:
+def test_export_rejects_a_value_that_the_format_cannot_hold(
+    command: CommandLine, form: str, value: str, message: str
+) -> None:
     _declare(command, "[secrets.KEY]")
     _store(command, "KEY", value)
     _assert_rejected(command("export", "--secrets", "--format", form), message)
 
 
-def test_a_value_that_systemd_does_not_encrypt(command: CommandLine) -> None:
+def test_export_fails_if_systemd_creds_cannot_encrypt_a_value(command: CommandLine) -> None:
     _declare(command, "[secrets.KEY]")
     _store(command, "KEY", "made-up")
     program = command.directory / "systemd-creds"
@@ -52,26 +54,26 @@ def test_a_value_that_systemd_does_not_encrypt(command: CommandLine) -> None:
     _assert_rejected(done, "cannot encrypt KEY")
 
 
-def test_two_values_for_one_file(command: CommandLine) -> None:
+def test_run_rejects_two_secrets_with_the_same_file_name(command: CommandLine) -> None:
     _declare(command, '[secrets]\nONE = { as = { file = "key" } }\nTWO = { as = { file = "key" } }')
     _store(command, "ONE", "made-up-1")
     _store(command, "TWO", "made-up-2")
     _assert_rejected(command("run", "--files", "folder", "--", "echo", "started"), "would both be written")
 
 
-def test_a_token_that_npm_would_print_in_an_error(command: CommandLine) -> None:
+def test_run_rejects_a_multiline_npm_token(command: CommandLine) -> None:
     _store(command, _REFERENCE, "made-up\nkey")
     done = command("run", "--", "echo", "started", env={"npm_config_//npm.example/:_authToken": _REFERENCE})
     _assert_rejected(done, "multiple lines")
 
 
-def test_a_secret_argument_that_an_agent_could_see(command: CommandLine) -> None:
+def test_run_rejects_a_secret_argument_under_an_agent(command: CommandLine) -> None:
     _store(command, _REFERENCE, "made-up")
     done = command("run", "--no-project", "--resolve-args", "--", "echo", _REFERENCE, env={BROKER_ENV: ""})
     _assert_rejected(done, "takes a secret as an argument")
 
 
-def test_a_lease_for_a_project_that_is_not_allowed(command: CommandLine) -> None:
+def test_run_requests_no_lease_for_a_project_that_is_not_allowed(command: CommandLine) -> None:
     _declare(
         command, '[sources.lender]\nkind = "lease"\ncommand = ["touch", "asked"]\n[secrets.KEY]\nchain = ["lender"]'
     )

@@ -127,13 +127,13 @@ def _holds_for(kind: str, count: int) -> None:
 
 
 @pytest.mark.parametrize("kind", _KINDS)
-def test_nothing_leaks_is_lost_or_altered(kind: str) -> None:
+def test_the_relay_masks_secrets_and_passes_other_output_unchanged(kind: str) -> None:
     _holds_for(kind, 60)
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("kind", _KINDS)
-def test_nothing_leaks_is_lost_or_altered_at_length(kind: str) -> None:
+def test_the_relay_masks_secrets_and_keeps_other_output_in_many_random_cases(kind: str) -> None:
     _holds_for(kind, often(10_000))
 
 
@@ -157,7 +157,7 @@ def test_only_a_short_prefix_of_a_secret_is_flushed_after_a_pause() -> None:
         assert came == b"> " + begun + b"?"
 
 
-def test_a_program_learns_that_nobody_reads() -> None:
+def test_a_writer_gets_a_broken_pipe_if_the_relay_s_reader_is_gone() -> None:
     source, inner = os.pipe()
     read, target = os.pipe()
     os.close(read)

@@ -60,7 +60,7 @@ def test_all_missing_entries_are_named_and_nothing_is_started(stored: CommandLin
 
 
 @pytest.mark.parametrize("value", ["fw://", "fw://a/b/c", "http://user:fw://com.example.a/token@host/"])
-def test_what_only_looks_like_a_reference_starts_nothing(stored: CommandLine, value: str) -> None:
+def test_run_starts_nothing_if_a_reference_is_malformed(stored: CommandLine, value: str) -> None:
     (stored.directory / ".env").write_text(f"A={value}\n")
     done = stored("run", "--env-file", ".env", "--", "touch", "started")
     assert done.status in (2, 14)
@@ -68,13 +68,13 @@ def test_what_only_looks_like_a_reference_starts_nothing(stored: CommandLine, va
     assert not (stored.directory / "started").exists()
 
 
-def test_no_reference_leads_to_what_is_this_programs_own(stored: CommandLine) -> None:
+def test_run_rejects_a_reference_to_a_reserved_service(stored: CommandLine) -> None:
     done = stored("run", "--", "env", env={"A": "fw://com.factorywager.vault/x"})
     assert (done.status, done.out) == (4, b"")
     assert "cannot read A: the service com.factorywager.vault is reserved" in done.err
 
 
-def test_everything_from_the_command_on_is_the_commands(command: CommandLine) -> None:
+def test_arguments_after_the_command_name_are_passed_unchanged(command: CommandLine) -> None:
     show = "import sys; print(sys.argv[1:])"
     words = ["", "a b", "--", "-v", "--mask", "--help", "\udcff"]
     for line in (["--", sys.executable, "-c", show, *words], [sys.executable, "-c", show, *words]):
@@ -94,7 +94,7 @@ def test_everything_from_the_command_on_is_the_commands(command: CommandLine) ->
         (["./"], 126, "cannot run ./"),
     ],
 )
-def test_the_status_of_what_cannot_be_started_is_a_shells(
+def test_run_exits_like_a_shell_if_the_command_cannot_start(
     command: CommandLine, line: list[str], status: int, said: str
 ) -> None:
     for name, text, mode in (
@@ -112,7 +112,7 @@ def test_the_status_of_what_cannot_be_started_is_a_shells(
 
 @pytest.mark.long
 @pytest.mark.skipif(sys.platform != "linux", reason="the limits are Linux's (execve(2))")
-def test_what_makes_an_environment_too_large_is_named(command: CommandLine) -> None:
+def test_a_too_large_environment_fails_and_names_the_largest_variables(command: CommandLine) -> None:
     # 32 pages with the name, the = and the end (linux/binfmts.h: MAX_ARG_STRLEN)
     path = command.directory / "large.env"
     path.write_text(f"LARGE={'x' * (131_072 - 7)}\n")
@@ -146,7 +146,7 @@ def test_an_unusable_env_file_is_rejected(command: CommandLine, given: str) -> N
 
 
 @pytest.mark.external
-def test_a_file_can_come_from_a_program(stored: CommandLine) -> None:
+def test_env_file_accepts_process_substitution(stored: CommandLine) -> None:
     line = '"$0" -m factorywager run --env-file <(echo "A=fw://com.example.a/token") -- printenv A'
     bash = subprocess.run(
         ["bash", "-c", line, sys.executable],

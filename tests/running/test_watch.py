@@ -125,7 +125,9 @@ def test_a_file_that_is_a_source_is_watched(project: CommandLine, start: Start) 
     assert _says(process)[3] == "b"
 
 
-def test_what_makes_no_difference_leaves_the_command_alone(project: CommandLine, start: Start) -> None:
+def test_an_unrelated_change_or_invalid_manifest_does_not_restart_the_command(
+    project: CommandLine, start: Start
+) -> None:
     process = start("--watch", sys.executable, "program.py")
     pid = _says(process)[0]
     _set(project, "other", "made-up")  # of no declaration
@@ -138,13 +140,13 @@ def test_what_makes_no_difference_leaves_the_command_alone(project: CommandLine,
     assert _says(process)[1:3] == ["made-up-1", "db.example.com"]
 
 
-def test_a_command_that_ends_by_itself_ends_run(project: CommandLine) -> None:
+def test_watch_exits_with_the_status_of_a_command_that_exits(project: CommandLine) -> None:
     assert project("run", "--watch", "sh", "-c", "exit 5").status == 5
     assert project("run", "--watch", "no-such-command").status == 127
     assert project("run", "--watch", "sh", "-c", "kill -USR1 $$").status == -signal.SIGUSR1
 
 
-def test_a_named_command_says_how_it_is_watched(project: CommandLine, start: Start) -> None:
+def test_a_named_command_uses_its_declared_watch_mode_and_signal(project: CommandLine, start: Start) -> None:
     commands = (
         f'[commands]\nweb = {{ run = ["{sys.executable}", "program.py"], watch = "restart", signal = "SIGUSR1" }}\n'
     )
@@ -199,7 +201,7 @@ def test_a_new_command_that_cannot_start_leaves_the_old_one(project: CommandLine
     assert "restarting the previous command" in _ends(process)[1]
 
 
-def test_what_can_be_read_once_is_not_watched(project: CommandLine) -> None:
+def test_watch_rejects_a_pipe_as_env_file(project: CommandLine) -> None:
     fifo = project.directory / "fifo"
     os.mkfifo(fifo)
     refused = project("run", "--watch", "--env-file", "fifo", "true")
@@ -207,7 +209,7 @@ def test_what_can_be_read_once_is_not_watched(project: CommandLine) -> None:
     assert "not a regular file" in refused.err
 
 
-def test_a_kill_ends_the_command_too(project: CommandLine, start: Start) -> None:
+def test_killing_run_kills_the_watched_command(project: CommandLine, start: Start) -> None:
     process = start("--watch", sys.executable, "program.py")
     pid = int(_says(process)[0])
     process.kill()

@@ -24,7 +24,7 @@ from factorywager.system.windows_programs import build_command_line, find_execut
         ('a\\"b', '"a\\\\""b"'),
     ],
 )
-def test_an_argument_of_a_batch_file(word: str, written: str) -> None:
+def test_an_argument_of_a_batch_file_is_escaped_for_cmd(word: str, written: str) -> None:
     line = build_command_line(r"C:\made up\x.cmd", ["x", word])
     assert line == rf'cmd.exe /e:ON /v:OFF /d /c ""C:\made up\x.cmd" {written}"'
 
@@ -55,7 +55,7 @@ def test_an_unquotable_argument_is_rejected_by_position(ending: str, sign: str) 
         (["a b\\", "a\nb"], '"a b\\\\" "a\nb"'),
     ],
 )
-def test_an_argument_of_a_program(words: list[str], written: str) -> None:
+def test_an_argument_of_an_exe_is_quoted_by_windows_rules(words: list[str], written: str) -> None:
     assert build_command_line("x.exe", ["x", *words]) == f"x {written}"
 
 
@@ -67,7 +67,7 @@ def test_a_line_that_is_too_long_is_refused(path: str, most: int) -> None:
         build_command_line(path, ["x", "a" * (101 + most - len(line))])
 
 
-def test_a_command_is_found_with_its_ending_and_without_it(tmp_path: Path) -> None:
+def test_find_executable_finds_a_command_with_or_without_its_extension(tmp_path: Path) -> None:
     for name in ("bw", "bw.CMD", "op.EXE"):  # npm leaves a script for Unix shells beside the batch file
         (tmp_path / name).touch()
     places = ["", f'"{tmp_path}"']

@@ -43,11 +43,11 @@ def _without_tracing(command: CommandLine, argv: list[str]) -> str:
 
 
 @pytest.mark.parametrize("option", ["", "--watch", "--files memory"])
-def test_a_program_reads_its_file(project: CommandLine, option: str) -> None:
+def test_a_non_root_command_can_read_its_secret_file(project: CommandLine, option: str) -> None:
     assert _as_a_user(project, f"""$0 -m factorywager run {option} sh -c 'cat "$KEY"'""") == _VALUE
 
 
-def test_it_reads_nothing_else_of_run(project: CommandLine) -> None:
+def test_a_non_root_command_cannot_read_the_memory_or_environment_of_run(project: CommandLine) -> None:
     project.env["ONLY_OF_RUN"] = "here"
     look = 'head -c 0 /proc/$PPID/mem 2>&- || echo closed; grep -c ONLY_OF_RUN "${KEY%/fd/*}/environ"'
     assert _as_a_user(project, f"$0 -m factorywager run --files memory sh -c '{look}'") == "closed\n0\n"

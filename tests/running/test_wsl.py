@@ -119,7 +119,7 @@ def test_a_project_on_a_windows_drive_works_in_any_case(command: CommandLine, dr
 
 @pytest.mark.long
 @pytest.mark.release  # needs /dev/fuse and a loop device, which containers lack
-def test_nothing_on_a_windows_drive_passes_for_private(command: CommandLine, drive: Path) -> None:
+def test_a_windows_drive_is_never_treated_as_private(command: CommandLine, drive: Path) -> None:
     _import_project(command)
     (command.directory / "template").write_text("{{ API_TOKEN }}")
     for words in (("export", "--secrets"), ("inject", "template")):

@@ -1,8 +1,4 @@
-"""Sessions of AWS that are made for one run, on a double that checks signatures, tokens and policies.
-
-What only AWS itself refuses is answered by `WebServer`, with the codes of botocore's description of STS, and the texts
-that AWS's clients report.
-"""
+"""Short-lived AWS sessions, from a mock that checks signatures, tokens and policies."""
 
 from __future__ import annotations
 
@@ -125,7 +121,7 @@ def refused(code: str, message: str) -> str:
         ("", "", "unexpected response from the AWS endpoint", "proxy"),
     ],
 )
-def test_a_refusal_names_the_role_and_what_helps(
+def test_an_sts_error_names_the_role_and_has_a_hint(
     code: str, message: str, said: str, hint: str, answering: Callable[..., WebServer]
 ) -> None:
     server = answering(400, refused(code, message))
@@ -136,14 +132,14 @@ def test_a_refusal_names_the_role_and_what_helps(
     assert len(server.requests) == 1
 
 
-def test_a_session_gets_no_other_one_without_a_role(answering: Callable[..., WebServer]) -> None:
+def test_temporary_credentials_cannot_get_a_session_without_a_role(answering: Callable[..., WebServer]) -> None:
     answering(403, refused("AccessDenied", "Cannot call GetSessionToken with session credentials"))
     with pytest.raises(AccessDeniedError, match="your AWS credentials are already temporary") as caught:
         obtained()
     assert "auth = { key = … }" in str(caught.value.hint)
 
 
-def test_a_busy_aws_is_asked_again_as_long_as_there_is_time(answering: Callable[..., WebServer]) -> None:
+def test_throttling_fails_if_retry_after_exceeds_the_timeout(answering: Callable[..., WebServer]) -> None:
     answering(400, refused("Throttling", "Rate exceeded"), "Retry-After: 3600")  # too long a wait for a run
     with pytest.raises(DeadlineError, match="cannot create a session for AWS role deploy") as caught:
         obtained(role=f"{ROLE}deploy")
@@ -151,7 +147,7 @@ def test_a_busy_aws_is_asked_again_as_long_as_there_is_time(answering: Callable[
 
 
 @pytest.mark.parametrize("text", ["<html>Log in to this network</html>", SAID.format("soon")])
-def test_an_answer_of_something_else(text: str, answering: Callable[..., WebServer]) -> None:
+def test_a_malformed_sts_response_fails_with_an_endpoint_hint(text: str, answering: Callable[..., WebServer]) -> None:
     answering(200, text)
     with pytest.raises(CorruptError) as caught:
         obtained(role=f"{ROLE}deploy")
@@ -171,7 +167,9 @@ def _sent(server: WebServer) -> dict[str, str]:
     return {name: each for name, (each,) in parse_qs(server.requests[-1].partition(b"\r\n\r\n")[2].decode()).items()}
 
 
-def test_what_is_asked_for(answering: Callable[..., WebServer], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_assume_role_request_has_the_configured_parameters(
+    answering: Callable[..., WebServer], monkeypatch: pytest.MonkeyPatch
+) -> None:
     server = answering(200, SAID.format("2999-01-01T00:00:00Z"))
     monkeypatch.setenv("LOGNAME", "Ada Löwe\n" + "x" * 80)
     obtained(role=f"{ROLE}deploy", external_id="e:1", policies=["arn:a", "arn:b"], duration=900)
@@ -194,7 +192,7 @@ def test_what_is_asked_for(answering: Callable[..., WebServer], monkeypatch: pyt
 
 
 @pytest.mark.parametrize("is_stored", [False, True], ids=["its key", "a stored key"])
-def test_a_profile(
+def test_an_aws_profile_supplies_the_region_and_the_key_unless_one_is_stored(
     is_stored: bool, answering: Callable[..., WebServer], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     server = answering(200, SAID.format("2999-01-01T00:00:00Z"))
@@ -212,7 +210,7 @@ def test_a_profile(
     assert used == [(b"AKIAOFTHESTORE00" if is_stored else b"AKIAOFTHEPROFILE", b"cn-north-1")]
 
 
-def test_limits_of_a_role_without_one_are_no_limits(answering: Callable[..., WebServer]) -> None:
+def test_policies_without_a_role_are_rejected(answering: Callable[..., WebServer]) -> None:
     server = answering(200, SAID.format("2999-01-01T00:00:00Z"))
     with pytest.raises(FactoryWagerError, match="require `role`"):
         obtained(policies=["arn:a"])
@@ -294,7 +292,7 @@ def test_a_command_has_a_session_of_the_user_s_own_key(shop: CommandLine, accoun
 
 @pytest.mark.long
 @pytest.mark.parametrize("form", ["a document", "lines"])
-def test_the_store_has_the_key_that_may_assume_the_role(shop: CommandLine, account: Account, form: str) -> None:
+def test_a_stored_access_key_is_used_to_assume_the_role(shop: CommandLine, account: Account, form: str) -> None:
     said = {name: account.key[name] for name in ("AccessKeyId", "SecretAccessKey")}
     lines = "aws_access_key_id = {AccessKeyId}\naws_secret_access_key = {SecretAccessKey}\n".format(**said)
     value = json.dumps({"Version": 1, **said}) if form == "a document" else lines
@@ -328,7 +326,7 @@ def test_a_command_without_a_session_does_not_start(shop: CommandLine, account: 
 
 
 @pytest.mark.long
-def test_what_a_killed_run_has_left_is_no_news(shop: CommandLine) -> None:
+def test_the_next_run_silently_clears_the_lease_of_a_killed_run(shop: CommandLine) -> None:
     assert shop("run", "sh", "-c", f"(kill -KILL $PPID); {STAYS}").status == -9
     assert "exited" in shop("lease", "list").out.decode()
     done = shop("run", "true")
@@ -380,10 +378,10 @@ def front(account: Account, tmp_path: Path) -> Iterator[tuple[WebServer, Authori
 
 
 @pytest.mark.long
-def test_a_command_behind_the_broker_uses_one_session_after_the_other(
+def test_the_broker_replaces_expiring_sessions_while_the_command_runs(
     shop: CommandLine, front: tuple[WebServer, Authority]
 ) -> None:
-    """It has the same placeholders all the time.  The double gives sessions of two seconds, which AWS does not."""
+    """The command keeps the same placeholders. The mock issues sessions of two seconds, which AWS does not."""
     server, authority = front
     declare(shop, means=f'role = "{ROLE}deploy", duration = "2s"', more=f'requests = ["POST {API}"]')
     script = f"""import boto3, os

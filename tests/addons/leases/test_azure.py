@@ -1,4 +1,4 @@
-"""Tokens for one resource, from a double of Azure's login, and from one of ``az``."""
+"""Tokens for one resource, from mocks of Azure's login endpoint and of ``az``."""
 
 from __future__ import annotations
 
@@ -96,14 +96,14 @@ def _is_refused(command: CommandLine, said: str, hint: str) -> None:
         ((200, {"token_type": "Bearer"}), "returned no token", "az login"),
     ],
 )
-def test_a_refusal_says_what_to_do(
+def test_a_rejected_login_fails_with_a_hint(
     shop: CommandLine, server: Entra, login: tuple[int, dict[str, Any]], said: str, hint: str
 ) -> None:
     server.logins.append(login)
     _is_refused(shop, said, hint)
 
 
-def test_an_unknown_resource(shop: CommandLine) -> None:
+def test_an_unknown_resource_fails_with_a_hint(shop: CommandLine) -> None:
     _declare(shop, "https://typo.example")
     _is_refused(shop, "resource https://typo.example not found", "`resource`")
 
@@ -116,12 +116,12 @@ def test_an_unknown_resource(shop: CommandLine) -> None:
         ("AADSTS500011: made-up-value", "not found in your tenant", "`resource`"),
     ],
 )
-def test_a_login_of_az_that_does_not_suffice(shop: CommandLine, complaint: str, said: str, hint: str) -> None:
+def test_an_az_login_error_fails_with_a_hint(shop: CommandLine, complaint: str, said: str, hint: str) -> None:
     _az(shop, f'echo "ERROR: {complaint}" >&2; exit 1')
     _is_refused(shop, said, hint)
 
 
-def test_without_a_login(shop: CommandLine) -> None:
+def test_missing_credentials_fail_with_a_hint_to_run_az_login(shop: CommandLine) -> None:
     shop.env.update(PATH=str(shop.directory), AZURE_CLIENT_SECRET="")
     _is_refused(shop, "no Azure credentials found", "az login")
 
@@ -147,7 +147,7 @@ echo '{json.dumps({"accessToken": TOKEN, member: said[member]})}'""",
     assert shop("lease", "list").out == b""
 
 
-def test_nobody_but_azure_is_asked() -> None:
+def test_the_token_request_goes_to_microsoft_by_default_and_requires_tls() -> None:
     terms = Terms(Deadline(WAIT_TIMEOUT), False)
     asked = first_request(AzureLeaseIssuer({"resource": RESOURCE}, PRINCIPAL).obtain(Secret("0"), terms))
     assert asked == "<POST request to login.microsoftonline.com>"
@@ -157,7 +157,9 @@ def test_nobody_but_azure_is_asked() -> None:
 
 
 @pytest.mark.long
-def test_the_broker_gets_a_new_one_while_the_command_runs(own_environment: None, server: Entra, tmp_path: Path) -> None:
+def test_the_broker_replaces_an_expiring_token_while_the_command_runs(
+    own_environment: None, server: Entra, tmp_path: Path
+) -> None:
     server.tokens, server.lifetimes = ["made-up-first", "made-up-second"], [8]
     env = {**PRINCIPAL, "AZURE_AUTHORITY_HOST": server.url}
     outlives_its_lease(tmp_path, EXAMPLE, VARIABLE, env, "made-up-second")

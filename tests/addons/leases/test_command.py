@@ -1,4 +1,4 @@
-"""Programs that lend credentials, as people write them: what they print counts only where it is asked for."""
+"""User-written lease programs: their output is parsed only where a result is expected."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def lent(command: CommandLine) -> CommandLine:
     return command
 
 
-def test_a_program_may_say_that_it_has_revoked_a_lease(lent: CommandLine) -> None:
+def test_output_from_the_revoke_command_is_ignored(lent: CommandLine) -> None:
     answer = """{"values": {"token": "made-up"}}"""
     (lent.directory / "lend").write_text(f"if [ $1 = obtain ]; then echo '{answer}'; else echo OK; fi\n")
     done = lent("run", "printenv", "TOKEN")
@@ -32,6 +32,6 @@ def test_a_program_may_say_that_it_has_revoked_a_lease(lent: CommandLine) -> Non
     assert lent("lease", "list").out == b""
 
 
-def test_a_program_that_fails_may_say_why(lent: CommandLine) -> None:
+def test_a_failed_obtain_command_is_reported_with_its_exit_status(lent: CommandLine) -> None:
     (lent.directory / "lend").write_text("echo no user is left; exit 3\n")
     assert "`sh obtain` exited with status 3" in lent("run", "true").err

@@ -1,4 +1,4 @@
-"""Tokens of a GitHub App, from a double of GitHub."""
+"""Tokens of a GitHub App, from a mock of GitHub."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ class User:
         run(self.lender.revoke(key, Terms(Deadline(WAIT_TIMEOUT), False)))
 
 
-def test_a_token_ends_with_its_run(shop: CommandLine, apps: GitHubApps) -> None:
+def test_a_token_is_revoked_when_its_run_exits(shop: CommandLine, apps: GitHubApps) -> None:
     done = shop("run", "printenv", "GITHUB_TOKEN")
     assert done.status == 0, done.err
     assert done.err == ""
@@ -99,7 +99,7 @@ def test_a_token_ends_with_its_run(shop: CommandLine, apps: GitHubApps) -> None:
 
 
 @pytest.mark.long
-def test_the_next_run_finds_what_a_killed_one_has_left(shop: CommandLine, apps: GitHubApps) -> None:
+def test_the_next_run_revokes_the_token_of_a_killed_run(shop: CommandLine, apps: GitHubApps) -> None:
     done = shop("run", "sh", "-c", f'echo "$GITHUB_TOKEN"; (kill -KILL $PPID); {STAYS}')
     assert done.status == -9, done.err
     assert apps.valid == {done.out.decode().strip()}
@@ -138,7 +138,7 @@ def test_the_broker_puts_a_token_into_requests(apps: GitHubApps, tmp_path: Path)
 
 
 @pytest.mark.parametrize(("app", "kind"), [(CLIENT, "users"), (APP, "orgs")])
-def test_an_app_is_found_by_each_of_its_names(apps: GitHubApps, app: str, kind: str) -> None:
+def test_an_app_gets_a_token_by_client_id_or_app_id(apps: GitHubApps, app: str, kind: str) -> None:
     apps.kind = kind
     began = time.time()
     granted = User(apps, app=app).obtain()
@@ -170,7 +170,7 @@ def _one_line(text: str) -> str:
 
 
 @pytest.mark.parametrize("form", ["TraditionalOpenSSL", "PKCS8"])
-def test_private_keys_as_people_save_them(form: str) -> None:
+def test_load_private_key_accepts_crlf_bom_quoted_and_one_line_keys(form: str) -> None:
     text = pem(key_of(0), form)
     saved = [text, text.replace("\n", "\r\n"), text.rstrip(), _one_line(text), f'"{_one_line(text)}"', f"\ufeff{text}"]
     saved.append(text.replace("\n", " "))
@@ -184,7 +184,7 @@ _ENCRYPTED = "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n\nAAAA\n-
 @pytest.mark.parametrize(
     "saved", ["made-up", "ghp_madeup", _ENCRYPTED, _ENCRYPTED.replace("Proc-Type: 4,ENCRYPTED", "")]
 )
-def test_what_is_no_private_key_is_reported(saved: str) -> None:
+def test_load_private_key_rejects_an_invalid_or_encrypted_key(saved: str) -> None:
     with pytest.raises(ArgumentValueError, match="GitHub App private key") as caught:
         load_private_key(Secret(saved))
     assert "fw set github-app" in str(caught.value.hint)
@@ -224,7 +224,7 @@ REFUSALS: dict[str, tuple[Mapping[str, Any], Mapping[str, Any], str, str]] = {
 
 
 @pytest.mark.parametrize("why", REFUSALS)
-def test_a_refusal_says_what_to_do(apps: GitHubApps, why: str) -> None:
+def test_a_rejected_token_request_fails_with_a_hint(apps: GitHubApps, why: str) -> None:
     there, changes, said, hint = REFUSALS[why]
     for name, value in there.items():
         setattr(apps, name, value)
@@ -234,7 +234,7 @@ def test_a_refusal_says_what_to_do(apps: GitHubApps, why: str) -> None:
     assert apps.valid == set()
 
 
-def test_a_moment_without_github_is_waited_for(apps: GitHubApps) -> None:
+def test_obtain_and_revoke_retry_after_a_server_error(apps: GitHubApps) -> None:
     apps.faults = [502]
     granted = User(apps).obtain()
     apps.faults = [503]
@@ -242,7 +242,9 @@ def test_a_moment_without_github_is_waited_for(apps: GitHubApps) -> None:
     assert apps.valid == set()
 
 
-def test_a_new_token_that_is_not_known_everywhere_is_revoked(apps: GitHubApps, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_revoke_retries_if_github_does_not_know_a_new_token_yet(
+    apps: GitHubApps, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(module, "Pause", lambda _: Pause(0))
     user = User(apps)
     granted = user.obtain()
@@ -251,7 +253,7 @@ def test_a_new_token_that_is_not_known_everywhere_is_revoked(apps: GitHubApps, m
     assert apps.valid == set()
 
 
-def test_a_token_that_has_ended_is_no_failure(apps: GitHubApps, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_revoking_a_revoked_or_expired_token_succeeds(apps: GitHubApps, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "_PROPAGATION_DELAY", 0)
     user = User(apps)
     granted = user.obtain()
@@ -263,7 +265,7 @@ def test_a_token_that_has_ended_is_no_failure(apps: GitHubApps, monkeypatch: pyt
     assert len(apps.requests) == asked
 
 
-def test_a_run_that_was_killed_before_its_record_may_have_left_a_token(apps: GitHubApps) -> None:
+def test_revoking_an_unrecorded_token_reports_that_it_may_stay_valid(apps: GitHubApps) -> None:
     user = User(apps)
     key = run(user.lender.begin(Terms(Deadline(WAIT_TIMEOUT), False)))
     with pytest.raises(UnrevokedError, match="may stay valid for 60 min"):
@@ -280,7 +282,7 @@ def test_a_run_that_was_killed_before_its_record_may_have_left_a_token(apps: Git
         ("https://github.example.test", "https://github.example.test:443/api/v3"),
     ],
 )
-def test_each_server_has_its_own_address(server: str, api: str) -> None:
+def test_get_api_url_maps_each_kind_of_server_to_its_api(server: str, api: str) -> None:
     assert get_api_url(server) == api
 
 

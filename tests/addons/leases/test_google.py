@@ -1,4 +1,4 @@
-"""Tokens of a service account, from a double of Google Cloud; google-auth logs in to it."""
+"""Tokens of a service account, from a mock of Google Cloud that google-auth logs in to."""
 
 from __future__ import annotations
 
@@ -67,7 +67,9 @@ def test_a_command_gets_a_token_of_the_account(deploying: CommandLine, server: S
     assert deploying("lease", "list").out == b""
 
 
-def test_scopes_and_duration(deploying: CommandLine, server: ServiceAccounts) -> None:
+def test_the_token_request_has_the_configured_scopes_and_duration(
+    deploying: CommandLine, server: ServiceAccounts
+) -> None:
     _declare(deploying, ', scopes = ["devstorage.read_only", "https://mail.google.com/"], duration = "10m"')
     assert deploying("run", "true").status == 0
     scopes = ["https://www.googleapis.com/auth/devstorage.read_only", "https://mail.google.com/"]
@@ -96,7 +98,7 @@ NARROW = refusal(403, "PERMISSION_DENIED", "ACCESS_TOKEN_SCOPE_INSUFFICIENT", se
         ((200, {"accessToken": "made-up-value", "expireTime": "2020-01-01T00:00:00Z"}), "already expired", "clock"),
     ],
 )
-def test_a_refusal_says_what_to_do(
+def test_a_rejected_token_request_fails_with_a_hint(
     deploying: CommandLine, server: ServiceAccounts, fault: tuple[int, dict[str, Any]], said: str, hint: str
 ) -> None:
     server.faults.append(fault)
@@ -123,14 +125,14 @@ def test_more_than_an_hour_needs_a_policy(deploying: CommandLine, server: Servic
     _is_refused(deploying, "at most 12 hours", "`duration`")
 
 
-def test_without_a_login(deploying: CommandLine) -> None:
+def test_missing_or_rejected_credentials_fail_with_a_login_hint(deploying: CommandLine) -> None:
     deploying.env["GOOGLE_APPLICATION_CREDENTIALS"] = str(deploying.directory / "none.json")
     _is_refused(deploying, "Google Cloud credentials were not found", "gcloud auth application-default login")
     deploying.env[VARIABLE] = "made-up-value"
     _is_refused(deploying, "rejected your credentials", "gcloud auth application-default login")
 
 
-def test_it_cannot_be_revoked_while_the_command_runs(deploying: CommandLine, server: ServiceAccounts) -> None:
+def test_lease_revoke_fails_and_reports_when_the_token_expires(deploying: CommandLine, server: ServiceAccounts) -> None:
     """What counts is the time that the answer has, not what was asked for."""
     server.lifetimes = [600]
     with running(deploying, "echo started") as process:
@@ -142,7 +144,7 @@ def test_it_cannot_be_revoked_while_the_command_runs(deploying: CommandLine, ser
     assert deploying("lease", "list").out == b""
 
 
-def test_nobody_but_google_is_asked() -> None:
+def test_the_token_request_goes_to_google_by_default_and_requires_tls() -> None:
     """The login is a token here, so that google-auth has nothing to do."""
     terms, login = Terms(Deadline(WAIT_TIMEOUT), False), {VARIABLE: TOKEN}
     lender = GoogleLeaseIssuer({"account": ACCOUNT}, login)
@@ -154,7 +156,7 @@ def test_nobody_but_google_is_asked() -> None:
 
 
 @pytest.mark.long
-def test_the_broker_gets_a_new_one_while_the_command_runs(
+def test_the_broker_replaces_an_expiring_token_while_the_command_runs(
     own_environment: None, server: ServiceAccounts, tmp_path: Path
 ) -> None:
     before = len(server.issued)

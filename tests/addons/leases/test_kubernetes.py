@@ -67,7 +67,7 @@ def _wait_until_revoked(cluster: Namespace, token: str) -> None:
 
 
 @pytest.mark.smoke
-def test_a_token_ends_with_its_run(shop: CommandLine, cluster: Namespace) -> None:
+def test_a_token_is_revoked_when_its_run_exits(shop: CommandLine, cluster: Namespace) -> None:
     done = shop("run", "printenv", "CLUSTER_TOKEN")
     assert done.status == 0, done.err
     assert done.err == ""
@@ -76,7 +76,7 @@ def test_a_token_ends_with_its_run(shop: CommandLine, cluster: Namespace) -> Non
     assert shop("lease", "list").out == b""
 
 
-def test_the_next_run_finds_what_a_killed_one_has_left(shop: CommandLine, cluster: Namespace) -> None:
+def test_the_next_run_revokes_the_token_of_a_killed_run(shop: CommandLine, cluster: Namespace) -> None:
     done = shop("run", "sh", "-c", f'echo "$CLUSTER_TOKEN"; (kill -KILL $PPID); {STAYS}')
     assert done.status == -9, done.err
     left = done.out.decode().strip()
@@ -99,7 +99,7 @@ def test_a_token_is_revoked_while_its_command_runs(shop: CommandLine, cluster: N
     assert process.errors == []
 
 
-def test_who_may_create_no_secrets_gets_a_token_that_stays(shop: CommandLine, cluster: Namespace) -> None:
+def test_a_user_who_cannot_create_secrets_gets_an_irrevocable_token(shop: CommandLine, cluster: Namespace) -> None:
     cluster.log_in(_TOKENS)
     done = shop("run", "printenv", "CLUSTER_TOKEN")
     assert (done.status, done.err) == (0, "")
@@ -153,7 +153,7 @@ def test_a_wrong_clock_does_not_end_a_token(cluster: Namespace, monkeypatch: pyt
     assert granted.seconds == 3600
 
 
-def test_a_token_without_an_object_is_never_said_to_be_revoked(cluster: Namespace) -> None:
+def test_revoke_fails_for_a_token_that_is_not_bound_to_a_secret(cluster: Namespace) -> None:
     cluster.log_in(_TOKENS)
     lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)
     granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
@@ -192,7 +192,7 @@ def test_another_cluster_under_the_same_name_is_noticed(cluster: Namespace) -> N
         (ACCOUNT, True, "token for service account deployer in namespace shop-", "serviceaccounts/token"),
     ],
 )
-def test_a_refusal_says_what_to_do(
+def test_a_rejected_token_request_fails_with_a_hint(
     cluster: Namespace, known: dict[str, object], restricted: bool, said: str, hint: str
 ) -> None:
     if restricted:
@@ -204,7 +204,7 @@ def test_a_refusal_says_what_to_do(
 
 
 @pytest.mark.smoke
-def test_who_may_not_delete_secrets_is_told(cluster: Namespace) -> None:
+def test_revoke_fails_without_permission_to_delete_secrets(cluster: Namespace) -> None:
     cluster.log_in({**_TOKENS, "secrets": "create"})
     lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)
     granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
@@ -212,7 +212,7 @@ def test_who_may_not_delete_secrets_is_told(cluster: Namespace) -> None:
         run(lender.revoke(granted.key, _terms()))
 
 
-def test_a_cluster_that_is_away(gateway: Gateway) -> None:
+def test_obtain_fails_if_the_cluster_is_unavailable(gateway: Gateway) -> None:
     lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)
     key = run(lender.begin(_terms()))
     gateway.faults.append(refusal(503, "ServiceUnavailable"))

@@ -28,7 +28,7 @@ def _block(kind: str, holding: str) -> str:
 
 
 @pytest.mark.long
-def test_the_page_s_commands(shop: CommandLine, lending: Lending) -> None:
+def test_the_commands_of_the_leases_guide_run_as_written(shop: CommandLine, lending: Lending) -> None:
     declared = _block("toml", "sources.database")
     (shop.directory / "factorywager.toml").write_text(f'[project]\nname = "shop"\n{declared}')
     assert shop("set", "other", stdin=b"made-up").status == 0  # makes the vault, which is said once
@@ -49,7 +49,7 @@ def redis(tmp_path: Path) -> Iterator[int]:
 
 
 @pytest.mark.external
-def test_the_page_s_program(command: CommandLine, redis: int) -> None:
+def test_the_documented_redis_script_creates_and_removes_a_user(command: CommandLine, redis: int) -> None:
     """Its user ends with the run, even if that was killed."""
     client, *_ = require("redis-cli", "jq", "openssl")
     (command.directory / "factorywager.toml").write_text(f'[project]\nname = "shop"\n{_block("toml", "sources.cache")}')
@@ -80,7 +80,7 @@ def test_the_page_s_program(command: CommandLine, redis: int) -> None:
 
 
 @pytest.mark.parametrize("source", ["bot", "cluster"])
-def test_the_page_s_issuers_are_as_the_manifest_has_them(command: CommandLine, source: str) -> None:
+def test_the_documented_issuer_declarations_pass_check(command: CommandLine, source: str) -> None:
     declared = _block("toml", f"sources.{source}")
     (command.directory / "factorywager.toml").write_text(f'[project]\nname = "shop"\n{declared}')
     checked = command("check", "--verbose")

@@ -71,7 +71,7 @@ def shop(lending: Lending, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> I
 
 
 @pytest.mark.long
-def test_it_is_renewed_beside_the_command(shop: Shop) -> None:
+def test_a_lease_is_renewed_in_the_background_after_half_its_lifetime(shop: Shop) -> None:
     login = shop.obtain()
     assert shop.obtain() == login
     run(shop.leases.renew())
@@ -98,7 +98,7 @@ def test_a_clock_that_is_put_back_delays_no_renewal(shop: Shop, monkeypatch: pyt
 
 
 @pytest.mark.long
-def test_what_cannot_be_renewed_is_reported_once_before_its_end(shop: Shop) -> None:
+def test_a_failed_renewal_is_reported_once_shortly_before_expiry(shop: Shop) -> None:
     shop.obtain()
     (journal,) = run(LeaseLedger(shop.operations, shop.environment).list_open())
     run(LeaseLedger(shop.operations, shop.environment).revoke(journal, shop.operations.terms()))
@@ -112,7 +112,7 @@ def test_what_cannot_be_renewed_is_reported_once_before_its_end(shop: Shop) -> N
 
 
 @pytest.mark.long
-def test_a_database_that_is_away_is_not_waited_for_without_end(shop: Shop) -> None:
+def test_obtain_times_out_if_the_database_is_unreachable(shop: Shop) -> None:
     lender = OpenBaoLeaseIssuer(build_openbao_config("database/creds/away", shop.environment), shop.environment)
     key = run(lender.begin(shop.operations.terms()))
     with pytest.raises(DeadlineError, match="database/creds/away") as caught:

@@ -1,4 +1,4 @@
-"""Credentials that are made for one run: however that ends, they end with it."""
+"""Short-lived credentials are revoked however their run ends."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ ENDS = {
 
 @pytest.mark.long
 @pytest.mark.parametrize("how", ENDS)
-def test_a_command_has_a_user_of_its_own_who_ends_with_it(shop: CommandLine, lending: Lending, how: str) -> None:
+def test_a_leased_database_user_is_removed_however_the_run_ends(shop: CommandLine, lending: Lending, how: str) -> None:
     script, status = ENDS[how]
     done = shop("run", "sh", "-c", f'echo "$DB_USER $DB_PASSWORD"; {script}')
     assert done.status == status, done.err
@@ -54,7 +54,7 @@ def test_a_command_has_a_user_of_its_own_who_ends_with_it(shop: CommandLine, len
 
 @pytest.mark.long
 @pytest.mark.parametrize("how", ["it fails", "run is terminated", "run is killed"])
-def test_on_a_mac_too(shop: CommandLine, lending: Lending, how: str) -> None:
+def test_a_leased_database_user_is_removed_on_macos_too(shop: CommandLine, lending: Lending, how: str) -> None:
     script, status = ENDS[how]
     assert shop.on_a_mac("allow").status == 0  # it keeps permissions elsewhere
     done = shop.on_a_mac("run", "sh", "-c", f'echo "$DB_USER $DB_PASSWORD"; {script}')
@@ -69,7 +69,7 @@ def test_on_a_mac_too(shop: CommandLine, lending: Lending, how: str) -> None:
 
 @pytest.mark.long
 @pytest.mark.timeout(1800)
-def test_of_many_commands_no_user_is_left(shop: CommandLine, lending: Lending) -> None:
+def test_no_database_user_is_left_after_many_runs(shop: CommandLine, lending: Lending) -> None:
     for turn in range(often(500)):
         how = random.choice(list(ENDS))
         done = shop("run", "sh", "-c", f'echo "$DB_USER"; {ENDS[how][0]}')
@@ -83,13 +83,13 @@ def test_of_many_commands_no_user_is_left(shop: CommandLine, lending: Lending) -
     assert shop("lease", "list").out == b""
 
 
-def test_a_command_that_cannot_be_started_leaves_nothing(shop: CommandLine, lending: Lending) -> None:
+def test_no_lease_is_left_if_the_command_cannot_start(shop: CommandLine, lending: Lending) -> None:
     assert shop("run", "no-such-command").status == 127
     lending.are_gone()
     assert shop("lease", "list").out == b""
 
 
-def test_only_a_run_of_a_project_that_was_allowed_obtains_anything(shop: CommandLine, lending: Lending) -> None:
+def test_only_run_in_an_allowed_project_obtains_a_lease(shop: CommandLine, lending: Lending) -> None:
     before = {*lending.users()}
     checked = shop("check", "--verbose")
     assert checked.status == 0, checked.err
@@ -105,7 +105,9 @@ def test_only_a_run_of_a_project_that_was_allowed_obtains_anything(shop: Command
 
 
 @pytest.mark.long
-def test_nobody_else_sees_the_values(shop: CommandLine, lending: Lending) -> None:
+def test_a_leased_password_is_not_on_disk_or_in_fw_s_cmdline_or_environment(
+    shop: CommandLine, lending: Lending
+) -> None:
     assert shop("audit", "on").status == 0
     argv = ["env", "-C", str(shop.directory), sys.executable, "-m", "factorywager", "run", "--"]
     script = 'echo "$DB_PASSWORD $PPID"; read line'
@@ -169,7 +171,7 @@ def test_a_lease_that_ends_is_replaced_if_the_command_can_be_started_again(shop:
         ("nowhere/creds/shop", "bao read nowhere/creds/shop"),
     ],
 )
-def test_what_cannot_be_lent_is_reported(shop: CommandLine, path: str, said: str) -> None:
+def test_run_starts_nothing_if_a_lease_cannot_be_obtained(shop: CommandLine, path: str, said: str) -> None:
     (shop.directory / "factorywager.toml").write_text(LENT.replace("database/creds/shop", path))
     assert shop("allow").status == 0
     refused = shop("run", "touch", "started")
@@ -178,7 +180,7 @@ def test_what_cannot_be_lent_is_reported(shop: CommandLine, path: str, said: str
     assert shop("lease", "list").out == b""
 
 
-def test_a_certificate_for_which_the_server_wants_a_name(shop: CommandLine, lending: Lending) -> None:
+def test_a_certificate_is_issued_with_request_parameters_and_then_revoked(shop: CommandLine, lending: Lending) -> None:
     text = '[project]\nname = "shop"\n[sources.certificates]\nkind = "lease"\npath = "pki/issue/shop"\n'
     text += 'request = { common_name = "shop.example" }\n'
     text += '[secrets.SERIAL]\nchain = [{ source = "certificates", name = "serial_number" }]\n'
@@ -190,7 +192,7 @@ def test_a_certificate_for_which_the_server_wants_a_name(shop: CommandLine, lend
     eventually(lambda: lending.server.api("GET", place)[1]["data"]["revocation_time"], "it is revoked", within=60)
 
 
-def test_a_token_of_a_role(shop: CommandLine, lending: Lending) -> None:
+def test_a_token_of_an_openbao_role_is_revoked_after_the_run(shop: CommandLine, lending: Lending) -> None:
     text = '[project]\nname = "shop"\n[sources.ci]\nkind = "lease"\npath = "auth/token/create/shop"\n'
     text += '[secrets.CI_TOKEN]\nchain = [{ source = "ci", name = "token" }]\n'
     (shop.directory / "factorywager.toml").write_text(text)

@@ -1,4 +1,4 @@
-"""A program gets the values of the selected profile, or the user is told which ones it may miss."""
+"""A program gets the values of the selected profile, or a warning lists the ones that it may miss."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ LOST = "warning: * KEY[: ]"
         ({".env": "KEY=dev # comment\nURL=db/$KEY"}, "URL", "db/live"),
     ],
 )
-def test_an_entry_of_the_profile_wins_wherever_a_line_competes(
+def test_a_stored_value_of_the_profile_wins_over_any_dotenv_line(
     shop: Checkout, files: Files, name: str, expected: str
 ) -> None:
     shop.add(files, NEXT, declare={"KEY": ""}, toml=PRODUCTION)
@@ -53,7 +53,7 @@ def test_an_entry_of_the_profile_wins_wherever_a_line_competes(
         ({**SETTING, ".env.production": "KEY=${UNSET}"}, NEXT, "next", "note: *KEY"),
     ],
 )
-def test_a_setting_of_the_profile_that_may_not_arrive_is_named(
+def test_run_warns_if_a_profile_s_setting_may_not_reach_the_app(
     shop: Checkout, files: Files, loaders: str, line: str, message: str | None
 ) -> None:
     shop.add(files, loaders, toml=PRODUCTION)
@@ -74,7 +74,7 @@ def test_a_setting_of_the_profile_that_may_not_arrive_is_named(
         ({".env": "KEY=typed"}, OVERRIDE, "shop", None),
     ],
 )
-def test_an_entry_of_the_profile_that_may_not_arrive_is_named(
+def test_run_warns_if_a_profile_s_stored_value_may_not_reach_the_app(
     shop: Checkout, files: Files, loaders: str, service: str, message: str | None
 ) -> None:
     shop.add(files, loaders, declare={"KEY": ""}, toml=PRODUCTION)
@@ -93,7 +93,7 @@ def test_an_entry_of_the_profile_that_may_not_arrive_is_named(
         ({**COMMENT, ".env.test": "PORT=80", "web/.env": "PORT=80"}, "production", True, False),
     ],
 )
-def test_a_profiles_missing_file_is_named_if_other_settings_apply(
+def test_a_profile_s_missing_file_is_reported_if_other_settings_apply(
     shop: Checkout, files: Files, profile: str, missing: bool, is_named: bool
 ) -> None:
     shop.add({**files, ".env.production": "KEY=live # comment"})

@@ -89,7 +89,9 @@ def test_the_shell_wins_over_a_typed_value(shop: Checkout) -> None:
 
 
 @pytest.mark.parametrize(("value", "expected"), [("mine", "mine"), ("${%s}", "dev"), ("fw://shop/a", "a")])
-def test_an_unexpanded_reference_in_the_shell_is_no_value(shop: Checkout, value: str, expected: str) -> None:
+def test_an_unexpanded_reference_in_the_shell_resolves_to_the_stored_value(
+    shop: Checkout, value: str, expected: str
+) -> None:
     shop.add({".env": "KEY=dev # reference\nA=a # comment"}, declare={"KEY": "chain = ['env', 'store']"})
     assert _reveal(_resolve(shop, {"KEY": value.replace("%s", shop.find_variable(".env:KEY"))})) == expected
 
@@ -271,7 +273,7 @@ def test_a_template_with_a_missing_part_is_invalid(shop: Checkout) -> None:
     assert (outcome.status, outcome.value) == (ValueStatus.INVALID, None)
 
 
-def test_a_composed_variable_is_no_part_of_a_line(shop: Checkout) -> None:
+def test_a_line_that_uses_a_composed_variable_is_left_to_the_loader(shop: Checkout) -> None:
     shop.add({".env": "A=a # comment\nKEY=${B}/shop"}, declare={"KEY": "", "B": "compose = '${A}'"})
     assert _resolve(shop, files_first=True).value is None  # the loader builds it
 

@@ -1,4 +1,4 @@
-"""What is a value of a type, as the programs that use such values see it; and what no message ever shows."""
+"""Each type accepts the values that real programs use, and no error message shows a value."""
 
 from __future__ import annotations
 
@@ -149,7 +149,7 @@ def test_no_message_shows_a_part_of_the_value(name: str, text: str) -> None:
         lambda each: st.lists(each) | st.dictionaries(st.text(), each),
     )
 )
-def test_any_specification_is_a_type_or_a_specification_error(specification: object) -> None:
+def test_parse_type_raises_only_type_specification_error_on_any_input(specification: object) -> None:
     with suppress(TypeSpecificationError):
         parse_type(specification)
 
@@ -164,7 +164,9 @@ _KEYS = [
 @pytest.mark.parametrize("key", _KEYS, ids=lambda key: type(key).__name__)
 @pytest.mark.parametrize("locked", [False, True])
 @pytest.mark.parametrize("form", [PrivateFormat.PKCS8, PrivateFormat.OpenSSH, PrivateFormat.TraditionalOpenSSL])
-def test_the_private_keys_that_openssl_writes(key: Any, form: PrivateFormat, locked: bool) -> None:
+def test_the_pem_type_accepts_openssl_keys_and_rejects_damaged_ones(
+    key: Any, form: PrivateFormat, locked: bool
+) -> None:
     if form is PrivateFormat.TraditionalOpenSSL and isinstance(key, ed25519.Ed25519PrivateKey):
         return  # there is no such form
     if form is PrivateFormat.OpenSSH and locked:
@@ -185,7 +187,9 @@ def test_the_private_keys_that_openssl_writes(key: Any, form: PrivateFormat, loc
 @pytest.mark.long
 @pytest.mark.parametrize("algorithm", ["ed25519", "ecdsa", "rsa"])
 @pytest.mark.parametrize("passphrase", ["", "made-up"])
-def test_the_keys_that_ssh_keygen_writes(algorithm: str, passphrase: str, tmp_path: Path) -> None:
+def test_the_ssh_key_type_accepts_ssh_keygen_keys_and_rejects_damaged_ones(
+    algorithm: str, passphrase: str, tmp_path: Path
+) -> None:
     require("ssh-keygen")
     file = tmp_path / "key"
     subprocess.run(
@@ -216,7 +220,7 @@ def test_the_keys_that_ssh_keygen_writes(algorithm: str, passphrase: str, tmp_pa
         ({"int": 3}, "the options for type int must be a table", ("int",), None),
     ],
 )
-def test_a_wrong_type_is_an_error_that_says_where(
+def test_an_invalid_type_specification_fails_with_its_path_and_a_suggestion(
     specification: object, message: str, path: tuple[str, ...], suggestion: str | None
 ) -> None:
     with pytest.raises(TypeSpecificationError, match=message) as caught:

@@ -1,5 +1,5 @@
 # ruff: noqa: E501 - tables of texts
-"""What a project's file may say, what holds of several files together, and where every mistake is."""
+"""The manifest's syntax, how several manifests are merged, and the position of each error."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def _problems(text: str, *, named: tuple[str, ...] = ()) -> list[str]:
     return list(map(str, problems))
 
 
-def test_a_profile_wins_over_the_declaration_and_inherits_values_of_others() -> None:
+def test_a_profile_overrides_declarations_and_inherits_from_other_profiles() -> None:
     manifest = _manifest(EXAMPLE, named=("prod",))
     assert manifest.services == ["shop-api/prod", "shop-api"]
     assert manifest.declarations["DB_HOST"].default == "db.internal"
@@ -125,7 +125,7 @@ def test_an_undeclared_name_in_an_inherited_scope_array_is_reported() -> None:
     ]
 
 
-def test_a_local_file_personalises_and_weakens_nothing() -> None:
+def test_a_local_manifest_can_change_sources_but_not_weaken_rules() -> None:
     base = (
         "factorywager.toml",
         "project",
@@ -156,7 +156,7 @@ def test_a_local_file_removes_what_is_optional() -> None:
     assert not _manifest(base, ("factorywager.local.toml", "local", "[secrets.A]\nabsent = true\n")).declarations
 
 
-def test_a_users_own_file_holds_sources_and_defaults_only() -> None:
+def test_the_user_manifest_may_hold_only_sources_and_defaults() -> None:
     user: tuple[str, LayerRole, str] = (
         "~/factorywager.toml",
         "user",
@@ -228,7 +228,7 @@ def test_all_mistakes_are_reported_at_once() -> None:
     assert len(_problems('[project]\nname = 1\n[secrets.A]\nx = 1\n[secrets.B]\ntype = "y"\nchain = []\n')) == 4
 
 
-def test_a_newer_file_is_refused_and_not_misread() -> None:
+def test_a_manifest_that_requires_a_newer_version_is_rejected() -> None:
     assert _problems('[project]\nname = "p"\nrequires = ">=1.5"\n') == [
         "f.toml:3:1: this project requires FactoryWager >=1.5, but 1.4.0 is installed (upgrade FactoryWager)"
     ]
@@ -247,7 +247,9 @@ def test_unknown_keys_are_warnings_where_the_project_is_not_strict() -> None:
 @pytest.mark.parametrize(
     ("declared", "is_warning"), [('"new"', True), ('{ list = { of = "new" } }', True), ("1", False)]
 )
-def test_only_an_unknown_type_is_a_warning_there(declared: str, is_warning: bool) -> None:
+def test_a_non_strict_manifest_warns_of_an_unknown_type_but_rejects_a_malformed_one(
+    declared: str, is_warning: bool
+) -> None:
     text = f'[project]\nname = "p"\nstrict = false\n[secrets]\nA = {{ type = {declared} }}\n'
     _, problems = _compiled(("f.toml", "project", text))
     assert [problem.is_warning for problem in problems] == [is_warning]
@@ -262,7 +264,7 @@ def test_only_an_unknown_type_is_a_warning_there(declared: str, is_warning: bool
         ("all_or_none", ["A", "B", "C"], [["A"], ["B", "C"]]),
     ],
 )
-def test_groups(rule: str, right: list[str], wrong: list[list[str]]) -> None:
+def test_find_violated_groups_enforces_each_group_rule(rule: str, right: list[str], wrong: list[list[str]]) -> None:
     manifest = _manifest(
         f'[project]\nname = "p"\n[secrets.A]\n[secrets.B]\n[secrets.C]\n[groups]\ng = {{ {rule} = ["A", "B", "C"] }}\n'
     )
@@ -325,13 +327,13 @@ def _survives(count: int) -> None:
 
 
 @pytest.mark.long
-def test_a_mutated_file_is_right_or_an_error_with_a_place() -> None:
+def test_a_fuzzed_manifest_compiles_or_fails_with_a_position() -> None:
     _survives(400)
 
 
 @pytest.mark.long
 @pytest.mark.timeout(1200)
-def test_a_hundred_thousand_mutated_files() -> None:
+def test_many_fuzzed_manifests_compile_or_fail_with_a_position() -> None:
     _survives(often(100_000))
 
 

@@ -1,4 +1,4 @@
-"""docs/reference/manifest.md says what a project's file may say, and its example means what the page says."""
+"""docs/reference/manifest.md matches the manifest's grammar, and its example works as documented."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from harness.parts import require
 pytestmark = pytest.mark.external
 
 
-def test_the_tables_are_those_of_the_grammar(request: pytest.FixtureRequest) -> None:
+def test_the_documented_tables_match_the_manifest_grammar(request: pytest.FixtureRequest) -> None:
     made = generated(PATH.read_text())
     if request.config.getoption("--write-pages"):
         PATH.write_text(made)
@@ -119,7 +119,7 @@ def test_the_example_runs_as_documented(shop: CommandLine) -> None:
     assert key == _PEM
 
 
-def test_the_example_in_production(shop: CommandLine) -> None:
+def test_the_example_s_prod_profile_requires_a_reason_and_composes_the_url(shop: CommandLine) -> None:
     assert shop("check", "--profile", "prod").status == 2  # nobody says why
     found = _statuses(shop, "--profile", "prod", "--reason", "a test")
     assert found["DB_PASSWORD"] == "failed"  # no package brings `openbao`, which may have it
@@ -128,7 +128,7 @@ def test_the_example_in_production(shop: CommandLine) -> None:
     assert shop(*line).out == b"postgresql://app:made-up-and-long-enough@db.internal:5432/shop\n"
 
 
-def test_a_sealed_file_of_the_example(shop: CommandLine) -> None:
+def test_the_example_reads_a_value_from_its_age_encrypted_file(shop: CommandLine) -> None:
     age, keygen = require("age", "age-keygen")
     key = shop.directory / "key.txt"
     subprocess.run([keygen, "-o", key], check=True, capture_output=True, timeout=60)

@@ -1,4 +1,4 @@
-"""`requests` and `[agents]` of a project's file: their checks, what other files change, and how one more is written."""
+"""`requests` and `[agents]` in the manifest: validation, overrides by other files, and adding a rule."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def _requests(project: Project) -> list[str]:
     return [str(each) for each in project.manifest.declarations["A"].requests]
 
 
-def test_a_profile_and_a_local_file_have_requests_of_their_own(tmp_path: Path) -> None:
+def test_a_profile_or_local_manifest_replaces_the_request_rules(tmp_path: Path) -> None:
     text = '[secrets.A]\nrequests = ["get a.test"]\nprofile.prod = { requests = ["b.test"] }\n'
     assert _requests(_project(tmp_path, text)) == ["GET a.test"]
     assert _requests(_project(tmp_path, text, "prod")) == ["b.test"]
@@ -69,7 +69,7 @@ def test_an_error_has_its_position(tmp_path: Path, text: str, problem: str) -> N
     assert f"factorywager.toml:{problem}" in str(caught.value)
 
 
-def test_the_schema_knows_the_form_of_a_request() -> None:
+def test_the_json_schema_rejects_a_malformed_request_rule() -> None:
     validator = jsonschema.Draft202012Validator(build_manifest_schema())
     for text, is_right in (
         ("GET api.example.test/a/*?key", True),
@@ -80,7 +80,7 @@ def test_the_schema_knows_the_form_of_a_request() -> None:
         assert (list(validator.iter_errors(said)) == []) is is_right, text
 
 
-def test_what_is_delivered_in_requests_alone_reaches_no_program(tmp_path: Path) -> None:
+def test_a_secret_with_deliver_broker_reaches_only_the_broker(tmp_path: Path) -> None:
     text = '[secrets.A]\ndeliver = "broker"\n[secrets.B]\n[secrets.C]\ndeliver = "get"\n'
     manifest = _project(tmp_path, text).manifest
     reached = {level: list_deliverable(manifest, level) for level in ("shell", "run", "broker", "get")}
@@ -145,7 +145,7 @@ def test_a_nested_inline_table_must_be_edited_by_hand() -> None:
     assert _NEW in (caught.value.hint or "")
 
 
-def test_a_table_of_pyproject_gets_its_request() -> None:
+def test_a_request_rule_is_added_to_a_declaration_in_pyproject() -> None:
     text = '[tool.factorywager.project]\nname = "p"\n[tool.factorywager.secrets.A]\n[tool.other]\n'
     change = ManifestFile("/p/pyproject.toml", ("tool", "factorywager"), text.encode()).plan_request_rule("A", _NEW)
     assert tomllib.loads(change.after.decode())["tool"]["factorywager"]["secrets"] == {"A": {"requests": [_NEW]}}

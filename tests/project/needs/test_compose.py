@@ -86,7 +86,7 @@ _OTHERS = [
 
 
 @pytest.mark.external
-def test_what_compose_takes_from_its_environment_is_found(tmp_path: Path) -> None:
+def test_find_reads_finds_the_variables_that_docker_compose_reads(tmp_path: Path) -> None:
     if not PROGRAM.exists():
         pytest.skip(f"needs docker compose: run `{INSTALL}`")
     found = {use.name: use.line for use in find_reads(_FILE)}
@@ -171,7 +171,7 @@ def _compare(directory: Path) -> None:
 
 @pytest.mark.external
 @pytest.mark.parametrize("case", _VALID)
-def test_yaml_means_what_it_means_to_compose(tmp_path: Path, case: str) -> None:
+def test_valid_yaml_is_parsed_as_docker_compose_parses_it(tmp_path: Path, case: str) -> None:
     (tmp_path / "compose.yaml").write_text(_VALID[case])
     _compare(tmp_path)
 
@@ -203,7 +203,7 @@ def test_an_alias_bomb_is_rejected(text: str) -> None:
         list(find_reads(text + _WEB))
 
 
-def test_places_count_characters() -> None:
+def test_reported_columns_count_characters_not_bytes() -> None:
     text = f'# é😀\n{_WEB}    user: "é $ONE\n      $ONE"\n    environment: [&a "TWO"]\n'
     assert [use[:3] for use in find_reads(text)] == [("ONE", 5, 15), ("ONE", 6, 8), ("TWO", 7, 23)]
 

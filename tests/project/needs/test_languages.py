@@ -310,18 +310,18 @@ def _uses(file: str, text: str) -> dict[str, tuple[int, bool]]:
     return {use.name: (use.line, use.optional) for use in read(text)}
 
 
-def test_python() -> None:
+def test_the_python_reader_finds_each_variable_with_its_line_and_type() -> None:
     read = find_reader("x.py", "")
     assert read is not None
     assert {use.name: (use.line, use.optional, use.type) for use in read(PYTHON)} == PYTHON_USES
 
 
-def test_javascript() -> None:
+def test_the_javascript_reader_finds_each_variable_that_is_read() -> None:
     assert _uses("x.js", JAVASCRIPT) == JAVASCRIPT_USES
 
 
 @pytest.mark.external
-def test_node_reads_the_same_names(tmp_path: Path) -> None:
+def test_the_javascript_reader_finds_the_variables_that_real_node_reads(tmp_path: Path) -> None:
     node = require("node")
     spy = (
         "const seen = new Set();\n"
@@ -336,7 +336,7 @@ def test_node_reads_the_same_names(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("file", OTHERS)
-def test_other_languages(file: str) -> None:
+def test_the_readers_of_other_languages_find_each_variable_that_is_read(file: str) -> None:
     text, expected = OTHERS[file]
     assert _uses(file, text) == expected
 
@@ -355,16 +355,16 @@ def test_a_notebooks_cells_have_the_lines_of_the_file() -> None:
 @pytest.mark.parametrize(
     "text", ["", '"', "'", "`${", "/*", "<%= ", "\\", "{" * 3000, "(" * 3000, "`${" * 2000, "<<'E'\n" * 100_000, "\0"]
 )
-def test_a_text_that_is_no_program_has_no_uses(file: str, text: str) -> None:
+def test_malformed_source_code_yields_no_variables(file: str, text: str) -> None:
     assert _uses(file, text) == {}
 
 
-def test_a_text_has_no_reader() -> None:
+def test_find_reader_returns_none_for_a_file_that_is_not_code() -> None:
     assert find_reader("README.md", "os.environ['X']") is None
     assert find_reader("data", "plain") is None
 
 
-def test_the_systems_variables_are_nobodys_to_declare() -> None:
+def test_is_ambient_variable_matches_system_variables_but_not_secrets() -> None:
     assert is_ambient_variable("HOME")
     assert is_ambient_variable("GITHUB_SHA")
     assert is_ambient_variable("BASH_SOURCE")
@@ -403,7 +403,7 @@ _GIVEN = {
 
 
 @pytest.mark.external
-def test_names_that_pydantic_composes(tmp_path: Path) -> None:
+def test_prefixed_and_nested_names_of_pydantic_settings_are_found(tmp_path: Path) -> None:
     require_package("pydantic_settings")
     uses = _uses("x.py", _NESTED)
     assert uses.keys() == _GIVEN.keys()
@@ -435,7 +435,7 @@ DEBUG = config("DEBUG")
 """
 
 
-def test_names_that_other_libraries_compose() -> None:
+def test_prefixed_names_of_other_settings_libraries_are_found() -> None:
     assert _uses("x.py", _COMPOSED) == {
         "DJANGO_DATABASE_URL": (8, False),
         "DJANGO_OTHER_URL": (8, False),

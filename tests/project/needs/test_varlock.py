@@ -68,11 +68,11 @@ def _by_us(text: str) -> dict[str, bool]:
 
 @pytest.mark.long
 @pytest.mark.parametrize("text", _FILES.values(), ids=_FILES)
-def test_what_varlock_has_as_a_secret_is_one(text: str, tmp_path: Path) -> None:
+def test_init_marks_the_same_items_secret_as_varlock(text: str, tmp_path: Path) -> None:
     assert _by_us(text) == _by_varlock(tmp_path, text)
 
 
-def test_what_the_file_leaves_open_is_a_secret() -> None:
+def test_an_item_of_unclear_sensitivity_is_treated_as_a_secret() -> None:
     secret = _by_us(_OPEN)
     assert secret.pop("PLAIN") is False
     assert all(secret.values()), secret
@@ -86,14 +86,14 @@ def test_no_secret_of_varlock_is_printed(command: CommandLine) -> None:
     assert command("run", "--mask", "--", "printenv", "WEB_TOKEN").out == b"[masked:WEB_TOKEN]\n"
 
 
-def test_a_value_that_looks_like_a_secret_is_one_whatever_the_file_says(command: CommandLine) -> None:
+def test_a_value_that_looks_like_a_key_is_secret_even_if_marked_public(command: CommandLine) -> None:
     (command.directory / ".env.schema").write_text(f"{_PUBLIC}PAYMENT=\nLEVEL=\n")
     (command.directory / ".env").write_text("PAYMENT=sk_" + "live_4eC39HqLyjWDarjtT1zdp7dc\nLEVEL=info\n")
     variables = json.loads(command("init", "--json").out)["variables"]
     assert {each["name"]: each["secret"] for each in variables} == {"PAYMENT": True, "LEVEL": False}
 
 
-def test_the_header_holds_for_all_items(command: CommandLine) -> None:
+def test_the_defaults_in_the_schema_header_apply_to_all_items(command: CommandLine) -> None:
     (command.directory / ".env.schema").write_text(
         "# @defaultRequired=false @defaultSensitive=false\n# ---\nAPP_NAME=shop\nLOG_LEVEL=\n"
     )

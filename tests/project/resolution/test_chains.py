@@ -1,4 +1,4 @@
-"""Random chains against an independent model of the rules: links in order, has it, has it not, failed, passed over."""
+"""Random chains of sources that have a value, lack it, fail or are skipped, compared with an independent model."""
 
 from __future__ import annotations
 
@@ -179,6 +179,6 @@ def _try(root: Any) -> None:
 
 @pytest.mark.long
 @pytest.mark.timeout(1200)
-def test_many_chains(tmp_path: Any) -> None:
+def test_many_random_source_chains_resolve_as_the_model_predicts(tmp_path: Any) -> None:
     for _ in range(often(10_000)):
         _try(tmp_path)

@@ -58,7 +58,9 @@ def _classify(inherited: InheritedEnvironment, name: str = "KEY") -> str:
         ({"store": "vault"}, "shop", {"store": "memory"}, REPLACED),
     ],
 )
-def test_a_choice_applies_in_its_project_until_another_is_made(projects, outer, folder, inner, expected) -> None:
+def test_outer_run_values_are_kept_in_the_project_until_another_profile_is_selected(
+    projects, outer, folder, inner, expected
+) -> None:
     enter_run(projects.open("shop", **outer), {"KEY": "outer", "OTHER": "outer"})
     inherited = projects.open(folder, **inner).inheritance
     assert [_classify(inherited, name) for name in ("KEY", "OTHER")] == [expected, expected]
@@ -70,7 +72,7 @@ def test_the_outer_profile_lasts_through_a_run_that_selects_none(projects: Repos
     assert _classify(projects.open("shop").inheritance) == OWN
 
 
-def test_a_value_that_stays_does_not_shield_a_later_one(projects: Repository) -> None:
+def test_keeping_an_outer_profile_s_value_does_not_keep_another_project_s_value(projects: Repository) -> None:
     enter_run(projects.open("shop", "production"), {"KEY": "shop's"})
     enter_run(projects.open("blog"), {"OTHER": "blog's"})
     inherited = projects.open("shop").inheritance
@@ -121,7 +123,7 @@ def test_only_another_profile_replaces_what_a_loader_has_set(projects: Repositor
         ("", "imported", "", True, REUSABLE),
     ],
 )
-def test_an_exported_value_stays_only_if_it_was_chosen_or_borrowed(
+def test_an_exported_value_is_kept_or_replaced_depending_on_project_and_profile(
     projects: Repository, monkeypatch, outer_profile, folder, profile, names_directory, expected
 ) -> None:
     monkeypatch.setattr(inheritance, "_returned", {})
@@ -138,7 +140,9 @@ def test_an_exported_value_stays_only_if_it_was_chosen_or_borrowed(
 
 
 @pytest.mark.parametrize("exported", [["LOG_LEVEL"], ["LOG_LEVEL", "KEY"]])
-def test_an_equal_setting_counts_as_a_copy_only_beside_a_secret(repo: Repository, monkeypatch, exported) -> None:
+def test_a_matching_setting_counts_as_exported_only_if_a_secret_was_exported_too(
+    repo: Repository, monkeypatch, exported
+) -> None:
     monkeypatch.setattr(inheritance, "_returned", {})
     repo.add('[secrets.KEY]\n[secrets.LOG_LEVEL]\nsecret = false\ndefault = "debug"')
     repo.set("shop/key", "exported")
@@ -155,7 +159,7 @@ def test_an_equal_setting_counts_as_a_copy_only_beside_a_secret(repo: Repository
 @pytest.mark.parametrize(
     ("value", "profile", "stays"), [("delivered", "", True), ("delivered", "test", False), ("the user's", "test", True)]
 )
-def test_a_loaders_copy_of_a_reference_yields_only_to_a_named_profile(
+def test_a_value_expanded_by_a_loader_is_replaced_only_if_a_profile_is_selected(
     projects: Repository, monkeypatch, value, profile, stays
 ) -> None:
     monkeypatch.setattr(inheritance, "_returned", {})
@@ -212,7 +216,7 @@ def test_only_variables_that_the_project_mentions_are_removed(repo: Repository) 
 # --- the record -----------------------------------------------------------------------------
 
 
-def test_the_record_omits_what_the_caller_has_set_or_extended(projects: Repository, monkeypatch) -> None:
+def test_the_delivery_record_omits_variables_that_the_caller_set_or_extended(projects: Repository, monkeypatch) -> None:
     monkeypatch.setenv("NODE_OPTIONS", "--a")
     os.environ.update(KEY="the user's", OTHER="the user's")
     values = {"KEY": "the user's", "OTHER": "stored", "NODE_OPTIONS": "--a --b", "PORT": "3000"}
@@ -264,7 +268,7 @@ def test_a_value_that_the_hook_replaced_returns_in_other_projects(projects, form
     assert own.get("my_key") == expected
 
 
-def test_what_the_user_changed_after_the_hook_is_their_own(projects: Repository, monkeypatch) -> None:
+def test_a_variable_changed_after_the_hook_loaded_it_is_not_replaced(projects: Repository, monkeypatch) -> None:
     monkeypatch.setenv("NODE_OPTIONS", "--a")
     _load_with_hook(projects.open("shop"), {"KEY": "loaded", "OTHER": "loaded", "NODE_OPTIONS": "--a --b"}, {})
     os.environ["OTHER"] = "changed"
@@ -279,7 +283,9 @@ def test_the_hooks_values_stay_replaceable_below_a_run(projects: Repository) -> 
     assert _classify(projects.open("shop").inheritance) == REPLACED
 
 
-def test_without_the_key_every_variable_is_the_callers(projects: Repository, monkeypatch, tmp_path) -> None:
+def test_every_variable_counts_as_the_caller_s_if_the_record_key_is_missing(
+    projects: Repository, monkeypatch, tmp_path
+) -> None:
     _load_with_hook(projects.open("shop"), {"KEY": "loaded"}, {"KEY": "former"})
     enter_run(projects.open("shop"), {"OTHER": "outer"})
     move_home(monkeypatch, tmp_path)

@@ -34,7 +34,9 @@ def test_entries_are_read_by_name_if_listing_is_denied(repo: Repository, monkeyp
     assert _list_places(repo) == [("KEY", "store", True), ("KEY", "env", False)]
 
 
-def test_what_is_not_forwarded_may_come_from_the_shell(repo: Repository, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_variable_that_is_not_forwarded_is_listed_from_the_environment(
+    repo: Repository, monkeypatch: pytest.MonkeyPatch
+) -> None:
     repo.add("[secrets.KEY]\n[secrets.OTHER]")
     ref = Ref(format_variables_service(["shop"]), "KEY")
     run(repo.store.set(ref, Secret("forwarded"), repo.operations.terms(), Options()))

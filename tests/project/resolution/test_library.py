@@ -98,7 +98,9 @@ def call(request: pytest.FixtureRequest) -> Call:
     return calling
 
 
-def test_one_value_and_all(project: Path, call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_resolve_returns_one_value_and_resolve_all_returns_a_mapping(
+    project: Path, call: Call, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("ADMIN", "made up")
     assert call("resolve", "DATABASE_URL") == _URL
     assert call("resolve", "DATABASE_URL", profile="dev") == "of dev"
@@ -107,7 +109,9 @@ def test_one_value_and_all(project: Path, call: Call, monkeypatch: pytest.Monkey
     assert call("resolve_all", ["ADMIN", "PORT"], directory=project) == {"ADMIN": "made up", "PORT": "8000"}
 
 
-def test_the_profile_of_the_environment(project: Path, call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_resolve_uses_factorywager_profile_unless_a_profile_is_passed(
+    project: Path, call: Call, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("FACTORYWAGER_PROFILE", "dev")
     assert call("resolve", "DATABASE_URL") == "of dev"
     assert call("resolve", "DATABASE_URL", profile=["default"]) == _URL
@@ -115,7 +119,7 @@ def test_the_profile_of_the_environment(project: Path, call: Call, monkeypatch: 
         call("resolve", "DATABASE_URL", profile="dve")
 
 
-def test_another_facades_store(project: Path, call: Call) -> None:
+def test_resolve_reads_from_the_secrets_object_that_is_passed(project: Path, call: Call) -> None:
     secrets = blocking.Secrets("memory")
     secrets.set("com.example.shop", "database-url", "of memory")
     assert call("resolve", "DATABASE_URL", secrets=secrets) == "of memory"
@@ -140,7 +144,7 @@ def test_a_reason_is_demanded_and_reaches_the_observers(
     assert call("resolve", "DATABASE_URL", profile="dev") == "of dev"
 
 
-def test_nothing_is_made_unless_asked(project: Path, call: Call) -> None:
+def test_resolve_generates_a_value_only_with_mint(project: Path, call: Call) -> None:
     with pytest.raises(NotFoundError):
         call("resolve", "MADE")
     made = call("resolve", "MADE", mint=True)
@@ -166,7 +170,7 @@ def test_resolve_reports_unknown_denied_and_mistyped_requests(project: Path, cal
 # --- load() ---------------------------------------------------------------------------------
 
 
-def test_load_sets_what_is_not_there(project: Path, call: Call) -> None:
+def test_load_sets_only_unset_variables_and_returns_whether_it_set_any(project: Path, call: Call) -> None:
     os.environ["PORT"] = "9"
     assert call("load") is True
     assert (os.environ["DATABASE_URL"], os.environ["PORT"]) == (_URL, "9")
@@ -191,7 +195,7 @@ def test_load_follows_a_reference_that_another_reader_has_set(project: Path, cal
     assert os.environ["DATABASE_URL"] == _URL
 
 
-def test_load_without_a_project_is_load_dotenv_without_a_file(tmp_path: Path, call: Call) -> None:
+def test_load_returns_false_without_a_project_like_load_dotenv(tmp_path: Path, call: Call) -> None:
     from dotenv import load_dotenv
 
     assert call("load", tmp_path) is load_dotenv(tmp_path / ".env") is False
@@ -246,7 +250,9 @@ class Model(Settings, BaseModel):
 
 
 @pytest.mark.parametrize("kind", [Typed, Model])
-def test_settings(project: Path, kind: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_settings_class_loads_typed_values_sync_and_async(
+    project: Path, kind: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("HOSTS", "a.example, b.example")
     for config in (kind.load(), asyncio.run(kind.aload())):
         assert (config.port, config.url, config.debug, config.hosts) == (8000, _URL, None, ["a.example", "b.example"])
@@ -360,7 +366,9 @@ def test_invalid_settings_fail_without_showing_a_value(
     assert caught.value.__context__ is None or "made:up" not in str(caught.value.__context__)
 
 
-def test_a_source_of_pydantic_settings(project: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_project_source_fills_and_validates_pydantic_settings_fields(
+    project: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     class Config(pydantic_settings.BaseSettings):
         database_url: SecretStr
         port: int
@@ -459,7 +467,7 @@ _COMPARED: dict[str, tuple[dict[str, Any], dict[str, Any], dict[str, str]]] = {
 
 
 @pytest.mark.parametrize("case", _COMPARED)
-def test_a_class_gets_from_a_project_what_the_environment_gives_it(
+def test_project_source_fills_a_class_as_pydantic_s_env_source_does(
     project: Path, monkeypatch: pytest.MonkeyPatch, case: str
 ) -> None:
     config, fields, values = _COMPARED[case]
@@ -556,7 +564,7 @@ def test_models_within_models_are_filled_as_from_the_environment(
 @pytest.mark.filterwarnings("ignore:.*looks like a JSON document")
 @pytest.mark.parametrize(("value", "hosts"), [('["a.example","b.example"]', ["a.example", "b.example"]), ("a", None)])
 @pytest.mark.parametrize("kind", [list[str], list[str] | None], ids=["list", "optional"])
-def test_a_list_of_json_needs_no_type_in_a_declaration(
+def test_project_source_parses_a_json_list_without_a_declared_type(
     project: Path, value: str, hosts: list[str] | None, kind: Any
 ) -> None:
     class Config(pydantic_settings.BaseSettings):

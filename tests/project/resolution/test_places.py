@@ -77,7 +77,7 @@ def test_the_current_directory_s_project_comes_first(program: Program, tmp_path:
     assert program(_WAYS["resolve"], tmp_path / "other") == "made-up-two"
 
 
-def test_a_program_without_a_project_is_told_where_one_was_looked_for(program: Program, tmp_path: Path) -> None:
+def test_resolve_without_a_project_reports_the_directories_it_searched(program: Program, tmp_path: Path) -> None:
     (tmp_path / "shop/factorywager.toml").unlink()
     code = "from factorywager import errors\nfrom factorywager.blocking import load, resolve\nprint(load())\n"
     said = program(f"{code}try: resolve('TOKEN')\nexcept errors.NotFoundError as error: print(error, error.hint)")

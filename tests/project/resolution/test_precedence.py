@@ -45,7 +45,9 @@ _AS_FOR_RUN = _CALLER | _FILES
         (f"# {STORED_LINE}", None, _AS_FOR_GET, "stored"),
     ],
 )
-def test_the_shell_the_line_or_the_store_wins(repo: Repository, line, shell, options, expected) -> None:
+def test_shell_dotenv_line_and_store_follow_the_order_of_precedence(
+    repo: Repository, line, shell, options, expected
+) -> None:
     repo.add("[secrets.KEY]", {".env": line})
     repo.set("shop/key", "stored")
     if shell is not None:
@@ -67,7 +69,7 @@ def test_the_shell_wins_over_the_line_of_a_profile(repo: Repository) -> None:
     assert run(inventory.read_value(used)) == Secret("shell")
 
 
-def test_only_a_program_can_do_without_an_empty_variable(repo: Repository) -> None:
+def test_an_empty_line_makes_a_variable_optional_only_in_resolve_for_program(repo: Repository) -> None:
     repo.add("[secrets.KEY]", {".env": "KEY="})
     assert reveal(repo.open().resolve_all()) == {"KEY": "<missing_required>"}
     assert reveal(repo.open().resolve_for_program(["KEY"])) == {"KEY": "<missing_optional>"}
@@ -228,7 +230,7 @@ def test_a_forwarded_value_is_checked_but_not_decoded_again(repo: Repository) ->
 
 @pytest.mark.external
 @pytest.mark.parametrize("is_nested", [False, True])
-def test_the_team_wins_only_over_an_inherited_value(repo: Repository, is_nested: bool) -> None:
+def test_a_team_value_wins_over_an_inherited_value_but_not_the_profile_s_own(repo: Repository, is_nested: bool) -> None:
     identity = repo.root / "identity"
     identity.touch(0o600)
     identity.write_text(str(pyrage.x25519.Identity.generate()))

@@ -64,12 +64,12 @@ _WANTED = {
 }
 
 
-def test_both_facades(project: Path, secrets: blocking.Secrets) -> None:
+def test_blocking_and_async_resolve_all_return_the_same_values(project: Path, secrets: blocking.Secrets) -> None:
     assert blocking.resolve_all(directory=project, profile="dev", secrets=secrets) == _WANTED
     assert asyncio.run(aio.resolve_all(directory=project, profile="dev", secrets=secrets)) == _WANTED
 
 
-def test_what_is_made_is_there_for_everyone(project: Path, secrets: blocking.Secrets) -> None:
+def test_a_generated_value_is_stored_in_its_profile_and_reused(project: Path, secrets: blocking.Secrets) -> None:
     made = blocking.resolve("MADE", directory=project, profile="dev", secrets=secrets, mint=True)
     assert len(made) == 24
     assert secrets.get("com.example.real/dev", "made") == made
@@ -79,7 +79,7 @@ def test_what_is_made_is_there_for_everyone(project: Path, secrets: blocking.Sec
 
 
 @pytest.mark.long
-def test_makers_at_the_same_time_agree(project: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_concurrent_processes_get_the_same_generated_value(project: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     code = (
         "import sys; from factorywager.blocking import resolve; sys.stdin.read(1);"
@@ -98,7 +98,7 @@ def test_makers_at_the_same_time_agree(project: Path, monkeypatch: pytest.Monkey
     assert len(made.pop().strip()) == 24
 
 
-def test_a_locked_keyring_is_no_missing_value(keyring: Any, tmp_path: Path) -> None:
+def test_a_locked_keyring_fails_instead_of_falling_back_to_the_environment(keyring: Any, tmp_path: Path) -> None:
     keyring.start()
     (tmp_path / "factorywager.toml").write_text(_PROJECT)
     facade = blocking.Secrets("secret-service", interactive=False)
@@ -114,7 +114,9 @@ def test_a_locked_keyring_is_no_missing_value(keyring: Any, tmp_path: Path) -> N
     assert "A could not be read" in str(caught.value)
 
 
-def test_a_vault_without_its_key_is_no_missing_value(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_vault_without_its_key_fails_instead_of_falling_back_to_the_environment(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     (tmp_path / "factorywager.toml").write_text(_PROJECT)
     facade = blocking.Secrets("vault")
     facade.set("com.example.real", "a", "one")

@@ -30,7 +30,7 @@ OTHER = {}
 """
 
 
-def test_a_composed_variable_stands_for_its_inputs(repo: Repository) -> None:
+def test_list_inputs_replaces_a_composed_variable_with_its_inputs(repo: Repository) -> None:
     repo.add(_SOURCES)
     assert repo.open().list_inputs(["OTHER", "URL"]) == ["HOST", "KEY", "OTHER"]
     with pytest.raises(ArgumentValueError, match="UNKNOWN is not declared"):
@@ -86,7 +86,7 @@ def test_a_limited_environment_hides_the_other_variables(repo: Repository) -> No
     assert reveal(resolver.resolve_all()) == {"KEY": "<missing_required>", "OTHER": "given"}
 
 
-def test_a_served_file_is_no_source(repo: Repository) -> None:
+def test_exclude_served_file_skips_the_file_as_a_source(repo: Repository) -> None:
     repo.add('[sources]\nlocal = { kind = "file", path = "local.env" }\n[secrets.KEY]\nchain = ["local", "store"]')
     repo.write("local.env", "KEY=file")
     repo.set("shop/key", "stored")
@@ -96,7 +96,7 @@ def test_a_served_file_is_no_source(repo: Repository) -> None:
     assert reveal(resolver.resolve_all()) == {"KEY": "stored"}
 
 
-def test_the_lines_of_a_served_file_do_not_count(repo: Repository) -> None:
+def test_exclude_served_file_ignores_the_lines_of_a_dotenv_file(repo: Repository) -> None:
     repo.add("[secrets.KEY]", {".env": "KEY=typed"})
     repo.set("shop/key", "stored")
     resolver = repo.open()

@@ -43,7 +43,7 @@ class Locked(MemoryStore):
         return (yield from super().get_many(service, names, terms))
 
 
-def test_the_first_source_that_has_it_wins() -> None:
+def test_the_first_source_that_has_the_value_wins() -> None:
     shop = Shop('[secrets.A]\n[secrets.B]\nchain = ["env", "store"]\n', {"a": "1", "b": "2"}, {"A": "3", "B": "4"})
     assert shop.values() == {"A": "1", "B": "4"}
     assert [str(each.source) for each in shop.outcomes().values()] == ["store (memory: shop/a)", "env ($B)"]
@@ -79,13 +79,13 @@ def test_an_empty_variable_counts_as_set() -> None:
     assert shop.values("B", "C") == {"B": "", "C": ""}
 
 
-def test_stronger_profiles_hide_weaker_ones_entry_by_entry() -> None:
+def test_a_profile_overrides_an_inherited_profile_entry_by_entry() -> None:
     text = '[profiles.dev]\ninherits = ["default"]\n[secrets.A]\n[secrets.B]\n'
     shop = Shop(text, {"shop/dev/a": "dev", "shop/a": "default", "shop/b": "below"}, named=["dev"])
     assert shop.values() == {"A": "dev", "B": "below"}
 
 
-def test_a_source_is_asked_once_for_everything() -> None:
+def test_all_variables_are_read_from_a_source_in_one_batch() -> None:
     store = Locked()
     store.locked = False
     text = '[secrets.A]\n[secrets.B]\nchain = ["env", "store"]\n[secrets.C]\nchain = ["env"]\n[secrets.D]\n'
@@ -100,7 +100,7 @@ def test_a_source_that_nothing_needs_is_not_asked() -> None:
 
 
 @pytest.mark.parametrize("service", ["com.factorywager.vault", "com.factorywager.bench.x"])
-def test_no_project_reads_what_belongs_to_the_program_itself(service: str) -> None:
+def test_a_source_cannot_read_a_reserved_factorywager_service(service: str) -> None:
     shop = Shop(f'[sources.theirs]\nkind = "store"\nservice = "{service}"\n[secrets.A]\nchain = ["theirs"]\n')
     (outcome,) = shop.outcomes().values()
     assert (outcome.status, getattr(outcome.error, "code", None)) == ("failed", "ERR_SECRETS_ACCESS_DENIED")
@@ -136,7 +136,7 @@ _DOCUMENT = json.dumps({"prod": {"key": "k", "n": 1, "list": ["x", True]}, "a/b"
         ('pattern = "^sk_"', "sk_1", "sk_1"),
     ],
 )
-def test_the_stored_form_becomes_the_delivered_one(said: str, stored: str, delivered: str) -> None:
+def test_a_stored_value_is_converted_as_declared_before_delivery(said: str, stored: str, delivered: str) -> None:
     assert _outcome(said, stored) == ("resolved", delivered)
 
 
@@ -182,17 +182,17 @@ def test_a_file_holds_any_bytes() -> None:
 _PROFILES = '[profiles.prod]\ninherits = ["default"]\n[profiles.dev]\ninherits = ["default"]\n'
 
 
-def test_a_default_serves_what_is_no_secret_and_what_is_not_production() -> None:
+def test_a_default_applies_except_to_a_secret_in_production() -> None:
     text = _PROFILES + "[secrets.A]\ndefault = 'd'\n[secrets.B]\nsecret = false\ndefault = 'd'\n"
     assert Shop(text).statuses() == {"A": "defaulted", "B": "defaulted"}
     assert Shop(text, named=["prod"]).statuses() == {"A": "missing_required", "B": "defaulted"}
 
 
-def test_a_default_must_be_right_too() -> None:
+def test_a_default_of_the_wrong_type_is_invalid() -> None:
     assert Shop("[secrets.A]\ntype = 'int'\ndefault = 'd'\n").statuses() == {"A": "invalid"}
 
 
-def test_required_or_not() -> None:
+def test_required_can_be_true_false_or_a_list_of_profiles() -> None:
     text = _PROFILES + "[secrets.A]\n[secrets.B]\nrequired = false\n[secrets.C]\nrequired = ['prod']\n"
     assert Shop(text).statuses() == {"A": "missing_required", "B": "missing_optional", "C": "missing_optional"}
     assert Shop(text, named=["prod"]).statuses()["C"] == "missing_required"
@@ -221,7 +221,7 @@ def test_a_value_is_generated_only_if_asked_and_stored_at_once(generate: str, pa
     assert shop.values(mint=True) == {"A": made}
 
 
-def test_what_is_generated_is_stored_in_the_stored_form() -> None:
+def test_a_generated_value_is_stored_in_the_declared_encoding() -> None:
     shop = Shop('[secrets.A]\ngenerate = { kind = "password" }\nencoding = "hex"\n')
     made = shop.values(mint=True)["A"]
     assert made is not None
@@ -229,7 +229,7 @@ def test_what_is_generated_is_stored_in_the_stored_form() -> None:
     assert shop.values() == {"A": made}
 
 
-def test_a_value_is_generated_in_its_profiles_and_where_it_can_be_kept() -> None:
+def test_a_value_is_generated_only_in_its_profiles_and_with_a_store_in_the_chain() -> None:
     text = _PROFILES + '[secrets.A]\ngenerate = { kind = "hex", in = ["dev"] }\n'
     assert Shop(text).statuses(mint=True) == {"A": "missing_required"}
     shop = Shop(text, named=["dev"])
@@ -280,7 +280,7 @@ def test_members_of_a_group_are_required_by_its_rule_alone() -> None:
 # --- a person -------------------------------------------------------------------------------
 
 
-def test_a_person_is_asked_last_and_nothing_is_stored() -> None:
+def test_a_prompt_is_shown_only_if_needed_and_its_answer_is_not_stored() -> None:
     asked = []
 
     def ask(declaration: object) -> Secret:
@@ -317,7 +317,7 @@ def test_dismissing_one_prompt_skips_the_rest() -> None:
 # --- the one error --------------------------------------------------------------------------
 
 
-def test_everything_that_is_wrong_is_in_one_error() -> None:
+def test_missing_and_invalid_variables_are_reported_in_one_error() -> None:
     shop = Shop("[secrets.A]\n[secrets.B]\ntype = 'int'\n[secrets.C]\n", {"b": "hunter2", "c": "1"})
     with pytest.raises(NotFoundError) as caught:
         shop.resolver.require(shop.outcomes())
@@ -330,7 +330,7 @@ def test_everything_that_is_wrong_is_in_one_error() -> None:
     assert caught.value.hint == "run `fw setup A B` to enter the values"
 
 
-def test_a_name_that_is_not_declared() -> None:
+def test_an_undeclared_name_fails_with_a_spelling_suggestion() -> None:
     with pytest.raises(ArgumentValueError) as caught:
         Shop("[secrets.API_TOKEN]\n").outcomes("API_TOKN")
     assert "did you mean API_TOKEN?" in str(caught.value.hint)
@@ -364,7 +364,9 @@ web = ["S", "N"]
         ("run", {"except_": ["R"]}, ["S", "F"]),
     ],
 )
-def test_one_function_decides_who_gets_what(level: str, more: Mapping[str, object], names: list[str]) -> None:
+def test_select_deliverable_filters_by_delivery_level_scope_and_name(
+    level: str, more: Mapping[str, object], names: list[str]
+) -> None:
     shop = Shop(_LEVELS, {name.lower(): "1" for name in "SRGNF"})
     assert list(select_deliverable(shop.resolver.manifest, shop.outcomes(), level, **more)) == names  # type: ignore[arg-type]
 
@@ -374,14 +376,14 @@ def test_a_variable_without_a_value_is_not_delivered() -> None:
     assert list(select_deliverable(shop.resolver.manifest, shop.outcomes("S", "R"), "run")) == ["S"]
 
 
-def test_what_a_command_does_not_get_it_does_not_inherit_either() -> None:
+def test_list_withheld_returns_every_declared_variable_that_is_not_delivered() -> None:
     ruled = manifest(_LEVELS)
     assert list_withheld(ruled, list_deliverable(ruled, "run")) == ["G", "N"]
     assert list_withheld(ruled, list_deliverable(ruled, "run", scope="web")) == ["R", "G", "N", "F", "F_PATH"]
 
 
 @pytest.mark.parametrize("more", [{"scope": "wbe"}, {"only": ["SS"]}, {"except_": ["SS"]}])
-def test_an_unknown_scope_or_name_is_never_an_empty_one(more: Mapping[str, object]) -> None:
+def test_an_unknown_scope_or_name_is_rejected_with_a_hint(more: Mapping[str, object]) -> None:
     with pytest.raises(ArgumentValueError) as caught:
         list_deliverable(manifest(_LEVELS), "run", **more)  # type: ignore[arg-type]
     assert "did you mean" in str(caught.value.hint) or "there are" in str(caught.value.hint)

@@ -43,7 +43,9 @@ def _run_again(repo: Repository, folder: str = "") -> str:
         ('chain = ["prompt"]\ndefault = "default"', None, "typed"),
     ],
 )
-def test_only_a_prompt_or_lease_after_env_is_not_repeated(repo: Repository, keys, stored, expected) -> None:
+def test_a_nested_run_reuses_a_value_only_to_avoid_a_prompt_or_lease_after_env(
+    repo: Repository, keys, stored, expected
+) -> None:
     repo.add(f"{_LEASE}[secrets.KEY]\n{keys}")
     enter_run(repo.open(), {"KEY": "outer"})
     if stored is not None:
@@ -59,7 +61,9 @@ def test_only_a_prompt_or_lease_after_env_is_not_repeated(repo: Repository, keys
         ('chain = ["store"]', {".env": STORED_LINE}, "outer"),
     ],
 )
-def test_a_locked_store_falls_back_if_the_shell_may_set_it(repo: Repository, keys, dotenvs, expected) -> None:
+def test_a_locked_store_falls_back_to_the_outer_value_if_the_shell_may_set_it(
+    repo: Repository, keys, dotenvs, expected
+) -> None:
     repo.add(f"[secrets.KEY]\n{keys}", dotenvs)
     enter_run(repo.open(), {"KEY": "outer"})
     repo.store.is_locked = True
@@ -87,7 +91,7 @@ def test_reused_and_other_values_keep_the_manifests_order(repo: Repository) -> N
         run(repo.open().resolve_for_program(["UNKNOWN"]))
 
 
-def test_a_line_that_was_typed_since_wins(repo: Repository) -> None:
+def test_a_dotenv_line_wins_over_the_outer_run_s_value(repo: Repository) -> None:
     repo.add("[secrets.KEY]", {".env": "KEY=line"})
     repo.set("shop/key", "outer")
     enter_run(repo.open(), {"KEY": "outer"})
@@ -95,7 +99,7 @@ def test_a_line_that_was_typed_since_wins(repo: Repository) -> None:
 
 
 @pytest.mark.parametrize(("stored", "expected"), [(None, "given"), ("stored", "stored")])
-def test_a_value_from_outside_of_any_project_fills_a_gap(repo: Repository, stored, expected) -> None:
+def test_a_value_from_a_run_without_a_project_is_used_if_none_is_stored(repo: Repository, stored, expected) -> None:
     repo.add("[secrets.KEY]")
     enter_run(None, {"KEY": "given"})
     if stored is not None:
@@ -149,7 +153,7 @@ def test_an_app_reuses_a_protected_secret_unless_it_has_its_own(repo: Repository
     assert _run_again(repo, "web") == expected
 
 
-def test_a_value_from_elsewhere_never_replaces_a_protected_one(repo: Repository) -> None:
+def test_a_value_from_a_run_without_a_project_never_replaces_a_protected_secret(repo: Repository) -> None:
     repo.use_vault()
     repo.add("[secrets.KEY]")
     repo.add("", None, "web", "shop.web")

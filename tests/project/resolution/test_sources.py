@@ -1,4 +1,4 @@
-"""Files, programs, further stores, and references in what they have."""
+"""File, program and store sources, and the references in their values."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def test_each_source_may_have_a_name_of_its_own_for_a_value(tmp_path: Path) -> N
         assert outcome.value.reveal() == found
 
 
-def test_a_token_that_ends_soon_is_valid_and_warned_of() -> None:
+def test_a_jwt_that_expires_soon_resolves_with_a_warning() -> None:
     def token(days: float) -> str:
         claims = json.dumps({"exp": time.time() + days * 86_400}).encode()
         return ".".join(urlsafe_b64encode(each).decode().rstrip("=") for each in (b'{"alg":"ES256"}', claims, b"x"))
@@ -95,13 +95,13 @@ def test_a_token_that_ends_soon_is_valid_and_warned_of() -> None:
         ("t.yaml", "a: v 1"),
     ],
 )
-def test_a_file_of_any_format(tmp_path: Path, path: str, text: str) -> None:
+def test_a_file_source_reads_dotenv_json_toml_and_yaml(tmp_path: Path, path: str, text: str) -> None:
     (tmp_path / path).write_text(text)
     shop = Shop(_FILE.replace("team.env", path), root=str(tmp_path))
     assert (shop.values(), _one(shop).source) == ({"A": "v 1"}, f"team ({tmp_path / path})")
 
 
-def test_a_file_that_is_not_there_has_nothing(tmp_path: Path) -> None:
+def test_a_missing_source_file_falls_through_to_the_next_source(tmp_path: Path) -> None:
     shop = Shop(_FILE, {}, {"A": "env"}, root=str(tmp_path))
     assert shop.values() == {"A": "env"}
     assert str(_one(shop).tried[0]) == f"team ({tmp_path}{os.sep}team.env) does not exist"
@@ -128,7 +128,7 @@ def test_a_file_outside_of_the_project_is_read_only_if_allowed(tmp_path: Path, p
     "raw",
     [b"A=encrypted:BDqDBibm4wsYqMpCjTQ6BsDHmMadg9K3\n", b"A=\xff\n", b"A='x"],
 )
-def test_what_cannot_be_read_is_a_failure_and_no_value(tmp_path: Path, raw: bytes) -> None:
+def test_an_unparsable_source_file_fails_instead_of_falling_through(tmp_path: Path, raw: bytes) -> None:
     (tmp_path / "team.env").write_bytes(raw)
     assert isinstance(_failure(Shop(_FILE, {}, {"A": "env"}, root=str(tmp_path))), CorruptError)
 
@@ -160,7 +160,7 @@ def test_a_sealed_file_is_opened_with_the_identity_in_the_store(tmp_path: Path, 
 
 
 @pytest.mark.external
-def test_the_source_says_where_the_identity_is(tmp_path: Path, sealed: str) -> None:
+def test_auth_identity_selects_where_the_age_identity_is_read_from(tmp_path: Path, sealed: str) -> None:
     there = {"PATH": os.environ["PATH"], "KEY": (tmp_path / "ssh").read_text()}
     for where in ("env:KEY", "store:key", "fw://shop/key"):
         text = _SEALED.replace('.age"\n', f'.age"\nauth = {{ identity = "{where}" }}\n')
@@ -168,7 +168,7 @@ def test_the_source_says_where_the_identity_is(tmp_path: Path, sealed: str) -> N
 
 
 @pytest.mark.external
-def test_a_sealed_file_that_stays_shut_has_failed(tmp_path: Path, sealed: str) -> None:
+def test_a_sealed_file_that_cannot_be_decrypted_fails_with_the_reason(tmp_path: Path, sealed: str) -> None:
     there = {"PATH": os.environ["PATH"], "A": "env"}
     error = _failure(Shop(_SEALED, {}, there, root=str(tmp_path)))
     assert isinstance(error, LockedError)
@@ -200,7 +200,7 @@ def test_a_program_runs_only_if_the_project_is_allowed(tmp_path: Path) -> None:
 
 
 @pytest.mark.external
-def test_a_program_is_not_asked_again_while_its_answer_is_young(tmp_path: Path) -> None:
+def test_a_program_s_output_is_cached_until_max_age(tmp_path: Path) -> None:
     counts = "import os; n = len(os.listdir('.')); open(str(n), 'w'); print(f'{n} times\\nbefore')"
     text = _program(counts).replace("[secrets.A]", 'max_age = "1h"\n[secrets.A]')
     shop = Shop(text, {}, root=str(tmp_path), allowed=True)
@@ -213,7 +213,7 @@ def test_a_program_is_not_asked_again_while_its_answer_is_young(tmp_path: Path) 
 
 
 @pytest.mark.external
-def test_a_program_that_fails_is_not_quoted(tmp_path: Path) -> None:
+def test_the_error_of_a_failed_program_omits_its_output(tmp_path: Path) -> None:
     text = _program("import sys; sys.exit('hunter2')")
     error = _failure(Shop(text, {}, {"A": "env"}, root=str(tmp_path), allowed=True))
     assert isinstance(error, PlatformError)
@@ -222,12 +222,12 @@ def test_a_program_that_fails_is_not_quoted(tmp_path: Path) -> None:
 
 
 @pytest.mark.external
-def test_a_program_that_prints_nothing_has_nothing(tmp_path: Path) -> None:
+def test_a_program_with_empty_output_falls_through_to_the_next_source(tmp_path: Path) -> None:
     assert Shop(_program("print()"), {}, {"A": "env"}, root=str(tmp_path), allowed=True).values() == {"A": "env"}
 
 
 @pytest.mark.external
-def test_a_program_that_does_not_end_is_ended(tmp_path: Path) -> None:
+def test_a_hanging_program_fails_at_the_timeout(tmp_path: Path) -> None:
     text = _program("import select; select.select([], [], [])")
     assert isinstance(_failure(Shop(text, {}, {}, root=str(tmp_path), allowed=True, timeout=0.3)), DeadlineError)
 
@@ -320,7 +320,7 @@ def _together(flows: Sequence[Flow[str]], seconds: float) -> Flow[list[FlowResul
 
 
 @pytest.mark.parametrize("world", ["blocking", "asyncio"])
-def test_flows_run_side_by_side(world: str) -> None:
+def test_flows_run_concurrently(world: str) -> None:
     both = threading.Barrier(2, timeout=30)
 
     def meets(name: str) -> Flow[str]:
@@ -367,8 +367,8 @@ def test_an_unexpected_exception_propagates(world: str) -> None:
         _both(_together([breaks(), breaks()], 30), world)
 
 
-def test_sources_that_wait_are_asked_together(tmp_path: Path) -> None:
-    """In both worlds."""
+def test_store_and_file_sources_resolve_together_sync_and_async(tmp_path: Path) -> None:
+    """With both the blocking and the asyncio driver."""
     (tmp_path / "team.env").write_text("B=file")
     text = '[sources.team]\nkind = "file"\npath = "team.env"\n[secrets.A]\n[secrets.B]\nchain = ["team"]\n'
     shop = Shop(text, {"a": "store"}, root=str(tmp_path))

@@ -1,4 +1,4 @@
-"""References in texts: found where they stand, ended where they end, replaced once."""
+"""References inside a text: where they start and end, and that each is replaced only once."""
 
 from __future__ import annotations
 
@@ -30,7 +30,9 @@ _BETWEEN = st.text(st.sampled_from(" :;,'\"(){}[]=\n"), min_size=1)
 
 @pytest.mark.long
 @given(st.lists(st.tuples(_BETWEEN, _REFERENCE), min_size=1), _BETWEEN, st.text())
-def test_references_between_other_characters(pairs: list[tuple[str, Reference]], end: str, value: str) -> None:
+def test_references_inside_a_text_are_found_and_replaced_once(
+    pairs: list[tuple[str, Reference]], end: str, value: str
+) -> None:
     text = "".join(f"{between}{reference}" for between, reference in pairs) + end
     assert find_references(text) == [reference for _, reference in pairs]
     values = {reference: f"fw://shop/{value}" for _, reference in pairs}  # what is put in is not read again
@@ -39,7 +41,7 @@ def test_references_between_other_characters(pairs: list[tuple[str, Reference]],
 
 @pytest.mark.long
 @given(_REFERENCE, st.text())
-def test_filters(reference: Reference, value: str) -> None:
+def test_the_percent_and_json_filters_encode_the_value(reference: Reference, value: str) -> None:
     text = (
         replace_references(f"https://u:{reference}|percent@h/?x=1", {reference: value}) if value.isprintable() else ""
     )
@@ -50,13 +52,13 @@ def test_filters(reference: Reference, value: str) -> None:
 
 @pytest.mark.long
 @given(_REFERENCE)
-def test_a_reference_alone(reference: Reference) -> None:
+def test_a_text_that_is_only_a_reference_is_replaced_by_its_value(reference: Reference) -> None:
     assert find_references(str(reference)) == [reference]
     assert replace_references(str(reference), {reference: "value"}) == "value"
 
 
 @pytest.mark.parametrize("text", ["", "plain", "sfw://a/b", "xfw://a/b", "svn+fw://a/b", "fw:/a/b", "FW://a/b"])
-def test_what_is_no_reference_stays(text: str) -> None:
+def test_a_text_without_a_reference_is_unchanged(text: str) -> None:
     assert split_references(text) == [text]
 
 
@@ -83,14 +85,14 @@ def test_what_is_no_reference_stays(text: str) -> None:
         *("x fw://a/b?version=0", "x fw://a/b?version=1&version=2", "x fw://a/%00"),
     ],
 )
-def test_what_only_looks_like_one_is_refused_and_not_repeated(text: str) -> None:
+def test_a_malformed_reference_is_rejected_without_quoting_the_text(text: str) -> None:
     with pytest.raises(CorruptError) as caught:
         split_references(text)
     assert text not in str(caught.value)
 
 
 @given(st.text(st.sampled_from("fw:/ab?@#|%2=&version1field~.x ")))
-def test_any_text_is_read_or_refused(text: str) -> None:
+def test_split_references_parses_any_text_or_raises_corrupt_error(text: str) -> None:
     try:
         parts = split_references(f"x {text} fw://{text}")
     except CorruptError:

@@ -1,4 +1,4 @@
-"""A start hook is answered only in a checkout that is on record with the services that its manifests name."""
+"""A start hook gets secrets only in a checkout that is recorded with the services that its manifests name."""
 
 from __future__ import annotations
 
@@ -76,14 +76,14 @@ _NOT_OWN = {
 
 
 @pytest.mark.parametrize("case", _OWN | _NOT_OWN)
-def test_project_is_own_only_with_the_services_on_record(case: str) -> None:
+def test_is_own_project_requires_the_manifest_s_services_to_be_recorded(case: str) -> None:
     *layout, folder = (_OWN | _NOT_OWN)[case]
     create(*layout)
     assert is_own_project(load(folder)) == (case in _OWN)
 
 
 @pytest.mark.parametrize("kind", [MIGRATED, SET_UP])
-def test_record_that_an_agent_made_does_not_count(monkeypatch: pytest.MonkeyPatch, kind: str) -> None:
+def test_is_own_project_ignores_a_checkout_record_made_by_an_agent(monkeypatch: pytest.MonkeyPatch, kind: str) -> None:
     with monkeypatch.context() as agent:
         agent.setenv(BROKER_ENV, "1")
         create("shop=shop", records="shop=shop", kind=kind)
@@ -93,7 +93,7 @@ def test_record_that_an_agent_made_does_not_count(monkeypatch: pytest.MonkeyPatc
     assert is_own_project(load("shop"))
 
 
-def test_import_counts_and_gets_no_record_that_outlasts_its_undo() -> None:
+def test_an_imported_checkout_is_trusted_without_a_second_record() -> None:
     create("shop=shop", records="shop=shop", kind=MIGRATED)
     assert is_own_project(load("shop"))
     assert plan_checkout_record(locate("shop"), "shop") is None
@@ -108,14 +108,14 @@ def test_record_of_a_deleted_folder_does_not_count() -> None:
 
 
 @pytest.mark.parametrize("folder", ["shop", "shop/api"])
-def test_setup_records_the_top_and_the_apps(folder: str) -> None:
+def test_setup_records_the_repository_root_and_its_apps(folder: str) -> None:
     create("shop=shop shop/api=api")
     for change in plan_project_records(load(folder)):
         change.write()
     assert is_own_project(load("shop"))
 
 
-def test_shell_is_in_an_own_checkout_only_beside_a_recorded_project() -> None:
+def test_is_in_own_checkout_is_true_only_for_a_recorded_project() -> None:
     create("shop/api=changed blog=blog", "shop blog notes", "shop/api=shop notes=notes")
     create("old=old old/api=old.api", "", "old=old tool=tool")
     Path(locate("tool"), "pyproject.toml").write_text('[tool.factorywager.project]\nname = "tool"\n')
@@ -130,7 +130,7 @@ def test_member_that_is_not_checked_out_is_ignored() -> None:
 
 
 @pytest.mark.external
-def test_service_of_another_repository_is_not_own(command: CommandLine) -> None:
+def test_a_checkout_is_not_trusted_with_a_service_that_another_repository_claimed(command: CommandLine) -> None:
     create("shop=local.shop other=local.shop", "", "other=local.shop")
     for folder in ("shop", "other"):
         command.directory = Path(locate(folder))

@@ -39,7 +39,9 @@ def test_command_gets_the_hooks_off_and_keeps_its_own_options(before: str, after
     ],
     ids=["never installed", "undone", "working", "fw is gone", "no program", "no settings"],
 )
-def test_node_hook_is_on_and_broken_as_its_script_says(script: str | None, is_on: bool, is_broken: bool) -> None:
+def test_the_node_hook_s_script_determines_whether_it_is_on_or_broken(
+    script: str | None, is_on: bool, is_broken: bool
+) -> None:
     Path(locate_node_hook()).parent.mkdir(parents=True)
     if script is not None:
         Path(locate_node_hook()).write_text(script)

@@ -1,4 +1,4 @@
-"""`env-file`: what reads a .env file reads the named pipe or the link, gets present values, and never hangs."""
+"""`env-file`: a dotenv reader gets the current values from the named pipe or the link, and never hangs."""
 
 from __future__ import annotations
 
@@ -94,7 +94,7 @@ def test_each_reader_gets_the_values_of_that_moment(project: CommandLine, served
 
 
 @pytest.mark.long
-def test_what_reads_files_of_variables_reads_it(project: CommandLine, served: subprocess.Popen[str]) -> None:
+def test_shells_python_and_node_can_read_the_env_file(project: CommandLine, served: subprocess.Popen[str]) -> None:
     require("bash", "dash", "docker")
     require_package("pydantic_settings")
     for shell in ("bash", "dash"):
@@ -111,7 +111,9 @@ def test_what_reads_files_of_variables_reads_it(project: CommandLine, served: su
     assert _read(project, node, "--env-file=.env", "-p", "process.env.A") == f"{_VALUE}\n"
 
 
-def test_a_reader_is_told_when_there_are_no_values(project: CommandLine, served: subprocess.Popen[str]) -> None:
+def test_a_reader_gets_an_error_comment_if_a_value_is_missing(
+    project: CommandLine, served: subprocess.Popen[str]
+) -> None:
     assert project("delete", "--service", "com.example.p", "a", "--yes").status == 0
     assert (project.directory / ".env").read_text().startswith("# FactoryWager could not")
     assert served.stderr is not None
@@ -132,7 +134,9 @@ linked = pytest.mark.parametrize("served", [["--link"]], indirect=True, ids=["li
 
 @linked
 @needs_memory_files
-def test_a_link_leads_to_a_file_that_follows_the_values(project: CommandLine, served: subprocess.Popen[str]) -> None:
+def test_the_linked_file_is_read_only_and_updates_when_values_change(
+    project: CommandLine, served: subprocess.Popen[str]
+) -> None:
     path = project.directory / ".env"
     assert path.is_file()  # what passes over a pipe asks this
     assert stat.S_IMODE(path.stat().st_mode) == 0o600
@@ -154,9 +158,7 @@ def test_bun_reads_a_link_by_itself(project: CommandLine, served: subprocess.Pop
 
 @linked
 @needs_memory_files
-def test_a_file_that_an_editor_puts_in_the_place_of_the_link_stays(
-    project: CommandLine, served: subprocess.Popen[str]
-) -> None:
+def test_a_file_that_replaced_the_link_is_kept_on_exit(project: CommandLine, served: subprocess.Popen[str]) -> None:
     path = project.directory / ".env"
     (project.directory / "draft").write_text("A=mine\n")
     (project.directory / "draft").rename(path)
@@ -169,7 +171,7 @@ def test_a_file_that_an_editor_puts_in_the_place_of_the_link_stays(
     "served", [[], pytest.param(["--link"], marks=needs_memory_files)], indirect=True, ids=["pipe", "link"]
 )
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
-def test_it_is_gone_at_the_end_and_nobody_hangs(
+def test_a_signal_removes_the_env_file_and_unblocks_its_readers(
     project: CommandLine, served: subprocess.Popen[str], number: int
 ) -> None:
     path = project.directory / ".env"
@@ -185,7 +187,9 @@ def test_it_is_gone_at_the_end_and_nobody_hangs(
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="/proc is Linux's")
-def test_it_ends_when_nobody_would_get_an_answer(project: CommandLine, served: subprocess.Popen[str]) -> None:
+def test_env_file_fails_and_removes_the_pipe_if_its_helper_is_killed(
+    project: CommandLine, served: subprocess.Popen[str]
+) -> None:
     """The process that waits for readers was killed, for want of memory."""
     waiting = []
     for path in Path("/proc").glob("[0-9]*/stat"):
@@ -199,7 +203,7 @@ def test_it_ends_when_nobody_would_get_an_answer(project: CommandLine, served: s
     assert not (project.directory / ".env").exists()
 
 
-def test_what_is_there_or_tracked_is_never_replaced(project: CommandLine) -> None:
+def test_env_file_rejects_an_existing_or_git_tracked_path(project: CommandLine) -> None:
     require("git")
     path = project.directory / ".env"
     path.write_text("mine")
@@ -215,7 +219,7 @@ def test_what_is_there_or_tracked_is_never_replaced(project: CommandLine) -> Non
     assert "another `fw project env-file` is using the pipe" in project("env-file", "pipe").err
 
 
-def test_a_mistake_is_reported_before_anything_is_served(project: CommandLine) -> None:
+def test_env_file_creates_no_pipe_if_a_value_is_missing(project: CommandLine) -> None:
     assert project("delete", "--service", "com.example.p", "a", "--yes").status == 0
     assert project("env-file", ".env").status == 3
     assert not os.path.lexists(project.directory / ".env")

@@ -101,7 +101,7 @@ def test_shells_export_any_text(texts: list[str]) -> None:
 
 @pytest.mark.long
 @given(st.dictionaries(st.from_regex(r"[A-Z_][A-Z0-9_]{0,8}", fullmatch=True), _TEXT, max_size=8))
-def test_documents_hold_any_text(values: Mapping[str, str]) -> None:
+def test_json_and_yaml_exports_round_trip_any_text(values: Mapping[str, str]) -> None:
     assert json.loads(EXPORTS["json"].write(values)) == values
     assert (yaml.safe_load(EXPORTS["yaml"].write(values)) or {}) == values
 
@@ -122,7 +122,7 @@ def test_kubectl_reads_an_env_file(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("form", "name"), [("docker", "SEVERAL"), ("gitlab", "SEVERAL"), ("gitlab", "SPACES")])
-def test_a_value_that_a_form_cannot_hold_is_refused_by_name(form: str, name: str) -> None:
+def test_a_value_that_a_format_cannot_hold_is_rejected_by_name(form: str, name: str) -> None:
     with pytest.raises(ArgumentValueError, match=f"{name}: ") as caught:
         EXPORTS[form].write({"OTHER": "made-up", name: VALUES[name]})
     assert "BEGIN" not in str(caught.value)
@@ -143,7 +143,7 @@ def test_powershell_is_given_printable_ascii_only() -> None:
         assert plain.replace("''", "'") == value
 
 
-def test_github_masks_before_it_sets() -> None:
+def test_the_github_format_escapes_masks_and_delimits_multiline_values() -> None:
     assert github.format_masks({"A": "50%\nb\r", "B": ""}) == "::add-mask::50%25%0Ab%0D\n"
     text = github.format_variables({"A": "1\n2", "B": ""}, "delimiter-0123")
     assert text == "A<<delimiter-0123\n1\n2\ndelimiter-0123\nB<<delimiter-0123\n\ndelimiter-0123\n"

@@ -1,4 +1,4 @@
-"""A real shell loads a project's values in its directory, and gives everything back outside of it."""
+"""A real shell loads a project's values in its directory, and restores the previous ones outside of it."""
 
 from __future__ import annotations
 
@@ -95,7 +95,9 @@ def _set(shell: str, text: str, name: str = "A") -> str:
 
 
 @pytest.mark.long
-def test_values_come_and_go_with_the_directory(shell: str, command: CommandLine, project: Path) -> None:
+def test_the_hook_loads_values_on_entering_a_project_and_restores_them_on_leaving(
+    shell: str, command: CommandLine, project: Path
+) -> None:
     script = f"""{_set(shell, "before")}
 prompt; show
 cd work/p; FW allow 2> /dev/null; prompt; show
@@ -108,7 +110,7 @@ cd ../../..; prompt; show
     assert said == ["factorywager: loaded A", "factorywager: unloaded A"]  # once for each change
 
 
-def test_a_home_that_cannot_be_written_matters_only_in_a_project(command: CommandLine, project: Path) -> None:
+def test_an_unwritable_home_is_an_error_only_inside_a_project(command: CommandLine, project: Path) -> None:
     command.env.update(HOME="/proc/none", XDG_STATE_HOME="/proc/none")
     _, errors = _run("bash", command, "prompt; cd work; prompt; cd p; prompt; cd /; prompt")
     assert [line.partition(":")[0] for line in errors.splitlines()] == ["error"], errors
@@ -123,7 +125,7 @@ _NESTED = {  # starts the shell again, with its hook; `{fw}`, `show` and `prompt
 
 
 @pytest.mark.long
-def test_the_former_value_comes_back_in_a_shell_within_the_project(
+def test_a_subshell_restores_the_previous_value_on_leaving_the_project(
     shell: str, command: CommandLine, project: Path
 ) -> None:
     program = str(Path(sys.executable).with_name("fw"))
@@ -142,7 +144,9 @@ cd work/p; FW allow 2> /dev/null; prompt
 
 @pytest.mark.long
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
-def test_a_variable_that_no_program_got_stays_the_shells_own(shell: str, command: CommandLine, project: Path) -> None:
+def test_an_unexported_shell_variable_is_restored_as_unexported(
+    shell: str, command: CommandLine, project: Path
+) -> None:
     own = "set -g A mine" if shell == "fish" else "A=mine"
     warns = "setopt warn_create_global\n" if shell == "zsh" else ""
     script = f"""{warns}{own}; cd work/p; FW allow 2> /dev/null; prompt; show
@@ -163,7 +167,9 @@ def test_a_hook_leaves_out_the_names_that_the_shell_keeps(command: CommandLine, 
 
 
 @pytest.mark.long
-def test_nothing_loads_before_it_is_allowed_nor_after_a_change(shell: str, command: CommandLine, project: Path) -> None:
+def test_the_hook_loads_nothing_before_allow_or_after_the_manifest_changes(
+    shell: str, command: CommandLine, project: Path
+) -> None:
     script = """cd work/p; prompt; show
 prompt; prompt
 FW allow 2> /dev/null; prompt; show
@@ -213,7 +219,9 @@ FACTORYWAGER_VAULT_PASSPHRASE_FILE={phrase} FW vault unlock --for 5m 2> /dev/nul
 
 
 @pytest.mark.long
-def test_what_the_user_changes_meanwhile_is_his(shell: str, command: CommandLine, project: Path) -> None:
+def test_a_variable_that_the_user_changed_is_kept_on_leaving_the_project(
+    shell: str, command: CommandLine, project: Path
+) -> None:
     script = f"""cd work/p; FW allow 2> /dev/null; prompt
 {_set(shell, "mine")}
 cd ..; prompt; show
@@ -259,7 +267,7 @@ def test_a_mistake_in_the_file_is_reported_once_and_breaks_no_prompt(
 
 
 @pytest.mark.long
-def test_direnv_loads_and_gives_back(command: CommandLine, project: Path) -> None:
+def test_direnv_loads_an_allowed_project_and_watches_its_manifest(command: CommandLine, project: Path) -> None:
     (direnv,) = require("direnv")
     home = Path(command.env["HOME"])
     (home / ".config/direnv/lib").mkdir(parents=True)
@@ -354,7 +362,7 @@ def test_an_exported_prompt_is_quiet_in_a_shell_without_the_hook(command: Comman
     assert _run("bash", command, f"prompt; {inner}\n") == (["mine", "mine"], "")
 
 
-def test_another_prompt_asks_nothing(command: CommandLine, project: Path) -> None:
+def test_the_hook_does_not_call_fw_again_if_nothing_has_changed(command: CommandLine, project: Path) -> None:
     """The shell starts the program only after something has changed."""
     script = """cd work/p; FW allow 2> /dev/null; prompt
 eval() { echo asked; }; _factorywager_hook; _factorywager_hook; show

@@ -46,7 +46,7 @@ def test_allow_shell_loads_what_run_passes_until_deny(command: CommandLine, shel
 
 
 @pytest.mark.long
-def test_the_choice_lasts_but_a_changed_manifest_needs_allow(command: CommandLine) -> None:
+def test_allow_shell_is_remembered_when_a_changed_manifest_is_allowed_again(command: CommandLine) -> None:
     import_files(command, _FILES)
     command("allow", "--shell")
     command("set", "NEW_TOKEN", stdin=b"made-up")
@@ -125,7 +125,7 @@ def test_a_new_worktree_says_once_why_nothing_is_loaded(command: CommandLine) ->
 
 
 @pytest.mark.long
-def test_direnv_names_the_one_command(command: CommandLine) -> None:
+def test_direnv_suggests_allow_shell_and_then_loads_the_values(command: CommandLine) -> None:
     (direnv,) = require("direnv")
     import_files(command, _FILES)
     write(command, {".envrc": f'eval "$({_FW} hook direnv)"\nuse factorywager\n'})

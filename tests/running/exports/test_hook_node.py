@@ -157,7 +157,7 @@ def test_a_deleted_script_is_removed_at_the_next_prompt(command: CommandLine) ->
 
 
 @pytest.mark.long
-def test_the_whole_repository_counts_but_no_nested_one(command: CommandLine) -> None:
+def test_the_option_is_set_in_the_whole_repository_but_not_in_a_nested_one(command: CommandLine) -> None:
     write(command, _APPS)
     _turn_on(command)
     script = f"git init -q; git init -q nested; cd apps/api; FW import >&2; cd ../..; {_SHOW}cd nested; {_SHOW}"
@@ -176,7 +176,9 @@ def test_a_project_below_home_does_not_cover_its_neighbors(command: CommandLine,
 
 @pytest.mark.long
 @pytest.mark.parametrize("has_dotenv", [True, False], ids=["imported", "no dotenv file"])
-def test_a_new_worktree_says_once_to_run_setup_which_helps(command: CommandLine, has_dotenv: bool) -> None:
+def test_a_new_worktree_suggests_setup_once_and_gets_the_option_after_it(
+    command: CommandLine, has_dotenv: bool
+) -> None:
     if has_dotenv:
         import_files(command, _FILES)
     else:
@@ -195,7 +197,7 @@ def test_a_new_worktree_says_once_to_run_setup_which_helps(command: CommandLine,
 
 
 @pytest.mark.long
-def test_an_import_under_a_teams_manifest_counts_until_its_undo(command: CommandLine) -> None:
+def test_an_import_under_a_team_manifest_adds_the_option_until_it_is_undone(command: CommandLine) -> None:
     write(command, {**_FILES, "factorywager.toml": f'{_MANIFEST}[dotenv]\nfiles = [".env"]\n'})
     _turn_on(command)
     script = f"{_SHOW}FW import >&2; {_SHOW}FW import --undo >&2; {_SHOW}"
@@ -203,7 +205,7 @@ def test_an_import_under_a_teams_manifest_counts_until_its_undo(command: Command
 
 
 @pytest.mark.long
-def test_a_monorepo_is_answered_everywhere_and_in_any_profile(command: CommandLine) -> None:
+def test_the_hook_gets_secrets_in_every_folder_and_profile_of_a_monorepo(command: CommandLine) -> None:
     _run_shell(command, "git init -q; mkdir -p packages/db")
     import_files(command, _APPS, *_APPS)
     write(
@@ -225,7 +227,7 @@ def test_a_monorepo_is_answered_everywhere_and_in_any_profile(command: CommandLi
         ("apps/api", "local.shop.apps.api", "local.blog", "."),
     ],
 )
-def test_a_changed_service_in_a_monorepo_is_not_answered(
+def test_the_hook_gets_no_secrets_after_a_monorepo_s_service_changes(
     command: CommandLine, manifest: str, old: str, new: str, folder: str
 ) -> None:
     _run_shell(command, "git init -q; mkdir packages")
@@ -246,7 +248,7 @@ def test_a_new_app_may_not_name_an_unrelated_service(command: CommandLine) -> No
 
 
 @pytest.mark.long
-def test_a_changed_service_is_answered_again_after_setup(command: CommandLine) -> None:
+def test_the_hook_gets_a_changed_service_s_secrets_after_setup(command: CommandLine) -> None:
     import_files(command, _FILES)
     _turn_on(command)
     write(command, {"factorywager.toml": read(command, "factorywager.toml").replace("local.shop", "local")})

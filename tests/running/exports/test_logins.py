@@ -1,4 +1,4 @@
-"""Files of logins are what curl, Python and PostgreSQL's own library read in them."""
+"""curl, Python and PostgreSQL's own library read the exported credentials files correctly."""
 
 from __future__ import annotations
 
@@ -90,7 +90,7 @@ def test_postgresql_reads_a_service_file(password: str, tmp_path: Path, monkeypa
 @pytest.mark.parametrize(
     "value", ["made-up-token", "https://example.com", "x://[", "postgresql://a:b%0Ac@h", "postgresql://a:b\nc@h"]
 )
-def test_what_is_no_login_is_refused_by_name(form: str, value: str) -> None:
+def test_a_value_that_is_not_a_valid_credentials_url_is_rejected_by_name(form: str, value: str) -> None:
     with pytest.raises(ArgumentValueError, match=r"^cannot export A: ") as caught:
         EXPORTS[form].write({"A": value})
     assert value not in str(caught.value)

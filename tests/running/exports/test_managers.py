@@ -93,7 +93,9 @@ def test_1password_s_table_is_read_back(full: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_pass_has_every_entry(full: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> None:
+def test_export_to_pass_writes_every_entry_and_overwrites_none(
+    full: CommandLine, tmp_path_factory: pytest.TempPathFactory
+) -> None:
     program, gpg = require("pass", "gpg")
     home = tmp_path_factory.mktemp("gpg")  # a short path, for its sockets
     home.chmod(0o700)
@@ -124,7 +126,7 @@ def test_pass_has_every_entry(full: CommandLine, tmp_path_factory: pytest.TempPa
         subprocess.run(["gpgconf", "--kill", "all"], env=full.env, check=False, timeout=60)
 
 
-def test_what_another_program_cannot_have_is_named() -> None:
+def test_explain_rejection_reports_entries_that_a_manager_cannot_store() -> None:
     long, name = "x" * 7440, "n" * 688
     cases = {
         ("keepass", "a\x01b", "n"): "control characters",
@@ -138,7 +140,7 @@ def test_what_another_program_cannot_have_is_named() -> None:
     assert json.loads(MANAGERS["bitwarden"].write([ExportedEntry("s", "n", long[1:])]))["items"][0]["notes"] == long[1:]
 
 
-def test_values_in_the_clear_go_only_where_they_are_sent(full: CommandLine) -> None:
+def test_export_all_rejects_a_terminal_an_existing_file_and_invalid_options(full: CommandLine) -> None:
     assert full("export", "--all", "--format", "bitwarden").out.startswith(b'{\n  "encrypted": false')
     _exported(full, "keepass", "all.xml")
     assert full("export", "--all", "--format", "keepass", "--output", "all.xml").status == 12

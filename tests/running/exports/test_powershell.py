@@ -169,7 +169,7 @@ def test_uninstalled_program_does_not_break_the_prompt(start: Start, command: Co
     assert shell.type("1").text == "1\n[True 0]"
 
 
-def test_location_outside_the_file_system(start: Start) -> None:
+def test_the_hook_keeps_working_in_a_location_outside_the_file_system(start: Start) -> None:
     shell = start(_STRICT + _HOOK)
     assert shell.type("cd p; cd Env:") == ("factorywager: loaded A\n", 0)
     asked = shell.type("$_factorywager_since.Ticks").text

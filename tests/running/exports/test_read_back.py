@@ -1,4 +1,4 @@
-"""Each form is read back by the programs that it is for: they get the value, or `export` says which one they do not."""
+"""Each format is read back by the programs that it is for: they get the value, or `export` warns that they will not."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def _check_expanding(values: Mapping[str, str]) -> None:
 
 
 @pytest.mark.long
-def test_every_reader_of_dotenv_gets_the_values_or_is_named() -> None:
+def test_every_dotenv_reader_gets_the_exact_values_or_export_warns() -> None:
     _check_dotenv(VALUES)
     assert _writable("dotenv", VALUES).keys() == VALUES.keys() - {"DOLLAR"}  # python-dotenv replaces ${HOME}
 
@@ -79,13 +79,13 @@ def test_next_vite_and_bun_get_the_values_of_their_own_form() -> None:
 @pytest.mark.long
 @settings(max_examples=20, suppress_health_check=[HealthCheck.too_slow])
 @given(st.lists(_HARD, min_size=10, max_size=30))
-def test_readers_of_dotenv_get_any_text_or_are_named(texts: list[str]) -> None:
+def test_dotenv_readers_get_any_text_unchanged_or_export_warns(texts: list[str]) -> None:
     values = {f"V{at}": text for at, text in enumerate(texts)}
     _check_dotenv(values)
     _check_expanding(values)
 
 
-def test_a_remark_names_the_variable_and_what_helps(command: CommandLine) -> None:
+def test_export_warns_of_a_dollar_sign_and_suggests_dotenv_expand(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.DB]\n[secrets.OTHER]\n')
     assert command("set", "DB", stdin=b"pa$word1").status == 0
     assert command("set", "OTHER", stdin=b"made-up").status == 0
@@ -154,7 +154,7 @@ def test_github_keeps_the_values_of_its_file() -> None:
     assert _by_github(github.format_variables(VALUES, "fw-0123")) == VALUES
 
 
-def test_kubectl_would_read_nothing_after_a_long_line() -> None:
+def test_the_docker_format_rejects_a_line_too_long_for_kubectl() -> None:
     assert EXPORTS["docker"].write({"A": "a" * 65533})
     with pytest.raises(ArgumentValueError, match="A: "):
         EXPORTS["docker"].write({"A": "a" * 65534})

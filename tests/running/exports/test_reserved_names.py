@@ -71,7 +71,7 @@ def allowed(command: CommandLine) -> CommandLine:
 
 @pytest.mark.external
 @pytest.mark.parametrize("shell", ["bash", "zsh", "dash"])
-def test_a_script_goes_on_after_uid(shell: str, allowed: CommandLine) -> None:
+def test_export_skips_uid_so_that_the_script_does_not_fail(shell: str, allowed: CommandLine) -> None:
     command = allowed
     done = command("export")
     assert "skipped UID (reserved by the shell); use `fw run` instead" in done.err
@@ -100,6 +100,6 @@ def test_github_gets_no_name_that_its_runner_refuses(allowed: CommandLine) -> No
     ]  # fmt: skip
 
 
-def test_every_hook_has_its_names() -> None:
+def test_select_reserved_knows_the_reserved_names_of_each_shell() -> None:
     assert {"UID", "PPID"} <= set(select_reserved("bash", ["UID", "PPID", "GID"])) < {*ZSH_RESERVED, "UID", "PPID"}
     assert all(select_reserved(shell, ["PWD"]) for shell in HOOKS if shell != "powershell")

@@ -38,7 +38,7 @@ def test_bitwarden_has_a_totp_field() -> None:
     assert all(fields[name] == (value, None, None) for name, value in OTHERS.items())
 
 
-def test_1password_has_a_column_for_it() -> None:
+def test_the_1password_export_puts_a_seed_in_the_otpauth_column() -> None:
     rows = csv.DictReader(MANAGERS["1password"].write(ENTRIES).splitlines(keepends=True))
     urls = {row["Username"]: row["OTPAuth"] for row in rows if row["OTPAuth"]}
     assert (urls.keys(), urls["entry"]) == (SEEDS.keys(), URL)
@@ -52,7 +52,7 @@ def test_pass_gets_a_line_with_the_url() -> None:
 
 
 @pytest.mark.long
-def test_keepassxc_shows_the_same_codes_and_alters_only_what_is_named(command: CommandLine) -> None:
+def test_keepassxc_shows_the_same_codes_and_alters_only_reported_values(command: CommandLine) -> None:
     def run_cli(*arguments: str) -> str:
         argv, folder = [*require("keepassxc-cli"), *arguments], command.directory
         return subprocess.check_output(argv, input="pw\npw\n", text=True, cwd=folder, timeout=60).strip()

@@ -84,7 +84,7 @@ def test_later_steps_need_not_have_the_store(shop: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_a_team_project_that_was_not_imported(command: CommandLine) -> None:
+def test_run_with_a_profile_replaces_an_exported_team_value_without_an_import(command: CommandLine) -> None:
     write(command, {"factorywager.toml": '[project]\nname = "shop"\n[secrets.API_TOKEN]\n[profiles.production]\n'})
     assert command("team", "init", "ada").status == 0
     for profile, value in (("default", SECRET), ("production", OTHER)):
@@ -132,7 +132,7 @@ def test_replacing_the_callers_secret_is_reported(shop: CommandLine) -> None:
     assert shop("export", "--secrets", env={"API_TOKEN": SECRET}).err == ""
 
 
-def test_inherited_secrets_are_named(shop: CommandLine) -> None:
+def test_export_reports_secrets_inherited_from_another_profile(shop: CommandLine) -> None:
     words = ("export", "--format", "json", "--profile", "production")
     done = shop(*words, "--secrets")
     assert json.loads(done.out)["MAIL_TOKEN"] == _MAIL
@@ -148,7 +148,7 @@ def test_redirecting_to_a_dotenv_file_warns_of_its_settings(shop: CommandLine, l
 
 
 @pytest.mark.long
-def test_other_files_and_the_suggested_option_work(shop: CommandLine) -> None:
+def test_export_to_another_file_or_with_output_keeps_the_settings(shop: CommandLine) -> None:
     export = "fw export --secrets --format dotenv"
     _run_script(shop, f"{export} > .env.docker; {export} -o .env --force")
     assert read(shop, ".env") == read(shop, ".env.docker")

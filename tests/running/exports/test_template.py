@@ -1,4 +1,4 @@
-"""A template's places are filled, everything else passes, and a mistake has its line and column."""
+"""A template's placeholders are filled, other text is unchanged, and an error has its line and column."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from factorywager.running.template import TemplateError, TemplateSlot, parse_template, render_template
 
 
-def test_places_are_filled_and_nothing_else_changes() -> None:
+def test_placeholders_are_filled_and_other_text_is_unchanged() -> None:
     parts = parse_template("a: {{ A }}\nb: '{{fw://s/n|percent|json}}' ${A} {A} {{{{ A }}\n")
     assert [part for part in parts if isinstance(part, TemplateSlot)] == [
         TemplateSlot("A", (), 1, 4),
@@ -20,7 +20,7 @@ def test_places_are_filled_and_nothing_else_changes() -> None:
 
 @pytest.mark.long
 @given(st.text(st.characters(codec="utf-8")), st.text(st.characters(codec="utf-8")))
-def test_a_text_without_places_passes_and_a_value_is_never_read(text: str, value: str) -> None:
+def test_plain_text_is_unchanged_and_a_value_is_never_parsed_as_a_template(text: str, value: str) -> None:
     if "{{" not in text:
         assert render_template(parse_template(text), {}) == text
         assert render_template(parse_template(f"{{{{ A }}}}{text}"), {"A": value}) == value + text
@@ -37,7 +37,7 @@ def test_a_text_without_places_passes_and_a_value_is_never_read(text: str, value
         ("{{ op://a/b }}", "invalid expression", (1, 1)),
     ],
 )
-def test_a_mistake_has_its_place(text: str, message: str, place: tuple[int, int]) -> None:
+def test_a_template_error_has_its_line_and_column(text: str, message: str, place: tuple[int, int]) -> None:
     with pytest.raises(TemplateError, match=message) as caught:
         parse_template(text)
     assert (caught.value.line, caught.value.column) == place

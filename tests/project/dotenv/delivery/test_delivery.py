@@ -26,7 +26,7 @@ Files = dict[str, str]
     ("only", "excluded", "is_scoped", "expected"),
     [([], [], False, "KEY A B"), ([], ["A"], False, "KEY B"), (["A"], [], False, "KEY A"), ([], [], True, "KEY")],
 )
-def test_the_options_of_run_decide_on_undeclared_names(
+def test_only_except_and_scope_filter_undeclared_variables(
     shop: Checkout, only: list[str], excluded: list[str], is_scoped: bool, expected: str
 ) -> None:
     shop.add({}, declare={"KEY": "", "HIDDEN": ""})
@@ -76,7 +76,7 @@ def test_a_missing_secret_stops_a_program_that_needs_it(
         shop.deliver("./app")
 
 
-def test_an_unused_member_of_a_group_is_not_noted(shop: Checkout) -> None:
+def test_an_unset_member_of_a_satisfied_group_gets_no_note(shop: Checkout) -> None:
     shop.add(COMMENT, declare={"A": ""}, toml="[groups.keys]\nexactly_one = ['KEY', 'A']")
     shop.deliver().assert_messages()
 
@@ -106,7 +106,7 @@ def test_the_shell_wins_unless_it_is_not_inherited(shop: Checkout) -> None:
 
 
 @pytest.mark.parametrize(("other", "expected"), [({}, "dev"), (TEST_FILE, None)])
-def test_what_a_shell_made_of_a_reference_is_replaced_or_removed(
+def test_a_reference_that_the_shell_expanded_to_empty_is_replaced_or_unset(
     shop: Checkout, other: Files, expected: str | None
 ) -> None:
     shop.add(REFERENCE | other, PYTHON)
@@ -127,7 +127,7 @@ def test_a_nested_run_keeps_the_profile_of_the_outer_one(shop: Checkout, monkeyp
     assert shop.deliver(f"{variable}=live").environment[variable] == "dev"  # no `fw run` has set this one
 
 
-def test_a_nested_run_replaces_what_the_outer_one_has_read(shop: Checkout) -> None:
+def test_a_nested_run_replaces_an_outdated_value_from_the_outer_run(shop: Checkout) -> None:
     shop.add(REFERENCE, PYTHON)
     outer = {shop.find_variable(".env:KEY"): "outdated"}
     outer |= build_record_variables(outer, shop.open())
@@ -212,19 +212,19 @@ def test_a_file_sets_no_variable_that_decides_what_runs(shop: Checkout) -> None:
     delivered.assert_messages("advice: `fw` ignores FACTORYWAGER_PROFILE in .env")
 
 
-def test_only_sets_a_setting_that_another_file_has_too(shop: Checkout) -> None:
+def test_run_only_sets_a_setting_even_if_another_file_defines_it(shop: Checkout) -> None:
     shop.add({".env": "KEY=1\nPORT=80\nA=a", ".env.test": "KEY=2\nPORT=81"}, PYTHON)
     assert shop.deliver(only=["KEY"]).variables == {"KEY": "1", "A": "a"}
 
 
-def test_a_line_of_a_profile_that_loaders_differ_on_is_left_to_them(shop: Checkout) -> None:
+def test_a_profile_line_that_loaders_parse_differently_is_left_unset_with_a_note(shop: Checkout) -> None:
     shop.add({".env": "PORT=3000", ".env.production": "PORT=80\nKEY='${PORT}'"}, NEXT, toml=PRODUCTION)
     delivered = shop.deliver("jest", profiles="production")
     assert delivered.variables == {"PORT": "80"}
     delivered.assert_messages("note: your app gets KEY from .env.production only if")
 
 
-def test_a_line_of_a_profile_that_cannot_be_built_is_named(shop: Checkout) -> None:
+def test_a_profile_line_with_an_unset_variable_gets_a_warning(shop: Checkout) -> None:
     shop.add({".env.production": "KEY=${UNSET}"}, declare={"KEY": ""}, toml=PRODUCTION)
     shop.deliver(profiles="production").assert_messages("warning: *the profile's KEY: dotenv loaders differ")
 
@@ -238,7 +238,7 @@ def test_a_line_of_a_profile_that_cannot_be_built_is_named(shop: Checkout) -> No
         ("python", {"excluded": ["PORT"]}, False),
     ],
 )
-def test_a_value_of_the_profile_that_the_loader_overrides_is_named(
+def test_run_warns_if_the_loader_overrides_a_value_of_the_profile(
     shop: Checkout, command: str, options: dict[str, object], is_warned: bool
 ) -> None:
     files = {".env": "PORT=3000", ".env.production": "PORT=80"}
@@ -284,7 +284,9 @@ def test_a_line_that_a_profile_comments_out_does_not_fall_back(shop: Checkout) -
     ("address", "is_own"),
     [("fw://shop/key", True), ("'fw://vault@shop/key'", True), ("fw://shop/a", False), ("fw://bank/key", False)],
 )
-def test_an_address_in_the_file_stands_only_for_its_own_secret(shop: Checkout, address: str, is_own: bool) -> None:
+def test_an_fw_url_in_the_file_resolves_only_if_it_names_its_own_secret(
+    shop: Checkout, address: str, is_own: bool
+) -> None:
     shop.add({".env": f"KEY={address}\nKEY=dev # deleted\nA=a # comment"})
     delivered = shop.deliver()
     assert delivered.variables.get("KEY") == ("dev" if is_own else None)
@@ -302,7 +304,7 @@ def test_an_address_in_the_file_stands_only_for_its_own_secret(shop: Checkout, a
         ("python-dotenv-override make", "python app.py", "python-dotenv with override"),
     ],
 )
-def test_a_copied_example_is_blamed_only_for_the_loaders_of_the_command(
+def test_the_copied_example_warning_names_only_loaders_that_the_command_uses(
     shop: Checkout, loaders: str, command: str, reader: str | None
 ) -> None:
     shop.add({".env": "KEY=changeme"}, loaders, declare={"KEY": ""}, is_set_up=False)
@@ -311,7 +313,7 @@ def test_a_copied_example_is_blamed_only_for_the_loaders_of_the_command(
 
 
 @pytest.mark.parametrize(("line", "kind"), [("KEY=changeme", "warning"), ("KEY=dummy", "note")])
-def test_only_a_sample_that_the_user_has_typed_is_a_note(shop: Checkout, line: str, kind: str) -> None:
+def test_a_typed_placeholder_gets_a_note_and_a_copied_one_a_warning(shop: Checkout, line: str, kind: str) -> None:
     shop.add({".env": f"{line}\nA=a # comment\nKEY=dev # deleted", ".env.example": "KEY=changeme"}, PYTHON)
     shop.deliver().assert_messages(f"{kind}: KEY is set in .env:3")
 

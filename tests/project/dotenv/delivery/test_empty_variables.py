@@ -1,4 +1,4 @@
-"""An empty variable is the caller's own, unless something may have made it of a reference."""
+"""An empty variable is the caller's own, unless a loader may have expanded a reference to it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,9 @@ _FILE = {".env": "KEY=dev # reference\nOTHER=b # reference\nA=a # comment\nPORT=
         ("KEY= CI=true", "dev"),
     ],
 )
-def test_it_stays_empty_unless_the_file_may_have_been_read(shop: Checkout, caller: str, expected: str) -> None:
+def test_an_empty_variable_stays_empty_unless_the_dotenv_file_may_have_been_read(
+    shop: Checkout, caller: str, expected: str
+) -> None:
     shop.add(_FILE, PYTHON)
     assert shop.deliver(f"{caller} python").environment["KEY"] == expected
 
@@ -35,12 +37,16 @@ def test_it_stays_empty_unless_the_file_may_have_been_read(shop: Checkout, calle
         (PYTHON, "KEY= MAKELEVEL=1", ""),
     ],
 )
-def test_a_script_may_export_only_one_variable(shop: Checkout, loader: str, caller: str, expected: str) -> None:
+def test_a_single_empty_variable_gets_the_secret_if_a_script_or_make_may_have_set_it(
+    shop: Checkout, loader: str, caller: str, expected: str
+) -> None:
     shop.add(_FILE, loader)
     assert shop.deliver(f"{caller} python").environment["KEY"] == expected
 
 
-def test_a_setting_of_an_outer_run_may_have_been_read_too(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_empty_variable_gets_the_secret_if_an_inherited_setting_matches_the_file(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch
+) -> None:
     shop.add({".env": f"{REFERENCE['.env']}\nPORT=80"}, PYTHON)
     monkeypatch.setenv("PORT", "80")
     assert shop.deliver("KEY= python").environment["KEY"] == "dev"

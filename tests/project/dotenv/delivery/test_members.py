@@ -74,7 +74,7 @@ def test_a_disagreement_does_not_affect_other_variables(shop: Checkout) -> None:
         ("KEY=w # comment", PYTHON, _DIFFERENT),
     ],
 )
-def test_the_root_keeps_its_value_and_names_the_apps_that_differ(
+def test_the_root_keeps_its_value_and_warns_of_apps_with_another_value(
     shop: Checkout, web: str, loader: str, message: str | None
 ) -> None:
     _add_monorepo(shop, "KEY=root # comment", loader, web=web)
@@ -89,7 +89,7 @@ def test_the_warning_names_every_app_with_its_own_value(shop: Checkout) -> None:
     shop.deliver("make dev").assert_messages(_DIFFERENT.format("web or api"))
 
 
-def test_the_root_may_hide_the_file_of_an_app(shop: Checkout) -> None:
+def test_an_app_file_listed_in_hides_gets_no_conflict_warning(shop: Checkout) -> None:
     _add_monorepo(shop, "KEY=root # comment", PYTHON, "hides = ['web/.env']", web="KEY=w # reference")
     delivered = shop.deliver("make dev")
     assert delivered.variables["KEY"] == "root"
@@ -117,7 +117,7 @@ def test_a_command_that_starts_only_apps_leaves_each_its_own_value(
     delivered.assert_messages(message)
 
 
-def test_what_the_user_chose_holds_for_every_app(shop: Checkout) -> None:
+def test_a_shell_variable_or_only_sets_the_plain_variable_despite_an_app_s_value(shop: Checkout) -> None:
     _add_monorepo(shop, "KEY=root # comment", PYTHON, web="KEY=w # reference")
     from_shell = shop.deliver("KEY=mine turbo run dev")
     assert from_shell.variables == {"KEY": "mine", "web/.env:KEY": "w"}
@@ -135,7 +135,7 @@ def test_only_sets_the_secrets_of_an_app_directly(shop: Checkout) -> None:
     assert shop.deliver(only=["KEY", "B"]).variables == {"KEY": "w", "web/.env:KEY": "w", "B": "b"}
 
 
-def test_an_app_does_not_fill_in_for_the_root(shop: Checkout) -> None:
+def test_an_app_s_value_does_not_replace_a_disabled_secret_of_the_root(shop: Checkout) -> None:
     _add_monorepo(shop, "KEY=root # disabled", PYTHON, web="KEY=w # comment")
     delivered = shop.deliver()
     assert delivered.variables == {}
@@ -158,7 +158,7 @@ def test_an_app_decides_where_its_secrets_may_go(shop: Checkout, level: str, exp
     assert delivered.delivery.declared_elsewhere == {"KEY", "B"}
 
 
-def test_the_apps_can_be_left_out(shop: Checkout) -> None:
+def test_the_secrets_of_apps_are_not_delivered_if_members_are_excluded(shop: Checkout) -> None:
     _add_monorepo(shop, "ROOT=r # comment", PYTHON, web="KEY=w # reference")
     assert shop.deliver(includes_members=False).variables == {"ROOT": "r"}
 

@@ -1,4 +1,4 @@
-"""Production's secrets reach neither an agent nor another profile's build, and a start that carries them says so."""
+"""Production's secrets reach neither an agent nor another profile's build, and a run that passes them prints a note."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ def test_production_s_line_keeps_its_value_if_a_script_may_want_it(
     delivered.assert_messages(_NOTICE)
 
 
-def test_a_build_is_told_of_production_s_value_if_the_profile_has_none(shop: Checkout) -> None:
+def test_a_build_gets_production_s_value_with_a_note_if_the_profile_has_none(shop: Checkout) -> None:
     shop.add(_FILES | {".env.staging": "OTHER=other # comment"}, NEXT)
     delivered = shop.deliver("next build", profiles="staging")
     assert delivered.variables[_PRODUCTION_LINE] == "live"
@@ -88,7 +88,7 @@ def test_a_build_is_told_of_production_s_value_if_the_profile_has_none(shop: Che
 
 
 @pytest.mark.parametrize(("command", "message"), [("next dev", _NOTICE), ("next build", None)])
-def test_a_start_without_a_profile_names_production_s_secret_unless_it_builds(
+def test_run_without_a_profile_notes_production_s_secret_except_for_a_build(
     shop: Checkout, command: str, message: str | None
 ) -> None:
     shop.add(_FILES, NEXT)

@@ -26,7 +26,7 @@ def test_a_shadowed_reference_keeps_its_own_value(shop: Checkout) -> None:
     assert shop.deliver("jest").variables == {".env:KEY": "team", ".env.local:KEY": "dev"}
 
 
-def test_the_reference_of_a_profile_gets_the_strongest_value(shop: Checkout) -> None:
+def test_a_reference_in_an_inherited_profile_gets_the_selected_profile_s_value(shop: Checkout) -> None:
     shop.add({".env.production": "KEY=live # reference"}, NEXT, toml="[profiles.eu]\ninherits = ['production']")
     shop.store("shop/eu/key", "eu")
     assert shop.deliver(profiles="eu").variables == {"KEY": "eu", ".env.production:KEY": "eu"}
@@ -98,7 +98,7 @@ def test_compose_gets_the_variable_of_its_guard(shop: Checkout) -> None:
     assert shop.deliver().variables == {"KEY": "dev", ".env:KEY": "dev", "FW_RUN": ""}
 
 
-def test_tox_is_told_to_pass_the_variables_on(shop: Checkout) -> None:
+def test_run_adds_the_secrets_to_pass_env_in_tox_override(shop: Checkout) -> None:
     shop.add({**COMMENT, "tox.ini": "[testenv:lint]\npass_env = HOME"}, f"{PYTHON} tox")
     overrides = shop.deliver("TOX_OVERRIDE=mine tox").variables["TOX_OVERRIDE"].split(";")
     assert {"mine", "testenv.pass_env+=KEY", "testenv:lint.pass_env+=KEY"} <= set(overrides)

@@ -41,7 +41,7 @@ Files = dict[str, str]
         (COMMENT | _LARAVEL, "symfony", "php artisan test", True),
     ],
 )
-def test_a_secret_is_set_unless_the_loader_has_a_choice(
+def test_a_secret_is_set_unless_the_loader_may_pick_another_file_s_value(
     shop: Checkout, files: Files, loader: str, command: str, is_set: bool
 ) -> None:
     shop.add(files, loader)
@@ -86,7 +86,7 @@ def test_a_command_that_uses_another_value_does_not_get_the_secret(
         ({".env": "KEY=dev # uncommented"}, PYTHON, "python", "advice: KEY is set to the text fw://*put the # back"),
     ],
 )
-def test_other_commands_get_the_secret_and_hear_of_the_other_value(
+def test_a_command_gets_the_secret_with_a_note_if_another_file_also_sets_it(
     shop: Checkout, files: Files, loader: str, command: str, message: str | None
 ) -> None:
     shop.add(files, loader)
@@ -104,7 +104,9 @@ def test_the_advice_names_the_profile_if_a_stored_value_overrides_the_only_impor
 @pytest.mark.parametrize(
     ("files", "hidden"), [(COMMENT, ".env.test"), (REFERENCE, ".env.test"), (COMMENT, ".env.local")]
 )
-def test_a_file_under_hides_counts_only_in_its_own_mode(shop: Checkout, files: Files, hidden: str) -> None:
+def test_a_file_listed_in_hides_overrides_the_secret_only_in_its_own_mode(
+    shop: Checkout, files: Files, hidden: str
+) -> None:
     shop.add(files | {hidden: "KEY=other"}, PYTHON, toml=f"hides = ['{hidden}']")
     delivered = shop.deliver("python")
     assert delivered.variables["KEY"] == "dev"
@@ -223,7 +225,9 @@ def test_a_secret_that_is_back_in_plaintext_is_noted(
 
 
 @pytest.mark.parametrize(("other", "expected"), [({}, {"KEY": "local"}), (TEST_FILE, {})])
-def test_the_line_of_an_optional_variable_is_a_setting(shop: Checkout, other: Files, expected: Files) -> None:
+def test_a_plaintext_optional_variable_is_delivered_like_a_setting(
+    shop: Checkout, other: Files, expected: Files
+) -> None:
     shop.add({".env": "KEY=local", **other}, PYTHON, declare={"KEY": "required = false"})
     assert shop.deliver().variables == expected
 
@@ -264,7 +268,7 @@ def test_the_selected_profile_wins_even_in_tests(shop: Checkout, line: str, mess
         ({".env": _BUILT, ".env.local": "HOST=mine"}, "", "./app", {}),
     ],
 )
-def test_a_setting_is_set_only_if_nothing_could_disagree(
+def test_a_setting_is_set_only_if_no_loader_could_give_it_another_value(
     shop: Checkout, files: Files, loader: str, command: str, expected: Files
 ) -> None:
     shop.add(files, loader)
@@ -298,14 +302,14 @@ def test_the_settings_of_wrangler_stay_in_its_file(shop: Checkout) -> None:
         ({".env.test": "KEY=op://dev/shop/key\nB=b # comment"}, "pytest", ".env.test"),
     ],
 )
-def test_a_1password_reference_that_the_app_would_get_is_named(
+def test_run_warns_if_the_app_would_get_an_unresolved_1password_reference(
     shop: Checkout, files: Files, command: str, named: str | None
 ) -> None:
     shop.add(files, PYTHON)
     shop.deliver(command, mention=None).assert_messages(named and f"warning: *KEY*`fw import {named}`")
 
 
-def test_a_1password_reference_of_the_selected_profile_is_named(shop: Checkout) -> None:
+def test_a_1password_reference_in_the_selected_profile_gets_an_import_hint(shop: Checkout) -> None:
     shop.add({".env.production": "KEY=op://live/shop/key\nB=b # comment"})
     assert "`fw import .env.production`" in shop.deliver(profiles="production").messages[0]
 
@@ -314,7 +318,7 @@ def test_a_1password_reference_of_the_selected_profile_is_named(shop: Checkout) 
     ("loader", "command", "profiles", "is_warned"),
     [(NEXT, "next dev", "", True), ("", "pytest", "", False), (NEXT, "next dev", "production", False)],
 )
-def test_a_file_that_cannot_change_a_stored_template_is_named(
+def test_run_warns_if_another_file_sets_an_input_of_a_stored_template(
     shop: Checkout, loader: str, command: str, profiles: str, is_warned: bool
 ) -> None:
     files = {".env": "HOST=db\nKEY=pw@${HOST} # comment", ".env.production": "HOST=live", ".env.test": "HOST=test"}
@@ -349,7 +353,7 @@ def _make_worktree(shop: Checkout, main: Path, *names: str) -> None:
         ("README", [], "./app", None),
     ],
 )
-def test_a_checkout_without_the_file_is_told_how_to_get_it(
+def test_a_missing_dotenv_file_gets_a_warning_with_how_to_restore_it(
     shop: Checkout,
     tmp_path_factory: pytest.TempPathFactory,
     example: str,
@@ -372,7 +376,7 @@ def test_a_checkout_without_the_file_is_told_how_to_get_it(
         ("ci", "warning: .env.production not found"),
     ],
 )
-def test_every_checkout_is_told_that_the_file_of_a_profile_is_missing(
+def test_a_missing_profile_file_gets_a_warning_in_every_kind_of_checkout(
     shop: Checkout, tmp_path_factory: pytest.TempPathFactory, checkout: str, message: str | None
 ) -> None:
     shop.add({".env": "PORT=80", ".env.production": "KEY=live # comment"}, is_set_up=checkout == "own")

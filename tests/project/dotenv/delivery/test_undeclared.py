@@ -1,4 +1,4 @@
-"""A line that stands for a secret counts even if only another branch's manifest declares it."""
+"""A dotenv line that refers to a secret is resolved even if only another branch's manifest declares it."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ Files = dict[str, str]
         (REFERENCE | TEST_FILE, "python", {".env:KEY": "dev"}),
     ],
 )
-def test_a_line_counts_although_the_manifest_lacks_it(
+def test_an_undeclared_secret_in_a_dotenv_file_is_delivered_and_masked(
     shop: Checkout, files: Files, command: str, expected: Files
 ) -> None:
     shop.add(files | {".env": f"{files['.env']}\nA=a # comment"}, PYTHON, declare={"KEY": None, "A": None})
@@ -36,14 +36,14 @@ def test_a_line_counts_although_the_manifest_lacks_it(
     assert set(delivered.variables.values()) <= set(delivered.delivery.list_secrets_to_mask(()).values())
 
 
-def test_an_undeclared_line_needs_nothing_if_the_shell_has_a_value(shop: Checkout) -> None:
+def test_an_undeclared_secret_gets_no_warning_if_the_shell_sets_it(shop: Checkout) -> None:
     shop.add({".env": "A= # comment\nKEY=dev # reference"}, NODE, declare={"A": None, "KEY": None})
     delivered = shop.deliver("A=mine KEY=mine node")
     assert delivered.variables == {".env:KEY": "dev"}
     delivered.assert_messages()
 
 
-def test_only_the_line_that_decides_stands_for_an_undeclared_secret(shop: Checkout) -> None:
+def test_a_shadowed_or_test_only_line_does_not_read_an_undeclared_secret(shop: Checkout) -> None:
     files = {".env": "A=team # shadowed reference\nPORT=80", ".env.test": "B=test # reference"}
     shop.add(files, PYTHON, declare={"A": None, "B": None})
     for entry in ("shop/a", "shop/b", "shop/port"):

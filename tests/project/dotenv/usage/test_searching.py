@@ -97,7 +97,7 @@ def test_a_source_that_cannot_be_read_is_empty(shop: Checkout) -> None:
         *((f"npm run dev -ws {option}", {}, False) for option in ("--include-workspace-root", "-iwr")),
     ],
 )
-def test_a_command_that_may_run_at_the_root_starts_no_package_alone(
+def test_list_started_packages_is_empty_if_the_command_may_run_at_the_root(
     shop: Checkout, line: str, scripts: dict[str, str], is_only_packages: bool
 ) -> None:
     shop.write({f"{folder}/package.json": "{}" for folder in ("apps/web", "apps/web/inner", "node_modules/a")})
