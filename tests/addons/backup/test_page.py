@@ -1,4 +1,4 @@
-"""docs/guides/backup.md opens a backup with age."""
+"""docs/reference/backup.md opens a backup with age."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from harness.command_line import CommandLine, replay_guide
 from harness.pages.journey import parts
 from harness.parts import require
 
-SECTION = parts("../guides/backup.md")["Open a backup without FactoryWager"]
+SECTION = parts("../reference/backup.md")["Open a backup without FactoryWager"]
 
 
 @pytest.mark.long

@@ -1,4 +1,4 @@
-"""The stored form of a protected value is the one that docs/guides/protect.md describes."""
+"""The stored form of a protected value is the one that docs/reference/protect.md describes."""
 
 from __future__ import annotations
 
