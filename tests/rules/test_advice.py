@@ -501,7 +501,7 @@ def test_advice_fixes_the_problem_in_a_team(snapshots, case):
 
 
 @pytest.mark.long
-def test_an_unreadable_entry_is_named_once(snapshots):
+def test_an_error_mentions_an_unreadable_entry_only_once(snapshots):
     shell = open_shell(snapshots, "team")
     stranger = User(snapshots / "stranger")
     stranger.directory = shell.root
@@ -546,7 +546,7 @@ def test_the_root_warns_of_an_app_s_variable_before_it_stores(snapshots):
 
 
 @pytest.mark.long
-def test_an_app_that_was_never_allowed_is_named(snapshots):
+def test_team_push_reports_an_app_that_is_not_allowed(snapshots):
     shell = open_shell(snapshots, "team")
     shell.require_success("fw allow")
     shell.require_success(f"cd apps/web && {set_value('WEB_SECRET')}")

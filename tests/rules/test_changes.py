@@ -204,7 +204,7 @@ def test_setup_offers_to_replace_a_teammates_old_value(ann):
     assert start_app(bob)[0]["API_TOKEN"] == OLD
 
 
-def test_a_setting_is_named_and_not_declared(ann):
+def test_set_on_a_setting_warns_and_does_not_declare_it(ann):
     import_shop(ann)
     (warning,) = change(ann, "set PORT", "4000")
     assert "PORT is a setting in .env:6" in warning
@@ -225,7 +225,7 @@ def test_a_secret_in_place_of_a_setting_is_declared(ann):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_url_above_an_overriding_line_is_named(ann):
+def test_run_warns_of_a_url_whose_input_is_overridden_on_a_later_line(ann):
     file = import_shop(ann)
     file.write_text(f"{file.read_text()}SMTP_URL=smtp://app:${{MAIL_PASSWORD}}@mail\n")
     assert change(ann, "set MAIL_PASSWORD") == []
@@ -234,7 +234,7 @@ def test_a_url_above_an_overriding_line_is_named(ann):
     assert "SMTP_URL may get an empty MAIL_PASSWORD" in start_app(ann)[1]
 
 
-def test_a_url_that_godotenv_cannot_build_is_named(ann):
+def test_set_warns_of_a_url_that_godotenv_cannot_build(ann):
     texts = {
         "go.mod": "module shop\nrequire github.com/joho/godotenv v1.5.1\n",
         ".env": f"API_TOKEN={OLD}\nDB_PASSWORD=\nDB_URL=postgres://app:${{DB_PASSWORD}}@db/shop\n",
@@ -247,7 +247,7 @@ def test_a_url_that_godotenv_cannot_build_is_named(ann):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_profiles_line_that_is_switched_off_is_named(ann):
+def test_run_warns_of_a_profile_s_commented_out_line(ann):
     import_shop(ann, production=f"API_TOKEN={OTHER}\n")
     file = ann.directory / ".env.production"
     file.write_text(re.sub(r"(?m)^(?=(# )?API_TOKEN=)", "# ", file.read_text()))
@@ -275,7 +275,7 @@ def test_a_job_at_a_monorepos_root_gets_the_stored_value_for_a_sample(ann):
     assert ann.do("run --only API_TOKEN -- printenv API_TOKEN") == f"{OLD}\n"
 
 
-def test_an_apps_blank_line_that_hides_a_shared_value_is_named(ann):
+def test_set_warns_if_an_app_s_blank_line_hides_a_shared_value(ann):
     texts = {
         "package.json": '{"workspaces": ["apps/*"], "dependencies": {"dotenv": "16"}}',
         ".env": f"ROOT_TOKEN={OTHER}\n",
@@ -324,7 +324,7 @@ def test_undeclaring_keeps_a_typed_value(ann):
     assert start_app(ann)[0]["API_TOKEN"] == OTHER
 
 
-def test_undeclaring_names_the_value_of_another_profile(ann):
+def test_undeclare_warns_if_another_profile_still_has_a_value(ann):
     import_shop(ann, production=f"API_TOKEN={OTHER}\n")
     (warning,) = change(ann, "delete API_TOKEN --undeclare")
     assert "API_TOKEN still has a value in the vault (production)" in warning
@@ -365,7 +365,7 @@ def test_a_profiles_value_leaves_development_as_it_is(ann, name, has_file):
     assert ann.fw("check").status == 0
 
 
-def test_a_line_that_is_built_from_a_removed_variable_is_named(ann):
+def test_undeclare_warns_of_a_line_built_from_the_removed_variable(ann):
     file = import_shop(ann)
     file.write_text(f"{file.read_text()}API_URL=https://${{API_TOKEN}}@api\n")
     warning = "warning: API_URL is still built from API_TOKEN; update .env:6"
@@ -432,7 +432,7 @@ def test_deleting_a_profiles_value_removes_its_line(ann):
 
 
 @pytest.mark.parametrize("name", ["NEW_TOKEN", "MAIL_PASSWORD"])
-def test_a_profiles_value_that_the_loader_cannot_read_is_named(ann, name):
+def test_set_warns_if_the_loader_cannot_read_the_profile_s_value(ann, name):
     import_shop(ann, "dotenv_values", production=f"API_TOKEN={OTHER}\n")
     (warning,) = change(ann, f"set {name} --profile production")
     assert f"takes {name} from .env, not from production" in warning
@@ -441,7 +441,7 @@ def test_a_profiles_value_that_the_loader_cannot_read_is_named(ann, name):
     assert f"{name}={NEW}" in (ann.directory / "FILE").read_text()
 
 
-def test_a_restored_secret_that_is_not_declared_is_named(ann):
+def test_restore_warns_of_a_secret_that_is_not_declared(ann):
     import_shop(ann)
     backup, sheet = ann.home / "backup.age", ann.home / "sheet.txt"
     sheet.write_text(ann.do(f"store backup {backup} --sheet"))
@@ -450,20 +450,20 @@ def test_a_restored_secret_that_is_not_declared_is_named(ann):
     assert "does not declare API_TOKEN" in warning
 
 
-def test_a_variable_of_the_shell_is_named(ann):
+def test_set_warns_if_a_shell_variable_overrides_the_value(ann):
     import_shop(ann)
     (warning,) = change(ann, "set API_TOKEN", API_TOKEN=OTHER)
     assert "`fw run` still takes API_TOKEN from env" in warning
 
 
-def test_a_development_file_that_wins_is_named(ann):
+def test_set_warns_if_env_development_overrides_the_value(ann):
     import_shop(ann)
     (ann.directory / ".env.development").write_text(f"API_TOKEN={OTHER}\n")
     (ann.directory / "dev.py").write_text("import dotenv\ndotenv.load_dotenv('.env.development')\n")
     assert any(".env.development" in warning and "API_TOKEN" in warning for warning in change(ann, "set API_TOKEN"))
 
 
-def test_a_value_that_the_loader_would_alter_is_named(ann):
+def test_set_warns_of_a_value_that_the_loader_would_alter(ann):
     texts = {"package.json": '{"dependencies":{"next":"15"}}', ".env.local": f"API_TOKEN={OLD}\n"}
     write_project(ann, ann.home / "shop", texts)
     ann.do("import")
@@ -490,7 +490,7 @@ def test_a_profiles_new_line_turns_a_tracked_comment_into_a_reference(ann):
         assert variables[reference] == value
 
 
-def test_a_file_that_cannot_be_updated_is_named(ann):
+def test_set_warns_if_it_cannot_update_the_dotenv_file(ann):
     file = import_shop(ann)
     file.write_text(file.read_text(), "utf-16")
     assert any("MAIL_PASSWORD is empty in .env" in warning for warning in change(ann, "set MAIL_PASSWORD"))
@@ -506,7 +506,7 @@ def test_a_manifest_that_lists_its_dotenv_variables_gains_the_new_one(ann):
 
 @pytest.mark.long
 @pytest.mark.parametrize(("loader", "name"), [("load_dotenv", "MAIL_PASSWORD"), ("dotenv_values", "NEW_TOKEN")])
-def test_each_start_says_that_a_shared_value_needs_its_line(ann, loader, name):
+def test_every_run_warns_if_a_team_value_has_no_dotenv_line(ann, loader, name):
     import_shop(ann, loader)
     bob = share_with_bob(ann)
     bob.do("setup")
@@ -531,7 +531,7 @@ def test_pulling_by_name_links_a_blank_line(ann):
 
 @pytest.mark.long
 @pytest.mark.parametrize("line", ["team pull --yes", "store sync --yes"])
-def test_pulling_everything_adds_missing_lines_and_names_blank_ones(ann, line):
+def test_a_full_pull_adds_missing_lines_and_warns_of_blank_ones(ann, line):
     import_shop(ann, "dotenv_values")
     bob = share_with_bob(ann)
     bob.do("setup")
@@ -570,7 +570,7 @@ def test_restoring_a_backup_adds_the_missing_line(ann):
 
 
 @pytest.mark.long
-def test_a_job_that_copies_the_example_is_told_to_run_setup(ann):
+def test_a_job_that_copies_the_example_gets_a_warning_with_a_working_fix(ann):
     import_shop(ann, "dotenv_values")
     job = share_with_bob(ann)
     shutil.copy(job.directory / ".env.example", job.directory / ".env")
@@ -593,7 +593,7 @@ def test_set_in_a_fresh_copy_of_the_example_keeps_the_other_stored_values(ann):
 
 
 @pytest.mark.long
-def test_a_teammate_without_the_profiles_file_is_told(ann):
+def test_run_warns_a_teammate_who_lacks_the_profile_s_file(ann):
     import_shop(ann, production=f"API_TOKEN={OTHER}\nPORT=80\n")
     bob = share_with_bob(ann)
     ann.do("allow --profile production")
@@ -608,7 +608,7 @@ def test_a_teammate_without_the_profiles_file_is_told(ann):
 
 
 @pytest.mark.long
-def test_the_shell_fills_a_line_until_a_teammate_pulls(ann):
+def test_a_shell_variable_is_used_until_the_teammate_pulls_the_secret(ann):
     import_shop(ann, "dotenv_values")
     bob = share_with_bob(ann)
     bob.do("setup")

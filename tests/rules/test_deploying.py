@@ -114,7 +114,7 @@ class Shop:
 
 
 @pytest.mark.parametrize(("loader", "target"), [("next", ".env.production.local"), ("django-environ", ".env")])
-def test_a_server_gets_production_s_values_and_any_other_is_named(tmp_path, loader, target):
+def test_a_server_gets_production_s_values_and_a_warning_for_inherited_ones(tmp_path, loader, target):
     shop = Shop(tmp_path, loader, find_in_manual("README.md", r"^fw import (\.env\.production.*)"))
     assert "warning: production only inherits NGROK_AUTHTOKEN, so" in shop.shared.err
 
@@ -147,7 +147,7 @@ def test_a_server_gets_production_s_values_and_any_other_is_named(tmp_path, load
         assert "warning" not in messages
 
 
-def test_committed_references_are_named_until_they_are_moved(tmp_path):
+def test_committed_references_get_a_warning_until_they_are_moved(tmp_path):
     shop = Shop(tmp_path, "next", ".env.production")
     advice = "move the ${FW_…} lines to .env.production.local"
     for values, messages in (shop.export(), shop.push(), shop.push()):  # the second push changes nothing

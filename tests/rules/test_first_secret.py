@@ -73,7 +73,7 @@ def test_set_reaches_the_app_and_a_teammate(ann, loader):
         (f"MAIL_TOKEN=\nAPI_TOKEN={OLD}\n", "--except API_TOKEN", False),
     ],
 )
-def test_only_a_waiting_line_sets_the_project_up(ann, text, options, is_set_up):
+def test_import_creates_a_manifest_only_if_a_line_is_a_secret_s_placeholder(ann, text, options, is_set_up):
     commit_shop(ann, make_app(text))
     assert json.loads(ann.do(f"import --json {options}"))["entries"] == []
     assert (ann.directory / "factorywager.toml").exists() is is_set_up
@@ -81,7 +81,7 @@ def test_only_a_waiting_line_sets_the_project_up(ann, text, options, is_set_up):
 
 
 @pytest.mark.parametrize("undo", ["--undo", "--undo --all"])
-def test_a_dry_run_and_an_undo_leave_nothing(ann, undo):
+def test_a_dry_run_or_undone_import_leaves_the_files_unchanged(ann, undo):
     commit_shop(ann, make_app())
     before = read_files(ann)
     assert "Dry run: nothing was changed." in ann.do("import --dry-run")
@@ -93,7 +93,7 @@ def test_a_dry_run_and_an_undo_leave_nothing(ann, undo):
 
 @each_loader
 @pytest.mark.parametrize("steps", [["--undo --all"], ["--undo", "--undo --all"]])
-def test_leaving_writes_a_later_secret_back(ann, loader, steps):
+def test_undo_all_writes_back_a_secret_that_was_set_after_the_import(ann, loader, steps):
     commit_shop(ann, make_app(loader=loader))
     ann.do("import")
     ann.do("set OPENAI_API_KEY", NEW)
@@ -103,7 +103,7 @@ def test_leaving_writes_a_later_secret_back(ann, loader, steps):
 
 
 @pytest.mark.parametrize(("answer", "is_set_up"), [("", True), ("n", False)])
-def test_a_terminal_is_asked_first(ann, answer, is_set_up):
+def test_import_at_a_terminal_asks_before_it_creates_the_manifest(ann, answer, is_set_up):
     commit_shop(ann, make_app())
     answer_at_terminal(ann, "import", "[Y/n]", answer)
     assert (ann.directory / "factorywager.toml").exists() is is_set_up

@@ -64,7 +64,7 @@ def test_a_shadowed_comment_must_be_removed_first(ada):
     assert (done.out.decode().strip(), done.err) == (OTHER, "")
 
 
-def test_the_key_of_dotenvx_leads_to_its_values(ada):
+def test_importing_env_keys_advises_dotenvx_decrypt(ada):
     write(ada, {**FILES, ".env.keys": f"DOTENV_PRIVATE_KEY={(TOKEN + OTHER).encode().hex()[:64]}\n"})
     done = ada.fw("import .env.keys")
     assert (done.status, "its name" in done.err, "`dotenvx decrypt`" in done.err) == (20, False, True)
@@ -100,7 +100,7 @@ def test_allow_comes_before_a_setup_that_needs_it(ada, name, keys):
 
 
 @pytest.mark.parametrize("call", ["import factorywager; factorywager.load()", "from factorywager import load; load()"])
-def test_the_library_counts_as_loading_the_file(ada, call):
+def test_import_recognizes_factorywager_load_as_a_loader(ada, call):
     write(ada, {**FILES, "src/app.py": "import factorywager\n"})
     assert "Found nothing that loads" in ada.fw("import --dry-run").err
     (ada.directory / "src/app.py").write_text(f"{call}\nimport os\nprint(os.environ['API_TOKEN'], os.environ['PORT'])")
@@ -108,7 +108,7 @@ def test_the_library_counts_as_loading_the_file(ada, call):
     assert ada.shell("python src/app.py").split() == [TOKEN, "3000"]
 
 
-def test_an_unshared_profile_is_not_said_to_have_its_own_secrets(ada, tmp_path):
+def test_run_warns_that_an_unshared_profile_may_inherit_secrets(ada, tmp_path):
     write(ada, {**FILES, ".env.production": f"API_TOKEN={OTHER}\nPORT=80\n"})
     bob = User(tmp_path / "bob")
     key = bob.do("team key").strip()
@@ -133,7 +133,7 @@ def test_an_unshared_profile_is_not_said_to_have_its_own_secrets(ada, tmp_path):
         (".env.production", "production", "a$", "`fw set DB_PASSWORD --profile production < FILE`"),
     ],
 )
-def test_a_line_on_which_the_loaders_disagree_has_a_way_out(ada, file, profile, start, why):
+def test_the_advice_for_a_line_that_loaders_parse_differently_works(ada, file, profile, start, why):
     seed = f"require('dotenv').config({{ path: '{file}' }})\n"
     write(ada, {**FILES, **NEXT, "seed.js": seed, file: f"API_TOKEN={TOKEN}\nDB_PASSWORD={start}{OTHER}\n"})
     assert why in ada.fw(f"import {file} --json").out.decode()

@@ -242,7 +242,7 @@ def test_a_member_s_app_gets_what_they_chose(join, loader, founder_file, member_
 
 
 @pytest.mark.parametrize("policy", ["mixed", "script"])
-def test_the_same_holds_for_an_app_of_a_monorepo(join, policy):
+def test_a_member_s_app_in_a_monorepo_gets_the_values_they_chose(join, policy):
     team = join("next", ".env.local", "apps/web")
     team.write(MEMBER_FILES["base"])
     check_joining(team, policy)
@@ -280,7 +280,7 @@ def test_mine_is_not_offered_for_a_value_that_a_start_would_reject(join):
 
 
 @pytest.mark.parametrize("source", ["none", "example", "tracked"])
-def test_a_clone_gets_no_question(join, source):
+def test_setup_in_a_fresh_clone_asks_no_question(join, source):
     team = join("next", ".env.local")
     if source != "none":
         team.write({".env": EXAMPLE + "HOST=localhost\n" * (source == "tracked")})
@@ -295,7 +295,7 @@ def test_a_clone_gets_no_question(join, source):
 
 
 @pytest.mark.parametrize("member_files", ["both", "local"])
-def test_tests_follow_the_team_too_and_no_repetition_stays(join, member_files):
+def test_setup_removes_duplicate_lines_so_that_tests_get_the_team_s_values(join, member_files):
     team = join()
     team.write(MEMBER_FILES[member_files])
     team.set_up("y")
@@ -304,7 +304,7 @@ def test_tests_follow_the_team_too_and_no_repetition_stays(join, member_files):
     assert team.start(mode="test")[0].items() >= SECOND.items()
 
 
-def test_a_script_names_built_lines_also_if_it_fails(join):
+def test_setup_in_a_script_warns_of_changed_values_even_if_it_fails(join):
     team = join()
     manifest = team.folder / "factorywager.toml"
     team.write({".env": f"SAMPLE_TOKEN={SAMPLE}\nPOOL=${{SAMPLE_TOKEN}}?pool=1\n"})
@@ -314,13 +314,13 @@ def test_a_script_names_built_lines_also_if_it_fails(join):
     assert "warning: your app now gets another value for SAMPLE_TOKEN, POOL" in setup.err
 
 
-def test_an_uncertain_line_only_may_have_had_another_value(join):
+def test_setup_warns_that_an_ambiguous_line_s_value_may_change(join):
     team = join(founder_file=".env.local")
     team.write({".env.development": "SAMPLE_TOKEN=mine#7Kq2Zx\n"})
     assert "may now get another value for SAMPLE_TOKEN" in team.set_up("script").err
 
 
-def test_the_remaining_plaintext_is_named(join):
+def test_setup_reports_secrets_that_remain_in_plaintext(join):
     team = join()
     team.write({".env": f"TUNNEL_TOKEN={OWN}\n"})
     assert "TUNNEL_TOKEN in plaintext; run `fw import" in team.set_up("y").err
@@ -343,7 +343,7 @@ def test_the_line_stays_until_the_store_has_saved_its_value(join):
     assert OWN in team.read_files()[".env"]
 
 
-def test_mine_does_not_overwrite_a_personal_value(join):
+def test_answering_mine_does_not_overwrite_an_existing_personal_value(join):
     team = join()
     for value, answer in ((OWN, "mine"), (f"{OWN}2", "n")):
         team.write({".env": f"OWN_TOKEN={value}\n"})
@@ -397,7 +397,7 @@ def test_a_link_out_of_the_checkout_stays_and_gets_advice_that_works(join, found
     assert team.start() == ({**FIRST, "PORT": None}, "")
 
 
-def test_leaving_writes_only_to_the_member_s_file(join):
+def test_undo_all_writes_only_to_the_member_s_file(join):
     team = join("next", ".env.local")
     team.write({".env": f"OWN_TOKEN={OWN}\n"})
     team.set_up("mine")
@@ -406,7 +406,7 @@ def test_leaving_writes_only_to_the_member_s_file(join):
     assert team.app.probe.read(team.folder, LINES) == FIRST | {"OWN_TOKEN": OWN}
 
 
-def test_a_shadowed_line_without_its_twin_is_reported_and_repaired(join):
+def test_a_shadowed_line_whose_override_is_gone_is_reported_and_repaired(join):
     team = join()
     team.set_up("y")
     team.write({".env.local": f"OWN_TOKEN={OWN}\n"})

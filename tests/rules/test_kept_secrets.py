@@ -23,14 +23,14 @@ def kept(command, tmp_path):
     assert "in plaintext" not in terminal.screen
 
 
-def test_a_kept_secret_is_still_hidden_and_stays(command, tmp_path):
+def test_an_excepted_secret_stays_in_its_file_but_is_masked_and_not_exported(command, tmp_path):
     assert command("run", "--mask", "--", "printenv", "DATABASE_URL").out == b"[masked:DATABASE_URL]\n"
     assert b"7Qx2Lm9Kp4" not in command("export").out
     assert "warning" not in command("import").err
     assert LOCAL in (tmp_path / ".env").read_text()
 
 
-def test_productions_value_of_that_name_is_named_and_can_be_moved(command, tmp_path):
+def test_import_warns_of_production_s_value_for_an_excepted_name(command, tmp_path):
     (tmp_path / ".env.production").write_text(f"DATABASE_URL={LIVE}\nAPI_TOKEN=live-9Sd4cX15kLm4\n")
     done = command("import", ".env.production")
     assert (done.status, LIVE in (tmp_path / ".env.production").read_text()) == (0, True)
@@ -42,7 +42,7 @@ def test_productions_value_of_that_name_is_named_and_can_be_moved(command, tmp_p
         assert command("run", "--profile", profile, "--", "printenv", "DATABASE_URL") == (0, f"{value}\n".encode(), "")
 
 
-def test_it_is_masked_also_where_only_the_apps_loader_reads_it(command, tmp_path):
+def test_an_excepted_secret_is_masked_even_if_only_the_loader_reads_it(command, tmp_path):
     (tmp_path / ".env.production").write_text(f'DATABASE_URL="{LIVE}" # live\nAPI_TOKEN=live-9Sd4cX15kLm4\n')
     (tmp_path / ".env").write_text((tmp_path / ".env").read_text().replace(LOCAL, f"{LOCAL} # mine"))
     assert command("import", ".env.production").status == 0

@@ -61,7 +61,7 @@ def test_leaving_gives_no_advice_to_delete_an_only_copy(tmp_path):
 
 
 @pytest.mark.long
-def test_leaving_names_the_node_hook_although_a_reference_stays(tmp_path):
+def test_undo_all_advises_removing_the_node_hook_although_a_reference_stays(tmp_path):
     alice = import_project(tmp_path)
     (alice.directory / "package.json").write_text("{}")
     alice.do("integrate node")
@@ -82,7 +82,7 @@ def has_hook(user):
 
 @pytest.mark.long
 @pytest.mark.parametrize("keeps_header", [True, False])
-def test_leaving_in_two_attempts_does_not_forget_the_hook(tmp_path, keeps_header):
+def test_a_second_undo_all_removes_the_hook_that_the_first_kept(tmp_path, keeps_header):
     alice = import_project(tmp_path)
     turn_on_hook(alice)
     alice.do("set ODD_TOKEN --yes", UNQUOTABLE)
@@ -130,7 +130,7 @@ def test_an_outsider_of_a_profile_need_not_add_its_values(tmp_path):
 
 
 @pytest.mark.long
-def test_a_copy_that_leaving_removed_is_not_called_deleted(tmp_path):
+def test_team_push_does_not_report_copies_that_undo_all_removed(tmp_path):
     alice, _, _ = found_team(tmp_path)
     alice.do(LEAVE)
     assert "skipped" not in alice.fw("team push").err
@@ -138,7 +138,7 @@ def test_a_copy_that_leaving_removed_is_not_called_deleted(tmp_path):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_an_outdated_copy_is_not_called_an_only_copy(tmp_path):
+def test_undo_all_does_not_report_an_outdated_copy_as_the_only_one(tmp_path):
     alice, bob, _ = found_team(tmp_path)
     for options in ("", PRODUCTION):
         bob.do(f"team pull API_KEY {options}")
@@ -228,7 +228,7 @@ def test_rotating_says_that_it_keeps_a_personal_value(team):
 
 
 @pytest.mark.long
-def test_generating_is_explained_before_a_value_is_stored(tmp_path):
+def test_rotate_explains_that_generating_revokes_nothing_before_storing(tmp_path):
     team = Offboarding(tmp_path)
     team.remove_bob()
     dialogue = [("[g]enerate", "g"), ("Generating revokes nothing", None), ("session key?", ""), ("[s]kip", "s")]

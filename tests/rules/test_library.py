@@ -131,7 +131,7 @@ def export_token(*calls):
     return "\n".join(["result = []", *map(export.format, calls)])
 
 
-def test_an_exported_result_is_not_the_callers(library, ada):
+def test_a_result_put_in_os_environ_does_not_override_later_calls(library, ada):
     dev, live = read_token(DEV), read_token(LIVE)
     code = export_token("", "profile='production'", "", "profile='default'")
     assert library.run(ada, code) == library.run(ada, code, capture_run(ada)) == [dev, live, live, dev]
@@ -151,7 +151,7 @@ def test_a_setting_is_the_callers_unless_it_was_exported_with_a_secret(library, 
     assert library.run(ada, f"import warnings; {export_token('')}; {code}") == library.run(ada, read) != "dev.test"
 
 
-def test_an_exported_result_of_another_project(library, tmp_path):
+def test_another_project_s_result_in_os_environ_is_only_a_fallback(library, tmp_path):
     user = import_project(tmp_path / "ada", {"web/.env": DEV, "api/.env": LIVE})
     code = export_token("directory='web'", "directory='api'")
     assert library.run(user, code) == [read_token(DEV), read_token(LIVE)]
@@ -166,7 +166,7 @@ def test_behind_the_broker_an_exported_result_is_not_read_again(library, ada):
     assert library.run(ada, "\n".join([export_token(""), change, export_token("")])) == [read_token(DEV)]
 
 
-def test_a_loaders_copy_of_a_reference_is_not_the_callers(library, ada):
+def test_a_reference_expanded_by_a_loader_does_not_override_a_profile(library, ada):
     ada.do("import --undo")
     ada.shell(f"echo python-dotenv > requirements.txt; echo {TOKEN}=x > .env.test")
     (ada.directory / "app.py").write_text("from dotenv import load_dotenv\nload_dotenv('.env.test')\nload_dotenv()")
@@ -189,7 +189,7 @@ def test_a_profile_after_another_packages_loader_warns(library, ada):
         assert library.run(ada, code) == "dev.test"
 
 
-def test_a_server_without_a_team_key_has_no_stored_value(library, ada, tmp_path):
+def test_retrieve_securely_returns_none_on_a_server_without_a_team_key(library, ada, tmp_path):
     ada.do("team init ada")
     ada.do(f"team push {TOKEN}")
     server = User(tmp_path / "server")
@@ -216,7 +216,7 @@ def test_a_profile_replaces_a_plain_line(library, tmp_path):
     library.check_calls(user, find_expected(user, plain + LIVE, **PRODUCTION), PRODUCTION)
 
 
-def test_a_start_hooks_profile_stays(library, ada):
+def test_library_calls_use_the_profile_that_the_start_hook_loaded(library, ada):
     venv.create(ada.directory / ".venv", symlinks=True)
     ada.do("integrate python")
     (ada.directory / "app.py").write_text("import json, os; print(json.dumps(dict(os.environ)))")
@@ -228,7 +228,7 @@ def test_a_start_hooks_profile_stays(library, ada):
     assert library.run(ada, "result = read_environment(dotenv.load_dotenv('defaults'))", hooked)[HOST] == expected[HOST]
 
 
-def test_the_team_file_and_a_restricted_profile(library, ada, tmp_path):
+def test_library_calls_read_the_team_file_and_reject_a_restricted_profile(library, ada, tmp_path):
     bob = User(tmp_path / "bob")
     ada.do("team init ada")
     ada.do(f"team add bob {bob.do('team key')}")
@@ -248,7 +248,7 @@ def test_the_team_file_and_a_restricted_profile(library, ada, tmp_path):
     assert results == dict.fromkeys(results, "OutsiderError") | {"%secrets": "UsageError"}
 
 
-def test_an_app_of_a_monorepo(library, tmp_path):
+def test_library_calls_in_a_monorepo_return_the_current_app_s_values(library, tmp_path):
     user = import_project(tmp_path / "ada", {".env": f"ROOT_TOKEN={NEW}\n", "web/.env": DEV, "api/.env": LIVE})
     user.directory /= "api"
     other_app = capture_run(user)
@@ -258,7 +258,7 @@ def test_an_app_of_a_monorepo(library, tmp_path):
 
 
 @pytest.mark.parametrize("has_manifest", [True, False])
-def test_a_server_has_only_variables(library, ada, tmp_path, has_manifest):
+def test_library_calls_work_from_environment_variables_alone(library, ada, tmp_path, has_manifest):
     server = User(tmp_path / "server")
     if has_manifest:
         server.shell(f"cp {ada.directory}/factorywager.toml .")
@@ -288,7 +288,7 @@ result.append(blocking.HybridConfig().get_api_token())
     assert library.run(ada, code, capture_run(ada) | {TOKEN: NEW}) == ["fake"] * 5
 
 
-def test_a_login_comes_from_where_its_password_is(library, ada):
+def test_the_database_host_comes_from_the_same_place_as_the_password(library, ada):
     ada.do(f"store-db shared.test 5432 me {NEW} shop --service com.factorywager.cli")
     code = "result = [blocking.HybridConfig().resolve('db-host'), CALLS['Config.get_database_url']()[NAMES[2]]]"
     assert library.run(ada, code) == ["dev.test"] * 2
@@ -309,7 +309,7 @@ def test_a_line_cannot_refer_to_another_service(library, ada):
     assert library.run(ada, "result = blocking.HybridConfig().resolve('other')") == "NotFoundError"
 
 
-def test_a_mode_does_not_change_what_a_file_has(library, tmp_path):
+def test_dotenv_values_returns_the_file_s_own_values_in_test_mode(library, tmp_path):
     user = import_project(tmp_path / "ada", {".env": DEV, ".env.test": LIVE})
     user.shell("printf '#!/bin/sh\\nprintenv -0' > pytest; chmod +x pytest")
     in_tests = parse_environment(user.do("run -- ./pytest"))
@@ -344,7 +344,7 @@ result = counter.call_count
     assert {call: library.run(ada, code.format(call), delivered) for call in calls} == dict.fromkeys(calls, 1)
 
 
-def test_guard_keeps_an_earlier_value(library, ada):
+def test_guard_still_masks_a_value_from_an_earlier_call(library, ada):
     code = f"guard({{'K': {NEW!r}}}); guard({{'K': 'other-value'}}); result = log_guarded({NEW!r})"
     assert library.run(ada, code) == "[masked:K]"
 
@@ -355,7 +355,7 @@ def test_guard_masks_the_value_behind_a_reference(library, tmp_path):
     library.check_masking(user, {TOKEN: NEW}, {f"FW_{TOKEN}_7B5BFCDA": NEW})
 
 
-def test_a_login_from_store_db_stays_together(library, ada):
+def test_credentials_from_store_db_are_not_mixed_with_other_sources(library, ada):
     ada.do(f"store-db shared.test 5432 me {MINE[PASSWORD]} shop --service com.factorywager.cli")
     ada.do(f"store-db stored.test 5432 me {NEW} shop")
     code = "result = blocking.HybridConfig().resolve_many(['db-host', 'db-password'])"
@@ -365,7 +365,7 @@ def test_a_login_from_store_db_stays_together(library, ada):
     assert library.run(ada, "result = CALLS['Config.get_database_url']()", delivered).items() <= delivered.items()
 
 
-def test_a_runs_reason_covers_its_program(library, ada):
+def test_the_reason_given_to_run_also_applies_to_library_calls(library, ada):
     ada.shell("""sed -i '/^.profiles.production/a reason = "required"' factorywager.toml""")
     assert library.run(ada, "blocking.load()", PRODUCTION) == "ArgumentValueError"
     delivered = capture_run(ada, "--profile production --reason deploy")

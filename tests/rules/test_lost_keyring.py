@@ -104,7 +104,7 @@ def test_a_late_restore_keeps_the_records_that_were_made_since_the_reset(ada, ke
     assert "8Rc3bY04nPq5" in ada.shell("cd ../blog; fw import --undo; cat .env")
 
 
-def test_without_a_backup_every_lost_value_is_named_and_asked_for(ada, keyring):
+def test_without_a_backup_every_lost_value_is_reported_and_asked_for(ada, keyring):
     ada.do("push command --profile production --yes -- tee ../{name}")
     reset(keyring)
     start = ada.fw(f"run {PRINT}")

@@ -1,4 +1,4 @@
-"""Like `fw run`, the library says so when a profile gets development's settings for lack of its own file."""
+"""Like `fw run`, the library warns if a profile gets development's settings because its own file is missing."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ CALLS = {
 
 
 @pytest.mark.parametrize("call", CALLS)
-def test_the_missing_file_is_named_once(command, tmp_path, call):
+def test_the_library_warns_once_of_a_missing_profile_file(command, tmp_path, call):
     (tmp_path / ".env").write_text("API_TOKEN=dev-5Hd1cV82nPq6\nREGION=dev\n")
     (tmp_path / ".env.production").write_text("API_TOKEN=live-9Sd4cX15kLm4\nREGION=live\n")
     assert command("import", ".env", ".env.production").status == 0

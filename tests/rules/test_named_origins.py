@@ -1,4 +1,4 @@
-"""A command that sends a profile somewhere names every value that is not the profile's own."""
+"""A command that exports a profile reports every value that is not the profile's own."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def ada(tmp_path):
     return ada
 
 
-def test_each_way_out_names_what_is_inherited(ada):
+def test_export_inject_and_forward_warn_of_inherited_values(ada):
     write_files(ada, {"template": "{{ DB_HOST }} {{ API_KEY }} {{ DB_PASSWORD }}"})
     exports = [f"export --secrets --format {name} -o {name}" for name in ("sh", "dotenv", "github", "gitlab")]
     for line in (*exports, "project inject template"):
@@ -54,13 +54,13 @@ def test_each_way_out_names_what_is_inherited(ada):
     assert read_messages(ada, "export --secrets --format json") == ""
 
 
-def test_setup_on_a_server_names_the_example_s_settings(ada):
+def test_setup_on_a_server_warns_of_settings_taken_from_the_example(ada):
     (ada.directory / ".env").unlink()
     write_files(ada, {".env.example": "DB_PASSWORD=\nAPI_KEY=\nDEBUG=true"})
     assert "warning: production gets DEBUG from .env;" in read_messages(ada, f"setup {PRODUCTION}")
 
 
-def test_a_part_is_named_even_if_it_is_not_exported(ada):
+def test_export_reports_an_inherited_input_of_a_built_value(ada):
     write_files(ada, {".env.production": URL})
     line = f"{EXPORT} --only DB_URL"
     assert "warning: production gets DB_HOST (in DB_URL) from .env;" in read_messages(ada, line)
@@ -76,7 +76,7 @@ def test_a_profile_without_inherits_still_gets_the_laptop_s_lines(ada):
         assert "warning: production gets DB_HOST (in DB_URL) from .env;" in read_messages(ada, line)
 
 
-def test_a_plaintext_secret_is_not_sent_to_the_committed_file(ada):
+def test_export_advises_fw_set_for_an_inherited_plaintext_secret(ada):
     with (ada.directory / ".env").open("a") as file:
         file.write(f"MAIL_PASSWORD=mail{DEVELOPMENT}\n")
     line = f"{EXPORT} --only MAIL_PASSWORD"
@@ -86,7 +86,7 @@ def test_a_plaintext_secret_is_not_sent_to_the_committed_file(ada):
     assert (LIVE in done.out.decode(), done.err) == (True, "")
 
 
-def test_declared_settings_and_the_shell_s_values_are_named(ada):
+def test_export_reports_values_from_manifest_defaults_and_the_shell(ada):
     with (ada.directory / "factorywager.toml").open("a") as manifest:
         manifest.write('[secrets.DEBUG]\nsecret = false\ndefault = "1"\n')
     line = f"{EXPORT} --only DEBUG"
@@ -97,7 +97,7 @@ def test_declared_settings_and_the_shell_s_values_are_named(ada):
     assert "warning: production has no value of its own for DEBUG" in read_messages(ada, line)
 
 
-def test_a_server_without_a_profile_s_file_is_not_sent_to_the_example(ada):
+def test_run_on_a_server_advises_adding_missing_settings_to_the_profile_s_file(ada):
     (ada.directory / ".env").unlink()
     write_files(ada, {".env.example": "DEBUG=true"})
     line = f"run {PRODUCTION} -- true"
@@ -105,7 +105,7 @@ def test_a_server_without_a_profile_s_file_is_not_sent_to_the_example(ada):
     assert read_messages(ada, line, DEBUG="false") == ""
 
 
-def test_a_server_that_lacks_a_secret_is_told_to_store_it(ada):
+def test_run_on_a_server_suggests_fw_set_for_a_missing_secret(ada):
     ada.do("delete API_KEY")
     (ada.directory / ".env").unlink()
     write_files(ada, {".env.example": "API_KEY=\nDEBUG=true"})
@@ -115,7 +115,7 @@ def test_a_server_that_lacks_a_secret_is_told_to_store_it(ada):
     assert ada.fw(line).out.decode().split() == [LIVE]
 
 
-def test_a_built_url_is_to_be_stored_whole(tmp_path):
+def test_export_advises_storing_a_built_url_as_a_whole(tmp_path):
     ada = Colleague(tmp_path, "ada")
     files = {
         "package.json": APPS["next"].files["package.json"],
@@ -134,7 +134,7 @@ def test_a_built_url_is_to_be_stored_whole(tmp_path):
     assert (f"app:a${LIVE}@live" in done.out.decode(), done.err) == (True, "")
 
 
-def test_a_loader_that_keeps_the_backslash_is_named(tmp_path):
+def test_export_warns_if_a_loader_would_keep_the_escaping_backslash(tmp_path):
     ada = Colleague(tmp_path, "ada")
     write_files(ada, {**APPS["django-environ"].files, **APPS["vite"].files, ".env": f"SECRET_KEY={DEVELOPMENT}"})
     ada.do("import --yes")

@@ -178,7 +178,7 @@ def test_an_undone_rotation_can_be_deployed(tmp_path):
     assert alice.read_host() == OLD
 
 
-def test_a_push_says_who_can_read_it_and_an_outsider_keeps_out(tmp_path):
+def test_team_push_lists_who_can_read_and_rejects_a_profile_s_non_member(tmp_path):
     alice, bob = start_team(tmp_path, "alice", "bob")
     for options in ("", PRODUCTION):
         bob.do(f"allow {options}")

@@ -58,7 +58,7 @@ def assert_quiet(done):
 
 
 @pytest.mark.parametrize("has_copies", [True, False])
-def test_the_error_is_said_once(team, has_copies):
+def test_reading_a_restricted_profile_fails_with_one_error_for_a_non_member(team, has_copies):
     manifest = team.ada.directory / "factorywager.toml"
     text = manifest.read_text().replace("DB_PASSWORD = {}", "DB_PASSWORD = { required = false }")
     manifest.write_text(f'{text}\n[profiles.canary]\ninherits = ["production"]\n')
@@ -76,7 +76,7 @@ def test_the_error_is_said_once(team, has_copies):
 
 
 @pytest.mark.parametrize("has_copies", [True, False])
-def test_everything_else_works(team, has_copies):
+def test_everyday_commands_work_without_warnings_for_a_non_member(team, has_copies):
     bob = exclude(team, has_copies=has_copies)
     for line in EVERYDAY:
         assert_quiet(bob.fw(line))
@@ -88,14 +88,14 @@ def test_everything_else_works(team, has_copies):
     assert_quiet(bob.start("bash", "-ec", "echo a > a; git add a; git commit -qm Add; git push -q origin HEAD"))
 
 
-def test_on_the_default_store(user):
+def test_a_non_member_on_the_default_store_is_denied_only_production(user):
     bob = exclude(ShopTeam(User(user.home.parent / "lead")), user=user)
     assert_excluded(bob.fw(f"run {PRODUCTION} -- true"))
     assert bob.do("run -- printenv API_KEY") == DEV["API_KEY"] + "\n"
     assert_quiet(bob.fw("status"))
 
 
-def test_own_values_for_the_profile_work(team):
+def test_a_non_member_can_use_their_own_values_for_the_profile(team):
     bob = exclude(team)
     for name in LIVE:
         bob.do(f"set {name} {PRODUCTION}", "own7Hq2Lm9Rt4Kpp")
@@ -104,7 +104,7 @@ def test_own_values_for_the_profile_work(team):
         assert_quiet(bob.fw(line, FACTORYWAGER_PROFILE="production"))
 
 
-def test_a_protected_development_copy_does_not_stand_in(team):
+def test_a_protected_development_copy_is_not_used_for_production(team):
     bob = exclude(team)
     bob.prepare_protection()
     bob.do("protect API_KEY")
@@ -128,7 +128,7 @@ def test_get_db_does_not_print_the_development_password(team):
     assert (done.status, done.out) == (4, b"")
 
 
-def test_in_an_app_a_worktree_and_a_branch_from_before_the_team(team):
+def test_a_non_member_is_denied_in_an_app_a_worktree_and_an_older_branch(team):
     ada = team.ada
     ada.shell(
         "mkdir -p apps/web; cd apps/web; echo '{}' > package.json\n"
@@ -172,7 +172,7 @@ def member(team):
     return cy
 
 
-def test_a_member_s_scan_and_hooks_know_production(member):
+def test_a_member_s_scan_and_git_hooks_detect_production_secrets(member):
     member.do("scan --install-hook")
     (member.directory / "leak").write_text(LIVE["API_KEY"])
     assert member.fw("scan .").status == 20
@@ -191,12 +191,12 @@ def test_doctor_names_the_profile_s_file(member):
     assert f"{path.name} is not a valid team file" in member.fw("status").err
 
 
-def test_a_difference_names_the_profile_s_file(member):
+def test_the_warning_about_a_differing_copy_names_the_profile_s_team_file(member):
     member.do(f"set API_KEY {PRODUCTION} --yes", "own7Hq2Lm9Rt4Kpp")
     assert "differs from factorywager.production.team" in member.fw(f"run {PRODUCTION} -- true").err
 
 
-def test_a_removed_member_s_copies_do_not_stand_in(team, member):
+def test_a_removed_member_s_development_copies_are_not_used_for_production(team, member):
     member.do(["team", "pull", *DEV])
     team.ada.do("team remove cy")
     team.share()

@@ -28,13 +28,13 @@ def check_walk(folder, app, seed, plan=walk.draw_intentions):
 
 
 @pytest.mark.smoke
-def test_every_intention_once(tmp_path):
+def test_the_app_matches_its_plaintext_twin_through_every_user_action(tmp_path):
     project = check_walk(tmp_path, "python", 1, walk.list_every_intention)
     assert project.steps[-1] == "leave", walk.format_script(project)
 
 
 @pytest.mark.smoke
-def test_a_walk_that_starts_with_production(tmp_path):
+def test_the_app_matches_its_twin_if_production_exists_from_the_start(tmp_path):
     project = check_walk(tmp_path, "python", 3)
     assert "add production" not in project.steps
     assert apps.PRODUCTION in project.founder.environments
@@ -42,12 +42,12 @@ def test_a_walk_that_starts_with_production(tmp_path):
 
 @pytest.mark.smoke
 @pytest.mark.parametrize("app", ["python-hook", "node-hook"])
-def test_a_short_walk_through_each_start_hook(app, tmp_path):
+def test_the_app_matches_its_twin_under_each_start_hook(app, tmp_path):
     check_walk(tmp_path, app, 3, lambda project: islice(walk.draw_intentions(project), 3))
 
 
 @pytest.mark.parametrize("app", [pytest.param("python", marks=pytest.mark.smoke), *list(apps.APPS)[1:]])
-def test_setup_is_the_one_step_in_every_checkout_of_a_team(app, tmp_path):
+def test_setup_alone_prepares_every_checkout_of_a_team(app, tmp_path):
     project = check_walk(tmp_path, app, 1, adoption.list_intentions)
     assert (project.steps[-1], project.warned) == ("leave", []), walk.format_script(project)
 
@@ -55,7 +55,7 @@ def test_setup_is_the_one_step_in_every_checkout_of_a_team(app, tmp_path):
 @pytest.mark.release
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize("app", apps.APPS)
-def test_new_walks_with_each_loader(app, tmp_path_factory):
+def test_the_app_matches_its_twin_in_random_sequences_with_each_loader(app, tmp_path_factory):
     seeds = [random.randrange(1_000_000) for _ in range(rarely(40))]
     print(walk.format_figures([check_walk(tmp_path_factory.mktemp("walk"), app, seed) for seed in seeds]))
 
@@ -64,7 +64,7 @@ def test_an_old_branch_may_miss_a_deleted_secret(tmp_path):
     assert "switch to an old branch" in check_walk(tmp_path, "python", 345482).steps
 
 
-def test_a_value_of_an_unmerged_branch_is_named_on_the_main_branch(tmp_path):
+def test_a_value_from_an_unmerged_branch_is_reported_on_the_main_branch(tmp_path):
     assert "switch to the main branch" in check_walk(tmp_path, "node", 320563).steps
 
 
@@ -72,5 +72,5 @@ def test_pruning_a_profile_s_key_as_documented_leaves_no_warning(tmp_path):
     assert "remove a production key" in check_walk(tmp_path, "python-modes", 357398).steps
 
 
-def test_a_teammates_shell_reaches_the_container(tmp_path):
+def test_a_teammate_s_shell_variable_reaches_the_compose_container(tmp_path):
     assert "set a variable in the shell" in check_walk(tmp_path, "compose", 425187).steps

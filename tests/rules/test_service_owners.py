@@ -78,7 +78,7 @@ def test_a_clone_needs_consent_which_can_be_withdrawn(owner):
 
 
 @pytest.mark.long
-def test_every_way_in_is_rejected(owner):
+def test_every_command_in_an_unrelated_clone_is_denied_the_owner_s_service(owner):
     clone_stranger(owner)
     lines = (
         *("get API_KEY", "set OTHER", "delete API_KEY --yes", "list", "list --show", "export --secrets", "status"),
@@ -100,7 +100,7 @@ def test_every_way_in_is_rejected(owner):
 
 
 @pytest.mark.long
-def test_an_earlier_allow_is_no_consent_also_for_the_hook(ada):
+def test_an_allow_from_before_the_service_had_an_owner_grants_no_access(ada):
     referring = MANIFEST + '[secrets.OTHER]\nfrom = "fw://local.api/api-key"\n'
     clone_stranger(ada, referring)
     ada.do("allow --shell")
@@ -147,7 +147,7 @@ RELATIVES = {
 
 @pytest.mark.long
 @pytest.mark.parametrize("case", RELATIVES)
-def test_relatives_are_not_asked_and_strangers_still_are(owner, case):
+def test_related_checkouts_need_no_allow_and_unrelated_clones_do(owner, case):
     owner.shell(RELATIVES[case])
     enter(owner, "other")
     assert owner.do(READ).strip() == MINE
@@ -158,7 +158,7 @@ def test_relatives_are_not_asked_and_strangers_still_are(owner, case):
 
 
 @pytest.mark.long
-def test_a_clone_in_the_deleted_owners_place_is_a_stranger(owner):
+def test_an_unrelated_clone_at_the_deleted_owner_s_path_is_denied(owner):
     shutil.rmtree(owner.directory)
     clone_stranger(owner, folder="api")
     assert owner.fw(READ).status == 4
@@ -180,7 +180,7 @@ def test_an_import_before_the_first_commit_owns_the_service(ada):
     assert ada.fw(READ).status == 4
 
 
-def test_a_release_left_only_a_folder_record_or_none(ada):
+def test_the_owner_keeps_access_with_only_a_folder_record_or_no_record(ada):
     (enter(ada, "api") / ".env").write_text(f"API_KEY={MINE}\n")
     ada.do("import --yes")
     commit(ada)
@@ -195,7 +195,7 @@ def test_a_release_left_only_a_folder_record_or_none(ada):
 
 
 @pytest.mark.long
-def test_the_owner_and_a_known_relative_start_no_git(owner):
+def test_the_ownership_check_runs_no_git_in_a_known_checkout(owner):
     owner.shell("git clone -q . ../other; git -C ../other remote remove origin")
     enter(owner, "other")
     owner.do(READ)
@@ -210,7 +210,7 @@ def test_the_owner_and_a_known_relative_start_no_git(owner):
 
 
 @pytest.mark.long
-def test_a_local_chain_keeps_a_repository_apart(ada):
+def test_a_local_chain_without_the_store_avoids_the_owner_s_service(ada):
     create(ada, "demo")
     ada.do("team init ada")
     ada.do("set API_KEY --store team", THEIRS)
@@ -244,7 +244,7 @@ def import_monorepo(user, folder, value):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_two_monorepos_keep_their_apps_apart(ada, tmp_path):
+def test_two_monorepos_with_the_same_app_names_do_not_share_secrets(ada, tmp_path):
     import_monorepo(ada, "one", MINE)
     import_monorepo(ada, "two", THEIRS)
     for folder, value in (("one", MINE), ("two", THEIRS)):
@@ -287,7 +287,7 @@ def test_an_undone_import_leaves_no_owner(ada):
 @pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize(("service", "status"), [("com.example.acme.api", 4), ("com.example.shared", 0), ("api", 0)])
-def test_a_name_from_the_remote_is_owned_and_a_chosen_one_not(ada, service, status):
+def test_only_a_service_name_derived_from_the_remote_is_owned(ada, service, status):
     manifest = MANIFEST.replace("local.api", service)
     create(ada, "api", manifest)
     ada.shell("git remote add origin git@example.com:Acme/api.git")

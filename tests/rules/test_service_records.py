@@ -59,7 +59,7 @@ def assert_no_targets(user):
         assert (done.status, NOT_PUSHED in done.err) == (3, True), (line, done.err)
 
 
-def test_a_stranger_cannot_forget_the_owners_target(ada):
+def test_an_unrelated_clone_cannot_forget_the_owner_s_push_target(ada):
     create_owner(ada)
     clone_stranger(ada)
     assert NOT_PUSHED in ada.fw("push command --forget").err
@@ -68,7 +68,7 @@ def test_a_stranger_cannot_forget_the_owners_target(ada):
 
 
 @pytest.mark.long
-def test_a_repository_that_is_kept_apart_has_its_own_targets(ada):
+def test_a_repository_that_avoids_the_owner_s_service_has_its_own_push_targets(ada):
     create_owner(ada)
     (first,) = (path for path in read_records(ada, "pushes") if path.suffix == ".json")
     before = first.read_bytes()
@@ -104,7 +104,7 @@ def test_a_service_without_an_owner_shares_no_targets(ada, then):
 
 
 @pytest.mark.long
-def test_shared_secrets_share_no_targets_but_name_them(ada):
+def test_a_clone_that_shares_secrets_warns_of_the_owner_s_targets_but_has_none(ada):
     create_owner(ada)
     clone_stranger(ada)
     ada.do("allow")
@@ -131,7 +131,7 @@ def drop_repositories(user):
 @pytest.mark.long
 @pytest.mark.parametrize("is_old", [False, True])
 @pytest.mark.parametrize("case", [case for case in RELATIVES if case not in ("no commits", "no git")])
-def test_relatives_keep_their_targets_and_strangers_get_none(ada, case, is_old):
+def test_related_checkouts_keep_push_targets_and_unrelated_clones_get_none(ada, case, is_old):
     create_owner(ada)
     if is_old:
         drop_repositories(ada)
@@ -145,7 +145,7 @@ def test_relatives_keep_their_targets_and_strangers_get_none(ada, case, is_old):
 
 
 @pytest.mark.parametrize("is_old", [False, True])
-def test_a_clone_in_the_owners_place_gets_no_targets(ada, is_old):
+def test_an_unrelated_clone_at_the_owner_s_path_gets_no_push_targets(ada, is_old):
     create_owner(ada)
     if is_old:
         drop_repositories(ada)
@@ -178,7 +178,7 @@ def test_a_moved_folder_without_git_keeps_its_targets(ada):
 
 @pytest.mark.long
 @pytest.mark.parametrize("is_apart", [False, True])
-def test_the_owners_rotations_and_syncs_are_left_alone(ada, is_apart):
+def test_a_clone_cannot_see_or_undo_the_owner_s_rotations_and_syncs(ada, is_apart):
     create(ada, "api", SYNCED)
     ada.do("set API_KEY", MINE)
     for line in ("team init ada", "allow", "store sync --yes", "rotate API_KEY --driver generated"):
@@ -202,7 +202,7 @@ def test_the_owners_rotations_and_syncs_are_left_alone(ada, is_apart):
 
 
 @pytest.mark.long
-def test_a_clone_in_the_owners_place_cannot_undo_its_import(ada):
+def test_an_unrelated_clone_at_the_owner_s_path_cannot_undo_its_import(ada):
     (enter(ada, "api") / ".env").write_text(f"API_KEY={MINE}\n")
     commit(ada)
     ada.do("import --yes")
@@ -217,7 +217,7 @@ def test_a_clone_in_the_owners_place_cannot_undo_its_import(ada):
 
 
 @pytest.mark.long
-def test_a_command_host_is_advised_to_forget_a_removed_secret(ada):
+def test_delete_advises_forgetting_a_secret_pushed_to_a_command_target(ada):
     create_owner(ada)
     advice = re.search("delete it there, then run `(.*?)`", ada.fw("delete API_KEY --undeclare --yes").err)[1]
     assert advice in ada.fw("status").err

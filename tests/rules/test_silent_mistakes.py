@@ -1,4 +1,4 @@
-"""A command that succeeds says so if the app or the host will not get what the user expects."""
+"""A command that succeeds warns if the app or the host will not get what the user expects."""
 
 from __future__ import annotations
 

@@ -244,11 +244,11 @@ PAIRS = [pair for pair in itertools.combinations(SITUATIONS, 2) if set(pair) not
 
 
 @pytest.mark.parametrize("draw", range(rarely(len(PAIRS))))
-def test_two_situations_at_once(draw, user, store, tmp_path, pytestconfig):
+def test_every_command_agrees_with_run_in_pairs_of_situations(draw, user, store, tmp_path, pytestconfig):
     """The run's seed draws the pairs; ``--share 100`` takes them all."""
     pairs = random.Random(f"{pytestconfig.option.seed} {store}").sample(PAIRS, len(PAIRS))
     check_table(pairs[draw % len(pairs)], user, store, tmp_path)
 
 
-def test_the_far_side_gets_the_teams_newer_value(user, store, tmp_path):
+def test_every_command_agrees_with_run_on_a_forwarded_team_value(user, store, tmp_path):
     check_table([TeamFounder, FarSide], user, store, tmp_path)

@@ -1,4 +1,4 @@
-"""A merge conflict in the team file is named to every member, in the same words."""
+"""A merge conflict in the team file is reported to every member, in the same words."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ CONFLICT = 12
 RESOLVE = f"fw team resolve API_KEY MEMBER {PRODUCTION}"
 
 
-def test_every_member_is_told_of_a_conflict(tmp_path):
+def test_a_merge_conflict_is_reported_to_every_member_until_resolved(tmp_path):
     alice, bob, carol = start_team(tmp_path, "alice", "bob", "carol")
     alice.change(NEW)
     alice.share()
@@ -66,7 +66,7 @@ def test_a_new_value_resolves_a_conflict(tmp_path):
     assert carol.do(f"get API_KEY {PRODUCTION}").strip() == OLD
 
 
-def test_a_protected_copy_of_the_team_s_value_does_not_differ(tmp_path):
+def test_a_protected_copy_of_the_team_s_value_is_not_reported_as_different(tmp_path):
     (alice,) = start_team(tmp_path, "alice")
     alice.prepare_protection()
     alice.do(f"protect API_KEY {PRODUCTION}")

@@ -1,4 +1,4 @@
-"""A member's own copy never silently stands in for the team's value, and none is made or deleted by the way."""
+"""A member's own copy never silently replaces the team's value, and none is created or deleted as a side effect."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def test_an_outsider_s_own_value_gets_no_warning(load):
 
 
 @pytest.mark.parametrize("had_copy", [True, False])
-def test_somebody_without_a_key_is_warned_only_of_a_copy(load, had_copy):
+def test_a_user_without_a_team_key_is_warned_only_if_they_have_a_copy(load, had_copy):
     alice = load().alice
     alice.do("delete identity --service com.factorywager.team --internal --yes")
     if not had_copy:
@@ -75,7 +75,7 @@ def test_somebody_without_a_key_is_warned_only_of_a_copy(load, had_copy):
     assert ("API_KEY" in alice.fw(GET).err) == had_copy
 
 
-def test_a_replaced_value_is_outdated_without_a_record(load):
+def test_a_copy_of_a_replaced_value_is_outdated_even_without_a_sync_record(load):
     alice = load(change_in_team).alice
     alice.forget_copies()
     assert alice.do(GET) == OTHER
@@ -130,7 +130,7 @@ def test_an_export_names_a_replaced_value(load):
     assert (done.status, LIVE in done.out.decode(), "API_KEY was replaced" in done.err) == (0, True, True)
 
 
-def test_a_copy_from_a_branch_is_outdated_on_main(load):
+def test_a_copy_from_a_branch_is_neither_used_nor_pushed_on_main(load):
     team = load(start_branch)
     team.alice.share(NEW)
     git(team, "git commit -qam change; git switch -q main")
@@ -141,7 +141,7 @@ def test_a_copy_from_a_branch_is_outdated_on_main(load):
 
 
 @pytest.mark.parametrize(("option", "status", "deployed"), [("", NEEDS_ATTENTION, OTHER), ("--dry-run", 0, LIVE)])
-def test_a_teammate_s_branch_counts_on_main_once_it_is_deployed(load, option, status, deployed):
+def test_push_on_main_does_not_overwrite_a_value_deployed_from_a_branch(load, option, status, deployed):
     team = load(start_branch, change_in_team)
     git(team, "git commit -qam change")
     team.alice.push(f"{PRODUCTION} {option}")
@@ -153,7 +153,7 @@ def test_a_teammate_s_branch_counts_on_main_once_it_is_deployed(load, option, st
 
 
 @pytest.mark.parametrize("line", ["set API_KEY", "set NEW_KEY", "secret edit NEW_KEY"])
-def test_an_answer_for_the_team_makes_no_copy(load, line):
+def test_setting_a_value_for_the_team_makes_no_personal_copy(load, line):
     carol = load().carol
     name = line.split()[-1]
     carol.env["VISUAL"] = f"""sh -c 'printf {NEW} > "$0"'"""
@@ -161,7 +161,7 @@ def test_an_answer_for_the_team_makes_no_copy(load, line):
     assert (carol.do(f"get {name}"), carol.fw(f"delete {name}").status) == (NEW, 3)
 
 
-def test_a_value_for_the_team_gets_its_line(load):
+def test_setting_a_new_value_for_the_team_adds_its_dotenv_line(load):
     team = load(import_token)
     assert team.alice.answer("set NEW_KEY", OTHER, "y").status == 0
     assert "NEW_KEY" in (team.directory / ".env").read_text()
@@ -213,7 +213,7 @@ def test_a_script_with_copies_renames_each_profile_in_the_team_file(load):
     assert team.carol.fw(f"get api-key {IN_TEAM}").status == 3
 
 
-def test_a_rename_of_the_copies_says_what_the_team_lacks(load):
+def test_renaming_only_the_personal_copies_advises_team_push(load):
     alice = load().alice
     assert "`fw team push SHOP_KEY`" in alice.fw(RENAME).err
     assert [alice.read(options, "SHOP_KEY") for options in ("", PRODUCTION)] == [DEVELOPMENT, LIVE]
@@ -250,7 +250,7 @@ def test_a_sync_after_leaving_deletes_nothing(load, lines):
     assert alice.fw("get pay-token --store team").status == 3
 
 
-def test_an_exposed_value_in_a_dotenv_file_is_left_to_rotate(load):
+def test_rotate_lists_an_exposed_value_that_remains_in_a_dotenv_file(load):
     team = load(import_token, remove_bob)
     team.alice.do("import --undo --all")
     team.carol.do("set PAY_TOKEN --store team", OTHER)
@@ -258,7 +258,7 @@ def test_an_exposed_value_in_a_dotenv_file_is_left_to_rotate(load):
     assert (steps["pay-token"], ".env" in problems) == ("replace", True)
 
 
-def test_somebody_who_has_the_key_is_named_by_every_report(load):
+def test_reports_list_a_member_who_was_added_on_another_branch(load):
     team = load()
     with team.on_branch():
         team.alice.do(f"team add dave {type(team.alice)(team, 'dave').do('team key')}")

@@ -100,7 +100,7 @@ def check_in_sync(user):
 
 
 @pytest.mark.smoke
-def test_yes_reaches_both_apps_and_later_changes_follow(alice, bob):
+def test_answering_yes_changes_the_value_for_both_members(alice, bob):
     screen = answer(alice, "set API_KEY", REPLACE, "y")
     assert screen.endswith("Changed API_KEY for the team. Commit factorywager.team.")
     send(alice, bob)
@@ -116,7 +116,7 @@ def test_yes_reaches_both_apps_and_later_changes_follow(alice, bob):
 
 @pytest.mark.parametrize("line", ["set API_KEY --generate", "secret edit API_KEY"])
 @pytest.mark.parametrize("has_copy", [True, False])
-def test_other_ways_to_change_a_value(alice, bob, line, has_copy):
+def test_set_generate_and_edit_also_offer_to_change_the_team_s_value(alice, bob, line, has_copy):
     user, mate = (alice, bob) if has_copy else (bob, alice)
     screen = answer(user, line, REPLACE, "y")
     assert screen.endswith("for the team. Commit factorywager.team.")
@@ -125,7 +125,7 @@ def test_other_ways_to_change_a_value(alice, bob, line, has_copy):
 
 
 @pytest.mark.parametrize("line", ["set API_KEY", "secret edit API_KEY"])
-def test_mine_is_an_override_that_a_push_can_share(bob, line):
+def test_answering_mine_stores_an_override_that_team_push_can_share(bob, line):
     before = read_team_files(bob)
     answer(bob, line, REPLACE, "mine")
     assert read_team_files(bob) == before
@@ -136,7 +136,7 @@ def test_mine_is_an_override_that_a_push_can_share(bob, line):
 
 
 @pytest.mark.parametrize("typed", ["\nn\n", "n\n", "\x03", "\x04"])
-def test_no_changes_nothing(alice, bob, typed):
+def test_answering_no_or_canceling_changes_nothing(alice, bob, typed):
     before = read_team_files(alice)
     for line, question in (("set API_KEY", REPLACE), ("secret edit API_KEY", REPLACE), ("set NEW_KEY", ADD)):
         terminal = start(alice, line)
@@ -166,7 +166,7 @@ def test_a_new_variable_is_declared_and_shared(alice, bob, line):
     assert read_value(bob, "NEW_KEY") == NEW
 
 
-def test_mine_keeps_a_new_variable_to_oneself(alice, bob):
+def test_answering_mine_keeps_a_new_variable_out_of_the_team_file(alice, bob):
     assert "for you only" in answer(alice, "set NEW_KEY", ADD, "mine")
     assert read_value(alice, "NEW_KEY") == NEW
     finish(alice, "set NEW_KEY", OTHER)
@@ -240,14 +240,14 @@ def test_a_script_changes_only_its_own_copy(bob, option):
     assert read_value(bob) == NEW
 
 
-def test_an_agent_at_a_terminal_is_not_offered(alice, bob):
+def test_set_by_an_agent_does_not_offer_to_change_the_team_s_value(alice, bob):
     before = read_team_files(alice)
     alice.env["FACTORYWAGER_BROKER_ENV"] = ""
     finish(alice, "set API_KEY")
     assert read_team_files(alice) == before
 
 
-def test_personal_values_are_not_offered(alice, bob):
+def test_set_does_not_offer_to_share_a_variable_with_a_personal_chain(alice, bob):
     local = alice.directory / "factorywager.local.toml"
     local.write_text('[secrets.API_KEY]\nchain = ["store"]\n')
     assert "team" not in finish(alice, "set API_KEY")
@@ -255,7 +255,7 @@ def test_personal_values_are_not_offered(alice, bob):
     finish(alice, "set NEW_KEY")
 
 
-def test_a_protected_value_is_not_offered(alice, bob):
+def test_set_does_not_offer_to_share_a_protected_value(alice, bob):
     alice.prepare_protection()
     alice.do("protect API_KEY")
     before = read_team_files(alice)
@@ -274,7 +274,7 @@ def test_a_teammate_s_change_is_not_overwritten_unseen(alice, bob):
     finish(alice, "set API_KEY", OLD)
 
 
-def test_a_change_during_the_question_is_no_success(alice, bob):
+def test_set_fails_if_the_team_s_value_changes_during_the_prompt(alice, bob):
     terminal = start(alice, "set API_KEY")
     terminal.expect(REPLACE)
     bob.do("set API_KEY --store team", OTHER)
@@ -286,7 +286,7 @@ def test_a_change_during_the_question_is_no_success(alice, bob):
     assert [alice.do(f"get API_KEY --store {each}").strip() for each in ("vault", "team")] == [NEW, OTHER]
 
 
-def test_a_merge_conflict_is_not_offered(alice, bob):
+def test_set_advises_team_resolve_instead_of_sharing_during_a_merge_conflict(alice, bob):
     alice.do("set API_KEY --store team", OTHER)
     commit(alice)
     bob.do("set API_KEY --store team", LIVE)

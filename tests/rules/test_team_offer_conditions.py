@@ -125,7 +125,7 @@ def test_an_edit_without_a_copy_reaches_the_team_only_after_a_yes(load, answer, 
     [(change_copy, forget_overrides), (forget_copies, change_copy), (change_in_team,), (add_line_in_team,)],
     ids=["copy", "override", "team", "team's lines"],
 )
-def test_it_is_offered_if_only_one_side_has_changed(load, steps):
+def test_set_offers_to_share_if_only_the_copy_or_the_team_s_value_changed(load, steps):
     alice = load(*steps).alice
     alice.answer(SET, NEW, "y")
     assert alice.read(IN_TEAM) == NEW
@@ -152,7 +152,7 @@ def test_it_is_offered_if_only_one_side_has_changed(load, steps):
         pytest.param((), f"{SET} --quiet", (NEW,), id="quiet"),
     ],
 )
-def test_the_team_s_value_is_not_offered(load, steps, line, answers):
+def test_set_and_edit_do_not_offer_to_replace_a_team_value_in_unsafe_cases(load, steps, line, answers):
     team = load(*steps)
     before = team.file.read_bytes()
     assert (team.alice.answer(line, *answers).status, team.file.read_bytes()) == (0, before)
@@ -170,7 +170,7 @@ def test_an_edit_in_a_script_changes_only_the_copy(load):
     assert (alice.read_own(""), alice.read(IN_TEAM)) == (NEW, DEVELOPMENT)
 
 
-def test_a_value_for_another_store_is_not_offered(load):
+def test_set_does_not_offer_to_share_a_value_for_another_store(load):
     alice = load().alice
     assert alice.answer(f"{SET} --store memory", NEW).status == 0
     assert alice.read(IN_TEAM) == DEVELOPMENT
@@ -216,7 +216,7 @@ def test_only_an_edit_keeps_the_team_s_past_expiry_date(load, line, answers):
 
 
 @pytest.mark.parametrize("line", [SET, "set NEW_KEY"])
-def test_enter_asks_again(load, line):
+def test_an_empty_answer_repeats_the_question(load, line):
     assert load().alice.answer(line, NEW, "", "n").status != 0
 
 
@@ -234,7 +234,7 @@ def test_a_start_is_silent_about_a_chosen_value(load):
     assert (read_start_messages(alice), alice.read(""), alice.read(IN_TEAM)) == ("", NEW, OTHER)
 
 
-def test_a_script_s_value_is_no_choice(load):
+def test_a_value_set_by_a_script_warns_that_it_differs_from_the_team_s(load):
     alice = load().alice
     alice.answer(SET, NEW, "mine")
     assert "still has a different value" in alice.fw(SET, OTHER).err

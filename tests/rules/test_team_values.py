@@ -1,4 +1,4 @@
-"""A value that the team has replaced is not deployed or synced, and a development value never stands in for one."""
+"""A value that the team has replaced is not deployed or synced, and a development value is never used instead."""
 
 from __future__ import annotations
 
@@ -184,7 +184,7 @@ def test_a_sync_in_an_older_checkout_deletes_no_copy(load):
         ("other", None, SyncConsent(), (SyncAction.PULL, None)),
     ],
 )
-def test_an_older_change_is_held_unless_a_side_is_chosen(name, held, consent, expected):
+def test_hold_older_holds_back_an_outdated_change_unless_a_side_is_chosen(name, held, consent, expected):
     (change,) = older_checkout.hold_older(
         [EntryChange(name, SyncAction.PULL, ABSENT, ABSENT, held)], {"key": "merge"}, consent
     )
@@ -204,7 +204,9 @@ def test_an_older_change_is_held_unless_a_side_is_chosen(name, held, consent, ex
         ("vault", SyncAction.PUSH, None, ABSENT, None),
     ],
 )
-def test_changes_are_compared_with_newer_checkouts(monkeypatch, store, action, held, there, advice):
+def test_find_older_changes_detects_a_newer_entry_or_manifest_elsewhere(
+    monkeypatch, store, action, held, there, advice
+):
     def find_entries(team, refs):
         yield from ()
         return dict.fromkeys(refs, "older entry")
@@ -237,7 +239,7 @@ def test_an_outdated_copy_gives_way_to_the_team_s_value(load):
     assert team.alice.read(PRODUCTION) == NEW
 
 
-def test_the_environment_stands_in_only_for_an_unreadable_value(load):
+def test_the_environment_is_used_only_if_the_team_s_value_is_unreadable(load):
     team = load(give_carol_a_copy)
     team.declare('chain = ["store", "env", "team"]')
     assert team.carol.do(f"get API_KEY {PRODUCTION}", API_KEY=OTHER) == LIVE
@@ -272,14 +274,14 @@ def test_an_outsider_is_not_advised_to_push_over_the_team_s_value(load):
 
 
 @pytest.mark.parametrize("name", ["alice", "carol"], ids=["with a copy", "without"])
-def test_a_conflict_is_to_be_resolved_in_its_own_profile(load, name):
+def test_the_hint_for_a_conflict_has_the_profile_of_the_conflict(load, name):
     team = load()
     team.make_conflict()
     done = getattr(team, name).fw(f"get API_KEY {PRODUCTION}")
     assert (done.status, done.out, f"team resolve API_KEY MEMBER {PRODUCTION}" in done.err) == (CONFLICT, b"", True)
 
 
-def test_a_conflict_that_a_newer_checkout_resolved_is_to_be_merged(load):
+def test_a_conflict_resolved_on_another_branch_gets_no_resolve_hint(load):
     team = load()
     team.make_conflict()
     with team.on_branch():
@@ -296,7 +298,7 @@ def test_a_newer_copy_is_used_with_a_warning_of_the_conflict(load):
 
 
 @pytest.mark.parametrize("setting", [None, "service", "address"])
-def test_a_profile_s_entry_is_sought_where_the_source_reads(load, setting):
+def test_find_service_returns_none_if_the_source_reads_another_service_or_file(load, setting):
     team = load()
     with team.on_branch():
         team.alice.do(f"delete API_KEY {IN_TEAM}")

@@ -48,13 +48,13 @@ def check_walk(folder, variant, seed, tour=None):
 
 
 @pytest.mark.smoke
-def test_a_week_with_the_dangerous_steps(tmp_path):
+def test_team_invariants_hold_through_risky_membership_changes(tmp_path):
     week = check_walk(tmp_path, "vault", SEED, "members")
     assert [each for each in DANGERS if not week.reached[each]] == []
 
 
 @pytest.mark.smoke
-def test_a_week_in_which_git_undoes_changes(tmp_path):
+def test_team_invariants_hold_through_git_reverts_and_squash_merges(tmp_path):
     week = check_walk(tmp_path, "vault", SEED, "git")
     reached = ("dropped pull request", "squash merge", "revert", "old tag", "restore", "reverted addition")
     assert [each for each in reached if not week.reached[each]] == []
@@ -64,13 +64,13 @@ def test_a_week_in_which_git_undoes_changes(tmp_path):
 @pytest.mark.release
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize(("variant", "seed"), [("vault", 101), ("keyring", 11), ("1.5", 7), ("1.6", 5)])
-def test_a_longer_week(variant, seed, tmp_path):
+def test_team_invariants_hold_in_a_long_sequence_on_each_store_and_release(variant, seed, tmp_path):
     check_walk(tmp_path, variant, seed)
 
 
 @pytest.mark.release
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize("variant", walk.VARIANTS)
-def test_many_new_weeks(variant, tmp_path_factory):
+def test_team_invariants_hold_in_many_random_sequences(variant, tmp_path_factory):
     for _ in range(rarely(30)):
         check_walk(tmp_path_factory.mktemp("week"), variant, random.randrange(1_000_000))

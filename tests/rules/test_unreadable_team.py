@@ -1,4 +1,4 @@
-"""Whoever cannot read a profile's value in the team file gets an error, and never a development value instead."""
+"""A user who cannot read a profile's value in the team file gets an error, never a development value."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def assert_fails_for_production(user):
 
 
 @pytest.mark.parametrize("make", [make_leaver, make_keyless, make_damaged, make_newer, make_foreign, make_deleted])
-def test_development_copies_do_not_stand_in_for_production(team, make):
+def test_development_copies_are_not_used_for_production(team, make):
     bob = make(team)
     assert_fails_for_production(bob)
     assert bob.do("run -- printenv API_KEY") == DEV["API_KEY"] + "\n"
@@ -104,12 +104,12 @@ def test_explain_status_and_push_do_not_choose_the_development_copy(team):
     assert not (bob.home / "pushed").exists()
 
 
-def test_a_value_that_production_inherits_for_members_is_inherited(team):
+def test_a_former_member_still_gets_a_value_that_production_inherits(team):
     assert make_leaver(team).do(f"get MAIL_TOKEN {PRODUCTION}") == DEV["MAIL_TOKEN"] + "\n"
 
 
 @pytest.mark.parametrize("make", [make_leaver, make_keyless])
-def test_the_environment_or_an_own_value_stands_in(team, make):
+def test_the_environment_or_a_personal_production_value_is_used_instead(team, make):
     bob = make(team)
     assert bob.do(f"run {PRODUCTION} -- printenv API_KEY", **LIVE) == LIVE["API_KEY"] + "\n"
     assert bob.do(f"get API_KEY {PRODUCTION}", **LIVE) == LIVE["API_KEY"] + "\n"
@@ -127,7 +127,7 @@ def test_a_job_without_a_team_key_works_from_its_environment(team):
 
 
 @pytest.mark.parametrize("inherits", ['["default"]', "[]"])
-def test_a_development_line_does_not_stand_in(team, inherits):
+def test_a_development_dotenv_line_is_not_used_for_production(team, inherits):
     bob = team.clone("bob")
     manifest = bob.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace('["default"]', inherits))
@@ -135,7 +135,7 @@ def test_a_development_line_does_not_stand_in(team, inherits):
     assert_fails_for_production(bob)
 
 
-def test_a_line_in_another_file_that_the_app_loads_does_not_stand_in(team):
+def test_a_line_in_env_local_is_not_used_for_production(team):
     bob = team.clone("bob")
     (bob.directory / "package.json").write_text('{"dependencies": {"next": "15"}}')
     (bob.directory / ".env").write_text(format_lines(DEV))
@@ -143,7 +143,7 @@ def test_a_line_in_another_file_that_the_app_loads_does_not_stand_in(team):
     assert bob.fw(f"run {PRODUCTION} -- true").status == 3
 
 
-def test_a_default_and_values_built_from_it_do_not_stand_in(team):
+def test_a_default_and_values_built_from_it_are_not_used_for_production(team):
     bob = make_keyless(team)
     declarations = (
         'DB_PASSWORD = { secret = false, default = "dev-default" }\n'

@@ -78,14 +78,14 @@ def test_set_says_which_file_wins_over_the_other(ada, shop, base, production, lo
 
 
 @pytest.mark.parametrize("keys", ['type = "int"', 'field = "/user"'])
-def test_a_copied_value_that_breaks_its_rule_is_named(ada, shop, keys):
+def test_copy_warns_if_the_value_violates_its_declaration(ada, shop, keys):
     shop.write({"factorywager.toml": f'[project]\nname = "shop"\nservice = "shop"\n[secrets.KEY]\n{keys}'})
     for entry in ("blog/key", "shop/undeclared"):
         assert change(ada, f"set fw://{entry}") == []
     assert_warns(change(ada, "secret copy fw://blog/key fw://shop/key"), "will fail")
 
 
-def test_only_commands_that_check_or_just_move_values_are_exempt():
+def test_only_the_listed_commands_skip_the_check_after_a_change():
     exempt = [name for name in registry.NAMES if registry.load(name).Options().get_intent().checks_itself]
     assert exempt == ["import", "migrate", "setup", "run", "agent run", "vault init"]
 
@@ -98,14 +98,14 @@ def test_the_check_wipes_the_values_that_it_has_read(ada, shop):
         spy.call_args.args[1]["KEY"].value.reveal()
 
 
-def test_set_names_the_place_that_wins_over_the_store(ada, shop):
+def test_set_warns_if_the_shell_or_a_profile_overrides_the_new_value(ada, shop):
     shop.add(COMMENT, toml=PRODUCTION)
     assert_warns(change(ada, "set KEY", KEY=OLD), "from env")
     change(ada, "set KEY --profile production")
     assert_warns(change(ada, "set fw://shop/key", FACTORYWAGER_PROFILE="production"), "vault (production)")
 
 
-def test_a_variable_of_the_shell_that_loses_is_not_named(ada, shop):
+def test_set_does_not_warn_of_a_shell_variable_that_the_loader_overrides(ada, shop):
     shop.add(COMMENT, "env-cmd")
     assert change(ada, "set KEY", KEY=OLD) == []
 
@@ -155,7 +155,7 @@ def test_check_accepts_a_value_that_no_loader_expands(ada, shop, line, keys):
         ({".env": LINK, ".env.local": "KEY=typed"}, PYTHON, {"toml": "hides = ['.env.local']"}, None),
     ],
 )
-def test_a_line_or_its_lack_may_hide_a_stored_value(shop, files, loaders, options, kind):
+def test_find_hidden_values_reports_why_a_stored_value_misses_the_app(shop, files, loaders, options, kind):
     def find(*kinds):
         return [line.kind for line in run(find_hidden_values(shop.open(), ["KEY"], kinds or None))]
 
@@ -165,7 +165,7 @@ def test_a_line_or_its_lack_may_hide_a_stored_value(shop, files, loaders, option
     assert (find(), find("sample")) == ([kind] * bool(kind), [kind] * (kind == "sample"))
 
 
-def test_a_url_is_named_if_its_part_is_set_only_further_down(shop):
+def test_a_url_is_reported_if_its_input_is_assigned_only_on_a_later_line(shop):
     reference, url = "KEY=dev # reference", "URL=db/${KEY}"
     for lines, is_broken in (
         ((reference, url, "KEY=typed"), True),
@@ -190,7 +190,7 @@ def test_a_change_in_another_store_links_no_line(ada, shop):
 
 
 @pytest.mark.parametrize("line", ["team pull --yes", "store sync shared --yes", "store restore ../backup --key ../key"])
-def test_a_transfer_of_everything_leaves_a_blank_line_blank(ada, shop, line):
+def test_a_full_pull_sync_or_restore_keeps_a_blank_line_and_warns(ada, shop, line):
     shop.add({".env": "KEY="}, declare=DECLARED, toml='[sync.shared]\nstore = "team"', is_set_up=False)
     plan_service_record(str(shop.root), "shop").write()
     shop.store("shop/key", NEW)
@@ -218,7 +218,7 @@ def test_a_piped_import_is_checked_too(ada, shop):
     assert ".env:3" in change(ada, "import -", f"API_KEY={NEW}")[-1]
 
 
-def test_a_check_that_fails_says_so(ada, shop, monkeypatch):
+def test_set_warns_if_it_cannot_check_the_dotenv_files(ada, shop, monkeypatch):
     shop.add(COMMENT)
     monkeypatch.setattr("factorywager.project.dotenv.layout.MAX_DOTENV_BYTES", 1)
     assert "could not check" in change(ada, "set fw://shop/key")[0]
@@ -243,7 +243,7 @@ def monorepo(shop):
     ("line", "words"),
     [("KEY=typed", ["web/.env"]), ("KEY=", ["web/.env"]), ("PORT=1", []), ("KEY=web # comment", ["own value in web"])],
 )
-def test_the_root_names_an_app_that_keeps_another_value(ada, monorepo, line, words):
+def test_set_at_the_root_warns_if_an_app_keeps_another_value(ada, monorepo, line, words):
     monorepo.add({".env": line}, PYTHON, folder="web")
     assert_warns(change(ada, "set KEY"), *words)
 
@@ -259,7 +259,7 @@ def test_status_and_the_ui_show_an_apps_folder(ada, monorepo):
 
 
 @pytest.mark.parametrize("line", ["set A", "set a", "secret edit A --allow-disk"])
-def test_the_root_asks_before_it_gets_an_apps_variable(ada, monorepo, line):
+def test_set_at_the_root_asks_before_it_stores_an_app_s_variable(ada, monorepo, line):
     monorepo.add({".env": OTHER}, PYTHON, folder="web")
     ada.sit_at_terminal("no")
     done = ada.fw(line, NEW, EDITOR="false")
@@ -267,7 +267,7 @@ def test_the_root_asks_before_it_gets_an_apps_variable(ada, monorepo, line):
     assert ["at the root" in question for question in ada.questions] == [True]
 
 
-def test_the_root_asks_nothing_about_a_secret_that_it_has(ada, monorepo):
+def test_set_at_the_root_does_not_ask_about_the_root_s_own_secrets(ada, monorepo):
     monorepo.add({".env": f"{OTHER}\nKEY=web # comment"}, PYTHON, folder="web")
     monorepo.store("shop/a", NEW)
     ada.sit_at_terminal("yes")
@@ -326,13 +326,13 @@ def test_delete_keeps_the_undeclared_lines_of_other_entries(ada, shop):
     assert read(shop, ".env.production") == PROFILE_LINK
 
 
-def test_delete_names_a_file_that_still_has_the_value(ada, shop):
+def test_delete_warns_if_a_file_source_still_has_the_value(ada, shop):
     source = '[sources.extra]\nkind = "file"\npath = "values"'
     shop.add(COMMENT | {"values": f"KEY={OLD}"}, declare={"KEY": 'chain = ["store", "extra"]'}, toml=source)
     assert_warns(change(ada, "delete KEY"), "still has a value")
 
 
-def test_delete_names_a_variable_of_the_shell_and_unlinks(ada, shop):
+def test_delete_removes_the_line_and_warns_if_the_shell_sets_the_variable(ada, shop):
     shop.add(COMMENT, declare=DECLARED)
     assert_warns(change(ada, "delete KEY", KEY=OLD), "still has a value")
     assert read(shop) == ""
@@ -367,12 +367,12 @@ def test_an_app_does_not_rename_the_roots_variable_at_a_terminal(ada, monorepo):
     assert ada.do("get KEY") == "dev\n"
 
 
-def test_undeclare_names_every_value_that_remains(ada, shop):
+def test_undeclare_warns_of_each_profile_that_still_has_a_value(ada, shop):
     shop.add(PROFILES | {".env.staging": "KEY=test # comment"})
     assert_warns(sorted(change(ada, "delete KEY --undeclare")), "(production)", "(staging)")
 
 
-def test_a_profiles_only_value_is_not_advised_away(ada, shop):
+def test_check_advises_importing_a_profile_s_only_value_not_removing_it(ada, shop):
     shop.add(PROFILES)
     ada.do("delete KEY --profile production")
     shop.write({".env.production": "KEY=typed\n"})
@@ -397,7 +397,7 @@ def test_move_to_a_declared_variable_keeps_a_line_switched_off(ada, shop):
     assert read(shop) == "# # NEW_KEY=fw://shop/new-key\nURL=db/${HOST}"
 
 
-def test_move_takes_the_shadowed_value_along(ada, shop):
+def test_move_also_renames_the_shadowed_value(ada, shop):
     shop.add({".env": "KEY=base # shadowed reference", ".env.local": "KEY=mine # reference"}, NEXT)
     assert change(ada, "secret move KEY NEW_KEY") == []
     assert [read(shop, name).partition("=")[0] for name in (".env", ".env.local")] == ["NEW_KEY", "NEW_KEY"]
@@ -436,7 +436,7 @@ def test_a_script_can_move_each_profile_in_turn(ada, shop, order):
 
 
 @pytest.mark.parametrize(("profile", "other"), [("default", "production"), ("production", "default")])
-def test_a_script_s_spare_leaves_the_other_profile_its_value(ada, shop, profile, other):
+def test_move_of_one_profile_in_a_script_keeps_the_other_profile_s_value(ada, shop, profile, other):
     shop.add(PROFILES)
     before = ada.do(f"get KEY --profile {other}")
     warnings = change(ada, f"secret move KEY KEY_OLD --profile {profile}")
@@ -449,7 +449,7 @@ def test_a_script_s_spare_leaves_the_other_profile_its_value(ada, shop, profile,
 
 
 @pytest.mark.parametrize("is_script", [False, True])
-def test_move_onto_a_value_leaves_the_other_profiles_alone(ada, shop, is_script):
+def test_move_onto_an_existing_variable_keeps_other_profiles_values(ada, shop, is_script):
     shop.add(PROFILES, declare={"NEW_KEY": ""})
     shop.store("shop/new-key", "replaced")
     shop.store("shop/production/new-key", "kept")
@@ -479,12 +479,12 @@ def test_move_keeps_the_line_of_the_teams_value(ada, shop):
 @pytest.mark.parametrize(
     ("line", "keys", "words"), [("", "", ["KEY"]), ("", "required = false", []), (f"# {LINK}", "", [])]
 )
-def test_an_exported_file_names_a_required_secret_that_it_lacks(ada, shop, line, keys, words):
+def test_export_warns_if_the_file_lacks_a_required_secret(ada, shop, line, keys, words):
     shop.add({".env": f"{OTHER}\n{line}"}, declare={"KEY": keys})
     assert_warns(change(ada, "export --secrets --format dotenv"), *words)
 
 
-def test_a_pasted_line_is_named_without_its_value():
+def test_a_pasted_name_quote_or_space_gets_a_warning_without_the_value():
     def count_warnings(text):
         warnings = []
         warn_of_pasted_extras(SimpleNamespace(warning=warnings.append), "API_KEY", Secret(text.format(NEW)))
@@ -517,7 +517,7 @@ def test_an_unknown_profile_is_created_only_for_a_plain_yes(ada, shop, line, ans
 
 
 @pytest.mark.parametrize("line", ["set KEY", "secret edit KEY --allow-disk", "import new.env"])
-def test_a_command_that_stores_offers_the_unknown_profile(ada, shop, line):
+def test_set_edit_and_import_offer_to_create_an_unknown_profile(ada, shop, line):
     shop.add(COMMENT)
     shop.write({"new.env": f"KEY={NEW}"})
     ada.sit_at_terminal("yes")
@@ -535,13 +535,13 @@ def test_move_in_a_profile_keeps_the_default_s_variable_required(ada, shop):
 
 
 @pytest.mark.parametrize("kind", ['"prompt"', '"lease"\ncommand = ["touch", "started"]'], ids=["prompt", "lease"])
-def test_a_value_behind_a_prompt_or_a_lease_links_no_line(ada, shop, kind):
+def test_set_links_no_line_if_a_prompt_or_lease_comes_first_in_the_chain(ada, shop, kind):
     shop.add({".env": "KEY="}, declare={"KEY": 'chain = ["first", "store"]'}, toml=f"[sources.first]\nkind = {kind}")
     ada.do("allow")
     assert (len(change(ada, "set KEY")), read(shop), (shop.root / "started").exists()) == (1, "KEY=", False)
 
 
-def test_set_names_the_place_that_wins_after_a_source_that_fails(ada, shop):
+def test_set_warns_of_an_overriding_profile_even_if_a_source_fails(ada, shop):
     chain = 'chain = [{ source = "team", on_failure = "next" }, "store"]'
     shop.add(COMMENT, declare={"KEY": chain}, toml=f'{PRODUCTION}[sources.team]\nkind = "team"')
     shop.write({"factorywager.team": "damaged"})

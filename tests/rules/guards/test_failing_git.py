@@ -1,4 +1,4 @@
-"""If git cannot read a repository, a command that may cost a secret warns and goes on. The others stay silent."""
+"""If git cannot read a repository, a command that may expose a secret warns and continues. Others stay silent."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ def count_warnings(member, line):
 
 @pytest.mark.parametrize("break_git", [change_owner, uninstall_git, damage_index, lose_main_worktree])
 @pytest.mark.parametrize("line", [INJECT, EXPORT])
-def test_writing_plaintext_warns(team, break_git, line):
+def test_inject_and_export_warn_if_git_fails(team, break_git, line):
     break_git(team)
     assert count_warnings(team.alice, f"{line} --store team") == 1
     assert DEVELOPMENT in (team.directory / "tracked").read_text()
@@ -99,7 +99,7 @@ def test_a_push_that_finds_a_removed_variable_warns_without_a_team(team):
     assert done.err.count(WARNING) == 1
 
 
-def test_giving_a_credential_back_warns(team):
+def test_integrate_undo_warns_if_git_fails(team):
     credentials = team.directory / "credentials"
     credentials.write_text(f"[default]\naws_access_key_id = AKIAEXAMPLE\naws_secret_access_key = {NEW}\n")
     change_owner(team)
@@ -109,7 +109,7 @@ def test_giving_a_credential_back_warns(team):
     assert count_warnings(team.alice, "integrate aws --undo") == 1
 
 
-def test_reading_stays_silent(team):
+def test_read_only_commands_do_not_warn_if_git_fails(team):
     change_owner(team)
     argv = [sys.executable, "-m", "factorywager", "run", "--", "printenv", "API_KEY"]
     done = subprocess.run(argv, cwd=team.directory, env=team.carol.env, capture_output=True, timeout=60, check=True)
@@ -131,7 +131,7 @@ def test_the_warning_names_another_repository_and_is_never_raised(team):
 
 
 @pytest.mark.parametrize("option", ["--staged", "--install-hook"])
-def test_scan_does_not_deny_the_repository(team, option):
+def test_scan_reports_that_git_cannot_read_the_repository(team, option):
     change_owner(team)
     done = team.alice.fw(f"scan {option}")
     assert (done.status, "git cannot read this repository" in done.err) == (2, True)

@@ -94,7 +94,9 @@ def test_the_library_does_not_read_the_owners_secret(owner):
         ("", "local.blog", None, False),
     ],
 )
-def test_a_service_is_foreign_in_the_users_store_unless_named(owner, options, service, store, is_foreign):
+def test_is_foreign_applies_to_the_user_s_store_unless_the_service_is_specified(
+    owner, options, service, store, is_foreign
+):
     clone_stranger(owner)
     with open_session(options) as session:
         assert session.is_foreign(service, store) is is_foreign
@@ -145,7 +147,7 @@ def test_a_monorepos_root_guards_the_service_of_each_app(owner):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_the_owners_syncs_and_rotation_are_out_of_reach(ada):
+def test_a_clone_cannot_read_or_change_the_owner_s_sync_and_rotation_records(ada):
     create(ada, "api", SYNCED)
     ada.do("set API_KEY", MINE)
     for line in ("team init ada", "allow", "store sync --yes", "rotate API_KEY --driver generated"):
@@ -181,7 +183,7 @@ def test_an_import_does_not_fill_another_repositorys_service(owner, line):
     ("line", "shares"),
     [("import --yes", True), ("secret migrate .env", False), ("secret migrate .env --declare", True)],
 )
-def test_naming_the_service_shares_it_only_with_a_new_manifest(owner, line, shares):
+def test_the_service_option_shares_a_service_only_if_a_manifest_is_created(owner, line, shares):
     enter(owner, "blog")
     write_dotenv(owner, name="BLOG_TOKEN")
     commit(owner)
@@ -236,7 +238,7 @@ def test_an_import_owns_its_service_before_any_other_command(ada):
 
 
 @pytest.mark.parametrize("has_manifest", [True, False])
-def test_a_clone_in_the_owners_place_cannot_undo_the_import(imported, has_manifest):
+def test_an_unrelated_clone_at_the_owner_s_path_cannot_undo_the_import(imported, has_manifest):
     shutil.move(imported.directory, imported.home / "moved")
     clone_stranger(imported, folder="api")
     if not has_manifest:

@@ -33,7 +33,7 @@ def encode(text):
         ("\ufeffKEY=\n# caf\udce9\n", "\ufeffKEY=@\n# caf\udce9\n"),
     ],
 )
-def test_a_reference_takes_the_place_of_one_line(before, after):
+def test_replace_lines_replaces_or_appends_exactly_one_line(before, after):
     rewritten = replace_lines(encode(before), {"KEY": REFERENCE})
     assert remove_header(rewritten) == encode(after) != rewritten
 

@@ -1,4 +1,4 @@
-"""Which dotenv lines `set` and `setup` point at a stored value, and which they leave alone."""
+"""Which dotenv lines `set` and `setup` point at a stored value, and which they keep."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ def test_a_dry_run_does_not_link_the_value_that_is_stored(ada, shop):
     ],
     ids=["typed", "built", "disabled", "local", "blank local"],
 )
-def test_set_keeps_and_names_a_line_of_the_users(ada, shop, files):
+def test_set_keeps_a_line_that_the_user_wrote_and_warns(ada, shop, files):
     shop.add(files, PYTHON, declare=DECLARED)
     before = [read(shop, name) for name in files]
     (warning,) = change(ada, "set KEY")
@@ -137,7 +137,7 @@ def test_a_line_that_is_edited_during_the_question_stays(ada, shop, monkeypatch)
     assert read(shop) == "KEY=edited"
 
 
-def test_set_leaves_a_checkout_that_was_not_set_up(ada, shop):
+def test_set_edits_no_dotenv_file_in_a_checkout_that_was_not_set_up(ada, shop):
     shop.add({".env": "KEY=\nA=changeme"}, declare=DECLARED | {"B": ""}, is_set_up=False)
     for name in ("KEY", "B"):
         change(ada, f"set {name}")
@@ -196,7 +196,7 @@ def test_a_tracked_default_is_not_offered_for_replacement(ada, shop, is_tracked)
 
 
 @pytest.mark.parametrize("answer", ["no", "yes"])
-def test_a_tracked_line_that_outlived_the_local_file_is_overridden_after_yes(ada, shop, answer):
+def test_setup_overrides_a_stale_tracked_line_in_env_local_only_after_yes(ada, shop, answer):
     shop.add({".env": "KEY=old # shadowed reference", ".env.local": "KEY=dev # reference"}, NEXT)
     track(ada, ".env")
     shop.write({".env.local": "PORT=1"})
@@ -279,7 +279,7 @@ def test_an_apps_secret_gets_a_reference_that_other_apps_lack(ada, shop):
         (PYTHON, "dev", False, LINK),
     ],
 )
-def test_a_base_comment_yields_to_a_profile_that_is_loaded(ada, shop, loader, value, is_outside, after):
+def test_a_profile_s_new_secret_turns_the_base_comment_into_a_reference(ada, shop, loader, value, is_outside, after):
     shop.add({".env": f"KEY={value} # comment", ".env.production": OTHER}, loader)
     if is_outside:
         move_outside(shop, ".env")
@@ -324,7 +324,7 @@ def open_layout(shop):
     return shop.open().dotenv.layouts[0]
 
 
-def test_any_trace_of_an_import_means_that_a_file_is_not_fresh(shop):
+def test_is_fresh_is_false_if_a_file_has_any_line_written_by_import(shop):
     for text in ("KEY=", "KEY=dev # comment", "KEY=dev # reference", DISABLED, HEADER[0]):
         shop.add({".env": text}, is_set_up=False)
         assert is_fresh(open_layout(shop).imported[0]) == (text == "KEY="), text
@@ -350,7 +350,7 @@ def test_an_example_is_copied_only_to_a_missing_file(shop):
     assert list_copies() == []
 
 
-def test_a_skipped_secret_gets_a_blank_line_that_hides_nothing(ada, shop):
+def test_plan_blanks_adds_an_empty_line_only_to_an_untracked_file_that_lacks_it(ada, shop):
     def plan(*names):
         planned = run(plan_blanks(open_layout(shop), names, Deadline(60)))
         return planned and planned.after
@@ -380,7 +380,7 @@ def test_the_manifest_and_the_file_change_under_a_lock(ada, shop, monkeypatch, l
 
 
 @pytest.mark.parametrize("killed_at", [".env", "factorywager.toml"])
-def test_a_killed_undeclaring_can_be_repeated(ada, shop, monkeypatch, killed_at):
+def test_an_interrupted_delete_undeclare_can_be_repeated(ada, shop, monkeypatch, killed_at):
     def write(change, *, dry_run=False):
         if not dry_run and change.path.endswith(killed_at):
             raise KeyboardInterrupt

@@ -50,7 +50,7 @@ def move_to_vault(split):
     run(ProjectMove(split, Operations(split), to_vault=True).move(REF.service))
 
 
-def test_a_project_does_not_get_an_unused_value_of_the_vault(split):
+def test_moving_a_project_fails_if_the_vault_has_a_leftover_value_for_it(split):
     Secrets(split.vault).set(REF.service, "other", "unused")
     with pytest.raises(ConflictError, match="has its own value"):
         move_to_vault(split)

@@ -67,7 +67,7 @@ def choose_value(member, way):
 
 
 @pytest.mark.parametrize("way", ["set", "setup", ".env", ".env.local", ".env.production"])
-def test_it_outlasts_the_team_s_change_in_silence_and_a_push_names_it(team, way):
+def test_a_personal_value_survives_a_team_change_and_push_warns_of_sharing_it(team, way):
     options = PRODUCTION if way == ".env.production" else ""
     choose_value(team.carol, way)
     team.alice.share(NEW, options)
@@ -77,7 +77,7 @@ def test_it_outlasts_the_team_s_change_in_silence_and_a_push_names_it(team, way)
 
 
 @pytest.mark.parametrize("line", ["team push --yes", "store sync --yes"])
-def test_a_script_still_shares_it_and_then_it_is_the_team_s(team, line):
+def test_push_yes_shares_a_personal_value_with_a_warning(team, line):
     choose_value(team.alice, "set")
     team.alice.do("allow")
     done = team.alice.fw(line)
@@ -114,7 +114,7 @@ def test_an_overridden_line_follows_the_team(team):
     assert read_key(team.carol) == (NEW, "")
 
 
-def test_leaving_writes_the_team_s_value_to_an_overridden_line(team):
+def test_undo_all_writes_the_team_s_value_to_an_overridden_line(team):
     choose_value(team.alice, ".env.local")
     team.carol.do("set API_KEY --store team", NEW)
     team.alice.do("import --undo --all")
@@ -145,7 +145,7 @@ def test_a_start_warns_if_an_overridden_line_hides_the_stored_value(team):
     assert read_key(team.carol) == (OTHER, "")
 
 
-def test_that_warning_does_not_stop_a_program_that_makes_warnings_errors(team):
+def test_the_overridden_line_warning_does_not_raise_under_w_error(team):
     choose_value(team.carol, ".env.local")
     (team.directory / ".env.local").unlink()
     argv = [sys.executable, "-W", "error", "-c", "import factorywager; factorywager.load()"]
@@ -154,7 +154,7 @@ def test_that_warning_does_not_stop_a_program_that_makes_warnings_errors(team):
 
 
 @pytest.mark.parametrize("way", ["set", "import"])
-def test_a_new_personal_secret_is_nothing_to_the_others(team, way):
+def test_a_new_personal_secret_is_not_required_of_other_members(team, way):
     if way == "set":
         team.carol.answer("set TUNNEL_TOKEN", OTHER, "mine")
     else:
@@ -178,7 +178,7 @@ def test_a_script_s_import_still_declares_a_required_secret(team):
 
 
 @pytest.mark.parametrize("line", ["get API_KEY", "export --secrets", f"export --secrets --format json {PRODUCTION}"])
-def test_a_shell_s_variable_that_replaces_the_team_s_value_is_named(team, line):
+def test_get_and_export_warn_if_the_shell_overrides_the_team_s_value(team, line):
     done = team.carol.fw(line, API_KEY=OTHER, COLUMNS="1000")
     assert (OTHER in done.out.decode(), done.err.count("your shell's API_KEY")) == (True, 1)
     assert "shell's" not in team.carol.fw(line, API_KEY=OTHER, CI="true").err
@@ -186,11 +186,11 @@ def test_a_shell_s_variable_that_replaces_the_team_s_value_is_named(team, line):
     assert OTHER not in team.carol.do(line, API_KEY=OTHER)
 
 
-def test_a_shell_s_variable_is_no_problem_if_it_is_equal_or_wins(team):
+def test_a_shell_variable_gets_no_warning_if_it_is_equal_or_passed_by_run(team):
     assert team.carol.fw("get API_KEY", API_KEY=DEVELOPMENT).err == ""
     assert read_key(team.carol, API_KEY=OTHER) == (OTHER, "")
 
 
-def test_a_start_names_the_shell_s_variable_if_a_loader_prefers_the_file(team):
+def test_run_warns_of_a_shell_variable_if_the_loader_prefers_the_file(team):
     team.manifest.write_text(team.manifest.read_text().replace('"next"', '"dotenv-override"'))
     assert "your shell's API_KEY" in read_key(team.carol, API_KEY=OTHER)[1]

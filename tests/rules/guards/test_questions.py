@@ -33,7 +33,7 @@ def test_a_value_that_the_vault_keeps_is_replaced_without_a_question(ada, shop):
 
 
 @pytest.mark.parametrize(("history", "status", "value"), [("", 0, NEW), ("0", 6, OLD)])
-def test_the_keyring_is_asked_about_only_without_history(ada, keyring, history, status, value):
+def test_set_confirms_overwriting_in_the_keyring_only_without_history(ada, keyring, history, status, value):
     env = {"DBUS_SESSION_BUS_ADDRESS": keyring.start().bus.address, "FACTORYWAGER_STORE": "secret-service"}
     ada.do("set key", OLD, **env)
     ada.sit_at_terminal("no")
@@ -41,7 +41,7 @@ def test_the_keyring_is_asked_about_only_without_history(ada, keyring, history, 
     assert ada.do("get key", **env) == f"{value}\n"
 
 
-def test_a_store_without_previous_versions_is_asked_about(ada, shop):
+def test_set_confirms_overwriting_in_a_store_without_previous_versions(ada, shop):
     shop.add(COMMENT)
     ada.do("team init ada")
     ada.do("set KEY --store team", OLD)
@@ -50,7 +50,7 @@ def test_a_store_without_previous_versions_is_asked_about(ada, shop):
     assert ada.do("get KEY --store team") == f"{OLD}\n"
 
 
-def test_a_damaged_value_is_asked_about(ada):
+def test_set_confirms_overwriting_a_damaged_value(ada):
     ada.do("set key", OLD)
     ada.sit_at_terminal("no")
     with patch.object(VaultStore, "get", side_effect=CorruptError("damaged")):

@@ -89,7 +89,7 @@ CHECKOUTS = {"own": OWN, "foreign": FOREIGN, "unowned": UNOWNED}
 
 
 @pytest.mark.parametrize(("relation", "case"), [(each, case) for each in CHECKOUTS for case in CHECKOUTS[each]])
-def test_only_the_owners_relatives_own_its_service(owner, relation, case):
+def test_only_checkouts_of_the_owning_repository_own_its_service(owner, relation, case):
     owner.shell(CHECKOUTS[relation][case])
     assert relate(owner, "other") == relation
     if relation == "own":
@@ -169,7 +169,7 @@ def test_a_claim_records_where_the_owners_history_begins(both):
     assert relate(both, "other") == "own"
 
 
-def test_a_relative_by_its_remote_brings_no_relatives_of_its_own(owner):
+def test_ownership_by_a_shared_remote_is_not_transitive(owner):
     owner.shell(f"{REMOTE}; git clone -q ../published ../other; cd ../other; git remote remove origin; {REMOTE}")
     assert relate(owner, "other") == "own"
     shutil.rmtree(owner.home / "other")
@@ -184,7 +184,7 @@ def test_the_first_checkout_stays_on_record_among_many(owner, monkeypatch):
     assert list(read_record(SERVICE)["checkouts"]) == [locate(owner, "api"), locate(owner, "two")]
 
 
-def test_a_stranger_can_neither_claim_nor_release_a_service(owner):
+def test_an_unrelated_repository_can_neither_claim_nor_release_a_service(owner):
     claim(owner, "demo")
     claims.release_service(locate(owner, "demo"), SERVICE)
     assert relate(owner, "demo") == "foreign"
@@ -195,7 +195,7 @@ def test_a_stranger_can_neither_claim_nor_release_a_service(owner):
     assert relate(owner, "published") == "unowned"
 
 
-def test_sharing_is_for_one_checkout_until_it_is_withdrawn(owner):
+def test_share_service_applies_to_one_checkout_until_it_is_unshared(owner):
     demo = locate(owner, "demo")
     claims.share_service(demo, SERVICE)
     claim(owner)
@@ -209,7 +209,7 @@ def test_sharing_is_for_one_checkout_until_it_is_withdrawn(owner):
     assert relate(owner, "demo") == "foreign"
 
 
-def test_an_owner_that_is_a_clone_is_recognized_in_its_place(both):
+def test_an_owner_that_is_a_clone_is_recognized_at_its_path(both):
     claim(both, "demo")
     both.shell(f"cd ../demo; {REMOTE.replace('origin', 'new')}; cd ../api; {REMOTE}")
     assert relate(both, "api") == "own"
@@ -233,7 +233,7 @@ def test_the_variables_of_a_git_hook_do_not_choose_the_repository(owner, monkeyp
     ],
     ids=["created", "renamed branch", "expired reflog", "cloned", "pulled"],
 )  # fmt: skip
-def test_a_clone_is_one_whose_first_commit_came_from_elsewhere(ada, script, is_clone):
+def test_is_clone_is_true_only_if_the_first_commit_came_from_elsewhere(ada, script, is_clone):
     create(ada, "api")
     folder = enter(ada, "other")
     ada.shell(script)
@@ -284,7 +284,7 @@ def identify(user, folder):
 
 
 @pytest.mark.parametrize("case", ["clone", "moved", "rewritten and moved", "rewritten and cloned", "same remote"])
-def test_a_relative_has_the_records_of_an_unowned_service(both, case):
+def test_a_related_checkout_shares_the_records_of_an_unowned_service(both, case):
     identity = identify(both, "api")
     both.shell(RELATIVES[case])
     assert [is_same(both, folder, "api", identity) for folder in ("other", "demo")] == [True, False]
@@ -295,21 +295,21 @@ def test_a_relative_has_the_records_of_an_unowned_service(both, case):
     [("rm -rf .git", "true"), ("true", "rm -rf ../api"), (f"rm -rf .git; git init -q; {REMOTE}", "rm -rf ../api")],
     ids=["folder", "commits", "remote"],
 )
-def test_any_trace_of_a_repository_keeps_its_records_from_others(both, before, after):
+def test_a_recorded_folder_commit_or_remote_keeps_records_from_other_repositories(both, before, after):
     both.shell(before)
     identity = identify(both, "api")
     both.shell(after)
     assert not is_same(both, "demo", "api", identity)
 
 
-def test_records_without_a_trace_go_to_the_services_owner(both):
+def test_records_without_a_repository_identity_belong_to_the_service_s_owner(both):
     assert is_same(both, "demo", "deleted", None)
     claim(both)
     claims.share_service(locate(both, "demo"), SERVICE)
     assert [is_same(both, folder, "deleted", None) for folder in ("api", "demo", "published")] == [True, False, False]
 
 
-def test_a_clone_in_the_owners_place_shares_no_records_with_it(owner):
+def test_an_unrelated_clone_at_the_owner_s_path_shares_no_records(owner):
     identity = identify(owner, "api")
     owner.shell(REPLACE)
     assert not is_same(owner, "api", "api", None)
@@ -318,7 +318,7 @@ def test_a_clone_in_the_owners_place_shares_no_records_with_it(owner):
     assert not is_same(owner, "moved", "demo", identify(owner, "demo"))
 
 
-def test_a_relative_known_only_to_the_owners_record_has_its_records(owner):
+def test_a_checkout_with_the_deleted_owner_s_remote_shares_its_records(owner):
     identity = identify(owner, "api")
     owner.shell(RELATIVES["same remote"])
     assert relate(owner, "api") == "own"

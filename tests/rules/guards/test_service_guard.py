@@ -60,7 +60,7 @@ def stranger(ada):
 
 
 @pytest.mark.parametrize("allowed", [False, True])
-def test_a_stranger_reaches_neither_the_service_nor_its_profiles(stranger, allowed):
+def test_an_unrelated_repository_cannot_access_the_service_or_its_profiles(stranger, allowed):
     guard = make_guard(stranger, MANIFEST, allowed=allowed)
     for service in ("local.api", "local.api/production"):
         assert {attempt(guard, verb, service, "get") for verb in Verb.ALL} == {"rejected"}
@@ -90,7 +90,7 @@ def test_only_stores_and_commands_without_a_project_are_exempt(stranger):
         assert attempt(guard, Verb.GET, store=store) == "rejected", store
 
 
-def test_a_project_kept_apart_finds_nothing_but_cannot_sync(stranger):
+def test_a_project_without_the_store_in_its_chain_finds_nothing_and_cannot_sync(stranger):
     guard = make_guard(stranger, APART)
     for command in ("get", "list", "status", "set", "edit", "delete", "rotate", "setup", "push"):
         assert {attempt(guard, verb, command=command) for verb in LOOKUPS} == {"empty"}, command
@@ -102,7 +102,7 @@ def test_a_project_kept_apart_finds_nothing_but_cannot_sync(stranger):
     assert attempt(make_guard(stranger, APART), Verb.GET, command="get") == "passed"
 
 
-def test_one_stored_variable_or_none_is_not_kept_apart(stranger):
+def test_a_manifest_with_one_stored_variable_or_no_variables_is_rejected(stranger):
     for manifest in (APART + "[secrets.OTHER]\n", MANIFEST.replace("[secrets.API_KEY]\n", "")):
         assert attempt(make_guard(stranger, manifest), Verb.GET, command="get") == "rejected"
 
@@ -126,7 +126,7 @@ def test_a_sources_service_needs_allow_unless_nothing_is_found(ada):
     assert attempt(make_guard(ada, manifest, allowed=True), Verb.GET, "acme") == "passed"
 
 
-def test_built_in_services_are_no_projects_own(ada):
+def test_a_manifest_has_only_limited_access_to_built_in_services(ada):
     def may_reach(service):
         return make_guard(ada, MANIFEST.replace("local.api", service)).may_reach(service)
 

@@ -71,7 +71,7 @@ def change_elsewhere(team, line):
         path.write_text(text)
 
 
-def test_enter_replaces_the_team_s_values_in_every_profile(team):
+def test_setup_by_default_removes_plaintext_team_values_in_every_profile(team):
     (team.directory / ".env").write_text(ENV)
     (team.directory / ".env.production").write_text(f"API_KEY={LIVE}\n")
     assert list_warnings(team.carol) == []
@@ -153,7 +153,7 @@ def test_setup_follows_a_rename_and_import_does_not_undo_it(team):
     assert list_warnings(team.alice) == []
 
 
-def test_the_new_name_of_a_part_is_not_guessed(team):
+def test_setup_asks_for_the_new_name_of_a_renamed_input_instead_of_guessing(team):
     team.carol.do("set DB_PASSWORD --store team", NEW)
     change_elsewhere(team, "rename DB_PASSWORD PG_PASSWORD")
     assert "DB_URL is built from DB_PASSWORD" in team.alice.fw("setup").err
@@ -162,7 +162,7 @@ def test_the_new_name_of_a_part_is_not_guessed(team):
     assert read_values(team.alice)["DB_URL"] == URL.format(NEW)
 
 
-def test_a_personal_value_does_not_silently_give_way_after_a_rename(team):
+def test_setup_warns_if_a_teammate_renames_a_secret_with_a_personal_value(team):
     team.alice.answer("set DB_PASSWORD", OTHER, "mine")
     change_elsewhere(team, "rename DB_PASSWORD PG_PASSWORD")
     assert "`fw rename DB_PASSWORD NEW_NAME`" in list_warnings(team.alice, "setup")[0]
@@ -182,7 +182,7 @@ def test_a_personal_value_stays_personal_when_its_owner_renames_it(team, options
     assert "your own value of SHOP_KEY" in list_warnings(team.alice, "setup")[0]
 
 
-def test_a_rename_names_the_team_and_a_tracked_file(team):
+def test_rename_lists_the_team_files_and_tracked_dotenv_file_to_commit(team):
     git = "git init -q && git add .env && git -c user.name=a -c user.email=a@example.com commit -qm a"
     subprocess.run(["sh", "-c", git], cwd=team.directory, check=True)
     output = team.alice.answer("rename DB_PASSWORD PG_PASSWORD", "y").err
@@ -190,7 +190,7 @@ def test_a_rename_names_the_team_and_a_tracked_file(team):
 
 
 @pytest.mark.parametrize("is_part", [True, False])
-def test_the_plaintext_of_a_renamed_secret_is_left_to_its_owner(team, is_part):
+def test_a_plaintext_line_of_a_renamed_secret_is_kept_with_a_warning(team, is_part):
     change_elsewhere(team, "rename DB_PASSWORD PG_PASSWORD")
     (team.directory / ".env.example").write_text(f"DB_URL={URL.format('${PG_PASSWORD}')}\n")
     path = team.directory / ".env"
@@ -215,7 +215,7 @@ def test_a_profile_s_retired_line_does_not_rename_a_plaintext_part(team):
     assert read_values(team.carol)["DB_URL"] == OTHER
 
 
-def test_a_branch_from_before_a_rename_says_what_a_line_lacks(team):
+def test_a_branch_from_before_a_rename_warns_of_a_line_s_missing_input(team):
     with team.on_branch():
         team.alice.answer("rename DB_PASSWORD PG_PASSWORD", "y")
     for line in ("setup", "export --secrets"):
@@ -324,7 +324,7 @@ def test_a_deletion_covers_one_profile_and_undeclares_with_the_last(team, name):
     assert member.fw("get API_KEY --store team").status == 3
 
 
-def test_an_outsider_leaves_a_restricted_profile_its_variable(team):
+def test_a_non_member_cannot_rename_or_delete_a_restricted_profile_s_variable(team):
     team.alice.do("team restrict production")
     assert "warning" not in team.carol.answer("setup").err
     assert "only by its members" in " ".join(team.carol.answer("rename API_KEY SHOP_KEY").err.split())
@@ -332,7 +332,7 @@ def test_an_outsider_leaves_a_restricted_profile_its_variable(team):
     assert read_values(team.alice, PRODUCTION)["API_KEY"] == LIVE
 
 
-def test_a_deleted_secret_may_live_on_as_a_setting(team):
+def test_a_setting_with_a_deleted_secret_s_name_gets_no_warning(team):
     team.alice.answer("delete DB_PASSWORD", "y")
     path = team.directory / ".env"
     path.write_text(f"DB_PASSWORD=postgres\n{path.read_text()}")

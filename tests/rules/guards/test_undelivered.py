@@ -45,7 +45,7 @@ def test_a_socket_that_another_user_could_have_planted_is_not_used(tmp_path):
         run(store.get(Ref("local.shop", "key"), TERMS))
 
 
-def test_no_is_no_consent_to_a_file_on_disk():
+def test_confirm_disk_cancels_if_the_user_declines():
     session = Mock(**{"settings.allow_disk": None, "prompts.confirm.return_value": False})
     with pytest.raises(CanceledError):
         confirm_disk(session, "KEY", PlatformError("no directory in memory"), is_allowed=False)
@@ -96,7 +96,7 @@ def test_python_keyring_reports_a_failed_write(ada):
         Keyring().set_password("https://a.test/", "ada", "made-up")
 
 
-def test_a_value_that_was_never_typed_twice_is_not_used():
+def test_new_secret_cancels_if_the_confirmation_does_not_match():
     prompts = MagicMock(secret=Secret)  # each answer is its question
     with pytest.raises(CanceledError, match="did not match"):
         Prompts.new_secret(prompts, "Passphrase")

@@ -29,7 +29,7 @@ def test_a_profile_does_not_rotate_a_value_that_it_inherits(team):
     assert team.alice.read("", "SALT") == OTHER
 
 
-def test_an_infected_machine_gets_no_new_values(team):
+def test_rotate_leaked_changes_nothing_if_the_machine_is_not_clean(team):
     assert "clean this machine" in team.alice.answer("rotate --leaked --all", "n").err
     assert (team.alice.read(""), team.valid) == (DEVELOPMENT, {LIVE})
 
