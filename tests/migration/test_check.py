@@ -1,4 +1,4 @@
-"""`check`, `setup` and `explain`: what is wrong has its place, what is missing is asked for, no value is shown."""
+"""`check`, `setup` and `explain`: problems have a position, missing values are asked for, and no value is shown."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def _store(command: CommandLine, name: str, value: bytes, service: str = "p") ->
     assert command("set", name, "--service", service, stdin=value).status == 0
 
 
-def test_what_is_missing_is_reported_and_nothing_is_made(project: CommandLine) -> None:
+def test_check_reports_missing_values_and_generates_none(project: CommandLine) -> None:
     done = project("check")
     assert done.status == 3
     assert _statuses(project) == {
@@ -85,7 +85,7 @@ def test_what_is_missing_is_reported_and_nothing_is_made(project: CommandLine) -
     assert re.search(rb"MAYBE +not set \(optional\)", project("check", "--verbose").out)
 
 
-def test_an_invalid_value_is_named_without_a_part_of_it(project: CommandLine) -> None:
+def test_check_reports_an_invalid_value_without_showing_it(project: CommandLine) -> None:
     _store(project, "db-password", b"made-up-1")
     _store(project, "port", b"hunter2")
     _store(project, "made", b"x")
@@ -101,7 +101,7 @@ def test_an_invalid_value_is_named_without_a_part_of_it(project: CommandLine) ->
 
 
 @pytest.mark.long
-def test_a_profile_checks_its_own(project: CommandLine) -> None:
+def test_check_validates_the_selected_profile_and_scope(project: CommandLine) -> None:
     for name, value in (("db-password", b"made-up-1"), ("port", b"8080"), ("made", b"x")):
         _store(project, name, value)
     assert project("check", "--profile", "prod").status == 14
@@ -122,7 +122,7 @@ def test_the_hint_for_a_missing_value_keeps_the_profile(command: CommandLine) ->
     assert (command("check", "--profile", "live").status, command("check").status) == (0, 3)
 
 
-def test_an_invalid_value_in_dotenv_is_named_and_not_migrated(command: CommandLine) -> None:
+def test_check_reports_an_invalid_dotenv_value_without_suggesting_migrate(command: CommandLine) -> None:
     (command.directory / ".env").write_text("PORT=3000\n")
     assert command("init").status == 0
     (command.directory / ".env").write_text("PORT=http\n")
@@ -157,7 +157,7 @@ def test_a_locked_store_is_not_a_missing_value(project: CommandLine) -> None:
 # --- code -----------------------------------------------------------------------------------
 
 
-def test_code_that_reads_what_is_not_declared_is_wrong(project: CommandLine) -> None:
+def test_check_code_fails_if_code_reads_an_undeclared_variable(project: CommandLine) -> None:
     for name, value in (("db-password", b"made-up-1"), ("port", b"8080"), ("made", b"x")):
         _store(project, name, value)
     (project.directory / "app.js").write_text("process.env.PORT\nprocess.env.PROT\nprocess.env.URL")
@@ -200,7 +200,7 @@ def test_the_search_of_programs_reports_each_file(tmp_path: Path) -> None:
     assert [one.done for one in said] == [1, 2, 3]
 
 
-def test_each_project_of_a_repository_is_held_against_its_own_programs(command: CommandLine) -> None:
+def test_check_code_compares_each_subproject_with_its_own_code(command: CommandLine) -> None:
     root = command.directory
     (root / ".git").mkdir()
     for name in ("api", "web"):
@@ -220,7 +220,7 @@ def test_each_project_of_a_repository_is_held_against_its_own_programs(command: 
     assert json.loads(done.out)["undeclared"] == [{"name": "WEB_KEY", "places": ["../app.rb:1"]}]
 
 
-def test_a_file_s_name_controls_no_terminal_and_no_runner(project: CommandLine) -> None:
+def test_check_escapes_control_characters_in_file_names(project: CommandLine) -> None:
     (project.directory / "a\x1b]0;x\x07\n::error::b.js").write_text("process.env.PROT")
     for env in ({}, {"GITHUB_ACTIONS": "true"}):
         lines = project("check", "--code", "--offline", env=env).out.decode().splitlines()
@@ -229,7 +229,7 @@ def test_a_file_s_name_controls_no_terminal_and_no_runner(project: CommandLine) 
         assert not [line for line in lines if line.startswith("::error::b")]
 
 
-def test_githubs_annotations(project: CommandLine) -> None:
+def test_check_prints_error_annotations_in_github_actions(project: CommandLine) -> None:
     github = {"GITHUB_ACTIONS": "true", "GITHUB_WORKSPACE": str(project.directory.parent)}
     (project.directory / "app.js").write_text("process.env.PROT")
     done = project("check", "--code", env=github)
@@ -291,7 +291,7 @@ def test_setup_says_how_a_value_that_is_there_is_replaced(project: CommandLine) 
     assert project("run", "--only", "PORT", "--profile", "dev", "--", "printenv", "PORT").out == b"9000\n"
 
 
-def test_setup_leaves_out_what_is_not_answered(start: Start, project: CommandLine) -> None:
+def test_setup_skips_a_variable_with_an_empty_answer(start: Start, project: CommandLine) -> None:
     terminal = start("setup", "PORT", "MAYBE")
     terminal.expect("Value for PORT: ")
     terminal.type("\n")
@@ -327,7 +327,7 @@ def test_an_invalid_value_is_replaced(project: CommandLine) -> None:
     assert project("get", "port", "--service", "p").out == b"8080\n"
 
 
-def test_what_replaces_an_invalid_value_is_hidden_by_none(project: CommandLine) -> None:
+def test_a_value_from_setup_in_a_profile_overrides_invalid_inherited_ones(project: CommandLine) -> None:
     inner = project.directory / "inner"
     inner.mkdir()
     (project.directory / ".git").mkdir()
@@ -341,7 +341,7 @@ def test_what_replaces_an_invalid_value_is_hidden_by_none(project: CommandLine) 
     assert project("get", "port", "--service", "part").out == b"of all profiles\n"
 
 
-def test_what_is_in_no_store_is_not_asked_for(project: CommandLine) -> None:
+def test_setup_does_not_store_a_variable_whose_chain_has_no_store(project: CommandLine) -> None:
     (project.directory / "factorywager.toml").write_text('[project]\nname = "p"\n[secrets.FROM_ENV]\nchain = ["env"]\n')
     done = project("setup", "FROM_ENV", stdin=b"x")
     assert done.status == 3
@@ -391,7 +391,7 @@ def test_explain_shows_no_default_of_a_secret_and_asks_nothing_offline(project: 
     assert project("explain", "B").status == 2
 
 
-def test_a_project_is_needed(command: CommandLine, tmp_path: Path) -> None:
+def test_check_setup_and_explain_fail_without_a_project(command: CommandLine, tmp_path: Path) -> None:
     for line in (["check"], ["setup"], ["explain", "X"]):
         assert command(*line).status == 3
 

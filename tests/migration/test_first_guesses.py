@@ -68,7 +68,7 @@ def test_the_advice_of_delete_undoes_set(command: CommandLine, before: str) -> N
     assert "already allowed" in command("allow").err
 
 
-def test_undeclare_in_an_imported_project(command: CommandLine) -> None:
+def test_undeclare_removes_the_variable_from_the_manifest_and_dotenv_file(command: CommandLine) -> None:
     import_files(command, {".env": f"API_TOKEN={SECRET}\nDB_PASSWORD={OTHER}\n"})
     command("allow")
     assert "Would remove API_TOKEN" in command("delete", "API_TOKEN", "--undeclare", "--dry-run").err

@@ -71,7 +71,7 @@ def test_reverting_keeps_the_placeholder_of_an_earlier_import():
 
 @pytest.mark.parametrize(("value", "expected"), [("made-up-a", A), ("replaced", STORED_A), (None, STORED_A)])
 @pytest.mark.parametrize("added", ["", PORT])
-def test_a_line_without_an_entry_comes_back_only_with_the_present_value(value, expected, added):
+def test_a_line_without_an_entry_is_restored_only_if_its_value_is_current(value, expected, added):
     fingerprints = Mock(matches=Mock(return_value=not added))
     imported = ImportedFile("run", ".env", Mock(entries=()), fingerprints, A.encode(), STORED_A.encode(), frozenset())
     values = {} if value is None else {"A": Secret(value)}
@@ -91,7 +91,7 @@ def test_a_line_without_an_entry_comes_back_only_with_the_present_value(value, e
         pytest.param({"alice": "fw://shop/other"}, set(), {}, id="a reference"),
     ],
 )
-def test_an_earlier_entry_goes_to_one_item_at_most(tmp_path, values, taken, expected):
+def test_find_earlier_entries_assigns_an_entry_to_at_most_one_item(tmp_path, values, taken, expected):
     titled = {name: FoundValue(name, value, title=name, short_title="gmail") for name, value in values.items()}
     with closing(Operations(VaultStore(str(tmp_path / "store")))) as operations:
         for name in ("gmail", "carol"):

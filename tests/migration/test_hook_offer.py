@@ -128,7 +128,7 @@ def test_no_hook_is_offered_for_a_value_that_it_cannot_load(shop: CommandLine) -
     assert (done.status, "fw integrate" in done.err) == (0, False)
 
 
-def test_no_hook_is_offered_where_it_would_get_no_answer(shop: CommandLine) -> None:
+def test_no_hook_is_offered_if_an_app_names_an_unrelated_service(shop: CommandLine) -> None:
     import_files(shop, _ENV | _NODE)
     write(
         shop, {"factorywager.toml": read(shop, "factorywager.toml").replace("[project]", '[project]\nmembers = ["a"]')}
@@ -162,7 +162,7 @@ def test_values_that_were_read_for_the_offer_are_wiped(checkout: Checkout) -> No
         outcome.value.reveal()
 
 
-def test_loaders_of_apps_count_and_task_runners_do_not(checkout: Checkout) -> None:
+def test_map_runtimes_includes_the_loaders_of_apps_and_ignores_task_runners(checkout: Checkout) -> None:
     checkout.add(COMMENT, "dotenv turbo", members=["web"])
     checkout.add(COMMENT, "compose", folder="web")
     assert map_runtimes(checkout.open()) == {"node": [str(checkout.root)], None: [str(checkout.root / "web")]}
@@ -211,7 +211,7 @@ def test_setting_that_drops_the_node_hook_is_found(checkout: Checkout, name: str
 @pytest.mark.parametrize(
     ("version", "passed", "is_warned"), [("2.8.10", "CI", True), ("2.8.10", "TURBO_*", False), ("2.10.0", "CI", False)]
 )
-def test_turborepo_that_drops_the_secrets_is_named(
+def test_import_and_check_warn_of_a_turborepo_that_drops_the_secrets(
     shop: CommandLine, version: str, passed: str, is_warned: bool
 ) -> None:
     turbo = {

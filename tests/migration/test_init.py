@@ -96,7 +96,7 @@ def _written(directory: Path) -> dict[str, Any]:
     return tomllib.loads((directory / "factorywager.toml").read_text())
 
 
-def test_init_declares_what_the_project_already_says(command: CommandLine, project: Path) -> None:
+def test_init_declares_the_variables_found_in_code_and_config_files(command: CommandLine, project: Path) -> None:
     done = command("init", "--json")
     assert done.status == 0, done.err
     assert _written(project)["secrets"] == {
@@ -130,7 +130,7 @@ def test_init_declares_what_the_project_already_says(command: CommandLine, proje
     assert command("schema", "--values").status == 0
 
 
-def test_init_takes_over_what_secretspec_says_of_several_secrets(command: CommandLine) -> None:
+def test_init_converts_secretspec_s_groups_and_defaults(command: CommandLine) -> None:
     """The forms are those of its reference (secretspec.dev, "secretspec.toml Reference")."""
     (command.directory / "secretspec.toml").write_text("""\
 [project]
@@ -187,7 +187,7 @@ def test_files_of_profiles_are_declared_and_stored_for_them(command: CommandLine
     assert command("run", "--profile", "production", "--", "printenv", "PORT").out == b"443\n"
 
 
-def test_nothing_of_a_value_is_in_the_file_or_in_what_is_printed(command: CommandLine, project: Path) -> None:
+def test_init_writes_and_prints_no_secret_value(command: CommandLine, project: Path) -> None:
     done = command("init")
     everything = (project / "factorywager.toml").read_text() + done.out.decode() + done.err
     for each in (*_SECRETS, "info-of-mine", "made-up-default", "YWdl", "db.internal", "token=abc"):
@@ -229,7 +229,7 @@ def test_the_advice_of_run_moves_a_value_that_looks_harmless(command: CommandLin
     assert command("run", "--", "printenv", "REGION").out == b"north\n"
 
 
-def test_what_another_program_puts_into_a_file_is_not_demanded(command: CommandLine) -> None:
+def test_a_value_that_op_dotenvx_or_sops_supplies_is_declared_optional(command: CommandLine) -> None:
     """`op run --env-file .env`, `dotenvx run` and `sops exec-env` give it to the program."""
     sops = "sops_version=3.9.0\nsops_mac=ENC[AES256_GCM,data:a,iv:b,tag:c,type:str]\n"
     (command.directory / ".env").write_text(f"API_TOKEN=op://Dev/shop/token\nSTRIPE_KEY=encrypted:BE9Y7LKA\n{sops}")
@@ -243,7 +243,7 @@ def test_what_another_program_puts_into_a_file_is_not_demanded(command: CommandL
 
 
 @pytest.mark.external
-def test_another_work_tree_is_led_to_the_ignored_file(command: CommandLine) -> None:
+def test_run_in_a_worktree_suggests_copying_the_main_worktree_s_dotenv(command: CommandLine) -> None:
     require("git")
     git = ["git", "-c", "user.name=a", "-c", "user.email=a@example.com"]
     (command.directory / ".env").write_text("API_TOKEN=made-up-token-1234567\nPORT=80\n")
@@ -257,7 +257,7 @@ def test_another_work_tree_is_led_to_the_ignored_file(command: CommandLine) -> N
     assert done.out == b"made-up-token-1234567\n80\n"
 
 
-def test_what_symfony_writes_into_a_new_file_is_no_secret(command: CommandLine) -> None:
+def test_symfony_s_default_values_are_not_treated_as_secrets(command: CommandLine) -> None:
     """The values are in `.env.local`, and `.env` is committed."""
     (command.directory / ".env").write_text(
         'DATABASE_URL="postgresql://app:!ChangeMe!@127.0.0.1:5432/app"\nMAILER_DSN=null://null\n'
@@ -314,7 +314,7 @@ def test_a_damaged_configuration_of_workers_is_left_out(command: CommandLine, fi
     assert (done.status, f"skipped {file}" in done.err) == (0, text != "[]")
 
 
-def test_init_writes_nothing_over_a_projects_file(command: CommandLine, project: Path) -> None:
+def test_init_does_not_overwrite_an_existing_manifest(command: CommandLine, project: Path) -> None:
     assert command("init").status == 0
     before = (project / "factorywager.toml").read_bytes()
     again = command("init")
@@ -338,7 +338,7 @@ def test_init_from_files_reads_no_others(command: CommandLine, project: Path) ->
     assert list(_written(project)["secrets"]) == ["DATABASE_URL", "STRIPE_KEY", "NEXT_PUBLIC_SITE", "SENTRY_DSN"]
 
 
-def test_a_file_that_cannot_be_read_is_named_and_the_others_are_read(command: CommandLine, project: Path) -> None:
+def test_init_skips_an_unparsable_file_with_a_warning(command: CommandLine, project: Path) -> None:
     (project / "fnox.toml").write_text("[secrets\n")
     done = command("init")
     assert done.status == 0
@@ -389,7 +389,7 @@ g = { exactly_one = ["A"] }
 """
 
 
-def test_add_changes_nothing_else(command: CommandLine) -> None:
+def test_add_inserts_the_declaration_and_keeps_all_other_lines(command: CommandLine) -> None:
     file = command.directory / "factorywager.toml"
     file.write_text(_FILE)
     done = command("add", "B", "--about", 'say "hi"', "--type", "{ int = { min = 1 } }", "--optional", "--json")
@@ -400,7 +400,7 @@ def test_add_changes_nothing_else(command: CommandLine) -> None:
     assert json.loads(done.out)["line"] == lines.index("[secrets.B]") + 1
 
 
-def test_add_refuses_what_is_declared(command: CommandLine) -> None:
+def test_add_rejects_a_variable_that_is_already_declared(command: CommandLine) -> None:
     (command.directory / ".git").mkdir()
     (command.directory / "factorywager.toml").write_text(_FILE)
     inner = command.directory / "api"
@@ -424,14 +424,16 @@ def test_add_refuses_what_is_declared(command: CommandLine) -> None:
         (["B", "--dry-run"], 0),
     ],
 )
-def test_add_writes_nothing_when_it_must_not(command: CommandLine, line: list[str], status: int) -> None:
+def test_add_writes_nothing_for_invalid_arguments_or_a_dry_run(
+    command: CommandLine, line: list[str], status: int
+) -> None:
     file = command.directory / "factorywager.toml"
     file.write_text(_FILE)
     assert command("add", *line).status == status
     assert file.read_text() == _FILE
 
 
-def test_add_without_a_project(command: CommandLine) -> None:
+def test_add_without_a_project_fails_and_suggests_init(command: CommandLine) -> None:
     done = command("add", "B")
     assert done.status == 3
     assert "fw project init" in done.err
@@ -449,7 +451,7 @@ def test_add_without_a_project(command: CommandLine) -> None:
         '"s" = 1',
     ],
 )
-def test_what_is_added_is_read_with_all_that_was_there(text: str) -> None:
+def test_add_declarations_preserves_the_existing_manifest_data(text: str) -> None:
     made = add_declarations(text, {"B": {"about": "x\x7f\n'", "as": {"file": "f"}, "tags": ["a"]}})
     before, after = tomllib.loads(text), tomllib.loads(made)
     assert after["secrets"].pop("B") == {"about": "x\x7f\n'", "as": {"file": "f"}, "tags": ["a"]}
@@ -457,7 +459,7 @@ def test_what_is_added_is_read_with_all_that_was_there(text: str) -> None:
     assert after == before
 
 
-def test_a_table_on_one_line_is_refused() -> None:
+def test_add_declarations_rejects_an_inline_secrets_table() -> None:
     with pytest.raises(UneditableManifestError):
         add_declarations("secrets = { A = {} }\n", {"B": {}})
 
@@ -468,7 +470,7 @@ def test_pyproject_holds_declarations_too() -> None:
     assert made.index("secrets.A") < made.index("secrets.B") < made.index("tool.ruff")
 
 
-def test_a_declaration_is_read_as_it_was_meant() -> None:
+def test_format_declaration_round_trips_through_toml() -> None:
     said = {
         "type": {"url": {"schemes": ["a"]}},
         "profile": {"prod": {"required": False}},
@@ -510,7 +512,7 @@ def test_a_declaration_is_read_as_it_was_meant() -> None:
         ("X", "", None),
     ],
 )
-def test_the_shape_of_a_value_proposes_a_type_that_takes_it(name: str, text: str, expected: object) -> None:
+def test_infer_type_proposes_a_type_that_accepts_the_value(name: str, text: str, expected: object) -> None:
     proposed = infer_type(name, text)
     assert proposed == expected
     if proposed is not None:

@@ -44,7 +44,7 @@ def test_files_that_a_file_includes_are_read(
     assert names == ["A", "SHARED"]
 
 
-def test_direnvs_script_and_what_it_loads(command: CommandLine) -> None:
+def test_init_reads_envrc_and_the_files_that_it_loads(command: CommandLine) -> None:
     (command.directory / "infra").mkdir()
     (command.directory / ".envrc").write_text(
         'export DB_PASSWORD=made-up-1\nexport MADE="$(date)"\ndotenv "infra/values.env"\nsource_env infra\n'
@@ -78,7 +78,7 @@ def test_copies_of_a_file_of_values_are_left_out(command: CommandLine) -> None:
     assert re.findall(r"`fw import (.*?)`", done.err) == [".env"]
 
 
-def test_add_costs_no_more_than_its_share_of_a_long_file() -> None:
+def test_add_declarations_takes_linear_time_in_the_manifest_s_size() -> None:
     def count_calls(count: int) -> int:
         text = "".join(f'[secrets.V{at}]\nabout = "x"\nrequired = false\n' for at in range(count))
         with cProfile.Profile() as profile:  # it counts the calls within the TOML parser too

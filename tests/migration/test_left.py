@@ -13,7 +13,7 @@ from harness.command_line import CommandLine
 from harness.parts import require
 
 
-def test_a_reference_of_another_keeper_is_never_replaced(command: CommandLine) -> None:
+def test_migrate_never_replaces_a_1password_dotenvx_or_shell_reference(command: CommandLine) -> None:
     file = command.directory / ".env"
     kept = "API_TOKEN=op://Private/api/token\nB_TOKEN=encrypted:BDqDBibm4wsYqMpCjTQ6BsDHmMadg9K3\nC_TOKEN=${HOME}\n"
     for options in (["--secrets"], ["--all"], ["--only", "API_TOKEN"], ["--map", "API_TOKEN=x"]):
@@ -30,7 +30,7 @@ def test_a_reference_of_another_keeper_is_never_replaced(command: CommandLine) -
     assert [entry["name"] for entry in listed] == ["db-password"]
 
 
-def test_what_is_left_is_said_with_its_reason(command: CommandLine) -> None:
+def test_migrate_reports_each_skipped_variable_with_its_reason(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_KEY=changeme\nVITE_KEY=a\nPORT=1\nDB_PASSWORD=made-up\n")
     done = command("migrate", "--secrets", "--dry-run")
     assert done.status == 0
@@ -43,7 +43,7 @@ def test_what_is_left_is_said_with_its_reason(command: CommandLine) -> None:
     ]
 
 
-def test_nothing_to_migrate_is_never_said_beside_a_secret(command: CommandLine) -> None:
+def test_migrate_does_not_print_nothing_to_migrate_if_a_secret_remains(command: CommandLine) -> None:
     (command.directory / ".env").write_text("PGPASSWORD=made-up\nDB_PASSWORD=${OTHER:-made-up}\n")
     done = command("migrate")
     assert done.status == EXIT_FOUND
@@ -66,7 +66,7 @@ def test_an_example_file_has_nothing_to_migrate(command: CommandLine) -> None:
     assert json.loads(done.out)["entries"] == []
 
 
-def test_a_secret_that_an_option_leaves_is_named(command: CommandLine) -> None:
+def test_migrate_reports_a_probable_secret_that_was_not_selected(command: CommandLine) -> None:
     (command.directory / ".env").write_text("A_TOKEN=made-up-1\nB_TOKEN=made-up-2\nC_TOKEN=${X:-made-up-3}\nPORT=1\n")
     done = command("migrate", "--only", "A_TOKEN")
     assert done.status == 0
@@ -95,7 +95,7 @@ def test_a_second_run_says_that_everything_is_a_reference(command: CommandLine) 
     assert "Nothing was changed." in done.err
 
 
-def test_an_earlier_line_that_still_has_a_value_is_said_again(command: CommandLine) -> None:
+def test_a_second_migrate_reports_a_remaining_duplicate_line_again(command: CommandLine) -> None:
     (command.directory / ".env").write_text("A_TOKEN=made-up-1\nA_TOKEN=made-up-2\n")
     command("migrate", "--replace")
     done = command("migrate")
@@ -127,7 +127,7 @@ def test_a_secret_on_another_line_of_a_name_is_left_and_reported(file: str, text
             assert any(left) == (status == EXIT_FOUND), options
 
 
-def test_a_secret_that_a_script_has_in_a_list_is_left_and_said(command: CommandLine) -> None:
+def test_a_secret_in_a_shell_array_is_skipped_and_reported(command: CommandLine) -> None:
     (command.directory / "a.sh").write_text("plugins=(git)\nTOKENS=(made-up-1 'made-up-2')\nB_TOKEN=$(pass show b)\n")
     done = command("migrate", "a.sh", "--json")
     left = {one["variable"]: one["looks_like"] for one in json.loads(done.out)["left"]}
@@ -135,7 +135,7 @@ def test_a_secret_that_a_script_has_in_a_list_is_left_and_said(command: CommandL
 
 
 @pytest.mark.long
-def test_the_same_remark_on_many_values_is_one_line(command: CommandLine) -> None:
+def test_the_same_note_for_many_values_is_printed_once(command: CommandLine) -> None:
     secret = "apiVersion: v1\nkind: Secret\ndata:\n" + "".join(f"  k{n}: bWFkZSB1cA==\n" for n in range(60))
     (command.directory / "s.yaml").write_text(secret)
     done = command("migrate", "--replace", "s.yaml")
@@ -147,7 +147,7 @@ def test_the_same_remark_on_many_values_is_one_line(command: CommandLine) -> Non
     assert len(done.err.splitlines()) < 10, done.err
 
 
-def test_who_deletes_an_entry_is_told_which_file_refers_to_it(
+def test_delete_warns_if_a_migrated_file_refers_to_the_entry(
     command: CommandLine,
 ) -> None:
     file, before = command.directory / ".env", "A_TOKEN=made-up-1\nA_TOKEN_2=made-up-2\n"
@@ -178,7 +178,7 @@ def test_who_deletes_an_entry_is_told_which_file_refers_to_it(
         (".my.cnf", "[client]\n#password=Xk29vqLw7TzPq81\npassword=made-up-1\n", 2),
     ],
 )
-def test_a_secret_in_a_comment_is_left_and_said(file: str, text: str, line: int, command: CommandLine) -> None:
+def test_a_secret_in_a_comment_is_skipped_and_reported(file: str, text: str, line: int, command: CommandLine) -> None:
     (command.directory / file).write_text(text)
     for options in (["--dry-run"], ["--replace"], []):
         done = command("migrate", file, *options)
@@ -189,7 +189,7 @@ def test_a_secret_in_a_comment_is_left_and_said(file: str, text: str, line: int,
     assert command("migrate", file, "--force").status == 0
 
 
-def test_a_secret_beside_a_variable_is_named(command: CommandLine) -> None:
+def test_a_secret_in_a_value_with_variable_expansion_is_reported(command: CommandLine) -> None:
     """`docker compose config` puts the default into the container, as Spring does into its application."""
     (command.directory / "compose.yaml").write_text(
         "services:\n  web:\n    environment:\n"
@@ -205,7 +205,7 @@ def test_a_secret_beside_a_variable_is_named(command: CommandLine) -> None:
     assert b"Kq9vT2" not in done.out
 
 
-def test_a_value_around_a_secret_goes_with_it(command: CommandLine) -> None:
+def test_a_value_that_contains_another_secret_is_moved_too(command: CommandLine) -> None:
     """It would stay in the file otherwise.  Common words are in other values by chance."""
     (command.directory / ".env").write_text(
         "DB_PASSWORD=Kq9vT2xLw8Zr01\nHEALTH=check --as app/Kq9vT2xLw8Zr01\nADMIN_PASSWORD=production\n"
@@ -218,7 +218,7 @@ def test_a_value_around_a_secret_goes_with_it(command: CommandLine) -> None:
     assert command("run", "--", "printenv", "HEALTH").out == b"check --as app/Kq9vT2xLw8Zr01\n"
 
 
-def test_a_value_around_a_secret_that_cannot_go_is_named(command: CommandLine) -> None:
+def test_an_unmovable_value_that_contains_a_secret_is_reported(command: CommandLine) -> None:
     (command.directory / "app.yaml").write_text(
         "password: Kq9vT2xLw8Zr01\ncheck: ${TOOL} --as app/Kq9vT2xLw8Zr01\nother: plain\n"
     )

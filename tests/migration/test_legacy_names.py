@@ -41,7 +41,7 @@ def test_a_changed_value_is_a_conflict_with_the_entry_that_is_there(earlier: Com
     assert b"database-" not in earlier("list", "--names", "--service", OWN).out
 
 
-def test_of_two_entries_the_one_that_was_written_last_counts(earlier: CommandLine) -> None:
+def test_the_most_recently_written_of_the_old_and_new_entry_wins(earlier: CommandLine) -> None:
     """As 1.4.0.dev0 left them, which made the second."""
     earlier("set", "database-password", "--service", OWN, stdin=b"second-password")
     with Secrets("vault", service=OWN) as secrets:
@@ -73,14 +73,14 @@ def test_a_script_finds_the_entry_under_the_other_name(
             HybridConfig(secrets).resolve("db-nothing")
 
 
-def test_a_migrated_signing_key_is_not_made_anew(command: CommandLine) -> None:
+def test_generate_jwt_does_not_replace_a_migrated_signing_key(command: CommandLine) -> None:
     (command.directory / ".env").write_text("JWT_SECRET=made-up-secret\n")
     assert command("migrate", "--service", OWN).status == 0
     assert command("generate-jwt", "--service", OWN).status == 12
     assert command("get", "jwt-signing-key", "--service", OWN).out == b"made-up-secret\n"
 
 
-def test_two_variables_stay_apart(command: CommandLine) -> None:
+def test_db_password_and_database_password_get_separate_entries(command: CommandLine) -> None:
     """DB_PASSWORD has the name that DATABASE_PASSWORD had."""
     command("set", "db-password", "--service", OWN, stdin=b"made-up-1")
     (command.directory / ".env").write_text("DB_PASSWORD=made-up-1\nDATABASE_PASSWORD=made-up-2\n")
@@ -108,7 +108,7 @@ def test_a_new_project_s_file_names_the_entry_that_is_there(earlier: CommandLine
 
 @pytest.mark.parametrize("service", [OWN, SERVICE])
 @pytest.mark.parametrize("variable", [*NAME_OF_VARIABLE, "_AUTH", "__A_B", 'auths."https://r.example/".auth', "PLAIN"])
-def test_the_names_of_both_versions_lead_to_each_other(service: str, variable: str) -> None:
+def test_get_alternate_ref_maps_between_legacy_and_current_names(service: str, variable: str) -> None:
     now, then = Ref(service, name_for_variable(service, variable)), Ref(service, get_legacy_name(variable))
     assert get_alternate_ref(then) == (None if now == then else now)
     if '"' not in variable:

@@ -32,7 +32,7 @@ def listed(workshop: Workshop) -> list[str]:
 
 @pytest.mark.external
 @pytest.mark.parametrize("moment", MOMENTS)
-def test_it_is_undone_byte_for_byte(workshop: Workshop, moment: Moment) -> None:
+def test_a_legacy_migration_is_undone_byte_for_byte(workshop: Workshop, moment: Moment) -> None:
     before, _ = leave(workshop, moment, values=VALUES, former=FORMER)
     assert workshop.undo()
     assert workshop.file.read_bytes() == before
@@ -43,7 +43,7 @@ def test_it_is_undone_byte_for_byte(workshop: Workshop, moment: Moment) -> None:
 
 
 @pytest.mark.parametrize("moment", MOMENTS[:-1])
-def test_it_is_resumed_and_undone_then(on_vault: Workshop, moment: Moment) -> None:
+def test_an_interrupted_legacy_migration_can_be_resumed_and_then_undone(on_vault: Workshop, moment: Moment) -> None:
     before, _ = leave(on_vault, moment, values=VALUES, former=FORMER)
     assert on_vault.resume()
     assert on_vault.in_file() == dict.fromkeys(VALUES, "")
@@ -54,7 +54,7 @@ def test_it_is_resumed_and_undone_then(on_vault: Workshop, moment: Moment) -> No
     assert (on_vault.file.read_bytes(), on_vault.held()) == (before, FORMER)
 
 
-def test_commands_that_look_write_nothing(on_vault: Workshop) -> None:
+def test_list_and_dry_run_do_not_modify_legacy_records(on_vault: Workshop) -> None:
     leave(on_vault, "done", values=VALUES, former=FORMER)
     before = vault_of(on_vault)
     with on_vault.migrations() as migrations:
@@ -65,7 +65,7 @@ def test_commands_that_look_write_nothing(on_vault: Workshop) -> None:
     assert vault_of(on_vault) == before
 
 
-def test_a_file_that_was_edited_after_the_kill_is_left_alone(on_vault: Workshop) -> None:
+def test_resume_and_undo_reject_a_file_edited_after_the_kill(on_vault: Workshop) -> None:
     """That version did not write down whether it had begun to change the file."""
     leave(on_vault, "recorded", values=VALUES)
     on_vault.file.write_text("ONE=mine\n")
@@ -78,7 +78,7 @@ def test_a_file_that_was_edited_after_the_kill_is_left_alone(on_vault: Workshop)
     assert on_vault.in_file() == VALUES
 
 
-def test_what_is_forgotten_is_gone(on_vault: Workshop) -> None:
+def test_forget_removes_a_legacy_migration_s_records(on_vault: Workshop) -> None:
     leave(on_vault, "done", values=VALUES)
     assert on_vault.forget() == 1
     assert listed(on_vault) == []
@@ -86,7 +86,7 @@ def test_what_is_forgotten_is_gone(on_vault: Workshop) -> None:
 
 
 @pytest.mark.parametrize("own_first", [False, True])
-def test_runs_of_both_versions_compare_values_rightly(on_vault: Workshop, own_first: bool) -> None:
+def test_undoing_a_legacy_migration_keeps_a_value_that_a_new_one_needs(on_vault: Workshop, own_first: bool) -> None:
     """A file of this version relies on an entry that the earlier one overwrote, so undoing that one keeps the value.
 
     The two have fingerprints under different keys if this version came first, and the earlier one was used again.
@@ -115,7 +115,7 @@ def undo(workshop: Workshop, identity: str) -> None:
 
 
 @pytest.mark.long
-def test_a_run_is_in_one_form_whenever_the_conversion_is_killed(on_vault: Workshop) -> None:
+def test_a_killed_record_conversion_leaves_exactly_one_usable_record(on_vault: Workshop) -> None:
     _, after = leave(on_vault, "done", values=VALUES, former=FORMER)
 
     def hold() -> None:
@@ -142,7 +142,7 @@ def test_a_run_is_in_one_form_whenever_the_conversion_is_killed(on_vault: Worksh
     assert (on_vault.in_file(), on_vault.held()) == (VALUES, FORMER)
 
 
-def test_who_reads_while_another_process_converts_sees_the_run(on_vault: Workshop) -> None:
+def test_a_reader_sees_the_migration_while_another_process_converts_it(on_vault: Workshop) -> None:
     leave(on_vault, "done", values=VALUES, former=FORMER)
     with on_vault.operations() as operations:
         records = JournalReader.from_operations(operations, MIGRATION_JOURNALS)

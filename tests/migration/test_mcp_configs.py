@@ -248,7 +248,7 @@ def test_a_renewed_token_is_imported_if_it_replaced_the_only_reference(fw: Comma
 
 
 @long
-def test_what_stays_is_named_with_status_20(fw: CommandLine) -> None:
+def test_import_reports_secrets_left_in_plaintext_and_exits_20(fw: CommandLine) -> None:
     remote = {"url": "https://a.test/mcp", "headers": {"Authorization": f"Bearer {OTHER}"}}
     file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN), remote=remote)
     file.write_text(f'// "API_KEY": "{UUID}"\n{file.read_text()}')
@@ -327,7 +327,7 @@ def test_plain_import_and_scan_point_to_the_file(fw: CommandLine) -> None:
 
 
 @long
-def test_nothing_changes_if_agents_would_not_find_fw(fw: CommandLine) -> None:
+def test_import_keeps_the_token_in_the_file_if_fw_is_not_in_path(fw: CommandLine) -> None:
     file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
     assert "fw is not in PATH" in fw("import", ".mcp.json", env={"PATH": str(fw.directory)}).err
     assert TOKEN in file.read_text()

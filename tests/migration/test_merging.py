@@ -36,7 +36,7 @@ def test_a_line_that_is_gone_comes_back(on_vault: Workshop) -> None:
     assert on_vault.file.read_text() == _BEFORE.replace("# ours\nA=made-up-a\n", "A=made-up-a\n# ours\n")
 
 
-def test_a_value_that_was_given_since_is_not_replaced(on_vault: Workshop) -> None:
+def test_undo_keeps_a_value_that_was_entered_after_the_migration(on_vault: Workshop) -> None:
     on_vault.file.write_text(_BEFORE)
     on_vault.migrate()
     on_vault.file.write_text(on_vault.file.read_text().replace("C=", "C=newer"))
@@ -50,7 +50,7 @@ def test_a_value_that_was_given_since_is_not_replaced(on_vault: Workshop) -> Non
 
 
 @pytest.mark.long
-def test_an_undoing_that_is_killed_goes_on(on_vault: Workshop) -> None:
+def test_a_killed_undo_can_be_repeated_and_keeps_later_edits(on_vault: Workshop) -> None:
     for moment in count(1):
         on_vault.file.write_text(_BEFORE)
         on_vault.migrate(FileTreatment.REPLACE)

@@ -1,4 +1,4 @@
-"""Options of `migrate`: what names nothing is refused before anything happens, and no verb reaches another folder."""
+"""Options of `migrate`: invalid ones are rejected before any change, and no action affects another folder."""
 
 from __future__ import annotations
 
@@ -37,18 +37,18 @@ def entries(command: CommandLine) -> list[str]:
         "--list --dry-run",
     ],
 )
-def test_what_names_nothing_is_refused(line: str, project: CommandLine) -> None:
+def test_migrate_rejects_options_that_match_nothing_or_do_not_apply(line: str, project: CommandLine) -> None:
     done = project("migrate", *line.split())
     assert done.status in (2, 3), done.err
     assert entries(project) == []
 
 
-def test_map_beside_only_is_heeded(project: CommandLine) -> None:
+def test_map_selects_a_variable_in_addition_to_only(project: CommandLine) -> None:
     assert project("migrate", "--only", "API_TOKEN", "--map", "LOG_LEVEL=level").status == 0
     assert entries(project) == ["api-token", "level"]
 
 
-def test_the_last_map_of_a_variable_counts(project: CommandLine) -> None:
+def test_the_last_map_of_a_variable_wins_with_a_warning(project: CommandLine) -> None:
     done = project("migrate", "--map", "API_TOKEN=x", "--map", "API_TOKEN=y")
     assert done.status == 0
     assert "warning: API_TOKEN is mapped twice with --map; using y, not x\n" in done.err
@@ -56,14 +56,14 @@ def test_the_last_map_of_a_variable_counts(project: CommandLine) -> None:
 
 
 @pytest.mark.parametrize("taken", ["--only=API_TOKEN", "--map=API_TOKEN=x"])
-def test_what_is_taken_and_left_out_is_left_out(taken: str, project: CommandLine) -> None:
+def test_except_wins_over_only_and_map(taken: str, project: CommandLine) -> None:
     done = project("migrate", taken, "--except", "API_TOKEN", "--only", "LOG_LEVEL")
     assert done.status == 0
     assert "API_TOKEN is both selected and excluded; skipping it\n" in done.err
     assert entries(project) == ["log-level"]
 
 
-def test_the_default_is_what_looks_like_a_secret_and_the_rest_is_said(project: CommandLine) -> None:
+def test_migrate_moves_probable_secrets_by_default_and_lists_the_rest(project: CommandLine) -> None:
     done = project("migrate", "--replace")
     assert "LOG_LEVEL" in done.err
     assert entries(project) == ["api-token"]
@@ -73,7 +73,7 @@ def test_the_default_is_what_looks_like_a_secret_and_the_rest_is_said(project: C
 
 
 @pytest.mark.parametrize("verb", ["--undo", "--forget"])
-def test_a_dry_run_of_what_takes_back_changes_nothing(verb: str, project: CommandLine) -> None:
+def test_a_dry_run_of_undo_or_forget_changes_nothing(verb: str, project: CommandLine) -> None:
     assert project("migrate", "--replace").status == 0
     file = (project.directory / ".env").read_text()
     assert project("migrate", verb, "--dry-run").status == 0
@@ -137,7 +137,9 @@ def test_each_project_has_a_service_of_its_own(project: CommandLine) -> None:
 
 @pytest.mark.external
 @pytest.mark.parametrize(("folder", "name"), [("config", "config"), (".streamlit", "streamlit")])
-def test_folders_of_the_same_name_in_two_repositories_are_apart(project: CommandLine, folder: str, name: str) -> None:
+def test_same_named_folders_in_two_repositories_get_different_services(
+    project: CommandLine, folder: str, name: str
+) -> None:
     require("git")
     line = f"git init -q && mkdir {folder} && mv .env {folder} && factorywager migrate --dry-run --json {folder}/.env"
     other = "mkdir ~/other && cd ~/other && echo API_TOKEN=made-up-of-another-folder > .env && factorywager migrate"
@@ -153,7 +155,7 @@ def test_doctor_reports_migrations(project: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_the_line_that_takes_a_migration_back_does_so_from_here(command: CommandLine) -> None:
+def test_the_printed_undo_command_works_from_the_current_directory(command: CommandLine) -> None:
     there = command.directory / "there"
     there.mkdir()
     (there / ".env").write_text("API_TOKEN=made-up\n")
@@ -180,7 +182,7 @@ def test_references_name_the_store_that_an_option_has_chosen(project: CommandLin
     assert (done.status, done.out.decode()) == (0, "made-up-token-1\n"), done.err
 
 
-def test_a_draft_that_this_store_s_records_do_not_know_is_named(project: CommandLine) -> None:
+def test_migrate_warns_of_an_unknown_leftover_draft_file(project: CommandLine) -> None:
     """A migration into another store was killed while it changed the file."""
     left = project.directory / ".factorywager-01797789579281046483-fe8a8d8f-0.new"
     left.write_text(SAMPLE)
@@ -191,7 +193,7 @@ def test_a_draft_that_this_store_s_records_do_not_know_is_named(project: Command
     assert "plaintext secrets from an interrupted migration" not in project("migrate").err
 
 
-def test_without_a_file_the_standard_variables_of_the_environment_go(command: CommandLine) -> None:
+def test_migrate_without_a_file_moves_the_standard_environment_variables(command: CommandLine) -> None:
     """As the guide's own `migrate` does, which reads the environment."""
     variables = {"TIER_API_TOKEN": "made-up-token-1", "JWT_SECRET": "made-up"}
     assert command("migrate", env={"GITHUB_TOKEN": TOKEN}).status == 3

@@ -102,7 +102,7 @@ def test_undo_does_not_call_committed_references_plaintext(command: CommandLine)
     assert (done.status, "plaintext" in done.err) == (0, False)
 
 
-def test_nothing_is_read_without_consent(command: CommandLine, log: Path) -> None:
+def test_import_does_not_call_op_without_consent(command: CommandLine, log: Path) -> None:
     file = _write(command, _MIXED)
     done = command("import", "--all")
     assert done.status == 20
@@ -140,7 +140,9 @@ def test_the_user_confirms_the_references(command: CommandLine, log: Path, answe
         ("op://dev/shop/empty", "empty"),
     ],
 )
-def test_references_that_stay(command: CommandLine, reference: str, message: str) -> None:
+def test_import_keeps_a_reference_that_it_cannot_resolve_and_says_why(
+    command: CommandLine, reference: str, message: str
+) -> None:
     file = _write(command, f"TOKEN={reference}\n")
     done = command("import", "--resolve-op", env={"API_KEY": "Vx8Rm2Kq9TzLw4Hn"})
     assert (done.status, file.read_text()) == (20, f"TOKEN={reference}\n")
@@ -180,7 +182,7 @@ def test_a_reference_that_stayed_is_not_passed_on(command: CommandLine, words: l
         ("import factorywager.contrib.dotenv as f; f.load_dotenv('.env')", True),
     ],
 )
-def test_the_library_warns(command: CommandLine, code: str, is_set: bool) -> None:
+def test_the_library_warns_of_an_unresolved_1password_reference(command: CommandLine, code: str, is_set: bool) -> None:
     _write(command, _MIXED)
     command("import")
     done = command.shell(f'"$PYTHON" -c "{code}; import os; print(\'TOKEN\' in os.environ)"')

@@ -38,7 +38,7 @@ def test_a_program_has_the_variables_that_it_had(text: str, command: CommandLine
     assert env.read_text() == text
 
 
-def test_what_only_the_source_code_or_another_profile_has_is_not_required(command: CommandLine) -> None:
+def test_a_variable_only_in_code_or_another_profile_is_not_required(command: CommandLine) -> None:
     files = {
         ".env": f"{_KEY}PORT=3000\n",
         ".env.local": "LOCAL_TOKEN=made-up-9988776655\nPORT=3001\n",
@@ -72,7 +72,7 @@ def test_a_profile_s_file_goes_to_the_profile(files: tuple[str, ...], command: C
     assert not (command.directory / "factorywager.toml").exists()
 
 
-def test_a_profile_that_the_project_lacks_is_named(command: CommandLine) -> None:
+def test_migrate_rejects_the_file_of_an_undeclared_profile(command: CommandLine) -> None:
     (command.directory / ".env.production").write_text("API_KEY=made-up-production-1\n")
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n')
     refused = command("migrate", "--replace", "--declare", ".env.production")

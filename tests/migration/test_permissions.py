@@ -34,7 +34,7 @@ def _mode(path: Path) -> int:
 @pytest.mark.usefixtures("umask")
 @pytest.mark.parametrize("after", [0o600, 0o644, 0o640, 0o666, 0o604, 0o755])
 @pytest.mark.parametrize("before", [0o600, 0o640, 0o644])
-def test_undo_gives_no_more_than_the_mode_of_before(on_vault: Workshop, before: int, after: int) -> None:
+def test_undo_never_widens_the_file_s_original_mode(on_vault: Workshop, before: int, after: int) -> None:
     on_vault.file.chmod(before)
     raw = on_vault.file.read_bytes()
     on_vault.migrate()
@@ -56,7 +56,7 @@ def test_a_file_that_is_gone_comes_back_as_it_was(on_vault: Workshop, before: in
 
 
 @pytest.mark.usefixtures("umask")
-def test_a_file_that_another_program_replaced(on_vault: Workshop) -> None:
+def test_undo_restores_the_private_mode_of_a_file_that_an_editor_replaced(on_vault: Workshop) -> None:
     """An editor writes a new file under the old name, with the usual mode."""
     on_vault.file.chmod(0o600)
     on_vault.migrate()
@@ -89,7 +89,7 @@ def test_undo_restores_owner_and_group_unless_the_file_has_a_new_owner(
     assert _mode(on_vault.file) == 0o640
 
 
-def test_an_access_list_of_later_is_not_kept(on_vault: Workshop) -> None:
+def test_undo_removes_an_acl_added_after_the_migration(on_vault: Workshop) -> None:
     """acl(5); the layout is posix_acl_xattr.h's: USER_OBJ rw-, USER 1234 r--, GROUP_OBJ ---, MASK r--, OTHER ---."""
     on_vault.file.chmod(0o600)
     on_vault.migrate()

@@ -76,7 +76,7 @@ def test_a_declared_variable_is_a_comment_in_the_file(form: str, shop: CommandLi
 
 
 @pytest.mark.parametrize("end", ["\n", "\r\n"])
-def test_earlier_lines_of_a_variable_do_not_come_into_force(end: str, shop: CommandLine) -> None:
+def test_import_does_not_activate_earlier_duplicate_lines(end: str, shop: CommandLine) -> None:
     env = shop.directory / ".env"
     raw = end.join(
         ["\ufeffA_TOKEN='made", "up", "one'", "PORT=3000", "export A_TOKEN=made-up-2", "A_TOKEN=made-up-3", ""]
@@ -93,7 +93,7 @@ def test_earlier_lines_of_a_variable_do_not_come_into_force(end: str, shop: Comm
     assert dotenv_values(env, encoding="utf-8-sig") == {"A_TOKEN": "made-up-3", "PORT": "3000", "LATER": "1"}
 
 
-def test_undo_takes_the_project_file_back_unless_it_has_changed(shop: CommandLine) -> None:
+def test_undo_restores_the_manifest_unless_it_was_edited(shop: CommandLine) -> None:
     file = shop.directory / "factorywager.toml"
     assert shop("migrate", "--replace", "--declare").status == 0
     with (shop.directory / ".env").open("a") as env:
@@ -127,7 +127,7 @@ def test_a_folder_without_a_project_file_has_its_own_entries_too(shop: CommandLi
     assert shop.shell("cd src && factorywager get database-url").out == b"postgres://app:made-up@db/shop\n"
 
 
-def test_undo_gives_the_folder_its_former_place(shop: CommandLine) -> None:
+def test_undo_returns_the_folder_to_the_shared_service(shop: CommandLine) -> None:
     _occupy("database-url")
     assert shop("migrate", "--secrets").status == 0
     assert shop("migrate", "--undo").status == 0
@@ -219,7 +219,7 @@ def test_store_db_says_that_run_keeps_the_imported_password(migrated_then_import
     assert "fw run" not in capfd.readouterr().err
 
 
-def test_projects_whose_names_are_not_latin_are_apart(command: CommandLine) -> None:
+def test_projects_with_non_latin_names_get_different_services(command: CommandLine) -> None:
     found = {}
     for name in ("日本語", "中文", "Проект 2", "Bücher"):
         folder = command.directory / name
@@ -276,7 +276,7 @@ def test_a_new_secret_beside_older_references_reaches_the_program(command: Comma
     assert command("run", "--", "sh", "-c", "echo $A_TOKEN $NEW_TOKEN").out.decode() == f"made-up-a {_TOKEN}\n"
 
 
-def test_a_folder_keeps_its_place_while_another_migration_has_values_there(command: CommandLine) -> None:
+def test_a_folder_keeps_its_service_while_another_migration_has_values_there(command: CommandLine) -> None:
     """Also below another project, whose file does not count in a repository of its own."""
     (command.directory / "factorywager.toml").write_text('[project]\nname = "outer"\n')
     (command.directory / "inner/.git").mkdir(parents=True)
@@ -291,7 +291,7 @@ def test_a_folder_keeps_its_place_while_another_migration_has_values_there(comma
     assert "Stored local.inner/" in inner("set", "THREE_TOKEN", stdin=b"x").err
 
 
-def test_a_folder_whose_record_could_have_no_name_has_none(shop: CommandLine) -> None:
+def test_get_works_in_a_subfolder_with_a_255_character_name(shop: CommandLine) -> None:
     _occupy("database-url")
     assert shop("migrate", "--secrets").status == 0
     inner = shop.directory / ("x" * 255)

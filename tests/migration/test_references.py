@@ -22,7 +22,7 @@ def _delivered(command: CommandLine) -> str:
 
 
 @pytest.mark.parametrize("treatment", ["--keep", "--replace"])
-def test_a_project_gets_its_own_entries_of_shared_ones(treatment: str, shop: CommandLine) -> None:
+def test_import_copies_shared_entries_into_the_project_s_service(treatment: str, shop: CommandLine) -> None:
     env = shop.directory / ".env"
     assert shop("migrate", "--secrets", treatment, "--service", _SHARED).status == 0  # as earlier versions did
     migrated = env.read_text()
@@ -42,7 +42,7 @@ def test_a_project_gets_its_own_entries_of_shared_ones(treatment: str, shop: Com
     assert shop("list", "--all").out == b""
 
 
-def test_a_project_file_that_is_gone_is_written_anew(shop: CommandLine) -> None:
+def test_import_recreates_a_deleted_manifest(shop: CommandLine) -> None:
     """As after a change to a branch that does not have it."""
     file = shop.directory / "factorywager.toml"
     assert shop("import").status == 0
@@ -60,14 +60,14 @@ def test_a_project_file_that_is_gone_is_written_anew(shop: CommandLine) -> None:
     assert b"removed factorywager.toml" in shop("import", "--undo").out
 
 
-def test_a_comment_that_a_person_has_made_is_none(command: CommandLine) -> None:
+def test_a_handwritten_commented_reference_is_ignored(command: CommandLine) -> None:
     (command.directory / ".env").write_text("# API_TOKEN=fw://com.example/api-token\n")
     assert command("run", "--", "echo", "started").out == b"started\n"
     assert command("init").status == 0
     assert command("run", "--", "echo", "started").out == b"started\n"
 
 
-def test_declare_declares_what_stays_if_there_is_no_secret(command: CommandLine) -> None:
+def test_declare_writes_a_manifest_for_a_file_with_only_settings(command: CommandLine) -> None:
     (command.directory / ".env").write_text("PORT=3000\n")
     assert "`fw import`" in command("run", "--", "true").err
     done = command("migrate", "--replace", "--declare")
@@ -88,7 +88,7 @@ def test_import_takes_env_local_where_there_is_no_env(command: CommandLine) -> N
     assert command("import", "--undo").status == 0
 
 
-def test_a_link_to_the_file_counts_as_the_file(command: CommandLine) -> None:
+def test_import_treats_a_symlinked_dotenv_as_the_project_s_file(command: CommandLine) -> None:
     shared = command.directory / "shared"
     shared.mkdir()
     (shared / ".env").write_text("API_TOKEN=made-up-1234567\n")

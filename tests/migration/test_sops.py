@@ -105,7 +105,9 @@ def test_run_gives_the_values_of_exec_env(command: CommandLine, encrypted_as: st
         (".env.production.enc", 'DB_PASSWORD="Xk29fjq8Zm" # encrypted as one value\n', "production"),
     ],
 )
-def test_files_that_exec_env_cannot_use(command: CommandLine, name: str, text: str, profile: str) -> None:
+def test_import_reads_sops_files_that_exec_env_cannot_use(
+    command: CommandLine, name: str, text: str, profile: str
+) -> None:
     _encrypt(command, name, text)
     assert f"fw import {name}" in command("import").err
     _succeed(command("import", name))
@@ -154,7 +156,7 @@ def test_an_import_fails_if_run_would_give_another_value(command: CommandLine) -
     assert (command.directory / ".env").read_bytes() == before
 
 
-def test_variables_that_cannot_be_delivered_are_named(command: CommandLine) -> None:
+def test_import_reports_variables_that_cannot_be_delivered(command: CommandLine) -> None:
     _encrypt(command, ".env", "GOOD=Xk29\nexport BAD=Xk29\nTOKEN=op://dev/shop/token\n")
     done = command("import", "--json")
     assert done.status == 20
@@ -163,7 +165,7 @@ def test_variables_that_cannot_be_delivered_are_named(command: CommandLine) -> N
 
 
 @pytest.mark.long
-def test_beside_plain_files(command: CommandLine) -> None:
+def test_a_sops_file_must_be_imported_separately_from_plaintext_files(command: CommandLine) -> None:
     before = _encrypt(command, ".env", "DB_PASSWORD=Xk29 #fjq8Zm\n")
     (command.directory / ".env.local").write_text("API_TOKEN=Rk3vQ9xLm2Rt7YwB\n")
     assert "separately" in command("import", ".env", ".env.local").err
@@ -192,7 +194,9 @@ def test_failures_change_nothing(command: CommandLine, verb: str, fault: str, me
     [("a.yaml", _NESTED, 1), ("a.yaml", _CLUSTER, 4), ("a.ini", "[db]\npassword = Xk29fjq8Zm\n", 1)],
     ids=["nested", "documents", "sections"],
 )
-def test_nested_values_are_for_migrate(command: CommandLine, name: str, text: str, count: int) -> None:
+def test_import_refers_nested_values_to_migrate_which_stores_them(
+    command: CommandLine, name: str, text: str, count: int
+) -> None:
     _encrypt(command, name, text)
     assert f"`fw secret migrate {name}`" in command("import", name).err
     entries = json.loads(_succeed(command("migrate", name, "--json", "--service", "com.example.a", "--quiet")))[

@@ -156,7 +156,7 @@ def test_an_import_without_questions_only_prints_the_command(user, shell, line):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_nothing_is_offered_without_an_environment_or_to_an_agent(user):
+def test_no_hook_is_offered_without_a_virtual_environment_or_to_an_agent(user):
     write(user, ENV, PYTHON)
     assert "integrate" not in user.do("import")
     create_environment(user)
@@ -340,7 +340,7 @@ def test_only_the_import_names_a_python_editor(user):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_scripts_that_load_the_file_are_named_once_if_a_hook_is_turned_on(user, shell):
+def test_import_warns_once_of_scripts_that_still_need_fw_run_with_a_hook(user, shell):
     write(user, ENV, PYTHON, SHELL_READERS)
     create_environment(user)
     text = " ".join(shell.type("fw import", [MOVE, YES]).text.split())
@@ -426,7 +426,7 @@ def test_check_knows_whether_a_later_loader_shares_the_preload(user, has_preload
 
 @pytest.mark.long
 @pytest.mark.parametrize("files", [NODE, PYTHON], ids=["node", "python"])
-def test_leaving_a_node_project_names_the_node_hook(user, files):
+def test_undo_all_in_a_node_project_advises_removing_the_node_hook(user, files):
     write(user, ENV, files)
     user.do("import")
     user.do("integrate node")

@@ -136,7 +136,7 @@ def test_a_conflict_suggests_only_another_service(
     assert on_mock.held() == {"ONE": "theirs"}
 
 
-def test_a_conflict_with_a_protected_entry_says_so(on_mock: Workshop) -> None:
+def test_a_conflict_error_says_that_the_existing_entry_is_protected(on_mock: Workshop) -> None:
     on_mock.file.write_text(_FILE)
     protect(on_mock.make(), on_mock.service, "two", "theirs")
     with pytest.raises(ConflictError, match="a protected value is already stored for two;") as caught:
@@ -153,7 +153,7 @@ def test_conflicts_are_listed_by_kind() -> None:
 @pytest.mark.parametrize(
     ("text", "option"), [("A=made-up-1\nB=1\n", "(without=A)"), ("A=made-up-1\nB=made-up-2\n", "(without=VARIABLE)")]
 )
-def test_a_value_that_is_too_long_stops_everything(
+def test_a_value_that_is_too_long_fails_the_migration_before_storing(
     on_mock: Workshop, mock_keyring: MockKeyring, text: str, option: str
 ) -> None:
     on_mock.file.write_text(f"STORED=made-up-0\n{text}")

@@ -54,7 +54,7 @@ def test_a_former_value_comes_back_although_a_file_refers_to_the_entry(workshop:
 
 
 @pytest.mark.external
-def test_what_a_third_file_relies_on_stays_and_is_its_to_give_back(workshop: Workshop) -> None:
+def test_an_entry_that_a_third_file_needs_is_restored_by_that_file_s_undo(workshop: Workshop) -> None:
     first, second = beside(workshop, "a", "KEY=of-a\n"), beside(workshop, "b", "KEY=of-b\n")
     third = beside(workshop, "c", "KEY=of-b\n")
     first.migrate(FileTreatment.REPLACE)
@@ -78,7 +78,7 @@ def test_the_last_file_that_relies_on_an_entry_removes_it(workshop: Workshop) ->
 
 
 @pytest.mark.external
-def test_every_entry_that_a_file_relies_on_is_handed_on(workshop: Workshop) -> None:
+def test_entries_that_two_files_share_are_removed_by_the_last_undo(workshop: Workshop) -> None:
     first, second = beside(workshop, "a", "KEY=same\nTWO=too\n"), beside(workshop, "b", "KEY=same\nTWO=too\n")
     first.migrate(FileTreatment.REPLACE)
     second.migrate(FileTreatment.REPLACE)
@@ -158,7 +158,7 @@ def test_a_former_value_expires_when_it_did(on_vault: Workshop) -> None:
 
 
 @pytest.mark.long
-def test_thousands_are_taken_back_in_few_changes(on_vault: Workshop, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_undo_removes_a_thousand_entries_in_few_writes(on_vault: Workshop, monkeypatch: pytest.MonkeyPatch) -> None:
     on_vault.file.write_text("".join(f"K{number}=made-up-{number}\n" for number in range(1000)))
     on_vault.migrate()
     writes = _count_writes(monkeypatch)
@@ -204,7 +204,7 @@ def test_a_change_before_the_swap_survives_undo_and_force(workshop: Workshop) ->
 
 
 @pytest.mark.external
-def test_the_same_command_again_takes_the_changed_file(workshop: Workshop) -> None:
+def test_migrate_can_be_repeated_after_the_file_changed_during_it(workshop: Workshop) -> None:
     workshop.file.write_text("KEY=old\n")
     with pytest.raises(ConflictError):
         workshop.migrate(progress=change(workshop.file, "KEY=old\nTWO=2\n", MigrationPhase.VERIFYING))
@@ -270,7 +270,7 @@ def test_a_link_that_has_taken_the_file_s_place_stays_a_link(workshop: Workshop,
     assert sorted(os.listdir(tmp_path)) == ["project", "real.env"]
 
 
-def test_a_link_to_a_stranger_s_file_is_never_followed_for_writing(on_vault: Workshop, tmp_path: Path) -> None:
+def test_undo_never_writes_through_a_symlink_that_replaced_the_file(on_vault: Workshop, tmp_path: Path) -> None:
     on_vault.file.write_text("KEY=1\n")
     on_vault.migrate(FileTreatment.REPLACE)
     stranger = tmp_path / "stranger"
@@ -300,7 +300,7 @@ def test_a_link_that_takes_the_file_s_place_before_the_swap_stays(on_vault: Work
     assert real.read_text() == "KEY=1\n"
 
 
-def test_a_second_name_of_a_changed_file_is_refused(on_vault: Workshop) -> None:
+def test_undo_rejects_a_file_with_hard_links(on_vault: Workshop) -> None:
     on_vault.file.write_text("KEY=1\n")
     on_vault.migrate()
     os.link(on_vault.file, on_vault.file.with_name("second"))
@@ -326,7 +326,7 @@ def test_another_folder_s_migration_is_not_touched(workshop: Workshop) -> None:
     assert workshop.held() == {"TWO": "2"}
 
 
-def test_service_and_id_choose(on_vault: Workshop) -> None:
+def test_undo_selects_a_migration_by_service_or_id(on_vault: Workshop) -> None:
     other = on_vault._replace(service="com.example.other")
     on_vault.file.write_text("ONE=1\n")
     on_vault.migrate(FileTreatment.KEEP)
@@ -344,7 +344,7 @@ def test_service_and_id_choose(on_vault: Workshop) -> None:
     assert on_vault.held() == other.held() == {}
 
 
-def test_a_folder_that_is_gone_blocks_nothing(on_vault: Workshop) -> None:
+def test_a_migration_whose_folder_is_gone_does_not_block_others(on_vault: Workshop) -> None:
     gone, mine = beside(on_vault, "gone", "ONE=1\n"), beside(on_vault, "mine", "TWO=2\n")
     mine.migrate()
     status_of(fork(lambda: gone.migrate(progress=lambda p: _die(p, MigrationPhase.CHANGING))))

@@ -46,7 +46,7 @@ def _migrate_in(workshop: Workshop, folder: str, text: str) -> Workshop:
         ("moved", "rotated", "untouched", "changed", "rotated"),
     ],
 )
-def test_the_outcome_depends_on_the_values_before_and_since(
+def test_undo_removes_restores_or_keeps_an_entry_depending_on_later_changes(
     on_mock: Workshop, before: str | None, later: str | None, outcome: str, reason: str | None, after: str | None
 ) -> None:
     on_mock.put("key", before)
@@ -120,7 +120,7 @@ def test_the_last_migration_that_needs_an_entry_restores_it(on_mock: Workshop) -
     assert on_mock.held() == {"KEY": "old", "OWN": "there-before"}
 
 
-def test_two_migrations_can_take_over_one_previous_value(on_mock: Workshop) -> None:
+def test_the_last_of_several_undos_restores_the_previous_value(on_mock: Workshop) -> None:
     on_mock.put("key", "old")
     for migrated in [_migrate_in(on_mock, folder, "KEY=moved\n") for folder in "abc"]:
         assert on_mock.held() == {"KEY": "moved"}
@@ -184,8 +184,8 @@ def test_a_value_set_between_two_migrations_comes_back(on_mock: Workshop) -> Non
     assert on_mock.held() == {"KEY": "by-hand"}
 
 
-def test_the_migration_that_overwrote_a_value_takes_over(on_mock: Workshop) -> None:
-    """It does so although another migration, which wrote nothing, came between the two."""
+def test_undoing_two_overwrites_oldest_first_restores_the_original_value(on_mock: Workshop) -> None:
+    """Another migration, which wrote nothing, comes between the two."""
     on_mock.put("key", "old")
     first = _migrate_in(on_mock, "a", "KEY=of-a\n")
     beside(on_mock, "between", "KEY=of-a\nOTHER=1\n").migrate(FileTreatment.KEEP)
@@ -205,7 +205,7 @@ def test_the_original_survives_a_value_that_was_written_twice(on_mock: Workshop,
     assert on_mock.held() == {"KEY": "original"}
 
 
-def test_a_dry_run_starts_from_what_the_one_before_would_leave(on_mock: Workshop) -> None:
+def test_consecutive_dry_runs_account_for_each_other_s_results(on_mock: Workshop) -> None:
     _migrate_in(on_mock, "a", "KEY=first\nOTHER=same\n")
     _migrate_in(on_mock, "a", "KEY=second\nOTHER=same\n")
     state = DryRunState()

@@ -26,5 +26,5 @@ def test_the_lines_of_an_import_are_not_searched(monkeypatch):
 
 
 @pytest.mark.parametrize("line", OWN_LINES)
-def test_a_secret_after_such_a_line_is_found(line):
+def test_a_secret_appended_to_a_line_written_by_import_is_found(line):
     assert find_lines("PORT=3000", f"{line} old password=Rk3vQ9xLm2Rt7YwB") == [2]

@@ -42,7 +42,7 @@ def test_every_variable_is_found_where_it_was_migrated_to(
     config.close()
 
 
-def test_only_the_guide_s_service_has_the_guide_s_names(command: CommandLine) -> None:
+def test_the_guide_s_short_entry_names_apply_only_in_the_shared_service(command: CommandLine) -> None:
     (command.directory / ".env").write_text("DATABASE_HOST=db.example\nDATABASE_PASSWORD=made-up\n")
     for service, names in (
         (OWN, b"database-host\ndatabase-password\n"),
@@ -56,7 +56,7 @@ def test_only_the_guide_s_service_has_the_guide_s_names(command: CommandLine) ->
     "variable", ["DATABASE_HOST", "A", "A1_B2", "_AUTH", "__A_B", "TIER_API_TOKEN", "JWT_SIGNING_KEY", "DB_HOST"]
 )
 @pytest.mark.parametrize("service", [OWN, standard_names.SERVICE])
-def test_a_name_leads_back_to_its_variable(service: str, variable: str) -> None:
+def test_variable_for_name_inverts_name_for_variable(service: str, variable: str) -> None:
     theirs = {"DB_HOST": "DATABASE_HOST", "JWT_SIGNING_KEY": "JWT_SECRET"} if service == standard_names.SERVICE else {}
     assert standard_names.variable_for_name(service, standard_names.name_for_variable(service, variable)) == theirs.get(
         variable, variable
@@ -69,7 +69,7 @@ def test_no_entry_looks_like_an_option(command: CommandLine) -> None:
     assert command("get", "--service", OWN, "_auth").out == b"made-up\n"
 
 
-def test_the_entry_of_a_key_in_quotes_has_none(command: CommandLine) -> None:
+def test_the_entry_name_of_an_npmrc_key_has_no_quotes(command: CommandLine) -> None:
     """A shell would take them: `get "//registry…"` found nothing."""
     (command.directory / ".npmrc").write_text("//registry.example/:_authToken=npm_made_up_1\n")
     assert command("migrate", ".npmrc").status == 0

@@ -22,9 +22,7 @@ from migration.workshop import Workshop
         (FileTreatment.REPLACE, 3),
     ],
 )
-def test_a_file_is_parsed_as_often_as_its_proof_needs(
-    on_vault: Workshop, treatment: FileTreatment, parses: int
-) -> None:
+def test_migrate_parses_a_file_at_most_three_times(on_vault: Workshop, treatment: FileTreatment, parses: int) -> None:
     on_vault.file.write_text("ONE=made-up-1\nTWO='made up 2'\n")
     parsed: list[str] = []
 

@@ -72,7 +72,7 @@ def test_importing_env_keys_advises_dotenvx_decrypt(ada):
     assert ada.do(f"run {PRINT}").strip() == TOKEN
 
 
-def test_a_new_computer_is_told_to_restore_before_it_creates_a_key(ada, tmp_path):
+def test_the_first_hint_on_a_new_computer_is_to_restore_the_backup(ada, tmp_path):
     write(ada, FILES)
     for line in ("import", "team init ada", "team push API_TOKEN --yes"):
         ada.do(line)

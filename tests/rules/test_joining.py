@@ -271,7 +271,7 @@ def test_a_monorepo_asks_once_about_the_root_s_line(join):
     assert team.set_up("n").err.count("Discard") == 1
 
 
-def test_mine_is_not_offered_for_a_value_that_a_start_would_reject(join):
+def test_setup_offers_no_personal_value_that_run_would_reject(join):
     team = join("next", ".env.local")
     manifest = team.folder / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("OWN_TOKEN = {}", 'OWN_TOKEN = { pattern = "first.*" }'))

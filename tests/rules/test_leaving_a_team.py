@@ -38,7 +38,7 @@ def test_a_member_who_left_and_came_back_gets_the_team_s_changes(tmp_path):
 
 
 @pytest.mark.long
-def test_leaving_says_what_stays_in_the_store_and_how_to_delete_it(tmp_path):
+def test_undo_all_lists_the_remaining_secrets_and_how_to_delete_them(tmp_path):
     alice = import_project(tmp_path)
     alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
     alice.do("set MAIL_TOKEN --yes", NEWEST)
@@ -54,7 +54,7 @@ def test_leaving_says_what_stays_in_the_store_and_how_to_delete_it(tmp_path):
     assert (alice.do("list --all"), alice.read_files()) == ("", files)
 
 
-def test_leaving_gives_no_advice_to_delete_an_only_copy(tmp_path):
+def test_undo_all_does_not_advise_deleting_an_only_copy(tmp_path):
     alice = import_project(tmp_path)
     alice.do("set undeclared --service local.shop", NEW)
     assert "fw delete" not in alice.do(LEAVE)

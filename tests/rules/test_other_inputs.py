@@ -20,7 +20,7 @@ def ann(tmp_path):
     return User(tmp_path / "ann")
 
 
-def test_a_pipe_sets_up_a_project_of_its_own(ann):
+def test_import_from_stdin_sets_up_a_separate_project_per_folder(ann):
     for name, value in (("shop", NEW), ("blog", OTHER)):
         write_project(ann, ann.home / name, {"README": ""})
         done = ann.fw("import -", f"API_TOKEN={value}\n")
@@ -85,7 +85,7 @@ def test_the_advice_for_an_escaped_key_keeps_its_line_breaks(ann):
 
 
 @pytest.mark.long
-def test_a_profile_in_a_dotenv_file_is_named_as_ignored(ann):
+def test_factorywager_profile_in_a_dotenv_file_is_ignored_with_a_warning(ann):
     file = import_shop(ann, staging=f"API_TOKEN={NEW}\n")
     file.write_text(f"{file.read_text()}FACTORYWAGER_PROFILE=staging\n")
     values, warnings = start_app(ann)

@@ -265,7 +265,7 @@ def test_two_monorepos_with_the_same_app_names_do_not_share_secrets(ada, tmp_pat
 
 
 @pytest.mark.long
-def test_import_avoids_an_owned_service_unless_it_is_named(owner):
+def test_import_avoids_an_owned_service_unless_it_is_specified(owner):
     for folder, options, value in (("a/api", "", THEIRS), ("b/api", "--service local.api", MINE)):
         (enter(owner, folder) / ".env").write_text(f"API_KEY={value}\n")
         commit(owner)

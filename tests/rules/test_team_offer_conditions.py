@@ -220,7 +220,7 @@ def test_an_empty_answer_repeats_the_question(load, line):
     assert load().alice.answer(line, NEW, "", "n").status != 0
 
 
-def test_a_start_is_silent_about_a_chosen_value(load):
+def test_run_does_not_warn_of_a_chosen_personal_value(load):
     team = load()
     alice = team.alice
     assert "warning" not in alice.answer(SET, NEW, "mine").err
@@ -241,7 +241,7 @@ def test_a_value_set_by_a_script_warns_that_it_differs_from_the_team_s(load):
     assert DIFFERS in read_start_messages(alice)
 
 
-def test_a_start_is_silent_about_an_outdated_copy(load):
+def test_run_silently_uses_the_team_s_value_over_an_outdated_copy(load):
     alice = load(change_in_team).alice
     assert (read_start_messages(alice), alice.read("")) == ("", OTHER)
     assert "is outdated" in alice.do("status")

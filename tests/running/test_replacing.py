@@ -50,7 +50,7 @@ def test_only_and_except_hide_variables(stored: CommandLine) -> None:
     assert "unknown variable: a" in wrong.err
 
 
-def test_all_missing_entries_are_named_and_nothing_is_started(stored: CommandLine) -> None:
+def test_run_lists_all_missing_entries_and_starts_nothing(stored: CommandLine) -> None:
     env = {"A": "fw://com.example.a/tokne", "B": "fw://com.example.x/y"}
     done = stored("run", "--", "touch", "started", env=env)
     assert done.status == 3

@@ -154,7 +154,7 @@ def test_a_malformed_sts_response_fails_with_an_endpoint_hint(text: str, answeri
     assert "AWS_ENDPOINT_URL_STS" in str(caught.value.hint)
 
 
-def test_a_session_ends_when_aws_says_so(answering: Callable[..., WebServer]) -> None:
+def test_a_session_s_lifetime_comes_from_the_sts_response(answering: Callable[..., WebServer]) -> None:
     """The keys of an account's owner get an hour, whatever they ask for."""
     answering(200, SAID.format((datetime.now(UTC) + timedelta(minutes=60)).strftime("%Y-%m-%dT%H:%M:%SZ")))
     values, seconds = obtained(duration=7200)

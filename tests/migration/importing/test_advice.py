@@ -14,7 +14,7 @@ def test_only_the_settings_of_the_files_with_secrets_are_counted(command):
 
 
 @pytest.mark.external
-def test_blank_secrets_are_named_and_not_counted_as_settings(command):
+def test_import_lists_blank_secrets_to_fill_in_and_not_as_settings(command):
     files = {
         ".env": f"API_TOKEN={SECRET}\nSTRIPE_KEY=\nMAIL_PASSWORD=changeme\nAUTH_SECRET=your-secret-here\nPORT=1\n",
     }

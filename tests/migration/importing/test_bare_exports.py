@@ -1,4 +1,4 @@
-"""`import` and `check` name an ``export $(…)`` exactly if the real shell would print the environment."""
+"""`import` and `check` warn of an ``export $(…)`` exactly if the real shell would print the environment."""
 
 from __future__ import annotations
 
@@ -70,7 +70,9 @@ def leaks(folder: Path, *words: str) -> bool:
 
 @pytest.mark.parametrize("settings", ["", "PORT=1\n"])
 @pytest.mark.parametrize("line", LINES)
-def test_a_line_is_named_if_the_shell_leaks(tmp_path: Path, line: str, settings: str) -> None:
+def test_an_export_line_is_reported_only_if_it_would_print_the_environment(
+    tmp_path: Path, line: str, settings: str
+) -> None:
     named = is_named(tmp_path, {".env": IMPORTED + settings, "start.sh": line})
     assert [leaks(tmp_path, shell, "start.sh") for shell in ("bash", "dash")] == [named, named]
 
@@ -83,7 +85,7 @@ def test_a_line_is_named_if_the_shell_leaks(tmp_path: Path, line: str, settings:
         "export $(shell grep -v '^\\#' .env | sed 's/=.*//')\nrun:\n\ttrue\n",
     ],
 )
-def test_a_makefile_is_named_if_make_leaks(tmp_path: Path, text: str) -> None:
+def test_a_makefile_is_reported_only_if_it_would_print_the_environment(tmp_path: Path, text: str) -> None:
     assert is_named(tmp_path, {".env": IMPORTED, "Makefile": text}) == leaks(tmp_path, "make")
 
 
@@ -96,11 +98,11 @@ def test_a_makefile_is_named_if_make_leaks(tmp_path: Path, text: str) -> None:
         ("start.sh", 'declare -x $(grep -v \'^#\' "$(dirname "$0")/.env")'),
     ],
 )
-def test_other_files_are_named(tmp_path: Path, name: str, text: str) -> None:
+def test_a_bare_export_in_package_json_or_another_file_is_reported(tmp_path: Path, name: str, text: str) -> None:
     assert is_named(tmp_path, {".env": IMPORTED, name: text})
 
 
-def test_a_slow_pattern_is_not_tried(tmp_path: Path) -> None:
+def test_a_grep_pattern_that_may_backtrack_is_not_evaluated(tmp_path: Path) -> None:
     assert not is_named(tmp_path, {".env": IMPORTED, "start.sh": "export $(grep -E '(.*)*=$' .env)"})
 
 

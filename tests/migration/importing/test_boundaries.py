@@ -123,7 +123,7 @@ def test_a_checkout_works_whatever_its_owner_and_mode(tmp_path: Path, owner: int
 
 @pytest.mark.skipif(os.name == "nt", reason="Windows has no such owners")
 @pytest.mark.parametrize("mode", [0o666, 0o777, 0o644])
-def test_a_file_that_all_may_write_can_change_its_owner(monkeypatch: pytest.MonkeyPatch, mode: int) -> None:
+def test_a_failed_chown_is_ignored_only_for_a_world_writable_file(monkeypatch: pytest.MonkeyPatch, mode: int) -> None:
     def refuse(*_: int) -> None:
         raise PermissionError
 

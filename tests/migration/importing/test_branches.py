@@ -50,7 +50,7 @@ def test_reading_commands_work_as_on_main(files, tmp_path):
 
 @pytest.mark.long
 @pytest.mark.parametrize("line", ["import", "init", "add MAIL_PASSWORD"])
-def test_no_command_writes_a_manifest_that_would_block_the_way_back(line, tmp_path):
+def test_import_init_and_add_fail_on_a_branch_from_before_the_import(line, tmp_path):
     user = import_on_main(tmp_path, COMMENTS | DOTENV)
     user.shell(f"echo MAIL_PASSWORD={OTHER} >> .env")
     done = user.fw(line)

@@ -1,4 +1,4 @@
-"""A line that equals the committed example is not a secret: `import` leaves it and names it."""
+"""A line that equals the committed example is not a secret: `import` keeps it in the file and reports it."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def run_later_commands(command):
         "docker/.env_example",
     ],
 )
-def test_every_usual_name_of_an_example_counts(command, name):
+def test_every_common_example_file_name_is_recognized(command, name):
     commit_example(command, name=name)
     said = import_files(command, {".env": SAMPLE + REAL})
     assert f"the committed {name} has the same value:\n  DATABASE_URL\n" in said
@@ -63,7 +63,7 @@ def test_the_spelling_of_the_line_does_not_matter(command, line, example):
 
 
 @pytest.mark.long
-def test_later_commands_and_a_colleague_are_not_asked_about_it(command):
+def test_later_commands_do_not_warn_of_a_value_equal_to_the_example(command):
     samples = f'{SAMPLE}AI_MODEL="@cf/qwen/qwen3-30b-a3b-fp8"\nSESSION_SECRET={OTHER}\n# psql postgres://app:Tr0ub4dor9x@db/app\n'
     commit_example(command, f"{samples}API_TOKEN=\n")
     said = import_files(command, {".env": samples + REAL, "app.py": "import os\nos.environ['SESSION_SECRET']\n"})
@@ -76,7 +76,7 @@ def test_later_commands_and_a_colleague_are_not_asked_about_it(command):
         assert command("setup").status == 0
 
 
-def test_only_moves_it(command):
+def test_import_only_moves_a_value_that_equals_the_example(command):
     commit_example(command)
     said = import_files(command, {".env": SAMPLE}, "--only", "DATABASE_URL")
     assert "warning" not in said
@@ -85,7 +85,7 @@ def test_only_moves_it(command):
 
 
 @pytest.mark.long
-def test_choose_offers_it_unmarked(command):
+def test_the_chooser_offers_a_value_equal_to_the_example_unselected(command):
     commit_example(command)
     write(command, {".env": SAMPLE + REAL})
     questions = [Question("[Y/n/choose]: ", "choose"), Question("Move which?", "* 2")]
@@ -96,7 +96,7 @@ def test_choose_offers_it_unmarked(command):
 
 
 @pytest.mark.parametrize("options", [(), ("--dry-run",)])
-def test_an_import_that_moves_nothing_names_it(command, options):
+def test_import_lists_values_equal_to_the_example_even_if_nothing_moves(command, options):
     commit_example(command)
     said = import_files(command, {".env": SAMPLE}, *options)
     assert "  DATABASE_URL\n" in said

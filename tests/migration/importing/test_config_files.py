@@ -35,7 +35,7 @@ def test_the_file_gets_the_current_value(command, name, text, entry, has_record)
     assert command("get", "--service", "copy.example", entry).out.decode() == f"{NEW}\n"
 
 
-def test_a_reference_that_has_no_value_is_named(command):
+def test_undo_all_reports_and_keeps_a_reference_without_a_value(command):
     write(command, {"config.json": '{"password": "fw://app.example/gone"}'})
     done = command("import", "--undo", "--all", "config.json")
     assert (done.status, "password" in done.err + done.out.decode()) == (20, True)

@@ -41,7 +41,7 @@ TESTING = {"APP_ENV": "test"}
         ("bin/test.sh", 'echo "${DB:-}"', False),
     ],
 )
-def test_what_counts_as_a_default(path: str, text: str, expected: bool) -> None:
+def test_find_defaults_recognizes_defaults_in_code_and_configuration(path: str, text: str, expected: bool) -> None:
     assert ("DB" in find_defaults(f"/shop/{path}", "/shop", text)) is expected
 
 
@@ -65,7 +65,7 @@ def test_a_setting_with_a_default_is_left_to_the_loader(command: CommandLine) ->
     assert run_env(command) == {"API_KEY": SECRET, "PORT": "1"}
 
 
-def test_a_later_default_wins_in_tests_and_import_makes_it_exact(command: CommandLine) -> None:
+def test_a_default_added_later_wins_in_tests_and_reimport_adds_a_reference(command: CommandLine) -> None:
     import_files(command, {**PYTHON, **DOTENV})
     write(command, {"conftest.py": DEFAULT})
     assert run_env(command, env=TESTING) == TESTING
@@ -75,7 +75,7 @@ def test_a_later_default_wins_in_tests_and_import_makes_it_exact(command: Comman
     assert run_env(command) == {find_reference(command, ".env", "DATABASE_URL"): URL}
 
 
-def test_without_references_the_default_is_named_and_wins_in_tests(command: CommandLine) -> None:
+def test_without_references_import_warns_of_a_default_that_wins_in_tests(command: CommandLine) -> None:
     said = import_files(command, {**DJANGO, **DOTENV, "conftest.py": DEFAULT})
     assert "conftest.py also sets DATABASE_URL" in said
     assert run_env(command) == {"DATABASE_URL": URL}
@@ -95,7 +95,7 @@ def test_pytest_keeps_its_database(command: CommandLine, is_late: bool) -> None:
 
 
 @pytest.mark.long
-def test_a_notebook_that_overrides_the_shell_still_does(command: CommandLine) -> None:
+def test_a_notebook_with_override_true_still_overrides_the_shell(command: CommandLine) -> None:
     code = "from dotenv import load_dotenv; load_dotenv('.env', override=True)"
     notebook = f'{{"cells": [{{"cell_type": "code", "source": ["{code}"]}}]}}'
     import_files(command, {"requirements.txt": "python-dotenv\n", "lab.ipynb": notebook, **DOTENV})

@@ -29,7 +29,7 @@ def test_the_caller_wins_and_the_reference_keeps_the_stored_value(both: str, com
     assert command("get", "API_KEY", env=mine).out.decode() == f"{SECRET}\n"
 
 
-def test_what_a_shell_made_of_the_reference_does_not_count(both: str, command: CommandLine) -> None:
+def test_run_removes_a_variable_that_holds_an_empty_or_unexpanded_reference(both: str, command: CommandLine) -> None:
     for stale in ("", f"${{{both}}}"):
         assert run_env(command, env={"DATABASE_URL": stale, "PORT": "3000"}) == {
             "API_KEY": SECRET,
@@ -54,7 +54,7 @@ def test_without_the_manifest_run_stops(command: CommandLine) -> None:
     assert (done.status, done.out, "API_KEY, DATABASE_URL" in done.err) == (3, b"", True)
 
 
-def test_both_forms_are_masked(both: str, command: CommandLine) -> None:
+def test_mask_hides_both_plain_and_reference_variables(both: str, command: CommandLine) -> None:
     done = command("run", "--mask", "--", "printenv", "API_KEY", both)
     assert done.out == b"[masked:API_KEY]\n[masked:DATABASE_URL]\n"
 
@@ -159,7 +159,7 @@ def test_a_later_conflict_turns_the_comment_into_a_reference(command: CommandLin
     assert run_env(command) == {find_reference(command, ".env", "API_KEY"): SECRET}
 
 
-def test_a_file_that_is_never_loaded_may_be_hidden(command: CommandLine) -> None:
+def test_listing_a_file_in_hides_resolves_its_conflict_with_a_secret(command: CommandLine) -> None:
     import_files(command, {**DJANGO, ".env": f"API_KEY={SECRET}\n"})
     write(command, {".env.ci": "API_KEY=of-ci\n", "ci.sh": "scp .env.ci runner:\n"})
     assert "`hides`" in import_files(command, {}, status=12)
@@ -203,7 +203,7 @@ def test_a_setting_does_not_override_that_of_an_app_further_down(command: Comman
     assert run_env(command) == {"API_KEY": SECRET}
 
 
-def test_laravels_tests_get_nothing_of_the_file_that_theirs_replaces(command: CommandLine) -> None:
+def test_laravel_tests_get_no_secret_from_env_if_env_testing_exists(command: CommandLine) -> None:
     files = {"artisan": "", "composer.json": '{"require": {"laravel/framework": "^12"}}', ".env.testing": "DEBUG=1\n"}
     import_files(command, {**files, ".env": f"MAIL_PASSWORD={SECRET}\n"})
     assert run_env(command) == {"MAIL_PASSWORD": SECRET}
@@ -215,7 +215,7 @@ def test_laravels_tests_get_nothing_of_the_file_that_theirs_replaces(command: Co
         assert command("run", "--", "sh", "-c", f"echo $MAIL_PASSWORD # {words}").out.decode() == f"{value}\n"
 
 
-def test_a_file_that_may_replace_the_imported_one_is_named(command: CommandLine) -> None:
+def test_import_warns_if_tests_load_env_test_instead_of_env(command: CommandLine) -> None:
     script = 'require("dotenv").config({ path: process.env.NODE_ENV === "test" ? ".env.test" : ".env" });'
     said = import_files(command, {"app.js": script, ".env": f"API_KEY={SECRET}\n", ".env.test": "DEBUG=1\n"})
     assert "load .env.test instead of .env will now also get API_KEY" in said

@@ -71,7 +71,7 @@ def enter_worktree(command: CommandLine) -> None:
         ("LINE\nSTRIPE_KEY='changeme'", "changeme"),
     ],
 )
-def test_a_live_line_wins_and_is_named_once(shop: CommandLine, line: str, value: str) -> None:
+def test_a_plain_line_overrides_the_stored_value_with_one_note(shop: CommandLine, line: str, value: str) -> None:
     replace_line(shop, "STRIPE_KEY", line)
     assert "run `fw setup STRIPE_KEY`" in shop("run", "--", "true").err
     assert shop("run", "--", "true").err == ""
@@ -95,7 +95,7 @@ def test_the_default_in_the_base_file_applies_once_the_local_line_is_gone(comman
 
 
 @pytest.mark.parametrize("rival", [{}, {".env.test": "STRIPE_KEY=test\n"}], ids=["comment", "reference"])
-def test_a_line_that_is_commented_out_is_off(command: CommandLine, rival: dict[str, str]) -> None:
+def test_a_commented_out_secret_is_not_delivered(command: CommandLine, rival: dict[str, str]) -> None:
     import_files(command, {**PYTHON, **rival, ".env": f"DATABASE_URL={URL}\nSTRIPE_KEY={SECRET}\n"})
     replace_line(command, "STRIPE_KEY", "# LINE")
     assert command("run", "--", "true").err == ""
@@ -167,7 +167,7 @@ def test_ci_fails_without_a_secret(shop: CommandLine, files: dict[str, str]) -> 
 
 
 @pytest.mark.parametrize("rest", ["", "STRIPE_KEY=\n"])
-def test_a_colleague_can_do_without_a_secret(shop: CommandLine, rest: str) -> None:
+def test_run_starts_without_a_missing_secret_unless_it_is_explicitly_required(shop: CommandLine, rest: str) -> None:
     assert shop("delete", "STRIPE_KEY").status == 0
     enter_clone(shop)
     write(shop, {".env": f"DATABASE_URL=sqlite://\n{rest}"})
@@ -210,7 +210,9 @@ def test_the_advice_after_an_undo_keeps_the_newer_value(shop: CommandLine) -> No
 
 
 @pytest.mark.parametrize("rival", [{}, {".env.test": "STRIPE_KEY=test\n"}], ids=["comment", "reference"])
-def test_a_line_counts_on_a_branch_whose_manifest_lacks_it(command: CommandLine, rival: dict[str, str]) -> None:
+def test_a_line_is_resolved_on_a_branch_whose_manifest_does_not_declare_it(
+    command: CommandLine, rival: dict[str, str]
+) -> None:
     import_files(command, {**PYTHON, **rival, ".env": f"DATABASE_URL={URL}\nSTRIPE_KEY={SECRET}\n"})
     before, mine = run_env(command), run_env(command, env={"STRIPE_KEY": "mine"})
     write(command, {"factorywager.toml": read(command, "factorywager.toml").replace("STRIPE_KEY = {}\n", "")})
@@ -264,6 +266,6 @@ def test_a_file_over_the_limit_is_an_error(shop: CommandLine, file: str) -> None
     assert (done.status != 0, f"{file} is too large" in done.err) == (True, True)
 
 
-def test_a_project_without_secrets_is_told_about_import_once(command: CommandLine) -> None:
+def test_run_suggests_import_only_once_in_a_project_without_secrets(command: CommandLine) -> None:
     write(command, {**PYTHON, ".env": "PORT=3000\n"})
     assert ["fw import" in command("run", "--", "true").err for _ in range(2)] == [True, False]

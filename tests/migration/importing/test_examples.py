@@ -31,7 +31,7 @@ def test_an_example_that_the_tests_load_is_not_overridden(command):
         'require("dotenv-safe").config({ example: ".env.example" });',
     ],
 )
-def test_an_example_that_is_only_read_is_no_rival(command, line):
+def test_an_example_that_is_only_parsed_or_copied_does_not_withhold_a_secret(command, line):
     import_files(command, {**FILES, "config.js": LOADS + line})
     assert run_env(command)["API_TOKEN"] == SECRET
 
@@ -40,5 +40,5 @@ def test_an_example_that_is_only_read_is_no_rival(command, line):
     ("text", "is_named"),
     [("Run `source .env` first.", True), ("```sh\n$ . ./.env\n```", True), ("source .venv/bin/activate", False)],
 )
-def test_a_readme_that_says_to_source_the_file_is_named(command, text, is_named):
+def test_import_warns_if_the_readme_says_to_source_the_file(command, text, is_named):
     assert ("README.md says to source .env" in import_files(command, {**FILES, "README.md": text})) is is_named

@@ -1,4 +1,4 @@
-"""A line in .env hides the stored value from every program, and the commands about that value say so."""
+"""A line in .env hides the stored value from every program, and the commands about that value warn of it."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def _import_and_edit(command: CommandLine, line: str) -> None:
 
 
 @pytest.mark.parametrize(("line", "state"), [(f"export API_TOKEN='{SECRET}x'", "set"), (_OFF, "commented out")])
-def test_set_and_rotate_name_the_line(command: CommandLine, line: str, state: str) -> None:
+def test_set_and_rotate_warn_of_a_line_that_hides_the_value(command: CommandLine, line: str, state: str) -> None:
     _import_and_edit(command, line)
     for words in (["set", "API_TOKEN"], ["rotate", "API_TOKEN", "--driver", "by-hand"]):
         done = command(*words, stdin=f"{OTHER}{words[0]}".encode())
@@ -37,7 +37,7 @@ def test_set_is_silent_about_the_file_of_another_mode(command: CommandLine) -> N
     assert "warning" not in command("set", "API_TOKEN", stdin=OTHER.encode()).err
 
 
-def test_a_scheduled_rotation_names_the_line(command: CommandLine) -> None:
+def test_rotate_due_warns_of_a_line_that_hides_the_value(command: CommandLine) -> None:
     _import_and_edit(command, "API_TOKEN=dummy")
     policy = '{ expires = "2020-01-31", rotate = { driver = "generated" } }'
     write(command, {"factorywager.toml": read(command, "factorywager.toml").replace("{}", policy)})
@@ -46,7 +46,7 @@ def test_a_scheduled_rotation_names_the_line(command: CommandLine) -> None:
 
 
 @_POSIX
-def test_get_names_the_line_only_at_a_terminal(command: CommandLine) -> None:
+def test_get_warns_of_a_hiding_line_only_at_a_terminal(command: CommandLine) -> None:
     _import_and_edit(command, "API_TOKEN=dummy")
     done = command("get", "API_TOKEN")
     assert (done.out.decode(), done.err) == (f"{SECRET}\n", "")

@@ -54,7 +54,7 @@ def test_only_moves_a_secret_that_another_file_keeps_in_place(command: CommandLi
     assert run_env(command) == {"API_KEY": SECRET}
 
 
-def test_nothing_is_written_if_nothing_moves(command: CommandLine) -> None:
+def test_import_writes_no_file_if_there_are_no_secrets(command: CommandLine) -> None:
     settings = _SETTINGS.replace("OAUTH_CLIENT_SECRET", "OAUTH_SCOPE")
     assert "Nothing was changed" in import_files(command, {".env": settings, ".env.example": "API_KEY=\n"})
     assert sorted(path.name for path in command.directory.iterdir()) == [".env", ".env.example"]
@@ -81,7 +81,7 @@ def test_a_file_saved_on_windows_keeps_its_bytes(start: str, newline: str, comma
     assert read(command, ".env") == text
 
 
-def test_the_stronger_file_gets_the_usual_entry(command: CommandLine) -> None:
+def test_the_value_of_env_local_is_stored_under_the_variable_s_name(command: CommandLine) -> None:
     import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n", ".env.local": f"API_KEY={OTHER}\n"})
     assert command("get", "API_KEY").out.decode() == f"{OTHER}\n"
     base, local = (find_reference(command, file, "API_KEY") for file in (".env", ".env.local"))
@@ -108,7 +108,7 @@ def test_a_committed_default_stays(command: CommandLine) -> None:
 
 
 @pytest.mark.external
-def test_a_tracked_file_is_named(command: CommandLine) -> None:
+def test_import_advises_rotation_if_the_file_is_tracked_by_git(command: CommandLine) -> None:
     write(command, {".env": f"API_KEY={SECRET}\n"})
     commit(command, ".env")
     said = import_files(command, {}, ".env")
@@ -124,13 +124,13 @@ def test_a_second_import_adds_one_line(command: CommandLine) -> None:
     assert run_env(command) == {"API_KEY": SECRET, "MAIL_TOKEN": OTHER}
 
 
-def test_add_declares_with_one_line_too(command: CommandLine) -> None:
+def test_add_writes_a_one_line_declaration_after_an_import(command: CommandLine) -> None:
     import_files(command, {".env": f"API_KEY={SECRET}\n"})
     line = json.loads(command("add", "MAIL_TOKEN", "--optional", "--json").out)["line"]
     assert read(command, "factorywager.toml").splitlines()[line - 1] == "MAIL_TOKEN = { required = false }"
 
 
-def test_settings_that_init_declared_are_named(command: CommandLine) -> None:
+def test_import_warns_if_a_setting_declared_by_init_overrides_a_profile_s_file(command: CommandLine) -> None:
     write(
         command,
         {**NEXT, ".env": f"API_KEY={SECRET}\nAPI_URL=http://localhost\n", ".env.production": "API_URL=http://a\n"},
@@ -167,7 +167,7 @@ def test_the_files_of_two_modes_are_imported_together(command: CommandLine) -> N
     assert run_env(command, "--profile", "production")["API_KEY"] == OTHER
 
 
-def test_other_files_with_secrets_are_named(command: CommandLine) -> None:
+def test_import_suggests_importing_other_files_that_have_secrets(command: CommandLine) -> None:
     said = import_files(command, {".env": f"API_KEY={SECRET}\n", ".env.staging": f"MAIL_TOKEN={OTHER}\n"})
     assert "fw import .env.staging" in said
 
@@ -203,7 +203,7 @@ def test_an_import_that_run_would_not_deliver_is_undone(command: CommandLine) ->
     assert command("list", "--all").out == b""
 
 
-def test_the_document_has_what_moved_and_what_stayed(command: CommandLine) -> None:
+def test_import_json_lists_moved_and_remaining_variables(command: CommandLine) -> None:
     write(command, {".env": f"API_KEY={SECRET}\nMAIL_TOKEN={OTHER}\nPORT=1\n"})
     document = json.loads(command("import", "--json", "--except", "MAIL_TOKEN").out)
     assert [(each["variable"], each["outcome"]) for each in document["entries"]] == [("API_KEY", "migrated")]
@@ -216,7 +216,7 @@ def test_the_document_has_what_moved_and_what_stayed(command: CommandLine) -> No
 
 @pytest.mark.external
 @pytest.mark.parametrize("in_git", [True, False])
-def test_one_import_at_the_root_of_a_monorepo(in_git: bool, command: CommandLine) -> None:
+def test_import_at_a_monorepo_root_gives_each_app_its_own_secrets(in_git: bool, command: CommandLine) -> None:
     files = {"package.json": '{"workspaces": ["apps/*"]}', ".env": f"API_KEY=root{SECRET}\n", **NEXT}
     for app, value in (("web", SECRET), ("api", OTHER)):
         files |= {f"apps/{app}/.env": f"API_KEY={value}\n", f"apps/{app}/package.json": NEXT["package.json"]}

@@ -58,7 +58,7 @@ def test_value_goes_back_to_every_file_and_stays_there(command, project):
 @pytest.mark.long
 @pytest.mark.smoke
 @pytest.mark.parametrize("way", ["with the import", "later", "add --public"])
-def test_kept_variable_is_left_alone(command, way):
+def test_a_variable_marked_not_secret_stays_in_its_file_and_is_delivered(command, way):
     if way != "with the import":
         import_files(command, {".env": f"API_KEY={SECRET}\n"})
         write(command, {".env": f"{read(command, '.env')}MAP_TOKEN={MAP}\n"})
@@ -104,7 +104,7 @@ def test_import_by_name_makes_it_a_secret_again(command, way, options):
     assert (MAP in read(command, ".env"), "--except" in read(command, "factorywager.toml")) == (False, False)
 
 
-def test_app_does_not_inherit_the_mark_for_its_own_secret(command):
+def test_an_app_s_secret_does_not_inherit_the_root_s_not_secret_mark(command):
     import_files(command, FILES | {".git/HEAD": ""})
     import_files(command, {}, *KEEP)
     import_files(command, {"web/package.json": "{}", "web/.env": f"MAP_TOKEN={OTHER}\n"})
@@ -113,7 +113,7 @@ def test_app_does_not_inherit_the_mark_for_its_own_secret(command):
 
 @pytest.mark.long
 @pytest.mark.parametrize("way", [KEEP, ("--except", "MAP_TOKEN")])
-def test_clone_leaves_it_alone_too(tmp_path, way):
+def test_a_clone_does_not_import_a_variable_marked_not_secret(tmp_path, way):
     alice, bob = Colleague(tmp_path, "alice"), Colleague(tmp_path, "bob")
     write(alice, FILES)
     alice.do("import --only API_KEY")
@@ -206,7 +206,7 @@ def _push_to_host(command: CommandLine) -> None:
         (_push_to_host, "host"),
     ],
 )
-def test_rare_case_is_rejected_and_nothing_changes(command, prepare, reason):
+def test_undo_only_fails_without_changes_if_a_stored_value_would_be_lost(command, prepare, reason):
     import_files(command, FILES, *FILES)
     prepare(command)
     before = read_all(command)
@@ -236,7 +236,7 @@ def test_wrong_arguments_change_nothing(command):
 
 
 @pytest.mark.external
-def test_tracked_file_is_named_and_another_worktree_keeps_its_value(command):
+def test_undo_only_warns_of_a_tracked_file_and_keeps_another_worktree_s_entry(command):
     import_files(command, FILES)
     commit(command, ".env")
     other = command.directory / "other"

@@ -92,7 +92,7 @@ def test_an_unchanged_project_and_its_clone_in_ci_have_no_warnings(files, tmp_pa
     ],
     ids=["pasted", "copy", "blank", "compose", "default"],
 )
-def test_a_later_change_is_a_warning(change, words, tmp_path):
+def test_check_warns_of_problems_introduced_after_the_import(change, words, tmp_path):
     user = import_project(tmp_path, PYTHON | {".env": DOTENV})
     user.shell(change)
     (warning,) = read_warnings(user)
@@ -162,7 +162,7 @@ def test_explain_names_the_line_that_decides(line, tmp_path):
 @pytest.mark.parametrize("files", [PYTHON, COMPOSE], ids=["comments", "references"])
 @pytest.mark.parametrize("example", [None, "PORT=3000", "API_TOKEN=\r\nMAIL_KEY=\r\n"], ids=["none", "other", "both"])
 @pytest.mark.parametrize("answer", ["", OTHER], ids=["skips both", "skips one"])
-def test_a_colleague_skips_a_key_and_her_app_runs(files, example, answer, tmp_path):
+def test_the_app_runs_after_a_colleague_skips_a_secret_in_setup(files, example, answer, tmp_path):
     files = files | ({} if example is None else {".env.example": example})
     import_project(tmp_path, files | {".env": f"API_TOKEN={SECRET}\nMAIL_KEY={PASTED}\n"})
     nina = clone_project(tmp_path)

@@ -58,7 +58,7 @@ def test_written_values_mean_the_same_to_a_shell(user, project):
     assert "=a+b/c==\n" in read(user, ".env")  # docker --env-file and make would keep quotes
 
 
-def test_a_value_that_a_shell_would_misread_is_named(user):
+def test_undo_warns_of_a_value_that_a_shell_would_misread(user):
     _import(user, {**PYTHON, ".env": ENV})
     user.do("set API_TOKEN", "it's $5")
     assert "a shell would misread API_TOKEN." in _undo(user)
@@ -68,7 +68,7 @@ def test_a_value_that_a_shell_would_misread_is_named(user):
 @pytest.mark.long
 @pytest.mark.parametrize("is_recorded", [True, False])
 @pytest.mark.parametrize("text", [ENV, "\ufeff" + ENV.replace("\n", "\r\n")], ids=["plain", "Notepad"])
-def test_the_explaining_comment_goes_with_the_last_stand_in(user, text, is_recorded):
+def test_undo_removes_the_header_comment_with_the_last_placeholder(user, text, is_recorded):
     _import(user, {**PYTHON, ".env": text}, "import --only API_TOKEN")
     user.do("import")
     write(user, {".env": read(user, ".env") + "HOST=db"})
@@ -96,7 +96,7 @@ def test_importing_a_typed_value_leaves_one_comment_for_it(user, start, options)
     assert read(user, ".env") == f"{start}{ENV}MAIL_TOKEN={OTHER}\nHOST=db\n"
 
 
-def test_a_value_that_comes_back_as_a_comment_is_named(user):
+def test_undo_reports_a_value_that_it_restores_as_a_comment(user):
     _import(user, {**PYTHON, ".env": ENV})
     _edit(user, "API_TOKEN", lambda _: f"API_TOKEN={OTHER}")
     assert "commented out API_TOKEN in .env, so the imported value is now a comment" in _undo(user, "")

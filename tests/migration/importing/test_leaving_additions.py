@@ -80,7 +80,7 @@ def test_a_secret_without_a_line_goes_into_one_file(shop, files, listed, tracked
         "a value that only looks like a sample",
     ],
 )
-def test_a_secret_that_no_file_can_take_is_named(shop, files, options):
+def test_undo_all_reports_a_secret_that_it_cannot_write_to_any_file(shop, files, options):
     set_up(shop, files, **options)
     before = shop.read_files()
     assert [each["name"] for each in shop.read_json(LEAVE, 20)["remaining"]] == ["KEY"]
@@ -115,14 +115,14 @@ def test_a_secret_that_the_app_does_not_get_stays_in_the_store(shop, files, opti
     ],
     ids=["an empty default", "not set up", "another mode", "another folder"],
 )
-def test_a_line_in_another_file_does_not_hold_a_secret_back(shop, files):
+def test_a_secret_is_written_even_if_another_file_has_a_line_for_it(shop, files):
     set_up(shop, files, [".env.local"])
     shop.fw(LEAVE)
     assert find_secret(shop) == [".env.local"]
 
 
 @pytest.mark.parametrize("other", [".env.test", "web/.env.staging"])
-def test_a_line_in_another_file_does_not_hold_a_profiles_secret_back(shop, other):
+def test_a_profile_s_secret_is_written_even_if_another_file_has_a_line_for_it(shop, other):
     set_up(shop, {".env": COMMENT, other: "KEY=other\n"}, toml=STAGING, entry="staging/key")
     shop.fw(LEAVE)
     assert (find_secret(shop), read(shop, ".env.staging")) == ([".env.staging"], LINE)
@@ -149,7 +149,7 @@ def test_only_the_declared_field_of_a_stored_document_is_written(shop):
     assert read(shop, ".env") == LINE
 
 
-def test_only_the_files_that_are_named_get_secrets(shop):
+def test_undo_all_writes_only_to_the_specified_files(shop):
     set_up(shop, {".env": COMMENT, ".env.staging": COMMENT}, [".env", ".env.staging"], STAGING)
     shop.store("staging/key", f"{SECRET}2")
     remaining = shop.read_json(f"{LEAVE} .env.staging")["remaining"]
@@ -158,7 +158,7 @@ def test_only_the_files_that_are_named_get_secrets(shop):
 
 
 @pytest.mark.parametrize(("service", "expected"), [(SERVICE, RESTORED + LINE), ("other", COMMENT)])
-def test_only_the_service_that_is_named_is_written(shop, service, expected):
+def test_undo_all_writes_only_the_specified_service_s_secrets(shop, service, expected):
     set_up(shop, {".env": COMMENT})
     shop.fw(f"{LEAVE} --service {service}", 0 if service == SERVICE else NotFoundError.exit_status)
     assert read(shop, ".env") == expected
@@ -224,7 +224,7 @@ def test_an_app_gets_a_shared_secret_only_in_place_of_its_sample(shop, line, sha
     assert ("KEY" in output) == ("changeme" not in line)  # the app will not get it without `fw run`
 
 
-def test_a_profiles_reference_does_not_stand_for_the_inherited_entry(shop):
+def test_an_inherited_entry_remains_if_only_a_profile_has_a_reference(shop):
     files = {".env": "KEY=typed\n", ".env.staging": "KEY=${FW_KEY_7F3A9C1E}\n"}
     set_up(shop, files, files, STAGING)
     shop.store("staging/key", OTHER)
@@ -266,7 +266,7 @@ def test_an_app_keeps_its_sample_if_the_shared_line_is_a_reference(shop):
     assert find_secret(shop) == [".env"]
 
 
-def test_a_second_imported_file_does_not_hold_a_profiles_secret_back(shop):
+def test_a_profile_s_secret_goes_to_the_local_one_of_two_imported_files(shop):
     files = dict.fromkeys([".env.staging", ".env.staging.local", ".env.example"], "KEY=changeme\n")
     set_up(shop, files, list(files)[:2], STAGING, entry="staging/key")
     shop.fw(LEAVE)

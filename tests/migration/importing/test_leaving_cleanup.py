@@ -51,7 +51,7 @@ def test_a_dry_run_changes_nothing_and_predicts_the_outcome(shop):
 
 
 @pytest.mark.parametrize("failing", PROFILES)
-def test_nothing_is_removed_until_every_file_is_written(shop, failing):
+def test_undo_all_removes_no_entry_until_every_file_is_written(shop, failing):
     shop.import_files(PROFILES, "import .env .env.production")
     stored = shop.read_store()
     output = shop.interrupt(LEAVE, at=failing)
@@ -136,7 +136,7 @@ def test_an_entry_stays_if_no_file_has_its_value(shop, name, treatment, text, is
     assert [each["outcome"] for each in document["undone"]][-1] == ("kept" if is_only_copy else "removed")
 
 
-def test_a_changed_entry_is_named_if_its_file_was_never_rewritten(shop):
+def test_a_changed_entry_is_reported_if_its_file_was_never_rewritten(shop):
     shop.import_files({".env": ENV}, MIGRATE)
     shop.store("api-token", OTHER)
     assert list_remaining(shop.read_json(LEAVE)) == [(None, "api-token")]
@@ -173,7 +173,7 @@ def test_the_files_of_the_apps_are_written_before_the_shared_one(shop):
     assert SECRET not in read(shop, ".env")
 
 
-def test_an_entry_of_an_app_that_is_in_no_file_is_named(shop):
+def test_an_app_s_entry_that_is_in_no_file_is_reported_as_remaining(shop):
     import_monorepo(shop)
     shop.store("extra", OTHER, read_manifest(shop, "apps/web")["project"]["service"])
     assert list_remaining(shop.read_json(LEAVE)) == [(None, "extra")]
@@ -296,7 +296,7 @@ def test_a_config_file_gets_its_value_back_and_keeps_its_edits(shop, treatment, 
 
 
 @pytest.mark.parametrize("is_damaged", [False, True])
-def test_a_blanked_config_file_that_cannot_be_restored_is_named(shop, is_damaged):
+def test_undo_all_reports_a_blanked_config_file_that_it_cannot_restore(shop, is_damaged):
     shop.import_files({"config.json": CONFIG}, f"{MIGRATE} --blank config.json")
     if is_damaged:
         write(shop, {"config.json": "{ damaged"})
@@ -307,7 +307,7 @@ def test_a_blanked_config_file_that_cannot_be_restored_is_named(shop, is_damaged
     assert (shop.read_files(), shop.read_store()) == before
 
 
-def test_a_config_file_that_gets_the_current_values_leaves_none_behind(shop):
+def test_no_entry_remains_once_a_config_file_has_the_current_values(shop):
     shop.import_files(
         {"config.json": json.dumps({"password": SECRET, "token": SECRET})}, f"{MIGRATE} --replace config.json"
     )
@@ -422,7 +422,7 @@ def unlock(shop):
         yield prompt
 
 
-def test_nothing_changes_if_a_protected_value_stays_locked(shop, unlock):
+def test_undo_all_changes_nothing_if_a_protected_value_stays_locked(shop, unlock):
     shop.import_files({".env": ENV}, "import --force")
     before = shop.read_files()
     unlock.side_effect = CanceledError("canceled")

@@ -83,7 +83,7 @@ def test_migrate_alone_still_stores_by_position(shop):
     assert list(shop.read_store()) == ["[0].value", "[1].value"]
 
 
-def test_a_file_that_nothing_loads_is_named_before_any_change(shop):
+def test_a_dry_run_warns_of_a_file_that_nothing_loads(shop):
     files = {".env": "API_TOKEN=tok4Hq8Zr2Lx9Vb3\n", "functions/.env": "STRIPE_KEY=sk_test_4Hq8Zr2Lx9Vb3Nc6Kd1Tw7Yp\n"}
     write(shop, files | {"package.json": '{"dependencies": {"next": "15"}}', "functions/package.json": "{}"})
     assert "nothing that loads functions/.env. " in shop.fw("import --dry-run")

@@ -37,7 +37,7 @@ def test_list_calls_only_the_default_profile_empty(shop: Shop) -> None:
 
 
 @pytest.mark.parametrize(("code", "file"), [LAYOUTS[0], LAYOUTS[2]])
-def test_set_without_the_profile_says_how_to_take_it_back(
+def test_set_without_the_profile_warns_and_suggests_delete(
     command: CommandLine, code: dict[str, str], file: str
 ) -> None:
     import_files(command, {**code, file: f"API_KEY={SECRET}\n"}, file)

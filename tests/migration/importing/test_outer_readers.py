@@ -61,14 +61,14 @@ def compare_with_plaintext(command: CommandLine, files: dict[str, str], line: st
         ),
     ],
 )
-def test_direnv(command: CommandLine, files: dict[str, str]) -> None:
+def test_direnv_gives_the_app_the_same_values_as_before_the_import(command: CommandLine, files: dict[str, str]) -> None:
     require("direnv")
     files = {".envrc": "dotenv\n", ".env": PASSWORD + URL, **files}
     compare_with_plaintext(command, files, f"direnv allow; direnv exec . $RUN {SHOW}")
 
 
 @pytest.mark.long
-def test_a_nested_run_and_a_later_line_under_direnv(command: CommandLine) -> None:
+def test_a_nested_run_and_a_line_added_later_get_the_secret_under_direnv(command: CommandLine) -> None:
     require("direnv")
     files = {".envrc": "dotenv\n", ".env": PASSWORD + URL, ".env.test": f"DB_PASSWORD={OTHER}\n"}
     compare_with_plaintext(command, files, f"direnv allow; direnv exec . $RUN $RUN {SHOW}", ".env", ".env.test")
@@ -95,7 +95,7 @@ def test_a_job_keeps_the_database_that_its_code_chooses(
     assert start(command, f"{python} job.py") == ("sqlite://\n", "")
 
 
-def test_a_makefile_that_exports_the_file(command: CommandLine) -> None:
+def test_a_makefile_that_exports_dotenv_gives_the_same_values_as_before(command: CommandLine) -> None:
     require("make")
     compare_with_plaintext(command, {**MAKEFILE, **TEST_FILE, ".env": PASSWORD + URL}, "make")
 
@@ -107,13 +107,15 @@ def test_a_makefile_that_exports_the_file(command: CommandLine) -> None:
         ("bin/show.sh", "export DB_PASSWORD=\n. ./.env\necho $DB_PASSWORD\n", "sh bin/show.sh"),
     ],
 )
-def test_a_placeholder_before_the_file_is_loaded(command: CommandLine, name: str, text: str, line: str) -> None:
+def test_a_placeholder_set_before_dotenv_is_loaded_does_not_hide_the_secret(
+    command: CommandLine, name: str, text: str, line: str
+) -> None:
     require("make")
     compare_with_plaintext(command, {**DOTENV, name: text, ".env": PASSWORD}, f"$RUN {line}")
     assert start(command, "$RUN printenv DB_PASSWORD") == (f"{SECRET}\n", "")
 
 
-def test_a_script_that_asks_fw_has_no_placeholder(command: CommandLine) -> None:
+def test_a_script_that_calls_fw_get_keeps_the_value_after_sourcing_dotenv(command: CommandLine) -> None:
     script = "set -eu\nDB_PASSWORD=$(fw get DB_PASSWORD)\n. ./.env\necho $DB_PASSWORD\n"
     import_files(command, {**DOTENV, "deploy.sh": script, ".env": PASSWORD})
     assert start(command, f"PATH={Path(sys.executable).parent}:$PATH sh deploy.sh") == (f"{SECRET}\n", "")
@@ -144,7 +146,7 @@ def test_a_semicolon_after_the_quotes_is_no_part_of_the_value(command: CommandLi
     assert "differently" in done.err
 
 
-def test_node_s_option_in_a_project_with_another_loader(command: CommandLine) -> None:
+def test_node_env_file_gets_the_secret_in_a_project_with_another_loader(command: CommandLine) -> None:
     line = f"$RUN {find_node()} --env-file=.env -p process.env.DB_PASSWORD"
     compare_with_plaintext(command, {**NEXT, **TEST_FILE, ".env": PASSWORD}, line)
 
@@ -162,7 +164,7 @@ def test_run_warns_of_sudo(command: CommandLine) -> None:
 
 
 @pytest.mark.parametrize("written", ['"{}\\$kLm"', "{}#kLm", "'{}\\$k#Lm'"])
-def test_the_claim_about_direnv_is_true(command: CommandLine, written: str) -> None:
+def test_import_warns_exactly_if_direnv_will_get_a_different_value(command: CommandLine, written: str) -> None:
     require("direnv")
     write(command, {".envrc": "dotenv\n", ".env": f"DB_PASSWORD={written.format(SECRET)}\n"})
     line = "direnv allow; direnv exec . $RUN printenv DB_PASSWORD"

@@ -40,7 +40,7 @@ SCRIPTS |= {"b": "node a.js", "preb": "make", "c": "nodemon --exec make"}
         ("", True),
     ],
 )
-def test_which_commands_may_start_compose(
+def test_may_use_env_file_detects_commands_that_may_start_compose(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, line: str, expected: bool
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -68,7 +68,9 @@ def test_env_file_gets_a_profiles_setting_through_a_separate_file(command):
 
 
 @pytest.mark.parametrize(("options", "is_passed"), [("-f compose.prod.yaml", True), ("", False)])
-def test_each_file_that_a_compose_command_names_counts(tmp_path: Path, options: str, is_passed: bool) -> None:
+def test_is_passed_by_compose_reads_each_file_given_with_the_f_option(
+    tmp_path: Path, options: str, is_passed: bool
+) -> None:
     (tmp_path / ".env").write_text("DEBUG=1\n")
     (tmp_path / "compose.yaml").write_text(COMPOSE["compose.yaml"])
     for name in ("compose.override.yaml", "compose.prod.yaml"):
@@ -78,7 +80,7 @@ def test_each_file_that_a_compose_command_names_counts(tmp_path: Path, options: 
     assert is_passed_by_compose(layout, "DEBUG", f"docker compose -f compose.yaml {options} up".split()) == is_passed
 
 
-def test_a_setting_needs_no_file_of_plaintext_secrets(command: CommandLine) -> None:
+def test_the_warning_about_a_setting_does_not_advise_exporting_secrets(command: CommandLine) -> None:
     import_files(command, {**FILES, "app.py": "from dotenv import dotenv_values\ndotenv_values('.env')\n"}, *FILES)
     warnings = command("check", *PRODUCTION).err
     assert ("takes DEBUG from .env, not from production; read" in warnings, "fw export" in warnings) == (True, False)
@@ -86,7 +88,9 @@ def test_a_setting_needs_no_file_of_plaintext_secrets(command: CommandLine) -> N
 
 @pytest.mark.external
 @pytest.mark.parametrize("app", [{}, DJANGO], ids=["no loader", "Django"])
-def test_a_profiles_missing_file_is_named_until_it_exists(command: CommandLine, app: dict[str, str]) -> None:
+def test_run_and_check_warn_of_a_missing_profile_file_until_it_exists(
+    command: CommandLine, app: dict[str, str]
+) -> None:
     import_files(command, {**FILES, **app}, *FILES)
     (command.directory / ".env.production").unlink()
     warning = ".env.production not found, so the command gets the settings of .env, and may inherit its secrets;"
@@ -99,7 +103,7 @@ def test_a_profiles_missing_file_is_named_until_it_exists(command: CommandLine, 
 
 
 @pytest.mark.external
-def test_an_export_to_a_file_that_git_would_add_is_named(command: CommandLine) -> None:
+def test_export_warns_if_git_does_not_ignore_the_output_file(command: CommandLine) -> None:
     import_files(command, {**FILES, ".gitignore": ".env*\n", "tracked": ""}, *FILES)
 
     def export(*words: str) -> str:
@@ -129,7 +133,7 @@ def test_an_export_to_a_file_that_git_would_add_is_named(command: CommandLine) -
         ("\n      # [DEBUG]", False),
     ],
 )
-def test_which_variables_compose_passes_on(environment: str, is_passed: bool) -> None:
+def test_is_passed_by_compose_recognizes_each_form_of_environment(environment: str, is_passed: bool) -> None:
     text = f"services:\n  app:\n    env_file: .env\n    environment:{environment}\n"
     layout = Mock(read_yaml_files=lambda: {"compose.yaml": text}, imported=[Mock(path=".env", mode=None)])
     assert is_passed_by_compose(layout, "DEBUG") == is_passed
@@ -148,5 +152,7 @@ def test_which_variables_compose_passes_on(environment: str, is_passed: bool) ->
         ("composer install", {"COMPOSE_ENV_FILES": "a"}, False),
     ],
 )
-def test_which_compose_commands_skip_dotenv(line: str, environment: dict[str, str], is_replaced: bool) -> None:
+def test_replaces_dotenv_detects_compose_commands_with_another_env_file(
+    line: str, environment: dict[str, str], is_replaced: bool
+) -> None:
     assert replaces_dotenv(line.split(), environment) == is_replaced

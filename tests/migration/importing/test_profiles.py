@@ -30,7 +30,9 @@ def add_profiles(command: CommandLine, text: str = 'production = { inherits = ["
 
 @pytest.mark.parametrize("order", [".env, .env.production", ".env.production, .env", ".env .env.production"])
 @pytest.mark.parametrize("loader", [NODE, DJANGO], ids=["dotenv", "django-environ"])
-def test_importing_a_profile_leaves_plain_run_alone(command: CommandLine, loader: dict[str, str], order: str) -> None:
+def test_importing_a_profile_does_not_change_run_without_a_profile(
+    command: CommandLine, loader: dict[str, str], order: str
+) -> None:
     write(command, loader | BASE | PRODUCTION)
     for files in order.split(", "):
         import_files(command, {}, *files.split())
@@ -40,7 +42,7 @@ def test_importing_a_profile_leaves_plain_run_alone(command: CommandLine, loader
     assert "warning" not in command("check").err
 
 
-def test_a_setting_stays_one_if_only_the_profile_has_a_secret_for_it(command: CommandLine) -> None:
+def test_a_setting_is_unchanged_if_only_the_profile_has_it_as_a_secret(command: CommandLine) -> None:
     import_files(command, NODE | {".env": f"STRIPE_KEY={SECRET}\nDATABASE_URL=sqlite:///dev.db\nMAIL_PASSWORD=\n"})
     before = run_env(command)
     production = f"DATABASE_URL=postgres://app:{OTHER}@db/shop\nMAIL_PASSWORD={OTHER}\n"
@@ -49,7 +51,9 @@ def test_a_setting_stays_one_if_only_the_profile_has_a_secret_for_it(command: Co
 
 
 @pytest.mark.parametrize(("loader", "file"), [(NODE, ".env.production"), (NEXT, ".env.staging")], ids=["node", "next"])
-def test_a_file_that_appears_leaves_plain_run_alone(command: CommandLine, loader: dict[str, str], file: str) -> None:
+def test_a_new_profile_file_does_not_change_run_without_a_profile(
+    command: CommandLine, loader: dict[str, str], file: str
+) -> None:
     import_files(command, loader | BASE)
     before = read(command, ".env")
     write(command, {file: PRODUCTION[".env.production"], "app.js": "// not .env.staging\nprocess.env.production\n"})
@@ -65,7 +69,9 @@ def test_a_file_that_appears_leaves_plain_run_alone(command: CommandLine, loader
     ],
     ids=["code", "script", "framework"],
 )
-def test_a_file_that_the_project_loads_is_a_rival(command: CommandLine, files: dict[str, str]) -> None:
+def test_run_withholds_a_secret_if_the_project_may_load_a_profile_s_file(
+    command: CommandLine, files: dict[str, str]
+) -> None:
     import_files(command, NODE | BASE)
     write(command, files | PRODUCTION)
     assert "`fw run --only STRIPE_KEY`" in command("run", "--", "true").err
@@ -138,7 +144,7 @@ def test_the_entry_of_a_profile_without_a_file_overrides_any_line(command: Comma
     assert "does not pass" not in command("check").err
 
 
-def test_a_setting_stays_one_if_only_the_profile_has_an_entry_for_it(command: CommandLine) -> None:
+def test_a_setting_is_unchanged_if_only_the_profile_has_an_entry_for_it(command: CommandLine) -> None:
     import_files(command, PYTHON | BASE)
     add_profiles(command)
     set_value(command, "PORT", "80", "production")

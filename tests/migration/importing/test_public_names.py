@@ -24,7 +24,7 @@ def make_jwt(role: str) -> str:
     return ".".join(base64.urlsafe_b64encode(part).decode().rstrip("=") for part in parts)
 
 
-def test_private_tokens_are_named_once(shop: Shop) -> None:
+def test_import_warns_once_of_private_tokens_under_public_names(shop: Shop) -> None:
     prefixes = ("NEXT_PUBLIC", "VITE", "REACT_APP", "EXPO_PUBLIC", "NUXT_PUBLIC", "GATSBY", "PUBLIC", "MIX", "WXT")
     values = {f"{prefix}_KEY": STRIPE for prefix in prefixes}
     values["VITE_ADMIN"] = make_jwt("service_role")
@@ -66,5 +66,5 @@ def test_a_key_for_browsers_is_not_private(value: str) -> None:
     assert name_private_token(value) is None
 
 
-def test_every_exception_is_a_known_kind() -> None:
+def test_maybe_public_kinds_lists_only_known_token_kinds() -> None:
     assert MAYBE_PUBLIC_KINDS.issubset(kind.name for kind in TOKENS)

@@ -126,7 +126,7 @@ CONFIG = "require('dotenv').config"
         ("setup.js", "fs.writeFileSync('.env', fs.readFileSync('.env', 'utf8').split('=')[0])", "unknown"),
     ],
 )
-def test_one_file_shows_the_loader(tmp_path: Path, name: str, text: str, loaders: str) -> None:
+def test_find_readers_detects_the_loader_from_a_single_file(tmp_path: Path, name: str, text: str, loaders: str) -> None:
     readers = find_readers(tmp_path, {name: text})
     assert " ".join(sorted(reader.loader for reader in readers)) == loaders
     assert list_caveats(tmp_path) == []
@@ -223,7 +223,9 @@ def test_a_byte_order_mark_hides_no_loader(tmp_path: Path, name: str, text: str,
         ({"A.java": "import a.Dotenv;", "compose.yaml": "services: {}"}, "compose"),
     ],
 )
-def test_files_are_weighed_together(tmp_path: Path, files: dict[str, str], loaders: str) -> None:
+def test_the_loader_is_determined_from_several_files_together(
+    tmp_path: Path, files: dict[str, str], loaders: str
+) -> None:
     assert find_loaders(tmp_path, files) == loaders
 
 
@@ -241,7 +243,9 @@ def test_files_are_weighed_together(tmp_path: Path, files: dict[str, str], loade
         ({"package.json": package("dotenv"), ".npmrc": "node-options=--inspect"}, "dotenv", ".npmrc overwrites"),
     ],
 )
-def test_a_caveat_names_what_run_cannot_serve(tmp_path: Path, files: dict[str, str], loader: str, caveat: str) -> None:
+def test_a_caveat_is_reported_where_fw_run_cannot_deliver_the_secrets(
+    tmp_path: Path, files: dict[str, str], loader: str, caveat: str
+) -> None:
     assert loader in find_loaders(tmp_path, files).split()
     assert list_caveats(tmp_path)[0].startswith(caveat)
 
@@ -255,7 +259,7 @@ def test_a_caveat_names_what_run_cannot_serve(tmp_path: Path, files: dict[str, s
         ("a.sh", "while read a; do :; done < .env"),
     ],
 )
-def test_what_reads_the_file_beside_a_loader_is_named(tmp_path: Path, name: str, text: str) -> None:
+def test_another_reader_of_dotenv_is_reported_beside_a_known_loader(tmp_path: Path, name: str, text: str) -> None:
     assert find_loaders(tmp_path, {"bun.lock": "", name: text}) == "bun"
     [mention] = RepositorySurvey(str(tmp_path)).find_mentions(str(tmp_path / ".env"))
     assert (mention.path, mention.line) == (str(tmp_path / name), 1)

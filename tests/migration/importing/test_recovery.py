@@ -99,7 +99,7 @@ def test_a_variable_that_is_now_excluded_stays_in_its_file(command: CommandLine)
     assert (command.directory / ".env.local").read_text() == FILES[".env.local"]
 
 
-def test_a_manifest_that_changed_during_an_overwriting_import(command: CommandLine) -> None:
+def test_import_can_be_repeated_after_the_manifest_was_edited_during_it(command: CommandLine) -> None:
     _write_files(command)
     assert command("import", ".env").status == 0
     (command.directory / ".env.local").write_text(f"{FILES['.env.local']}API_TOKEN=made-up-api-2\n")
@@ -117,7 +117,7 @@ def test_a_manifest_that_changed_during_an_overwriting_import(command: CommandLi
 
 
 @pytest.mark.parametrize("held", FILES)
-def test_a_file_that_another_program_had_open(command: CommandLine, held: str) -> None:
+def test_import_can_be_repeated_after_a_file_was_locked_by_another_program(command: CommandLine, held: str) -> None:
     """Windows cannot replace such a file.  The editor then saves it."""
 
     def swap(draft: FileDraft, expected: bytes) -> None:

@@ -59,7 +59,9 @@ def test_a_function_keeps_its_variables(command: CommandLine) -> None:
         ("yml", PLUGIN + "provider: ${self:provider}", 20),
     ],
 )
-def test_a_dollar_stays_only_if_a_function_would_lose_it(shop: Shop, suffix: str, config: str, status: int) -> None:
+def test_a_secret_with_a_dollar_sign_stays_only_if_a_function_would_lose_it(
+    shop: Shop, suffix: str, config: str, status: int
+) -> None:
     write(shop, {"shared.yml": LISTED})
     write(shop, {**PROJECT, f"serverless.{suffix}": config, ".env": f"API_TOKEN={SECRET}$\nPORT=1\n"})
     assert ("stays in .env: serverless-dotenv-plugin" in shop.fw("import --dry-run", status)) == bool(status)
@@ -81,6 +83,6 @@ def test_a_moved_setting_is_not_lost_silently(shop: Shop) -> None:
 
 
 @pytest.mark.parametrize(("package", "warns"), [("serverless-offline-dotenv", True), ("dotenv-vault", False)])
-def test_an_unknown_plugin_is_named_beside_a_known_loader(shop: Shop, package: str, warns: bool) -> None:
+def test_import_warns_of_an_unknown_dotenv_plugin_beside_a_known_loader(shop: Shop, package: str, warns: bool) -> None:
     write(shop, {**PROJECT, "package.json": json.dumps({"dependencies": {package: "1"}})})
     assert ("package.json uses .env" in shop.fw("import --dry-run")) == warns

@@ -40,7 +40,7 @@ def test_commands_name_a_setting_that_an_unimported_file_overrides(command: Comm
     assert command("run", "--", "true").err == ""
 
 
-def test_a_local_file_that_the_app_does_not_load_is_not_named(command: CommandLine) -> None:
+def test_get_ignores_a_local_file_that_the_app_does_not_load(command: CommandLine) -> None:
     write(command, NODE | SHARED | LOCAL)
     plaintext = PROBES["dotenv"].read(command.directory, ["DB_HOST"])
     import_files(command, {})

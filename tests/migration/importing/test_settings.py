@@ -41,14 +41,14 @@ def test_export_has_the_settings_of_the_selected_profile(shop: CommandLine) -> N
     assert "PORT" not in export(shop, "--except", "PORT")
 
 
-def test_a_shell_gets_what_run_sets_and_is_told_of_the_rest(shop: CommandLine) -> None:
+def test_export_sets_the_settings_that_run_sets_and_lists_the_rest(shop: CommandLine) -> None:
     done = shop("export", "--secrets")
     assert (b"LEVEL=" in done.out, b"PORT=" in done.out, "PORT" in done.err) == (True, False, True)
     assert b"unset LEVEL" in shop("export", "--unset", env={"LEVEL": "info"}).out
     assert b"unset LEVEL" not in shop("export", "--unset", env={"LEVEL": "mine"}).out
 
 
-def test_what_may_be_a_secret_needs_the_option(shop: CommandLine) -> None:
+def test_export_includes_undeclared_possible_secrets_only_with_secrets(shop: CommandLine) -> None:
     more = f"BUILT=https://x.example/${{API_KEY}}\nLATE_TOKEN={OTHER}\nNODE_OPTIONS=--require=./x\n"
     write(shop, {".env": read(shop, ".env") + more})
     assert export(shop).keys() == {"PORT", "SITE", "LEVEL"}

@@ -70,7 +70,7 @@ def test_undo_all_writes_a_team_s_secret_that_has_no_line(clone: CommandLine) ->
 
 
 @pytest.mark.parametrize("every", [True, False])
-def test_undo_after_a_teammate_has_changed_the_value(shop: CommandLine, *, every: bool) -> None:
+def test_undo_restores_the_old_value_and_undo_all_the_teammate_s_new_one(shop: CommandLine, *, every: bool) -> None:
     import_files(shop, {**PYTHON, ".env": ENV})
     for words in (("team", "init", "alice"), ("allow",), ("sync", "apply")):
         _succeed(shop, *words)

@@ -1,4 +1,4 @@
-"""An import names a file that git's index still has in plaintext, and its advice keeps that out of the next commit."""
+"""`import` warns of a file that is staged in plaintext, and its advice keeps that out of the next commit."""
 
 from __future__ import annotations
 
@@ -33,7 +33,9 @@ def git(line: str) -> str:
 
 
 @pytest.mark.parametrize("name", FILES)
-def test_a_staged_file_is_named(shop: Shop, monkeypatch: pytest.MonkeyPatch, name: str) -> None:
+def test_import_warns_of_a_staged_file_and_its_advice_unstages_it(
+    shop: Shop, monkeypatch: pytest.MonkeyPatch, name: str
+) -> None:
     monkeypatch.setenv("PATH", os.path.dirname(sys.executable), prepend=os.pathsep)  # an MCP server needs `fw`
     write(shop, {name: FILES[name]})
     git("init -q")
@@ -47,7 +49,7 @@ def test_a_staged_file_is_named(shop: Shop, monkeypatch: pytest.MonkeyPatch, nam
     ("committed", "staged", "warns"),
     [("", SECRET, True), ("", OTHER, True), (SECRET, SECRET, False), ("", "changeme", False)],
 )
-def test_a_tracked_file_is_named_if_the_index_adds_a_secret(
+def test_import_warns_of_a_tracked_file_if_the_index_adds_a_secret(
     shop: Shop, committed: str, staged: str, warns: bool
 ) -> None:
     write(shop, {".env": f"API_TOKEN={committed}\n"})

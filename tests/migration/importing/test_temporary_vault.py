@@ -41,7 +41,7 @@ def mounted(command, tmp_path):
     ("words", "question"),
     [("import", "/choose]: "), ("import .mcp.json", "]: "), ("secret migrate --replace", "Migrate which?")],
 )
-def test_enter_moves_nothing(mounted, words, question):
+def test_the_default_answer_moves_nothing_into_a_temporary_vault(mounted, words, question):
     with closing(Shell(mounted.env, mounted.directory)) as shell:
         shown = shell.type(f"{FW} {words}", [Question(question, "")]).text
     assert WARNING in shown.partition(question)[0]

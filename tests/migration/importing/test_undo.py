@@ -123,7 +123,7 @@ def test_undoing_a_local_override_gives_the_entry_its_value_back(shop: Path) -> 
     assert _fw(shop, "get", "API_TOKEN").strip() == "made-up-token-1"
 
 
-def test_what_was_changed_since_is_kept_and_named(shop: Path) -> None:
+def test_undo_keeps_and_reports_values_that_changed_after_the_import(shop: Path) -> None:
     _fw(shop, "import")
     _fw(shop, "set", "API_TOKEN", stdin="made-up-token-2")
     imported = (shop / ".env").read_text()
@@ -138,7 +138,7 @@ def test_what_was_changed_since_is_kept_and_named(shop: Path) -> None:
     assert [_fw(shop, *words).strip() for words in commands] == ["made-up-token-2", "made-up-other-1"]
 
 
-def test_a_copied_line_that_loses_its_secret_is_named(shop: Path) -> None:
+def test_undo_warns_of_a_copied_file_that_refers_to_removed_secrets(shop: Path) -> None:
     _fw(shop, "import")
     shutil.copy(shop / ".env", shop / ".env.test")
     shutil.copy(shop / ".env", shop / ".env.example")
@@ -184,7 +184,9 @@ def test_one_app_is_undone_and_the_other_still_runs(monorepo: Path, first: str, 
 @pytest.mark.parametrize("undo", _UNDO)
 @pytest.mark.parametrize("importing", [("import",), ("migrate", "--secrets", "--replace", "--declare")])
 @pytest.mark.parametrize("moved", [False, True])
-def test_from_a_subfolder(shop: Path, undo: tuple[str, ...], importing: tuple[str, ...], moved: bool) -> None:
+def test_undo_works_from_a_subfolder(
+    shop: Path, undo: tuple[str, ...], importing: tuple[str, ...], moved: bool
+) -> None:
     before = _read(shop)
     _fw(shop, *importing)
     folder = shop.rename(shop.with_name("store")) if moved else shop
@@ -194,7 +196,7 @@ def test_from_a_subfolder(shop: Path, undo: tuple[str, ...], importing: tuple[st
 
 
 @pytest.mark.parametrize("undo", _UNDO)
-def test_a_copy_leaves_the_original_alone(shop: Path, undo: tuple[str, ...]) -> None:
+def test_undo_in_a_copied_folder_does_not_change_the_original(shop: Path, undo: tuple[str, ...]) -> None:
     _fw(shop, "import")
     imported, copy = _read(shop), shutil.copytree(shop, shop.with_name("copy"))
     said = _fw(copy, *undo, status=3)
@@ -227,7 +229,7 @@ def test_a_git_worktree_keeps_its_secrets(shop: Path, undo: tuple[str, ...]) -> 
     assert _run(other, "API_TOKEN") == "made-up-token-1"
 
 
-def test_an_invalid_manifest_does_not_prevent_it(shop: Path) -> None:
+def test_undo_works_with_an_invalid_manifest(shop: Path) -> None:
     _fw(shop, "import")
     _append(shop / "factorywager.toml", "[[[\n")
     _fw(shop, "import", "--undo")
@@ -267,7 +269,7 @@ def test_each_file_gets_its_own_value(monorepo: Path) -> None:
     assert before.items() <= _read(monorepo).items()
 
 
-def test_values_that_cannot_be_written_are_named(shop: Path) -> None:
+def test_undo_all_reports_each_value_that_it_cannot_write(shop: Path) -> None:
     _append(shop / ".env", _LATER)
     _fw(shop, "import")
     _fw(shop, "migrate", "--forget")
@@ -285,7 +287,7 @@ def test_values_that_cannot_be_written_are_named(shop: Path) -> None:
 
 
 @pytest.mark.long
-def test_a_thousand_secrets_take_a_few_lines(shop: Path) -> None:
+def test_undoing_a_thousand_secrets_prints_only_a_few_lines(shop: Path) -> None:
     text = "".join(f"KEY_{number}_TOKEN=made-up-token-{number}\n" for number in range(1000))
     _write(shop, {".env": text})
     _fw(shop, "import")

@@ -140,7 +140,7 @@ def test_undoing_keeps_the_edits_of_a_file(shop, line):
     assert read(shop, ".env") == f"{ENV}HOST=db\n"
 
 
-def test_an_undo_that_fails_halfway_says_so(shop):
+def test_an_undo_that_fails_halfway_reports_that_it_stopped(shop):
     shop.import_files({".env": ENV, ".env.production": ENV.replace(SECRET, OTHER)}, "import .env .env.production")
     assert "Stopped" not in shop.interrupt(UNDO, at=".env.production")
     assert "Stopped" in shop.interrupt(UNDO, at=".env")
@@ -308,7 +308,7 @@ def test_writing_an_exposed_value_into_a_file_gets_a_warning(shop):
 
 
 @pytest.mark.parametrize("line", [UNDO, LEAVE])
-def test_a_value_that_only_the_team_file_has_is_named(shop, line):
+def test_undo_reports_a_value_that_only_the_team_file_has(shop, line):
     share(shop)
     shop.append("factorywager.toml", '[secrets.EXTRA]\ndeliver = "get"\n')
     shop.store("extra", OTHER)

@@ -17,7 +17,7 @@ DJANGO = {".env": f"SECRET_KEY={KEY}\n", "settings.py": f"{PYTHON}os.environ['SE
 SERVER = {"src/server.ts": "sign(env.SECRET_KEY)\n"}
 
 
-def test_a_key_moves_and_returns_as_python_reads_it(shop: Shop) -> None:
+def test_vite_does_not_block_the_import_and_undo_of_a_django_secret(shop: Shop) -> None:
     write(shop, DJANGO | VITE)
     before = dotenv_values(".env")["SECRET_KEY"]
     output = shop.fw("import")
@@ -28,13 +28,13 @@ def test_a_key_moves_and_returns_as_python_reads_it(shop: Shop) -> None:
     assert dotenv_values(".env") == {"SECRET_KEY": f"{KEY}2"}
 
 
-def test_laravel_decides_too(shop: Shop) -> None:
+def test_vite_does_not_block_the_import_of_a_laravel_secret(shop: Shop) -> None:
     laravel = {"composer.json": '{"require": {"laravel/framework": "12"}}', ".env": f"DB_PASSWORD='{KEY}'\n"}
     shop.import_files(laravel | VITE)
     assert shop.read_store() == {"db-password": KEY}
 
 
-def test_a_variable_that_code_under_vite_shares_is_named(shop: Shop) -> None:
+def test_import_warns_if_code_under_vite_also_uses_the_secret(shop: Shop) -> None:
     write(shop, DJANGO | VITE | SERVER)
     assert "server.ts uses SECRET_KEY" in shop.fw("import")
     shop.store("secret-key", f"{KEY}2")
@@ -45,7 +45,7 @@ def test_a_variable_that_code_under_vite_shares_is_named(shop: Shop) -> None:
     "files",
     [{"settings.py": ""}, {**SERVER, "settings.py": PYTHON}, {".env": f"SECRET_KEY={KEY}\nVITE_A=${{SECRET_KEY}}\n"}],
 )
-def test_vite_decides_on_its_own_variables(shop: Shop, files: dict[str, str]) -> None:
+def test_import_keeps_a_value_that_vite_may_use_and_alter(shop: Shop, files: dict[str, str]) -> None:
     write(shop, DJANGO | VITE | files)
     assert "Vite may alter" in shop.fw("import", 20)
 
@@ -59,6 +59,8 @@ def test_vite_decides_on_its_own_variables(shop: Shop, files: dict[str, str]) ->
         ("stack.yml", "services: # - all\n  app: {environment: [SECRET_KEY]}\n", 20),
     ],
 )
-def test_only_a_compose_file_gives_compose_a_say(shop: Shop, name: str, text: str, status: int) -> None:
+def test_only_real_compose_files_can_block_the_import_of_a_secret(
+    shop: Shop, name: str, text: str, status: int
+) -> None:
     write(shop, {**DJANGO, "compose.yaml": "services:\n  db: {image: 'postgres:${TAG}'}\n", name: text})
     shop.fw("import --dry-run", status)

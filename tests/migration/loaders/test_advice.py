@@ -27,7 +27,7 @@ def make_compose_probe(path: str) -> Probe:
     return Probe("compose-env-file", f"{PROBES['compose'].words.split()[0]} -p probe -f {path} config --format json")
 
 
-def test_a_default_for_a_secret(command: CommandLine) -> None:
+def test_the_advised_line_stops_compose_from_using_a_default_for_a_secret(command: CommandLine) -> None:
     service = f"{SERVICE}    environment:\n      API_TOKEN: "
     # The app has a loader of its own, so the secret's line gets no guard.
     project = Project(command, {**FILES, "compose.yaml": service + "${API_TOKEN:-changeme}"}, MOVED)
@@ -52,7 +52,7 @@ echo $_ENV['API_TOKEN'] ?? '';
 """
 
 
-def test_phps_own_server(command: CommandLine) -> None:
+def test_the_advised_command_gives_php_s_builtin_server_the_secret(command: CommandLine) -> None:
     require("php")
     project = Project(command, {**APPS["symfony"].files, ".env": FILES[".env"], "index.php": PAGE}, MOVED)
     [advice] = re.findall(r"`fw (run .*) …`", project.run_import(moved=MOVED))
@@ -67,7 +67,7 @@ def test_phps_own_server(command: CommandLine) -> None:
 
 
 @pytest.mark.parametrize("form", ["[DEBUG]", "\n      - DEBUG", "\n      DEBUG:", "\n      DEBUG: ${DEBUG}"])
-def test_a_profiles_setting_under_env_file(command: CommandLine, form: str) -> None:
+def test_the_advised_environment_entry_passes_a_profile_s_setting_to_compose(command: CommandLine, form: str) -> None:
     service = f"{SERVICE}    env_file: .env\n"
     files = {".env": FILES[".env"] + "DEBUG=1\n", ".env.production": "API_TOKEN=k3Jd8sLq0Zx7Vb2\nDEBUG=0\n"}
     project = Project(command, {**FILES, **files, "compose.yaml": service}, MOVED)

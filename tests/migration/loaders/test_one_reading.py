@@ -107,7 +107,9 @@ def test_commands_agree_with_the_loader(loader: str, command: CommandLine, monke
     ("loader", "written"),
     [("next", ['"{"id":"shop","key":"a\\nb"}"', '"k29Xq\\$x"', '"C:\\temp\\build"']), ("dotenv", ["Hello ${name}"])],
 )
-def test_certain_lines_are_exported_silently(loader: str, written: list[str], command: CommandLine) -> None:
+def test_unambiguous_lines_are_exported_without_a_warning(
+    loader: str, written: list[str], command: CommandLine
+) -> None:
     probe = APPS[loader].probe
     lines = {f"V{number}": text for number, text in enumerate(written)}
     text = "".join(f"{name}={text}\n" for name, text in lines.items())
@@ -153,7 +155,7 @@ def test_a_misquoted_line_does_not_stop_an_import(loader: str | None, command: C
     assert dotenv.read_text() == text + "PORT=1\n"
 
 
-def test_compose_counts_only_for_the_variables_that_it_uses(command: CommandLine) -> None:
+def test_compose_blocks_the_import_only_of_variables_that_it_uses(command: CommandLine) -> None:
     secrets = {name: make_secret(name) for name in ("SECRET_KEY", "API_TOKEN", "DEEP_TOKEN", "PART_TOKEN")}
     files = {
         **APPS["python-dotenv"].files,
@@ -167,7 +169,7 @@ def test_compose_counts_only_for_the_variables_that_it_uses(command: CommandLine
     assert project.find_differences() == ""
 
 
-def test_a_worktree_reads_a_link_to_the_main_one_and_names_any_other(command: CommandLine) -> None:
+def test_a_worktree_follows_a_link_to_the_main_dotenv_and_warns_of_other_links(command: CommandLine) -> None:
     text = f"API_TOKEN={TOKEN}\nPORT=3000\nURL=http://app:${{API_TOKEN}}@localhost\n"
     project = Project(command, {".env": text}, ["API_TOKEN", "PORT", "URL"])
     expected = project.read(APPS["python-dotenv"].probe, through_fw=False)

@@ -51,7 +51,7 @@ def _run_in(user, app):
 
 
 @pytest.mark.parametrize("has_root_file", [True, False])
-def test_apps_keep_their_values_beside_one_of_the_root(user, has_root_file):
+def test_apps_keep_their_own_values_if_the_root_sets_the_same_secret(user, has_root_file):
     twin = _parse(user.shell(APPS))
     _import(user, has_root_file=has_root_file)
     user.do("set DB_PASSWORD", OTHER)
@@ -86,7 +86,7 @@ def test_a_typed_value_wins_in_its_app_and_a_sample_does_not(user):
     assert [token for _, token in _parse(user.shell(APPS))] == [f"{OTHER}2", SECRET]
 
 
-def test_leaving_writes_a_shared_secret_for_the_apps_or_names_it(user):
+def test_undo_all_writes_a_shared_secret_to_the_apps_or_reports_it(user):
     _import(user)
     user.do("set SENTRY_TOKEN", OTHER)
     user.do("set MAIL_TOKEN", f"{OTHER}2")

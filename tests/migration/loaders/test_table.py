@@ -14,14 +14,14 @@ CALLER = {"FW_SET": "value", "FW_DOLLAR": "a${FW_SET}\\$b", "BOTH": "caller", "O
 NAMES = ("REFERENCE", "UNSET", "DOLLAR", "BOTH", "OUTSIDE", "LOCAL")
 
 
-def test_every_row_has_a_real_loader_or_is_known_to_have_none() -> None:
+def test_every_loader_has_a_probe_except_the_listed_ones() -> None:
     unprobed = LOADERS.keys() - {probe.row for probe in PROBES.values()}
     assert unprobed == {"wrangler", "dotenvy", "docker-env-file", UNKNOWN}
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", PROBES)
-def test_a_row_describes_its_loader(name: str, tmp_path: Path) -> None:
+def test_each_loader_s_flags_match_the_real_loader_s_behavior(name: str, tmp_path: Path) -> None:
     probe = PROBES[name]
     row = LOADERS[probe.row]
     (tmp_path / ".env").write_text(FILE)

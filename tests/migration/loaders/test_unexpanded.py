@@ -17,7 +17,7 @@ DOTENV = "".join(f"{name}={value}\n" for name, value in SECRETS.items()) + "PORT
 NAMES = [*SECRETS, "PORT"]
 
 
-def test_rails_with_foreman_and_env_file(command: CommandLine) -> None:
+def test_rails_under_foreman_and_compose_gets_the_same_values_after_import(command: CommandLine) -> None:
     require("foreman")
     files = {
         **APPS["ruby-dotenv"].files,
@@ -36,7 +36,7 @@ def test_rails_with_foreman_and_env_file(command: CommandLine) -> None:
     assert parse_output(project.start(["sh", "bin/dev"], {}, through_fw=True), SECRETS) == SECRETS
 
 
-def test_godotenv_with_a_file_for_end_to_end_tests(command: CommandLine) -> None:
+def test_godotenv_keeps_the_values_of_an_end_to_end_test_file_after_import(command: CommandLine) -> None:
     project = Project(command, {**APPS["godotenv"].files, ".env": DOTENV, "e2e/.env": "API_TOKEN=test\n"}, NAMES)
     project.record(PROBES["godotenv"], {"plain": {}})
     assert "e2e/.env" in project.run_import(moved=SECRETS)

@@ -52,7 +52,7 @@ def test_a_chain_may_be_longer_than_the_recursion_limit() -> None:
     assert Shop(_make_chain(size, order=-1)).values(f"V{size}") == {f"V{size}": "value"}
 
 
-def test_nothing_is_composed_after_the_size_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_compose_stops_building_values_once_an_input_exceeds_the_size_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("factorywager.model.filters._MAX_LENGTH", 1000)
     fan_out = "".join(f'[secrets.F{n}]\ncompose = "${{V6}}${{V6}}"\n' for n in range(50))
     shop, found = Shop(_make_chain(6, "${V%d}${V%d}") + fan_out), list[Counter[str]]()

@@ -235,7 +235,7 @@ def test_a_variable_that_was_unset_leaves_the_record(projects: Repository) -> No
     assert projects.open("shop").inheritance.replaceable == {"OTHER"}
 
 
-def test_wsl_is_told_to_pass_the_values_on(projects: Repository, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_delivered_variables_are_added_to_wslenv(projects: Repository, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("WSL_DISTRO_NAME", "Ubuntu")
     monkeypatch.setenv("WSLENV", "EDITOR")
     assert build_record_variables({"KEY": "stored"}, projects.open("shop"))["WSLENV"] == "EDITOR:KEY/w"

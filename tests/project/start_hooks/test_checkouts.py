@@ -101,7 +101,7 @@ def test_an_imported_checkout_is_trusted_without_a_second_record() -> None:
     assert plan_checkout_record(locate("shop/api"), "shop") is not None
 
 
-def test_record_of_a_deleted_folder_does_not_count() -> None:
+def test_is_own_project_ignores_the_record_of_a_deleted_folder() -> None:
     create("shop=shop", records="shop/old=shop")
     shutil.rmtree(locate("shop/old"))
     assert not is_own_project(load("shop"))

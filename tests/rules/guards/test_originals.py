@@ -158,12 +158,12 @@ def test_recovery_keeps_a_draft_that_may_be_the_only_copy(tmp_path):
 
 
 @pytest.mark.parametrize("reply", [([], None), ([Stanza(("mock",), b"")], "no device")], ids=["nothing", "error"])
-def test_nothing_is_encrypted_without_the_key_of_a_plugin(reply):
+def test_encryption_fails_if_an_age_plugin_returns_no_key(reply):
     with patch.object(AgePlugin, "_run", return_value=reply), pytest.raises(UnavailableError):
         AgeEncryptor([AgePlugin(Mock(plugin="mock"), None)])
 
 
-def test_nothing_is_encrypted_with_a_header_too_large_to_read():
+def test_encryption_fails_if_the_header_would_be_too_large_to_read():
     recipient = Mock(wrap=lambda _: Stanza(("mock",), bytes(MAX_HEADER_SIZE)))
     with pytest.raises(ArgumentValueError, match="too many recipients"):
         AgeEncryptor([recipient])

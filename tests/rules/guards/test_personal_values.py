@@ -137,7 +137,7 @@ def test_another_machine_gets_the_team_s_value_for_an_overridden_line(team):
     assert {value.reveal() for value in snapshot.values.values()} == {OTHER, NEW}
 
 
-def test_a_start_warns_if_an_overridden_line_hides_the_stored_value(team):
+def test_run_warns_if_a_formerly_overridden_line_hides_the_stored_value(team):
     choose_value(team.carol, ".env.local")
     (team.directory / ".env.local").unlink()
     assert "run `fw setup` at a terminal" in read_key(team.carol)[1]

@@ -35,7 +35,7 @@ def test_a_skipped_secret_gets_an_empty_line_unless_the_team_has_it(team, name, 
 @pytest.mark.parametrize(
     ("expand", "value", "is_offered"), [("true", f"{NEW}$", False), ("true", NEW, True), ("false", f"{NEW}$", True)]
 )
-def test_mine_is_not_offered_for_a_dollar_sign_with_expand(team, expand, value, is_offered):
+def test_setup_offers_no_personal_value_for_a_dollar_sign_with_expand(team, expand, value, is_offered):
     team.declare(f"expand = {expand}\n{DOTENV}")
     (team.directory / "package.json").write_text('{"dependencies": {"dotenv": "16"}}')
     (team.directory / ".env").write_text(f"API_KEY='{value}'\n")

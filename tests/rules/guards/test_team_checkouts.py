@@ -129,7 +129,7 @@ def test_setup_with_a_profile_links_only_the_base_file(team):
     assert read_values(team.carol, PRODUCTION)["DB_URL"] == URL.format(PASSWORD)
 
 
-def test_import_declares_a_renamed_variable_again_only_if_it_is_named(team):
+def test_import_redeclares_a_renamed_variable_only_if_it_is_selected(team):
     change_elsewhere(team, "rename API_KEY SHOP_KEY")
     with (team.directory / ".env").open("a") as file:
         file.write(f"NEW_TOKEN={NEW}\n")

@@ -289,7 +289,7 @@ def test_direnv_loads_an_allowed_project_and_watches_its_manifest(command: Comma
 
 
 @pytest.mark.long
-def test_what_another_program_changes_is_there_at_the_next_prompt(
+def test_a_keyring_change_by_another_program_is_loaded_at_the_next_prompt(
     request: pytest.FixtureRequest, command: CommandLine
 ) -> None:
     (program,) = require("secret-tool")

@@ -63,7 +63,7 @@ def test_other_servers_stay_byte_for_byte(before: str, after: str) -> None:
         '{\n  "mcpServers": {\n  }\n}\n',
     ],
 )
-def test_any_json_gets_one_server_more(text: str | None) -> None:
+def test_integrate_adds_its_server_to_any_json_config(text: str | None) -> None:
     before = json.loads(text or "{}")
     for tool, server in {"claude": _OURS, "cursor": {**_OURS, "args": ["mcp", "${workspaceFolder}"]}}.items():
         servers = {**before.get("mcpServers", {}), "factorywager": server}
@@ -130,7 +130,7 @@ def test_another_server_below_fw_run_is_not_our_entry() -> None:
         ("codex", "mcp_servers =", CorruptError),
     ],
 )
-def test_another_arrangement_is_left_alone(tool: str, text: str, error: type[Exception]) -> None:
+def test_integrate_rejects_a_conflicting_or_malformed_config(tool: str, text: str, error: type[Exception]) -> None:
     with pytest.raises(error):
         _changed(tool, text)
 

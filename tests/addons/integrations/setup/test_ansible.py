@@ -46,7 +46,7 @@ def _saw(matrix: Matrix, **cells: str) -> None:
 
 
 @pytest.mark.long
-def test_the_password_opens_the_file(ansible: Ansible) -> None:
+def test_the_stored_password_decrypts_an_ansible_vault_file(ansible: Ansible) -> None:
     assert "hello: world" in ansible()
 
 

@@ -53,7 +53,7 @@ def test_ssh_add_ends_without_the_right_passphrase(asking: Helpers, key: str, va
 
 
 @pytest.mark.parametrize("user", ["alice", "alice@corp.example"])
-def test_git_is_told_the_user_and_then_the_password(asking: Helpers, user: str) -> None:
+def test_askpass_gives_git_the_username_and_then_the_password(asking: Helpers, user: str) -> None:
     require("git")
     asking.set(format_credential_name("git", "https://example.com", user), "made-up\npassword_expiry_utc=4102444800")
     whole_path = ("-c", "credential.helper=", "-c", "credential.useHttpPath=true")
@@ -78,7 +78,9 @@ def test_git_is_told_the_user_and_then_the_password(asking: Helpers, user: str) 
         ("Username for 'https://example.com': ", "git", "https://example.com", None),
     ],
 )
-def test_a_prompt_says_which_entry_is_meant(prompt: str, tool: str, place: str, user: str | None) -> None:
+def test_askpass_parses_tool_host_and_user_from_the_prompt(
+    prompt: str, tool: str, place: str, user: str | None
+) -> None:
     question = registry.helper("askpass").question([prompt], b"", {"PWD": "/home/a", "USER": "me"})
     assert isinstance(question, CredentialRequest)
     assert (question.tool, question.places, question.user) == (tool, (place,), user)
@@ -98,7 +100,7 @@ def test_a_prompt_says_which_entry_is_meant(prompt: str, tool: str, place: str, 
         "[судо] лозинка за корисника alice: ",
     ],
 )
-def test_sudo_asks_in_the_user_s_language(prompt: str) -> None:
+def test_askpass_recognizes_localized_sudo_prompts(prompt: str) -> None:
     askpass = registry.helper("askpass")
     question = askpass.question([prompt], b"", {"USER": "alice"})
     assert isinstance(question, CredentialRequest)
@@ -133,12 +135,12 @@ def test_a_key_is_found_whose_path_ssh_has_cut(asking: Helpers) -> None:
         ("(otp@127.0.0.1) OTP code: ", ""),
     ],
 )
-def test_no_other_question_is_answered(prompt: str, kind: str) -> None:
+def test_askpass_rejects_confirmations_and_unknown_prompts(prompt: str, kind: str) -> None:
     with pytest.raises(ArgumentValueError):
         registry.helper("askpass").question([prompt], b"", {"SSH_ASKPASS_PROMPT": kind})
 
 
-def test_a_server_gets_no_answer_to_another_program_s_question(asking: Helpers, tmp_path: Path) -> None:
+def test_askpass_does_not_answer_a_git_prompt_that_comes_from_ssh(asking: Helpers, tmp_path: Path) -> None:
     """What a server asks comes through ssh, which older versions pass on as it is."""
     asking.set("git:https://me@example.com", "made-up")
     ssh = tmp_path / "ssh"

@@ -86,7 +86,7 @@ def test_a_clone_takes_the_stored_password_and_writes_nothing(git: Git, server: 
 
 
 @pytest.mark.long
-def test_git_fills_the_store_and_is_answered_from_it(git: Git, server: GitServer) -> None:
+def test_git_stores_a_password_and_reuses_it_for_the_next_clone(git: Git, server: GitServer) -> None:
     assert git("clone", "-q", server.url.replace("//", "//alice:made-up@"), "one").returncode == 0
     assert git.helpers.get(f"git:http://alice@{server.host}") == "made-up"
     done = git("clone", "-q", server.url, "two")
@@ -109,9 +109,7 @@ def test_a_refused_password_is_erased_and_a_newer_one_is_not(git: Git, server: G
 
 
 @pytest.mark.long
-def test_a_locked_store_ends_git_instead_of_a_request_without_a_password(
-    git: Git, server: GitServer, matrix: Matrix
-) -> None:
+def test_git_stops_if_the_store_is_locked(git: Git, server: GitServer, matrix: Matrix) -> None:
     git.helpers.lock()
     done = git("clone", "-q", server.url, "there")
     assert done.returncode == 128
@@ -123,7 +121,7 @@ def test_a_locked_store_ends_git_instead_of_a_request_without_a_password(
     assert f"git http://{server.host}" in " ".join(doctor.split())
 
 
-def test_a_missing_entry_lets_git_ask_somebody_else(git: Git, server: GitServer, matrix: Matrix) -> None:
+def test_git_falls_back_to_prompting_if_the_entry_is_missing(git: Git, server: GitServer, matrix: Matrix) -> None:
     done = git("clone", "-q", server.url, "there")
     assert done.returncode == 128
     assert "could not read Username" in done.stderr
@@ -132,7 +130,7 @@ def test_a_missing_entry_lets_git_ask_somebody_else(git: Git, server: GitServer,
 
 
 @pytest.mark.parametrize("value", ["first-line\nsecond", "made-up\r", "x" * 70_000], ids=["newline", "cr", "long"])
-def test_a_value_that_git_cannot_take_is_refused_by_its_name(
+def test_a_multiline_or_oversized_value_fails_with_the_entry_s_name(
     git: Git, server: GitServer, matrix: Matrix, value: str
 ) -> None:
     name = f"git:http://alice@{server.host}"
@@ -148,7 +146,7 @@ def test_a_value_that_git_cannot_take_is_refused_by_its_name(
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_the_path_counts_first_then_the_host_and_a_token_serves_any_user(git: Git) -> None:
+def test_lookup_prefers_the_path_then_the_host_and_a_token_matches_any_user(git: Git) -> None:
     def fill(asked: str) -> dict[str, str]:
         done = git("credential", "fill", stdin=asked)
         assert done.returncode == 0, done.stderr
@@ -166,7 +164,7 @@ def test_the_path_counts_first_then_the_host_and_a_token_serves_any_user(git: Gi
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_an_expiry_and_a_refresh_token_come_back(git: Git) -> None:
+def test_the_helper_round_trips_the_expiry_and_refresh_token(git: Git) -> None:
     helper = [str(git.helpers.path / "git-credential-factorywager")]
 
     def ask(act: str, text: str) -> str:
@@ -188,7 +186,7 @@ def test_an_expiry_and_a_refresh_token_come_back(git: Git) -> None:
     assert ask("capability", "") == "version 0\ncapability authtype\ncapability state\n"
 
 
-def test_a_bearer_token_is_announced_first_and_refused_to_an_older_git(git: Git, helpers: Helpers) -> None:
+def test_a_bearer_token_requires_git_s_authtype_capability(git: Git, helpers: Helpers) -> None:
     helpers.set("git:https://example.com", "tok\nauthtype=Bearer")
     asked = b"protocol=https\nhost=example.com\n"
     done = helpers.command("helper", "git", "get", stdin=b"capability[]=authtype\n" + asked)
@@ -224,7 +222,7 @@ def test_a_newer_git_stores_nothing_that_came_from_the_store(newer_git: Git) -> 
 
 
 @pytest.mark.long
-def test_a_newer_git_knows_tokens_that_are_no_passwords(newer_git: Git, matrix: Matrix) -> None:
+def test_a_newer_git_stores_gets_and_erases_bearer_tokens(newer_git: Git, matrix: Matrix) -> None:
     git = newer_git
     asked = "capability[]=authtype\nprotocol=https\nhost=example.com\n"
     bearer = f"{asked}authtype=Bearer\ncredential=made-up\n"
@@ -253,7 +251,7 @@ TOKEN = f"ghp_{'16C7e42F292c6912E771' * 2}"[:40]  # made up
 
 @pytest.mark.long
 @pytest.mark.parametrize("filler", ["", pytest.param("x-oauth-basic", marks=pytest.mark.smoke), TOKEN])
-def test_a_token_in_the_place_of_the_user_is_no_part_of_a_name(git: Git, filler: str) -> None:
+def test_a_token_used_as_the_username_is_kept_out_of_the_entry_name(git: Git, filler: str) -> None:
     """``git clone https://TOKEN@github.com/…`` is what many pages say."""
     assert git.helpers.command("audit", "on").status == 0
     url = f"url=https://{TOKEN}@github.com/team/r.git\n"
@@ -267,7 +265,7 @@ def test_a_token_in_the_place_of_the_user_is_no_part_of_a_name(git: Git, filler:
     assert git.helpers.names() == []
 
 
-def test_a_login_that_has_a_token_in_its_name_still_answers(git: Git) -> None:
+def test_a_legacy_entry_with_a_token_in_its_name_is_still_found(git: Git) -> None:
     """Earlier versions stored such a name, which `set` refuses."""
     name = f"git:https://{TOKEN}@github.com"
     code = f"from factorywager.blocking import Secrets; Secrets(service={SERVICE!r}).set({name!r}, 'x-oauth-basic')"

@@ -76,7 +76,7 @@ def test_a_password_ends_at_the_last_at_sign(place: Place) -> None:
     assert _A.format(":head@tail") in file.read_text()
 
 
-def test_a_password_that_1_8_2_split_is_joined_and_not_shown(place: Place) -> None:
+def test_undo_rejoins_a_password_that_1_8_2_split_without_showing_it(place: Place) -> None:
     file = _write_urls(place, _A.format("@tail"))
     file.write_text(file.read_text() + "# factorywager answers as `keyring`\nkeyring-provider = subprocess\n")
     assert place.helpers.command("set", "--service", "tail@a.example", "ada", stdin=b"head").status == 0

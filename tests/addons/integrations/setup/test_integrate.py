@@ -1,4 +1,4 @@
-"""`factorywager integrate`: what it refuses and leaves alone; files come back byte for byte, whatever happens."""
+"""`factorywager integrate`: what it rejects and keeps, and that an undo always restores files byte for byte."""
 
 from __future__ import annotations
 
@@ -58,7 +58,9 @@ def place(helpers: Helpers, tmp_path: Path) -> Place:
         ("uv", "uv.toml", 'keyring-provider = "disabled"\n', "keyring-provider is already set to disabled"),
     ],
 )
-def test_another_arrangement_is_left_alone(place: Place, tool: str, file: str, text: str, said: str) -> None:
+def test_integrate_rejects_a_conflicting_configuration_without_changes(
+    place: Place, tool: str, file: str, text: str, said: str
+) -> None:
     path = place.write(file, text)
     done = integrate(
         place,
@@ -71,7 +73,7 @@ def test_another_arrangement_is_left_alone(place: Place, tool: str, file: str, t
 
 
 @pytest.mark.external
-def test_no_login_is_shown_of_a_file_that_has_all_on_one_line(place: Place) -> None:
+def test_the_diff_of_a_one_line_docker_config_shows_no_credentials(place: Place) -> None:
     """Its members are written on lines of their own then, the logins of other registries among them."""
     moved, stays = (b64encode(f"me:made-up-{number}".encode()).decode() for number in (1, 2))
     logins = {"ghcr.io": {"auth": moved}, "example.com": {"auth": stays, "identitytoken": "made-up-3"}}
@@ -85,7 +87,7 @@ def test_a_line_that_moved_is_shown_without_its_value() -> None:
     assert format_diff("a = 1\nb = 2\n", "b = 2\na = 1\nc = 3\n") == ["+ b = …", "- b = …", "+ c = 3"]
 
 
-def test_a_kubeconfig_that_is_not_there_is_not_said_to_have_no_user(place: Place) -> None:
+def test_a_missing_kubeconfig_is_reported_as_file_not_found(place: Place) -> None:
     done = integrate(place, "kubectl")
     assert done.status == 3
     assert "file not found" in done.err
@@ -110,14 +112,14 @@ def test_ansible_takes_further_labels(place: Place) -> None:
     assert file.read_text() == before
 
 
-def test_a_service_that_would_be_ignored_is_refused(place: Place) -> None:
+def test_integrate_rejects_the_service_option(place: Place) -> None:
     before = texts_of(place)
     assert integrate(place, "git", "--service", "com.example").status == 2
     assert texts_of(place) == before
 
 
 @pytest.mark.external
-def test_a_store_that_the_tool_would_not_ask_is_named(place: Place) -> None:
+def test_integrate_warns_if_the_tool_would_use_another_store(place: Place) -> None:
     assert "FACTORYWAGER_STORE" not in done_by(place, "git", "--store", "vault")  # it is the one in use
     place.helpers.env["FACTORYWAGER_STORE"] = "memory"
     assert "set FACTORYWAGER_STORE=vault in its environment" in done_by(place, "ansible", "--store", "vault")
@@ -133,7 +135,7 @@ def test_a_dry_run_changes_nothing(place: Place) -> None:
 
 
 @pytest.mark.external
-def test_later_changes_stay_when_ours_is_taken_back(place: Place) -> None:
+def test_undo_keeps_later_changes_to_the_file(place: Place) -> None:
     file = place.write("gitconfig", "[user]\n\tname = a\n")
     done_by(place, "git")
     file.write_text(file.read_text().replace("name = a", "name = b") + "[core]\n\tbare = true\n")
@@ -142,7 +144,7 @@ def test_later_changes_stay_when_ours_is_taken_back(place: Place) -> None:
 
 
 @pytest.mark.external
-def test_a_file_that_cannot_be_removed_is_still_ours(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_undo_can_be_repeated_after_it_failed_to_remove_a_file(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
     done_by(place, "git")
     file, unlink = place.home / "gitconfig", os.unlink
 
@@ -171,7 +173,7 @@ def test_a_change_of_our_lines_is_not_overwritten(place: Place) -> None:
 
 
 @pytest.mark.long
-def test_doctor_remarks_what_came_beside_ours_since(place: Place) -> None:
+def test_doctor_reports_helpers_and_plaintext_added_after_integrate(place: Place) -> None:
     config = place.write("gitconfig", "")
     done_by(place, "git")
     done_by(place, "docker", "ghcr.io")
@@ -186,7 +188,7 @@ def test_doctor_remarks_what_came_beside_ours_since(place: Place) -> None:
 
 
 @pytest.mark.external
-def test_doctor_remarks_a_program_that_has_moved(place: Place) -> None:
+def test_doctor_reports_a_helper_program_that_no_longer_exists(place: Place) -> None:
     file = place.write("gitconfig", "")
     done_by(place, "git")
     file.write_text(file.read_text().replace("/git-credential", "/old/git-credential"))
@@ -200,7 +202,7 @@ def _doctor(place: Place) -> list[str]:
     return [each["detail"] for each in found if each["what"] in ("git", "docker")]
 
 
-def test_a_program_that_no_tool_would_find_is_named(place: Place) -> None:
+def test_integrate_reports_a_helper_that_is_not_in_path(place: Place) -> None:
     (place.helpers.path / "git-credential-factorywager").unlink()
     done = integrate(place, "git")
     assert "git-credential-factorywager is not in PATH" in done.err
@@ -208,7 +210,7 @@ def test_a_program_that_no_tool_would_find_is_named(place: Place) -> None:
     assert "yes, but it does not work; run `fw doctor`" in done_by(place, "--list")
 
 
-def test_npms_file_of_an_earlier_version_works_and_is_renewed() -> None:
+def test_an_npmrc_from_an_earlier_version_works_and_is_updated() -> None:
     """Its variable stopped Yarn 1, and pnpm before 11 ignored the whole file."""
     paths = ["list", ".npmrc"]
     earlier = "//example.com/:_authToken=${fw://com.factorywager.helpers/npm%3Aexample.com?}\n"
@@ -222,13 +224,13 @@ def test_npms_file_of_an_earlier_version_works_and_is_renewed() -> None:
     assert npm.change(paths, [listed, renewed], [], "factorywager").texts == (listed, renewed)
 
 
-def test_a_login_that_npm_has_written_since_counts() -> None:
+def test_a_token_that_npm_wrote_later_wins_over_the_stored_one() -> None:
     listed, _ = npm.change(["list", ".npmrc"], [None, "//a.example/:_authToken=old\n"], [], "factorywager").texts
     assert list_missing_variables(listed or "", "//a.example/:_authToken=new\n") == {}
 
 
 @pytest.mark.external
-def test_kubectls_plug_in_of_an_earlier_version_is_renewed(place: Place) -> None:
+def test_integrate_updates_a_kubectl_plugin_entry_from_an_earlier_version(place: Place) -> None:
     """kubectl before 1.22, such as Debian 12's, does not know `v1`."""
     place.helpers.set("kubectl:work", "made-up")
     file = place.write("kubeconfig", "users:\n- name: work\n  user: {}\n")
@@ -240,7 +242,7 @@ def test_kubectls_plug_in_of_an_earlier_version_is_renewed(place: Place) -> None
 
 
 @pytest.mark.external
-def test_a_program_that_was_installed_anew_elsewhere_is_found(place: Place) -> None:
+def test_the_keyring_script_works_after_fw_is_reinstalled_elsewhere(place: Place) -> None:
     """As with another version of Python, or by pipx in place of pip."""
     done_by(place, "pip")
     (script,) = place.helpers.path.glob("keyring")

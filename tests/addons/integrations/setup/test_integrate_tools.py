@@ -276,7 +276,7 @@ def test_google_auth_takes_the_token_from_the_store(place: Place) -> None:
 
 
 @pytest.mark.long
-def test_bazels_file_names_a_program_that_answers_as_uvs_does(place: Place) -> None:
+def test_the_bazel_helper_responds_like_uv_s_bazel_helper(place: Place) -> None:
     """Bazel itself is in no registry; uv's helper speaks the same protocol."""
     file = Path(place.helpers.env["HOME"]) / ".bazelrc"
     done_by(place, "bazel", "example.com")
@@ -301,7 +301,7 @@ def test_bazels_file_names_a_program_that_answers_as_uvs_does(place: Place) -> N
     assert not file.exists()
 
 
-def test_opentofu_asks_the_store_if_it_has_a_file_of_its_own(place: Place) -> None:
+def test_integrate_terraform_edits_tofurc_if_it_exists(place: Place) -> None:
     del place.helpers.env["TF_CLI_CONFIG_FILE"]
     own = Path(place.helpers.env["HOME"]) / ".tofurc"
     own.write_text('plugin_cache_dir = "/cache"\n')

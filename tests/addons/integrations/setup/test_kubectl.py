@@ -26,7 +26,9 @@ def server(tmp_path: Path) -> Iterator[GuardedServer]:
 
 
 @pytest.mark.long
-def test_kubectl_takes_both_versions(helpers: Helpers, server: GuardedServer, tmp_path: Path) -> None:
+def test_kubectl_gets_its_token_with_api_v1_and_v1beta1(
+    helpers: Helpers, server: GuardedServer, tmp_path: Path
+) -> None:
     helpers.set("kubectl:work", "made-up")
     for version in ("v1", "v1beta1"):
         (tmp_path / version).mkdir()
@@ -34,7 +36,7 @@ def test_kubectl_takes_both_versions(helpers: Helpers, server: GuardedServer, tm
 
 
 @pytest.mark.external
-def test_a_client_certificate_opens_the_cluster(helpers: Helpers, tmp_path: Path) -> None:
+def test_kubectl_authenticates_with_a_stored_client_certificate(helpers: Helpers, tmp_path: Path) -> None:
     authority = Authority(tmp_path)
     server = GuardedServer(lambda _: b"", authority.server(clients=True), challenge="X-Other: 1")
     try:

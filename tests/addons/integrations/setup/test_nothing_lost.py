@@ -83,7 +83,9 @@ def _terraform(logins: dict[str, object]) -> str:
         ("terraform", "terraform:a.test", [_TERRAFORM.format(OTHER), None, _terraform({"a.test": {"token": USED}})]),
     ],
 )
-def test_a_second_value_goes_to_the_history(place: Place, tool: str, name: str, texts: list) -> None:
+def test_a_second_value_for_one_entry_is_kept_as_a_previous_version(
+    place: Place, tool: str, name: str, texts: list
+) -> None:
     _write(place, tool, texts)
     said = done_by(place, tool)
     assert OTHER.encode() in place.helpers.command("get", "--service", SERVICE, "--version", "1", name).out
@@ -92,7 +94,9 @@ def test_a_second_value_goes_to_the_history(place: Place, tool: str, name: str, 
     assert "made-up" not in said
 
 
-def test_a_second_value_needs_a_history(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_two_values_for_one_entry_are_rejected_without_version_history(
+    place: Place, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def keeps_history(self):
         yield from ()
         return False

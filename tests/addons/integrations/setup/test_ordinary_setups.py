@@ -59,7 +59,7 @@ def test_git_takes_the_same_one_of_two_accounts_as_before(place: Place) -> None:
 
 
 @pytest.mark.external
-def test_git_s_token_in_the_place_of_a_user_is_shown_in_no_name(place: Place) -> None:
+def test_a_git_token_used_as_the_username_is_not_printed_or_put_in_a_name(place: Place) -> None:
     first, second = (f"ghp_{text * 2}"[:40] for text in ("16C7e42F292c6912E771", "9aB3x51K7qLm2Zt80vRw"))
     place.write("gitconfig", "[credential]\n\thelper = store\n")
     lines = f"https://{first}:x-oauth-basic@github.com\nhttps://bob:made-up@github.com\n"
@@ -73,7 +73,7 @@ def test_git_s_token_in_the_place_of_a_user_is_shown_in_no_name(place: Place) ->
 
 
 @pytest.mark.external
-def test_a_host_s_own_helper_goes_on_and_a_general_one_is_named(place: Place) -> None:
+def test_a_per_host_helper_is_kept_and_a_disabled_general_one_is_reported(place: Place) -> None:
     """`gh auth setup-git` writes such a section."""
     place.helpers.install("gh", "program").write_text(
         "#!/bin/sh\ncat >/dev/null; printf 'username=a\\npassword=of-gh\\n'\n"
@@ -103,7 +103,7 @@ def test_a_host_s_own_helper_goes_on_and_a_general_one_is_named(place: Place) ->
         ("uv", "uv.toml", '[[index]]\nurl = "fw://a/url"\n', "migrate --undo"),
     ],
 )
-def test_a_login_that_is_kept_elsewhere_is_not_left_behind(
+def test_integrate_fails_if_credentials_are_kept_where_it_cannot_move_them(
     place: Place, tool: str, file: str, text: str, said: str
 ) -> None:
     path = place.write(file, text)
@@ -169,7 +169,9 @@ def test_a_user_with_two_passwords_on_one_host_keeps_both(place: Place, tool: st
 @pytest.mark.parametrize(
     ("tool", "file", "section"), [("ansible", "ansible.cfg", "defaults"), ("pip", "pip.conf", "global")]
 )
-def test_a_comment_behind_a_section_makes_no_second_one(place: Place, tool: str, file: str, section: str) -> None:
+def test_a_comment_after_a_section_header_does_not_duplicate_the_section(
+    place: Place, tool: str, file: str, section: str
+) -> None:
     path = place.write(file, f"[{section}] ; mine\ntimeout = 9\n")
     done_by(place, tool)
     parser = ConfigParser(inline_comment_prefixes=(";",), interpolation=None)  # as ansible; it refuses a second one
@@ -220,7 +222,7 @@ def test_a_tool_gets_the_value_where_migrate_has_left_a_reference(place: Place) 
     assert "made-up-2" in place.run(["factorywager", "helper", "aws", "default"])
 
 
-def test_a_reference_in_the_place_of_a_key_has_an_end() -> None:
+def test_a_reference_used_as_a_kubectl_key_is_still_parsed_after_the_move() -> None:
     said = {"client-certificate-data": "-----BEGIN CERTIFICATE-----\nx\n", "client-key-data": "fw://a/key"}
     lines = "".join(f"\n    {name}: {b64encode(text.encode()).decode()}" for name, text in said.items())
     change = kubectl.change(["config"], [f"users:\n- name: a\n  user:{lines}\n"], [], "")

@@ -71,7 +71,7 @@ def test_git_names_the_helper_that_it_disables(place: Place, level: str) -> None
     assert _fill(place) == "of-osxkeychain"
 
 
-def test_a_conditional_helper_is_named_from_outside_its_repository(place: Place, monkeypatch) -> None:
+def test_a_conditional_helper_is_reported_from_outside_its_repository(place: Place, monkeypatch) -> None:
     _configure(place, "conditional", KEYCHAIN)
     monkeypatch.chdir("/")
     assert "git no longer uses osxkeychain" in done_by(place, "git")
@@ -93,7 +93,7 @@ def test_git_s_syntax_is_read_as_git_reads_it(place: Place, text: str) -> None:
     assert "osxkeychain" not in said
 
 
-def test_a_helper_that_was_already_reset_is_neither_named_nor_revived(place: Place) -> None:
+def test_a_helper_that_was_already_reset_is_neither_reported_nor_reenabled(place: Place) -> None:
     place.write("system", KEYCHAIN + GH)
     file = place.write("gitconfig", "[credential]\n\thelper =\n")
     assert "no longer" not in done_by(place, "git")
@@ -128,14 +128,14 @@ def test_a_password_in_a_helper_is_neither_shown_nor_copied(place: Place, sectio
     assert "made-up" not in said + (place.home / "gitconfig").read_text()
 
 
-def test_the_store_helper_is_named_if_a_login_stays_in_its_file(place: Place) -> None:
+def test_the_store_helper_is_reported_if_credentials_stay_in_its_file(place: Place) -> None:
     place.write("system", "[credential]\n\thelper = store\n")
     Path(place.helpers.env["HOME"], ".git-credentials").write_text("smtp://alice:made-up@example.com%3a587\n")
     assert _fill(place, "smtp://example.com:587") == "made-up"
     assert "git no longer uses store" in done_by(place, "git")
 
 
-def test_the_store_helper_is_named_if_it_answered_before_a_host_s_helper(place: Place) -> None:
+def test_the_store_helper_is_reported_if_it_came_before_a_host_s_helper(place: Place) -> None:
     place.write("gitconfig", '[credential]\n\thelper = store\n[credential "https://example.com"]\n\thelper = manager\n')
     Path(place.helpers.env["HOME"], ".git-credentials").write_text("https://alice:made-up@example.com\n")
     assert _fill(place) == "made-up"
@@ -143,7 +143,7 @@ def test_the_store_helper_is_named_if_it_answered_before_a_host_s_helper(place: 
 
 
 @pytest.mark.parametrize("level", ["local", "environment"])
-def test_a_later_level_that_overrides_the_store_is_named(place: Place, level: str) -> None:
+def test_integrate_warns_if_a_later_git_config_level_overrides_the_store(place: Place, level: str) -> None:
     if level == "local":
         place.run(["git", "init", "-q"])
         place.write(".git/config", "[credential]\n\thelper =\n\thelper = manager\n")
@@ -157,7 +157,7 @@ def test_a_later_level_that_overrides_the_store_is_named(place: Place, level: st
     assert _fill(place) == "of-manager"
 
 
-def test_a_later_helper_beside_ours_is_named(place: Place) -> None:
+def test_integrate_reports_an_additional_helper_configured_later(place: Place) -> None:
     place.helpers.env |= {
         "GIT_CONFIG_COUNT": "1",
         "GIT_CONFIG_KEY_0": "credential.helper",
@@ -205,7 +205,9 @@ def test_without_git_the_other_helpers_are_reported_as_unknown(place: Place) -> 
         ),
     ],
 )
-def test_other_tools_name_what_they_no_longer_ask(place: Place, tool: str, file: str, text: str, said: str) -> None:
+def test_integrate_reports_the_helper_that_another_tool_no_longer_uses(
+    place: Place, tool: str, file: str, text: str, said: str
+) -> None:
     place.write(file, text)
     assert said in done_by(place, tool)
 
@@ -217,7 +219,7 @@ def test_bazel_names_the_helper_that_it_replaces(place: Place) -> None:
 
 
 @pytest.mark.parametrize("tool", ["pip", "uv"])
-def test_a_variable_that_overrides_the_keyring_provider_is_named(place: Place, tool: str) -> None:
+def test_integrate_warns_of_a_variable_that_overrides_the_keyring_provider(place: Place, tool: str) -> None:
     place.helpers.env[f"{tool.upper()}_KEYRING_PROVIDER"] = "disabled"
     assert "_KEYRING_PROVIDER=disabled" in done_by(place, tool)
 

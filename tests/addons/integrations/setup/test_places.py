@@ -29,11 +29,11 @@ def _paths(tool: str, environment: dict[str, str], *there: str) -> Sequence[str]
         ("git", ["C:/roaming/Git/config"], "C:/roaming/Git/config"),
     ],
 )
-def test_a_tool_has_its_file_elsewhere_on_windows(tool: str, there: list[str], first: str) -> None:
+def test_each_tool_s_config_path_is_correct_on_windows(tool: str, there: list[str], first: str) -> None:
     assert _paths(tool, WINDOWS, *there)[0] == first
 
 
-def test_a_drive_s_colon_parts_no_paths_on_windows() -> None:
+def test_path_lists_are_split_at_semicolons_on_windows() -> None:
     assert _paths("kubectl", {**WINDOWS, "KUBECONFIG": "C:/a;D:/b"}) == ["C:/a", "D:/b"]
     assert _paths("kubectl", {"KUBECONFIG": "/a:/b"}) == ["/a", "/b"]
     keyring = _paths("uv", {**WINDOWS, "PATH": "C:/x;C:/y"}, "C:/y/factorywager-keyring.exe")[1]
@@ -48,7 +48,7 @@ def test_a_drive_s_colon_parts_no_paths_on_windows() -> None:
         ("pnpm", "/home/Library/Preferences", "/home/Library/Preferences/pnpm/auth.ini"),
     ],
 )
-def test_a_tool_has_its_file_elsewhere_on_macos(tool: str, there: str, first: str) -> None:
+def test_each_tool_s_config_path_is_correct_on_macos(tool: str, there: str, first: str) -> None:
     assert _paths(tool, {}, there)[0] == first
 
 
@@ -57,7 +57,7 @@ def test_opentofu_has_a_file_of_its_own_on_windows_too() -> None:
 
 
 @pytest.mark.parametrize("tool", ["terraform", "pip", "uv"])
-def test_windows_starts_no_script_so_the_program_itself_has_to_be_there(tool: str) -> None:
+def test_integrate_on_windows_requires_the_helper_executable_in_place(tool: str) -> None:
     module = registry.integration(tool)
     paths = _paths(tool, WINDOWS)
     texts: list[str | None] = [None] * len(paths)

@@ -1,4 +1,4 @@
-"""Each program itself asks: it is answered, and a locked store, a missing entry and an odd value are told apart."""
+"""Each real tool gets its credentials, and can tell a locked store, a missing entry and an invalid value apart."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def test_a_program_sends_what_is_stored(asking: Asking) -> None:
 
 
 @pytest.mark.long
-def test_a_locked_store_is_named_and_nothing_is_sent(asking: Asking, matrix: Matrix) -> None:
+def test_a_tool_reports_a_locked_store_and_sends_no_credentials(asking: Asking, matrix: Matrix) -> None:
     asking.place.helpers.set(asking.entry, asking.program.value)
     asking.place.helpers.lock()
     said = asking.call()
@@ -74,7 +74,7 @@ def test_a_locked_store_is_named_and_nothing_is_sent(asking: Asking, matrix: Mat
     asking.saw(matrix, store_locked=f"`{asking.program.locked}`")
 
 
-def test_a_missing_entry_is_not_a_locked_store(asking: Asking, matrix: Matrix) -> None:
+def test_a_missing_entry_is_not_reported_as_a_locked_store(asking: Asking, matrix: Matrix) -> None:
     said = asking.call()
     assert asking.program.missing in said
     assert "passphrase" not in said

@@ -41,13 +41,13 @@ def answered(tool: str, value: str, *words: str, user: str = "", data: str = "",
 
 @pytest.mark.parametrize("user", ["", "alice", "me@example.com", "a/b:c%", "<token>", "schön"])
 @pytest.mark.parametrize("place", ["example.com", "https://example.com:8/a@b/c", "sparse+https://example.com/"])
-def test_an_entrys_name_says_the_place_and_the_user(place: str, user: str) -> None:
+def test_a_credential_name_round_trips_its_location_and_user(place: str, user: str) -> None:
     assert parse_credential_name("git", format_credential_name("git", place, user)) == (place, user)
     assert parse_credential_name("docker", format_credential_name("git", place, user)) is None
 
 
 @pytest.mark.parametrize("tool", HELPER_TOOLS)
-def test_a_failure_is_never_the_answer_that_there_is_none(tool: str) -> None:
+def test_a_helper_s_error_reply_differs_from_its_not_found_reply(tool: str) -> None:
     module = registry.helper(tool)
     error = LockedError("the store is locked", store="vault", hint="unlock it")
     failed = module.failed(error)
@@ -75,11 +75,13 @@ def test_a_failure_is_never_the_answer_that_there_is_none(tool: str) -> None:
         (["store"], '{"ServerURL":"","Username":"u","Secret":"s"}', "no credentials server URL"),
     ],
 )
-def test_docker_is_told_the_sentences_that_it_compares(words: list[str], data: str, said: str) -> None:
+def test_the_docker_helper_uses_the_exact_error_strings_that_docker_expects(
+    words: list[str], data: str, said: str
+) -> None:
     assert asked("docker", *words, data=data) == ToolReply(f"{said}\n".encode(), 1)
 
 
-def test_docker_s_fifth_question_is_for_the_version() -> None:
+def test_the_docker_helper_answers_version_without_reading_stdin() -> None:
     """Nothing is written to standard input then (docker-credential-helpers, ``credentials/credentials.go``)."""
     assert not registry.helper("docker").reads(["version"])
     reply = asked("docker", "version")
@@ -101,7 +103,7 @@ def test_git_s_lines_may_end_as_on_windows() -> None:
 
 
 @pytest.mark.parametrize("tool", ["docker", "terraform", "cargo"])
-def test_what_is_no_request_is_refused_without_repeating_it(tool: str) -> None:
+def test_a_malformed_request_is_rejected_without_quoting_it(tool: str) -> None:
     with pytest.raises(ArgumentValueError) as caught:
         asked(tool, "store", "h" if tool == "terraform" else "store", data='{"Secret": "made-up')
     error: BaseException | None = caught.value
@@ -135,7 +137,7 @@ _KEYS = {"AccessKeyId": "AKIA", "SecretAccessKey": "made-up"}
         "[work]\naws_access_key_id = AKIA\naws_secret_access_key=made-up\n",
     ],
 )
-def test_aws_takes_the_forms_that_people_have(value: str) -> None:
+def test_the_aws_helper_accepts_json_and_ini_credentials(value: str) -> None:
     assert answered("aws", value, "work") == {"Version": 1, **_KEYS}
 
 
@@ -167,7 +169,7 @@ def test_cargo_knows_crates_io_by_both_indexes() -> None:
         assert question.places[0] == "crates.io"
 
 
-def test_terraform_stores_and_forgets() -> None:
+def test_the_terraform_helper_parses_store_and_forget_requests() -> None:
     question = asked("terraform", "--x", "store", "app.terraform.io", data='{"token":"made-up"}')
     assert isinstance(question, CredentialRequest)
     assert (question.action, question.places, question.value) == ("store", ("app.terraform.io",), Secret("made-up"))

@@ -103,7 +103,7 @@ def test_a_second_configuration_is_refused_until_the_first_is_undone(place: Plac
 
 
 @pytest.mark.parametrize("tool", ["kubectl", "aws", "docker", "npm"])
-def test_a_renewal_a_copy_and_a_successor_are_accepted(place: Place, tool: str) -> None:
+def test_integrate_accepts_renewed_copied_and_successor_configurations(place: Place, tool: str) -> None:
     files = set()
     for folder, token in (("lab", LAB), ("lab", NEW), ("copy", NEW)):
         files.add(configure(place, tool, folder, token))
@@ -135,7 +135,7 @@ def test_a_shared_identity_token_is_renewed_only_once_both_folders_have_it(place
 
 
 @pytest.mark.parametrize("field", ["certificate-authority: ca.crt", "proxy-url: http://{}.test", "tls-server-name: {}"])
-def test_one_address_may_lead_to_two_clusters(field: str) -> None:
+def test_clusters_at_one_address_differ_by_ca_proxy_or_tls_name(field: str) -> None:
     lab, prod = (f"server: https://k.test\n{field.format(name)}\n" for name in ("lab", "prod"))
     assert not accepts_renewal([lab], [prod], "kubectl:default", NEW)
 

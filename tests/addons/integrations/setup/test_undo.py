@@ -261,7 +261,7 @@ def test_undo_takes_one_whole_tool_and_only_its_own_files(place: Place) -> None:
     assert (docker.read_text(), keyring.exists()) == (before, True)
 
 
-def test_nothing_moves_to_a_store_that_ends_with_the_process(place: Place) -> None:
+def test_integrate_does_not_move_credentials_to_the_memory_store(place: Place) -> None:
     file = _write(place, "cargo")
     assert "lost when this process exits" in integrate(place, "cargo", "--store", "memory").err
     assert "made-up-1" in file.read_text()

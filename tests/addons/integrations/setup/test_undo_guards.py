@@ -50,7 +50,9 @@ def test_beside_a_creds_store_only_a_moved_docker_login_returns(source: str | No
         pytest.param(["//a.test/:tokenHelper=other\n", None, None], "0", [], id="another helper"),
     ],
 )
-def test_where_a_pnpm_token_returns(texts: list[str | None], source: str | None, expected: list[str]) -> None:
+def test_undo_writes_a_pnpm_token_to_the_file_that_it_came_from(
+    texts: list[str | None], source: str | None, expected: list[str]
+) -> None:
     assert _list_files_with_value("pnpm", texts, "npm:a.test", source) == expected
 
 

@@ -109,7 +109,7 @@ def _asked(place: Place, *words: str) -> list[dict[str, object]]:
     return found
 
 
-def test_every_tool_is_here() -> None:
+def test_the_verification_tests_cover_every_integrated_tool() -> None:
     assert TOOLS.keys() == set(INTEGRATION_TOOLS)
 
 
@@ -157,12 +157,12 @@ def _answering(place: Place, script: str, *options: str) -> str:
     return done.err
 
 
-def test_another_login_than_the_one_that_left_is_no_answer(place: Place) -> None:
+def test_verification_fails_if_the_tool_returns_other_credentials(place: Place) -> None:
     assert "it did not return the expected credentials" in _answering(place, "echo password=another")
 
 
 @pytest.mark.long
-def test_a_tool_that_hangs_is_ended_and_has_not_answered(place: Place) -> None:
+def test_verification_kills_a_hanging_tool_and_fails(place: Place) -> None:
     process = place.home.parent / "process"
     assert "timed out after 2 seconds" in _answering(place, f"echo $$ > {process}; exec sleep 60", "--timeout", "2")
     assert place.run(["ps", "-o", "stat=", "-p", process.read_text().strip()])[:1] in ("", "Z")
@@ -179,7 +179,7 @@ def test_git_gets_a_login_with_a_path_whether_it_asks_by_path_or_not(place: Plac
     ]
 
 
-def test_a_tool_is_asked_with_the_store_that_it_will_be_told(place: Place) -> None:
+def test_verification_uses_the_store_given_with_the_store_option(place: Place) -> None:
     _with_login(place, "docker")
     place.helpers.env["FACTORYWAGER_STORE"] = "memory"
     said = done_by(place, "docker", "--store", "vault")
@@ -187,8 +187,8 @@ def test_a_tool_is_asked_with_the_store_that_it_will_be_told(place: Place) -> No
     assert "set FACTORYWAGER_STORE=vault in its environment" in said
 
 
-def test_an_older_aws_that_cannot_be_asked_is_not_the_last_word(place: Place) -> None:
-    """A double of version 1, whose parser refuses the question."""
+def test_verification_falls_back_to_the_helper_for_an_older_aws_cli(place: Place) -> None:
+    """A mock of version 1, whose parser rejects the command."""
     (place.helpers.path / "aws").write_text("#!/bin/sh\necho 'aws: error: Invalid choice' >&2; exit 2\n")
     (place.helpers.path / "aws").chmod(0o755)
     words = _with_login(place, "aws")
@@ -198,7 +198,9 @@ def test_an_older_aws_that_cannot_be_asked_is_not_the_last_word(place: Place) ->
 # --- what is left behind ------------------------------------------------------------------------
 
 
-def test_a_trial_is_no_failure_and_the_audit_log_has_its_reason(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_verification_is_audited_with_its_reason_and_records_no_failure(
+    place: Place, monkeypatch: pytest.MonkeyPatch
+) -> None:
     assert place.helpers.command("audit", "on").status == 0
     _with_login(place, "docker")
     integrate(place, "docker")
@@ -227,7 +229,7 @@ def _killed(place: Place, tool: str) -> None:
         integrate(place, tool)
 
 
-def test_what_a_killed_process_left_is_taken_back_by_the_next(place: Place) -> None:
+def test_the_next_integrate_rolls_back_a_killed_one(place: Place) -> None:
     _with_login(place, "docker")
     before = _everything(place)
     _killed(place, "docker")
@@ -237,7 +239,7 @@ def test_what_a_killed_process_left_is_taken_back_by_the_next(place: Place) -> N
     assert _everything(place) == before
 
 
-def test_what_another_tool_needs_stays_when_a_killed_change_is_taken_back(place: Place) -> None:
+def test_rolling_back_a_killed_integrate_keeps_a_script_that_another_tool_needs(place: Place) -> None:
     _with_login(place, "pip")
     before = (place.home / "pip.conf").read_text()
     _killed(place, "pip")
@@ -247,7 +249,7 @@ def test_what_another_tool_needs_stays_when_a_killed_change_is_taken_back(place:
     assert (place.helpers.path / "keyring").exists()
 
 
-def test_a_user_who_does_not_wait_for_the_tool_keeps_the_login(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_interrupting_the_verification_restores_the_tool_s_files(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
     _with_login(place, "docker")
     before = _everything(place)
 
@@ -293,7 +295,7 @@ def test_a_tool_that_cannot_be_asked_keeps_its_login(place: Place, typed: Callab
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_person_may_move_a_login_that_the_tool_cannot_show(typed: Callable[..., IntegrationOutcome]) -> None:
+def test_the_user_can_confirm_moving_unverified_credentials(typed: Callable[..., IntegrationOutcome]) -> None:
     (asked,) = typed(accept=True).asked
     assert (asked.login, asked.answered) == ("docker:bob@ghcr.io", False)
 

@@ -109,7 +109,7 @@ def start_child(hook, changes, command):
 
 
 @pytest.mark.parametrize("token", [TOKEN, f"{TOKEN}_2", "", None])
-def test_launcher_gets_what_the_program_has_given_it(hook, token):
+def test_a_launcher_keeps_the_values_that_its_parent_set_or_removed(hook, token):
     given = start_child(hook, {"API_TOKEN": token}, "./npm run dev")
     assert (given.get("API_TOKEN"), given[MARK]) == (token, "on")
 

@@ -31,7 +31,7 @@ def read_state(user):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_open_terminal_follows_the_switch(user):
+def test_an_open_shell_follows_integrate_node_and_its_undo(user):
     lines = ("fw integrate node", "node app.js", 'editor="$NODE_OPTIONS"', "fw integrate node --undo")
     done = user.type(*lines, 'NODE_OPTIONS="$editor" node bare.js && echo "${NODE_OPTIONS-unset}" >> ~/report')
     assert _SUCCESS in done.err
@@ -61,7 +61,7 @@ def test_dry_run_and_needless_undo_write_nothing(user):
     ("shell", "line"),
     [("/bin/bash", 'eval "$(fw hook bash)"'), ("/usr/bin/fish", "fw hook fish | source"), ("/bin/nu", "fw help hook")],
 )
-def test_shell_without_the_hook_gets_its_line(user, shell, line):
+def test_integrate_node_prints_the_shell_hook_line_if_the_hook_is_missing(user, shell, line):
     done = user.fw("integrate node", SHELL=shell)
     assert f"`{line}`" in done.err
     assert _SUCCESS not in done.err

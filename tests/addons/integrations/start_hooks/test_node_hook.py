@@ -1,4 +1,4 @@
-"""The script that Node preloads: who asks, what children inherit, and that Node starts whatever goes wrong."""
+"""The script that Node preloads: which programs get secrets, what children inherit, and that Node always starts."""
 
 from __future__ import annotations
 
@@ -108,7 +108,7 @@ def test_every_kind_of_main_program_gets_the_secrets(each_node):
     assert each_node.collect(*lines).splitlines() == [text for line in _STARTS for text in (line, BOTH)]
 
 
-def test_inline_code_does_not_ask(each_node):
+def test_inline_code_gets_no_secrets(each_node):
     code = """'require("./bare.js")'"""
     lines = (f'node -e {code} "$PWD/app.js"', f'node --eval={code} "$PWD/app.js"', f"echo {code} | node")
     assert each_node.collect(*lines).splitlines() == [_NOTHING] * 3
@@ -162,7 +162,7 @@ def test_value_from_the_test_file_reaches_npm_run(tmp_path, password, command):
     assert user.collect("node prepare.js") == f"{TOKEN} {password}"
 
 
-def test_variable_of_the_shell_wins_and_input_is_left_alone(shared_user):
+def test_a_shell_variable_wins_and_stdin_is_not_consumed(shared_user):
     write_files(shared_user.directory, {"copy.js": f"{APP} process.stdin.pipe(process.stdout);"})
     done = shared_user.type("echo typed | API_TOKEN=mine node copy.js")
     assert (done.out, done.err, shared_user.read_report()) == (b"typed\n", "", f"mine {PASSWORD}")
@@ -184,7 +184,7 @@ def test_manifest_may_be_in_pyproject_or_on_another_branch(user):
     assert user.read_report().startswith(TOKEN), done.err
 
 
-def test_nothing_is_loaded_outside_the_checkout(user):
+def test_the_hook_loads_no_secret_outside_the_checkout(user):
     write_files(user.home, {"other/app.js": REPORT, "other/pyproject.toml": "[project]\n", "tool.js": REPORT})
     os.mkfifo(user.home / "other/.env")
     user.shell("git init -q ~")
@@ -201,7 +201,7 @@ def test_clone_that_was_never_set_up_gets_nothing(user):
     assert "`fw setup`" in done.err
 
 
-def test_package_that_is_linked_into_the_checkout_asks(shared_user):
+def test_a_package_linked_into_the_checkout_gets_the_secrets(shared_user):
     write_files(shared_user.home, {"store/lint.js": RECORDER})
     (shared_user.directory / "node_modules/lint").symlink_to(shared_user.home / "store")
     assert TOKEN in shared_user.collect("node node_modules/lint/lint.js")

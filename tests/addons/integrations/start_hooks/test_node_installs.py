@@ -100,12 +100,12 @@ def test_install_scripts_get_no_secret(user, way):
 
 
 @pytest.mark.parametrize("way", _KNOWN_LEAKS)
-def test_native_installer_behind_a_shell_script_inherits(user, way):
+def test_a_native_installer_behind_a_shell_script_still_inherits_secrets(user, way):
     assert TOKEN in install(user, _KNOWN_LEAKS[way])
 
 
 @pytest.mark.parametrize("way", _OTHER_PROGRAMS)
-def test_program_from_elsewhere_gets_no_secret(user, way):
+def test_a_program_from_outside_the_project_gets_no_secret(user, way):
     done = user.type(_OTHER_PROGRAMS[way])
     report = user.read_report()
     assert "start.cjs" in report, done.err
@@ -122,7 +122,7 @@ def test_program_from_elsewhere_gets_no_secret(user, way):
         "npm_lifecycle_event=install node -e 'child_process.execSync(`npm_lifecycle_event=x node tools/record.js`)'",
     ],
 )
-def test_nothing_below_an_install_asks(user, line):
+def test_a_process_started_by_an_install_gets_no_secret(user, line):
     package = format_package("native", scripts={"build": "node build.js"})
     write_files(user.directory / "node_modules/native", {"package.json": package, "build.js": RECORDER})
     report = user.collect(line)

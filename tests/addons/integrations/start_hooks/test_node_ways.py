@@ -116,7 +116,7 @@ def enter_project(user, name):
 
 
 @pytest.mark.parametrize("way", _WAYS)
-def test_way_of_starting_gets_the_secrets(user, way):
+def test_each_way_of_starting_node_gets_the_secrets(user, way):
     project, line = _WAYS[way]
     enter_project(user, project)
     assert user.collect(line) == BOTH

@@ -85,7 +85,7 @@ def test_hidden_files_are_reported_and_refused(tmp_path, monkeypatch, field, fla
 
 @pytest.mark.long
 @pytest.mark.parametrize("version", ["python310", "python315"])
-def test_oldest_and_newest_python(tmp_path, version):
+def test_the_hook_works_on_the_oldest_and_newest_python(tmp_path, version):
     project = PythonProject(tmp_path, install_programs(version) / "python")
     project.do("integrate python")
     assert project.expect_secrets("python -W error app.py; python -m app") == ""
@@ -114,7 +114,7 @@ def test_other_pythons_are_rejected(project, place, message):
 
 
 @pytest.mark.long
-def test_active_environment_counts_only_without_the_projects_own(project):
+def test_the_active_environment_is_used_only_if_the_project_has_no_venv(project):
     site_packages = create_environment(project.home / "other")
     active = {"VIRTUAL_ENV": str(project.home / "other")}
     assert str(project.site_packages) in project.do("integrate python --dry-run", **active)
@@ -127,7 +127,7 @@ def test_active_environment_counts_only_without_the_projects_own(project):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_conda_environment_counts_but_not_base(project):
+def test_a_conda_environment_is_accepted_but_not_base(project):
     conda = project.home / "conda"
     shutil.rmtree(project.root / ".venv")
     (conda / "conda-meta").mkdir(parents=True)
@@ -211,7 +211,7 @@ def test_inline_code_and_programs_elsewhere_get_nothing(hooked):
 
 
 @pytest.mark.long
-def test_manifest_in_pyproject_and_start_in_a_subfolder(project):
+def test_the_hook_works_from_a_subfolder_with_the_manifest_in_pyproject(project):
     manifest = project.root / "factorywager.toml"
     tables = re.sub(r"(?m)^(\[+)", r"\1tool.factorywager.", manifest.read_text())
     project.write("pyproject.toml", (project.root / "pyproject.toml").read_text() + tables)
@@ -299,7 +299,7 @@ def test_undo_needs_no_manifest(hooked):
 
 
 @pytest.mark.long
-def test_without_fw_it_warns_once_unless_the_data_is_gone_too(hooked):
+def test_the_hook_warns_once_if_fw_is_uninstalled_unless_its_data_is_gone_too(hooked):
     hooked.replace_program(hooked.home / "uninstalled")
     assert hooked.expect_no_secrets("python app.py").count("no longer exists") == 1
     assert list_states(hooked) == [(True, False)]
@@ -337,7 +337,7 @@ def test_python_starts_with_a_broken_fw(hooked, script, message):
 
 
 @pytest.mark.long
-def test_standard_streams_and_signals_are_left_alone(hooked):
+def test_the_hook_keeps_stdin_and_works_with_closed_streams_or_ignored_sigchld(hooked):
     hooked.write("cat.py", "print(input())")
     assert hooked.activate("echo text | python cat.py").out == b"text\n"
     hooked.expect_secrets("python app.py >&-; python app.py <&-; python app.py <&- >&- 2>&-")

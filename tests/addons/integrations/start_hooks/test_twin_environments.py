@@ -90,7 +90,7 @@ def test_program_in_another_home_says_that_it_gets_nothing(user):
 
 
 @pytest.mark.parametrize(("line", "reader"), [("make test", "make"), ("./test.sh", "a shell script")])
-def test_script_that_reads_the_file_is_told_to_use_run(scripted, twin, line, reader):
+def test_a_script_that_reads_dotenv_gets_a_warning_to_use_fw_run(scripted, twin, line, reader):
     [warning] = scripted.type(line).err.splitlines()
     assert all(part in warning for part in (reader, "API_TOKEN, DATABASE_URL", "`fw run`"))
     assert scripted.collect(f"fw run -- {line}") == twin.collect(line)

@@ -43,12 +43,12 @@ def test_program_gets_the_secrets_of_its_own_checkout(hook, folder, main, asked)
     assert hook.find_asked_folder(hook.start(main, folder=folder, npm_lifecycle_event="dev")) == asked
 
 
-def test_link_to_a_program_counts_as_the_program(hook):
+def test_a_symlink_to_a_program_gets_the_secrets_of_the_target_s_project(hook):
     (hook.home / "link").symlink_to("shop/app")
     assert hook.find_asked_folder(hook.start("link", folder=".")) == "shop"
 
 
-def test_program_below_run_does_not_ask(hook):
+def test_a_program_below_fw_run_does_not_call_fw_again(hook):
     environment = hook.start(**{MARK: OFF})
     assert (hook.find_asked_folder(environment), environment[MARK]) == (None, OFF)
 
@@ -65,14 +65,14 @@ def test_program_below_run_does_not_ask(hook):
     ],
     ids=["same", "subfolder", "other project", "other profile", "test runner", "test command"],
 )
-def test_child_asks_only_for_another_project_profile_or_mode(hook, words, options, asked):
+def test_a_child_calls_fw_only_for_another_project_profile_or_mode(hook, words, options, asked):
     hook.write({"shop/api/factorywager.toml": ""})
     inherited = {PLACE: f"{hook.home}/shop|", MARK: "on"}
     assert hook.start()[PLACE] == inherited[PLACE]
     assert hook.find_asked_folder(hook.start(*words.split(), **inherited, **options)) == asked
 
 
-def test_debugger_makes_its_program_ask_again(python):
+def test_a_debugger_s_launcher_clears_the_markers_so_its_program_calls_fw(python):
     assert python.start("shop/launcher", **{PLACE: "shop|", LOADED: "API_TOKEN"}).keys().isdisjoint({PLACE, LOADED})
 
 
@@ -81,13 +81,13 @@ def test_node_copies_the_selection_to_names_that_turborepo_keeps(node):
     assert [environment[f"TURBO_FW_{name}"] for name in ("PROFILE", "STORE")] == ["production", "vault"]
 
 
-def test_entry_point_that_poetry_starts_with_inline_code_asks(python):
+def test_an_entry_point_that_poetry_starts_with_inline_code_calls_fw(python):
     python.write({"shop/app.py": PROGRAMS["python"]})
     code = "import sys; from importlib import import_module; sys.argv = ['serve']; import_module('app')"
     assert python.find_asked_folder(parse_environment(python.run("-c", code))) == "shop"
 
 
-def test_python_asks_from_an_environment_on_top_of_its_own(python):
+def test_the_python_hook_calls_fw_from_an_overlay_environment(python):
     """`uv run --with` makes one."""
     venv.create(python.home / "cache", symlinks=True)
     (site_packages,) = python.home.glob("cache/lib/*/site-packages")
@@ -141,7 +141,7 @@ def test_answer_is_applied_and_fw_gets_the_command_but_no_input(hook):
 @pytest.mark.parametrize(
     "ending", ["echo broken >&2; exit 1", "echo killed >&2; kill -9 $$", "exec tail -f /dev/null", None]
 )
-def test_half_an_answer_loads_nothing_and_is_reported(hook, ending):
+def test_a_truncated_response_from_fw_loads_nothing_and_is_reported(hook, ending):
     hook.write({"fw": f"{_HALF}{ending}"})
     if ending is None:
         (hook.home / "fw").unlink()
@@ -183,7 +183,7 @@ def test_node_gives_nothing_to_a_package_manager_or_download(node, main):
 @pytest.mark.parametrize(
     ("link", "target", "asked"), [("tool", "npm", None), ("npm", "tool", None), ("lint", "../store", "shop")]
 )
-def test_node_looks_at_both_ends_of_a_link(node, link, target, asked):
+def test_the_node_hook_checks_both_a_symlink_s_name_and_its_target(node, link, target, asked):
     (node.home / "shop" / link).symlink_to(target)
     assert node.find_asked_folder(node.start(f"shop/{link}")) == asked
 
@@ -197,7 +197,7 @@ def test_node_gives_nothing_to_inline_code(node, option):
     assert (node.run(*words, node.home / "shop/app", stdin=code).split()[0], node.errors) == ("undefined", "")
 
 
-def test_node_test_runner_asks_for_all_its_files(node):
+def test_the_node_test_runner_calls_fw_on_behalf_of_its_test_files(node):
     node.write({"shop/a.test.js": "console.log(`[${process.env.ASKED_FOR}]`);"})
     assert " --test]" in node.run("--test")
 
@@ -289,7 +289,7 @@ def test_python_tool_that_another_project_borrows_gets_nothing(python, name, ask
     assert python.find_asked_folder(python.start("shop/.venv/bin/pytest", folder="blog/tests")) == asked
 
 
-def test_python_asks_for_a_folder_that_runs_as_a_program(python):
+def test_the_python_hook_calls_fw_for_a_folder_run_as_a_program(python):
     python.write({"shop/__main__.py": PROGRAMS["python"]})
     assert python.find_asked_folder(parse_environment(python.run("shop", folder="."))) == "shop"
 

@@ -12,14 +12,14 @@ from harness.loopback import alone
 pytestmark = pytest.mark.external  # some systems give an ordinary user no network namespace
 
 
-def test_a_test_of_this_folder_has_the_loopback_and_nothing_else() -> None:
+def test_tests_in_this_folder_have_only_the_loopback_interface() -> None:
     assert [line.partition(":")[0].strip() for line in Path("/proc/net/dev").read_text().splitlines()[2:]] == ["lo"]
     with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()) as client:
         server.accept()[0].close()
         assert client.recv(1) == b""
 
 
-def test_what_fails_there_fails_the_test() -> None:
+def test_an_error_in_the_isolated_network_fails_the_test() -> None:
     with pytest.raises(pytest.fail.Exception, match="ValueError: made up"):
         alone(_fail)
 

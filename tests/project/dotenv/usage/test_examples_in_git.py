@@ -59,7 +59,7 @@ def test_a_value_that_looks_generated_may_be_real(value: str, expected: bool) ->
     assert may_be_real(value) == expected
 
 
-def test_a_committed_dotenv_file_or_link_is_no_example() -> None:
+def test_parse_example_blobs_ignores_real_dotenv_files_and_symlinks() -> None:
     entries = [
         "100644 blob a1\tweb/.env.example",
         "100755 blob a2\t.dev.vars.example",
