@@ -33,7 +33,8 @@ nav:  # docs/site.py adds the pages that are not named here
       - Concepts: concepts.md
       - From Bun.secrets to Python: bun.md
       - Troubleshooting: troubleshooting.md
-      - Changelog and upgrade steps: CHANGELOG.md
+      - Upgrade: upgrading.md
+      - Changelog: CHANGELOG.md
       - Stop using FactoryWager: start/leave.md
   - Guides:
       - Everyday:
