@@ -60,7 +60,7 @@ def test_a_project_is_imported_run_and_restored(machine: Machine, tmp_path: Path
     projects.node(env_file.parent)
     before = env_file.read_bytes()
     shell = machine("ada", "project")
-    importing, running = _list_commands("")
+    _, importing, running = _list_commands("Install")
     _type(shell, importing, IMPORT)
     assert SECRET not in env_file.read_text()
     assert f"port 3000, key {SECRET}\n" in _type(shell, running)
@@ -82,7 +82,7 @@ def test_an_app_with_dotenv_gets_the_file_shown(machine: Machine, tmp_path: Path
     server.write_text(f'require("dotenv").config();\n{server.read_text()}')
     (folder / ".env").write_text(_find_env_file("before"))
     shell = machine("ada", "shop")
-    importing, running = _list_commands("")
+    _, importing, running = _list_commands("Install")
     _type(shell, importing, IMPORT, Question("in all your checkouts? [y/N]: ", ""))
     assert (folder / ".env").read_text() == _find_env_file("after")
     assert "port 3000, key sk_test_Example8Hq2Zx9L\n" in _type(shell, running)
@@ -133,7 +133,7 @@ def test_a_project_is_shared_and_deployed(machine: Machine, tmp_path: Path) -> N
     _type(alice, "fw import --yes")
     _type(nina, "fw team key > nina.pub")
     shutil.move(tmp_path / "nina" / "nina.pub", folder)
-    creating, sharing, adding = _list_commands("Share with a team")
+    creating, sharing, adding, importing, deploying = _list_commands("Share and deploy")
     _type(alice, creating)
     _type(alice, sharing, YES)
     _type(alice, adding)
@@ -141,20 +141,24 @@ def test_a_project_is_shared_and_deployed(machine: Machine, tmp_path: Path) -> N
     _type(nina, "git clone https://git.example.com/shop.git && cd shop")
     assert f"key {SECRET}\n" in _type(nina, "fw run -- npm start")
 
-    host, production = tmp_path / "host.json", "sk_live_MadeUpProduction9Xc4bY"
+    host = tmp_path / "host.json"
+    production, renewed = "sk_live_MadeUpProduction9Xc4bY", "sk_live_MadeUpRenewed3Vn7kQ"
     host.write_text(json.dumps({"secrets": {}, "faults": {}, "calls": [], "time": 0}))
     fake = README.parent / "tests/addons/push/fake_cli.py"
     projects.write_program(folder.parent, "vercel", f'exec "{sys.executable}" "{fake}" "{host}" vercel "$@"')
     (folder / ".env.production.local").write_text(f"STRIPE_KEY={production}\n")
-    importing, restricting, sharing, deploying = _list_commands("Keep production apart, and deploy it")
     _type(alice, importing, IMPORT)
-    _type(alice, restricting)
-    _type(alice, sharing, YES)
+    _type(alice, deploying, YES)
+    assert json.loads(host.read_text())["secrets"]["STRIPE_KEY"]["value"] == production
+
+    _type(alice, "fw team restrict production")
+    _type(alice, "fw team push --profile production", YES)
     _type(alice, "git add . && git commit -m Restrict && git push")
     _type(nina, "git pull")
     assert nina.type("fw get STRIPE_KEY --profile production").status == 4
+    _type(alice, "fw set STRIPE_KEY --profile production --store team --yes", Question("STRIPE_KEY: ", renewed))
     _type(alice, deploying, YES)
-    assert json.loads(host.read_text())["secrets"]["STRIPE_KEY"]["value"] == production
+    assert json.loads(host.read_text())["secrets"]["STRIPE_KEY"]["value"] == renewed
 
 
 @pytest.mark.release
@@ -173,7 +177,7 @@ def test_the_pasted_commands_install_import_and_run(
     index["UV_NO_PROGRESS"] = "1"  # the harness is slow to erase a progress bar
     path = f"{home}/.local/bin:{home}/bin:{os.defpath}"
     shell = machine("ada", "clone", **index | {"PATH": path, "PYTHONPATH": "", "UV_PYTHON": sys.executable})
-    (installing,), (importing, running) = _list_commands("Install"), _list_commands("")
+    installing, importing, running = _list_commands("Install")
     _type(shell, installing)
     _type(shell, "cd ../shop")
     _type(shell, importing, IMPORT)
