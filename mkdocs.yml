@@ -71,6 +71,7 @@ nav:  # docs/site.py adds the pages that are not named here
   - Reference:
       - Command line: reference/cli.md
       - Python API: reference/library.md
+      - Library details: reference/python.md
       - factorywager.toml: reference/manifest.md
       - Environment variables: reference/environment.md
       - Errors: reference/errors.md
@@ -78,11 +79,18 @@ nav:  # docs/site.py adds the pages that are not named here
           - Import: reference/import.md
           - Run: reference/run.md
           - Team files: reference/team.md
+          - Passwords and terminal UI: reference/passwords.md
+          - Backups: reference/backup.md
           - Coding agents: reference/agents.md
-          - Credential helpers: reference/integrate.md
+          - Install sandbox: reference/sandbox.md
+          - Protected secrets: reference/protect.md
           - Scanning: reference/scanning.md
           - Rotation: reference/rotation.md
           - Lease issuers: reference/leases.md
+          - Audit log: reference/audit.md
+          - Migration: reference/migrate.md
+          - Credential helpers: reference/integrate.md
+          - Sync: reference/sync.md
           - Database TLS: reference/database-tls.md
           - File formats: reference/formats.md
       - Stores:
