@@ -114,6 +114,7 @@ class DefaultStore:
         record = _read_record(self._settings)
         if record == VAULT:
             return _Decision(self._open(vault=True), f"remembered in {locate_default_store_file(self._settings)}")
+
         try:
             if not _is_final(record) and _lacks_bus_variables() and (yield from self._uses_vault(record, terms)):
                 raise UnavailableError("no D-Bus session bus found")  # earlier releases kept this job's secrets there
@@ -127,6 +128,7 @@ class DefaultStore:
                 raise _make_unreachable_error(error, self._settings) from None
             new = _BOTH if uses_keyring else _FALLBACK
             return _Decision(self._open(vault=True), error.message, None if new == record else new, record != _FALLBACK)
+
         if not (yield from self._uses_vault(record, terms)):
             return _Decision(keyring, reason, None if record == keyring.name else keyring.name)
         if record == _FALLBACK and not (yield from cast("Lists", keyring).list(None, terms)):

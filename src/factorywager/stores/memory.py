@@ -126,7 +126,7 @@ class MemoryStore:
             entry = self._entries.get(ref)
             if entry is None:
                 return []
-            former = [Version(each.number, each.written, False) for each in entry.former]
+            former = [Version(version.number, version.written, False) for version in entry.former]
             return [*former, Version(entry.number, entry.modified, True)]
 
     def get_version(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]:
@@ -137,16 +137,16 @@ class MemoryStore:
                 return None
             if number == entry.number:
                 return _copy(ref, entry.value)
-            return next((_copy(ref, each.value) for each in entry.former if each.number == number), None)
+            return next((_copy(ref, version.value) for version in entry.former if version.number == number), None)
 
     def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[PreviousVersionRows]:
         yield from _no_effect()
         with self._lock:
             return [
-                (name, Version(each.number, each.written, False), _copy(Ref(service, name), each.value))
+                (name, Version(version.number, version.written, False), _copy(Ref(service, name), version.value))
                 for name in names
                 if (entry := self._entries.get(Ref(service, name))) is not None
-                for each in entry.former
+                for version in entry.former
             ]
 
     def restore(self, ref: Ref, number: int, terms: Terms) -> Flow[None]:
@@ -203,8 +203,8 @@ class MemoryStore:
             former = (*before.former, _PreviousVersion(before.number, before.modified, before.value))
             kept = former[1 - VERSIONS_KEPT :]
             entry = entry._replace(created=before.created, number=before.number + 1, former=kept)
-            for each in former[: -len(kept)]:
-                each.value.wipe()
+            for dropped in former[: -len(kept)]:
+                dropped.value.wipe()
         self._entries[ref] = entry
 
 

@@ -47,18 +47,21 @@ def parse_origin(url: str, port: int, what: str, hint: str) -> str:
     scheme = scheme.lower()
     if scheme not in ("http", "https") or not slashes or not _HOST.fullmatch(rest):
         raise ArgumentValueError(f"{what} is invalid", hint=hint)
+
     try:
         parts = urlsplit(f"{scheme}://{rest}")
         if rest.startswith("["):
             IPv6Address(parts.hostname)  # `urlsplit` checks it only from Python 3.11.4 on
     except ValueError:  # brackets around something other than an IPv6 address
         raise ArgumentValueError(f"{what} is invalid", hint=hint) from None
+
     host = parts.hostname or ""
     if scheme == "http" and not _THIS_MACHINE.fullmatch(host):
         raise ArgumentValueError(
             f"{what} does not use TLS, so secrets sent to {host} could be read on the network",
             hint="use https://; plain http:// is only allowed for localhost",
         )
+
     try:
         actual_port = parts.port or port
     except ValueError:

@@ -28,8 +28,8 @@ class Plugins:
 
     def list_declared(self) -> list[tuple[str, str]]:
         """Return the name and package of each plugin, without importing any."""
-        found = {(point.name, point.dist.name if point.dist else "an unnamed package") for point in self._points()}
-        return sorted(found)
+        declared = {(point.name, point.dist.name if point.dist else "an unnamed package") for point in self._points()}
+        return sorted(declared)
 
     def load(self, name: str) -> tuple[Any, str | None] | None:
         """The object behind the entry point of that name, and a hint in case it cannot be used; ``None`` if there is
@@ -40,13 +40,16 @@ class Plugins:
         """
         # by value and package: an editable package can be found twice
         points = {
-            (each.value, each.dist.name if each.dist else ""): each for each in self._points() if each.name == name
+            (point.value, point.dist.name if point.dist else ""): point
+            for point in self._points()
+            if point.name == name
         }
         if not points:
             return None
         if len(points) > 1:
             packages = " and ".join(sorted(package or value for value, package in points))
             raise self.make_error(name, f"is provided by more than one package: {packages}", "uninstall one of them")
+
         (((_, package), point),) = points.items()
         hint = f"update or uninstall {package}" if package else None
         try:

@@ -160,7 +160,7 @@ KEYRING_PROVIDERS: Final = (
 )
 
 
-_KEYRING_NAMES: Final = tuple(each.name for each in KEYRING_PROVIDERS)
+_KEYRING_NAMES: Final = tuple(provider.name for provider in KEYRING_PROVIDERS)
 
 
 def is_system_keyring(store: str) -> bool:
@@ -173,7 +173,7 @@ def is_system_keyring(store: str) -> bool:
 
 def find_keyring_name() -> str:
     """Return the name of this platform's system keyring, or of the vault if it has none."""
-    return next((each.name for each in KEYRING_PROVIDERS if sys.platform in each.platforms), "vault")
+    return next((provider.name for provider in KEYRING_PROVIDERS if sys.platform in provider.platforms), "vault")
 
 
 def open_system_keyring(settings: Settings) -> Store:

@@ -157,7 +157,7 @@ class Registry:
 
     def names(self) -> tuple[str, ...]:
         """Everything that can be chosen, built-in names first."""
-        others = [*self.list_command_providers(), *(each.name for each in self.list_installed())]
+        others = [*self.list_command_providers(), *(provider.name for provider in self.list_installed())]
         return (*BUILT_IN_NAMES, *(name for name in dict.fromkeys(others) if name not in BUILT_IN_NAMES))
 
     def has_name(self, name: str) -> bool:
@@ -186,10 +186,12 @@ class Registry:
         """The store that the settings name; see `open_store`."""
         if (isolated := get_isolated_store()) is not None:
             return FixedChoice(isolated)
+
         text, origin = settings.find(STORE)
         name, separator, _ = (text or AUTO).partition("://")
         if name == AUTO:
             return self.open_default(settings)
+
         # A user who gave the option knows its source.
         source = "" if origin == "flag" else describe_origin(STORE, origin)
         provider = self.provider(name, source)
@@ -276,7 +278,7 @@ def open_store_by_name(name: str, source: str = "a reference", settings: Setting
     if name == AUTO or not PROVIDERS.has_name(name):
         raise ArgumentValueError(
             f"unknown store in {source}",
-            hint=_suggest_store(name, [each for each in PROVIDERS.names() if each != AUTO]),
+            hint=_suggest_store(name, [known for known in PROVIDERS.names() if known != AUTO]),
         )
     return open_provider(PROVIDERS.provider(name, source), Settings.current() if settings is None else settings)
 
@@ -300,7 +302,7 @@ def list_other_local_stores(name: str) -> Sequence[str]:
     """
     from .default_store import list_used_stores
 
-    return [each for each in list_used_stores(Settings.current()) if each != name] if is_user_store(name) else []
+    return [store for store in list_used_stores(Settings.current()) if store != name] if is_user_store(name) else []
 
 
 def locate_moved_services(settings: Settings) -> str:
@@ -355,17 +357,19 @@ def _suggest_store(name: str, known: Sequence[str]) -> str:
 
 def _load_plugin_provider(name: str, source: str, names: Callable[[], Sequence[str]]) -> Provider:
     plugins = _plugins()
-    found = plugins.load(name)
-    if found is None:
+    plugin = plugins.load(name)
+    if plugin is None:
         raise ArgumentValueError(
             f"unknown store {name!r}" + (f" (from {source})" if source else ""),
             hint=_suggest_store(name, names()),
         )
-    factory, hint = found
+
+    factory, hint = plugin
     try:
         provider = factory()
     except Exception as error:
         raise plugins.make_load_error(name, error, hint) from error
+
     missing = [attribute for attribute in _REQUIRED_ATTRIBUTES if not hasattr(provider, attribute)]
     if missing or getattr(provider, "name", None) != name:
         problem = (

@@ -63,8 +63,8 @@ class RestResponse(NamedTuple):
         if status < _FIRST_ERROR_STATUS:
             return cls(status, "", body)
         error = body.get("error")
-        found = kind(error) if isinstance(error, dict) else None
-        return cls(status, found if isinstance(found, str) else str(status), {})
+        code = kind(error) if isinstance(error, dict) else None
+        return cls(status, code if isinstance(code, str) else str(status), {})
 
     @property
     def ok(self) -> bool:
@@ -273,7 +273,7 @@ def send_unauthenticated(
     """The final response to a request that needs no login, such as the login itself.
 
     Args:
-        request: makes it anew for each try.
+        request: builds the request for each attempt.
         throttle: of the service that is asked.
         translate: the error if there is no response.
 
@@ -309,7 +309,7 @@ def fetch_page(
 def _send_once(
     request: HttpRequest, parse: Callable[[int, bytearray], RestResponse], terms: Terms
 ) -> Flow[RestResponse]:
-    """The answer to a request, or the reason why there is none."""
+    """Send a request once. Return its response, or the reason why there is none."""
     try:
         reply: HttpResponse = yield request
     except (UnavailableError, DeadlineError) as error:

@@ -48,10 +48,10 @@ class SnapshotWatch:
 
     def _differences(self, current: Snapshot) -> list[Change]:
         before = self._known
-        found = [Change(ChangeKind.DELETED, *ref, self._store) for ref in before if ref not in current]
+        changes = [Change(ChangeKind.DELETED, *ref, self._store) for ref in before if ref not in current]
         for ref, revision in current.items():
             if ref not in before:
-                found.append(Change(ChangeKind.CREATED, *ref, self._store))
+                changes.append(Change(ChangeKind.CREATED, *ref, self._store))
             elif before[ref] != revision:
-                found.append(Change(ChangeKind.CHANGED, *ref, self._store))
-        return found
+                changes.append(Change(ChangeKind.CHANGED, *ref, self._store))
+        return changes

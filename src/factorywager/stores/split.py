@@ -202,8 +202,8 @@ class SplitKeyring:
         from .abilities import Diagnosis
 
         findings = [
-            each._replace(state="ok", hint=None) if "--move-projects" in (each.hint or "") else each
-            for each in (yield from self.keyring.examine(terms))
+            finding._replace(state="ok", hint=None) if "--move-projects" in (finding.hint or "") else finding
+            for finding in (yield from self.keyring.examine(terms))
         ]
         return [*findings, Diagnosis("ok", "projects", "their secrets are in the vault")]
 

@@ -138,6 +138,7 @@ def check_options(store: Store, options: Options) -> None:
         )
     if not options.specific:
         return
+
     supported: Sequence[Option[Any]] = getattr(store, "options", ())
     declared = {option.name: option for option in supported}
     for name, value in options.specific.items():

@@ -46,16 +46,16 @@ class AwsConfig(NamedTuple):
             return None
         section = self.services.get(str(self.profile.get("services")))
         service_settings = section.get(service) if isinstance(section, Mapping) else None
-        found = (
+        url = (
             environment.get(f"AWS_ENDPOINT_URL_{service.upper()}")
             or environment.get("AWS_ENDPOINT_URL")
             or (service_settings.get("endpoint_url") if isinstance(service_settings, Mapping) else None)
             or self.profile.get("endpoint_url")
         )
-        return found if isinstance(found, str) else None
+        return url if isinstance(url, str) else None
 
     def is_enabled(self, setting_name: str, environment: Mapping[str, str]) -> bool:
-        """Whether something is switched on: ``use_fips_endpoint``."""
+        """Return whether a boolean setting, such as ``use_fips_endpoint``, is true."""
         setting = environment.get(f"AWS_{setting_name.upper()}") or self.profile.get(setting_name)
         return str(setting).strip().lower() == "true"
 
@@ -69,7 +69,8 @@ def parse_aws_config(text: str, profile: str) -> AwsConfig:
         parser.read_string(text)
     except Error:
         return AwsConfig({}, {})
-    found: dict[str, Any] = {}
+
+    profile_settings: dict[str, Any] = {}
     services: dict[str, Any] = {}
     for section in parser.sections():
         kind, _, name = section.partition(" ")
@@ -77,8 +78,8 @@ def parse_aws_config(text: str, profile: str) -> AwsConfig:
         if kind == "services":
             services[name.strip().strip("\"'")] = settings
         elif section == profile or (kind == "profile" and name.strip().strip("\"'") == profile):
-            found |= settings
-    return AwsConfig(found, services)
+            profile_settings |= settings
+    return AwsConfig(profile_settings, services)
 
 
 def build_regional_host(service: str, region: str, *, fips: bool = False, dualstack: bool = False) -> str:

@@ -44,6 +44,7 @@ class JsonFields:
             fields = yield from self.read_fields(ref, terms)
             if revision is None or fields is None:
                 break
+
             changed = change(fields)
             if changed is None:
                 return False

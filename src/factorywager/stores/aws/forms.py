@@ -56,6 +56,7 @@ class FormClient:
                 if not is_idempotent or deadline.passed:
                     raise
                 return RestResponse(0, "", {}, error)
+
             response = _parse_response(reply.status, reply.body.decode(errors="replace"))
             response.body["now"] = reply.headers.server_time
             reply.body[:] = bytes(len(reply.body))
@@ -68,9 +69,9 @@ class FormClient:
 
 
 def find_xml_text(text: str, name: str) -> str:
-    """The text of this element in an answer; empty if there is none."""
-    found = re.search(rf"<{name}>([^<]*)</{name}>", text)
-    return "" if found is None else found[1]
+    """Return the text of an XML element in a response; empty if there is none."""
+    match = re.search(rf"<{name}>([^<]*)</{name}>", text)
+    return "" if match is None else match[1]
 
 
 def _parse_response(status: int, text: str) -> RestResponse:

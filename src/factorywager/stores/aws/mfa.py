@@ -133,7 +133,7 @@ class RoleSessions:
     def discard(self, terms: Terms) -> None:
         """Drop the sessions in use, which AWS has rejected."""
         known, self._known, self._terms = self._known, {}, terms
-        self._rejected.update(each["AccessKeyId"] for each in known.values())
+        self._rejected.update(session["AccessKeyId"] for session in known.values())
         for name in known:
             with suppress(FactoryWagerError):  # the next login overwrites it
                 self._delete(name)
@@ -142,9 +142,9 @@ class RoleSessions:
         if self._fingerprint is None:
             return False
         name = self._name(key)
-        for found in self._find_sessions(name, key):
-            if found is not None and self._is_usable(found):
-                self._known[name] = found
+        for credentials in self._find_sessions(name, key):
+            if credentials is not None and self._is_usable(credentials):
+                self._known[name] = credentials
                 return True
         return False
 
@@ -158,11 +158,13 @@ class RoleSessions:
         has_asked, self._has_asked = self._has_asked, False
         if not has_asked:  # a role further down the chain, which needs no code
             return
+
         name, credentials = self._name(key), response["Credentials"]
         self._known[name] = {
-            **{each: credentials[each] for each in _KEYS},
+            **{field: credentials[field] for field in _KEYS},
             "Expiration": credentials["Expiration"].isoformat(),
         }
+
         value = Secret(json.dumps({"Credentials": self._known[name]}))
         try:
             self._use_store(lambda store: store.set(Ref(AWS_SESSIONS_SERVICE, name), value, self._terms, PLAIN))
@@ -216,11 +218,11 @@ def _parse_session(text: str | bytes) -> _Credentials | None:
     """The credentials in a cache entry; ``None`` if it is damaged."""
     try:
         credentials = json.loads(text)["Credentials"]
-        found = {each: credentials[each] for each in _KEYS}
+        fields = {field: credentials[field] for field in _KEYS}
         # The AWS CLI v1 writes `…:00UTC`.
         expiry = datetime.fromisoformat(credentials["Expiration"].replace("UTC", "Z"))
     except (ValueError, LookupError, TypeError, AttributeError):
         return None
-    if expiry.tzinfo is None or not all(isinstance(each, str) and each for each in found.values()):
+    if expiry.tzinfo is None or not all(isinstance(value, str) and value for value in fields.values()):
         return None
-    return {**found, "Expiration": expiry.isoformat()}
+    return {**fields, "Expiration": expiry.isoformat()}

@@ -61,4 +61,4 @@ def _escape(found: re.Match[str]) -> str:
 
 
 def _unescape(text: str) -> str:
-    return _ESCAPE.sub(lambda found: chr(int(found[1], 16)), text).encode("latin-1").decode()
+    return _ESCAPE.sub(lambda match: chr(int(match[1], 16)), text).encode("latin-1").decode()

@@ -15,7 +15,7 @@ ROOT_SERVICE: Final = "/"
 """The service of parameters whose name has no slash."""
 
 MAX_NAME_LENGTH: Final = 1011
-"""Characters of a parameter's name, with what its ARN has before that."""
+"""The maximum length of a parameter's name, including the prefix of its ARN."""
 
 MAX_LEVELS: Final = 15
 
@@ -77,4 +77,4 @@ def _escape_match(found: re.Match[str]) -> str:
 
 
 def _unescape(text: str) -> str:
-    return _ESCAPE.sub(lambda found: bytes.fromhex(found[1]).decode(), text)
+    return _ESCAPE.sub(lambda match: bytes.fromhex(match[1]).decode(), text)

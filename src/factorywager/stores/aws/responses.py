@@ -51,8 +51,8 @@ def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     try:
         body = json.loads(raw)
     except ValueError:
-        found = _XML.search(raw)
-        kind, body = found[1].decode() if found else "NotJson", None
+        match = _XML.search(raw)
+        kind, body = match[1].decode() if match else "NotJson", None
     else:
         if isinstance(body, dict) and status < _FIRST_ERROR_STATUS:
             return RestResponse(status, "", body)
@@ -78,7 +78,7 @@ def extract_value(body: dict[str, Any]) -> bytes:
     """A secret's value.
 
     Raises:
-        CorruptError: the answer has none.
+        CorruptError: the response contains no value.
     """
     text, binary = body.get("SecretString"), body.get("SecretBinary")
     if isinstance(text, str):

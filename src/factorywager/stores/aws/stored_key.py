@@ -65,15 +65,15 @@ def parse_stored_key(value: Secret) -> StoredKey:
         CorruptError: the value is no access key, or several.
     """
     pairs = _parse_pairs(Secret(value.bytes).reveal())
-    found = dict(pairs)
-    key, secret = found.get("AccessKeyId", ""), found.get("SecretAccessKey", "")
+    fields = dict(pairs)
+    key, secret = fields.get("AccessKeyId", ""), fields.get("SecretAccessKey", "")
     if not _KEY.fullmatch(key) or not _SECRET.fullmatch(secret):
         raise CorruptError("the value is not an AWS access key", hint=KEY_FORMAT_HINT)
     if len({text for name, text in pairs if name == "AccessKeyId"}) > 1:
         raise CorruptError(
             "the value contains more than one AWS access key", hint="store each access key as a separate secret"
         )
-    return StoredKey(key, secret, found.get("SessionToken"), found.get("Region", ""))
+    return StoredKey(key, secret, fields.get("SessionToken"), fields.get("Region", ""))
 
 
 def parse_credential_fields(text: str) -> dict[str, str]:
@@ -82,7 +82,7 @@ def parse_credential_fields(text: str) -> dict[str, str]:
 
 
 def _parse_pairs(text: str) -> list[tuple[str, str]]:
-    """The names and values in a text, each as often as it is there."""
+    """Return the names and values in a text, including duplicates."""
     pairs = _parse_json_pairs(text) if text.lstrip().startswith("{") else []
     named = ((_BY_SPELLING.get(key.lower()), value) for key, value in pairs or _PAIR.findall(_COMMENT.sub("", text)))
     return [(name, str(value)) for name, value in named if name and value]

@@ -93,14 +93,14 @@ class AzureLogin:
             return (yield from self._log_in_as_principal(tenant, client, secret, resource, terms))
         try:
             argv = ["az", "account", "get-access-token", f"--resource={resource}", "--output=json"]
-            done = yield from run_store_command(argv, terms.deadline)
+            process = yield from run_store_command(argv, terms.deadline)
         except PlatformError:
             message = f"no Azure credentials found: set {', '.join(_PRINCIPAL)}, or install the Azure CLI (az)"
             raise self._error(LoginRejection(message)) from None
-        if done.status:
-            code = _CODE.search(done.errors)
+        if process.status:
+            code = _CODE.search(process.errors)
             raise self._error(LoginRejection("`az` is not logged in", code=code[0] if code else ""))
-        document = RestResponse.parse(200, done.output).body
+        document = RestResponse.parse(200, process.output).body
         return AzureToken(self._require_token(document, "accessToken"), _compute_seconds_left(document))
 
     def _log_in_as_principal(
@@ -143,10 +143,10 @@ class AzureLogin:
         )
 
     def _require_token(self, document: Mapping[str, Any], field: str) -> str:
-        found = document.get(field)
-        if not isinstance(found, str):
+        token = document.get(field)
+        if not isinstance(token, str):
             raise self._error(LoginRejection("the Azure login returned no token"))
-        return found
+        return token
 
 
 def _parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
@@ -157,7 +157,7 @@ def _parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
 
 
 def _compute_seconds_left(document: Mapping[str, Any]) -> float:
-    """The seconds that a token of ``az`` has left.  Before 2.54, only a local time says when it ends."""
+    """Return the remaining seconds of a token from ``az``, which before 2.54 gives the expiry only in local time."""
     expires_at = document.get("expires_on")
     if not isinstance(expires_at, int):
         try:

@@ -45,11 +45,11 @@ def parse_resource(challenge: str, vault: str) -> str:
     Args:
         vault: its address.
     """
-    found = _RESOURCE.search(challenge)
+    match = _RESOURCE.search(challenge)
     host = f".{urlsplit(vault).hostname}"
-    if found is None or not (found[1] in _CLOUDS or host.endswith(f".{found[1]}")):
+    if match is None or not (match[1] in _CLOUDS or host.endswith(f".{match[1]}")):
         return PUBLIC_CLOUD_RESOURCE
-    return f"https://{found[1]}"
+    return f"https://{match[1]}"
 
 
 translate: Final = ServiceErrors(

@@ -129,17 +129,17 @@ def parse_store_commands(name: str, table: Any, where: str) -> StoreCommands:
 def _match_template(template: str, text: str, service: str) -> Ref | None:
     """Parse a text as a template, and return the `Ref` in it, or ``None`` if it does not match."""
     pattern = re.escape(template).replace(r"\{service\}", "(?P<service>.+)").replace(r"\{name\}", "(?P<name>.+)")
-    found = re.fullmatch(pattern, text)
-    if found is None:
+    match = re.fullmatch(pattern, text)
+    if match is None:
         return None
-    parts = found.groupdict()
+    parts = match.groupdict()
     ref = Ref(parts.get("service") or service, parts["name"])
     return ref if Ref.possible(*ref) else None
 
 
 def _fill_template(text: str, values: Mapping[str, str]) -> str:
-    """Fill in values in one pass, so that a name with braces stays what it is."""
-    return _PLACEHOLDER.sub(lambda found: values.get(found[1], found[0]), text)
+    """Fill in values in one pass, so that braces in a name are not expanded."""
+    return _PLACEHOLDER.sub(lambda match: values.get(match[1], match[0]), text)
 
 
 def _is_safe_name(text: str) -> bool:

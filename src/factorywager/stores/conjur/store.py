@@ -65,7 +65,7 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
             raise translate(response)
 
     def delete(self, ref: Ref, terms: Terms) -> Flow[bool]:
-        """Refused, unless there is nothing to delete."""
+        """Raise an error if the variable has a value, because only a policy can delete it."""
         if (yield from self.get(ref, terms)) is None:
             return False
         raise ArgumentValueError(
@@ -89,11 +89,12 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
                 continue
             if not response.ok:
                 raise translate(response)
+
             page = _parse_document(response, builtins.list)
             size = size or len(page)
             if not page:  # a server may give fewer than it was asked for
                 return self._build_infos(refs, service)
-            refs.update(decode_ref(each["id"].split(":", 2)[2]) for each in page if each.get("secrets"))
+            refs.update(decode_ref(variable["id"].split(":", 2)[2]) for variable in page if variable.get("secrets"))
             offset += len(page)
 
     # --- history ------------------------------------------------------------------------------
@@ -103,8 +104,8 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         variable = encode_variable_id(ref)
         if variable is None:
             return []
-        found = yield from self._describe(variable, terms)
-        numbers = sorted(int(each["version"]) for each in found.get("secrets") or ())
+        description = yield from self._describe(variable, terms)
+        numbers = sorted(int(secret["version"]) for secret in description.get("secrets") or ())
         return [Version(number, None, number == numbers[-1]) for number in numbers]
 
     def get_version(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]:
@@ -121,8 +122,8 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
         response = yield from self._request("GET", "resources", f"/{quote(variable, safe='')}", terms)
         if not response.ok:
             raise translate(response)
-        found: dict[str, Any] = _parse_document(response, dict)
-        return found
+        description: dict[str, Any] = _parse_document(response, dict)
+        return description
 
     def _request(
         self, method: str, kind: str, rest: str, terms: Terms, body: bytes | None = None
@@ -137,9 +138,9 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
 
 def _parse_document(response: RestResponse, kind: type) -> Any:
     try:
-        found = json.loads(response.body[RAW_BODY_KEY])
+        document = json.loads(response.body[RAW_BODY_KEY])
     except ValueError:
-        found = None
-    if not isinstance(found, kind):
+        document = None
+    if not isinstance(document, kind):
         raise CorruptError("unexpected response: the server does not look like Conjur", store=STORE)
-    return found
+    return document

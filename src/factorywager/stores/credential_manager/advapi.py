@@ -82,15 +82,15 @@ _Pointer = ctypes.POINTER(Credential)
 @contextmanager
 def read(target: str) -> Iterator[Credential | None]:
     """The credential with this target, for the length of a ``with`` block; ``None`` if there is none."""
-    found = _Pointer()
-    if not _call("CredReadW", target, GENERIC, 0, ctypes.byref(found)):
+    pointer = _Pointer()
+    if not _call("CredReadW", target, GENERIC, 0, ctypes.byref(pointer)):
         yield None
         return
     try:
-        yield found.contents
+        yield pointer.contents
     finally:
-        found.contents.wipe()
-        _advapi().CredFree(found)
+        pointer.contents.wipe()
+        _advapi().CredFree(pointer)
 
 
 @contextmanager
@@ -101,17 +101,17 @@ def enumerate_credentials(pattern: str | None) -> Iterator[list[Credential]]:
         pattern: a target, or a prefix followed by ``*``; ``None`` for all of the user's.
     """
     count = ctypes.c_uint32()
-    found = ctypes.POINTER(_Pointer)()
-    if not _call("CredEnumerateW", pattern, 0, ctypes.byref(count), ctypes.byref(found)):
+    pointers = ctypes.POINTER(_Pointer)()
+    if not _call("CredEnumerateW", pattern, 0, ctypes.byref(count), ctypes.byref(pointers)):
         yield []
         return
-    credentials = [found[at].contents for at in range(count.value)]
+    credentials = [pointers[index].contents for index in range(count.value)]
     try:
         yield credentials
     finally:
         for credential in credentials:
             credential.wipe()
-        _advapi().CredFree(found)
+        _advapi().CredFree(pointers)
 
 
 def write(target: str, user: str, value: memoryview, persist: int, comment: str | None = None) -> None:
@@ -133,6 +133,7 @@ def write(target: str, user: str, value: memoryview, persist: int, comment: str 
             blob_size=len(value),
             persist=persist,
         )
+
         try:
             if not _call("CredWriteW", ctypes.byref(credential), 0):
                 raise translate(NOT_FOUND)  # Wine returns this for a target of more than 246 characters
@@ -170,7 +171,7 @@ def _call(function: str, *arguments: Any) -> bool:
 
 @functools.cache
 def _advapi() -> Any:
-    """The library, each function declared.
+    """Load advapi32 and declare the signatures of its functions.
 
     Raises:
         UnavailableError: this is not Windows, or a Windows without these functions.
@@ -181,6 +182,7 @@ def _advapi() -> Any:
             hint="choose another store (FACTORYWAGER_STORE)",
             store=STORE,
         )
+
     try:
         advapi = ctypes.WinDLL("advapi32", use_last_error=True)  # type: ignore[attr-defined, unused-ignore]
         for name, arguments in _SIGNATURES.items():

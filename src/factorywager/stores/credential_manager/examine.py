@@ -14,7 +14,7 @@ from . import advapi
 
 
 def examine(session: Flow[str], entries: Flow[list[Info]]) -> Flow[list[Diagnosis]]:
-    """Examine what this logon session can keep, and how much it holds; never raises for what it finds."""
+    """Check what this logon session can store, and count its secrets. Errors become findings."""
     findings: list[Diagnosis] = []
     try:
         findings.append(Diagnosis("ok", "logon session", (yield from session)))
@@ -25,6 +25,7 @@ def examine(session: Flow[str], entries: Flow[list[Info]]) -> Flow[list[Diagnosi
                 "ok", "limits", f"values are limited to {advapi.MAX_BLOB_SIZE:,} bytes; use the vault for longer ones"
             )
         )
+
         if _is_wine():
             findings.append(
                 Diagnosis(

@@ -60,13 +60,13 @@ def list_foreign(service: str | None) -> list[Foreign]:
     one; so does this.
     """
     with advapi.enumerate_credentials(None) as credentials:
-        found = [
+        entries = [
             Foreign(*known, STORE, credential.target, modified=entry.convert_filetime(credential.written))
             for credential in credentials
             if (known := recognize_entry(credential)) is not None and service in (None, known[1])
         ]
-    current = {each[:3] for each in found if each.handle == each.service}
-    return sorted(each for each in found if each.handle == each.service or each[:3] not in current)
+    current = {foreign[:3] for foreign in entries if foreign.handle == foreign.service}
+    return sorted(foreign for foreign in entries if foreign.handle == foreign.service or foreign[:3] not in current)
 
 
 def read_foreign(wanted: Foreign) -> Secret | None:
@@ -74,6 +74,7 @@ def read_foreign(wanted: Foreign) -> Secret | None:
         if credential is None or recognize_entry(credential) != wanted[:3]:
             return None
         blob = credential.take_blob()
+
     if wanted.writer == "go-keyring":
         return Secret.adopt(blob)
     try:

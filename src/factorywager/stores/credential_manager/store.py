@@ -124,8 +124,8 @@ class CredentialManagerStore:
                     values[name] = value
 
             if names is None:
-                with _enumerate_entries(service) as found:
-                    for ref, credential in found.items():
+                with _enumerate_entries(service) as credentials:
+                    for ref, credential in credentials.items():
                         add(ref.name, partial(entry.take_value, credential))
             else:
                 for name in names:
@@ -150,8 +150,8 @@ class CredentialManagerStore:
         key = os.urandom(16)  # so that a fingerprint reveals nothing about the value
 
         def act() -> Snapshot:
-            with _enumerate_entries(service) as found:
-                return {ref: credential.fingerprint(key) for ref, credential in found.items()}
+            with _enumerate_entries(service) as credentials:
+                return {ref: credential.fingerprint(key) for ref, credential in credentials.items()}
 
         def look() -> Flow[Snapshot]:
             return _run_on_worker(act, Terms(Deadline(terms.deadline.seconds), terms.interactive))
@@ -167,10 +167,10 @@ class CredentialManagerStore:
 
     def list(self, service: str | None, terms: Terms) -> Flow[Infos]:
         def act() -> Infos:
-            with _enumerate_entries(service) as found:
+            with _enumerate_entries(service) as credentials:
                 return [
                     Info(ref.service, ref.name, STORE, modified=entry.convert_filetime(credential.written))
-                    for ref, credential in sorted(found.items(), key=lambda pair: pair[0])
+                    for ref, credential in sorted(credentials.items(), key=lambda pair: pair[0])
                 ]
 
         return _run_on_worker(act, terms)
@@ -235,5 +235,5 @@ def _borrow_credential(ref: Ref) -> Iterator[advapi.Credential | None]:
 def _enumerate_entries(service: str | None) -> Iterator[dict[Ref, advapi.Credential]]:
     """The credentials that are entries, of one service or of all."""
     with advapi.enumerate_credentials(entry.format_pattern(service)) as credentials:
-        found = ((entry.decode_ref(credential), credential) for credential in credentials)
-        yield {ref: each for ref, each in found if ref is not None and service in (None, ref.service)}
+        decoded = ((entry.decode_ref(credential), credential) for credential in credentials)
+        yield {ref: credential for ref, credential in decoded if ref is not None and service in (None, ref.service)}

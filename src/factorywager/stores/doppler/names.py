@@ -51,8 +51,8 @@ def _is_native_name(name: str) -> bool:
 
 
 def _escape(text: str) -> str:
-    return _UNSAFE.sub(lambda found: f"__{found[0].encode().hex().upper()}X", text)
+    return _UNSAFE.sub(lambda match: f"__{match[0].encode().hex().upper()}X", text)
 
 
 def _unescape(text: str) -> str:
-    return _ESCAPE.sub(lambda found: bytes.fromhex(found[1]).decode(), text)
+    return _ESCAPE.sub(lambda match: bytes.fromhex(match[1]).decode(), text)

@@ -62,7 +62,7 @@ class DopplerStore(RestStore, BatchWriteMixin):
 
     def get_many(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[dict[str, Secret]]:
         """One request, for the whole config."""
-        found: PartialValues[Secret] = PartialValues()
+        values: PartialValues[Secret] = PartialValues()
         for secret, entry in (yield from self._values(terms)).items():
             ref = decode_ref(secret)
             if ref is None or ref.service != service or (names is not None and ref.name not in names):
@@ -70,11 +70,11 @@ class DopplerStore(RestStore, BatchWriteMixin):
             try:
                 value = _extract_value(entry)
             except AccessDeniedError as error:
-                found.unreadable[ref.name] = error
+                values.unreadable[ref.name] = error
                 continue
             if value is not None:
-                found[ref.name] = value
-        return found
+                values[ref.name] = value
+        return values
 
     def write(self, values: Mapping[Ref, Secret], terms: Terms) -> Flow[Mapping[Ref, StoreError]]:
         written = {encode_secret_name(ref): _encode_value(value) for ref, value in values.items()}
@@ -92,12 +92,12 @@ class DopplerStore(RestStore, BatchWriteMixin):
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         """Doppler numbers a config's changes, and not those of a secret, so a secret's value identifies its state."""
-        found = {}
+        revisions = {}
         for secret, entry in (yield from self._values(terms)).items():
             ref = decode_ref(secret)
             if ref is not None and ref.service == service:
-                found[ref.name] = yield from self._compute_revision(entry, terms)
-        return {name: state for name, state in found.items() if state is not None}
+                revisions[ref.name] = yield from self._compute_revision(entry, terms)
+        return {name: state for name, state in revisions.items() if state is not None}
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
         """Doppler makes a change only if the secret has the value that the request names."""
@@ -106,15 +106,17 @@ class DopplerStore(RestStore, BatchWriteMixin):
         known = yield from self._compute_revision(before, terms)
         if known != revision:
             raise revised(STORE, ref)
+
         change: dict[str, Any] = {"name": secret, "originalName": secret if known else None, "value": text}
         if before is not None and isinstance(before.get("raw"), str):
             change["originalValue"] = before["raw"]
         if text is None:
             change["shouldDelete"] = True
         response = yield from self._api.request("POST", self._path("/secrets"), terms, {"change_requests": [change]})
+
         current = (yield from self._values(terms, {"secrets": secret})).get(secret)
         state = yield from self._compute_revision(current, terms)
-        if (None if state is None else (current or {}).get("raw")) == text:  # also after an answer that got lost
+        if (None if state is None else (current or {}).get("raw")) == text:  # also if the response was lost
             return state
         if response.ok or state != revision:
             raise revised(STORE, ref)

@@ -61,6 +61,7 @@ class ForwardedStore:
         line = yield Work(
             lambda: self._exchange(encode_message(request), terms.deadline), terms.deadline, _NO_RESPONSE_MESSAGE
         )
+
         try:
             response = decode_message(line)
             if "error" in response:
@@ -77,6 +78,7 @@ class ForwardedStore:
     def _exchange(self, request: bytes, deadline: Deadline) -> bytes:
         if len(request) > MAX_REQUEST:
             raise TooLongError(f"the request exceeds {MAX_REQUEST:,} bytes", hint="read fewer secrets at once")
+
         try:
             with dial_unix(self._check_path(), deadline) as connection, connection.makefile("rb") as reader:
                 connection.sendall(request)
@@ -93,6 +95,7 @@ class ForwardedStore:
             raise UnavailableError.for_now(
                 f"cannot connect to {self._path}: {error.strerror}", hint=_RECONNECT_HINT
             ) from None
+
         if len(line) == MAX_RESPONSE:
             raise TooLongError(f"the response exceeds {MAX_RESPONSE:,} bytes", hint="read fewer secrets at once")
         if not line.endswith(b"\n"):
@@ -128,23 +131,23 @@ def reject_write() -> NoReturn:
 
 
 def _parse_values(response: dict[str, Any]) -> dict[str, Secret]:
-    found: PartialValues[Secret] = PartialValues()
+    values: PartialValues[Secret] = PartialValues()
     for name, entry in response["values"].items():
-        found[name] = Secret(b64decode(entry["value"], validate=True))
-        found[name].expires = _parse_time(entry["expires"])
+        values[name] = Secret(b64decode(entry["value"], validate=True))
+        values[name].expires = _parse_time(entry["expires"])
     for name in (*response["refused"], *response.get("held_back", ())):
-        found.unreadable[name] = AccessDeniedError(
+        values.unreadable[name] = AccessDeniedError(
             "this secret was not forwarded",
             hint="check the profile and the variables that you gave `fw project ssh` or `fw project forward`, or add "
             "the secret there",
         )
-    return found
+    return values
 
 
 def _parse_entries(response: dict[str, Any]) -> list[Info]:
     return [
-        Info(str(each["service"]), str(each["name"]), FORWARDED_STORE, expires=_parse_time(each["expires"]))
-        for each in response["entries"]
+        Info(str(entry["service"]), str(entry["name"]), FORWARDED_STORE, expires=_parse_time(entry["expires"]))
+        for entry in response["entries"]
     ]
 
 

@@ -56,8 +56,8 @@ class GoogleIdentity:
         return (yield from self._cached_login.get(terms))
 
     def _log_in(self, terms: Terms) -> Flow[RestAccess]:
-        found = yield from self._login.token(terms)
-        project = self.where() or found.project
+        token = yield from self._login.token(terms)
+        project = self.where() or token.project
         if not project:
             hint = "specify the store as gcp://PROJECT, or set GOOGLE_CLOUD_PROJECT"
             raise UnavailableError("no Google Cloud project is configured", hint=hint, store=STORE)
@@ -65,4 +65,4 @@ class GoogleIdentity:
         url = parse_base_url(
             service, "the Secret Manager endpoint", f"set {_ENDPOINT_VARIABLE} to https://HOST[:PORT][/PATH]"
         )
-        return found.to_bearer(f"{url}/v1/projects/{project}")
+        return token.to_bearer(f"{url}/v1/projects/{project}")

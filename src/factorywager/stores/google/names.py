@@ -44,8 +44,8 @@ def decode_ref(secret: str) -> Ref | None:
 
 
 def _escape(text: str) -> str:
-    return _UNSAFE.sub(lambda found: f"-_{found[0].encode().hex().upper()}_", text)
+    return _UNSAFE.sub(lambda match: f"-_{match[0].encode().hex().upper()}_", text)
 
 
 def _unescape(text: str) -> str:
-    return _ESCAPE.sub(lambda found: bytes.fromhex(found[1]).decode(), text)
+    return _ESCAPE.sub(lambda match: bytes.fromhex(match[1]).decode(), text)

@@ -94,13 +94,13 @@ class InfisicalIdentity:
             return HttpRequest(self.client, "POST", path, terms.deadline, headers=headers, body=body)
 
         response = yield from send_unauthenticated(request, parse_response, terms, self._throttle, translate)
-        found = response.body.get("accessToken")
-        if not isinstance(found, str):
+        token = response.body.get("accessToken")
+        if not isinstance(token, str):
             raise _make_login_error(
                 "Infisical rejected the credentials for INFISICAL_UNIVERSAL_AUTH_CLIENT_ID",
                 response.login_rejection_code,
             )
-        return found
+        return token
 
 
 def _make_login_error(message: str, code: str | None = None) -> AuthenticationError:

@@ -78,18 +78,18 @@ class InfisicalStore(RestStore, BatchWriteMixin):
         except AccessDeniedError:
             if names is None:
                 names = [info.name for info in (yield from self.list(service, terms))]
-        found: PartialValues[Secret] = PartialValues()
+        readable: PartialValues[Secret] = PartialValues()
 
         def read_one(name: str) -> Flow[Secret | None]:
             try:
                 return (yield from self.get(Ref(service, name), terms))
             except AccessDeniedError as error:
-                found.unreadable[name] = error
+                readable.unreadable[name] = error
                 return None
 
         values = yield from request_each(names, read_one, terms, is_read_only=True)
-        found.update((name, value) for name, value in values.items() if value is not None)
-        return found
+        readable.update((name, value) for name, value in values.items() if value is not None)
+        return readable
 
     def _read_folder(self, service: str, names: Sequence[str] | None, terms: Terms) -> Flow[PartialValues[Secret]]:
         entries = yield from self._entries(_RAW_VALUES, terms)
@@ -98,18 +98,20 @@ class InfisicalStore(RestStore, BatchWriteMixin):
             ref = decode_ref(secret)
             if ref is not None and ref.service == service and (names is None or ref.name in names):
                 wanted[secret] = (ref.name, entry)
+
         computed = {}
         if any(references(entry.get("secretValue") or "") for _, entry in wanted.values()):
             computed = yield from self._entries(_EXPANDED_VALUES, terms)
-        found: PartialValues[Secret] = PartialValues()
+
+        values: PartialValues[Secret] = PartialValues()
         for secret, (name, entry) in wanted.items():
             try:
-                found[name] = _extract_value(
+                values[name] = _extract_value(
                     computed.get(secret, entry) if references(entry.get("secretValue") or "") else entry
                 )
             except AccessDeniedError as error:
-                found.unreadable[name] = error
-        return found
+                values.unreadable[name] = error
+        return values
 
     def write(self, values: Mapping[Ref, Secret], terms: Terms) -> Flow[Mapping[Ref, StoreError]]:
         """Check the returned values: Infisical also responds 200 when it ignores a write, such as to a
@@ -121,10 +123,12 @@ class InfisicalStore(RestStore, BatchWriteMixin):
             existing.update((yield from self._entries(_NAMES_ONLY, terms)))
         for text in written.values():
             _check_round_trip(text, existing)
+
         changes = [{"secretKey": secret, "secretValue": text} for secret, text in written.items()]
         response = yield from self._change("PATCH", {"mode": "upsert", "secrets": changes}, terms)
         if not response.ok:
             raise translate(response)
+
         current = {
             entry["secretKey"]: entry["secretValue"]
             for entry in response.body.get("secrets") or ()
@@ -139,7 +143,7 @@ class InfisicalStore(RestStore, BatchWriteMixin):
         if existing:
             changes = [{"secretKey": secret, "type": "shared"} for secret in sorted(existing)]
             response = yield from self._change("DELETE", {"secrets": changes}, terms)
-            # If an answer gets lost, the same request is refused the second time.
+            # If a response is lost, the retry of the same request is rejected.
             if not response.ok and existing.intersection((yield from self._entries(_NAMES_ONLY, terms))):
                 raise translate(response)
         return existing
@@ -148,8 +152,8 @@ class InfisicalStore(RestStore, BatchWriteMixin):
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         entries = yield from self._entries(_NAMES_ONLY, terms)
-        found = {decode_ref(secret): _format_revision(entry) for secret, entry in entries.items()}
-        return {ref.name: state for ref, state in found.items() if ref is not None and ref.service == service}
+        revisions = {decode_ref(secret): _format_revision(entry) for secret, entry in entries.items()}
+        return {ref.name: state for ref, state in revisions.items() if ref is not None and ref.service == service}
 
     def revision(self, ref: Ref, since: str | None, terms: Terms) -> Flow[str | None]:
         """See `remote.LooksUpRevision`."""
@@ -182,8 +186,8 @@ class InfisicalStore(RestStore, BatchWriteMixin):
         response = yield from self._read("", query, terms)
         if not response.ok:
             raise translate(response)
-        found = response.body.get("secrets") or ()
-        return {entry["secretKey"]: entry for entry in found if entry.get("type") != "personal"}
+        entries = response.body.get("secrets") or ()
+        return {entry["secretKey"]: entry for entry in entries if entry.get("type") != "personal"}
 
     def _entry(self, secret: str, query: Mapping[str, str], terms: Terms) -> Flow[dict[str, Any] | None]:
         response = yield from self._read(f"/{secret}", query, terms)

@@ -54,8 +54,8 @@ def read_signature(frameworks: Frameworks) -> ProgramSignature:
         signing_info = pool.own(information.value)
 
         def text(name: str) -> str | None:
-            found = cf.CFDictionaryGetValue(signing_info, constant(name))
-            return pool.read_text(found) if pool.is_a(found, "CFString") else None
+            value = cf.CFDictionaryGetValue(signing_info, constant(name))
+            return pool.read_text(value) if pool.is_a(value, "CFString") else None
 
         flags = c_int64()
         number = cf.CFDictionaryGetValue(signing_info, constant("kSecCodeInfoFlags"))
@@ -91,12 +91,12 @@ def _keychain_finding(frameworks: Frameworks) -> Diagnosis:
 
 
 def _signature_finding(frameworks: Frameworks) -> Diagnosis:
-    found = read_signature(frameworks)
-    if found.identifier is None:
+    signature = read_signature(frameworks)
+    if signature.identifier is None:
         return Diagnosis("note", "signature", "this Python is not signed", _SEALED_HINT)
-    if found.ad_hoc:
+    if signature.ad_hoc:
         return Diagnosis(
-            "note", "signature", f"this Python ({found.identifier}) has only an ad hoc signature", _SEALED_HINT
+            "note", "signature", f"this Python ({signature.identifier}) has only an ad hoc signature", _SEALED_HINT
         )
-    team = f" by team {found.team}" if found.team else ""
-    return Diagnosis("ok", "signature", f"{found.identifier}, signed{team}")
+    team = f" by team {signature.team}" if signature.team else ""
+    return Diagnosis("ok", "signature", f"{signature.identifier}, signed{team}")

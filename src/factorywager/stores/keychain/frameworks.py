@@ -111,6 +111,7 @@ class Frameworks:
                 store=STORE,
                 native=type(error).__name__,
             ) from None
+
         self.interaction = DialogGate(self.sec)
         self._pid = os.getpid()
 

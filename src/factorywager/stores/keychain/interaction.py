@@ -62,6 +62,7 @@ class DialogGate:
             # A call that begins past its deadline would act after its caller had received an error.
             if not free or terms.deadline.passed:
                 raise terms.deadline.error("another thread did not release the Keychain", unsent=True)
+
             if terms.interactive:
                 self._prompting = True
                 return

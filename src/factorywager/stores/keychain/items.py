@@ -61,11 +61,11 @@ def find_default_keychain(frameworks: Frameworks) -> DefaultKeychain:
         UnavailableError: there is no default keychain.
     """
     with ReleasePool(frameworks) as pool:
-        found = c_void_p()
-        check_status(frameworks.sec.SecKeychainCopyDefault(byref(found)))
-        keychain = pool.own(found.value)
-        check_status(frameworks.sec.SecKeychainCopySearchList(byref(found)))
-        listed = keychain in pool.read_array(pool.own(found.value))
+        reference = c_void_p()
+        check_status(frameworks.sec.SecKeychainCopyDefault(byref(reference)))
+        keychain = pool.own(reference.value)
+        check_status(frameworks.sec.SecKeychainCopySearchList(byref(reference)))
+        listed = keychain in pool.read_array(pool.own(reference.value))
         status = c_uint32()
         check_status(frameworks.sec.SecKeychainGetStatus(keychain, byref(status)))
         return DefaultKeychain(pool.read_path(keychain), bool(status.value & _UNLOCKED), listed)
@@ -121,10 +121,10 @@ class KeychainItems:
         with ReleasePool(self._frameworks) as pool:
             changes = pool.create_dictionary({self._frameworks.constant("kSecValueData"): pool.create_data(value)})
             keychains, default = self._keychains(pool)
-            for at, keychain in enumerate(keychains):
+            for index, keychain in enumerate(keychains):
                 query = self._limit_to_keychains(pool, [keychain], self._build_query(pool, ref.service, ref.name))
                 status = self._frameworks.sec.SecItemUpdate(pool.create_dictionary(query), changes)
-                if status in READ_ONLY and default in keychains[:at]:
+                if status in READ_ONLY and default in keychains[:index]:
                     return False
                 if self._check_status(status, unless=ITEM_NOT_FOUND):
                     return True
@@ -158,14 +158,14 @@ class KeychainItems:
         several keychains have the same entry, the first is the one that `get` reads.
         """
         with ReleasePool(self._frameworks) as pool:
-            found = self._find(
+            items = self._find(
                 pool, self._build_query(pool, service, None), "kSecReturnAttributes", "kSecMatchLimitAll"
             )
-            if found is None:
+            if items is None:
                 return []
-            pool.expect(found, "CFArray")
+            pool.expect(items, "CFArray")
             infos: dict[Ref, Info] = {}
-            for info in self._read_infos(pool, found):
+            for info in self._read_infos(pool, items):
                 infos.setdefault(Ref(info.service, info.name), info)
             return [infos[ref] for ref in sorted(infos)]
 
@@ -187,12 +187,12 @@ class KeychainItems:
         They are the user's search list and, after them, the default keychain, which need not be there: new entries go
         to it all the same (``DLDBListCFPref.cpp``).  Security has one object for each keychain.
         """
-        sec, found = self._frameworks.sec, c_void_p()
-        check_status(sec.SecKeychainCopySearchList(byref(found)))
-        keychains = pool.read_array(pool.own(found.value))
-        if not self._check_status(sec.SecKeychainCopyDefault(byref(found)), unless=NO_DEFAULT_KEYCHAIN):
+        sec, reference = self._frameworks.sec, c_void_p()
+        check_status(sec.SecKeychainCopySearchList(byref(reference)))
+        keychains = pool.read_array(pool.own(reference.value))
+        if not self._check_status(sec.SecKeychainCopyDefault(byref(reference)), unless=NO_DEFAULT_KEYCHAIN):
             return keychains, None
-        default = pool.own(found.value)
+        default = pool.own(reference.value)
         return keychains if default in keychains else [*keychains, default], default
 
     def _limit_to_keychains(self, pool: ReleasePool, keychains: Keychains, query: dict[int, int]) -> dict[int, int]:
@@ -256,6 +256,6 @@ def _create_unrestricted_access(pool: ReleasePool, frameworks: Frameworks, ref: 
     check_status(sec.SecAccessCreate(label, None, byref(created)))
     access = pool.own(created.value)
     lists = pool.own(sec.SecAccessCopyMatchingACLList(access, frameworks.constant("kSecACLAuthorizationDecrypt")))
-    for each in pool.read_array(lists):
-        check_status(sec.SecACLSetContents(each, None, label, 0))
+    for acl in pool.read_array(lists):
+        check_status(sec.SecACLSetContents(acl, None, label, 0))
     return access

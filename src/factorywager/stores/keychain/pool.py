@@ -144,7 +144,7 @@ class ReleasePool:
     def read_array(self, array: int) -> list[int]:
         """The values of a CFArray, which still belong to it."""
         cf = self._frameworks.cf
-        return [cf.CFArrayGetValueAtIndex(array, at) for at in range(cf.CFArrayGetCount(array))]
+        return [cf.CFArrayGetValueAtIndex(array, index) for index in range(cf.CFArrayGetCount(array))]
 
     def read_path(self, keychain: int) -> str:
         """The path of a keychain's file."""

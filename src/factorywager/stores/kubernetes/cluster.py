@@ -81,16 +81,18 @@ class Kubectl:
             if prefix is None:
                 return None, reason
             self._prefix = prefix if self._resolved_context else None
+
         argv = self._build_command(verb, f"--raw={prefix}{url}", *_FLAGS[verb])
         argv += [] if document is None else ["-f", "-"]
         stdin = None if document is None else json.dumps(document).encode()
-        done = yield from run_store_command(argv, terms.deadline, stdin, in_cwd=True, max_output=_MAX_OUTPUT_SIZE)
-        if done.status and verb == "delete" and "--interactive" in done.errors:  # older versions lack the flag
-            done = yield from run_store_command([*argv, "--interactive=false"], terms.deadline, in_cwd=True)
-        if done.status:
-            return None, parse_failure_reason(done.errors)
+        process = yield from run_store_command(argv, terms.deadline, stdin, in_cwd=True, max_output=_MAX_OUTPUT_SIZE)
+        if process.status and verb == "delete" and "--interactive" in process.errors:  # older versions lack the flag
+            process = yield from run_store_command([*argv, "--interactive=false"], terms.deadline, in_cwd=True)
+        if process.status:
+            return None, parse_failure_reason(process.errors)
+
         try:
-            response = json.loads(done.output)
+            response = json.loads(process.output)
         except ValueError:
             response = None
         if not isinstance(response, dict):
@@ -113,17 +115,17 @@ class Kubectl:
 
     def _find_context(self, terms: Terms) -> Flow[KubeContext | None]:
         if self._resolved_context is None:
-            done = yield from run_store_command(
+            process = yield from run_store_command(
                 self._build_command("config", "view", "--minify", "-o=json"), terms.deadline, in_cwd=True
             )
-            if not done.status:
-                self._resolved_context = _parse_context(json.loads(done.output))
+            if not process.status:
+                self._resolved_context = _parse_context(json.loads(process.output))
             elif not self._context:
                 self._resolved_context = _find_pod_context()
         return self._resolved_context
 
     def _find_prefix(self, terms: Terms) -> Flow[tuple[str | None, str]]:
-        """What ``--raw`` needs before a path of the API, or ``None`` and the reason why that is unknown.
+        """Return the prefix that ``--raw`` needs before an API path, or ``None`` and the reason why it is unknown.
 
         Rancher and other proxies serve a cluster under a path.  Some versions of kubectl drop it from a raw request
         (1.32 does, 1.34 does not), which then reaches another cluster.  The log of a harmless request tells which.
@@ -133,10 +135,10 @@ class Kubectl:
         if not prefix:
             return "", ""
         probe = self._build_command("get", "--raw=/version", *_FLAGS["get"], "-v=6")
-        done = yield from run_store_command(probe, terms.deadline, in_cwd=True)
-        logged = _LOGGED_PROBE.search(done.errors)
+        process = yield from run_store_command(probe, terms.deadline, in_cwd=True)
+        logged = _LOGGED_PROBE.search(process.errors)
         if logged is None:
-            return None, parse_failure_reason(done.errors)
+            return None, parse_failure_reason(process.errors)
         return "" if logged["prefix"] else prefix, ""
 
     def _build_command(self, *words: str) -> list[str]:

@@ -43,10 +43,10 @@ def decode_name(text: str) -> str | None:
         return text
     code = text.removeprefix(_ENCODED_PREFIX).upper()
     try:
-        found = base64.b32hexdecode(code + "=" * (-len(code) % 8)).decode()
+        name = base64.b32hexdecode(code + "=" * (-len(code) % 8)).decode()
     except ValueError:
         return None
-    return found if found and "\0" not in found and _encode_base32(found) == text else None
+    return name if name and "\0" not in name and _encode_base32(name) == text else None
 
 
 def _encode_name(text: str, valid_pattern: re.Pattern[str]) -> str:

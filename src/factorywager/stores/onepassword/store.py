@@ -70,40 +70,40 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
     # --- several ------------------------------------------------------------------------------
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
-        found: dict[Ref, Info] = {}
+        infos: dict[Ref, Info] = {}
         for item in (yield from self._items("", terms)):
             ref = decode_ref(item["title"])
             if ref is not None and service in (None, ref.service):
-                found.setdefault(
+                infos.setdefault(
                     ref, Info(*ref, self.name, _read_date(item, "createdAt"), _read_date(item, "updatedAt"))
                 )
-        return [found[ref] for ref in sorted(found)]
+        return [infos[ref] for ref in sorted(infos)]
 
     # --- changes from a known state -----------------------------------------------------------
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
-        found: dict[str, str] = {}
+        revisions: dict[str, str] = {}
         for item in (yield from self._items("", terms)):
             ref = decode_ref(item["title"])
             if ref is not None and ref.service == service:
-                found.setdefault(ref.name, _format_revision(item))
-        return found
+                revisions.setdefault(ref.name, _format_revision(item))
+        return revisions
 
     def revision(self, ref: Ref, since: str | None, terms: Terms) -> Flow[str | None]:
         """See `remote.LooksUpRevision`."""
-        found = yield from self._find_by_title(ref, terms)
-        return _format_revision(found[0]) if found else None
+        items = yield from self._find_by_title(ref, terms)
+        return _format_revision(items[0]) if items else None
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
         """Connect has no conditional write, so the revision is checked first.
 
         If two writes race, the later one wins.
         """
-        found = yield from self._find_by_title(ref, terms)
-        if (_format_revision(found[0]) if found else None) != revision:
+        items = yield from self._find_by_title(ref, terms)
+        if (_format_revision(items[0]) if items else None) != revision:
             raise revised(STORE, ref)
         if value is None:
-            yield from self._delete_items(found, terms)
+            yield from self._delete_items(items, terms)
             return None
         return _format_revision((yield from self._write(ref, value, terms)))
 
@@ -115,6 +115,7 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
             item, others = yield from self._find(ref, terms)
             new_field = {"id": "password", "type": "CONCEALED", "purpose": "PASSWORD", "label": "password"}
             new_field["value"] = value.reveal()
+
             if item is None:
                 vault = yield from self._vault.get(terms)
                 new_item = {
@@ -127,11 +128,12 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
             else:
                 field = find_secret_field(item)
                 change = {"op": "add", "path": "/fields", "value": new_field}
-                if field is not None:  # RFC 6902 §4.1: what is there is replaced
+                if field is not None:  # RFC 6902 §4.1: "add" replaces an existing value
                     change |= {"path": f"/fields/{field['id']}/value", "value": new_field["value"]}
                 response = yield from self._request(
                     "PATCH", f"/items/{item['id']}", terms, json.dumps([change]).encode()
                 )
+
             if response.ok:
                 yield from self._delete_items(others, terms)
                 return response.body
@@ -140,37 +142,37 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
     def _find(self, ref: Ref, terms: Terms) -> Flow[tuple[dict[str, Any] | None, builtins.list[dict[str, Any]]]]:
         """The entry's item with its fields, and newer ones of the same title."""
         for _ in range(_MAX_ATTEMPTS):
-            found = yield from self._find_by_title(ref, terms)
-            if not found:
+            items = yield from self._find_by_title(ref, terms)
+            if not items:
                 return None, []
-            response = yield from self._request("GET", f"/items/{found[0]['id']}", terms)
+            response = yield from self._request("GET", f"/items/{items[0]['id']}", terms)
             if response.ok:
-                return response.body, found[1:]
+                return response.body, items[1:]
         raise translate(response)
 
     def _find_by_title(self, ref: Ref, terms: Terms) -> Flow[builtins.list[dict[str, Any]]]:
         """The items that have the entry's title, the oldest first.
 
         Raises:
-            ConflictError: they are different items of people, and not one entry that was made twice.
+            ConflictError: they are different items that users created, and not duplicates of one entry.
         """
         title = encode_title(ref)
         # how a quotation mark is written in a filter is not documented
         query = "" if set(title) & {'"', "\\"} else "?filter=" + quote(f'title eq "{title}"', safe="")
-        found = [item for item in (yield from self._items(query, terms)) if item["title"] == title]
-        if ref.service == ROOT_SERVICE and len(found) > 1:
+        items = [item for item in (yield from self._items(query, terms)) if item["title"] == title]
+        if ref.service == ROOT_SERVICE and len(items) > 1:
             raise ConflictError(
-                f"{len(found)} items have this title", hint="give each item a unique title in 1Password", store=STORE
+                f"{len(items)} items have this title", hint="give each item a unique title in 1Password", store=STORE
             )
-        return found
+        return items
 
     def _items(self, query: str, terms: Terms) -> Flow[builtins.list[dict[str, Any]]]:
         """Descriptions without fields, the oldest first."""
         response = yield from self._request("GET", f"/items{query}", terms)
         if not response.ok:
             raise translate(response)
-        found = [item for item in response.body.get("all") or () if is_entry(item)]
-        return sorted(found, key=lambda item: (item.get("createdAt") or "", item["id"]))
+        items = [item for item in response.body.get("all") or () if is_entry(item)]
+        return sorted(items, key=lambda item: (item.get("createdAt") or "", item["id"]))
 
     def _delete_items(self, items: builtins.list[dict[str, Any]], terms: Terms) -> Flow[bool]:
         """Delete items; whether one of them was still there."""
@@ -185,18 +187,21 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
         response = yield from self._api.request("GET", "/vaults", terms)
         if not response.ok:
             raise translate(response)
+
         vaults = response.body.get("all") or ()
         named = self._identity.vault
-        found = [vault["id"] for vault in vaults if not named or named in (vault["id"], vault.get("name"))]
-        if len(found) != 1:
-            what = "no 1Password vault with this name" if named and not found else f"{len(found)} 1Password vaults"
+        vault_ids = [vault["id"] for vault in vaults if not named or named in (vault["id"], vault.get("name"))]
+        if len(vault_ids) != 1:
+            what = (
+                "no 1Password vault with this name" if named and not vault_ids else f"{len(vault_ids)} 1Password vaults"
+            )
             raise UnavailableError(
                 f"the token has access to {what}",
                 hint="specify one by name or ID: onepassword://VAULT",
                 store=STORE,
-                native=None if found else "NoVault",
+                native=None if vault_ids else "NoVault",
             )
-        return str(found[0])
+        return str(vault_ids[0])
 
     def _request(
         self, method: str, path: str, terms: Terms, body: Mapping[str, Any] | bytes | None = None

@@ -19,12 +19,12 @@ _REMOVED_STATES: Final = ("ARCHIVED", "DELETED")
 def parse_response(status: int, raw: bytes | bytearray) -> RestResponse:
     """Parse a response. A JSON array is returned as ``body["all"]``, and an error's kind is its status."""
     try:
-        found = json.loads(raw or b"{}")
+        document = json.loads(raw or b"{}")
     except ValueError:
         return RestResponse(status, "NotJson", {})
     if status >= 400:
         return RestResponse(status, str(status), {})
-    return RestResponse(status, "", found if isinstance(found, dict) else {"all": found})
+    return RestResponse(status, "", document if isinstance(document, dict) else {"all": document})
 
 
 def is_absent(response: RestResponse) -> bool:
@@ -39,7 +39,7 @@ def is_entry(item: Mapping[str, Any]) -> bool:
 def find_secret_field(item: Mapping[str, Any]) -> dict[str, Any] | None:
     """The field with the secret, whose ``value`` is missing while it is empty."""
     fields: list[dict[str, Any]] = item.get("fields") or []
-    return next((each for each in fields if each.get("purpose") == "PASSWORD" or each.get("id") in _FIELDS), None)
+    return next((field for field in fields if field.get("purpose") == "PASSWORD" or field.get("id") in _FIELDS), None)
 
 
 translate: Final = ServiceErrors(

@@ -82,6 +82,7 @@ def build_access(text: str, environment: Mapping[str, str]) -> OpenBaoAccess:
             f"{_format_variable_name('SRV_LOOKUP', environment)} is not supported",
             hint="put the host and port from the SRV record in the server address",
         )
+
     unix_socket = location.nodes[0].removeprefix(UNIX_PREFIX) if location.nodes[0].startswith(UNIX_PREFIX) else None
     # `vault` uses the first of these settings, and `bao` all of them.
     cas = [name for name in _CA_SETTINGS if read_bao_variable(name, environment)]
@@ -94,6 +95,7 @@ def build_access(text: str, environment: Mapping[str, str]) -> OpenBaoAccess:
         unix_socket=unix_socket,
         untrusted_hint=_suggest_ca(environment),
     )
+
     headers = _read_headers(environment)
     namespace = read_bao_variable("NAMESPACE", environment) or headers.get("x-vault-namespace")
     return OpenBaoAccess(location, client, namespace, headers, display_address)
@@ -139,6 +141,7 @@ def build_login_request(environment: Mapping[str, str]) -> LoginRequest | None:
         method, body = "jwt", {"role": role, "jwt": jwt}
     else:
         return None
+
     mount = (read_bao_variable("AUTH_PATH", environment) or method).strip("/")
     return LoginRequest(f"auth/{quote(mount)}/login{suffix}", {key: value for key, value in body.items() if value})
 
@@ -163,7 +166,7 @@ def _read_pod_token() -> str:
 
 def _format_variable_name(name: str, environment: Mapping[str, str]) -> str:
     """The full name of a variable, with the prefix that the user works with."""
-    used = next((each for each in (name, "ADDR") if read_bao_variable(each, environment)), name)
+    used = next((candidate for candidate in (name, "ADDR") if read_bao_variable(candidate, environment)), name)
     return f"VAULT_{name}" if f"BAO_{used}" not in environment and f"VAULT_{used}" in environment else f"BAO_{name}"
 
 
@@ -228,10 +231,12 @@ def _read_headers(environment: Mapping[str, str]) -> dict[str, str]:
         raise ArgumentValueError(
             f"invalid {variable}", hint='expected a JSON object of header names and strings: {"X-Team": "web"}'
         )
+
     if any(name.startswith("X-Vault-") for name in headers):
         raise ArgumentValueError(
             f"{variable} cannot set headers that start with X-Vault-", hint="use VAULT_TOKEN or VAULT_NAMESPACE instead"
         )
+
     if mfa := read_bao_variable("MFA", environment):
         headers["X-Vault-MFA"] = mfa
     return {

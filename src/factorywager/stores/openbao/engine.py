@@ -72,7 +72,7 @@ class OpenBaoEngine(ConcurrentBulkMixin, ABC):
         return (yield from examine(self._session, self._place, self.version, terms))
 
     def list(self, service: str | None, terms: Terms) -> Flow[builtins.list[Info]]:
-        found: list[Info] = []
+        infos: list[Info] = []
         folders = ["" if service is None else encode_folder(service)]
         while folders:
             folder = folders.pop()
@@ -83,8 +83,8 @@ class OpenBaoEngine(ConcurrentBulkMixin, ABC):
                     continue
                 ref = decode_ref(folder + name)
                 if ref is not None and (dates := self._parse_dates(metadata)) is not None:
-                    found.append(Info(*ref, self.name, *dates))
-        return sorted(found)
+                    infos.append(Info(*ref, self.name, *dates))
+        return sorted(infos)
 
     def is_service(self, fields: Mapping[str, Any]) -> bool:
         """See `fields.FieldAccess`.  A secret with a ``value`` is one entry, unless it also has variables."""

@@ -17,15 +17,18 @@ def examine(session: OpenBaoSession, place: str, version: str, terms: Terms) -> 
     """Findings about the server, the token and the engine; none if nothing names a server."""
     if not place and find_address(os.environ) is None:
         return []
+
     findings: list[Diagnosis] = []
     try:
         location = session.access.location
         health = yield from session.request("GET", "sys/seal-status", terms, token=None)
         detail = f"connected to {', '.join(location.nodes)}, version {health.body.get('version')}"
         findings.append(Diagnosis("ok", "server", detail))
+
         token = yield from session.request("GET", "auth/token/lookup-self", terms)
         ttl = token.data.get("ttl")
         findings.append(Diagnosis("ok", "token", f"valid for {ttl} s" if ttl else "valid, never expires"))
+
         yield from session.check_engine(version, terms)
         findings.append(Diagnosis("ok", "engine", f"KV version {version}, mounted at {location.mount}"))
     except FactoryWagerError as error:

@@ -48,7 +48,7 @@ class OpenBaoIdentity:
         self._lock = Lock("the OpenBao login")  # so that a single-use secret is not sent twice
 
     def forget(self) -> None:
-        """Look for a token anew when one is needed."""
+        """Discard the token, so that the next request looks for one again."""
         self._token, self._has_resolved_token, self._renew_at = None, False, inf
 
     @property
@@ -62,7 +62,7 @@ class OpenBaoIdentity:
         Raises:
             AuthenticationError: the server refuses the login.
         """
-        found = self._token
+        token = self._token
         if not self._has_resolved_token or monotonic() >= self._renew_at:
             yield self._lock.acquire(terms.deadline)
             try:
@@ -72,21 +72,21 @@ class OpenBaoIdentity:
                     self._token = (yield from self._find_token(terms)) or (yield from self._log_in(terms))
                     self._has_resolved_token = True
                 elif monotonic() >= self._renew_at:
-                    self._renew_at = inf  # if it cannot be renewed, it serves until it ends; then comes another login
+                    self._renew_at = inf  # if renewal fails, the token is used until it expires; then comes a new login
                     self._accept_token((yield from self._post(_RENEW, b"{}", terms, self._token)))
-                found = self._token
+                token = self._token
             finally:
                 self._lock.release()
-        return found
+        return token
 
     def _find_token(self, terms: Terms) -> Flow[str | None]:
         """The token in the environment; if that has no way to log in either, the one that ``bao login`` has saved."""
-        found = read_bao_variable("TOKEN", self._environment)
-        if not (found or find_wrapping_token(self._environment) or build_login_request(self._environment)):
-            found = yield from find_saved_token(self._address(), self._environment, terms.deadline)
-        if found and not (found.isascii() and found.isprintable()):
+        token = read_bao_variable("TOKEN", self._environment)
+        if not (token or find_wrapping_token(self._environment) or build_login_request(self._environment)):
+            token = yield from find_saved_token(self._address(), self._environment, terms.deadline)
+        if token and not (token.isascii() and token.isprintable()):
             raise ArgumentValueError("the token contains invalid characters", hint="run `bao login` again")
-        return found
+        return token
 
     def _log_in(self, terms: Terms) -> Flow[str | None]:
         request = build_login_request(self._environment)
@@ -124,5 +124,5 @@ class OpenBaoIdentity:
         ttl = auth.get("lease_duration")
         if auth.get("renewable") is True and isinstance(ttl, int) and ttl > 0:
             self._renew_at = monotonic() + ttl * _RENEW_FRACTION
-        found = auth.get("client_token")
-        return found if isinstance(found, str) else None
+        token = auth.get("client_token")
+        return token if isinstance(token, str) else None

@@ -42,12 +42,13 @@ def parse_location(text: str, address: str | None, variable: str = "BAO_ADDR") -
         variable: where the address came from, for errors.
 
     Raises:
-        ArgumentValueError: there is no host, or one that cannot be; or secrets would cross a network in the clear.
+        ArgumentValueError: a host is missing or invalid, or secrets would cross a network unencrypted.
     """
     hosts, _, mount = text.partition("/")
     mount = mount.strip("/") or DEFAULT_MOUNT
     if not _MOUNT.fullmatch(mount):
         raise ArgumentValueError("invalid KV mount path", hint=f"expected {ADDRESS_SYNTAX}")
+
     if hosts:
         nodes = [
             parse_origin(f"https://{host}", _PORT, "the OpenBao server address", f"expected {ADDRESS_SYNTAX}")
@@ -63,6 +64,7 @@ def parse_location(text: str, address: str | None, variable: str = "BAO_ADDR") -
         raise ArgumentValueError(
             "no OpenBao server is configured", hint=f"set BAO_ADDR, or specify the store as {ADDRESS_SYNTAX}"
         )
+
     if len(nodes) > _MAX_NODES:
         raise ArgumentValueError(
             f"too many servers: at most {_MAX_NODES} are supported", hint=f"expected {ADDRESS_SYNTAX}"

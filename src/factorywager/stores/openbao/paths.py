@@ -49,4 +49,4 @@ def _encode_segment(text: str) -> str:
         return text.replace(".", "%2E")
     if text.isprintable() and "%" not in text and "/" not in text:
         return text
-    return "".join(each if each.isprintable() and each not in "%/" else quote(each, safe="") for each in text)
+    return "".join(char if char.isprintable() and char not in "%/" else quote(char, safe="") for char in text)

@@ -45,14 +45,14 @@ class OpenBaoResponse(NamedTuple):
     @property
     def errors(self) -> Sequence[str]:
         """The server's error messages.  They may quote what was sent, so they are compared and never shown."""
-        found = self.body.get("errors")
-        return [each for each in found if isinstance(each, str)] if isinstance(found, list) else []
+        errors = self.body.get("errors")
+        return [error for error in errors if isinstance(error, str)] if isinstance(errors, list) else []
 
     @property
     def data(self) -> Mapping[str, Any]:
         """The data that was asked for."""
-        found = self.body.get("data")
-        return found if isinstance(found, dict) else {}
+        data = self.body.get("data")
+        return data if isinstance(data, dict) else {}
 
     @property
     def ok(self) -> bool:
@@ -62,7 +62,7 @@ class OpenBaoResponse(NamedTuple):
     @property
     def availability(self) -> Literal["yes", "later", "no"]:
         """``yes``: this response is final; ``later``: retry here or on another server; ``no``: try another server."""
-        if self.status in (0, 501) or (self.status == 503 and any("sealed" in each for each in self.errors)):
+        if self.status in (0, 501) or (self.status == 503 and any("sealed" in error for error in self.errors)):
             return "no"
         if self.too_long:
             return "yes"
@@ -92,7 +92,7 @@ class OpenBaoResponse(NamedTuple):
 
     def has_error(self, *texts: str) -> bool:
         """Whether one of these texts is among the errors."""
-        return any(text in each for each in self.errors for text in texts)
+        return any(text in error for error in self.errors for text in texts)
 
 
 class EntryState(NamedTuple):
@@ -129,10 +129,10 @@ def parse_response(status: int, body: bytes | bytearray) -> OpenBaoResponse:
 
 
 def parse_entry(response: OpenBaoResponse) -> EntryState:
-    """The entry in an response to ``GET data/PATH`` with status 200 or 404.
+    """The entry in a response to ``GET data/PATH`` with status 200 or 404.
 
     Raises (as all that follow):
-        CorruptError: it is not what the engine answers.
+        CorruptError: the response is not in the KV engine's format.
     """
     metadata, fields = response.data.get("metadata"), response.data.get("data")
     version = metadata.get("version") if isinstance(metadata, dict) else None
@@ -151,13 +151,13 @@ def extract_text(fields: Mapping[str, Any]) -> str:
 
 
 def list_readable_versions(metadata: Mapping[str, Any]) -> list[Version]:
-    """The versions that can still be read, the oldest first, of what ``GET metadata/PATH`` answers."""
+    """Return the versions that can still be read, oldest first, from a response to ``GET metadata/PATH``."""
     try:
         now = _now()
         return [
-            Version(int(number), parse_time(each["created_time"]), int(number) == metadata["current_version"])
-            for number, each in sorted(metadata["versions"].items(), key=lambda item: int(item[0]))
-            if not each["destroyed"] and (not each["deletion_time"] or parse_time(each["deletion_time"]) > now)
+            Version(int(number), parse_time(version["created_time"]), int(number) == metadata["current_version"])
+            for number, version in sorted(metadata["versions"].items(), key=lambda item: int(item[0]))
+            if not version["destroyed"] and (not version["deletion_time"] or parse_time(version["deletion_time"]) > now)
         ]
     except _MALFORMED_ERRORS:
         raise _make_malformed_error("secret metadata") from None
@@ -187,11 +187,11 @@ def parse_revision(metadata: Mapping[str, Any]) -> str | None:
 
 
 def parse_names(response: OpenBaoResponse) -> list[str]:
-    """The names in a folder, from an response to ``LIST metadata/PATH``; none if there is no such folder."""
-    found = [] if response.absent else response.data.get("keys")
-    if not isinstance(found, list) or not all(isinstance(each, str) for each in found):
+    """The names in a folder, from a response to ``LIST metadata/PATH``; none if there is no such folder."""
+    names = [] if response.absent else response.data.get("keys")
+    if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
         raise _make_malformed_error("list of secrets")
-    return found
+    return names
 
 
 def parse_time(text: str) -> datetime:
@@ -217,9 +217,9 @@ def make_future_index(index: str) -> str:
     object. An index in another format is returned unchanged, and then only rules out older states.
     """
     try:
-        found = json.loads(base64.b64decode(index, validate=True))
-        if not isinstance(found["cluster"], str) or not found["value"].isdecimal():
+        decoded = json.loads(base64.b64decode(index, validate=True))
+        if not isinstance(decoded["cluster"], str) or not decoded["value"].isdecimal():
             return index
     except (AttributeError, KeyError, TypeError, ValueError):
         return index
-    return base64.b64encode(json.dumps({**found, "value": _UNREACHABLE_INDEX}).encode()).decode()
+    return base64.b64encode(json.dumps({**decoded, "value": _UNREACHABLE_INDEX}).encode()).decode()

@@ -45,8 +45,8 @@ def find_saved_token(address: str, environment: Mapping[str, str], deadline: Dea
     # Only `bao` reads a token path, so `vault`'s file comes before VAULT_TOKEN_PATH, a name that scripts use too.
     if not environment.get("BAO_TOKEN_PATH") and (home := user_home()):
         text = bytearray(MAX_TOKEN_SIZE)
-        if found := read_private(identify_path(f"{home}{os.sep}.vault-token"), memoryview(text)):
-            return text[: found.st_size].decode(errors="replace").strip()
+        if file_stat := read_private(identify_path(f"{home}{os.sep}.vault-token"), memoryview(text)):
+            return text[: file_stat.st_size].decode(errors="replace").strip()
     configured = read_bao_variable("TOKEN_PATH", environment)  # often an agent's sink, which a group may read
     return _read_file(configured, deadline).strip() if configured else ""
 
@@ -68,12 +68,13 @@ def _read_helper_setting(path: str, deadline: Deadline) -> str:
     try:
         if text.lstrip().startswith("{"):
             settings = json.loads(text)
-        elif found := re.fullmatch(_SETTING, re.sub(_STRING_OR_COMMENT, lambda match: match[1] or " ", text)):
-            settings = {"token_helper": json.loads(found[1] or '""', strict=False)}
+        elif setting := re.fullmatch(_SETTING, re.sub(_STRING_OR_COMMENT, lambda match: match[1] or " ", text)):
+            settings = {"token_helper": json.loads(setting[1] or '""', strict=False)}
         else:
             settings = None
     except (ValueError, RecursionError):
         settings = None
+
     helper = settings.pop("token_helper", "") if settings is not None else None
     if settings or not isinstance(helper, str):
         raise ArgumentValueError(
@@ -81,6 +82,7 @@ def _read_helper_setting(path: str, deadline: Deadline) -> str:
             hint='expected only token_helper = "PATH"; if the file belongs to another program, such as Ansible, '
             "set VAULT_CONFIG_PATH to a different file",
         )
+
     if helper and not os.path.isabs(helper):  # the CLIs would run a program from the current directory
         raise ArgumentValueError(f"token_helper in {path} is not an absolute path", hint="write the full path")
     if helper and not os.path.isfile(helper):
@@ -97,12 +99,14 @@ def _run_helper(helper: str, address: str, deadline: Deadline) -> Flow[str]:
     argv = [helper, "get"] if os.name == "nt" else ["/bin/sh", "-c", 'exec "$0" get', helper]
     hint = f"run `{helper} get` to see why, or set VAULT_TOKEN"
     try:
-        done: ProcessResult = yield RunProcess(Command(argv, environment), deadline, max_output=MAX_TOKEN_SIZE)
+        process: ProcessResult = yield RunProcess(Command(argv, environment), deadline, max_output=MAX_TOKEN_SIZE)
     except DeadlineError:
         raise deadline.error(f"the token helper {helper} did not finish", hint=hint) from None
-    if done.status:  # its messages may quote the token
-        raise AuthenticationError(f"the token helper {helper} exited with status {done.status}", hint=hint, store=STORE)
-    return done.output.decode(errors="replace").strip()
+    if process.status:  # its messages may quote the token
+        raise AuthenticationError(
+            f"the token helper {helper} exited with status {process.status}", hint=hint, store=STORE
+        )
+    return process.output.decode(errors="replace").strip()
 
 
 def _read_file(path: str, deadline: Deadline) -> str:

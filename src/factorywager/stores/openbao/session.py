@@ -105,6 +105,7 @@ class OpenBaoSession:
                 if is_first_request
                 else self.send(method, path, terms, body, token=token)
             )
+
             if token == "" and response.unauthorized and (yield from self._check_token_expired(terms)):
                 if not response.errors:  # the server always gives a reason
                     raise AuthenticationError(
@@ -125,12 +126,14 @@ class OpenBaoSession:
                     )
                 renewed = True
                 continue
+
             if response.availability == "yes":
                 if is_first_request:
                     self._has_read_mount, self._engine = True, response
                 if not is_first_request or (method, path) == ("GET", self._mount_info_path):
                     return response
                 continue
+
             unreachable = unreachable + 1 if response.availability == "no" else 0
             if unreachable >= _MAX_ROUNDS * len(self.access.location.nodes):
                 raise translate(response)
@@ -142,16 +145,18 @@ class OpenBaoSession:
     def send(
         self, method: str, path: str, terms: Terms, body: bytes | None = None, *, token: str | None = ""
     ) -> Flow[OpenBaoResponse]:
-        """One try, at one server.  Only a final answer shows whether a change happened."""
+        """Send a request once, to one server. Only a final response shows whether a change was applied."""
         if token == "":
             token = yield from self._identity.token(terms)
         yield from self._throttle.wait(terms.deadline)
+
         nodes, node_index = self.access.location.nodes, self._node_index
         deadline = terms.deadline
         if len(nodes) > 1:
             deadline = Deadline(
                 min(_NODE_TIMEOUT, _NODE_TIMEOUT if (remaining := deadline.remaining()) is None else remaining)
             )
+
         node = nodes[node_index % len(nodes)]
         base = "http://localhost" if node.startswith(UNIX_PREFIX) else node
         request = HttpRequest(
@@ -165,6 +170,7 @@ class OpenBaoSession:
             self.switch_node(node_index)
             # A server that hangs may come back.
             return OpenBaoResponse(504 if isinstance(error, DeadlineError) else 0, {}, error)
+
         if index := reply.headers.get(_INDEX):
             self._index = make_future_index(index)
         response = parse_response(reply.status, reply.body)._replace(retry_after=reply.retry_after)
@@ -204,7 +210,7 @@ class OpenBaoSession:
             )
         yield from back_off(attempt, terms.deadline, hint)
 
-    # --- understanding ------------------------------------------------------------------------
+    # --- token and engine checks --------------------------------------------------------------
 
     def _check_token_expired(self, terms: Terms) -> Flow[bool]:
         """Return whether a request was denied because of its token. The error is the same as for a policy."""
@@ -231,9 +237,10 @@ class OpenBaoSession:
         Raises:
             UnavailableError: there is no KV engine of this version.
         """
-        found = yield from self.find_version(terms)
-        if found == version:
+        mounted_version = yield from self.find_version(terms)
+        if mounted_version == version:
             return
+
         response, self._engine, self._version = self._engine, None, None  # the user may fix it before the next call
         mount = self.access.location.mount
         if response is not None and response.absent:
@@ -244,16 +251,18 @@ class OpenBaoSession:
             )
         if response is not None and not response.ok:
             raise translate(response)
-        if found is None:
+
+        if mounted_version is None:
             raise UnavailableError(
                 f"no KV engine is mounted at {mount}",
                 hint="specify the mount path after the host: openbao://HOST/MOUNT",
                 store=STORE,
             )
+
         hint = f"specify the store as openbao://HOST/{mount}"
-        if found == "1":
+        if mounted_version == "1":
             hint += f"{KV_V1_SUFFIX}, or upgrade the engine with `bao kv enable-versioning {mount}`"
-        raise UnavailableError(f"the engine mounted at {mount} is KV version {found}", hint=hint, store=STORE)
+        raise UnavailableError(f"the engine mounted at {mount} is KV version {mounted_version}", hint=hint, store=STORE)
 
     def _describe_servers(self) -> str:
         return ", ".join(self.access.location.nodes)

@@ -49,16 +49,16 @@ class OpenBaoStore(OpenBaoEngine):
     # --- one entry ----------------------------------------------------------------------------
 
     def get(self, ref: Ref, terms: Terms) -> Flow[Secret | None]:
-        found = yield from self._read(ref, terms)
-        return None if found.fields is None else Secret(extract_text(found.fields))
+        state = yield from self._read(ref, terms)
+        return None if state.fields is None else Secret(extract_text(state.fields))
 
     def set(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[None]:
-        yield from self._change(ref, terms, lambda found: replace_value(found.fields, value))
+        yield from self._change(ref, terms, lambda state: replace_value(state.fields, value))
 
     def create(self, ref: Ref, value: Secret, terms: Terms, options: Options) -> Flow[bool]:
         return (
             yield from self._change(
-                ref, terms, lambda found: {VALUE_FIELD: value.reveal()} if found.fields is None else None
+                ref, terms, lambda state: {VALUE_FIELD: value.reveal()} if state.fields is None else None
             )
         )
 
@@ -66,22 +66,24 @@ class OpenBaoStore(OpenBaoEngine):
         """Deletes the last version, as ``bao kv delete`` does; ``bao kv undelete`` brings it back."""
         sent_version = attempt = 0
         while True:
-            found = yield from self._read(ref, terms)
-            if found.fields is None or found.version != (sent_version or found.version):  # or there was a write since
+            state = yield from self._read(ref, terms)
+            if state.fields is None or state.version != (sent_version or state.version):  # or there was a write since
                 return sent_version > 0
             response = yield from self._session.send("DELETE", self._url("data", encode_path(ref)), terms)
             if response.ok:
                 return True
             if response.availability == "yes":
                 raise translate(response)
-            sent_version, attempt = found.version, attempt + 1
+            sent_version, attempt = state.version, attempt + 1
             yield from self._session.pause(attempt, terms)
 
-    # --- for two who change the same ----------------------------------------------------------
+    # --- changes from a known state -----------------------------------------------------------
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
-        found = {name: parse_revision(each) for name, each in (yield from self._entries(service, terms)).items()}
-        return {name: revision for name, revision in found.items() if revision is not None}
+        revisions = {
+            name: parse_revision(metadata) for name, metadata in (yield from self._entries(service, terms)).items()
+        }
+        return {name: revision for name, revision in revisions.items() if revision is not None}
 
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
         """The engine has no conditional delete. A write between the check and the deletion survives as a version."""
@@ -96,14 +98,14 @@ class OpenBaoStore(OpenBaoEngine):
             yield from self.delete(ref, terms)
             return None
         yield from self._change(ref, terms, build_fields)
-        found = yield from self._read(ref, terms)
-        if found.fields is None or extract_text(found.fields) != value.reveal():
+        state = yield from self._read(ref, terms)
+        if state.fields is None or extract_text(state.fields) != value.reveal():
             raise revised(self.name, ref)
-        return found.revision
+        return state.revision
 
     def owners(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         entries = yield from self._entries(service, terms)
-        owners = {name: (each.get("custom_metadata") or {}).get(_OWNER_KEY) for name, each in entries.items()}
+        owners = {name: (metadata.get("custom_metadata") or {}).get(_OWNER_KEY) for name, metadata in entries.items()}
         return {name: owner for name, owner in owners.items() if owner is not None}
 
     def own(self, ref: Ref, owner: str, terms: Terms) -> Flow[None]:
@@ -118,15 +120,15 @@ class OpenBaoStore(OpenBaoEngine):
         """A write also needs permission on the metadata, for the owner. Empty if the token cannot query its rights."""
         parts, wanted = (("data",), {"delete"}) if deletes else (("data", "metadata"), {"create", "update"})
         mount = self._session.access.location.mount
-        found = []
-        for at in range(0, len(names), _PAGE):
-            encoded = {name: encode_path(Ref(service, name)) for name in names[at : at + _PAGE]}
+        denied = []
+        for start in range(0, len(names), _PAGE):
+            encoded = {name: encode_path(Ref(service, name)) for name in names[start : start + _PAGE]}
             paths = {f"{mount}/{part}/{path}": name for name, path in encoded.items() for part in parts}
             body = json.dumps({"paths": list(paths)}).encode()
             response = yield from self._session.request("POST", "sys/capabilities-self", terms, body)
             allowed = response.data if response.ok else {}
-            found += [name for path, name in paths.items() if not {"root", *wanted} & {*allowed.get(path, wanted)}]
-        return {*found}
+            denied += [name for path, name in paths.items() if not {"root", *wanted} & {*allowed.get(path, wanted)}]
+        return {*denied}
 
     # --- the fields of a secret (`fields.FieldAccess`) ------------------------------------------
 
@@ -149,8 +151,8 @@ class OpenBaoStore(OpenBaoEngine):
         return [] if response.absent else list_readable_versions(response.data)
 
     def get_version(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]:
-        found = yield from self._read(ref, terms, number)
-        return None if found.fields is None else Secret(extract_text(found.fields))
+        state = yield from self._read(ref, terms, number)
+        return None if state.fields is None else Secret(extract_text(state.fields))
 
     def restore(self, ref: Ref, number: int, terms: Terms) -> Flow[None]:
         previous = yield from self._read(ref, terms, number)
@@ -194,25 +196,28 @@ class OpenBaoStore(OpenBaoEngine):
             while True:
                 yield from self._session.pause(attempt, terms)
                 attempt += 1
-                found = yield from self._read(ref, terms)
-                if unconfirmed is not None and found.version >= unconfirmed.version:
+
+                state = yield from self._read(ref, terms)
+                if unconfirmed is not None and state.version >= unconfirmed.version:
                     if unconfirmed[:2] == (yield from self._read(ref, terms, unconfirmed.version))[:2]:
                         return True
                     unconfirmed = None
-                if rejected_version == found.version:
+                if rejected_version == state.version:
                     # The rejection was spurious or the server is stale; the leader has neither problem.
                     self._session.switch_node()
-                fields = build_fields(found)
+
+                fields = build_fields(state)
                 if fields is None:
                     return False
-                body = encode_body({"data": fields, "options": {"cas": found.version}})
+                body = encode_body({"data": fields, "options": {"cas": state.version}})
                 response = yield from self._session.send("POST", self._url("data", encode_path(ref)), terms, body)
+
                 if response.ok:
                     return True
                 if response.is_cas_mismatch:
-                    rejected_version = found.version
+                    rejected_version = state.version
                 elif response.availability != "yes":
-                    unconfirmed = EntryState(found.version + 1, fields)
+                    unconfirmed = EntryState(state.version + 1, fields)
                 else:
                     raise translate(response)
         except StoreError as error:
@@ -223,12 +228,12 @@ class OpenBaoStore(OpenBaoEngine):
     def _entries(self, service: str, terms: Terms) -> Flow[dict[str, Any]]:
         """The metadata of a service's entries, by name."""
         folder = encode_folder(service)
-        found = yield from self._list_folder(folder, terms)
-        refs = {name: decode_ref(folder + name) for name in found if not name.endswith("/")}
-        return {ref.name: found[name] for name, ref in refs.items() if ref is not None}
+        listing = yield from self._list_folder(folder, terms)
+        refs = {name: decode_ref(folder + name) for name in listing if not name.endswith("/")}
+        return {ref.name: listing[name] for name, ref in refs.items() if ref is not None}
 
     def _list_folder(self, folder: str, terms: Terms) -> Flow[dict[str, Any]]:
-        found: dict[str, Any] = {}
+        listing: dict[str, Any] = {}
         last = ""
         while True:
             query = f"?list=true&limit={_PAGE}&after={quote_path(last)}"
@@ -236,13 +241,13 @@ class OpenBaoStore(OpenBaoEngine):
             page = response.data.get("key_info") if response.ok else None
             if not isinstance(page, dict):
                 break
-            fresh = page.keys() - found.keys()
-            found.update(page)
+            fresh = page.keys() - listing.keys()
+            listing.update(page)
             if len(page) < _PAGE or not fresh:
-                return found
+                return listing
             last = max(page)
-        if found and response.absent:  # the last page was full
-            return found
+        if listing and response.absent:  # the last page was full
+            return listing
         # Vault has no such list, and a policy may not allow it
         existing = yield from self._list_names(self._url("metadata", folder), terms)
 

@@ -29,7 +29,7 @@ def unwrap_token(
         post: see `OpenBaoIdentity`.
 
     Raises:
-        AuthenticationError: it has been opened already, or was not made by a login.
+        AuthenticationError: it has already been unwrapped, or was not created by a login.
     """
     yield _lock.acquire(terms.deadline)
     try:
@@ -43,6 +43,7 @@ def unwrap_token(
                     hint="revoke it and ask for a new one; it may have been intercepted and replaced",
                     store=STORE,
                 )
+
             response = lookup if not lookup.ok else (yield from post("sys/wrapping/unwrap", b"{}", terms, wrapping))
             if response.status == 400:
                 raise AuthenticationError(

@@ -37,19 +37,21 @@ def read_service(conversation: Conversation, service: str, names: Sequence[str] 
     if names is None:
         for _ in range(MAX_LISTINGS):
             since = paths.position
-            found = yield from _search_all(conversation, service)
+            results = yield from _search_all(conversation, service)
             if paths.is_unchanged(since):  # otherwise an entry may have moved to an item that was already listed
                 break
-        return (yield from _read(conversation, service, found, since))
+        return (yield from _read(conversation, service, results, since))
+
     yield from conversation.connection.recall_paths(service, len(names), conversation.deadline)
     known = yield from _read_by_cached_paths(conversation, service, names)
     values = PartialValues(known)
+
     rest = [name for name in names if name not in known]
     if rest:
         since = paths.position
         listed = yield from _search_small_service(conversation, service, rest)
-        found = (yield from search_names(conversation, service, rest)) if listed is None else listed
-        others = yield from _read(conversation, service, found, since)
+        results = (yield from search_names(conversation, service, rest)) if listed is None else listed
+        others = yield from _read(conversation, service, results, since)
         values.update(others)
         values.unreadable = others.unreadable
     return values
@@ -61,11 +63,13 @@ def _read_by_cached_paths(conversation: Conversation, service: str, names: Seque
     paths = connection.paths
     if paths.unidentified:
         yield from identify_new(connection, conversation.deadline)
+
     since = paths.position
     known = paths.find_all(service, names)
     encrypted = yield from fetch_ciphertexts(connection, list(known.values()), conversation.deadline)
     if paths.unidentified:
         return {}
+
     is_unchanged, still_known = paths.is_unchanged(since), paths.find_all(service, known)
     certain = {
         name: encrypted[path]
@@ -87,6 +91,7 @@ def _read(
     yield from conversation.unlock(
         [path for name, paths in chosen.items() for path in paths if path in found[name].locked]
     )
+
     single = {name: paths[0] for name, paths in chosen.items() if len(paths) == 1}
     items = {path: Ref(service, name) for name, path in single.items()}
     unreadable: dict[str, StoreError] = {}
@@ -97,12 +102,14 @@ def _read(
             values.unreadable[name] = unreadable[path]
         else:
             values[name] = secrets[path]
+
     for name, paths in chosen.items():
         if name not in single:
             try:
                 values[name] = yield from read_entry(conversation, Ref(service, name), paths, since)
             except (AmbiguousError, CorruptError) as error:
                 values.unreadable[name] = error
+
     for name, path in single.items():
         if len(found[name].all) == 1:
             connection.cache_path(Ref(service, name), path, since)
@@ -152,22 +159,22 @@ def search_names(conversation: Conversation, service: str, names: Sequence[str])
     searches = [api.search(api.attributes(Ref(service, name))) for name in names]
     while True:
         replies = yield from conversation.request_all(searches)
-        found = {
+        results = {
             name: SearchResult(*api.parse_search_result(check_reply(reply)))
             for name, reply in zip(names, replies, strict=True)
         }
-        missing = [api.attributes(Ref(service, name)) for name, matches in found.items() if not matches.all]
+        missing = [api.attributes(Ref(service, name)) for name, matches in results.items() if not matches.all]
         if not missing or not (yield from unlock_candidate_collections(conversation, *missing)):
-            return {name: matches for name, matches in found.items() if matches.all}
+            return {name: matches for name, matches in results.items() if matches.all}
 
 
 def _search_all(conversation: Conversation, service: str) -> Flow[dict[str, SearchResult]]:
     paths = yield from search_service(conversation, service)
-    found: dict[str, SearchResult] = {}
+    results: dict[str, SearchResult] = {}
     for path, ref in (yield from identify_items(conversation.connection, paths, conversation.deadline)).items():
         if ref.service == service:
-            found.setdefault(ref.name, SearchResult([], [])).unlocked.append(path)
-    return found
+            results.setdefault(ref.name, SearchResult([], [])).unlocked.append(path)
+    return results
 
 
 def delete_names(conversation: Conversation, service: str, names: Sequence[str]) -> Flow[None]:
@@ -176,9 +183,10 @@ def delete_names(conversation: Conversation, service: str, names: Sequence[str])
     Raises:
         StoreError: an item could not be removed; the others are gone.
     """
-    found = yield from search_names(conversation, service, list(dict.fromkeys(names)))
-    yield from conversation.unlock([path for matches in found.values() for path in matches.locked])
-    owners = {path: name for name, matches in found.items() for path in matches.all}
+    results = yield from search_names(conversation, service, list(dict.fromkeys(names)))
+    yield from conversation.unlock([path for matches in results.values() for path in matches.locked])
+    owners = {path: name for name, matches in results.items() for path in matches.all}
+
     if conversation.connection.daemon.writes_by_prompt:
         # Each deletion shows a dialog, so they run one after the other.
         for path in owners:
@@ -187,6 +195,7 @@ def delete_names(conversation: Conversation, service: str, names: Sequence[str])
             except VanishedError:
                 continue
         return
+
     replies = yield from conversation.request_all([api.delete_item(path) for path in owners])
     failure: StoreError | None = None
     for name, reply in zip(owners.values(), replies, strict=True):
@@ -200,6 +209,7 @@ def delete_names(conversation: Conversation, service: str, names: Sequence[str])
             if failure is None:
                 error.service, error.name = service, name
                 failure = error
+
     yield from conversation.save(owners)
     if failure is not None:
         raise failure

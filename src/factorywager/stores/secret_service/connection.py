@@ -247,6 +247,7 @@ def _connect(deadline: Deadline) -> Flow[KeyringConnection]:
         lifecycle.transition("failed")
         raise
     lifecycle.transition("connected")
+
     matches = [dbus.add_match(rule) for rule in (api.OWNER_CHANGED, api.ITEM_SIGNALS)]
     handshake = Handshake()
     try:
@@ -259,11 +260,13 @@ def _connect(deadline: Deadline) -> Flow[KeyringConnection]:
                 replies += yield BusCall(bus, calls, deadline, while_waiting=lambda: handshake.public_key)
         except UnavailableError:
             raise bus.make_rejection_error() from None
+
         for call, reply in zip(first, replies, strict=True):
             # the name has no owner until the greeting starts the daemon, which may know no such alias
             if call is not owner_query and dbus.error_name(reply) != NO_SUCH_OBJECT:
                 check_reply(reply)
         lifecycle.transition("greeted")
+
         session, key, owner, daemon = yield from _open_session(lifecycle, bus, handshake, deadline)
         connection = KeyringConnection(lifecycle, bus, session, key, owner, daemon)
         lifecycle.transition("session opened")
@@ -286,6 +289,7 @@ def _open_session(
     """
     second = [api.open_session(handshake.public_key), api.owner_process()]
     opened, process = yield BusCall(bus, second, deadline, while_waiting=load_ciphers)
+
     handshakes = 1
     while True:
         session, public_key = api.parse_open_session(check_reply(opened))
@@ -296,10 +300,12 @@ def _open_session(
                 raise
         else:
             break
+
         lifecycle.transition("doubtful key")
         handshakes += 1
         handshake = Handshake()
         (opened,) = yield BusCall(bus, [api.open_session(handshake.public_key)], deadline)
+
     daemon = KeyringDaemon.from_pid(0 if dbus.error_name(process) is not None else dbus.body(process, "u")[0])
     if not daemon.product:
         (described,) = yield BusCall(bus, [api.introspect()], deadline)
@@ -309,7 +315,7 @@ def _open_session(
 
 
 def encrypt_value(connection: KeyringConnection, value: Secret) -> api.Ciphertext:
-    """A value as it travels."""
+    """Encrypt a value for sending to the daemon."""
     try:
         vector, ciphertext = connection.key.encrypt(value)
     except ValueError:  # the collector has wiped the key before a `__del__` that still writes

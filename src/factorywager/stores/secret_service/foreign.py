@@ -54,18 +54,20 @@ def recognize_entry(attributes: Mapping[str, str], label: str) -> tuple[str, str
     application = attributes.get("application")
     service = attributes.get("service") or ""
     user, account = attributes.get("username") or "", attributes.get("account") or ""
+
     if application == "Python keyring library":
-        found = ("python-keyring", service or attributes.get("Title", ""), user or attributes.get("UserName", ""))
+        known = ("python-keyring", service or attributes.get("Title", ""), user or attributes.get("UserName", ""))
     elif application == "rust-keyring" or (application is None and label == f"keyring:{user}@{service}"):
-        found = ("keyring-rs", service, user)
+        known = ("keyring-rs", service, user)
     elif application is None and label == f"Password for '{user}' on '{service}'":
-        found = ("go-keyring", service, user)
+        known = ("go-keyring", service, user)
     elif attributes.get(_SCHEMA_ATTRIBUTE) == _GENERIC_SCHEMA and label == f"{service}/{account}":
-        found = ("keytar", service, account)
+        known = ("keytar", service, account)
     else:
         return None
-    writer, service, name = found
-    return found if Ref.possible(service, name or writer) else None
+
+    writer, service, name = known
+    return known if Ref.possible(service, name or writer) else None
 
 
 def list_foreign(conversation: Conversation, service: str | None) -> Flow[list[Foreign]]:
@@ -73,14 +75,14 @@ def list_foreign(conversation: Conversation, service: str | None) -> Flow[list[F
     paths = yield from (
         _list_all_items(conversation) if service is None else _list_service_items(conversation, service)
     )
-    found = []
+    entries = []
     for item in (yield from describe_items(conversation.connection, paths, conversation.deadline)):
         known = recognize_entry(item.attributes, item.label)
         if known is not None and service in (None, known[1]):
-            found.append(
+            entries.append(
                 Foreign(*known, STORE, item.path, convert_timestamp(item.created), convert_timestamp(item.modified))
             )
-    return sorted(found, key=lambda entry: (entry.service, entry.name, entry.writer, entry.handle))
+    return sorted(entries, key=lambda entry: (entry.service, entry.name, entry.writer, entry.handle))
 
 
 def _list_all_items(conversation: Conversation) -> Flow[list[str]]:
@@ -100,8 +102,8 @@ def _list_service_items(conversation: Conversation, service: str) -> Flow[list[s
     yield from unlock_candidate_collections(conversation)
     replies = yield from conversation.request_all([api.search({attribute: service}) for attribute in _SERVICES])
     matches = [SearchResult(*api.parse_search_result(check_reply(reply))) for reply in replies]
-    yield from conversation.unlock([path for each in matches for path in each.locked])
-    return list(dict.fromkeys(path for each in matches for path in each.all))
+    yield from conversation.unlock([path for result in matches for path in result.locked])
+    return list(dict.fromkeys(path for result in matches for path in result.all))
 
 
 def read_foreign(conversation: Conversation, entry: Foreign) -> Flow[Secret | None]:

@@ -103,6 +103,7 @@ class PathHandover:
         files = _describe_files()
         if not files or connection.owner is None:
             return None  # the keyring keeps its files elsewhere
+
         keyring = (os.environ.get("DBUS_SESSION_BUS_ADDRESS"), connection.owner, connection.daemon.pid, files)
         taken = self._take_listener()
         if (
@@ -111,12 +112,14 @@ class PathHandover:
             and (yield from _is_quiet(taken[0], connection.owner, deadline))
         ):
             return taken
+
         listener: BlockingBus = yield ConnectBus(deadline)
         for calls in batch_first_calls(
             [dbus.hello(), dbus.add_match(api.OWNER_CHANGED), dbus.add_match(api.ALL_SIGNALS)]
         ):
             if any(map(dbus.error_name, (yield BusCall(listener, calls, deadline)))):
                 return None
+
         default = yield from connection.default_collection(deadline)
         return None if listener.router.has_partial_message else (listener, _SharedPaths(keyring, default, {}))
 
@@ -146,5 +149,5 @@ def _describe_files() -> list[tuple[str, int, int, int]]:
     """Return the metadata that changes with GNOME Keyring's directory and files; nothing if there are no files."""
     directory = f"{data_home(os.environ)}/keyrings"
     names = sorted(os.listdir(directory))
-    found = {name: os.stat(f"{directory}/{name}") for name in (".", *names)} if names else {}
-    return [(name, each.st_ino, each.st_size, each.st_ctime_ns) for name, each in found.items()]
+    stats = {name: os.stat(f"{directory}/{name}") for name in (".", *names)} if names else {}
+    return [(name, stat.st_ino, stat.st_size, stat.st_ctime_ns) for name, stat in stats.items()]

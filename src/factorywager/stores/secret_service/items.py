@@ -83,6 +83,7 @@ def unlock_candidate_collections(conversation: Conversation, *wanted: Mapping[st
     locked = yield from find_locked_collections(conversation, (yield from connection.collections(deadline)))
     if not locked:
         return False
+
     default = yield from connection.default_collection(deadline)
     if not connection.daemon.hides_default:
         candidates = {default}
@@ -90,6 +91,7 @@ def unlock_candidate_collections(conversation: Conversation, *wanted: Mapping[st
             for reply in (yield from conversation.request_all([api.search(names) for names in _strip_schema(wanted)])):
                 candidates.update(map(api.collection_of, api.parse_search_result(check_reply(reply))[1]))
         locked = [path for path in locked if path in candidates]
+
     if locked:
         yield from conversation.unlock(locked)
         yield from _expect_unlocked(conversation, locked)
@@ -98,8 +100,8 @@ def unlock_candidate_collections(conversation: Conversation, *wanted: Mapping[st
 
 def _strip_schema(wanted: Iterable[Mapping[str, str]]) -> list[dict[str, str]]:
     """The attributes without the schema; those that have no others are left out."""
-    named = [{name: each[name] for name in ("service", "account") if name in each} for each in wanted]
-    return [each for each in named if each]
+    named = [{name: attributes[name] for name in ("service", "account") if name in attributes} for attributes in wanted]
+    return [attributes for attributes in named if attributes]
 
 
 def find_locked_collections(conversation: Conversation, collections: Sequence[str]) -> Flow[list[str]]:
@@ -139,6 +141,7 @@ def read_by_cached_path(connection: KeyringConnection, ref: Ref, deadline: Deadl
         path = paths.find(ref)
         if path is None:
             return None
+
         unidentified = list(paths.unidentified)
         if unidentified:
             calls = [*map(api.item_attributes, unidentified), api.get_secret(path, connection.session)]
@@ -150,6 +153,7 @@ def read_by_cached_path(connection: KeyringConnection, ref: Ref, deadline: Deadl
                 encrypted = None
         else:
             encrypted = yield ReadItem(connection.reads, path, deadline)
+
         if encrypted is None:
             paths.forget(ref)
         elif paths.find(ref) == path and not paths.has_changed(path, since) and not paths.unidentified:
@@ -167,10 +171,11 @@ def read_entry(conversation: Conversation, ref: Ref, paths: Sequence[str], since
         LockedError, VanishedError: an item is locked, or no longer that entry, by now.
     """
     unreadable: dict[str, StoreError] = {}
-    found = yield from read_many(conversation, dict.fromkeys(paths, ref), since, unreadable)
+    secrets = yield from read_many(conversation, dict.fromkeys(paths, ref), since, unreadable)
     for error in unreadable.values():
         raise error
-    values = list(found.values())
+
+    values = list(secrets.values())
     first, others = values[0], values[1:]
     agree = all(first == other for other in others)
     for value in others:
@@ -208,8 +213,9 @@ def read_many(
             encrypted[path] = api.parse_secret(check_reply(reply))
             if ref != items[path]:
                 raise VanishedError(path)
-    found = decrypt_all(connection, [encrypted[path] for path in items])
-    secrets = dict(zip(items, found, strict=True))
+
+    decrypted = decrypt_all(connection, [encrypted[path] for path in items])
+    secrets = dict(zip(items, decrypted, strict=True))
     if connection.daemon.returns_empty_if_lost:
         for path in [path for path, secret in secrets.items() if secret.empty]:
             unreadable[path] = yield from _explain_empty_value(conversation, path)

@@ -30,7 +30,7 @@ _AUTOSAVE_DELAY: Final = 5.5
 
 
 def is_open(connection: KeyringConnection, collection: str, deadline: Deadline) -> Flow[bool]:
-    """Whether a collection's wallet is open; false if KWallet does not say."""
+    """Whether a collection's wallet is open; false if KWallet's interface is unavailable."""
     wallet = yield from _read_wallet_name(connection, collection, deadline)
     result = yield from _query_wallet(connection, wallet, "isOpen", "b", deadline)
     return result is not None and bool(result[1])
@@ -95,6 +95,7 @@ def _sync(connection: KeyringConnection, path: str, wallet: str, deadline: Deadl
         # The call waits behind a dialog for another program.  A daemon that still answers has written the file by now.
         yield from connection.request(_call(path, "isOpen", "s", wallet), deadline)
         return
+
     (handle,) = dbus.body(opened, "i")
     if handle >= 0:
         calls = [
@@ -113,7 +114,7 @@ def _read_wallet_name(connection: KeyringConnection, collection: str, deadline: 
 def _query_wallet(
     connection: KeyringConnection, wallet: str, method: str, types: str, deadline: Deadline
 ) -> Flow[tuple[str, Any] | None]:
-    """The path at which the interface is, and its answer; ``None`` if it is at none."""
+    """Return the path that has KWallet's interface, and the method's result; ``None`` if no path has it."""
     replies = yield from connection.request_all([_call(path, method, "s", wallet) for path in _PATHS], deadline)
     for path, reply in zip(_PATHS, replies, strict=True):
         try:

@@ -34,10 +34,12 @@ def list_selected(conversation: Conversation, accepts: Callable[[str], bool], na
     paths = yield from search_service(conversation, None)
     if len(paths) <= _FEW_ITEMS or not connection.daemon.signals_before_reply:
         return (yield from _describe_entries(conversation, paths))
+
     selected: set[str] = set()
     for name in names:
         matches = yield from search(conversation, {**api.service_attributes(None), "account": name})
         selected.update(matches.all)
+
     services: dict[str, str] = {}
     for path in paths:
         if path in services:
@@ -49,6 +51,7 @@ def list_selected(conversation: Conversation, accepts: Callable[[str], bool], na
             may_have_copies = len(set(map(api.collection_of, matches.all))) > 1
             if accepts(service) or may_have_copies:
                 selected.update(matches.all)
+
     infos = yield from _describe_entries(conversation, [path for path in paths if path in selected])
     infos += [Info(service, "", STORE) for path, service in services.items() if path not in selected]
     return sorted(infos, key=lambda info: info.service)
@@ -77,6 +80,7 @@ def list_modified(conversation: Conversation, service: str) -> Flow[list[Info]]:
     paths = yield from search_service(conversation, service)
     if not connection.daemon.signals_before_reply:
         return (yield from _describe_entries(conversation, paths))
+
     refs = yield from identify_items(connection, paths, conversation.deadline)
     replies = yield from connection.request_all([api.item_modified(path) for path in refs], conversation.deadline)
     try:
@@ -85,6 +89,7 @@ def list_modified(conversation: Conversation, service: str) -> Flow[list[Info]]:
         return (yield from _describe_entries(conversation, paths))
     if not connection.paths.is_unchanged(since):
         return (yield from _describe_entries(conversation, paths))
+
     latest = dict(sorted(zip(refs.values(), times, strict=True)))  # if several items are one entry, the last one stays
     return [Info(*ref, STORE, None, convert_timestamp(seconds)) for ref, seconds in latest.items()]
 
@@ -96,11 +101,12 @@ def list_matching(conversation: Conversation, service: str, accepts: Callable[[s
     several entries match: GNOME Keyring looks an item up again for each of its properties.
     """
     entries = yield from _identify_entries(conversation, service)
-    found = {ref: items for ref, items in entries.items() if accepts(ref.name)}
-    if len(found) <= 1:
-        return [Info(ref.service, ref.name, STORE) for ref in found]
-    infos = yield from _describe_entries(conversation, [path for items in found.values() for path in items])
-    return [info for info in infos if Ref(info.service, info.name) in found]  # an item may have been renamed meanwhile
+    matching = {ref: items for ref, items in entries.items() if accepts(ref.name)}
+    if len(matching) <= 1:
+        return [Info(ref.service, ref.name, STORE) for ref in matching]
+    infos = yield from _describe_entries(conversation, [path for items in matching.values() for path in items])
+    # An item may have been renamed meanwhile.
+    return [info for info in infos if Ref(info.service, info.name) in matching]
 
 
 def _identify_entries(conversation: Conversation, service: str | None) -> Flow[dict[Ref, list[str]]]:

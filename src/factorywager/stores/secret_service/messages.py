@@ -371,7 +371,8 @@ def _unpack_secrets(reply: IncomingMessage) -> dict[str, EncryptedValue]:
     if end > len(raw):
         raise IndexError("array")
     reply.expect_end(end)
-    found: dict[str, EncryptedValue] = {}
+
+    secrets: dict[str, EncryptedValue] = {}
     while (position := (position + 7) & ~7) < end:
         item = position + 4
         item_end = item + size(raw, position)[0]
@@ -386,8 +387,8 @@ def _unpack_secrets(reply: IncomingMessage) -> dict[str, EncryptedValue]:
         position += 5 + size(raw, position)[0]  # behind the content type and its NUL
         if position > end:  # each piece begins behind the one before, so the last one's end bounds them all
             raise IndexError("piece")
-        found[raw[item:item_end].decode()] = raw[iv:iv_end], raw[value:value_end]
-    return found
+        secrets[raw[item:item_end].decode()] = raw[iv:iv_end], raw[value:value_end]
+    return secrets
 
 
 def _unpack_secret(reply: IncomingMessage) -> EncryptedValue:

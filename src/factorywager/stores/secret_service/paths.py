@@ -146,6 +146,7 @@ class KnownPaths:
                     self.unidentified.discard(path)
                 else:
                     self.unidentified.add(path)
+
             if len(self._changes) > _MAX_CHANGES:
                 self._changes.clear()
                 self._oldest = self._latest

@@ -65,6 +65,7 @@ class DaemonPrompts:
                         "the keyring is still locked after the unlock prompt", hint=UNLOCK_HINT, store=STORE
                     )
                 return
+
             if not (terms.interactive or (yield from _unlocks_silently(connection, objects, terms))):
                 raise InteractionNotAllowedError(
                     "the keyring is locked, and unlock prompts are disabled in non-interactive mode",
@@ -108,6 +109,7 @@ class DaemonPrompts:
         if not connection.usable:
             # The daemon was replaced since we connected, and this connection ignores the new one's signals.
             raise StaleSessionError("the keyring service was restarted")
+
         subscription = connection.bus.router.subscribe(
             lambda signal: (
                 (api.is_completed(signal, prompt) and dbus.sender(signal) == connection.owner)
@@ -118,6 +120,7 @@ class DaemonPrompts:
         event: PromptEvent = "unanswered"
         self._transition("shown")
         deadline = terms.deadline
+
         try:
             # The rule first, so that a prompt that completes at once is heard.
             calls = [dbus.add_match(rule), api.show_prompt(prompt)]
@@ -140,6 +143,7 @@ class DaemonPrompts:
             self._transition(event)
             connection.bus.router.unsubscribe(subscription)
             connection.bus.send_without_reply(dbus.remove_match(rule))
+
         if event == "daemon replaced":
             raise UnavailableError("the keyring service stopped while its prompt was open", store=STORE)
         if event == "dismissed":

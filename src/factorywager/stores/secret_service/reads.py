@@ -81,17 +81,19 @@ class ReadBatcher:
                 self._wait(deadline)
             if pending.settled:
                 return pending.result()
+
             # Again: the thread that sent it may have run out of time before the reply.
             pending = self._waiting.setdefault(path, pending)
             batch, self._waiting = self._waiting, {}
             self._calling = True
+
         try:
             self._settle(batch, self._bus.call(self._build_calls(batch), deadline))
         except DeadlineError:
-            raise  # only this thread's time is up: the next one calls again
+            raise  # only this thread's deadline has passed: the next thread repeats the call
         except StoreError as error:
-            for each in batch.values():
-                each.settle(error)
+            for queued in batch.values():
+                queued.settle(error)
         finally:
             with self._lock:
                 self._calling = False
@@ -149,12 +151,12 @@ class ReadBatcher:
         ]
 
     def _settle(self, batch: dict[str, PendingRead], replies: list[IncomingMessage]) -> None:
-        found: dict[str, api.EncryptedValue] = {}
+        encrypted: dict[str, api.EncryptedValue] = {}
         failure: Exception | None = None
         for reply in replies:
             try:
                 checked = check_reply(reply)
-                found |= (
+                encrypted |= (
                     api.parse_secrets(checked) if len(batch) > 1 else dict.fromkeys(batch, api.parse_secret(checked))
                 )
             except (LockedError, VanishedError):
@@ -162,7 +164,7 @@ class ReadBatcher:
             except (StaleSessionError, StoreError) as error:
                 failure = error
         for path, pending in batch.items():
-            pending.settle(found.get(path, failure))
+            pending.settle(encrypted.get(path, failure))
 
 
 class _BatchCall:

@@ -90,12 +90,14 @@ class SessionKey:
         """
         if any(len(iv) != _BLOCK or not value or len(value) % _BLOCK for iv, value in encrypted):
             raise BadCiphertextError("the encrypted value has an invalid length")
+
         stream = b"".join(chain.from_iterable(encrypted))
         secrets: list[Secret] = []
         plaintext = LockedBuffer(len(stream) + _BLOCK)
         try:
             view = plaintext.view
             self._cipher.decryptor().update_into(stream, view)
+
             end = 0
             for _, value in encrypted:
                 begin = end + _BLOCK

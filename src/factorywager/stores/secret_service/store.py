@@ -85,6 +85,7 @@ class SecretServiceStore:
             nonlocal removed
             matches = yield from _search(conversation, ref)
             yield from conversation.unlock(matches.locked)
+
             for path in matches.all:
                 try:
                     yield from delete_item(conversation, path)
@@ -96,6 +97,7 @@ class SecretServiceStore:
                     removed = True
                     raise
                 removed = True
+
             yield from conversation.save(matches.all)
             return removed
 

@@ -90,7 +90,7 @@ def translate(name: str, text: str) -> FactoryWagerError:
     """The error for a D-Bus error name.
 
     Args:
-        text: the daemon's own words, which contain no secret.
+        text: the daemon's own message, which contains no secret.
     """
     if name == "org.freedesktop.Secret.Error.IsLocked":
         return LockedError(
@@ -98,6 +98,7 @@ def translate(name: str, text: str) -> FactoryWagerError:
             hint="unlock it in your keyring app (Passwords and Keys, KWalletManager or KeePassXC) and try again",
             store=STORE,
         )
+
     if name in _NO_DAEMON_ERRORS:
         return UnavailableError("no keyring service is running", hint=NO_DAEMON_HINT, store=STORE)
     if name in _DISCONNECTED_ERRORS:
@@ -111,6 +112,7 @@ def translate(name: str, text: str) -> FactoryWagerError:
         return DeadlineError(
             "the keyring service did not respond", hint="run `fw doctor` to check whether it is stuck", store=STORE
         )
+
     if name in ("org.freedesktop.DBus.Error.AccessDenied", "org.freedesktop.DBus.Error.AuthFailed"):
         return AccessDeniedError(
             "D-Bus denied access to the keyring service",

@@ -40,7 +40,7 @@ class ItemWatch:
 
     @classmethod
     def start(cls, conversation: Conversation, service: str | None) -> Flow[Watch]:
-        """Subscribe, and learn which entries there are now."""
+        """Subscribe to the daemon's signals, and record the entries that exist now."""
         connection = conversation.connection
         # Signals of earlier changes may still be on their way; they arrive before the reply to any call.
         yield from conversation.request(api.read_alias("default"))
@@ -50,6 +50,7 @@ class ItemWatch:
             ),
             closes_on_overflow=False,  # an unread watch must not end the others' connection
         )
+
         watch = cls(connection, service, subscription)
         try:
             matches = yield from search(conversation, api.service_attributes(service))
@@ -64,10 +65,12 @@ class ItemWatch:
             signal: IncomingMessage = yield WaitForSignal(self._connection.bus, self._subscription, Deadline(None))
             if api.is_owner_change(signal):
                 raise _make_stopped_error()
+
             kind = _KINDS[dbus.member(signal)]
             (path,) = dbus.body(signal, "o")
             if path == api.NO_PATH:  # KeePassXC: the item has no path yet, or no longer has one
                 continue
+
             if kind is not ChangeKind.DELETED:
                 # GNOME Keyring signals ItemCreated for a replaced item too; KWallet signals ItemChanged and then
                 # ItemCreated for every new one.
@@ -77,6 +80,7 @@ class ItemWatch:
                     yield from self._learn([path], Deadline(_DESCRIBE_TIMEOUT))
                 except StaleSessionError:
                     raise _make_stopped_error() from None
+
             ref = self._known.pop(path, None) if kind is ChangeKind.DELETED else self._known.get(path)
             if ref is not None and self._service in (None, ref.service):
                 return Change(kind, ref.service, ref.name, STORE)

@@ -93,9 +93,11 @@ class TeamAdmin:
                 "(FACTORYWAGER_STORE=team://PATH)",
                 store=STORE,
             )
+
         public = yield from self.key(terms)
         if self._dry_run or public is None:
             return
+
         key = new_key()
         opened = UnlockedTeamFile(b"", TeamFileContents((), {}), {compute_key_id(key): key}, public, set())
         line = opened.build_replacement(TeamLine((name,), by=name, public=public))
@@ -213,6 +215,7 @@ class TeamAdmin:
                 hint="run `fw team init NAME` to create a team",
                 store=STORE,
             )
+
         if self._dry_run:
             if not access.exists:
                 return []
@@ -239,7 +242,7 @@ class TeamAdmin:
                 service=ref.service,
                 name=ref.name,
             )
-        return decrypt_value(opened, max(lines, key=lambda each: each.at))
+        return decrypt_value(opened, max(lines, key=lambda line: line.at))
 
     def _select_profile(self, profile: str | None, terms: Terms) -> Flow[ProfileAccess | None]:
         """Return a restricted profile. Releases without them ignored the option, and so does a team without them."""
@@ -258,7 +261,7 @@ class TeamAdmin:
         return restricted.get(profile)
 
     def _find_memberships(self, name: str, terms: Terms) -> Flow[tuple[list[TeamAccess], list[RestrictedProfile]]]:
-        """Return a member's files that this user can change, and the profiles that others must see to.
+        """Return a member's files that this user can change, and the profiles that other members must change.
 
         The main file is last: until a removal is complete, the member stays in its list.
         """
@@ -266,16 +269,19 @@ class TeamAdmin:
         unfinished = []
         is_in_team = name in (yield from self._access.read_for_write(terms)).members()
         is_in_team = is_in_team or name in (yield from list_key_holders(self._access, terms))
+
         restricted = yield from self._access.list_profiles(terms)
         seen = (yield from self._access.load_record(terms)).keys
         for moved in sorted(seen.keys() - {MAIN, *(access.profile for access in restricted)}):
             yield from self._access.reject_moved_profile(moved, terms)  # the member would stay in its file
+
         for access in restricted:
             profile = yield from describe_profile(access, terms)
             if profile.is_member and name in [*profile.members, *(yield from list_key_holders(access, terms))]:
                 files.append(access)
             elif name in profile.members or (profile.problem is not None and is_in_team):
                 unfinished.append(profile)
+
         if is_in_team or not (files or unfinished):  # which then reports the name
             files.append(self._access)
         return files, unfinished
@@ -286,7 +292,7 @@ class TeamAdmin:
         change: Callable[[TeamAccess, UnlockedTeamFile], TeamFileContents],
         terms: Terms,
     ) -> Flow[None]:
-        """Change several files in this order, once it is known that none refuses."""
+        """Change several files in this order, after a dry run has shown that none of the changes fails."""
 
         def change_file(access: TeamAccess, *, dry_run: bool) -> Flow[None]:
             return access.write(lambda opened: (change(access, opened), None), terms, dry_run=dry_run)

@@ -62,16 +62,16 @@ class TeamCheckout:
 
         An entry that only a newer checkout has is among them: here, it must not count as deleted.
         """
-        found: dict[Ref, CheckoutAdvice] = {}
+        older: dict[Ref, CheckoutAdvice] = {}
         for (access, profile), group in (yield from self._group_by_file(refs, terms)).items():
             is_member = yield from _is_member(access, terms)
             advice = yield from find_older_key([self._main, access] if is_member else [self._main], terms)
             advice = advice or (yield from self._find_moved_profile(access, profile, terms))
             if advice is not None:
-                found |= dict.fromkeys(group, advice)
+                older |= dict.fromkeys(group, advice)
             elif is_member:
-                found |= yield from find_older_lines(access, group, terms)
-        return found
+                older |= yield from find_older_lines(access, group, terms)
+        return older
 
     def find_replaced_values(
         self, values: Mapping[Ref, Secret | None], purpose: Purpose, terms: Terms
@@ -134,23 +134,25 @@ class TeamCheckout:
 
     def find_exposed_values(self, values: Mapping[Ref, Secret], terms: Terms) -> Flow[set[Ref]]:
         """Return the entries whose given value a removed member, or an outsider of their profile, can know."""
-        found: set[Ref] = set()
+        exposed_refs: set[Ref] = set()
         for (access, _), group in (yield from self._group_by_file(values, terms)).items():
             if (yield from _is_member(access, terms)):
                 exposed = yield from list_exposed_values(self._main, access, terms)
                 record = yield from access.load_record(terms)
-                found.update(ref for ref in group if _fingerprint_secret(record, values[ref]) in exposed)
-        return found
+                exposed_refs.update(ref for ref in group if _fingerprint_secret(record, values[ref]) in exposed)
+        return exposed_refs
 
     def find_exposed_entries(self, refs: Iterable[Ref], terms: Terms) -> Flow[set[Ref]]:
         """Return the entries whose last seen value is exposed, also if the team has deleted them since."""
-        found: set[Ref] = set()
+        exposed_refs: set[Ref] = set()
         for (access, _), group in (yield from self._group_by_file(refs, terms)).items():
             if (yield from _is_member(access, terms)):
                 exposed = yield from list_exposed_values(self._main, access, terms)
                 versions = (yield from access.load_record(terms)).list_versions()
-                found.update(ref for ref in group if ref in versions and versions[ref][-1].fingerprint in exposed)
-        return found
+                exposed_refs.update(
+                    ref for ref in group if ref in versions and versions[ref][-1].fingerprint in exposed
+                )
+        return exposed_refs
 
     def _find_moved_profile(self, access: TeamAccess, profile: str, terms: Terms) -> Flow[CheckoutAdvice | None]:
         """Return the advice if this checkout is from before a profile was restricted."""

@@ -22,7 +22,7 @@ def note_exposed_values(opened: UnlockedTeamFile, fingerprints: Set[str]) -> Tea
     missing = set(fingerprints).union(*notes.values()) - kept
     if not (missing or outdated):
         return opened.contents
-    lines = {names: each for names, each in opened.contents.lines.items() if names not in outdated}
+    lines = {names: group for names, group in opened.contents.lines.items() if names not in outdated}
     note = TeamLine(name_note(EXPOSED, os.urandom(6).hex()), gone=True)
     added = [opened.build_replacement(note, memoryview(" ".join(sorted(missing)).encode()))] if missing else []
     return opened.contents._replace(lines=lines).with_lines(added)
@@ -36,7 +36,7 @@ def list_values_to_note(record: SeenRecord, profile: str, changed: UnlockedTeamF
     exposed = record.list_exposed(profile)
     if not exposed:
         return exposed
-    lines = [line for names, each in changed.contents.lines.items() if is_entry(names) for line in each]
+    lines = [line for names, group in changed.contents.lines.items() if is_entry(names) for line in group]
     new_lines = [line for line in lines if line.identity not in record.lines and changed.is_intact([line])]
     new_values = {record.fingerprint_line(changed, line) for line in new_lines}
     return exposed & (record.list_fingerprints(profile) | new_values)

@@ -26,10 +26,12 @@ def find_branches(paths: Sequence[str], marks: Collection[str]) -> dict[str, Bra
     if not top:
         return {}
 
-    found: dict[str, Branch] = {}
+    branches: dict[str, Branch] = {}
     for raw, branch in read_unmerged_versions(top, paths).items():
-        found = dict.fromkeys({*marks}.intersection(_SEPARATOR.split(raw.decode(errors="replace"))), branch) | found
-    return found
+        branches = (
+            dict.fromkeys({*marks}.intersection(_SEPARATOR.split(raw.decode(errors="replace"))), branch) | branches
+        )
+    return branches
 
 
 def read_long_branches(path: str) -> dict[bytes, bool]:

@@ -138,6 +138,7 @@ class MainAccess(TeamAccess):
                 hint=f"use the main file, and select the profile {profile}",
                 store=STORE,
             )
+
         records = yield from self._open_records(opened, terms)
         teams: dict[str, str | None] = yield Work(lambda: records.find_teams(path), terms.deadline)
         if not {*teams.values()} <= {None, opened.first_key_id}:
@@ -147,6 +148,7 @@ class MainAccess(TeamAccess):
             # A CI runner may use one key and one workspace for several teams.
             warn(join_hint(error), BestPracticeWarning)
             teams = {}
+
         if not any(teams.values()) and not self.own_keys.uses_file:
             yield from self._import_trusted_keys(path, opened, terms)
         yield from self._record_file(path, opened, terms, is_writing=is_writing)
@@ -156,6 +158,7 @@ class MainAccess(TeamAccess):
             except StoreError:
                 if is_writing:
                     raise
+
         if not is_writing:
             yield from self._observe_profiles(terms)
 

@@ -27,11 +27,12 @@ def add_member(opened: UnlockedTeamFile, name: str, publics: Sequence[str]) -> T
             hint="on an older branch, they must merge the main one; to change their key, remove and add them again",
             store=STORE,
         )
-    other = next((each for each, line in members.items() if {*line.public_keys} & {*publics}), None)
+    other = next((member for member, line in members.items() if {*line.public_keys} & {*publics}), None)
     if other is not None:
         raise ConflictError(
             f"this key already belongs to {other}", hint="run `fw team list` to see the members", store=STORE
         )
+
     line = opened.build_replacement(TeamLine((name,), public=join_keys(publics)))
     contents = _record_member(opened.contents, line)
     return encrypt_keys_to_members(contents, opened.keys.values(), [*members.values(), line])
@@ -68,14 +69,16 @@ def remove_member(
             hint=f"ask another member to run `fw team remove {quote_argument(name)}`",
             store=STORE,
         )
+
     public = join_keys([*dict.fromkeys([*(leaver.public_keys if leaver else ()), *given])])
     removal = opened.build_replacement(TeamLine((name,), public=public, gone=True))
     contents = _record_member(note_exposed_values(opened, known_values), removal)
+
     key = new_key()
     keys = {compute_key_id(key): key, **opened.keys}
     lines = {
-        names: tuple(reencrypt_line(opened, line, key) if opened.uses_current_key(line) else line for line in each)
-        for names, each in contents.lines.items()
+        names: tuple(reencrypt_line(opened, line, key) if opened.uses_current_key(line) else line for line in group)
+        for names, group in contents.lines.items()
     }
     return encrypt_keys_to_members(contents._replace(lines=lines), keys.values(), members.values())
 
@@ -98,7 +101,5 @@ def make_not_member_error(name: str, members: Iterable[str], where: str = "") ->
 
 def _record_member(contents: TeamFileContents, line: TeamLine) -> TeamFileContents:
     """Return the contents with a member's new line, keeping the removals of keys that the member has lost."""
-    lost = [
-        each for each in contents.lines.get(line.names, ()) if each.gone and {*each.public_keys} - {*line.public_keys}
-    ]
+    lost = [old for old in contents.lines.get(line.names, ()) if old.gone and {*old.public_keys} - {*line.public_keys}]
     return contents._replace(lines={**contents.lines, line.names: (line, *lost)})

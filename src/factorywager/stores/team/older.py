@@ -32,7 +32,9 @@ def find_older_key(files: Iterable[TeamAccess], terms: Terms) -> Flow[CheckoutAd
 
 def find_older_lines(access: TeamAccess, refs: Iterable[Ref], terms: Terms) -> Flow[dict[Ref, CheckoutAdvice]]:
     """Return the advice for each of a file's entries whose newest seen version the file lacks."""
-    return {ref: advise_team_update(each) for ref, each in (yield from locate_newer_lines(access, refs, terms)).items()}
+    return {
+        ref: advise_team_update(branch) for ref, branch in (yield from locate_newer_lines(access, refs, terms)).items()
+    }
 
 
 def locate_newer_lines(access: TeamAccess, refs: Iterable[Ref], terms: Terms) -> Flow[dict[Ref, Branch | None]]:

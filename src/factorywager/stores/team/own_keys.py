@@ -53,16 +53,18 @@ class OwnKeys:
         """
         file = self._settings.team_identity_file
         if file:
-            found: Sequence[TeamIdentity] = yield Work(
+            identities: Sequence[TeamIdentity] = yield Work(
                 lambda: read_team_identities(storage.read_private_key(file), file, may_prompt=terms.interactive),
                 terms.deadline,
             )
-            return found
+            return identities
+
         store = yield from self.open_store(terms)
         key = yield from store.get(IDENTITY_REF, terms)
         if key is None and generate is not None:
             yield from store.set(IDENTITY_REF, generate(), terms, PLAIN)
             key = yield from store.get(IDENTITY_REF, terms)
+
         if key is None:
             hint = "run `fw team key` to create one, then ask a member to add you with `fw team add`"
             hint = f"if a backup has your key, run `fw store restore FILE`; otherwise, {hint}"

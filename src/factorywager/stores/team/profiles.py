@@ -63,7 +63,7 @@ def locate_profile_file(main_path: str, profile: str) -> str:
 
 
 def is_restricted(main_path: str, main: TeamFileContents, profile: str) -> bool:
-    """Whether the marker or the profile's own file says so. After an interrupted `restrict`, only the file does."""
+    """Whether a profile has a marker or its own file. After an interrupted `restrict`, it has only the file."""
     if not _PROFILE_NAME.fullmatch(profile):
         return False
     if name_note(MARKER, profile) in main.lines:
@@ -79,7 +79,7 @@ def list_restricted_profiles(main_path: str, main: TeamFileContents) -> list[str
     pattern = re.compile(rf"{re.escape(name.removesuffix(_SUFFIX))}\.(.+){re.escape(_SUFFIX)}")
     candidates = set(list_notes(main, MARKER))
     with suppress(OSError):
-        candidates.update(found[1] for found in map(pattern.fullmatch, os.listdir(directory)) if found)
+        candidates.update(match[1] for match in map(pattern.fullmatch, os.listdir(directory)) if match)
     return sorted(profile for profile in candidates if is_restricted(main_path, main, profile))
 
 

@@ -1,6 +1,6 @@
 """Move a profile's entries to a file of their own.
 
-The new file is written first, and is complete. From then on it holds the profile, whether or not the main file says so
+The new file is written first, and is complete. From then on it holds the profile, even if the main file has no marker
 yet. So an interruption loses nothing, and running the command again finishes the move.
 """
 
@@ -35,12 +35,14 @@ def restrict_profile(
     """See `TeamAdmin.restrict`."""
     if profile == MAIN or find_profile(f"/{profile}") != profile:
         raise ArgumentValueError("invalid profile name", hint="use letters, digits, `_`, `.` and `-`", store=STORE)
+
     opened = yield from main.read_for_write(terms)
     everyone = opened.members()
     for name in names:
         if name not in everyone:
             raise make_not_member_error(name, everyone)
     members = [everyone[name] for name in sorted({opened.find_own_name(), *names})]
+
     access = main.open_profile(profile)
     yield Work(lambda: storage.check_replace(main.path), terms.deadline)
     if access in (yield from main.list_profiles(terms)):
@@ -58,9 +60,10 @@ def restrict_profile(
         lines = contents.lines
         if not dry_run:
             yield from access.create(contents, terms)
+
     if not dry_run:
         yield from access.finish_move(terms)
-    return sorted(Ref(*names) for names, each in lines.items() if is_entry(names) and not each[0].gone)
+    return sorted(Ref(*names) for names, group in lines.items() if is_entry(names) and not group[0].gone)
 
 
 def _check_same_members(access: ProfileAccess, members: Sequence[TeamLine], terms: Terms) -> Flow[None]:

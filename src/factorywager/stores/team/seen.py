@@ -113,7 +113,8 @@ class SeenRecord:
             "removals": self.removals,
             "members": self.members,
             "lines": [line for line in self.lines.values() if line.identity not in self.tentative],
-            "tentative": [self.lines[each] for each in sorted(self.tentative)],  # apart, so that 1.6.0 ignores them
+            # Stored separately, so that 1.6.0 ignores them.
+            "tentative": [self.lines[identity] for identity in sorted(self.tentative)],
             "replaced": self.replaced,
             "values": self.values,
             "noted": self.noted,
@@ -173,12 +174,14 @@ class SeenRecord:
                 self._observe_member(profile, line)
         if profile == MAIN:
             self._observe_markers(opened, is_newest=is_newest)
+
         for names, lines in opened.contents.lines.items():
             if is_entry(names):
                 has_moved = self.find_home(names[0]) != profile
                 for line in lines:
                     if not (line.gone and has_moved):  # which is no deletion
                         self._observe_line(opened, line, is_tentative=line.identity in tentative)
+
         self._observe_earlier_values(opened)
         self.noted.setdefault(profile, set()).update(*read_exposure_notes(opened).values())
         if not tentative:
@@ -205,7 +208,7 @@ class SeenRecord:
         keys = list(opened.keys)
         if len(keys) > 1:
             last_removal = opened.find_last_removal()
-            lines = [line for each in opened.contents.lines.values() for line in each if line.at <= last_removal]
+            lines = [line for group in opened.contents.lines.values() for line in group if line.at <= last_removal]
             seen = [self.lines[line.identity] for line in lines if line.identity in self.lines and line.key == keys[0]]
             self.values.setdefault(keys[1], set()).update(line.fingerprint for line in seen if line.fingerprint)
 
@@ -221,17 +224,20 @@ class SeenRecord:
         known = self.lines.get(line.identity)
         if known is not None and known.key == line.key and line.identity not in self.tentative:
             return
+
         try:
             fingerprint = self.fingerprint_line(opened, line)
         except (CorruptError, AccessDeniedError):  # whoever reads the entry reports it
             return
         if fingerprint:
             self.values.setdefault(line.key, set()).add(fingerprint)
+
         if is_tentative and self.is_tentative(line):
             self.tentative.add(line.identity)
         else:
             self.tentative.discard(line.identity)
             self.replaced.update(line.replaces)
+
         service, name = line.names
         if known is None or line.key == self._find_current_key(service):
             self.lines[line.identity] = SeenLine(line.identity, service, name, line.at, fingerprint, line.key)
@@ -259,7 +265,7 @@ class SeenRecord:
     def list_versions(self) -> dict[LineNames, list[SeenLine]]:
         """Return the versions of each entry that have a value, in the order of their dates."""
         versions: dict[LineNames, list[SeenLine]] = {}
-        for line in sorted((each for each in self.lines.values() if each.fingerprint), key=lambda each: each.at):
+        for line in sorted((seen for seen in self.lines.values() if seen.fingerprint), key=lambda seen: seen.at):
             versions.setdefault((line.service, line.name), []).append(line)
         return versions
 
@@ -269,7 +275,7 @@ class SeenRecord:
         Of two versions of which neither replaced the other, one that no removed member can read is the newer.
         """
         present = {line.identity: line for file in files for lines in file.lines.values() for line in lines}
-        replaced = self.replaced.union(*(present[each].replaces for each in self.tentative & present.keys()))
+        replaced = self.replaced.union(*(present[identity].replaces for identity in self.tentative & present.keys()))
 
         def rank_line(line: SeenLine) -> tuple[bool, bool, str]:
             is_current = line.identity not in replaced
@@ -291,7 +297,7 @@ class SeenRecord:
         for other, other_keys in self.keys.items():
             is_wider = profile != MAIN and (other == MAIN or not self.list_public_keys(other) <= own_members)
             keys += other_keys if is_wider else other_keys[1:]
-        noted = (self.noted.get(each, ()) for each in (MAIN, profile))
+        noted = (self.noted.get(name, ()) for name in (MAIN, profile))
         return set[str]().union(*noted, *(self.values.get(key, ()) for key in keys))
 
     def list_public_keys(self, profile: str) -> set[str]:

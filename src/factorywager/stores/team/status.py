@@ -83,24 +83,27 @@ def read_status(main: MainAccess, terms: Terms) -> Flow[TeamStatus]:
         profiles.append((yield from describe_profile(access, terms)))
     restricted = {profile.name for profile in profiles}
     readable = [main, *(main.open_profile(profile.name) for profile in profiles if profile.is_member)]
+
     exposed: list[Ref] = []
     conflicts: list[tuple[Ref, Sequence[str]]] = []
     elsewhere: dict[Ref, str] = {}
     damaged: list[str] = []
     key_holders: list[str] = []
     refs: dict[str, list[Ref]] = {}
-    for each in readable:
-        key_holders += yield from describe_key_holders(each, terms)
-        file = yield from each.read(terms)
-        entries = _list_values(file, restricted - {each.profile})
-        refs[each.profile] = sorted(entries)
-        fingerprints = yield from list_exposed_values(main, each, terms)
-        exposed += yield from _find_exposed_entries(each, entries, fingerprints, terms)
-        elsewhere |= yield from _find_exposed_elsewhere(each, fingerprints, terms)
+
+    for file_access in readable:
+        key_holders += yield from describe_key_holders(file_access, terms)
+        file = yield from file_access.read(terms)
+        entries = _list_values(file, restricted - {file_access.profile})
+        refs[file_access.profile] = sorted(entries)
+        fingerprints = yield from list_exposed_values(main, file_access, terms)
+        exposed += yield from _find_exposed_entries(file_access, entries, fingerprints, terms)
+        elsewhere |= yield from _find_exposed_elsewhere(file_access, fingerprints, terms)
         for ref, lines in entries.items():
             if len(lines) > 1 or not all(map(file.uses_current_key, lines)):
                 conflicts.append((ref, sorted({line.by for line in lines})))
         damaged += file.list_damage()
+
     people = [names for names in opened.contents.lines if len(names) == 1]
     return TeamStatus(
         path=main.path,
@@ -178,7 +181,7 @@ def _list_values(opened: UnlockedTeamFile, other_profiles: Set[str]) -> dict[Ref
     entries = [names for names in opened.contents.lines if is_entry(names)]
     own_entries = [names for names in entries if find_profile(names[0]) not in other_profiles]
     lines = {names: [line for line in opened.list_intact_lines(names) if not line.gone] for names in own_entries}
-    return {Ref(*names): each for names, each in lines.items() if each}
+    return {Ref(*names): group for names, group in lines.items() if group}
 
 
 def _advise_if_older(

@@ -42,6 +42,7 @@ def read_trusted_keys(store: Store, path: str, keys: Sequence[str], terms: Terms
     if not isinstance(store, Lists):
         own_names = {name.encode(errors="backslashreplace").decode() for name in (identity, path)}
     rekeyed = {name.removesuffix(_PREVIOUS_SUFFIX) for name in stored if name.endswith(_PREVIOUS_SUFFIX)}
+
     newer_keys: Sequence[str] = ()
     for name in sorted(own_names | rekeyed):
         trusted = yield from _read_key_ids(store, name, terms)
@@ -56,5 +57,5 @@ def read_trusted_keys(store: Store, path: str, keys: Sequence[str], terms: Terms
 
 
 def _read_key_ids(store: Store, name: str, terms: Terms) -> Flow[list[str]]:
-    found = yield from store.get(Ref(TEAM_KEYS_SERVICE, name), terms)
-    return [] if found is None else found.reveal().split()
+    record = yield from store.get(Ref(TEAM_KEYS_SERVICE, name), terms)
+    return [] if record is None else record.reveal().split()

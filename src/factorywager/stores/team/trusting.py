@@ -53,6 +53,7 @@ def compare_with_record(main: MainAccess, terms: Terms) -> Flow[RecordDifference
     files = yield from _unlock_files(main, terms)
     for access in (main, *(yield from main.list_profiles(terms))):
         yield from access.observe_fetched(terms)
+
     records = yield from main.open_records(terms)
     record = yield from main.load_record(terms)
     teams: dict[str, str | None] = yield Work(lambda: records.find_teams(main.path), terms.deadline)
@@ -61,11 +62,13 @@ def compare_with_record(main: MainAccess, terms: Terms) -> Flow[RecordDifference
         store = yield from main.own_keys.open_store(terms)
         trusted = yield from read_trusted_keys(store, main.path, list(files[MAIN].keys), terms)
     is_other_team = trusted.is_foreign or not {*teams.values()} <= {None, files[MAIN].first_key_id}
+
     restricted = {access.profile for access in (yield from main.list_profiles(terms))}
     foreign = [MAIN] if is_other_team else [name for name in files if not _is_known(record, name, files)]
     older = [name for name, opened in files.items() if name not in foreign and record.is_older(name, opened.keys)]
     if trusted.newer_keys and MAIN not in record.keys:
         older.insert(0, MAIN)
+
     return RecordDifferences(
         members={name: sorted(opened.members(strict=False)) for name, opened in files.items()},
         new_readers={name: _list_new_readers(record, name, files[name]) for name in (*foreign, *older)},

@@ -135,6 +135,7 @@ class VaultAccess:
         try:
             if self._open_count != openings and self._opened is not None and not is_rekeying:
                 return True  # another caller has opened it meanwhile, perhaps the first of a thousand
+
             while True:
                 was_opened = self._was_opened
                 current: CurrentHeader | None = yield Work(self.home.read_header, terms.deadline)
@@ -148,11 +149,13 @@ class VaultAccess:
                             store=STORE,
                         )
                     return False
+
                 opened = self._opened
                 if opened is not None and self._is_current(opened):
                     return True
                 if opened is not None and opened.identity == current.identity:
                     yield Work(partial(self.home.check_identity, opened.identity), terms.deadline)
+
                 try:
                     master: LockedBuffer = yield from self.keys.unwrap_master_key(
                         current.header, terms, is_rekeying=is_rekeying
@@ -197,8 +200,8 @@ class VaultAccess:
                     before.engine.close()
             return True
 
-        done: bool = yield Work(work, terms.deadline)
-        return done
+        is_adopted: bool = yield Work(work, terms.deadline)
+        return is_adopted
 
     # --- on the thread that works -------------------------------------------------------------
 
@@ -208,10 +211,10 @@ class VaultAccess:
         A restore or sync tool may replace the database, which leaves the open one unlinked.
         """
         try:
-            found = os.stat(opened.engine.path)
+            file_stat = os.stat(opened.engine.path)
         except OSError:
             return False
-        is_same = opened.file == (found.st_dev, found.st_ino) and opened.identity == self.home.header_identity()
+        is_same = opened.file == (file_stat.st_dev, file_stat.st_ino) and opened.identity == self.home.header_identity()
         return is_same and not opened.engine.was_garbage_collected
 
     @contextmanager
@@ -249,6 +252,7 @@ class VaultAccess:
         lock = self._lock
         if not lock.try_take():
             return None
+
         entered = fork_guard.try_enter()
         try:
             opened = self._opened
@@ -279,6 +283,7 @@ class VaultAccess:
         lock = self._lock
         if not lock.take(deadline):
             raise deadline.error("the vault did not become available", unsent=True)
+
         try:
             # Take the lock first, so that a thread that is waiting for it does not delay a fork.
             if not fork_guard.enter(deadline):
@@ -291,7 +296,7 @@ class VaultAccess:
             lock.release()
 
     def after_fork(self) -> None:
-        """Begin anew in a forked child: the connection is the parent's, and a thread of the parent may hold the
+        """Reset the state in a forked child: the connection is the parent's, and a thread of the parent may hold the
         lock."""
         self._reset()
 
@@ -305,8 +310,8 @@ def open_database(home: VaultDirectory, current: CurrentHeader, master: LockedBu
     header, identity, _ = current
     path, file = home.file(header.database), (0, 0)
     with suppress(OSError):  # it is reported below
-        found = os.stat(path)  # before opening, so that a file that replaces it is not mistaken for it
-        file = found.st_dev, found.st_ino
+        file_stat = os.stat(path)  # before opening, so that a file that replaces it is not mistaken for it
+        file = file_stat.st_dev, file_stat.st_ino
     key = derive_database_key(master)
     try:
         engine = VaultEngine.open(path, key, header.vault, deadline)

@@ -77,12 +77,14 @@ class VaultAdmin:
         current = yield Work(home.read_header, terms.deadline)
         if current is None:
             return VaultState(home.path, exists=False)
+
         header: VaultHeader = current.header
         seconds, size = yield Work(lambda: (_seconds_left(header), _size(home.file(header.database))), terms.deadline)
         locked = header.mode is Mode.PASSPHRASE and seconds is None
         entries = None
         if header.mode is Mode.KEY_FILE or seconds is not None or self._access.is_open:
             entries = yield from self._access.read(lambda entries: entries.count(), terms, None)
+
         return VaultState(
             path=home.path,
             exists=True,

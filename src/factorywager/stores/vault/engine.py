@@ -52,7 +52,7 @@ class VaultEngine:
     Attributes:
         was_garbage_collected: whether its finalizer has run; another object's `__del__` may still try to use it.
 
-    Raises (every method): what `translate` makes of the engine's errors.
+    Raises (every method): the engine's errors, converted by `translate`.
     """
 
     def __init__(self, path: str, key: LockedBuffer | None, deadline: Deadline) -> None:
@@ -71,11 +71,13 @@ class VaultEngine:
                 hint="use multiprocessing's forkserver or spawn start method, or exec a new program after forking",
                 store=STORE,
             )
+
         while _unclosed:
             _unclosed.pop().close(True)
         self._connection = _connect(self.path)
         self._owns_connection = True
         self._connection.set_busy_handler(self._busy)
+
         try:
             # `can_cache`: apsw keeps statements for reuse, and this one holds the key.
             # A raw key skips the engine's own derivation; `derive_database_key` has derived it.
@@ -139,7 +141,7 @@ class VaultEngine:
             ids = self.fetch_value("pragma application_id"), self.fetch_value("pragma user_version")
             if ids != (_APPLICATION_ID, _SCHEMA_VERSION):
                 if ids[0] == _APPLICATION_ID and ids[1] > _SCHEMA_VERSION:
-                    from factorywager.model.stored_format import StoredFormat  # no read of a vault of today needs it
+                    from factorywager.model.stored_format import StoredFormat  # only a newer format needs it
 
                     StoredFormat("the vault's database", _SCHEMA_VERSION).check_version(ids[1], STORE)
                 raise CorruptError(f"{self.path} is not a vault database", hint=REPAIR_HINT, store=STORE)

@@ -34,12 +34,14 @@ def examine(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]:
             findings.append(
                 Diagnosis("note", "damaged files", f"{damaged_folder} contains the files replaced by a repair", hint)
             )
+
         if not status.exists:
             findings.append(
                 Diagnosis("ok", "vault", "not created yet", "run `fw set NAME` to store a secret and create the vault")
             )
             return findings
         findings.append(Diagnosis("ok", "key mode", str(status.mode)))
+
         # reading the header has checked the directory, opening checks the other files
         damage = yield from examine_contents(access, terms)
         findings.append(Diagnosis("ok", "permissions", "only you can access the vault's files"))
@@ -76,8 +78,11 @@ def examine_contents(access: VaultAccess, terms: Terms) -> Flow[list[Diagnosis]]
     if (yield Work(lambda: header_copies.is_damaged(access.home), terms.deadline)):
         damage.append("the spare copy of the vault's header is damaged")
     return [
-        *(Diagnosis("problem", "contents", found, REPAIR_HINT, True) for found in damage),
-        *(Diagnosis("problem", "contents", f"{each.ref} has no value", suggest_recovery(each), True) for each in lost),
+        *(Diagnosis("problem", "contents", problem, REPAIR_HINT, True) for problem in damage),
+        *(
+            Diagnosis("problem", "contents", f"{lost_value.ref} has no value", suggest_recovery(lost_value), True)
+            for lost_value in lost
+        ),
     ]
 
 

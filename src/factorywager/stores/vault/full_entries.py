@@ -14,7 +14,7 @@ from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
 
 from .entries import VaultEntries, from_microseconds, from_optional_microseconds, to_microseconds
 
-_MAX_SPOOL_MEMORY: Final = 16 << 20  # bytes of a snapshot in memory; what is more lies in a file without a name
+_MAX_SPOOL_MEMORY: Final = 16 << 20  # bytes of a snapshot in memory; a larger one goes to an unnamed temporary file
 
 
 class _SpooledEntry(NamedTuple):
@@ -77,8 +77,8 @@ class FullVaultEntries(VaultEntries):
 
     def merge_entries(self, incoming: Sequence[FullEntry], decide: MergeFunction) -> None:
         """See `TransfersFullEntries.merge_entries`."""
-        for each in incoming:
-            merged = decide(self.get_full(each.ref), each)
+        for entry in incoming:
+            merged = decide(self.get_full(entry.ref), entry)
             if merged is not None:
                 self.put(merged)
 
@@ -90,14 +90,16 @@ class FullVaultEntries(VaultEntries):
             "select coalesce(max(number), 0) from versions where service = ? and name = ?", ref
         )
         self._engine.execute("delete from versions where service = ? and name = ?", ref)
+
         assert entry.current is not None
         revision = written = 0
-        for version_number, each in enumerate((*entry.former, entry.current), number + 1):
-            revision, written = self._next_revision(), to_microseconds(each.written) or now
+        for version_number, version in enumerate((*entry.former, entry.current), number + 1):
+            revision, written = self._next_revision(), to_microseconds(version.written) or now
             self._engine.execute(
                 "insert into versions values (?, ?, ?, ?, ?, ?)",
-                (*ref, version_number, revision, written, self._encrypt(ref, revision, each.value)),
+                (*ref, version_number, revision, written, self._encrypt(ref, revision, version.value)),
             )
+
         self._engine.execute(
             "insert into entries (service, name, created, modified, expires, revision) values (?1, ?2, ?3, ?4, ?5, ?6)"
             " on conflict do update set created = ?3, modified = ?4, expires = ?5, revision = ?6",
@@ -129,18 +131,19 @@ class FullVaultEntries(VaultEntries):
     def _build_full_entry(
         self, ref: Ref, created: int, expires: int | None, revision: int, rows: Sequence[tuple[Any, ...]]
     ) -> FullEntry:
-        found: dict[int, Former] = {}
+        versions: dict[int, Former] = {}
         for number, written, ciphertext in rows:
             try:
-                found[number] = Former(self._decrypt(ref, number, ciphertext), from_microseconds(written))
+                versions[number] = Former(self._decrypt(ref, number, ciphertext), from_microseconds(written))
             except CorruptError:
                 continue
-        present = found.pop(revision, None)
-        lost = len(rows) - len(found) - (present is not None) or int(present is None)
+
+        present = versions.pop(revision, None)
+        lost = len(rows) - len(versions) - (present is not None) or int(present is None)
         return FullEntry(
             ref=ref,
             current=present,
-            former=tuple(found.values()),
+            former=tuple(versions.values()),
             created=from_microseconds(created),
             expires=from_optional_microseconds(expires),
             unreadable_count=lost,

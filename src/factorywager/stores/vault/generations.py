@@ -163,14 +163,16 @@ def _repair_generation(
 ) -> Flow[RepairResult]:
     home = access.home
     if dry_run:
-        found = yield from _summarize_if_intact(access, old_header, master, terms)
-        return found or (yield Work(lambda: _dry_run_repair(home, old_header, master, terms.deadline), terms.deadline))
+        summary = yield from _summarize_if_intact(access, old_header, master, terms)
+        return summary or (
+            yield Work(lambda: _dry_run_repair(home, old_header, master, terms.deadline), terms.deadline)
+        )
     access.close()
     yield Work(lambda: salvage.repair_pages(home.file(old_header.database), master, terms.deadline), terms.deadline)
-    found = yield from _summarize_if_intact(access, old_header, master, terms)
-    if found is not None:
+    summary = yield from _summarize_if_intact(access, old_header, master, terms)
+    if summary is not None:
         yield from header_copies.repair_copy(access, old_header, terms)
-        return found
+        return summary
     identity = new_identity()
     key_file = (
         f"vault-{identity}.key" if old_header.key_file == f"vault-{old_header.generation}.key" else old_header.key_file
@@ -232,10 +234,10 @@ def _summarize_if_intact(
     try:
         if not (yield from access.adopt(current, _copy_key(master), terms)):
             raise ReopenNeeded
-        found: RepairResult | None = yield Work(summarize, terms.deadline)
+        summary: RepairResult | None = yield Work(summarize, terms.deadline)
     except CorruptError:
         return None
-    return found
+    return summary
 
 
 def _rebuild(
@@ -254,6 +256,7 @@ def _rebuild(
         current = home.read_header()
         if current is None or current.header != old_header:
             raise ReopenNeeded
+
         engine = _make_database(home, header, master, deadline)
         try:
             with engine.writing():
@@ -262,6 +265,7 @@ def _rebuild(
         finally:
             engine.close()
         home.commit_replacement(header, old_header)
+
     for name in (old_header.database, f"vault-{old_header.generation}.key", header_copies.format_copy_name(old_header)):
         header_copies.set_aside(home, name)
     home.remove_generation(old_header.generation)
@@ -331,6 +335,7 @@ def _prepare_generation(
     try:
         master = master or random_key()
         header = wrap(draft_header, key, master)
+
         # The proposal first: if this process is killed, it shows the next rekey which key to remove.
         yield Work(lambda: access.home.propose_header(header), terms.deadline)
         try:
@@ -373,6 +378,7 @@ def _copy_and_commit(
             raise ReopenNeeded
         # Before the commit: another process that is rekeying needs the lock held here, and will get `ReopenNeeded`.
         stale = strays.remove_stale_generations(home, before, header)
+
         engine = _make_database(home, header, master, deadline)
         try:
             with engine.writing():
@@ -380,6 +386,7 @@ def _copy_and_commit(
         finally:
             engine.close()
         home.commit_replacement(header, before)
+
     access.close()
     home.remove_generation(before.generation)
     return [before, *stale]

@@ -57,11 +57,11 @@ def format_copy_name(header: VaultHeader) -> str:
     return f"vault-{header.generation}.copy"
 
 
-# --- making one ---------------------------------------------------------------------------------
+# --- writing the copy ---------------------------------------------------------------------------
 
 
 def write(home: VaultDirectory, header: VaultHeader, spare: LockedBuffer, *, proposed: bool = False) -> None:
-    """Write a header's copy, unless it is there.
+    """Write a header's copy, unless it already exists.
 
     Args:
         spare: see `build_spare_key`; it is wiped.
@@ -119,22 +119,22 @@ def add_missing_copy(access: VaultAccess, header: VaultHeader, terms: Terms) -> 
 def repair_copy(access: VaultAccess, header: VaultHeader, terms: Terms) -> Flow[None]:
     """Recreate the copy if it is damaged; see `add_missing_copy`."""
     home = access.home
-    found = yield Work(lambda: read(home, format_copy_name(header)), terms.deadline)
-    if found is None or found[0] != header:
+    copy = yield Work(lambda: read(home, format_copy_name(header)), terms.deadline)
+    if copy is None or copy[0] != header:
         yield Work(lambda: set_aside(home, format_copy_name(header)), terms.deadline)
         yield from add_missing_copy(access, header, terms)
 
 
-# --- using it -----------------------------------------------------------------------------------
+# --- reading the copy ---------------------------------------------------------------------------
 
 
 def read(home: VaultDirectory, name: str) -> tuple[VaultHeader, LockedBuffer] | None:
     """The header in a copy, and what follows it; ``None`` if it is missing or damaged."""
     copy = LockedBuffer(MAX_HEADER_SIZE)
-    found = read_private(home.file(name), copy.view, VAULT_FILE_ERRORS)
-    if found is None or found.st_size > MAX_HEADER_SIZE:
+    file_stat = read_private(home.file(name), copy.view, VAULT_FILE_ERRORS)
+    if file_stat is None or file_stat.st_size > MAX_HEADER_SIZE:
         return None
-    copy.shrink(found.st_size)
+    copy.shrink(file_stat.st_size)
     try:
         return decode_copy(copy), copy
     except CorruptError:
@@ -153,8 +153,8 @@ def find_header_copy(home: VaultDirectory) -> VaultHeader | None:
         return None
     # A rekey that was killed may have left the generation before; nothing was written to that since.
     latest = max(committed, key=lambda name: _read_mtime(home.file(f"{name}.db")))
-    found = read(home, f"{latest}.copy")
-    return None if found is None else found[0]
+    copy = read(home, f"{latest}.copy")
+    return None if copy is None else copy[0]
 
 
 def is_damaged(home: VaultDirectory) -> bool:
@@ -162,8 +162,8 @@ def is_damaged(home: VaultDirectory) -> bool:
     current = home.read_header()
     if current is None or not home.has(format_copy_name(current.header)):
         return False  # the next write makes it
-    found = read(home, format_copy_name(current.header))
-    return found is None or found[0] != current.header
+    copy = read(home, format_copy_name(current.header))
+    return copy is None or copy[0] != current.header
 
 
 def restore_header(home: VaultDirectory, current: CurrentHeader, engine: VaultEngine) -> FileIdentity | None:
@@ -184,16 +184,18 @@ def restore_header(home: VaultDirectory, current: CurrentHeader, engine: VaultEn
 
 
 def recover_key_file(home: VaultDirectory, header: VaultHeader) -> tuple[LockedBuffer, LockedBuffer] | None:
-    """The key and the master key of a vault whose key file is damaged or missing; the file is written anew."""
-    found = read(home, format_copy_name(header))
-    if found is None or found[0] != header or len(found[1].view) != KEY_BYTES:
+    """Recover the key and the master key of a vault whose key file is damaged or missing, and rewrite that file."""
+    copy = read(home, format_copy_name(header))
+    if copy is None or copy[0] != header or len(copy[1].view) != KEY_BYTES:
         return None
-    key = found[1]
+
+    key = copy[1]
     master = unwrap(header, key)
     current = home.read_header()
     if master is None or current is None or current.header != header:  # a rekey removes the files one by one
         key.wipe()
         return None
+
     path = home.file(header.key_file)
     warn(
         f"{path} was damaged or missing and has been restored from its spare copy; check this disk for errors",
@@ -209,16 +211,16 @@ def recover_stored_key(
     home: VaultDirectory, store: Store, header: VaultHeader, terms: Terms
 ) -> Flow[LockedBuffer | None]:
     """Recover a key that the OS store has lost from the header's copy, if the store can decrypt it."""
-    found: tuple[VaultHeader, LockedBuffer] | None = yield Work(
+    copy: tuple[VaultHeader, LockedBuffer] | None = yield Work(
         lambda: read(home, format_copy_name(header)), terms.deadline
     )
-    if found is None or found[0] != header or not len(found[1].view):
+    if copy is None or copy[0] != header or not len(copy[1].view):
         return None
     records_key = yield from _read_records_key(store, terms)
     if records_key is None:
         return None
     try:
-        return unwrap(header._replace(wrapped=bytes(found[1].view)), records_key)
+        return unwrap(header._replace(wrapped=bytes(copy[1].view)), records_key)
     finally:
         records_key.wipe()
 

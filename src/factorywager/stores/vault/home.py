@@ -126,16 +126,16 @@ class VaultDirectory:
         """
         path = self.path
         data = bytearray(MAX_HEADER_SIZE)
-        found = read_private(self.file(_HEADER), memoryview(data), VAULT_FILE_ERRORS)
-        if found is None:
+        file_stat = read_private(self.file(_HEADER), memoryview(data), VAULT_FILE_ERRORS)
+        if file_stat is None:
             missing_error = self._find_missing_header_error(path)
             return None if missing_error is None else self._read_copy(None, missing_error)
         try:
             check_owner_and_mode(os.stat(path), path, VAULT_FILE_ERRORS)
-            current = CurrentHeader(decode_header(bytes(data[: found.st_size])), _identity(found))
+            current = CurrentHeader(decode_header(bytes(data[: file_stat.st_size])), _identity(file_stat))
             return current if self.has(current.header.database) else self._recover_if_foreign(current)
         except CorruptError as error:
-            return self._read_copy(_identity(found), error)
+            return self._read_copy(_identity(file_stat), error)
         except OSError as error:
             raise translate(error, self.file(_HEADER)) from None
 
@@ -146,7 +146,7 @@ class VaultDirectory:
         """
         from .header_copies import find_header_copy, format_copy_name
 
-        # a rekey removes the files of before only when there is another header
+        # a rekey removes the previous generation's files only after it has replaced the header
         if self.has(format_copy_name(current.header)) or self.header_identity() != current.identity:
             return current
         with contextlib.suppress(OSError):
@@ -182,6 +182,7 @@ class VaultDirectory:
             return None
         except OSError as error:
             raise translate(error, path) from None
+
         for name in names:
             # In this order, because another process may be making a vault: it removes a proposal only after its
             # header has been committed, or after its database is removed.
@@ -201,7 +202,7 @@ class VaultDirectory:
         return None
 
     def ensure_exists(self) -> None:
-        """Make the directory unless it is there; only this user may look into it."""
+        """Create the directory if it does not exist; only this user may access it."""
         make_private_directory(self.path, VAULT_FILE_ERRORS)
 
     def propose_header(self, header: VaultHeader) -> None:
@@ -252,8 +253,8 @@ class VaultDirectory:
 
     def list_other_generations(self, *generations: str) -> list[str]:
         """The generations other than these of which there are files."""
-        found = {parse_generation(name) for name in os.listdir(self.path)}
-        return sorted(each for each in found if each is not None and each not in generations)
+        on_disk = {parse_generation(name) for name in os.listdir(self.path)}
+        return sorted(generation for generation in on_disk if generation is not None and generation not in generations)
 
     def read_proposal(self, generation: str) -> VaultHeader | None:
         """The header that was proposed for a generation; ``None`` if there is none, or if it is damaged."""
@@ -297,18 +298,20 @@ def read_key_file(path: str) -> LockedBuffer | None:
     """
     key = LockedBuffer(KEY_BYTES + 2)
     try:
-        found = read_private(path, key.view, VAULT_FILE_ERRORS)
-        if found is None:
+        file_stat = read_private(path, key.view, VAULT_FILE_ERRORS)
+        if file_stat is None:
             key.wipe()
             return None
-        is_key = KEY_BYTES <= found.st_size <= KEY_BYTES + 2
-        if not is_key or bytes(key.view[KEY_BYTES : found.st_size]) not in (b"", b"\n", b"\r\n"):
+
+        is_key = KEY_BYTES <= file_stat.st_size <= KEY_BYTES + 2
+        if not is_key or bytes(key.view[KEY_BYTES : file_stat.st_size]) not in (b"", b"\n", b"\r\n"):
             raise CorruptError(
-                f"invalid key file {path}: found {found.st_size} bytes, expected {KEY_BYTES}",
+                f"invalid key file {path}: found {file_stat.st_size} bytes, expected {KEY_BYTES}",
                 hint="restore the key file from a backup, because the vault cannot be opened without it; if you have "
                 "none, run `fw store repair --start-anew` to set the old files aside and start an empty vault",
                 store=STORE,
             )
+
         key.shrink(KEY_BYTES)
         return key
     except BaseException:

@@ -55,6 +55,7 @@ def cache_key(header: VaultHeader, master: LockedBuffer, seconds: float) -> None
         del payload
     finally:
         with_expiry.wipe()
+
     # The link displaces a key of the same description.
     linked = keyctl(_SET_TIMEOUT, serial, max(1, round(seconds))) == 0 and keyctl(_LINK, serial, session) == 0
     error_number = ctypes.get_errno()
@@ -93,6 +94,7 @@ def find(header: VaultHeader) -> CachedKey | None:
     serial = _search(header)
     if serial is None:
         return None
+
     buffer = LockedBuffer(_PAYLOAD_BYTES)
     payload = (ctypes.c_char * _PAYLOAD_BYTES).from_buffer(buffer.view)
     size = keyctl(_READ, serial, payload, _PAYLOAD_BYTES)
@@ -100,6 +102,7 @@ def find(header: VaultHeader) -> CachedKey | None:
     if size != _PAYLOAD_BYTES:  # an earlier version's
         buffer.wipe()
         return None
+
     expiry, header_hash = _PAYLOAD_TRAILER.unpack(buffer.view[KEY_BYTES:])
     remaining = expiry - time.time()
     # The stamp counts besides the kernel's timeout: an earlier version set that in a call of its own.
@@ -108,6 +111,7 @@ def find(header: VaultHeader) -> CachedKey | None:
         if not remaining > 0:
             keyctl(_REVOKE, serial)
         return None
+
     buffer.shrink(KEY_BYTES)
     return CachedKey(buffer, remaining)
 

@@ -121,12 +121,14 @@ class DamagedDatabase:
         max_local = _USABLE - 35 if kind == _TABLE_LEAF_PAGE else (_USABLE - 12) * 64 // 255 - 23
         if size <= max_local:
             return _slice_page(page, offset, size)
+
         min_local = (_USABLE - 12) * 32 // 255 - 23
         local_size = min_local + (size - min_local) % (_USABLE - 4)
         if local_size > max_local:
             local_size = min_local
         if size > self.count * _USABLE:
             raise ValueError
+
         parts = [_slice_page(page, offset, local_size)]
         next_page = int.from_bytes(_slice_page(page, offset + local_size, 4), "big")
         left = size - local_size
@@ -148,13 +150,13 @@ def _slice_page(page: bytes, offset: int, size: int) -> bytes:
 
 def _read_varint(data: bytes, offset: int) -> tuple[int, int]:
     """A number of variable length, and where it ends."""
-    found = 0
+    number = 0
     for index in range(8):
         byte = data[offset + index]
-        found = found << 7 | byte & 0x7F
+        number = number << 7 | byte & 0x7F
         if byte < 0x80:
-            return found, offset + index + 1
-    return found << 8 | data[offset + 8], offset + 9
+            return number, offset + index + 1
+    return number << 8 | data[offset + 8], offset + 9
 
 
 def _parse_record(data: bytes) -> PageRow:
@@ -166,6 +168,7 @@ def _parse_record(data: bytes) -> PageRow:
         if kind in (0, 8, 9):
             row.append(None if kind == 0 else kind - 8)
             continue
+
         size = (kind - 12) // 2 if kind >= 12 else {1: 1, 2: 2, 3: 3, 4: 4, 5: 6, 6: 8}[kind]
         raw = data[start : start + size]
         if len(raw) != size:

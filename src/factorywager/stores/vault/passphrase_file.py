@@ -53,8 +53,8 @@ def list_other_unicode_forms(passphrase: Secret) -> list[Secret]:
 def reveal_unicode_variants(passphrase: Secret) -> list[bytes]:
     """The passphrase and its `list_other_unicode_forms`, for libraries that take bytes.  The passphrase is wiped."""
     forms = []
-    for each in (passphrase, *list_other_unicode_forms(passphrase)):
-        with each.lease() as view:
+    for form in (passphrase, *list_other_unicode_forms(passphrase)):
+        with form.lease() as view:
             forms.append(bytes(view))
     return forms
 

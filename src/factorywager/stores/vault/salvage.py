@@ -85,6 +85,7 @@ class PageFile:
             elif repaired != raw:
                 self._file.xWrite(repaired, (number - 1) * PAGE_SIZE)
                 repaired_count += 1
+
         if repaired_count:
             self._file.xSync(import_apsw().SQLITE_SYNC_FULL)
         return repaired_count
@@ -103,6 +104,7 @@ def lock_page_file(path: str, deadline: Deadline) -> Iterator[PageFile]:
             file = apsw.VFSFile("", path, [apsw.SQLITE_OPEN_MAIN_DB | apsw.SQLITE_OPEN_READWRITE, 0])
         except apsw.Error as error:
             raise translate(error, path) from None
+
         try:
             for level in (apsw.SQLITE_LOCK_SHARED, apsw.SQLITE_LOCK_RESERVED):
                 while True:
@@ -152,12 +154,12 @@ def repair_current_database(access: VaultAccess, terms: Terms) -> Flow[bool]:
         path = home.file(current.header.database)
         master: LockedBuffer = yield from access.keys.unwrap_master_key(current.header, terms)
         try:
-            done: bool = yield Work(lambda: repair_pages(path, master, terms.deadline), terms.deadline)
+            is_repaired: bool = yield Work(lambda: repair_pages(path, master, terms.deadline), terms.deadline)
         finally:
             master.wipe()
     except StoreError:
         return False
-    return done
+    return is_repaired
 
 
 def recover_rows(
@@ -198,6 +200,7 @@ def recover_rows(
             case (str(), int(revision)):
                 latest = max(latest, revision)
     engine.execute("update vault set revision = ?", (latest + 1,))
+
     # Of an entry whose own row is lost, the last value is the current one, unless that may be lost as well.
     current_revision = "0" if source.may_lack_rows(_VERSIONS_ROOT_PAGE) else "revision"
     engine.execute(
@@ -206,6 +209,7 @@ def recover_rows(
         " (select service, name from entries) and number = (select max(number) from versions o"
         " where o.service = v.service and o.name = v.name)"
     )
+
     lost = find_lost_entries(engine)
     return RepairResult(
         int(engine.fetch_value("select count(*) from entries")) - len(lost), lost, source.lost_page_count
@@ -215,7 +219,7 @@ def recover_rows(
 def find_lost_entries(engine: VaultEngine) -> list[LostValue]:
     """The entries of a vault that have no value."""
     return [
-        LostValue(Ref(service, name), [int(each) for each in (numbers or "").split(",") if each])
+        LostValue(Ref(service, name), [int(number) for number in (numbers or "").split(",") if number])
         for service, name, numbers in engine.execute(
             "select service, name, (select group_concat(number) from versions v"
             " where v.service = e.service and v.name = e.name) from entries e"

@@ -53,11 +53,13 @@ def translate(error: Exception, path: str, number: int = 0) -> StoreError:
     """
     if isinstance(error, OSError):
         return VAULT_FILE_ERRORS.translate(error, str(error.filename or path), "use", follows_links=False)
+
     kind = type(error).__name__  # apsw's classes are SQLite's result codes, by name
     if kind in _FILE_SYSTEM_ERRORS:
-        found = _translate_errno(number, path)
-        if out_of_files(number) or not isinstance(found, (PlatformError, NotFoundError)):
-            return found
+        file_error = _translate_errno(number, path)
+        if out_of_files(number) or not isinstance(file_error, (PlatformError, NotFoundError)):
+            return file_error
+
     match kind:
         case "NotADBError" | "CorruptError" | "FormatError" | "EmptyError" | "MismatchError":
             return CorruptError(f"{path} is damaged or belongs to a different vault", hint=REPAIR_HINT, store=STORE)
@@ -84,6 +86,7 @@ def translate(error: Exception, path: str, number: int = 0) -> StoreError:
                 hint="keep the data in an encrypted file, and store only that file's key",
                 store=STORE,
             )
+
     # Only the class and SQLite's code: the engine's message may quote a value.
     result = getattr(error, "extendedresult", None)
     return PlatformError(f"database error {kind} in {path}", hint=_DOCTOR_HINT, store=STORE, native=result)

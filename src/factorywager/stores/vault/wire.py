@@ -143,7 +143,7 @@ def _decode_header(data: bytes) -> VaultHeader:
     fields = dict(line.split(" ", 1) for line in lines[:-1])
     number = int(fields[_MAGIC])
     if number != FORMAT:
-        from factorywager.model.stored_format import StoredFormat  # no read of a vault of today needs it
+        from factorywager.model.stored_format import StoredFormat  # only another format needs it
 
         StoredFormat("vault.header", FORMAT).check_version(number, STORE)
     mode = Mode(fields.get("mode", ""))
@@ -264,8 +264,8 @@ def random_key() -> LockedBuffer:
 def encode_hex_key(key: LockedBuffer) -> LockedBuffer:
     """A key as stores keep it: hexadecimal digits."""
     digits = LockedBuffer(2 * KEY_BYTES)
-    for at, byte in enumerate(key.view):
-        digits.view[2 * at : 2 * at + 2] = b"%02x" % byte
+    for index, byte in enumerate(key.view):
+        digits.view[2 * index : 2 * index + 2] = b"%02x" % byte
     return digits
 
 
@@ -275,8 +275,8 @@ def decode_hex_key(view: memoryview) -> LockedBuffer | None:
     try:
         if len(view) != 2 * KEY_BYTES:
             raise ValueError
-        for at in range(KEY_BYTES):
-            key.view[at] = int(bytes(view[2 * at : 2 * at + 2]), 16)
+        for index in range(KEY_BYTES):
+            key.view[index] = int(bytes(view[2 * index : 2 * index + 2]), 16)
     except ValueError:
         key.wipe()
         return None
