@@ -58,6 +58,7 @@ def scrub_error(error: BaseException) -> None:
     current: BaseException | None = error
     while current is not None and id(current) not in seen:  # an application can create a cycle
         seen.add(id(current))
+
         traceback = current.__traceback__
         while traceback is not None:
             file = traceback.tb_frame.f_code.co_filename
@@ -65,6 +66,7 @@ def scrub_error(error: BaseException) -> None:
                 with contextlib.suppress(RuntimeError):  # the frame is still executing
                     traceback.tb_frame.clear()
             traceback = traceback.tb_next
+
         if current.__suppress_context__ or (
             isinstance(current, FactoryWagerError) and _was_caught_by_library(current.__context__)
         ):

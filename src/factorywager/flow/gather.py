@@ -73,7 +73,7 @@ class Gather(Request["list[FlowResult[T]]"]):
             if isinstance(outcome, BaseException):
                 raise outcome
             results[number] = outcome
-        return [self._make_timeout_result() if each is None else each for each in results]
+        return [self._make_timeout_result() if result is None else result for result in results]
 
     async def perform_async(self) -> list[FlowResult[T]]:
         import asyncio

@@ -48,10 +48,11 @@ def split_references(text: str) -> Sequence[str | EmbeddedReference]:
         except CorruptError:
             if len(_BEGIN.findall(text)) == 1 and "|" not in text:
                 raise
+
     parts: list[str | EmbeddedReference] = []
-    at = 0
+    offset = 0
     for begin in _BEGIN.finditer(text):
-        if begin.start() < at:
+        if begin.start() < offset:
             continue
         match = _EMBEDDED_REFERENCE.match(text, begin.start())
         if match is None:
@@ -59,6 +60,7 @@ def split_references(text: str) -> Sequence[str | EmbeddedReference]:
                 f"invalid secret reference at character {begin.start() + 1}",
                 hint=f"use the form {SCHEME}SERVICE/NAME, with both parts percent-encoded",
             )
+
         filters = tuple(filter(None, match[2].split("|")))
         if find_unknown_filter(filters) is not None:
             raise CorruptError(
@@ -70,9 +72,10 @@ def split_references(text: str) -> Sequence[str | EmbeddedReference]:
                 f"cannot tell where the reference at character {begin.start() + 1} ends",
                 hint="inside a URL, add |percent after the reference",
             )
-        parts += [text[at : begin.start()], EmbeddedReference(parse(match[1]), filters)]
-        at = match.end()
-    parts.append(text[at:])
+
+        parts += [text[offset : begin.start()], EmbeddedReference(parse(match[1]), filters)]
+        offset = match.end()
+    parts.append(text[offset:])
     return [part for part in parts if part]
 
 

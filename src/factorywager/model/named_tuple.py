@@ -28,7 +28,7 @@ else:
 
             defaults = dict.fromkeys(owner._fields, Parameter.empty) | owner._field_defaults
             return Signature(
-                [Parameter(name, Parameter.POSITIONAL_OR_KEYWORD, default=each) for name, each in defaults.items()]
+                [Parameter(name, Parameter.POSITIONAL_OR_KEYWORD, default=value) for name, value in defaults.items()]
             )
 
     def _complete_values(cls, values, named):
@@ -87,7 +87,7 @@ else:
         def __new__(cls, name, bases, namespace):
             fields = tuple(namespace.get("__annotations__", {}))
             defaults = {field: namespace[field] for field in fields if field in namespace}
-            namespace.update({field: _tuplegetter(at, None) for at, field in enumerate(fields)})
+            namespace.update({field: _tuplegetter(index, None) for index, field in enumerate(fields)})
             namespace["__slots__"] = ()
             namespace["_fields"] = namespace["__match_args__"] = fields
             namespace["_field_defaults"] = defaults

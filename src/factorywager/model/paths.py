@@ -50,7 +50,9 @@ def format_path(path: str | os.PathLike[str]) -> str:
     absolute = os.path.abspath(path)
     identity = identify_path(absolute)
     candidates = [make_relative_path(absolute, start) for start in (identify_path(current), current)]
-    relative_paths = [each for each in candidates if not os.path.isabs(each) and identify_path(each) == identity]
+    relative_paths = [
+        candidate for candidate in candidates if not os.path.isabs(candidate) and identify_path(candidate) == identity
+    ]
     return min(relative_paths, key=len, default=absolute)
 
 
@@ -100,7 +102,7 @@ def match_disk_case(path: str, known: str = "") -> str:
 
 
 def _find_listed_name(folder: str, name: str) -> str:
-    if not all(os.path.lexists(os.path.join(folder, each)) for each in (name.swapcase(), name)):
+    if not all(os.path.lexists(os.path.join(folder, spelling)) for spelling in (name.swapcase(), name)):
         return name  # the folder respects case, or has no such entry
     try:
         names = _list_names(folder, os.stat(folder).st_mtime_ns)
@@ -111,7 +113,7 @@ def _find_listed_name(folder: str, name: str) -> str:
     from unicodedata import normalize  # macOS also ignores how an accent is encoded
 
     folded = normalize("NFC", name).lower()
-    return next((each for each in names if normalize("NFC", each).lower() == folded), name)
+    return next((listed for listed in names if normalize("NFC", listed).lower() == folded), name)
 
 
 @lru_cache(maxsize=64)

@@ -85,17 +85,20 @@ def parse(text: str) -> Reference:
     """
     if not is_reference(text):
         raise _make_invalid_error()
+
     path, mark, query = text.removeprefix(SCHEME).partition("?")
-    provider, at, rest = path.partition("@")
-    if at and provider and _PROVIDER_CHARACTERS.issuperset(provider) and not rest.startswith("/"):
+    provider, at_sign, rest = path.partition("@")
+    if at_sign and provider and _PROVIDER_CHARACTERS.issuperset(provider) and not rest.startswith("/"):
         path = rest
     else:
         provider = ""
+
     if mark and not query.startswith(("version=", "field=")):
         raise _make_reserved_error("?")
     for character in _RESERVED:
         if character in path or character in query:
             raise _make_reserved_error(character)
+
     service, _, name = path.partition("/")
     try:
         ref = Ref(_percent_decode(service), _percent_decode(name))
@@ -103,6 +106,7 @@ def parse(text: str) -> Reference:
         ref = Ref("", "")
     if "/" in name or "\0" in text or not Ref.possible(*ref):
         raise _make_invalid_error()
+
     parameters = _parse_query(query) if mark else {}
     version = parameters.get("version")
     return Reference(ref, provider or None, parameters.get("field"), None if version is None else int(version))
@@ -128,9 +132,11 @@ def _parse_query(query: str) -> dict[str, str]:
         if key in parameters or key not in ("version", "field"):
             raise CorruptError("invalid reference: unknown or repeated parameter", hint=_SYNTAX_HINT)
         parameters[key] = value
+
     version = parameters.get("version", "1")
     if not version.isascii() or not version.isdecimal() or not 0 < len(version) < 19 or int(version) == 0:
         raise CorruptError("invalid reference: the version must be a positive integer", hint=_SYNTAX_HINT)
+
     if "field" in parameters:
         try:
             parameters["field"] = _percent_decode(parameters["field"])

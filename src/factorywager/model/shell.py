@@ -49,9 +49,11 @@ def chain_commands(*commands: str, directory: str = "", variables: Mapping[str, 
             "powershell": f"$env:{name} = {value};" if value.startswith(("'", '"')) else f"$env:{name} = '{value}';",
         }
         steps[0] = f"{prefixes[shell]} {steps[0]}"
+
     if directory:  # cmd.exe would stay on its drive, and PowerShell would take [id] for a wildcard
         is_special = shell == "powershell" and re.search(r"[\[\]`]|^[-+]", directory)
         steps.insert(0, f"cd {'/d ' if shell == 'cmd' else '-LiteralPath ' if is_special else ''}{directory}")
+
     if shell == "powershell":
         return "; if ($?) { ".join(steps) + " }" * (len(steps) - 1)
     return " && ".join(steps)

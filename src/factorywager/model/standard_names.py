@@ -27,7 +27,7 @@ NAME_OF_VARIABLE: Final = MappingProxyType(
 )
 
 MIGRATED_DATABASE_ENTRIES: Final = tuple(
-    variable_to_entry_name(each) for each, name in NAME_OF_VARIABLE.items() if name in DATABASE_ENTRIES
+    variable_to_entry_name(variable) for variable, name in NAME_OF_VARIABLE.items() if name in DATABASE_ENTRIES
 )
 """The names that `name_for_variable` gives to `DATABASE_ENTRIES` in every other service, in the same order."""
 

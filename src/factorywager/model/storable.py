@@ -38,6 +38,7 @@ def require_storable(raw: Secret) -> Secret:
             problem = ArgumentValueError("the value is not valid UTF-8; nothing was stored", hint=hint)
         elif 0 in view:
             problem = ArgumentValueError(NUL_MESSAGE)
+
     if problem is not None:
         raw.wipe()
         raise problem

@@ -13,7 +13,7 @@ def fold_text(text: str) -> str:
         return text.lower()
     from unicodedata import combining, normalize
 
-    return "".join(each for each in normalize("NFKD", text).casefold() if not combining(each)).translate(
+    return "".join(char for char in normalize("NFKD", text).casefold() if not combining(char)).translate(
         _STROKED_LETTERS
     )
 

@@ -32,9 +32,11 @@ def ensure_unredirected_folder(local_app_data: str) -> str:
     """
     if local_app_data in _resolved_folders:
         return _resolved_folders[local_app_data]
+
     folder, copies = os.path.join(local_app_data, _NAME), _list_private_copies(local_app_data)
     if not copies and "\\windowsapps\\" in sys.base_prefix.lower() and not os.path.exists(folder):
         _run_outside_package(f"mkdir {_NAME}", local_app_data)
+
     used = _choose_copy(folder, copies)
     if used and _PACKAGE.lower() not in (Settings.current().home or "").lower():  # the setting would lead nowhere
         # One rename, which fails if a file is open or the target exists: all of it moves, or nothing.
@@ -42,6 +44,7 @@ def ensure_unredirected_folder(local_app_data: str) -> str:
     if used:
         with suppress(OSError):  # if it is still there, no other process may move it while we use it
             _open_files.append(open(os.path.join(used, "in-use"), "ab"))  # noqa: SIM115
+
     used = _resolved_folders[local_app_data] = used if used and os.path.isdir(used) else folder
     for copy in filter(os.path.isdir, copies):
         warn(_describe_copy(copy, used, folder), BestPracticeWarning)
@@ -55,7 +58,7 @@ def choose_folder_in_profile(profile: str) -> str:
     """
     usual = ensure_unredirected_folder(os.path.join(profile, "AppData", "Local"))
     former = os.path.join(profile, _NAME)
-    return next((each for each in (usual, former) if os.path.exists(os.path.join(each, "vault.header"))), usual)
+    return next((folder for folder in (usual, former) if os.path.exists(os.path.join(folder, "vault.header"))), usual)
 
 
 def _list_private_copies(local_app_data: str) -> list[str]:

@@ -96,9 +96,11 @@ def follow(operations: Operations, value: Secret, within: Collection[str] | None
                 ConflictError,
                 "circular reference",
                 reference.ref,
-                hint="store the actual value in one of these secrets: " + ", ".join(str(each.ref) for each in seen),
+                hint="store the actual value in one of these secrets: "
+                + ", ".join(str(visited.ref) for visited in seen),
             )
         seen.append(reference)
+
         reject_reserved_service(operations, reference.ref.service)
         if within is not None and reference.ref.service not in within:
             raise operations.error(
@@ -107,6 +109,7 @@ def follow(operations: Operations, value: Secret, within: Collection[str] | None
                 reference.ref,
                 hint="if you trust the variable, add the service to `HybridConfig(services=…)`",
             )
+
         within = None
         value = yield from read(operations, reference)
     return value
@@ -123,12 +126,12 @@ def resolve_references(operations: Operations, texts: Mapping[K, str]) -> Flow[d
         if SCHEME in text:
             from factorywager.model.embedded_references import find_references, replace_references
 
-            found = {}
+            values = {}
             for reference in find_references(text):
                 reject_reserved_service(operations, reference.ref.service)
                 value = yield from follow(operations, (yield from read(operations, reference)))
-                found[reference] = operations.text(reference.ref, value)
-            resolved[key] = replace_references(text, found)
+                values[reference] = operations.text(reference.ref, value)
+            resolved[key] = replace_references(text, values)
     return resolved
 
 

@@ -107,11 +107,13 @@ def record_leaks(operations: BaseOperations, found: Mapping[Ref, str], now: int)
         terms = operations.terms()
         yield from _ensure_vault(vault, terms)
         dates = yield from _read_modified_times(operations, {ref.service for ref in found})
+
         for ref, where in found.items():
             stored = yield from operations.stored().get(ref)
             if stored is None:
                 continue
             value = yield from _try_decrypt(operations, ref, stored)
+
             record = yield from vault.get(_record_ref(ref), terms)
             before = [] if record is None else list(_iter_leaks(_parse_record(record)))
             if before and (_matches(_fingerprint(before[0]), value) or _matches_stored(before[0], stored)):
@@ -119,7 +121,8 @@ def record_leaks(operations: BaseOperations, found: Mapping[Ref, str], now: int)
                     fields = before[0] | _fingerprint_value(Fingerprints(Secret(before[0]["key"])), value, stored)
                     yield from vault.set(_record_ref(ref), Secret(json.dumps(fields)), terms, Options())
                 continue
-            older = [each for each in before if "revoked" not in each and not _matches(_fingerprint(each), value)]
+
+            older = [leak for leak in before if "revoked" not in leak and not _matches(_fingerprint(leak), value)]
             fingerprints = Fingerprints()
             fields = {
                 "format": FORMAT.number,
@@ -128,7 +131,7 @@ def record_leaks(operations: BaseOperations, found: Mapping[Ref, str], now: int)
                 "key": fingerprints.copy_key().reveal(),
                 **_fingerprint_value(fingerprints, value, stored),
                 "set": dates.get(ref),
-                "before": [_strip_history(each) for each in older],
+                "before": [_strip_history(leak) for leak in older],
             }
             yield from vault.set(_record_ref(ref), Secret(json.dumps(fields)), terms, Options())
 
@@ -149,7 +152,7 @@ def list_leaks_from_metadata(operations: BaseOperations, infos: Iterable[Info]) 
     """Like `list_leaks`, but without reading values: a secret that was written again counts as replaced.
 
     Args:
-        infos: the entries that there are.
+        infos: the store's current entries.
 
     .. versionadded:: 1.4
     """
@@ -160,19 +163,19 @@ def list_leaks_from_metadata(operations: BaseOperations, infos: Iterable[Info]) 
     entries = {Ref(info.service, info.name): info.modified for info in infos}
 
     def read(vault: VaultStore) -> Flow[list[Leak]]:
-        found = []
+        leaks = []
         for ref, fields in (yield from _read_leak_entries(vault, operations.terms())):
             modified = entries.get(ref)
-            for at, each in enumerate(_iter_leaks(fields)):
-                moment = datetime.fromtimestamp(each["found"], UTC)
-                recorded_time = each.get("set")  # earlier versions did not write it
+            for index, leak in enumerate(_iter_leaks(fields)):
+                moment = datetime.fromtimestamp(leak["found"], UTC)
+                recorded_time = leak.get("set")  # earlier versions did not write it
                 is_same = modified is None or (
                     modified <= moment if recorded_time is None else modified.timestamp() == recorded_time
                 )
-                is_current = ref in entries and at == 0 and is_same
+                is_current = ref in entries and index == 0 and is_same
                 date = None if is_current else modified
-                found.append(Leak(ref, each["where"], moment, is_current, date, "revoked" in each, _fingerprint(each)))
-        return found
+                leaks.append(Leak(ref, leak["where"], moment, is_current, date, "revoked" in leak, _fingerprint(leak)))
+        return leaks
 
     return (yield from _with_records(operations, read))
 
@@ -189,27 +192,29 @@ def read_leak_records(operations: BaseOperations) -> Flow[LeakRecords]:
 
     def read(vault: VaultStore) -> Flow[LeakRecords]:
         terms = operations.terms()
-        found: list[Leak] = []
+        leaks: list[Leak] = []
         for ref, fields in (yield from _read_leak_entries(vault, terms)):
             current = yield from operations.stored().get_readable(ref.service, [ref.name])
             changed = None
-            for at, each in enumerate(_iter_leaks(fields)):
-                fingerprint = _fingerprint(each)
+            for index, leak in enumerate(_iter_leaks(fields)):
+                fingerprint = _fingerprint(leak)
                 is_current = ref.name in current.unreadable or (
                     ref.name in current
-                    and (yield from _is_current(operations, ref, current[ref.name], each, is_latest=not at))
+                    and (yield from _is_current(operations, ref, current[ref.name], leak, is_latest=not index))
                 )
+
                 if not is_current and changed is None:
                     infos = yield from operations.list(ref.service)
                     changed = next((info.modified for info in infos if info.name == ref.name), None)
-                moment = datetime.fromtimestamp(each["found"], UTC)
+                moment = datetime.fromtimestamp(leak["found"], UTC)
                 date = None if is_current else changed
-                found.append(Leak(ref, each["where"], moment, is_current, date, "revoked" in each, fingerprint))
+                leaks.append(Leak(ref, leak["where"], moment, is_current, date, "revoked" in leak, fingerprint))
             for value in current.values():
                 value.wipe()
+
         key = yield from vault.get(_FINGERPRINT_KEY_REF, terms)
         revoked = yield from _read_revocations(vault, terms)
-        return LeakRecords(found, None if key is None else Fingerprints(key), frozenset(revoked))
+        return LeakRecords(leaks, None if key is None else Fingerprints(key), frozenset(revoked))
 
     return (yield from _with_records(operations, read))
 
@@ -270,7 +275,7 @@ def undo_revocation(operations: BaseOperations, ref: Ref) -> Flow[int]:
         latest = max([*revocations.values(), *leaked], default=None)
         if latest is None:
             return 0
-        names = [name for name, at in revocations.items() if at == latest]
+        names = [name for name, revoked_at in revocations.items() if revoked_at == latest]
         yield from vault.delete_many(REVOKED_SERVICE, names, terms)
 
         def change(fields: dict[str, Any]) -> None:
@@ -318,12 +323,8 @@ def move_leak_records(
         yield from _ensure_vault(vault, terms)
         existing = yield from vault.get(_record_ref(target), terms)
         merged = fields if existing is None else _parse_record(existing)
-        target_operations = [(each["where"], each["found"]) for each in _iter_leaks(merged)]
-        more = [
-            _strip_history(each)
-            for each in _iter_leaks(fields)
-            if (each["where"], each["found"]) not in target_operations
-        ]
+        recorded = [(leak["where"], leak["found"]) for leak in _iter_leaks(merged)]
+        more = [_strip_history(leak) for leak in _iter_leaks(fields) if (leak["where"], leak["found"]) not in recorded]
         merged["before"] = [*merged.get("before", ()), *more]
         yield from vault.set(_record_ref(target), Secret(json.dumps(merged)), terms, Options())
 
@@ -374,15 +375,15 @@ def _with_records(operations: BaseOperations, action: Callable[[VaultStore], Flo
 
 def _read_modified_times(operations: BaseOperations, services: Iterable[str]) -> Flow[dict[Ref, float | None]]:
     """When each entry of these services was last changed, in seconds since 1970."""
-    found = {}
+    times = {}
     for service in services:
         try:
             infos = yield from operations.list(service)
         except ArgumentValueError:  # the store lists nothing
             continue
         for info in infos:
-            found[Ref(service, info.name)] = None if info.modified is None else info.modified.timestamp()
-    return found
+            times[Ref(service, info.name)] = None if info.modified is None else info.modified.timestamp()
+    return times
 
 
 def _ensure_vault(vault: VaultStore, terms: Terms) -> Flow[None]:
@@ -412,8 +413,8 @@ def _update_leaks(vault: VaultStore, ref: Ref, change: Callable[[dict[str, Any]]
     if record is None:
         return
     fields = _parse_record(record)
-    for each in _iter_leaks(fields):
-        change(each)
+    for leak in _iter_leaks(fields):
+        change(leak)
     yield from vault.set(_record_ref(ref), Secret(json.dumps(fields)), terms, Options())
 
 

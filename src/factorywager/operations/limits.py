@@ -51,6 +51,7 @@ def require_within_limits(
     entries = list(entries)
     for service in dict.fromkeys(entry.ref.service for entry in entries):
         yield from operations.plan_service(service)
+
     for label, ref, value in entries:
         yield from operations.reject_new_long_names(ref.service, [ref.name])
         try:
@@ -60,9 +61,10 @@ def require_within_limits(
             rejected.setdefault(label, error)
     if not rejected:
         return
+
     by_reason: dict[str, list[str]] = {}
-    for label, each in rejected.items():
-        by_reason.setdefault(each.message, []).append(label)
+    for label, rejection in rejected.items():
+        by_reason.setdefault(rejection.message, []).append(label)
     reasons = "; ".join(f"cannot store {', '.join(labels)}: {reason}" for reason, labels in by_reason.items())
     first = next(iter(rejected.values()))
     hint = first.hint if advise is None else advise(list(rejected), first.hint)

@@ -62,8 +62,8 @@ def list_modified_times(
     """Return when these entries were last written, by name. Other entries of the service may be included."""
 
     def list_entries(store: Any, terms: Terms) -> Flow[list[Info]]:
-        found: list[Info] = yield from store.list_modified(service, terms)
-        return found
+        entries: list[Info] = yield from store.list_modified(service, terms)
+        return entries
 
     infos = yield from list_named(operations, service, names)
     if infos is None:

@@ -140,11 +140,11 @@ def _make_bulk_reader(service: str, names: Sequence[str]) -> Callable[[Store, Te
 
 
 def _read_one_by_one(operations: Operations, service: str, names: Sequence[str]) -> Flow[PreviousVersionRows]:
-    found: PreviousVersionRows = []
+    rows: PreviousVersionRows = []
     for name in names:
         ref = Ref(service, name)
         for version in (yield from operations.versions(ref)):
             value = None if version.current else (yield from operations.get_version(ref, version.number))
             if value is not None:
-                found.append((name, version, value))
-    return found
+                rows.append((name, version, value))
+    return rows

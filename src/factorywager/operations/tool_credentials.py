@@ -43,17 +43,19 @@ def read_password(operations: Operations, name: str) -> Flow[Secret | None]:
     read = parse_credential_name(tool, name) if tool in HELPER_TOOLS else None
     if read is None:
         return None
+
     place, user = read
     entries = yield from find_candidates(
         operations, HELPERS_SERVICE, CredentialRequest(tool, "get", (place,), user or None)
     )
-    found = yield from read_first(operations, HELPERS_SERVICE, entries)
-    if found is None:
+    first = yield from read_first(operations, HELPERS_SERVICE, entries)
+    if first is None:
         return None
-    _, value = found
+
+    _, value = first
     try:
         with value.bytes as view:
-            return Secret(bytes(view).partition(b"\n")[0])  # attributes stand below the password
+            return Secret(bytes(view).partition(b"\n")[0])  # attributes follow on the next lines
     finally:
         value.wipe()
 
@@ -89,15 +91,17 @@ def _find_by_prefix(operations: Operations, service: str, request: CredentialReq
         AmbiguousError: there are several.
     """
     begin = request.places[0].encode(errors="surrogateescape")  # the tool cuts between bytes
-    found = yield from _find_entries(operations, service, request.tool, lambda place: place.encode().startswith(begin))
-    if len(found) > 1:
+    entries = yield from _find_entries(
+        operations, service, request.tool, lambda place: place.encode().startswith(begin)
+    )
+    if len(entries) > 1:
         raise operations.error(
             AmbiguousError,
-            f"the prompt was truncated and matches {len(found)} secrets",
-            Ref(service, found[0].name),
+            f"the prompt was truncated and matches {len(entries)} secrets",
+            Ref(service, entries[0].name),
             hint="move one of the keys to a shorter path",
         )
-    return found
+    return entries
 
 
 def _find_entries(
@@ -135,24 +139,25 @@ def rank_entries(tool: str, infos: list[Info]) -> list[ToolEntry]:
 def read_first(
     operations: Operations, service: str, entries: Sequence[ToolEntry]
 ) -> Flow[tuple[ToolEntry, Secret] | None]:
-    """The first of these entries that is there, and its value; names that may not exist are read in one step."""
+    """Return the first of these entries that exists, and its value. Several candidates are read in one step."""
     if len(entries) == 1:
         value = yield from operations.get(Ref(service, entries[0].name))
         return None if value is None else (entries[0], (yield from _resolve_reference(operations, value)))
     if not entries:
         return None
-    found = yield from operations.locked().get_readable(service, [entry.name for entry in entries])
+
+    values = yield from operations.locked().get_readable(service, [entry.name for entry in entries])
     try:
         for entry in entries:
-            if entry.name in found.unreadable and found.unreadable[entry.name].is_protected:
+            if entry.name in values.unreadable and values.unreadable[entry.name].is_protected:
                 return (yield from read_first(operations, service, [entry]))  # prompts only for the one that is used
-            if entry.name in found:
-                value = found[entry.name]  # raises the error of one that cannot be read
-                del found[entry.name]
+            if entry.name in values:
+                value = values[entry.name]  # raises the error of one that cannot be read
+                del values[entry.name]
                 return entry, (yield from _resolve_reference(operations, value))
         return None
     finally:
-        for value in found.values():
+        for value in values.values():
             value.wipe()
 
 

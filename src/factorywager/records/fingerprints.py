@@ -70,7 +70,7 @@ class Fingerprints:
         """Whether a fingerprint that was kept is that of these parts; see `compute`."""
         if self.compute(kind, *parts) == fingerprint:
             return True
-        return any(each.matches(fingerprint, kind, *parts) for each in self._earlier)
+        return any(earlier.matches(fingerprint, kind, *parts) for earlier in self._earlier)
 
     def matches_value(self, fingerprint: str | None, value: Secret) -> bool:
         """Whether a fingerprint that was kept is that of an entry's value."""
@@ -85,5 +85,5 @@ class Fingerprints:
     def wipe(self) -> None:
         """Zero the key; this object can make no more fingerprints."""
         self._key.wipe()
-        for each in self._earlier:
-            each.wipe()
+        for earlier in self._earlier:
+            earlier.wipe()

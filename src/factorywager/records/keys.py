@@ -86,5 +86,5 @@ def _check_key_format(key: Secret, store: str) -> Secret:
 
 def _read_format_number(view: memoryview) -> int | None:
     """A function of its own, because a match holds the view for as long as it lives."""
-    found = _FORMAT_PREFIX.match(view)
-    return None if found is None else int(found[1])
+    match = _FORMAT_PREFIX.match(view)
+    return None if match is None else int(match[1])

@@ -151,13 +151,13 @@ class PushRecords:
 
     @classmethod
     def locate(cls, store: str, service: str, is_own: Callable[[PushRecord], bool] = lambda _: True) -> PushRecords:
-        """Return those of the project with this service; in a monorepo, that is the root's."""
+        """Return the records of the project with this service; in a monorepo, that is the root's."""
         name = blake2b(service.encode(), digest_size=12).hexdigest()
         return cls(os.path.join(records_directory("pushes", store), f"{name}.json"), is_own)
 
     @classmethod
     def list_all(cls, store: str) -> list[PushRecords]:
-        """Return those of every service, each with all its repositories."""
+        """Return the records of every service, each with all its repositories."""
         directory = records_directory("pushes", store)
         stems = {name.removesuffix(".json").partition("-")[0] for name in _list_files(directory)}
         return [cls(os.path.join(directory, f"{stem}.json")) for stem in sorted(stems)]
@@ -165,8 +165,8 @@ class PushRecords:
     def lock(self, deadline: Deadline, on_wait: Callable[[], None]) -> Flow[FileLock]:
         """Wait for other pushes of the project. Hold the lock from `read` until the last `save`."""
         directory = os.path.dirname(self._path)
-        for each in (os.path.dirname(os.path.dirname(directory)), os.path.dirname(directory), directory):
-            make_private_directory(each)
+        for level in (os.path.dirname(os.path.dirname(directory)), os.path.dirname(directory), directory):
+            make_private_directory(level)
         self._saved = {}
         busy = "another `fw push` or `fw rotate` is pushing this project's secrets"
         hint = "answer its question or let it finish, then try again"
@@ -174,7 +174,7 @@ class PushRecords:
 
     def read(self) -> list[PushRecord]:
         """Return the records of the targets that have got a secret, oldest first."""
-        return [each for each in self.read_all() if each.secrets]
+        return [record for record in self.read_all() if record.secrets]
 
     def read_all(self) -> list[PushRecord]:
         """Like `read`, with the targets where every secret was skipped.
@@ -182,11 +182,11 @@ class PushRecords:
         Raises:
             CorruptError, UnavailableError: a file is damaged, or a newer version wrote it.
         """
-        return [each for path in self._list_paths() for each in _read_file(path) if self._is_own(each)]
+        return [record for path in self._list_paths() for record in _read_file(path) if self._is_own(record)]
 
     def read_others(self) -> list[PushRecord]:
         """Like `read`, for the other repositories with this service."""
-        return [each for path in self._list_paths() for each in _read_file(path) if not self._is_own(each)]
+        return [record for path in self._list_paths() for record in _read_file(path) if not self._is_own(record)]
 
     def save(self, record: PushRecord) -> None:
         """Add or replace a target's record. One without pushed or skipped secrets is dropped."""
@@ -195,22 +195,24 @@ class PushRecords:
         before = files.get(path, [])
         after = [*before[:index], record, *before[index + 1 :]]
         _write_file(path, after)
-        self._saved = {**files, path: [each for each in after if each.secrets or each.skipped]}
+        self._saved = {**files, path: [saved for saved in after if saved.secrets or saved.skipped]}
 
     def _find_place(self, files: Mapping[str, Sequence[PushRecord]], record: PushRecord) -> tuple[str, int]:
         """Return the file and the position that a target's record has, or would get."""
         for path, records in files.items():
-            for index, each in enumerate(records):
-                if each.target == record.target and self._is_own(each):
+            for index, saved in enumerate(records):
+                if saved.target == record.target and self._is_own(saved):
                     return path, index
         usable = [path for path, records in files.items() if all(map(self._is_own, records))]
-        path = max(usable, key=lambda each: len(files[each]), default=None) or self._name_new_file()
+        path = max(usable, key=lambda candidate: len(files[candidate]), default=None) or self._name_new_file()
         return path, len(files.get(path, ()))
 
     def _list_paths(self) -> list[str]:
         directory, name = os.path.split(self._path)
         prefix = f"{name.removesuffix('.json')}-"
-        further = [os.path.join(directory, each) for each in _list_files(directory) if each.startswith(prefix)]
+        further = [
+            os.path.join(directory, filename) for filename in _list_files(directory) if filename.startswith(prefix)
+        ]
         return [self._path, *further]
 
     def _name_new_file(self) -> str:
@@ -225,6 +227,7 @@ def _list_files(directory: str) -> list[str]:
 def _read_file(path: str) -> list[PushRecord]:
     if (raw := read_trusted_file(path, _MAX_BYTES)) is None:
         return []
+
     try:
         document = json.loads(raw)
         FORMAT.check_version(document["format"])
@@ -257,16 +260,16 @@ def _read_file(path: str) -> list[PushRecord]:
 def _decode_lines(fields: Any) -> PushedLines | None:
     if fields is None:
         return None
-    fingerprints = {name: str(each) for name, each in fields["fingerprints"].items()}
+    fingerprints = {name: str(fingerprint) for name, fingerprint in fields["fingerprints"].items()}
     return PushedLines(str(fields["root"]), [str(path) for path in fields["files"]], fingerprints)
 
 
 def _encode_secrets(secrets: Mapping[str, PushedSecret]) -> dict[str, Any]:
     entries = {
-        name: {"fingerprint": each.fingerprint, "stamp": each.stamp, "origin": each.origin}
-        for name, each in secrets.items()
+        name: {"fingerprint": secret.fingerprint, "stamp": secret.stamp, "origin": secret.origin}
+        for name, secret in secrets.items()
     }
-    lines = {name: each.lines._asdict() for name, each in secrets.items() if each.lines}
+    lines = {name: secret.lines._asdict() for name, secret in secrets.items() if secret.lines}
     return {"secrets": entries, "lines": lines} if lines else {"secrets": entries}
 
 
@@ -289,23 +292,25 @@ def _decode_destination(fields: Any) -> Destination | None:
 def _write_file(path: str, records: Sequence[PushRecord]) -> None:
     rows = [
         {
-            **each.target._asdict(),
-            "label": each.label,
-            "root": each.root,
-            "scope": each.scope,
-            "complete": each.is_complete,
-            **_encode_secrets(each.secrets),
-            **({} if each.repository is None else {"repository": each.repository}),
-            **({} if each.destination is None else {"destination": each.destination._asdict()}),
-            "entries": {name: sorted(each.entries[name]) for name in each.deployed if name in each.entries},
-            **({"skipped": dict(each.skipped)} if each.skipped else {}),
+            **record.target._asdict(),
+            "label": record.label,
+            "root": record.root,
+            "scope": record.scope,
+            "complete": record.is_complete,
+            **_encode_secrets(record.secrets),
+            **({} if record.repository is None else {"repository": record.repository}),
+            **({} if record.destination is None else {"destination": record.destination._asdict()}),
+            "entries": {name: sorted(record.entries[name]) for name in record.deployed if name in record.entries},
+            **({"skipped": dict(record.skipped)} if record.skipped else {}),
         }
-        for each in records
-        if each.secrets or each.skipped
+        for record in records
+        if record.secrets or record.skipped
     ]
+
     document = {"format": FORMAT.number, "targets": [row for row in rows if row["secrets"]]}
     if unused := [row for row in rows if not row["secrets"]]:  # earlier versions would start pushing to them
         document["skipped_targets"] = unused
+
     if rows:
         write_atomically(path, json.dumps(document, indent=1).encode(), 0o600)
     else:

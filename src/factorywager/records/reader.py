@@ -190,19 +190,25 @@ class JournalReader(Generic[Item]):
                 (yield from self._source.get_many(JOURNAL_SERVICE, [*names, _FORMAT_REF.name], self.terms()))
             )
         FORMAT.check_version_record(records.pop(_FORMAT_REF.name, None))
+
         raw = {name: _consume_bytes(value) for name, value in records.items() if not name.endswith(_HOME_SUFFIX)}
-        found = [decode_journal(text, self.kind.codec) for name, text in raw.items() if name.startswith(JOURNAL_PREFIX)]
-        found = [self._apply_updates(journal, raw) for journal in sorted(found, key=lambda journal: journal.identity)]
+        journals = [
+            decode_journal(text, self.kind.codec) for name, text in raw.items() if name.startswith(JOURNAL_PREFIX)
+        ]
+        journals = [
+            self._apply_updates(journal, raw) for journal in sorted(journals, key=lambda journal: journal.identity)
+        ]
+
         if (relocate := self.kind.relocate) is None:
-            return found
+            return journals
         # Includes only the paths that can be read.
         homes = {name: value for name, value in records.items() if name.endswith(_HOME_SUFFIX)}
         relocations = [
-            HomeRelocation.from_saved_home(homes.get(saved_value_name(journal, HOME_NAME))) for journal in found
+            HomeRelocation.from_saved_home(homes.get(saved_value_name(journal, HOME_NAME))) for journal in journals
         ]
         return [
             journal._replace(items=tuple(relocate(item, relocation) for item in journal.items))
-            for journal, relocation in zip(found, relocations, strict=True)
+            for journal, relocation in zip(journals, relocations, strict=True)
         ]
 
     def read_saved(self, journal: Journal[Item], name: str) -> Flow[Secret | None]:
@@ -238,11 +244,11 @@ class JournalReader(Generic[Item]):
         """The values of several names, as `read_saved` returns them; those that were not kept are left out."""
         names_by_record = {saved_value_name(journal, name): name for name in names}
         with self._explain_errors():
-            found = _require_readable(
+            records = _require_readable(
                 (yield from self._source.get_many(JOURNAL_SERVICE, list(names_by_record), self.terms()))
             )
         values = {}
-        for name, value in found.items():
+        for name, value in records.items():
             values[names_by_record[name]] = yield from self._decrypt(journal, names_by_record[name], value)
         return values
 
@@ -252,8 +258,8 @@ class JournalReader(Generic[Item]):
         with self._explain_errors():
             names = [info.name for info in (yield from self._source.list(JOURNAL_SERVICE, self.terms()))]
             names = [name for name in names if name.startswith(prefix)]
-            found = _require_readable((yield from self._source.get_many(JOURNAL_SERVICE, names, self.terms())))
-        return {name.removeprefix(prefix): _consume_bytes(value) for name, value in found.items()}
+            records = _require_readable((yield from self._source.get_many(JOURNAL_SERVICE, names, self.terms())))
+        return {name.removeprefix(prefix): _consume_bytes(value) for name, value in records.items()}
 
     def fingerprints(self) -> Flow[Fingerprints | None]:
         """Fingerprints under the records' key; ``None`` if there are no records yet.  Writes nothing.
@@ -375,7 +381,7 @@ def lock_records(directory: str, terms: Terms, *, busy: str, hint: str) -> Flow[
         busy: the error's message if another process has it for too long.
 
     Raises:
-        DeadlineError: it has.
+        DeadlineError: another process held the lock until the deadline.
     """
     yield Work(lambda: make_record_directory(directory), terms.deadline)
     return (

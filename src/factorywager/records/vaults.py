@@ -46,8 +46,10 @@ def list_record_directories() -> list[str]:
     """List the directories of all record vaults, for local and remote stores."""
     home = default_vault_directory()
     kinds = [f"{home}{os.sep}{kind}" for kind in sorted(os.listdir(home))] if os.path.isdir(home) else []
-    found = [f"{kind}{os.sep}{name}" for kind in kinds if os.path.isdir(kind) for name in sorted(os.listdir(kind))]
-    return [each for each in found if has_vault(each)]
+    directories = [
+        f"{kind}{os.sep}{name}" for kind in kinds if os.path.isdir(kind) for name in sorted(os.listdir(kind))
+    ]
+    return [directory for directory in directories if has_vault(directory)]
 
 
 def has_vault(directory: str) -> bool:
@@ -108,7 +110,7 @@ def _has_key(directory: str, store: Store, terms: Terms) -> Flow[bool | None]:
 
 
 def make_record_directory(directory: str) -> None:
-    """Make the directory of such a vault, and those above it, unless they are there.
+    """Create a record vault's directory and its parents, unless they exist.
 
     Raises:
         StoreError: it cannot be made.
