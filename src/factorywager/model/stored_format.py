@@ -28,32 +28,32 @@ class StoredFormat(NamedTuple):
     what: str
     number: int
 
-    def check_version(self, found: Any, store: str | None = None) -> int:
+    def check_version(self, version: Any, store: str | None = None) -> int:
         """Return the format version found in stored data, or raise if this release cannot read it.
 
         Args:
-            found: the number, or its digits; ``None`` where the data names none: it was written before this form had
-                a number, and is of form 1.
+            version: the number, or its digits; ``None`` if the data has none: it was written before the format had
+                a number, and is version 1.
             store: the one that errors name.
 
         Raises:
             UnavailableError: a later version wrote it.  The caller must leave the data as it is.
             CorruptError: that is not the number of a format.
         """
-        if found is None:
+        if version is None:
             return 1
-        if isinstance(found, str) and found.isdecimal():
-            found = int(found)
-        if type(found) is not int or found < 1:
+        if isinstance(version, str) and version.isdecimal():
+            version = int(version)
+        if type(version) is not int or version < 1:
             raise CorruptError(f"{self.what}: damaged (invalid format version)", store=store)
-        if found > self.number:
+        if version > self.number:
             raise UnavailableError.for_now(
-                f"{self.what}: written by a newer version of factorywager (format {found}; this version supports up "
+                f"{self.what}: written by a newer version of factorywager (format {version}; this version supports up "
                 f"to {self.number})",
                 hint="upgrade factorywager",
                 store=store,
             )
-        return found
+        return version
 
     def check_version_record(self, record: Secret | None) -> int:
         """Check a format version that is stored as a separate record, which is ``None`` if it is missing."""

@@ -92,7 +92,7 @@ class LeakRecords(NamedTuple):
         return self.fingerprints is not None and self.fingerprints.compute_for_value(value) in self.revoked
 
 
-def record_leaks(operations: BaseOperations, found: Mapping[Ref, str], now: int) -> Flow[None]:
+def record_leaks(operations: BaseOperations, locations: Mapping[Ref, str], now: int) -> Flow[None]:
     """Record that others may have seen the present values of these entries, and where.
 
     An existing record of such a value stays as it is.
@@ -106,9 +106,9 @@ def record_leaks(operations: BaseOperations, found: Mapping[Ref, str], now: int)
     def write(vault: VaultStore) -> Flow[None]:
         terms = operations.terms()
         yield from _ensure_vault(vault, terms)
-        dates = yield from _read_modified_times(operations, {ref.service for ref in found})
+        dates = yield from _read_modified_times(operations, {ref.service for ref in locations})
 
-        for ref, where in found.items():
+        for ref, where in locations.items():
             stored = yield from operations.stored().get(ref)
             if stored is None:
                 continue

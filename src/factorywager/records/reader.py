@@ -391,16 +391,16 @@ def lock_records(directory: str, terms: Terms, *, busy: str, hint: str) -> Flow[
     )
 
 
-def _require_readable(found: dict[str, Secret]) -> dict[str, Secret]:
+def _require_readable(records: dict[str, Secret]) -> dict[str, Secret]:
     """Return the records, after checking that all of them could be read.
 
     Raises:
         CorruptError: one of them cannot be read; a missing path of the home directory does not matter.
     """
-    for name, error in PartialValues.of(found).unreadable.items():
+    for name, error in PartialValues.of(records).unreadable.items():
         if not name.endswith(_HOME_SUFFIX):
             raise error
-    return found
+    return records
 
 
 def _is_journal_part(name: str) -> bool:

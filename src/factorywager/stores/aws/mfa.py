@@ -181,9 +181,9 @@ class RoleSessions:
         yield self._load(name)
         yield _read_cli_cache(key)
 
-    def _is_usable(self, found: _Credentials) -> bool:
-        left = datetime.fromisoformat(found["Expiration"]) - datetime.now(UTC)
-        return left > _MARGIN and found["AccessKeyId"] not in self._rejected
+    def _is_usable(self, credentials: _Credentials) -> bool:
+        left = datetime.fromisoformat(credentials["Expiration"]) - datetime.now(UTC)
+        return left > _MARGIN and credentials["AccessKeyId"] not in self._rejected
 
     def _load(self, name: str) -> _Credentials | None:
         with suppress(FactoryWagerError):  # `__setitem__` reports a store that cannot be used

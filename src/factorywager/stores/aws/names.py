@@ -56,8 +56,8 @@ def decode_ref(secret: str) -> Ref | None:
     return ref if Ref.possible(*ref) and secret in list_name_spellings(ref) else None
 
 
-def _escape(found: re.Match[str]) -> str:
-    return "".join(f"={byte:02X}" for byte in found[0].encode())
+def _escape(match: re.Match[str]) -> str:
+    return "".join(f"={byte:02X}" for byte in match[0].encode())
 
 
 def _unescape(text: str) -> str:

@@ -72,8 +72,8 @@ def _escape_reserved_prefix(text: str) -> str:
     return _RESERVED_PREFIX.sub(_escape_match, text)
 
 
-def _escape_match(found: re.Match[str]) -> str:
-    return f"-_{found[0].encode().hex().upper()}_"
+def _escape_match(match: re.Match[str]) -> str:
+    return f"-_{match[0].encode().hex().upper()}_"
 
 
 def _unescape(text: str) -> str:

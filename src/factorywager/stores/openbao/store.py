@@ -88,10 +88,10 @@ class OpenBaoStore(OpenBaoEngine):
     def revise(self, ref: Ref, value: Secret | None, revision: str | None, terms: Terms) -> Flow[str | None]:
         """The engine has no conditional delete. A write between the check and the deletion survives as a version."""
 
-        def build_fields(found: EntryState) -> Mapping[str, Any]:
-            if found.revision != revision:
+        def build_fields(state: EntryState) -> Mapping[str, Any]:
+            if state.revision != revision:
                 raise revised(self.name, ref)
-            return {} if value is None else replace_value(found.fields, value)
+            return {} if value is None else replace_value(state.fields, value)
 
         if value is None:
             build_fields((yield from self._read(ref, terms)))
@@ -136,10 +136,10 @@ class OpenBaoStore(OpenBaoEngine):
         return (yield from self._read(ref, terms, version)).fields
 
     def change_fields(self, ref: Ref, terms: Terms, make: FieldsChange) -> Flow[bool]:
-        def change(found: EntryState) -> Fields | None:
-            if found.fields is None:  # it was deleted meanwhile
+        def change(state: EntryState) -> Fields | None:
+            if state.fields is None:  # it was deleted meanwhile
                 raise revised(self.name, ref)
-            return make(found.fields)
+            return make(state.fields)
 
         return self._change(ref, terms, change)
 

@@ -81,15 +81,15 @@ def _read_by_cached_paths(conversation: Conversation, service: str, names: Seque
 
 
 def _read(
-    conversation: Conversation, service: str, found: dict[str, SearchResult], since: int
+    conversation: Conversation, service: str, results: dict[str, SearchResult], since: int
 ) -> Flow[PartialValues[Secret]]:
     """Read the values of the items that a search found after ``since``, and cache the paths of unique ones."""
     connection = conversation.connection
     chosen: dict[str, Sequence[str]] = {}
-    for name, matches in found.items():
+    for name, matches in results.items():
         chosen[name] = yield from choose_items(conversation, matches)
     yield from conversation.unlock(
-        [path for name, paths in chosen.items() for path in paths if path in found[name].locked]
+        [path for name, paths in chosen.items() for path in paths if path in results[name].locked]
     )
 
     single = {name: paths[0] for name, paths in chosen.items() if len(paths) == 1}
@@ -111,7 +111,7 @@ def _read(
                 values.unreadable[name] = error
 
     for name, path in single.items():
-        if len(found[name].all) == 1:
+        if len(results[name].all) == 1:
             connection.cache_path(Ref(service, name), path, since)
     return values
 

@@ -319,11 +319,11 @@ def read_key_file(path: str) -> LockedBuffer | None:
         raise
 
 
-def _identity(found: os.stat_result) -> FileIdentity:
+def _identity(file_stat: os.stat_result) -> FileIdentity:
     # A program cannot set ctime, and a reused inode has a new one.  On Windows since Python 3.12, st_ctime is the
     # change time from `fstat` but the creation time from `lstat`, so the two cannot be compared.
-    changed = found.st_mtime_ns if os.name == "nt" else found.st_ctime_ns
-    return found.st_dev, found.st_ino, changed, found.st_size
+    changed = file_stat.st_mtime_ns if os.name == "nt" else file_stat.st_ctime_ns
+    return file_stat.st_dev, file_stat.st_ino, changed, file_stat.st_size
 
 
 def _proposal_name(header: VaultHeader) -> str:
