@@ -41,8 +41,9 @@ class BrokeredResolver(Resolver):
         declared = self.manifest.declarations
         names = list(declared if names is None else names)
         self.check_names(names)
+
         settings = [name for name in names if not self.is_inherited(name)]
-        found = yield from super().resolve_all(
+        outcomes = yield from super().resolve_all(
             settings,
             mint=mint,
             ask=ask,
@@ -51,8 +52,9 @@ class BrokeredResolver(Resolver):
             files_first=files_first,
             is_start=is_start,
         )
+
         listed = set(names)
-        return {name: found.get(name) or self._inherit(declared[name]) for name in declared if name in listed}
+        return {name: outcomes.get(name) or self._inherit(declared[name]) for name in declared if name in listed}
 
     def _inherit(self, declaration: Declaration) -> ValueOutcome:
         name = declaration.variable

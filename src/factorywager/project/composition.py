@@ -36,9 +36,12 @@ class ValueComposer:
     def compose_all(self, needed: Mapping[str, Declaration], outcomes: dict[str, ValueOutcome]) -> None:
         """Compose each value after its inputs.  Manifest validation has already rejected cycles."""
         templates = {
-            name: each.compose for name, each in needed.items() if each.compose is not None and name not in outcomes
+            name: declaration.compose
+            for name, declaration in needed.items()
+            if declaration.compose is not None and name not in outcomes
         }
         needs = {name: set(list_inputs(text)) for name, text in templates.items()}
+
         size = 0  # total length: it can double with each value that uses the previous one twice
         for name in sort_by_inputs(needs):
             try:

@@ -23,8 +23,8 @@ def list_deliverable(
         level: the destination: ``shell``, ``run``, ``broker`` or ``get``.  `DELIVERIES` lists the destinations
             that each ``deliver`` setting allows.
         scope: the scope that sees them; ``None`` for all.
-        only: if any, no others.
-        except_: not these.
+        only: if not empty, the only variables to include.
+        except_: the variables to exclude.
 
     Raises:
         ArgumentValueError: there is no such scope, or a name is not declared.
@@ -34,11 +34,13 @@ def list_deliverable(
     declared = manifest.declarations
     only, excluded = list(only), set(except_)
     check_declared(manifest, [*only, *excluded])
+
     admitted: Collection[str] = declared
     if scope is not None:
         if scope not in manifest.scopes:
             raise ArgumentValueError(f"unknown scope {scope!r}", hint=_suggest_choices(scope, manifest.scopes))
         admitted = set(manifest.scopes[scope])
+
     return [
         name
         for name, declaration in declared.items()
@@ -50,7 +52,7 @@ def list_deliverable(
 
 
 def explain_withheld(manifest: Manifest, requested: Iterable[str], level: str, scope: str | None) -> Iterator[str]:
-    """Say why each declared variable that the user has asked for is not among those of `list_deliverable`."""
+    """Yield the reason why `list_deliverable` excludes each declared variable that the user has asked for."""
     for name in requested:
         declaration = manifest.declarations.get(name)
         if declaration is None:

@@ -16,7 +16,7 @@ from .sources.store_source import StoreSource
 
 def find_due_dates(outcomes: Mapping[str, ValueOutcome], sources: ProjectSources) -> Flow[dict[str, DueDate]]:
     """Return the due date of each existing value that has a policy.  Each service is listed once."""
-    found: dict[str, DueDate] = {}
+    due_dates: dict[str, DueDate] = {}
     listed: dict[tuple[str, str], Mapping[str, Info]] = {}
     for name, outcome in outcomes.items():
         declaration = outcome.declaration
@@ -25,8 +25,8 @@ def find_due_dates(outcomes: Mapping[str, ValueOutcome], sources: ProjectSources
         info = yield from find_entry_info(outcome, sources, listed)
         due = compute_due_date(declaration, info and (info.modified or info.created), info and info.expires)
         if due is not None:
-            found[name] = due
-    return found
+            due_dates[name] = due
+    return due_dates
 
 
 def find_entry_info(
@@ -52,6 +52,6 @@ def find_entry_info(
 def _list_entries(source: StoreSource, service: str) -> Flow[Mapping[str, Info]]:
     """The entries of a service by name; none if the store lists nothing."""
     try:
-        return {each.name: each for each in (yield from source.operations.list(service))}
+        return {info.name: info for info in (yield from source.operations.list(service))}
     except FactoryWagerError:  # the values were read, and this only adds dates to them
         return {}

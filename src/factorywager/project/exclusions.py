@@ -46,7 +46,7 @@ class ExclusionRules:
     Args:
         patterns: as in a ``.gitignore``, relative to the path the scan begins at.
         files: the names of the rules files to follow.
-        findings: notes the paths that are left out, and the files that are not followed.
+        findings: records the paths that are excluded, and the rules files that are not applied.
     """
 
     def __init__(self, patterns: Sequence[str], files: Sequence[str], findings: ExclusionReport | None = None) -> None:
@@ -76,13 +76,13 @@ class ExclusionRules:
             self.add_rules(directory, path, text)
 
     def add_rules(self, directory: str, path: str, text: bytes) -> None:
-        """Take in a rules file, unless it is too long; ``path`` is what a report calls it."""
+        """Add a rules file, unless it is too long; ``path`` is its name in a report."""
         if len(text) > MAX_IGNORE_FILE_SIZE:
             self._findings.skip(path, IGNORE_FILE_TOO_LARGE)
             return
         rules = gitignore.IgnoreRules(text)
         directory = _to_posix(directory).rstrip("/")
-        above = sum(len(each.rules) for _, each in self._above(directory))
+        above = sum(len(inherited.rules) for _, inherited in self._above(directory))
         if above + len(rules.rules) > _MAX_RULES:
             self._findings.skip(
                 path, f"ignore file not applied: more than {_MAX_RULES:,} rules, including those of parent directories"
@@ -91,13 +91,13 @@ class ExclusionRules:
         self._found.setdefault(directory, []).append((path, rules))
 
     def find_excluder(self, path: str) -> str | None:
-        """The rules file or option that leaves out this file, or a directory above it, once all rules are read."""
-        ends = [at for at, character in enumerate(path) if character == "/"][1:]
+        """The rules file or option that excludes this file, or a directory above it, once all rules are read."""
+        ends = [offset for offset, character in enumerate(path) if character == "/"][1:]
         above = (self._find_direct_excluder(path[:end], True) for end in ends)
         return next((by for by in above if by is not None), None) or self._find_direct_excluder(path, False)
 
     def check_excluded(self, path: str, is_directory: bool) -> bool:
-        """Whether a rule leaves this path out, which is noted."""
+        """Return whether a rule excludes this path, and record the exclusion in the report."""
         by = self._find_direct_excluder(path, is_directory)
         if by is None:
             return False
@@ -105,15 +105,17 @@ class ExclusionRules:
         return True
 
     def _find_direct_excluder(self, path: str, is_directory: bool) -> str | None:
-        """The rules file or option that leaves out this path."""
+        """The rules file or option that excludes this path."""
         path = _to_posix(path)
         if self._patterns is not None:
             below = path[len(self._root) + 1 :] if path.startswith(f"{self._root}/") else path
             rule = self._patterns.find_last_match(os.fsencode(below).split(b"/"), is_directory)
             if rule is not None and not rule.negated:
                 return f"--exclude {os.fsdecode(rule.text)}"
+
         if not self._found:
             return None
+
         parts = os.fsencode(path).split(b"/")
         depth = len(parts)
         directory, slash, _ = path.rpartition("/")
@@ -127,7 +129,7 @@ class ExclusionRules:
         return None
 
     def _above(self, directory: str) -> Sequence[tuple[str, gitignore.IgnoreRules]]:
-        """The rules that reach into a directory from those above it."""
+        """The rules that apply in a directory: its own, and those of the directories above it."""
         if not self._found:
             return ()
         above: list[tuple[str, gitignore.IgnoreRules]] = []

@@ -70,8 +70,8 @@ def find_folder_service(folder: str, *, above: bool = True, kind: str = MIGRATED
     unresolved = get_unresolved_directory()
     if above and folder != unresolved and folder == get_current_directory():
         folders += list_search_path(unresolved)  # on Windows, a folder that was moved and left a junction behind
-    for each in folders:
-        raw = read_trusted_file(_locate_record(root, each), _MAX_BYTES)
+    for candidate in folders:
+        raw = read_trusted_file(_locate_record(root, candidate), _MAX_BYTES)
         if raw is not None and not (own and raw.endswith(_AGENT_MARK)):
             with suppress(ArgumentTypeError, ArgumentValueError):
                 return validate_name(_decode_record(raw))
@@ -117,8 +117,8 @@ def _decode_record(raw: bytes) -> str:
         UnavailableError: a later version wrote it.
     """
     lines = raw.decode("utf-8", "replace").split("\n")
-    for at in (0, 3):
-        number, service = (*lines[at : at + 2], "", "")[:2]
+    for start in (0, 3):
+        number, service = (*lines[start : start + 2], "", "")[:2]
         half = _encode_record(number, service)
         if half in raw:
             FORMAT.check_version(number)

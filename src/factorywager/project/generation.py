@@ -86,11 +86,13 @@ def generate_random(spec: Mapping[str, Any]) -> bytes:
     import string
 
     characters = spec.get("characters") or string.ascii_letters + string.digits
-    classes = [set(characters) & set(each) for each in (string.ascii_lowercase, string.ascii_uppercase, string.digits)]
-    classes = [each for each in (*classes, set(characters).difference(*classes)) if each]
+    classes = [
+        set(characters) & set(alphabet) for alphabet in (string.ascii_lowercase, string.ascii_uppercase, string.digits)
+    ]
+    classes = [group for group in (*classes, set(characters).difference(*classes)) if group]
     for _ in range(_MAX_CLASS_ATTEMPTS):
         password = "".join(secrets.choice(characters) for _ in range(length))
-        if length < len(classes) or all(each.intersection(password) for each in classes):
+        if length < len(classes) or all(group.intersection(password) for group in classes):
             break
     return password.encode()
 

@@ -76,8 +76,8 @@ class HintBuilder:
             arguments: what follows the name.
             store: as ``--store`` names it, if the entry is not in the running command's store.
         """
-        if (found := self.find_name(ref, store)) is not None:
-            return self.format_command(command, found.name, *arguments, project=found.project, store=store)
+        if (entry_name := self.find_name(ref, store)) is not None:
+            return self.format_command(command, entry_name.name, *arguments, project=entry_name.project, store=store)
         return self.format_exact_command(command, ref, *arguments, store=store)
 
     def format_exact_command(self, command: str, ref: Ref, *arguments: str, store: str | None = None) -> str:
@@ -108,7 +108,7 @@ class HintBuilder:
             return EntryName(ref.name, None, is_variable=False) if ref.service == self._plain_service else None
         for project in self._iterate_projects():
             variable, stronger = self._map_variables(project, store).get(ref, (None, []))
-            if variable is not None and not any(self._has_entry(store, each) for each in stronger):
+            if variable is not None and not any(self._has_entry(store, other) for other in stronger):
                 return EntryName(variable, project, is_variable=True)
             if ref.service == project.manifest.services[0]:
                 is_taken = variable is not None or _is_declared(project.manifest, ref.name)
@@ -121,7 +121,7 @@ class HintBuilder:
         if self._has_service_variable or (project or self._here) is None:
             return ()
         if project is not None and selected[-1:] != project.manifest.profiles[-1:]:
-            selected = [each for each in project.manifest.profiles if each != DEFAULT_PROFILE]
+            selected = [profile for profile in project.manifest.profiles if profile != DEFAULT_PROFILE]
         if selected in ([], [DEFAULT_PROFILE]):
             return ("--profile", DEFAULT_PROFILE) if self._shell_settings.profiles else ()
         return ("--profile", ",".join(selected))
@@ -159,7 +159,7 @@ class HintBuilder:
         for directory in directories:
             if (default := self._load_project(directory, ())) is None:
                 continue
-            selections = [self._settings.profiles, [], *([each] for each in default.profiles)]
+            selections = [self._settings.profiles, [], *([profile] for profile in default.profiles)]
             yield from filter(None, (self._load_project(directory, selection) for selection in selections))
             if not self._may_change_folder:
                 return
@@ -179,7 +179,8 @@ class HintBuilder:
         if key not in self._variables:
             manifest = project.manifest
             kinds = ("store", (store or self._settings.store).partition("://")[0])
-            found = self._variables[key] = {}
+
+            by_entry = self._variables[key] = {}
             for variable, declaration in manifest.declarations.items():
                 refs = dict.fromkeys(
                     ref
@@ -188,8 +189,8 @@ class HintBuilder:
                     for ref in manifest.list_refs(declaration, source, manifest.sources[source].get("service"))
                     if manifest.select_service(ref.service) == ref.service
                 )
-                for at, ref in enumerate(refs):
-                    found.setdefault(ref, (variable, list(refs)[:at]))
+                for index, ref in enumerate(refs):
+                    by_entry.setdefault(ref, (variable, list(refs)[:index]))
         return self._variables[key]
 
 
@@ -201,4 +202,7 @@ def format_project_command(resolver: Resolver, command: str, *arguments: str) ->
 def _is_declared(manifest: Manifest, name: str) -> bool:
     """Whether a command would take a name for a declared variable."""
     usual = variable_to_entry_name(name)
-    return any(usual in (each.entry, variable_to_entry_name(each.variable)) for each in manifest.declarations.values())
+    return any(
+        usual in (declaration.entry, variable_to_entry_name(declaration.variable))
+        for declaration in manifest.declarations.values()
+    )

@@ -68,10 +68,10 @@ def run_child() -> None:
     request = json.load(sys.stdin)
     response: dict[str, object]
     try:
-        found = keepass.unlock(
+        values = keepass.unlock(
             b64decode(request["raw"]), request["file"], request["password"], reserve_memory=_limit_memory
         )
-        response = {"found": [(each.key, each.value, each.remarks, each.secret, each.origin) for each in found]}
+        response = {"found": [(value.key, value.value, value.remarks, value.secret, value.origin) for value in values]}
     except FactoryWagerError as error:
         response = {"error": type(error).__name__, "message": error.message, "hint": error.hint}
     sys.stdout.write(json.dumps(response))

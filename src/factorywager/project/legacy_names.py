@@ -18,9 +18,9 @@ from factorywager.model.standard_names import NAME_OF_VARIABLE, SERVICE, name_fo
 from factorywager.operations import Operations
 
 _ALTERNATE_NAMES: Final = {
-    one: other
+    name: other
     for variable, legacy in NAME_OF_VARIABLE.items()
-    for one, other in ((legacy, variable_to_entry_name(variable)), (variable_to_entry_name(variable), legacy))
+    for name, other in ((legacy, variable_to_entry_name(variable)), (variable_to_entry_name(variable), legacy))
 }
 _SWAP_DASHES: Final = str.maketrans("-_", "_-")
 
@@ -42,7 +42,7 @@ def get_alternate_ref(ref: Ref) -> Ref | None:
 
 
 def find_stored_spelling(operations: Operations, ref: Ref) -> Flow[Ref]:
-    """The entry, or the one under its other name if only that is there."""
+    """The entry, or the one under its other name if only that one exists."""
     other = get_alternate_ref(ref)
     if other is None or (yield from operations.exists(ref)) or not (yield from operations.exists(other)):
         return ref
@@ -74,7 +74,11 @@ def select_stored_verbatim(operations: Operations, service: str, variables: Coll
     except (ArgumentValueError, AccessDeniedError):
         return set()
     prefers = yield from prefers_variable_names(operations, service)
-    return {each for each in variables if variable_to_entry_name(each) not in names and (prefers or each in names)}
+    return {
+        variable
+        for variable in variables
+        if variable_to_entry_name(variable) not in names and (prefers or variable in names)
+    }
 
 
 def find_legacy_names(operations: Operations, service: str, variables: Iterable[str]) -> Flow[dict[str, str]]:

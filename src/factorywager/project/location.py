@@ -55,9 +55,9 @@ def may_have_project(directory: str) -> bool:
 
     folders = list_search_path(directory)
     return any(
-        any(os.path.lexists(os.path.join(each, name)) for name in (MANIFEST_NAME, LOCAL_MANIFEST_NAME))
-        or _may_have_tool_table(os.path.join(each, PYPROJECT))
-        for each in folders
+        any(os.path.lexists(os.path.join(folder, name)) for name in (MANIFEST_NAME, LOCAL_MANIFEST_NAME))
+        or _may_have_tool_table(os.path.join(folder, PYPROJECT))
+        for folder in folders
     ) or bool(find_imported_file(folders, parents=folders[:1]))
 
 
@@ -86,7 +86,7 @@ def find_imported_file(folders: list[str], parents: list[str]) -> str | None:
             main_worktree = name = ""
         if name == ".git":
             paths += _list_dotenv_files(
-                *([main_worktree + each[len(top) :] for each in group] for group in (folders, parents))
+                *([main_worktree + folder[len(top) :] for folder in group] for group in (folders, parents))
             )
     return next(filter(is_imported_file, paths), None)
 

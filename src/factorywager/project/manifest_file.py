@@ -266,9 +266,9 @@ def find_nearest_manifest(start: str, root: str) -> ManifestFile:
     reject_other_branch(start)
     directory = start
     while True:
-        found = find_manifest_in(directory)
-        if found is not None:
-            return found
+        manifest = find_manifest_in(directory)
+        if manifest is not None:
+            return manifest
         if directory in (root, os.path.dirname(directory)):
             raise NotFoundError(
                 f"no {MANIFEST_NAME} found in {start} or its parent directories up to {root}",

@@ -85,7 +85,7 @@ class ValueOutcome(NamedTuple):
     @property
     def has_skipped_inherited(self) -> bool:
         """Whether the user's store has a value that the profile does not get, because the team has the profile's."""
-        return any(each.why == ONLY_INHERITED for each in self.tried)
+        return any(attempt.why == ONLY_INHERITED for attempt in self.tried)
 
     @property
     def state(self) -> str:
@@ -101,7 +101,7 @@ def wipe_outcomes(outcomes: dict[str, ValueOutcome]) -> None:
 
 
 def reveal_and_wipe(outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:
-    """The texts of those that have a value; the values are wiped."""
+    """Return the text of each outcome that has a value, and wipe the values."""
     texts = {}
     for name, outcome in outcomes.items():
         if outcome.value is not None:

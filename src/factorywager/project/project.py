@@ -80,22 +80,24 @@ class Project(NamedTuple):
         return os.path.normpath(os.path.join(self.manifest.directory("sources", source) or self.root, path))
 
     def locate_team_file(self) -> str:
-        """The main team file that its sources read, which may not be there."""
+        """The main team file that its sources read, which may not exist."""
         from factorywager.stores.team import storage
 
         return storage.find(self.root) if self.branch else storage.find_nearest(self.directory)
 
     @property
     def source_files(self) -> list[str]:
-        """The files that its sources read, whether they are there or not."""
+        """The files that its sources read, whether they exist or not."""
         files = [path for source in self.manifest.sources if (path := self.locate_source_file(source)) is not None]
         if not self.manifest.reads_team:
             return files
         from factorywager.stores.team.profiles import locate_profile_file
 
         main = self.locate_team_file()
-        profiles = [each for each in self.manifest.profiles if each != DEFAULT_PROFILE]  # any may become restricted
-        return [*files, main, *(locate_profile_file(main, each) for each in profiles)]
+        profiles = [
+            profile for profile in self.manifest.profiles if profile != DEFAULT_PROFILE
+        ]  # any may become restricted
+        return [*files, main, *(locate_profile_file(main, profile) for profile in profiles)]
 
 
 def load_project(
@@ -107,7 +109,7 @@ def load_project(
         directory: the start of the search; ``None`` for the current directory.
         selected: the profiles that the caller chose; empty for the default one.
         environment: has ``XDG_CONFIG_HOME`` and ``XDG_CACHE_HOME``.
-        version: this program's.
+        version: the version of this program.
 
     Raises:
         NotFoundError: the directory has no project.
@@ -145,7 +147,7 @@ def _compile(start: str, selected: Sequence[str], environment: Mapping[str, str]
     from .manifest.effective import compile_files
     from .manifest_search import ManifestSearch
 
-    found = None
+    manifests = None
     search = ManifestSearch(start, environment)
     if not search.problems:
         known = profiles.collect_profiles(search.list_base_layers())
@@ -153,25 +155,27 @@ def _compile(start: str, selected: Sequence[str], environment: Mapping[str, str]
             if name not in known:
                 apps = list_apps_with_profile(start, name, environment, version)
                 raise _build_profile_error(name, list(known), apps)
-        found = search.find_all(profiles.list_active_profiles(known, list(selected) or [DEFAULT_PROFILE]))
+        manifests = search.find_all(profiles.list_active_profiles(known, list(selected) or [DEFAULT_PROFILE]))
     problems = list(dict.fromkeys(search.problems))
     manifest = None
-    if found is not None and not problems:
-        manifest, problems = compile_files(found.layers, selected, parse_version(version))
+    if manifests is not None and not problems:
+        manifest, problems = compile_files(manifests.layers, selected, parse_version(version))
     if manifest is None:
         raise _build_manifest_error([str(problem) for problem in problems if not problem.is_warning])
-    assert found is not None
+    assert manifests is not None
     keys = {key: value for key, value in manifest.document.items() if key != "origins"}
     text = json.dumps(keys | {"schema": _DIGEST_SCHEMA}, sort_keys=True)
     return {
         "schema": COMPILED_SCHEMA_VERSION,
         "version": version,
-        "root": found.root,
-        "directory": next((each.directory for each in reversed(found.layers) if each.role == "project"), found.root),
+        "root": manifests.root,
+        "directory": next(
+            (layer.directory for layer in reversed(manifests.layers) if layer.role == "project"), manifests.root
+        ),
         "profiles": list(known),
         "digest": sha256(text.encode()).hexdigest(),
         "warnings": list(map(str, problems)),
-        "files": {path: _stat_file(path) for path in found.checked_paths},
+        "files": {path: _stat_file(path) for path in manifests.checked_paths},
         "depends_on": {path: _stat_file(path) for path in search.depends_on},
         "branch": "" if search.branch is None else search.branch.name,
         "manifest": manifest.document,
@@ -250,10 +254,10 @@ def parse_version(version: str) -> tuple[int, int, int]:
 def _stat_file(path: str) -> list[int] | None:
     """The properties that change with a file."""
     try:
-        found = os.lstat(path)
+        status = os.lstat(path)
     except OSError:
         return None
-    return [found.st_mtime_ns, found.st_ctime_ns, found.st_size, found.st_ino, found.st_uid, found.st_mode]
+    return [status.st_mtime_ns, status.st_ctime_ns, status.st_size, status.st_ino, status.st_uid, status.st_mode]
 
 
 def _locate_cache(start: str, selected: Sequence[str], environment: Mapping[str, str]) -> str | None:

@@ -60,7 +60,9 @@ def _find_in_progress(operations: Operations) -> Flow[dict[Ref, str]]:
         journals = yield from records.journals()
     finally:
         records.close()
-    return {ref: state for each in journals if each.is_unfinished for ref, state in kind.list_states(each).items()}
+    return {
+        ref: state for journal in journals if journal.is_unfinished for ref, state in kind.list_states(journal).items()
+    }
 
 
 def find_entry_due_dates(infos: Iterable[Info], resolver: Resolver) -> dict[Ref, DueDate]:
@@ -68,13 +70,13 @@ def find_entry_due_dates(infos: Iterable[Info], resolver: Resolver) -> dict[Ref,
 
     .. versionadded:: 1.4
     """
-    found = {}
+    dates = {}
     for declaration, info in match_stored_declarations(infos, resolver):
         if info is not None:
             date = compute_due_date(declaration, info.modified or info.created, info.expires)
             if date is not None:
-                found[Ref(info.service, info.name)] = date
-    return found
+                dates[Ref(info.service, info.name)] = date
+    return dates
 
 
 def match_stored_declarations(infos: Iterable[Info], resolver: Resolver) -> Iterator[tuple[Declaration, Info | None]]:
@@ -88,5 +90,5 @@ def match_stored_declarations(infos: Iterable[Info], resolver: Resolver) -> Iter
         if destination is not None and destination.operations.store is resolver.operations.store:
             yield (
                 declaration,
-                next((entries[each] for each in destination.list_refs(declaration) if each in entries), None),
+                next((entries[ref] for ref in destination.list_refs(declaration) if ref in entries), None),
             )

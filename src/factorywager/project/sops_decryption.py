@@ -111,7 +111,7 @@ def _read_variables(
 def _drop_positions(values: Sequence[FoundValue]) -> list[FoundValue]:
     """The values without their places in the plaintext, which is in no file.  All count as secrets."""
     return [
-        found._replace(line=None, slots=(), overridden_slots=(), overridden_values=(), secret=True) for found in values
+        value._replace(line=None, slots=(), overridden_slots=(), overridden_values=(), secret=True) for value in values
     ]
 
 

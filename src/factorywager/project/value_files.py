@@ -56,7 +56,7 @@ class ValueFile(NamedTuple):
 
     def by_key(self) -> dict[str, FoundValue]:
         """The values by their names in the file; every call makes a new dict."""
-        return {found.key: found for found in self.values}
+        return {value.key: value for value in self.values}
 
 
 def read_value_file(

@@ -80,7 +80,7 @@ def read_local_values(
 ) -> Flow[dict[str, LocalValue]]:
     """Read declared variables and dotenv lines without a prompt. The caller wipes the values.
 
-    The caller's shell counts only for a variable that would have no value otherwise, whose origin then says so.
+    The caller's shell counts only for a variable that would have no value otherwise. Its origin is ``environment``.
 
     Args:
         resolver: one without the caller's variables, as from `open_target_resolver`.
@@ -90,13 +90,15 @@ def read_local_values(
     gaps = {name: _list_gaps(local, may_replace=name in from_shell) for name, local in values.items()}
     if not any(gaps.values()):
         return values
+
     with closing(_reopen_resolver(resolver)) as other:
-        found = {name: find_shell_variables(other, inputs) for name, inputs in gaps.items()}
-        shell = {variable: other.environment[variable] for group in found.values() for variable in group}
+        shell_names = {name: find_shell_variables(other, inputs) for name, inputs in gaps.items()}
+        shell = {variable: other.environment[variable] for group in shell_names.values() for variable in group}
         if not shell:
             return values
         other.limit_environment(shell)
-        filled = yield from _read_values(other, [name for name in names if found[name]], key)
+        filled = yield from _read_values(other, [name for name in names if shell_names[name]], key)
+
     for name, local in filled.items():
         unused = local
         if local.fingerprint not in (None, values[name].fingerprint):
@@ -125,7 +127,7 @@ def unlock_values(resolver: Resolver, values: Mapping[str, LocalValue]) -> Flow[
 
 
 def find_shell_variables(resolver: Resolver, names: Collection[str]) -> list[str]:
-    """Return the caller's variables that could give these their values."""
+    """Return the caller's variables that could provide the values of the given variables."""
     manifest = resolver.manifest
     sources = resolver.open_sources()
     undeclared = []
@@ -159,8 +161,8 @@ def locate_values(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> F
 def list_secret_inputs(resolver: Resolver, name: str) -> Collection[str]:
     """Return the declared secrets that a variable or a dotenv line is built from, and itself unless it is composed."""
     declared = resolver.manifest.declarations
-    inputs = [declared[each] for each in collect_inputs(resolver, name) if each in declared]
-    return [each.variable for each in inputs if each.secret and each.compose is None]
+    inputs = [declared[part] for part in collect_inputs(resolver, name) if part in declared]
+    return [declaration.variable for declaration in inputs if declaration.secret and declaration.compose is None]
 
 
 def list_input_entries(resolver: Resolver, name: str, origin: str) -> set[Ref]:
@@ -180,18 +182,20 @@ def _read_values(resolver: Resolver, names: Sequence[str], key: Fingerprints) ->
     """A protected value's fingerprint is that of its ciphertext: it needs no passphrase, and helps nobody to guess."""
     outcomes = yield from resolve_variables(resolver, names, unlock=False)
     fingerprints = {
-        name: key.compute_for_value(each.value) for name, each in outcomes.items() if each.value is not None
+        name: key.compute_for_value(outcome.value) for name, outcome in outcomes.items() if outcome.value is not None
     }
-    if locked := [name for name, each in outcomes.items() if each.is_protected]:
+
+    if locked := [name for name, outcome in outcomes.items() if outcome.is_protected]:
         with closing(resolver.with_operations(_CiphertextResolver, resolver.operations.stored())) as other:
             other.limit_environment(resolver.environment)
             stored = yield from resolve_variables(other, locked, unlock=False)
-        for name, each in stored.items():
-            if each.value is None:
-                outcomes[name] = each
+        for name, encrypted in stored.items():
+            if encrypted.value is None:
+                outcomes[name] = encrypted
             else:
-                fingerprints[name] = _ENCRYPTED + key.compute_for_value(each.value)
+                fingerprints[name] = _ENCRYPTED + key.compute_for_value(encrypted.value)
         wipe_outcomes(stored)
+
     origins = ValueOrigins(resolver, outcomes.values())
     yield from origins.locate_inputs()
     values = {}

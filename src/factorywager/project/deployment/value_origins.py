@@ -56,7 +56,7 @@ class ValueOrigins:
 
     def locate_inputs(self) -> Flow[None]:
         resolver = self._resolver
-        names = {each for group in self.inputs.values() for each in group if self._is_stored(each)}
+        names = {name for group in self.inputs.values() for name in group if self._is_stored(name)}
         inventory = yield from take_inventory(resolver, names, everywhere=False, callers_first=False)
         self._places = {name: inventory.list_places(name) for name in names}
         self._used = {place.variable: place for place in inventory.places if place.is_used}
@@ -71,30 +71,30 @@ class ValueOrigins:
         """Return the places of each declared secret among a variable's inputs."""
         declared = self._manifest.declarations
         return {
-            each: self._places[each] for each in self.inputs[name] if each in self._places and declared[each].secret
+            part: self._places[part] for part in self.inputs[name] if part in self._places and declared[part].secret
         }
 
     def find_origin(self, name: str) -> ValueOrigin:
         """Return the least trusted origin among a variable's secrets, or without any, that of its line."""
-        origins = [self._classify_input(each) for each in self.list_secrets(name)]
+        origins = [self._classify_input(secret) for secret in self.list_secrets(name)]
         return max(origins, key=get_args(ValueOrigin).index, default=self._classify_template(name))
 
     def list_secrets(self, name: str) -> list[str]:
         """Return the secrets among a variable's inputs that are not built from others, nor left out of its value."""
         resolver = self._resolver
-        secrets = [each for each in self.inputs[name] if is_secret(resolver, each) and not self._is_template(each)]
+        secrets = [part for part in self.inputs[name] if is_secret(resolver, part) and not self._is_template(part)]
         if not self._outcomes[name].is_present:
             return secrets
-        return [each for each in secrets if each == name or not self._is_blank(each)]
+        return [secret for secret in secrets if secret == name or not self._is_blank(secret)]
 
     def list_own_secrets(self, name: str) -> list[str]:
-        return [each for each in self.list_secrets(name) if self._classify_input(each) == "profile"]
+        return [secret for secret in self.list_secrets(name) if self._classify_input(secret) == "profile"]
 
     def list_inherited(self, name: str) -> list[str]:
         """Return the inputs whose value or line is that of a weaker profile. The variable may be one."""
         if not self._manifest.has_selected_profile:
             return []
-        return [each for each in self.inputs[name] if self._is_inherited(each)]
+        return [part for part in self.inputs[name] if self._is_inherited(part)]
 
     def find_outside_source(self, name: str) -> OutsideSource | None:
         """Return where one of the `inputs` comes from; ``None`` if it is the profile's own, or has no value."""
@@ -114,14 +114,14 @@ class ValueOrigins:
 
     def list_unset(self, name: str) -> list[str]:
         """Return the inputs that no source, line or default gives a value."""
-        return [each for each in self.inputs[name] if self._is_unset(each)]
+        return [part for part in self.inputs[name] if self._is_unset(part)]
 
     def is_own(self, name: str) -> bool:
         """Whether the profile has a value, a line or a need of its own for a variable, or for one of its secrets."""
         if is_built_by_line(self._resolver, name) and self._classify_template(name) == "profile":
             return self._outcomes[name].status is not ValueStatus.MISSING_OPTIONAL or bool(self.list_own_secrets(name))
         is_needed = self._outcomes[name].status is not ValueStatus.MISSING_OPTIONAL
-        return any(self._is_own_secret(each, is_needed=is_needed) for each in self.list_secrets(name))
+        return any(self._is_own_secret(secret, is_needed=is_needed) for secret in self.list_secrets(name))
 
     def _is_own_secret(self, name: str, *, is_needed: bool) -> bool:
         resolver = self._resolver
@@ -131,10 +131,12 @@ class ValueOrigins:
                 return True
             file = resolver.dotenv.find_disabling_file(name) or find_deciding_file(resolver, name)
             return self._is_own_file(file) and not has_sample_line(resolver, name)
+
         if not self._is_unset(name):
             return origin == "profile"
         if not is_needed or not self._manifest.requires(self._manifest.declarations[name]):
             return False
+
         layout = resolver.dotenv.layout_by_variable.get(name)
         if self._is_own_file(layout.find_primary_file(name) if layout else None):
             return True

@@ -31,13 +31,13 @@ def find_deciding_file(resolver: Resolver, name: str) -> DotenvFile | None:
 
 def collect_inputs(resolver: Resolver, name: str) -> list[str]:
     """Return a variable and all that it is built from, directly or not. Some may be set nowhere."""
-    found = {name: None}
+    inputs = {name: None}
     pending = [name]
     while pending:
-        parts = [part for part in _list_parts(resolver, pending.pop()) if part not in found]
-        found |= dict.fromkeys(parts)
+        parts = [part for part in _list_parts(resolver, pending.pop()) if part not in inputs]
+        inputs |= dict.fromkeys(parts)
         pending += parts
-    return list(found)
+    return list(inputs)
 
 
 def is_built_by_line(resolver: Resolver, name: str) -> bool:
@@ -70,12 +70,12 @@ def is_secret(resolver: Resolver, name: str) -> bool:
 def list_secret_variables(resolver: Resolver) -> dict[str, Declaration]:
     """Return every variable that holds a secret, with its declaration; see `describe_variable`."""
     names = [*resolver.manifest.declarations, *resolver.list_settings()]
-    holders = [name for name in names if any(is_secret(resolver, each) for each in collect_inputs(resolver, name))]
+    holders = [name for name in names if any(is_secret(resolver, part) for part in collect_inputs(resolver, name))]
     return {name: describe_variable(resolver, name) for name in holders}
 
 
 def limit_to_scope(resolver: Resolver, names: Collection[str], scope: str | None) -> list[str]:
-    """Return those that a scope lists, and the dotenv lines whose declared inputs it lists."""
+    """Return the given variables that a scope lists, and the dotenv lines whose declared inputs it lists."""
     from factorywager.project.delivery import list_deliverable
 
     manifest = resolver.manifest
@@ -93,8 +93,8 @@ def describe_variable(resolver: Resolver, name: str) -> Declaration:
     declared = resolver.manifest.declarations
     if name in declared and not is_built_by_line(resolver, name):
         return declared[name]
-    inputs = [declared[each] for each in collect_inputs(resolver, name) if each in declared]
-    levels = (level for level in ("run", "get") if all(each.allows_delivery(level) for each in inputs))
+    inputs = [declared[part] for part in collect_inputs(resolver, name) if part in declared]
+    levels = (level for level in ("run", "get") if all(declaration.allows_delivery(level) for declaration in inputs))
     return Declaration(name, {"required": True, "secret": True, "deliver": next(levels, "never"), "chain": []})
 
 
@@ -116,17 +116,19 @@ def _expand_lines(resolver: Resolver, names: Collection[str], *, unlock: bool) -
     parts = {part for name in names for part in collect_inputs(resolver, name) if part in declared}
     inputs = yield from resolver.resolve_all(list(parts), unlock=unlock, files_first=True)
     stored = reveal_and_wipe(inputs)
+
     expanders = {
         layout: DotenvExpander(layout, resolver.environment, stored.get, is_final=True)
         for layout in resolver.dotenv.layouts
     }
+
     outcomes = {}
     for name in names:
         layout = _find_deciding_layout(resolver, name)
         assert layout is not None
-        used = [each for each in collect_inputs(resolver, name) if find_deciding_file(resolver, each) is None]
-        absent = [inputs[each] for each in used if each in inputs and each not in stored]
-        undefined = [each for each in used if each not in declared and each not in resolver.environment]
+        used = [part for part in collect_inputs(resolver, name) if find_deciding_file(resolver, part) is None]
+        absent = [inputs[part] for part in used if part in inputs and part not in stored]
+        undefined = [part for part in used if part not in declared and part not in resolver.environment]
         outcomes[name] = _build_outcome(
             describe_variable(resolver, name), expanders[layout].read(name), absent, undefined
         )
@@ -138,7 +140,7 @@ def _build_outcome(
 ) -> ValueOutcome:
     """Return a line's outcome. A default in the line stands in only for an input that is known to be missing."""
     missing = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
-    causes = [each for each in absent if each.status not in missing]
+    causes = [outcome for outcome in absent if outcome.status not in missing]
     if text is not None and not causes:
         return ValueOutcome(declaration, ValueStatus.RESOLVED, Secret(os.fsencode(text)))
     if cause := next(iter(causes or absent), None):

@@ -40,16 +40,17 @@ def _parse_json(text: str, options: Mapping[str, Any]) -> Any:
 
 
 def _parse_pem(text: str, options: Mapping[str, Any]) -> str:
-    at, labels = 0, []
-    while at < len(text.rstrip()):
-        block = _PEM.match(text, at)
+    offset, labels = 0, []
+    while offset < len(text.rstrip()):
+        block = _PEM.match(text, offset)
         if block is None:
             raise InvalidValueError("must be in PEM format (base64 between matching -----BEGIN and -----END lines)")
         _decode_base64(
             _PEM_HEADER.sub("", block[2], count=1), "+/", "must be in PEM format, but its body is not valid base64"
         )
         labels.append(block[1])
-        at = block.end()
+        offset = block.end()
+
     if not labels:
         raise InvalidValueError("must be in PEM format, but is empty")
     kind = options.get("kind")
@@ -131,7 +132,7 @@ def _parse_token(text: str, options: Mapping[str, Any]) -> str:
 
 def describe_token(issuer: str | None) -> str:
     """What an issuer's tokens look like, for messages: ``a valid Stripe key (such as sk_live_… or sk_test_…)``."""
-    token = next((each for each in TOKENS if parse_issuer(each.name) == issuer), None)
+    token = next((candidate for candidate in TOKENS if parse_issuer(candidate.name) == issuer), None)
     if token is None:
         return "an API key or token in a known format"
     prefixes = [f"{marker}…" for marker in token.marks if token.pattern.startswith(marker[:2])][:2]

@@ -92,12 +92,14 @@ def parse_type(specification: object) -> DeclaredType:
         raise TypeSpecificationError(
             'type must be a name such as "int", or a table with one key such as { int = { min = 1 } }'
         )
+
     ((name, options),) = specification.items()
     kind = _find_kind(name)
     if kind.name == "token" and isinstance(options, str):
         options = {"issuer": options}
     if kind.name == "enum" and isinstance(options, list):
         options = {"values": options}
+
     if not isinstance(options, Mapping):
         raise TypeSpecificationError(f"the options for type {name} must be a table", (name,))
     for key, value in options.items():
@@ -142,17 +144,19 @@ def _check_option(kind: ValueKind, key: str, value: object) -> None:
         raise TypeSpecificationError(
             f"type {kind.name} has no option {key!r}", (kind.name, key), _suggest(key, kind.options)
         )
+
     is_valid = isinstance(value, PYTHON_TYPES[option.shape]) and (
         option.shape == "boolean" or not isinstance(value, bool)
     )
     if option.shape == "texts":
-        is_valid = isinstance(value, list) and all(isinstance(each, str) for each in value)
+        is_valid = isinstance(value, list) and all(isinstance(element, str) for element in value)
     if not is_valid:
         article = "an" if option.shape == "integer" else "a"
         expected = (
             "an array of strings" if option.shape == "texts" else f"{article} {option.shape.replace('text', 'string')}"
         )
         raise TypeSpecificationError(f"{key} must be {expected}", (kind.name, key))
+
     if option.shape == "type":
         try:
             parse_type(value)
@@ -161,16 +165,18 @@ def _check_option(kind: ValueKind, key: str, value: object) -> None:
             raise
     if option.choices:
         chosen = value if isinstance(value, list) else [value]
-        for each in chosen:
-            if each not in option.choices:
+        for choice in chosen:
+            if choice not in option.choices:
                 raise TypeSpecificationError(
                     f"{key} must be one of: {', '.join(option.choices)}",
                     (kind.name, key),
-                    _suggest(str(each), option.choices),
+                    _suggest(str(choice), option.choices),
                 )
 
 
 def _suggest(name: str, known: Iterable[str]) -> str | None:
     from factorywager.model.suggestions import suggest_name
 
-    return suggest_name(name, known) or next((each for each in known if name.lower().startswith(each)), None)
+    return suggest_name(name, known) or next(
+        (candidate for candidate in known if name.lower().startswith(candidate)), None
+    )

@@ -60,6 +60,7 @@ def _check_value(tree: ManifestTree, path: TomlPath, value: object, key: Manifes
     if key.shape == "table":
         yield from _check_tables(tree, path, value, key)
         return
+
     message = _SHAPE_CHECKS[key.shape](value)
     if message is not None:
         yield ManifestProblem(tree.place(path), f"{path[-1]} {message}")
@@ -110,21 +111,21 @@ def _check_type(tree: ManifestTree, path: TomlPath, value: object) -> Iterator[M
 
 
 def _check_chain(tree: ManifestTree, path: TomlPath, value: Any) -> Iterator[ManifestProblem]:
-    for at, item in enumerate(value):
+    for index, item in enumerate(value):
         if isinstance(item, Mapping):
-            yield from _check_table(tree, (*path, at), item, CHAIN_ITEM)
+            yield from _check_table(tree, (*path, index), item, CHAIN_ITEM)
             if "source" not in item:
-                yield ManifestProblem(tree.place((*path, at)), "this item in chain is missing the key 'source'")
+                yield ManifestProblem(tree.place((*path, index)), "this item in chain is missing the key 'source'")
 
 
 def _check_requests(
     tree: ManifestTree, path: TomlPath, value: Any, reader: Callable[[str], object]
 ) -> Iterator[ManifestProblem]:
-    for at, text in enumerate(value):
+    for index, text in enumerate(value):
         try:
             reader(text)
         except InvalidValueError as error:
-            yield ManifestProblem(tree.place((*path, at)), f"this item {error}")
+            yield ManifestProblem(tree.place((*path, index)), f"this item {error}")
 
 
 _READERS: Final[Mapping[str, Callable[[str], object]]] = {"requests": parse_request_rule, "hosts": parse_host}
@@ -141,12 +142,12 @@ def _make_pattern_check(expression: re.Pattern[str], expected: str) -> Any:
 
 
 def _check_strings(value: object) -> str | None:
-    is_valid = isinstance(value, list) and all(isinstance(each, str) for each in value)
+    is_valid = isinstance(value, list) and all(isinstance(element, str) for element in value)
     return None if is_valid else "must be an array of strings"
 
 
 def _check_source_list(value: object) -> str | None:
-    is_valid = isinstance(value, list) and value and all(isinstance(each, str | Mapping) for each in value)
+    is_valid = isinstance(value, list) and value and all(isinstance(source, str | Mapping) for source in value)
     return None if is_valid else 'must be an array of sources, such as ["store", "env"]'
 
 

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-DEFAULT_PROFILE: Final = "default"  # the profile that is there without a declaration
+DEFAULT_PROFILE: Final = "default"  # the profile that exists without a declaration
 
 # Here and not in the grammar, which is not imported to read a manifest that was compiled before.
 # The levels that each `deliver` setting allows.  `broker` allows only requests, so no program has the value itself.
@@ -197,10 +197,10 @@ class Declaration:
     def chain(self) -> list[ChainItem]:
         """The sources that are asked, in order."""
         return [
-            _make_chain_item(each)
-            if isinstance(each, str)
-            else ChainItem(each["source"], each.get("on_failure") == "next")
-            for each in self.table["chain"]
+            _make_chain_item(source)
+            if isinstance(source, str)
+            else ChainItem(source["source"], source.get("on_failure") == "next")
+            for source in self.table["chain"]
         ]
 
     @property
@@ -280,8 +280,8 @@ class Manifest:
         services = self.services
         if service not in services:
             return service
-        at = services.index(service)
-        return services[at - at % len(self.profiles)]
+        index = services.index(service)
+        return services[index - index % len(self.profiles)]
 
     def find_profile(self, service: str) -> str:
         """The active profile to which one of `services` belongs."""
@@ -316,16 +316,16 @@ class Manifest:
 
         An entry that the manifest names has no other name, and neither has one that could be mistaken for another.
         """
-        entries = {each.entry for each in self.declarations.values()}
-        found: dict[str, list[str]] = {}
-        for variable, each in self.declarations.items():
+        entries = {declaration.entry for declaration in self.declarations.values()}
+        by_entry: dict[str, list[str]] = {}
+        for variable, declaration in self.declarations.items():
             if (
-                each.entry == variable_to_entry_name(variable)
-                and each.foreign_entry is None
+                declaration.entry == variable_to_entry_name(variable)
+                and declaration.foreign_entry is None
                 and variable not in entries
             ):
-                found.setdefault(each.entry, []).append(variable)
-        return {entry: variables[0] for entry, variables in found.items() if len(variables) == 1}
+                by_entry.setdefault(declaration.entry, []).append(variable)
+        return {entry: variables[0] for entry, variables in by_entry.items() if len(variables) == 1}
 
     def list_refs(self, declaration: Declaration, source: str, service: str | None = None) -> list[Ref]:
         """The entries of a source that may hold a variable, strongest first; in a service, its own name comes last.
@@ -335,7 +335,7 @@ class Manifest:
         """
         names = self.list_names(declaration, source)
         services = [service] if service else self.services_of(declaration.variable)
-        return [Ref(each, name) for each in services for name in names]
+        return [Ref(service_name, name) for service_name in services for name in names]
 
     def list_names(self, declaration: Declaration, source: str) -> list[str]:
         """The names that `list_refs` has in each service."""
@@ -350,11 +350,11 @@ class Manifest:
 
     @cached_property
     def _declarations_by_name(self) -> Mapping[str, Sequence[Declaration]]:
-        found: dict[str, list[Declaration]] = {}
+        by_name: dict[str, list[Declaration]] = {}
         for declaration in self.declarations.values():
             for name in filter(None, {declaration.entry, self.variable_names.get(declaration.entry)}):
-                found.setdefault(name, []).append(declaration)
-        return found
+                by_name.setdefault(name, []).append(declaration)
+        return by_name
 
     def is_entry_of(self, declaration: Declaration, name: str) -> bool:
         """Whether a stored name is that of a declaration's entry, in either spelling."""
@@ -452,7 +452,9 @@ class Manifest:
         secrets = dict(self.document["secrets"])
         for variable in variables:
             declaration = self.declarations[variable]
-            ends = (at + 1 for at, item in enumerate(declaration.chain) if self.sources[item.source]["kind"] in kinds)
+            ends = (
+                index + 1 for index, item in enumerate(declaration.chain) if self.sources[item.source]["kind"] in kinds
+            )
             secrets[variable] = {**declaration.table, "chain": declaration.table["chain"][: next(ends, None)]}
         return Manifest({**self.document, "secrets": secrets})
 
@@ -467,11 +469,11 @@ class Manifest:
         broken = []
         for name, group in self.groups.items():
             for rule, names in group.items():
-                members = [each for each in names if visible is None or each in visible]
-                count = sum(each in present_names for each in members)
+                members = [variable for variable in names if visible is None or variable in visible]
+                count = sum(member in present_names for member in members)
                 if members and not _RULES[rule](count, len(members)):
                     broken.append(
-                        ViolatedGroup(name, rule, members, [each for each in members if each in present_names])
+                        ViolatedGroup(name, rule, members, [member for member in members if member in present_names])
                     )
         return broken
 

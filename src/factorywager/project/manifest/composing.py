@@ -62,6 +62,7 @@ def parse_composition(text: str) -> list[str | TemplateInput]:
             raise ComposeError(
                 "expected ${NAME} or ${NAME|FILTER} after $; write $$ for a literal dollar sign", match.start()
             )
+
     parts.append(text[offset:])
     return [part for part in parts if part]
 

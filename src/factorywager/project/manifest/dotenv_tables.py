@@ -28,6 +28,7 @@ def compile_tables(layers: Sequence[ManifestLayer], declared: Mapping[str, Any])
         for name, keys in layer.tree.values.get("secrets", {}).items():
             if name not in homes or keys.get("own") or is_imported(layer, name):
                 homes[name] = layer.directory
+
     compiled = []
     for directory, table in tables.items():
         listed = set(table.get("variables", declared))
@@ -52,19 +53,23 @@ def find_problems(layers: Sequence[ManifestLayer]) -> Iterator[ManifestProblem]:
     for layer in layers:
         tree = layer.tree
         table = tree.values.get("dotenv", {})
-        for at, name in enumerate(table.get("loaders", ())):
+        for index, name in enumerate(table.get("loaders", ())):
             if name not in known:
                 yield ManifestProblem(
-                    tree.place(("dotenv", "loaders", at)), f"unknown loader {name!r}", suggest_similar(name, known)
+                    tree.place(("dotenv", "loaders", index)), f"unknown loader {name!r}", suggest_similar(name, known)
                 )
+
         for key in ("files", "hides", "others"):
-            for at, path in enumerate(table.get(key, ())):
+            for index, path in enumerate(table.get(key, ())):
                 if not _is_relative(path):
-                    yield ManifestProblem(tree.place(("dotenv", key, at)), "expected a path relative to the manifest")
-        for at, path in enumerate(tree.values.get("project", {}).get("members", ())):
+                    yield ManifestProblem(
+                        tree.place(("dotenv", key, index)), "expected a path relative to the manifest"
+                    )
+
+        for index, path in enumerate(tree.values.get("project", {}).get("members", ())):
             if not _is_relative(path) or os.path.normpath(path).split(os.sep)[0] in (os.curdir, os.pardir):
                 yield ManifestProblem(
-                    tree.place(("project", "members", at)), "expected a subdirectory of the manifest's directory"
+                    tree.place(("project", "members", index)), "expected a subdirectory of the manifest's directory"
                 )
 
 

@@ -70,7 +70,7 @@ class MergedManifest(NamedTuple):
 def merge_layers(
     layers: Sequence[ManifestLayer], profiles: Sequence[str]
 ) -> tuple[MergedManifest, list[ManifestProblem]]:
-    """One table for each thing that is declared, and the problems of keys that a file may not set.
+    """Return the merged manifest, and the problems of keys that a file may not set.
 
     Args:
         layers: weakest first; each is free of problems.
@@ -93,6 +93,7 @@ def merge_layers(
     }
     merged = MergedManifest(tables, {}, {}, [], {})
     problems: list[ManifestProblem] = []
+
     for layer in layers:
         problems += _check_user_tables(layer)
         for name, table in layer.tree.values.items():
@@ -110,6 +111,7 @@ def merge_layers(
                     if name == "sources" and not value.keys().isdisjoint(("path", "command")):
                         merged.directories[f"sources.{inner}"] = layer.directory
                     tables[name][inner] = _merge_table(tables[name].get(inner, {}), value)
+
         merged.add_service(layer.tree.values.get("project", {}))
         if layer.role != "user":
             for secret, table in layer.tree.values.get("secrets", {}).items():
@@ -137,7 +139,7 @@ def _check_user_tables(layer: ManifestLayer) -> Iterator[ManifestProblem]:
                 yield ManifestProblem(
                     layer.tree.place((name,)),
                     f"[{name}] is not allowed in {_FILES['user']}",
-                    f"only {' and '.join(f'[{each}]' for each in sorted(USER_TABLES))} are allowed",
+                    f"only {' and '.join(f'[{allowed}]' for allowed in sorted(USER_TABLES))} are allowed",
                 )
 
 
@@ -146,6 +148,7 @@ def _merge_declaration(
 ) -> Iterator[ManifestProblem]:
     secrets = merged.tables["secrets"]
     merged.origins.setdefault((name, DECLARATION_START), []).append(layer.tree.place(("secrets", name)))
+
     depth = len(merged.services) or 1
     if is_imported(layer, name) and merged.service_depths.get(name, depth) != depth:
         for key in _UNINHERITED_KEYS:
@@ -153,6 +156,7 @@ def _merge_declaration(
     merged.service_depths[name] = (
         depth if table.get("own") or is_imported(layer, name) else merged.service_depths.get(name, depth)
     )
+
     tables_in_order: list[tuple[TomlPath, Mapping[str, Any]]] = [
         ((), {key: value for key, value in table.items() if key != "profile"})
     ]
@@ -169,6 +173,7 @@ def _merge_declaration(
             merged.origins.setdefault((name, key), []).append(layer.tree.place(path))
             if key == "generate":
                 merged.directories[f"secrets.{name}"] = layer.directory
+
     if secrets.setdefault(name, {}).get("absent"):
         del secrets[name]
         for key in (DECLARATION_START, *SECRET):

@@ -64,7 +64,7 @@ def compute_due_date(declaration: Declaration, modified: datetime | None, expire
         dates.append(
             DueDate("expires" if before is None else "before_expiry", due_at, f"expiry date {expires:%Y-%m-%d}")
         )
-    return min(dates, key=lambda each: each.at, default=None)
+    return min(dates, key=lambda due: due.at, default=None)
 
 
 def is_within_window(window: str, now: datetime) -> bool:

@@ -2,7 +2,7 @@
 
     [METHOD[,METHOD]… SPACE] HOST[:PORT] [/PATH] [?PARAMETER]
 
-A part that is left out limits nothing: any method, port 443, any path.  ``GET`` includes ``HEAD``.  In a path, ``*`` is
+An omitted part limits nothing: any method, port 443, any path.  ``GET`` includes ``HEAD``.  In a path, ``*`` is
 one segment or a part of one, and ``**`` any number of segments; ``*.`` at the beginning of a host is one label.
 ``?key`` allows the value in this query parameter, or field of a form or JSON object, instead of a header.
 ``{secret}`` in a path allows the value at that position, as well as in a header.
@@ -38,7 +38,7 @@ _METHOD: Final = re.compile(r"[A-Za-z-]{1,40}")
 
 # Parts of a path that a server may read differently from this program, so that a rule with a path cannot judge them.
 _AMBIGUOUS: Final = re.compile(r"%(?:2e|5c|25|00)|\\|//|/\.{1,2}(?:[/;%]|\Z)", re.IGNORECASE)
-# One more of them.  It has a use of its own: in GitLab's API, `projects/GROUP%2FNAME` is one project.
+# Another ambiguous part, which has a legitimate use: in GitLab's API, `projects/GROUP%2FNAME` is one project.
 _SLASH: Final = re.compile("%2f", re.IGNORECASE)
 
 
@@ -105,16 +105,19 @@ def parse_request_rule(text: str) -> AllowedRequest:
         raise InvalidValueError("must not be a URL: remove https:// and any trailing /")
     if len(text) > _MAX_RULE_LENGTH:
         raise InvalidValueError(f"must be at most {_MAX_RULE_LENGTH} characters long")
-    found = RULE_PATTERN.fullmatch(text) if text.isascii() and text.isprintable() else None
-    if found is None:
+
+    match = RULE_PATTERN.fullmatch(text) if text.isascii() and text.isprintable() else None
+    if match is None:
         raise InvalidValueError(f"must be a request pattern such as {_EXAMPLE}")
-    methods, host, port, path, parameter = (part or "" for part in found.groups())
+
+    methods, host, port, path, parameter = (part or "" for part in match.groups())
     if not 0 < int(port or _HTTPS) <= _MAX_PORT:
         raise InvalidValueError(f"must have a port from 1 to {_MAX_PORT}")
     if re.search(r"[^/]\*\*|\*\*[^/]", path):
         raise InvalidValueError("must use ** only as a whole path segment, as in /repos/**")
     if path.count(SECRET_MARKER) > 1:
         raise InvalidValueError(f"must contain {SECRET_MARKER} at most once")
+
     return AllowedRequest(
         tuple(methods.upper().split(",")) if methods else (), host.lower(), int(port or _HTTPS), path, parameter
     )

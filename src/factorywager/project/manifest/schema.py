@@ -90,6 +90,7 @@ def _build_kind_schema(kind: ValueKind) -> dict[str, Any]:
         options = {"oneOf": [options | {"required": ["values"]}, _TEXTS]}
     elif kind.name == "token":
         options = {"oneOf": [options, {"enum": list(kind.options["issuer"].choices)}]}
+
     return {
         "type": "object",
         "properties": {kind.name: options},

@@ -64,5 +64,5 @@ def _append_team_source(text: str, path: tuple[str, ...]) -> str:
     if not ends:
         return text
     closed = re.compile(r"\s*\}|").match(text, ends[-1])  # of a chain item that is a table
-    at = closed.end() if closed else ends[-1]
-    return f"{text[:at]}, {format_toml_value(TEAM_SOURCE)}{text[at:]}"
+    offset = closed.end() if closed else ends[-1]
+    return f"{text[:offset]}, {format_toml_value(TEAM_SOURCE)}{text[offset:]}"

@@ -73,9 +73,9 @@ def parse_manifest(raw: bytes, file: str) -> ManifestTree | ManifestProblem:
     walk = TomlWalk(text)
     for _ in walk.leaves():
         pass
-    line_starts = [0, *(one.end() for one in re.finditer("\n", text))]
+    line_starts = [0, *(newline.end() for newline in re.finditer("\n", text))]
     return ManifestTree(
-        file, values, {path: _locate_offset(file, line_starts, at) for path, at in walk.key_offsets.items()}
+        file, values, {path: _locate_offset(file, line_starts, offset) for path, offset in walk.key_offsets.items()}
     )
 
 
@@ -100,9 +100,9 @@ def _stringify_dates(value: Any) -> Any:
     from datetime import date, time
 
     if isinstance(value, dict):
-        return {key: _stringify_dates(each) for key, each in value.items()}
+        return {key: _stringify_dates(child) for key, child in value.items()}
     if isinstance(value, list):
-        return [_stringify_dates(each) for each in value]
+        return [_stringify_dates(child) for child in value]
     return value.isoformat() if isinstance(value, date | time) else value
 
 
@@ -113,5 +113,5 @@ def _measure_depth(value: object) -> int:
         node, depth = stack.pop()
         deepest = max(deepest, depth)
         inner = node.values() if isinstance(node, dict) else node if isinstance(node, list) else ()
-        stack += [(each, depth + 1) for each in inner]
+        stack += [(child, depth + 1) for child in inner]
     return deepest

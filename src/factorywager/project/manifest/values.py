@@ -25,8 +25,8 @@ def build_values_schema(manifest: Manifest) -> dict[str, Any]:
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": manifest.project,
         "type": "object",
-        "properties": {each.variable: _build_value_schema(each) for each in declarations},
-        "required": [each.variable for each in declarations if each.required],
+        "properties": {declaration.variable: _build_value_schema(declaration) for declaration in declarations},
+        "required": [declaration.variable for declaration in declarations if declaration.required],
         "additionalProperties": False,
     }
 
@@ -43,6 +43,7 @@ def _build_value_schema(declaration: Declaration) -> dict[str, Any]:
             )
             if value is not None
         }
+
     if declaration.deprecated is not None:
         schema["deprecated"] = True
     if declaration.secret:

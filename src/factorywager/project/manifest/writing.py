@@ -35,13 +35,13 @@ def format_declaration(variable: str, keys: Mapping[str, Any], parent_tables: Se
         parent_tables: the tables above ``secrets``: those of ``pyproject.toml``.
     """
     lines = [_format_head((*parent_tables, "secrets", variable))]
-    for name, each in keys.items():
+    for name, value in keys.items():
         if name == "profile":
             lines += [
-                f"profile.{format_toml_key(profile)} = {format_toml_value(keys)}" for profile, keys in each.items()
+                f"profile.{format_toml_key(profile)} = {format_toml_value(keys)}" for profile, keys in value.items()
             ]
         else:
-            lines.append(f"{format_toml_key(name)} = {format_toml_value(each)}")
+            lines.append(f"{format_toml_key(name)} = {format_toml_value(value)}")
     return "\n".join(lines) + "\n"
 
 
@@ -78,19 +78,21 @@ def _propose_additions(
     path = (*parent_tables, "secrets")
     header = _format_head(path)
     starts = _find_declaration_starts(text, path)
+
     table = re.search(rf"(?m)^{re.escape(header)}[ \t]*(?:#.*)?\n(?>(?>[ \t]*(?:#.*)?\n)*+[ \t]*[^\s\[#].*\n)*+", text)
     if table is not None:
         lines = {variable: write_document({variable: keys}) for variable, keys in declarations.items()}
-        in_table = {variable: at for variable, at in starts.items() if table.start() < at < table.end()}
+        in_table = {variable: start for variable, start in starts.items() if table.start() < start < table.end()}
         yield _insert_alphabetically(text, lines, in_table, table.end())
         yield _insert_alphabetically(text, lines, {}, table.end())
     elif compact:
         yield insert_lines(text, find_table_end(text, path), f"{header}\n{write_document(declarations)}", gap="\n\n")
+
     tables = {variable: format_declaration(variable, keys, parent_tables) for variable, keys in declarations.items()}
-    headed = {variable: at for variable, at in starts.items() if text.startswith("[", at)}
+    headed = {variable: start for variable, start in starts.items() if text.startswith("[", start)}
     last_name = max(map(str.lower, headed), default="")
-    earlier = {variable: f"{each}\n" for variable, each in tables.items() if variable.lower() < last_name}
-    later = [each for variable, each in tables.items() if variable not in earlier]
+    earlier = {variable: f"{toml}\n" for variable, toml in tables.items() if variable.lower() < last_name}
+    later = [toml for variable, toml in tables.items() if variable not in earlier]
     edited = _insert_alphabetically(text, earlier, headed, len(text))
     yield insert_lines(edited, find_table_end(edited, path), "\n".join(later), gap="\n\n") if later else edited
 
@@ -100,7 +102,9 @@ def _find_declaration_starts(text: str, path: tuple[str, ...]) -> dict[str, int]
     walk = TomlWalk(text)
     for _ in walk.leaves():
         pass
-    return {str(key[-1]): text.rfind("\n", 0, at) + 1 for key, at in walk.key_offsets.items() if key[:-1] == path}
+    return {
+        str(key[-1]): text.rfind("\n", 0, offset) + 1 for key, offset in walk.key_offsets.items() if key[:-1] == path
+    }
 
 
 def _insert_alphabetically(text: str, additions: Mapping[str, str], starts: Mapping[str, int], end: int) -> str:
@@ -113,24 +117,24 @@ def _insert_alphabetically(text: str, additions: Mapping[str, str], starts: Mapp
     by_position: dict[int, list[str]] = {}
     for variable, addition in additions.items():
         index = bisect(names, variable.lower(), key=str.lower)
-        at = _find_comment_start(text, starts[names[index]]) if index < len(names) else end
-        by_position.setdefault(at, []).append(addition)
+        position = _find_comment_start(text, starts[names[index]]) if index < len(names) else end
+        by_position.setdefault(position, []).append(addition)
     parts = []
     copied = 0
-    for at in sorted(by_position):
-        parts += [text[copied:at], *by_position[at]]
-        copied = at
+    for position in sorted(by_position):
+        parts += [text[copied:position], *by_position[position]]
+        copied = position
     return "".join(parts) + text[copied:]
 
 
 def _find_comment_start(text: str, line_start: int) -> int:
     """The start of the comment directly above a line, unless that is the file's opening comment."""
-    at = line_start
-    while at:
-        previous = text.rfind("\n", 0, at - 1) + 1
-        if not text[previous:at].lstrip().startswith("#"):
-            return at
-        at = previous
+    start = line_start
+    while start:
+        previous = text.rfind("\n", 0, start - 1) + 1
+        if not text[previous:start].lstrip().startswith("#"):
+            return start
+        start = previous
     return line_start
 
 
@@ -163,7 +167,7 @@ def remove_declaration(text: str, variable: str, parent_tables: Sequence[str] = 
 
 
 def set_keys(text: str, table: tuple[str, ...], keys: Mapping[str, Any]) -> str:
-    """The text of a file in which a table has these keys, each a list, string or boolean; it gets the table if need be.
+    """The text of a file in which a table has these keys, each a list, string or boolean. A missing table is added.
 
     Raises:
         UneditableManifestError: the table has a form that cannot be changed.
@@ -174,13 +178,15 @@ def set_keys(text: str, table: tuple[str, ...], keys: Mapping[str, Any]) -> str:
         return text
     normalized = text.replace("\r\n", "\n")
     expected = inner = tomllib.loads(normalized)
-    for each in table[:-1]:
-        inner = inner.setdefault(each, {})
+    for parent in table[:-1]:
+        inner = inner.setdefault(parent, {})
     if table[-1] not in inner:
         inner[table[-1]] = dict(keys)
         lines = write_document(keys)
-        at = find_table_end(normalized, (*table[: -2 if table[-2:-1] == ("profiles",) else -1], "project"))
-        return verify_edit(insert_lines(normalized, at, f"{_format_head(table)}\n{lines}", gap="\n\n"), expected, text)
+        offset = find_table_end(normalized, (*table[: -2 if table[-2:-1] == ("profiles",) else -1], "project"))
+        return verify_edit(
+            insert_lines(normalized, offset, f"{_format_head(table)}\n{lines}", gap="\n\n"), expected, text
+        )
     existing = inner[table[-1]]
     for name, new_value in keys.items():
         before, existing[name] = existing.get(name), new_value
@@ -230,23 +236,24 @@ def add_key(text: str, table: tuple[str, ...], name: str, new_value: Any) -> str
 
     normalized = text.replace("\r\n", "\n")
     expected = inner = tomllib.loads(normalized)
-    for each in table:
-        inner = inner[each]
+    for key in table:
+        inner = inner[key]
     inner[name] = new_value
     line = f"{format_toml_key(name)} = {format_toml_value(new_value)}"
     walk = TomlWalk(normalized)
     ends = [leaf.end for leaf in walk.leaves() if leaf.path[: len(table)] == table][::-1]
     # The key belongs after the table's last one.  Not each end of a value is the end of a key, so the result decides.
     candidates = [
-        (normalized.find("\n", at) + 1 or len(normalized), f"{line}\n") for at in (*ends, walk.key_offsets[table])
+        (normalized.find("\n", offset) + 1 or len(normalized), f"{line}\n")
+        for offset in (*ends, walk.key_offsets[table])
     ]
-    candidates += [(at, f", {line}") for at in ends[:1]]
+    candidates += [(offset, f", {line}") for offset in ends[:1]]
     if (empty := _EMPTY_INLINE_TABLE.match(normalized, walk.key_offsets[table])) is not None:
         return verify_edit(f"{normalized[: empty.start(1)]}{{ {line} }}{normalized[empty.end() :]}", expected, text)
-    for at, addition in candidates:
-        before = normalized[:at] if addition[0] == "," or normalized[:at].endswith("\n") else f"{normalized}\n"
+    for offset, addition in candidates:
+        before = normalized[:offset] if addition[0] == "," or normalized[:offset].endswith("\n") else f"{normalized}\n"
         with suppress(UneditableManifestError):
-            return verify_edit(f"{before}{addition}{normalized[at:]}", expected, text)
+            return verify_edit(f"{before}{addition}{normalized[offset:]}", expected, text)
     raise UneditableManifestError(_CANNOT_EDIT)
 
 
@@ -261,14 +268,14 @@ def append_to_list(text: str, path: tuple[str, ...], item: str) -> str:
     normalized = text.replace("\r\n", "\n")
     expected = tomllib.loads(normalized)
     inner: Any = expected
-    for each in path:
-        inner = inner[each]
+    for key in path:
+        inner = inner[key]
     inner.append(item)
     walk = TomlWalk(normalized)
     items = [leaf for leaf in walk.leaves() if leaf.path[:-1] == path]
     if not items:
-        at = normalized.index("[", walk.key_offsets[path]) + 1
-        return verify_edit(f"{normalized[:at]}{format_toml_value(item)}{normalized[at:]}", expected, text)
+        offset = normalized.index("[", walk.key_offsets[path]) + 1
+        return verify_edit(f"{normalized[:offset]}{format_toml_value(item)}{normalized[offset:]}", expected, text)
     begin, end = items[-1].begin, items[-1].end
     indent = normalized[normalized.rfind("\n", 0, begin) + 1 : begin]
     rest = _REST_OF_LINE.match(normalized, end)
@@ -307,13 +314,13 @@ def find_table_end(text: str, path: tuple[str, ...]) -> int:
     walk = TomlWalk(text)
     for _ in walk.leaves():
         pass
-    offsets = [at for each, at in walk.key_offsets.items() if each[: len(path)] == path]
+    offsets = [offset for key, offset in walk.key_offsets.items() if key[: len(path)] == path]
     last = max(offsets, default=len(text))
-    following = [at for each, at in walk.key_offsets.items() if at > last and each[: len(path)] != path]
+    following = [offset for key, offset in walk.key_offsets.items() if offset > last and key[: len(path)] != path]
     if not following:
         return len(text)
-    at = text.rfind("\n", 0, min(following)) + 1
-    lines = text[:at].split("\n")[:-1]
+    end = text.rfind("\n", 0, min(following)) + 1
+    lines = text[:end].split("\n")[:-1]
     while lines and lines[-1].lstrip().startswith("#"):
-        at -= len(lines.pop()) + 1
-    return at
+        end -= len(lines.pop()) + 1
+    return end

@@ -189,7 +189,7 @@ def read_side_files(records: JournalReader[FileRecord], journal: Journal[FileRec
 def encode_side_files(files: Sequence[ManifestChange]) -> bytes:
     """The files that a migration writes beside its own, as its journal keeps them."""
     return json.dumps(
-        [[each.path, _to_text(each.before), _to_text(each.after), each.private] for each in files]
+        [[file.path, _to_text(file.before), _to_text(file.after), file.private] for file in files]
     ).encode()
 
 

@@ -22,7 +22,7 @@ _MENTION: Final = rf"(?={SCHEME}(?:[a-z0-9-]+@)?([A-Za-z0-9._~%-]+/[A-Za-z0-9._~
 
 
 class FileReference(NamedTuple):
-    """A file that refers to an entry, and the migration that made it so."""
+    """A file that refers to an entry, and the migration that wrote the reference."""
 
     path: str
     run: str
@@ -42,6 +42,7 @@ def find_file_references(operations: Operations, refs: Collection[Ref]) -> Flow[
         journals = yield from records.journals()
     finally:
         records.close()
+
     runs: dict[str, dict[Ref, tuple[str, str]]] = {}  # by file and entry: the last migration, and the variable
     wanted = set(refs)
     for journal in journals:
@@ -49,12 +50,13 @@ def find_file_references(operations: Operations, refs: Collection[Ref]) -> Flow[
             if file.path is not None and file.after is not None:
                 moved = {Ref(file.service, entry.name): (journal.identity, entry.key) for entry in file.entries}
                 runs.setdefault(file.path, {}).update({ref: moved[ref] for ref in moved.keys() & wanted})
-    found: dict[Ref, list[FileReference]] = {ref: [] for ref in refs}
+
+    references: dict[Ref, list[FileReference]] = {ref: [] for ref in refs}
     for path, by_entry in runs.items():
         if by_entry:
             for ref in (yield Work(partial(_find_referenced, path, by_entry), operations.terms().deadline)):
-                found[ref].append(FileReference(path, by_entry[ref][0]))
-    return found
+                references[ref].append(FileReference(path, by_entry[ref][0]))
+    return references
 
 
 def _find_referenced(path: str, runs: Mapping[Ref, tuple[str, str]]) -> list[Ref]:

@@ -47,10 +47,10 @@ def complete_journals(
 
 
 def _complete_journal(records: JournalReader[FileRecord], journal: Journal[FileRecord]) -> Flow[Journal[FileRecord]]:
-    found = yield from records.read_saved_many(
+    attachments = yield from records.read_saved_many(
         journal, [BATCH_ATTACHMENT, MOVED_ATTACHMENT, file_records.FOLDER_ATTACHMENT]
     )
-    raw = {name: bytes(value.bytes) for name, value in found.items()}
+    raw = {name: bytes(value.bytes) for name, value in attachments.items()}
     folder = None
     if file_records.FOLDER_ATTACHMENT in raw:
         folder = (yield from records.read_relocation(journal))(os.fsdecode(raw[file_records.FOLDER_ATTACHMENT]))
@@ -67,6 +67,7 @@ def apply_move(journal: Journal[FileRecord], move: Mapping[str, str]) -> Journal
     """Return the journal with its files at their new paths; `save_move` records that."""
     if not move:
         return journal
+
     first = journal.items[0]
     moved = tuple(({old: move.get(new, new) for old, new in first.moved} | dict(move)).items())
     manifests = tuple(move.get(path, path) for path in first.manifests)
@@ -84,8 +85,10 @@ def apply_move(journal: Journal[FileRecord], move: Mapping[str, str]) -> Journal
 
 def find_migrated_service(folder: str, journals: Sequence[Journal[FileRecord]]) -> str | None:
     """Return the service of the latest migration of files in a folder, else the one on record for that folder."""
-    own = (one for one in reversed(journals) if folder in map(os.path.dirname, file_records.list_paths(one)))
-    earlier = next((_strip_profile(one) for one in own if not one.items[0].is_mcp_config), None)
+    own = (
+        journal for journal in reversed(journals) if folder in map(os.path.dirname, file_records.list_paths(journal))
+    )
+    earlier = next((_strip_profile(journal) for journal in own if not journal.items[0].is_mcp_config), None)
     return earlier or find_folder_service(folder, above=False)
 
 

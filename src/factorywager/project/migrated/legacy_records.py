@@ -44,11 +44,11 @@ class LegacyMigrationRecords:
 
     def list(self, service: str, terms: Terms) -> Flow[list[Info]]:
         legacy = yield from self._vault.list(LEGACY_SERVICE, terms)
-        found = {info.name: info for info in (yield from self._vault.list(service, terms))}
+        current = {info.name: info for info in (yield from self._vault.list(service, terms))}
         return [
             *(
                 {_to_current_name(info.name): info._replace(name=_to_current_name(info.name)) for info in legacy}
-                | found
+                | current
             ).values()
         ]
 
@@ -57,11 +57,11 @@ class LegacyMigrationRecords:
 
     def get_many(self, service: str, names: Sequence[str], terms: Terms) -> Flow[dict[str, Secret]]:
         legacy = yield from self._vault.get_many(LEGACY_SERVICE, [_to_legacy_name(name) for name in names], terms)
-        found = yield from self._vault.get_many(service, names, terms)
+        values = yield from self._vault.get_many(service, names, terms)
         for name in names:
-            if name not in found and _to_legacy_name(name) in legacy:
-                found[name] = _convert_record(name, legacy[_to_legacy_name(name)])
-        return found
+            if name not in values and _to_legacy_name(name) in legacy:
+                values[name] = _convert_record(name, legacy[_to_legacy_name(name)])
+        return values
 
     def convert(self, terms: Terms) -> Flow[None]:
         """See `LegacyRecords`."""
@@ -105,8 +105,8 @@ def _convert_record(name: str, value: Secret) -> Secret:
 
 def _convert_journal(document: dict[str, Any]) -> Journal[FileRecord]:
     entries: list[list[EntryRecord]] = [[] for _ in document["files"]]
-    for each in document["entries"]:
-        entries[each.pop("file")].append(EntryRecord(**each))
+    for fields in document["entries"]:
+        entries[fields.pop("file")].append(EntryRecord(**fields))
     files = tuple(
         FileRecord(
             **file,

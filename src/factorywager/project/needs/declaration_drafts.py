@@ -125,23 +125,25 @@ class DeclarationDrafts:
             self._paths.add(source.path)
             folder, name = os.path.split(source.path)
             file = name if folder == self._directory else file
+
         descriptions = _read_comments(source.raw) if example else {}
-        present = {found.key for found in source.values}
+        present = {variable.key for variable in source.values}
         references = find_commented_references(source.raw) if self._is_migrated else ()
-        commented = [each for each in references if each.key not in present]
-        for found in sorted([*source.values, *commented], key=lambda each: each.line or 0):
-            name = found.label or found.key
+        commented = [reference for reference in references if reference.key not in present]
+
+        for variable in sorted([*source.values, *commented], key=lambda candidate: candidate.line or 0):
+            name = variable.label or variable.key
             if not is_declarable(name):
                 continue
             draft = self._record_occurrence(
-                name, f"{source.given_path}:{found.line}" if found.line else str(source.given_path)
+                name, f"{source.given_path}:{variable.line}" if variable.line else str(source.given_path)
             )
-            if found.line in descriptions:
-                draft.keys.setdefault("about", descriptions[found.line])
-            if is_reference(found.value):
-                self._add_reference(draft, found.value, file)
+            if variable.line in descriptions:
+                draft.keys.setdefault("about", descriptions[variable.line])
+            if is_reference(variable.value):
+                self._add_reference(draft, variable.value, file)
             else:
-                self._add_value(draft, found, file, example=example)
+                self._add_value(draft, variable, file, example=example)
 
     def _add_reference(self, draft: VariableDraft, text: str, file: str) -> None:
         """Record a reference that stands in place of a value."""
@@ -208,7 +210,7 @@ class DeclarationDrafts:
             self._drafts[name].types.append(proposed)
 
     def set_entries(self, entries: Mapping[str, Ref]) -> None:
-        """Note the entries in which a migration stores values, by variable; what it leaves in ``.env`` stays there."""
+        """Record the entries in which a migration stores values, by variable. Other values stay in ``.env``."""
         self._is_moved = bool(entries)
         for name in entries.keys() & self._drafts.keys():
             self._drafts[name].entry = entries[name]
@@ -398,6 +400,6 @@ def _read_comments(raw: bytes) -> dict[int | None, str]:
 
 
 def _may_hold_a_value(text: str) -> bool:
-    if "=" in text or "@" in text or not any(each.isalpha() for each in text):
+    if "=" in text or "@" in text or not any(character.isalpha() for character in text):
         return True
     return any(may_be_secret(word) or judge_value("", word).suspicion is not None for word in text.split())

@@ -74,9 +74,9 @@ def discover_variables(
                 raise
             on_skip(path, error)
     if not files:
-        for each in find_env_reads(directory, on_skip, progress):
-            if not each.project:
-                drafts.add_code_read(each.place, each.read)
+        for located in find_env_reads(directory, on_skip, progress):
+            if not located.project:
+                drafts.add_code_read(located.place, located.read)
     return drafts
 
 
@@ -134,6 +134,7 @@ def _add_direnv_script(
         if (real := identify_path(file)) in seen:
             continue
         seen.add(real)
+
         try:
             source = yield from value_files.read_value_file(file, None, deadline)
         except FactoryWagerError as error:
@@ -141,14 +142,15 @@ def _add_direnv_script(
                 raise
             on_skip(file, error)
             continue
+
         drafts.add_value_file(source, example=False)
         if source.format is not None and source.format.name == shell.name:
             for use in find_reads_in_file(file):
                 drafts.add_code_read(f"{file}:{use.line}", use)
-            for found in _LOADS.finditer(source.raw):
-                other = os.path.normpath(os.path.join(os.path.dirname(file), os.fsdecode(found["path"])))
+            for match in _LOADS.finditer(source.raw):
+                other = os.path.normpath(os.path.join(os.path.dirname(file), os.fsdecode(match["path"])))
                 other = os.path.join(other, _DIRENV) if os.path.isdir(other) else other
-                if os.path.exists(other) or not found["maybe"]:
+                if os.path.exists(other) or not match["maybe"]:
                     pending.append(other)
 
 
@@ -169,6 +171,7 @@ def _add_foreign_manifest(
         if (real := identify_path(file)) in seen:
             continue
         seen.add(real)
+
         try:
             raw = yield from value_files.read_raw(file, deadline)
             for declaration in foreign_format.read(raw, file):
@@ -176,8 +179,8 @@ def _add_foreign_manifest(
                     drafts.add_foreign_declaration(file, declaration)
             drafts.foreign_profiles[file] = foreign_format.profiles(raw, file)
             folder = os.path.dirname(file)
-            for each in foreign_format.includes(raw, file):
-                pending.append(each._replace(path=os.path.normpath(os.path.join(folder, each.path))))
+            for include in foreign_format.includes(raw, file):
+                pending.append(include._replace(path=os.path.normpath(os.path.join(folder, include.path))))
         except FactoryWagerError as error:
             if file == path:
                 raise

@@ -59,7 +59,8 @@ def read_secretspec(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
         for name, table in _select_tables(tree.values.get("profiles")).items()
     }
     base = profiles.get("default", {})
-    for name in dict.fromkeys(each for table in profiles.values() for each in table):
+
+    for name in dict.fromkeys(variable for table in profiles.values() for variable in table):
         if not VARIABLE_NAME.fullmatch(name):
             continue
         keys: dict[str, Any] = _convert_secretspec(base[name]) if name in base else {"required": False}
@@ -69,12 +70,14 @@ def read_secretspec(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
             if profile != "default" and (entry := table.get(name)) is not None
             if _is_required(entry) != keys.get("required", True)
         }
+
         descriptions = [table.get(name, {}).get("description") for table in profiles.values()]
-        about = next((each for each in descriptions if isinstance(each, str)), None)
+        about = next((text for text in descriptions if isinstance(text, str)), None)
         if about is not None:
             keys["about"] = about
         if others:
             keys["profile"] = others
+
         groups = _read_groups(base.get(name, {}))
         if groups:
             keys.pop("required", None)  # the rule decides
@@ -89,7 +92,7 @@ def list_secretspec_extends(raw: bytes, file: str) -> list[IncludedFile]:
 
 def _read_profile(table: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
     """A profile's secrets; each has the keys of the table ``defaults``, unless it sets its own."""
-    shared = {key: each for key, each in table.get("defaults", {}).items() if key in ("required", "default")}
+    shared = {key: value for key, value in table.get("defaults", {}).items() if key in ("required", "default")}
     return {name: {**shared, **entry} for name, entry in table.items() if name != "defaults"}
 
 
@@ -130,6 +133,7 @@ def read_fnox(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
     tables: list[tuple[tuple[str, ...], Any]] = [((), tree.values.get("secrets"))]
     for profile, inner in _select_tables(tree.values.get("profiles")).items():
         tables.append((("profiles", profile), inner.get("secrets")))
+
     for parents, table in tables:
         if not isinstance(table, Mapping):
             continue
@@ -181,4 +185,4 @@ def _select_tables(value: object) -> dict[str, Any]:
     """Those of a table's values that are tables."""
     if not isinstance(value, Mapping):
         return {}
-    return {str(name): each for name, each in value.items() if isinstance(each, Mapping)}
+    return {str(name): child for name, child in value.items() if isinstance(child, Mapping)}

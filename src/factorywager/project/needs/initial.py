@@ -84,9 +84,11 @@ class InitialManifest(NamedTuple):
         if self.service not in (None, self.project):
             lines.append(f"service = {format_toml_value(self.service)}")
         parts = [_HEAD, "\n".join(lines) + "\n"]
+
         profiles = self.written_profiles
         if profiles:
             parts.append("".join(f'[profiles.{format_toml_key(name)}]\ninherits = ["default"]\n' for name in profiles))
+
         used_sources = {source for keys in self.declarations.values() for source in keys.get("chain", ())}
         for source, file in self.file_sources.items():
             if source in used_sources:
@@ -94,6 +96,7 @@ class InitialManifest(NamedTuple):
                     f"# Values that are not in the store are read from {file}.\n[sources.{source}]\nkind = "
                     f'"file"\npath = "{file}"\n'
                 )
+
         parts += [format_declaration(name, keys) for name, keys in self.declarations.items()]
         if self.groups:
             parts.append(
@@ -102,6 +105,7 @@ class InitialManifest(NamedTuple):
                     f"{format_toml_key(name)} = {format_toml_value(rule)}\n" for name, rule in self.groups.items()
                 )
             )
+
         text = "\n".join(parts)
         return add_team_source(text) if self.has_team else text
 
@@ -144,11 +148,13 @@ def build_initial_manifest(
     path = os.path.join(directory, MANIFEST_NAME)
     last = "" if service == DEFAULT_SERVICE else (service or "").rpartition("/")[2].rpartition(".")[2]
     name = _INVALID_CHARACTERS.sub("-", last or os.path.basename(directory)).strip("-") or "project"
+
     sources = list_dotenv_sources("" if above is None else f"{name}-")
     declarations = drafts.build_declarations(service or name, above=above or (), file_sources=sources)
-    files = drafts.list_plaintext_files(each for each, keys in declarations.items() if keys.get("secret", True))
+    files = drafts.list_plaintext_files(variable for variable, keys in declarations.items() if keys.get("secret", True))
     has_team = os.path.isfile(os.path.join(directory, TEAM_FILE))
     places = drafts.list_places()
+
     return InitialManifest(
         path=path,
         project=name,

@@ -71,6 +71,7 @@ def find_env_reads(
     skipped: set[str] = set()  # several Compose files may include the same one
     rules = ExclusionRules((), (GITIGNORE, FWIGNORE))
     rules.set_root(directory)
+
     pending = [(directory, "")]
     while pending:
         current, project = pending.pop()
@@ -79,12 +80,14 @@ def find_env_reads(
                 entries = sorted(listing, key=lambda entry: entry.name)
         except OSError:
             continue
+
         names = {entry.name for entry in entries}
         if current != directory and _is_skipped_directory(current, names):
             continue
         rules.enter_directory(current, names)
         if current != directory and has_manifest(current, names):
             project = make_relative_path(current, directory)
+
         subdirectories = []
         for entry in entries:
             if is_link(entry):
@@ -115,8 +118,8 @@ def find_env_reads(
 def _list_included(path: str) -> Iterator[str]:
     """The files that a compose file names, except those whose own name shows that they are compose files."""
     with suppress(OSError, CorruptError):  # `find_reads_in_file` reports invalid YAML
-        for each in compose.list_included_files(decode_yaml(read_regular_file(path, _MAX_BYTES)), path):
-            other = os.path.normpath(os.path.join(os.path.dirname(path), each))
+        for included in compose.list_included_files(decode_yaml(read_regular_file(path, _MAX_BYTES)), path):
+            other = os.path.normpath(os.path.join(os.path.dirname(path), included))
             if os.path.isfile(other) and not is_compose(os.path.basename(other)):
                 yield other
 
@@ -135,16 +138,19 @@ def find_reads_in_file(path: str, *, is_included: bool = False) -> Iterator[EnvR
         raw = read_regular_file(path, _MAX_BYTES + 1)
     except OSError:
         return
+
     if is_included or is_compose(name):
         if len(raw) > _MAX_BYTES:
             raise CorruptError(f"{name} is larger than {_MAX_BYTES:,} bytes")
         yield from compose.find_reads(decode_yaml(raw), name)
         return
+
     if len(raw) > _MAX_BYTES:
         return
     raw = convert_to_utf8(raw)
     if b"\0" in raw[:1024]:
         return
+
     text = raw.decode("utf-8", "replace").replace("\r\n", "\n")
     read = find_reader(name, text[:200])
     if read is not None:
@@ -247,7 +253,9 @@ def _find_unused(manifest: Manifest, read_names: set[str], directory: str) -> di
 def _list_known_variables(manifest: Manifest) -> set[str]:
     """Every variable that the manifests mention: those declared, and those that hold the paths of files."""
     known = set(manifest.declarations)
-    return known | {each.file.variable for each in manifest.declarations.values() if each.file is not None}
+    return known | {
+        declaration.file.variable for declaration in manifest.declarations.values() if declaration.file is not None
+    }
 
 
 def _is_used_otherwise(manifest: Manifest, name: str, read: Iterable[str]) -> bool:

@@ -72,12 +72,12 @@ def read_varlock(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
 
 def list_imports(raw: bytes, file: str) -> list[IncludedFile]:
     """The files and folders that ``@import`` names in the header, perhaps with some of their items."""
-    found = []
+    imports = []
     for name, arguments in _parse_decorators(_parse_schema(raw)[1]):
         if name == "import":
             path, *others = map(_unquote, arguments.split(","))
-            found.append(IncludedFile(path, [other for other in others if other and "=" not in other]))
-    return found
+            imports.append(IncludedFile(path, [other for other in others if other and "=" not in other]))
+    return imports
 
 
 def _parse_schema(raw: bytes) -> tuple[list[_Item], list[str]]:
@@ -87,6 +87,7 @@ def _parse_schema(raw: bytes) -> tuple[list[_Item], list[str]]:
     header: list[str] = []
     above: list[str] = []
     offset, line = 0, 1
+
     while offset < len(text):
         begin = offset
         item = _ITEM.match(text, offset)
@@ -105,6 +106,7 @@ def _parse_schema(raw: bytes) -> tuple[list[_Item], list[str]]:
             else:  # an empty line or a divider ends a comment
                 header += [] if items else above
                 above = []
+
         offset += 1
         line += text.count("\n", begin, offset)
     return items, header
@@ -138,7 +140,7 @@ def _parse_decorators(lines: list[str]) -> Iterator[tuple[str, str]]:
     for line in lines:
         text = f"{text} {line}" if text else line if line.startswith("@") else ""
         if text.count("(") <= text.count(")"):
-            yield from ((each[1], each[2] or each[3] or "true") for each in _DECORATOR.finditer(text))
+            yield from ((match[1], match[2] or match[3] or "true") for match in _DECORATOR.finditer(text))
             text = ""
 
 
@@ -159,11 +161,12 @@ def _find_secrets(items: list[_Item], default: str) -> set[str]:
         by_default = default != "false" and not (public and item.name.startswith(public))
         if _is_secret(item, by_default=by_default):
             secret.add(item.name)
+
     while derived := {
         item.name
         for item in items
         if item.name not in secret
-        if any((each[1] or each[2]) in secret for each in _REFERRED.finditer(item.value))
+        if any((match[1] or match[2]) in secret for match in _REFERRED.finditer(item.value))
     }:
         secret |= derived
     return secret
@@ -188,11 +191,13 @@ def _build_keys(item: _Item, *, all_required: bool) -> dict[str, Any]:
     docs = _unquote(decorators.get("docs", "").rpartition(",")[2])
     if re.fullmatch(r"https?://\S+", docs):
         keys["docs"] = docs
+
     profiles = re.fullmatch(r"forEnv\(([^()]+)\)", decorators.get("required", ""))
     if profiles and not item.value:
-        keys["required"] = [_unquote(each) for each in profiles[1].split(",")]
+        keys["required"] = [_unquote(name) for name in profiles[1].split(",")]
     elif item.value or not _is_required(decorators, all_required):
         keys["required"] = False
+
     kind = _convert_type(decorators.get("type", ""))
     if kind is not None:
         keys["type"] = kind
@@ -209,7 +214,7 @@ def _is_required(decorators: Mapping[str, str], by_default: bool) -> bool:
 def _convert_type(text: str) -> Any:
     name, _, options = text.partition("(")
     if name == "enum":
-        values = [_unquote(each) for each in options.rstrip(")").split(",") if each.strip()]
+        values = [_unquote(option) for option in options.rstrip(")").split(",") if option.strip()]
         return {"enum": values} if values else None
     return _TYPES.get(name)
 

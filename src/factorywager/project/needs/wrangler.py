@@ -36,8 +36,10 @@ def read_wrangler(raw: bytes, file: str) -> Iterator[ForeignDeclaration]:
         raise CorruptError(
             f"cannot parse {file}", hint="fix the file, or choose which files to read (sources=)"
         ) from None
+
     keys = {"about": _ABOUT, "secret": False, "default": "true"}
     yield ForeignDeclaration("CLOUDFLARE_INCLUDE_PROCESS_ENV", 1, keys)
+
     required = secrets.get("required") if isinstance(secrets, Mapping) else None
     if not isinstance(required, list):
         return
@@ -59,5 +61,5 @@ def parse_config(text: str, file: str) -> Mapping[str, Any]:
     """
     import tomllib
 
-    found = tomllib.loads(text) if file.endswith(".toml") else json.loads(blank_comments(text))
-    return found if isinstance(found, Mapping) else {}
+    config = tomllib.loads(text) if file.endswith(".toml") else json.loads(blank_comments(text))
+    return config if isinstance(config, Mapping) else {}

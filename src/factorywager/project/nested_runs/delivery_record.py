@@ -78,7 +78,7 @@ def find_key(*, create: bool = False) -> bytes | None:
 
 
 class Choice:
-    """What a run has used instead of the defaults, parsed from `describe_choice`. A step of a CI job has nothing.
+    """A run's profiles and store, if not the defaults, parsed from `describe_choice`. Empty for a step of a CI job.
 
     Attributes:
         profiles: those that the user has selected.
@@ -135,7 +135,7 @@ def describe_step(manifest: Manifest, settings: Settings) -> str:
 
     The hash is of the settings that reach the values.  A job's log shows the record, so it has no store's address.
     """
-    sources = "\0".join(settings.find(each)[0] or "" for each in SOURCE_SETTINGS)
+    sources = "\0".join(settings.find(setting)[0] or "" for setting in SOURCE_SETTINGS)
     digest = _hash(find_key(create=True) or b"", b"", os.fsencode(sources))
     return f"{STEP_PREFIX}{','.join(manifest.profiles)}/{digest}"
 
@@ -168,11 +168,11 @@ def read_delivery_record(environment: Mapping[str, str]) -> dict[str, VariableOr
         for group in groups:
             kind, service, choice, timestamp, hashes = group.split(".")
             origin = (kind, os.fsdecode(bytes.fromhex(service)), os.fsdecode(bytes.fromhex(choice)), int(timestamp))
-            known |= {hashes[at : at + 2 * _HASH_SIZE]: origin for at in range(0, len(hashes), 2 * _HASH_SIZE)}
+            known |= {hashes[start : start + 2 * _HASH_SIZE]: origin for start in range(0, len(hashes), 2 * _HASH_SIZE)}
     except ValueError:
         pass  # the rest was cut off
     hashed = {name: _hash(key, os.fsencode(name), os.fsencode(value)) for name, value in environment.items()}
-    return {name: known[each] for name, each in hashed.items() if each in known}
+    return {name: known[digest] for name, digest in hashed.items() if digest in known}
 
 
 def _hash(key: bytes, name: bytes, value: bytes) -> str:

@@ -114,7 +114,7 @@ class HookState(NamedTuple):
 
     def list_still_set(self, environment: Mapping[str, str], key: bytes) -> list[str]:
         """The variables that still hold the loaded values."""
-        return [name for name, each in self.hashes.items() if hash_value(environment.get(name, ""), key) == each]
+        return [name for name, digest in self.hashes.items() if hash_value(environment.get(name, ""), key) == digest]
 
     def decrypt_former_values(self, key: bytes) -> dict[str, str]:
         """The former values of the variables; none if they were encrypted with a different key."""
@@ -139,7 +139,7 @@ class HookState(NamedTuple):
         Args:
             kept: the project's variables that keep a value that the user has set.
         """
-        loaded = [name for name, each in self.hashes.items() if before.hashes.get(name) != each]
+        loaded = [name for name, digest in self.hashes.items() if before.hashes.get(name) != digest]
         unloaded = [name for name in before.hashes if name not in self.hashes and name not in kept]
         is_news = bool(loaded or unloaded) or not before.hashes.keys().isdisjoint(kept)
         changes = (("loaded", loaded), ("unloaded", unloaded), ("kept your own", kept if is_news else ()))

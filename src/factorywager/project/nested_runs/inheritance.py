@@ -50,7 +50,8 @@ OUTER_RUN: Final = "an outer `fw run`"
 _HOOK_ORIGIN: Final[VariableOrigin] = (KIND_DECLARED, "", "", 1)  # it never loads a value that cannot be read again
 _PER_RUN_KINDS: Final = frozenset({"prompt", "lease"})
 _VALUE_FILE: Final = FileKind("a value that is passed as a file", max_size=1 << 24)
-# What the library has returned, by a hash of name and value: its origin, and whether the call named a profile.
+# The values that the library has returned, by a hash of name and value: the origin, and whether the call named a
+# profile.
 _returned: dict[int, tuple[VariableOrigin, bool]] = {}
 
 
@@ -145,7 +146,7 @@ class InheritedEnvironment:
                 self.reusable[name] = origin
 
     def keep_chosen(self, project: Project) -> None:
-        """Count what an outer run has delivered from a selected profile or store as the caller's own."""
+        """Count the values that an outer run has delivered from a selected profile or store as the caller's own."""
         for name in list(self.replaceable):
             _, service, choice, _ = self.origins[name]
             if choice and not choice.startswith(STEP_PREFIX) and is_related(project, name, service):
@@ -197,12 +198,12 @@ class InheritedEnvironment:
         if not self.replaceable:
             return []
         names: set[str] = set()
-        for each in (resolver, *resolver.open_members()):
-            declarations = each.manifest.declarations
+        for app in (resolver, *resolver.open_members()):
+            declarations = app.manifest.declarations
             names.update(
                 declarations, (declaration.file.variable for declaration in declarations.values() if declaration.file)
             )
-            names.update(name for layout in each.dotenv.layouts for file in layout.files for name in file.lines)
+            names.update(name for layout in app.dotenv.layouts for file in layout.files for name in file.lines)
         return [*self.replaceable & ({name.upper() for name in names} if os.name == "nt" else names)]
 
     def resolve_reusable(
@@ -219,21 +220,22 @@ class InheritedEnvironment:
         }
         if not origins:
             return {}
-        found = yield from quiet.resolve_all(
+
+        outcomes = yield from quiet.resolve_all(
             list(origins), callers_first=callers_first, files_first=True, is_start=is_start
         )
         listed: dict[tuple[str, str], Mapping[str, Info]] = {}
-        for name, outcome in list(found.items()):
+        for name, outcome in list(outcomes.items()):
             if _may_reuse(quiet, outcome, origins[name]):
                 info = (yield from quiet.find_info(outcome, listed)) if outcome.is_protected else None
                 is_changed = info and info.modified and info.modified.timestamp() * 1000 > origins[name][3] + 1
                 if not is_changed and (inherited := read_inherited(outcome.declaration, self._environment)):
                     wipe_outcomes({name: outcome})
                     problem = None if outcome.is_protected or outcome.error is None else outcome.problem
-                    found[name] = inherited._replace(source=OUTER_RUN, tried=outcome.tried, problem=problem)
+                    outcomes[name] = inherited._replace(source=OUTER_RUN, tried=outcome.tried, problem=problem)
             elif outcome.status is ValueStatus.DEFAULTED:
-                wipe_outcomes({name: found.pop(name)})  # a prompt may come first
-        return {name: each for name, each in found.items() if each.value is not None}
+                wipe_outcomes({name: outcomes.pop(name)})  # a prompt may come first
+        return {name: outcome for name, outcome in outcomes.items() if outcome.value is not None}
 
     def _undo_hook(self, project: Project | None) -> set[str]:
         """Undo the shell hook's changes to `caller_variables`, and return the variables that it had loaded."""

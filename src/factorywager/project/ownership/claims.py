@@ -34,6 +34,7 @@ def decide_ownership(checkout: Checkout, service: str, record: dict[str, Any] | 
     record = _find_valid_record(service, record)
     if record is None:
         return Ownership("unowned")
+
     owners = _list_present_owners(record)
     for owner in owners:
         _add_checkout(record, owner)
@@ -49,6 +50,7 @@ def decide_ownership(checkout: Checkout, service: str, record: dict[str, Any] | 
             _add_checkout(record, owner, list_first_commits(owner))
         if not _has_common_history(checkout, record, owners):
             return Ownership("foreign", folder)
+
     _add_checkout(record, checkout)
     return Ownership("own")
 
@@ -87,6 +89,7 @@ def is_same_repository(folder: str, service: str, other_folder: str, identity: d
         other = find_checkout(other_folder)
         stamp = owners.get(other.path, other.stamp)  # a clone may have taken an owner's place
         identity = {"checkouts": {other.path: stamp}, "commits": [], "remotes": []}
+
     others = _list_present_owners(identity)
     if checkout in others:
         return True
@@ -94,6 +97,7 @@ def is_same_repository(folder: str, service: str, other_folder: str, identity: d
         identity = _merge_checkout(identity, other, list_first_commits(other))
     if _is_related_on_record(checkout, identity, others) or _has_common_history(checkout, identity, others):
         return True
+
     if not (others or identity["commits"] or identity["remotes"]):  # nothing is left to recognize it by
         return decide_ownership(checkout, service, record).relation in ("own", "unowned")
     was_owner = any(path in owners and owners[path][0] == stamp[0] for path, stamp in identity["checkouts"].items())
@@ -176,7 +180,7 @@ def _find_valid_record(service: str, record: dict[str, Any] | None) -> dict[str,
     if record is not None and (record["commits"] or record["remotes"] or _list_present_owners(record)):
         return record
     base = strip_profile(service)
-    folder = next(filter(os.path.isdir, list_folders_by_age(lambda each: strip_profile(each) == base)), None)
+    folder = next(filter(os.path.isdir, list_folders_by_age(lambda recorded: strip_profile(recorded) == base)), None)
     if folder is None:
         return None
     record = _create_record(service)
@@ -189,7 +193,7 @@ def _create_record(service: str) -> dict[str, Any]:
 
 
 def _list_present_owners(record: dict[str, Any]) -> list[Checkout]:
-    """The owner's checkouts that are still where they were."""
+    """The owner's checkouts that are still at their recorded paths."""
     present = [(find_checkout(path), stamp) for path, stamp in record["checkouts"].items() if os.path.isdir(path)]
     return [checkout for checkout, stamp in present if _is_same_checkout(checkout, stamp)]
 

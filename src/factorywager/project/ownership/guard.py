@@ -142,7 +142,7 @@ class ServiceGuard:
     def _is_apart(self) -> bool:
         """Whether no variable is looked for in the user's stores, as with ``chain = ["env", "team"]``."""
         manifest = self.project.manifest
-        chains = (each.chain for each in manifest.declarations.values())
+        chains = (declaration.chain for declaration in manifest.declarations.values())
         kinds = {manifest.sources[item.source]["kind"] for chain in chains for item in chain}
         return bool(kinds) and kinds <= {"team", *READ_ONLY_KINDS}
 

@@ -82,6 +82,7 @@ def find_checkout(folder: str) -> Checkout:
     top = find_worktree_root(folder)
     if top is None:
         return Checkout(folder)
+
     git_directory = os.path.join(top, ".git")
     try:
         if os.path.isfile(git_directory):
@@ -91,6 +92,7 @@ def find_checkout(folder: str) -> Checkout:
         return Checkout(top)
     parent, name = os.path.split(git_directory)
     path = parent if name == ".git" else git_directory
+
     try:
         line = read_regular_file(os.path.join(git_directory, "logs", "HEAD"), _MAX_LINE).partition(b"\n")[0]
     except OSError:
@@ -99,6 +101,7 @@ def find_checkout(folder: str) -> Checkout:
     fields = header.split()  # old commit, new commit, user, time, zone
     if len(fields) < 4:
         return Checkout(path, git_directory, is_clone=None, config_time=config_time)
+
     has_expired = fields[0].strip("0")
     is_clone = None if has_expired else not action.startswith(("commit", "Branch"))
     return Checkout(path, git_directory, f"{fields[1]} {fields[-2]}", is_clone, config_time)

@@ -24,7 +24,7 @@ def decrypt_age_file(
     Args:
         path: absolute.
         identity: the file that age-keygen writes, or a private key of OpenSSH.
-        max_bytes: the most bytes.
+        max_bytes: the size limit of the plaintext.
 
     Raises:
         PlatformError: age is not installed.
@@ -35,6 +35,7 @@ def decrypt_age_file(
         program = find_program("age", environment)
     except PlatformError as error:
         raise PlatformError(f"cannot decrypt {path}: {error.message}", hint=error.hint) from None
+
     with identity.bytes as view:
         stdin = bytes(view) + b"\n"
     passed = {name: text for name, text in environment.items() if name in _PASSED_VARIABLES}
@@ -44,6 +45,7 @@ def decrypt_age_file(
         stdin_data=stdin,
         max_output=max_bytes,
     )
+
     if finished.status:  # age's own message may quote the identity
         raise AuthenticationError(
             f"cannot decrypt {path} with the stored age identity",

@@ -55,8 +55,9 @@ def read_references(
             )
         else:
             stores.setdefault(reference.provider, {}).setdefault(service, []).append(reference)
+
     operations.unlocker.expect_refs(
-        lambda: [each.ref for services in stores.values() for group in services.values() for each in group]
+        lambda: [reference.ref for services in stores.values() for group in services.values() for reference in group]
     )
     try:
         for provider, services in stores.items():
@@ -79,7 +80,7 @@ def _read_from_provider(
     try:
         other = operations.on(open_store_by_name(provider))
     except FactoryWagerError as error:
-        results.failures.update(dict.fromkeys((each for group in services.values() for each in group), error))
+        results.failures.update(dict.fromkeys((reference for group in services.values() for reference in group), error))
         return
     try:
         yield from _read(other, services, results)
@@ -89,26 +90,31 @@ def _read_from_provider(
 
 def _read(operations: Operations, services: Mapping[str, list[Reference]], results: ReferenceResults) -> Flow[None]:
     for service, references in services.items():
-        current = [each for each in references if each.version is None]
+        current = [reference for reference in references if reference.version is None]
         try:
             if current:
-                names = list(dict.fromkeys(each.ref.name for each in current))
-                found = yield from operations.get_readable(service, names)
+                names = list(dict.fromkeys(reference.ref.name for reference in current))
+                values = yield from operations.get_readable(service, names)
                 for reference in current:
                     name = reference.ref.name
-                    if name in found.unreadable:
-                        results.failures[reference] = found.unreadable[name]
-                    elif name in found:
-                        _add_result(operations, reference, Secret(found[name].bytes), results)
-                for value in found.values():
+                    if name in values.unreadable:
+                        results.failures[reference] = values.unreadable[name]
+                    elif name in values:
+                        _add_result(operations, reference, Secret(values[name].bytes), results)
+                for value in values.values():
                     value.wipe()
+
             for reference in references:
                 if reference.version is not None:
                     previous = yield from operations.get_version(reference.ref, reference.version)
                     if previous is not None:
                         _add_result(operations, reference, previous, results)
         except FactoryWagerError as error:
-            rest = [each for each in references if each not in results.values and each not in results.failures]
+            rest = [
+                reference
+                for reference in references
+                if reference not in results.values and reference not in results.failures
+            ]
             results.failures.update(dict.fromkeys(rest, error))
 
 
@@ -136,7 +142,7 @@ def build_not_found_error(operations: Operations, missing: Mapping[str, Referenc
 
     messages, listed = [], {}
     for reference in dict.fromkeys(missing.values()):
-        users = ", ".join(name for name, each in missing.items() if each == reference)
+        users = ", ".join(name for name, target in missing.items() if target == reference)
         service, suggestion = reference.ref.service, None
         if reference.provider is None and reference.version is None:
             if service not in listed:

@@ -44,13 +44,16 @@ class CachedSource:
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
         operations = self._operations.until(deadline)
-        names = {each.variable: each.name_in_source(self.name) or each.entry for each in wanted}
-        found = yield from operations.get_readable(self._service, list(dict.fromkeys(names.values())))
-        cached = {name: self._read_if_fresh(value) for name, value in found.items()}
+        names = {
+            declaration.variable: declaration.name_in_source(self.name) or declaration.entry for declaration in wanted
+        }
+        entries = yield from operations.get_readable(self._service, list(dict.fromkeys(names.values())))
+        cached = {name: self._read_if_fresh(value) for name, value in entries.items()}
         values = {
             variable: Secret(value) for variable, name in names.items() if (value := cached.get(name)) is not None
         }
-        uncached = [each for each in wanted if each.variable not in values]
+
+        uncached = [declaration for declaration in wanted if declaration.variable not in values]
         if not uncached:
             return SourceAnswer(values)
         result = yield from self._source.read(uncached, deadline)

@@ -45,5 +45,6 @@ class CommandSource:
                 continue
             if output:
                 values[declaration.variable] = Secret(output)
-        reasons = dict.fromkeys((each.variable for each in wanted), "printed nothing")
+
+        reasons = dict.fromkeys((declaration.variable for declaration in wanted), "printed nothing")
         return SourceAnswer(values, failures, reasons)

@@ -60,17 +60,17 @@ class FileSource:
         try:
             raw = yield Work(lambda: self._read_bytes(deadline), deadline)
         except NotFoundError:
-            return SourceAnswer({}, {}, dict.fromkeys((each.variable for each in wanted), NO_FILE))
+            return SourceAnswer({}, {}, dict.fromkeys((declaration.variable for declaration in wanted), NO_FILE))
         path = self._path
         if raw.startswith(AGE_HEADERS):
             raw = yield from self._decrypt(deadline)
             path = path.removesuffix(".age")
-        found = yield Work(lambda: detect_format(raw, path).read_values(raw, path, self._environment), deadline)
+        texts = yield Work(lambda: detect_format(raw, path).read_values(raw, path, self._environment), deadline)
         values: dict[str, Secret] = {}
         failures: dict[str, FactoryWagerError] = {}
         for declaration in wanted:
             named = declaration.name_in_source(self.name)
-            text = found.get(named) if named else found.get(declaration.variable, found.get(declaration.entry))
+            text = texts.get(named) if named else texts.get(declaration.variable, texts.get(declaration.entry))
             if text is None:
                 continue
             if _is_encrypted(text):

@@ -20,16 +20,18 @@ def read_forwarded(
     operations: Operations, manifest: Manifest, declarations: Sequence[Declaration], environment: Mapping[str, str]
 ) -> Flow[tuple[dict[str, Secret], list[Declaration]]]:
     """Return the forwarded values by variable, and the declarations that still need a search. Takes one request."""
-    names = [each.variable for each in declarations if not _is_overridden(manifest, each, environment)]
+    names = [
+        declaration.variable for declaration in declarations if not _is_overridden(manifest, declaration, environment)
+    ]
     try:
-        found = yield from operations.get_readable(format_variables_service(manifest.services), names)
+        forwarded = yield from operations.get_readable(format_variables_service(manifest.services), names)
     except FactoryWagerError:  # the search reports it for each variable that depends on the store
         return {}, list(declarations)
-    values = dict(found.items())
+    values = dict(forwarded.items())
     return values, [
-        each if each.variable in found.unreadable else _limit_to_local(manifest, each)
-        for each in declarations
-        if each.variable not in values
+        declaration if declaration.variable in forwarded.unreadable else _limit_to_local(manifest, declaration)
+        for declaration in declarations
+        if declaration.variable not in values
     ]
 
 
@@ -37,7 +39,8 @@ def _is_overridden(manifest: Manifest, declaration: Declaration, environment: Ma
     """Return whether the variable's first source is this machine's environment, and that has a value."""
     sources = [manifest.sources[item.source] for item in declaration.chain[:1]]
     return any(
-        each["kind"] == "env" and environment.get(each.get("prefix", "") + declaration.variable) for each in sources
+        source["kind"] == "env" and environment.get(source.get("prefix", "") + declaration.variable)
+        for source in sources
     )
 
 

@@ -15,7 +15,7 @@ ISSUERS: Final = {
     "google": ("Google Cloud", "account"),
     "kubernetes": ("Kubernetes", "account"),
 }
-"""The issuers that have a table of their own in a source: the name for people, and the key that says whose it is."""
+"""The issuers that have a table of their own in a source: the display name, and the key that identifies the lease."""
 
 
 class LeaseRecord(NamedTuple):
@@ -37,7 +37,7 @@ class LeaseRecord(NamedTuple):
 
     @property
     def place(self) -> str:
-        """Its origin, for people."""
+        """The lease's origin, for messages."""
         if self.kind in ("openbao", "command"):
             return str(self.means["path"] if self.kind == "openbao" else self.means["argv"][0])
         issuer, key = ISSUERS[self.kind]
@@ -63,7 +63,7 @@ def build_lease_record(
         return LeaseRecord(
             source, project, "openbao", build_openbao_config(said["path"], environment, said.get("request"))
         )
-    kind = next(each for each in ISSUERS if each in said)
+    kind = next(issuer for issuer in ISSUERS if issuer in said)
     return LeaseRecord(source, project, kind, said[kind])
 
 

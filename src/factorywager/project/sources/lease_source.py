@@ -49,11 +49,16 @@ class LeaseSource:
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
         if self._leases is None:
             yield from ()
-            return SourceAnswer({}, {}, {each.variable: "is only available to `fw run`" for each in wanted})
+            return SourceAnswer(
+                {}, {}, {declaration.variable: "is only available to `fw run`" for declaration in wanted}
+            )
         if not self._allowed():
             raise make_untrusted_error("this project is not allowed to request leases")
         values = yield from self._leases.obtain(self._lease, deadline, self._auth)
-        names = {each.variable: each.name_in_source(self.name) or _choose_part(each, values) for each in wanted}
+        names = {
+            declaration.variable: declaration.name_in_source(self.name) or _choose_part(declaration, values)
+            for declaration in wanted
+        }
         missing = f"provides only {', '.join(values)}"
         return SourceAnswer(
             {variable: Secret(values[name].bytes) for variable, name in names.items() if name in values},

@@ -47,7 +47,7 @@ def open_openbao_source(
             )
 
     def login(terms: Terms) -> Flow[Mapping[str, str]]:
-        found = {}
+        variables = {}
         for key, location in auth.items():
             value, place = yield from credential(location, terms.deadline)
             if value is None:
@@ -55,9 +55,9 @@ def open_openbao_source(
                     f"source {name} needs its {key}, which was not found in {place}",
                     hint="store the secret there, or fix `auth` in the manifest",
                 )
-            found[f"BAO_{key.upper()}"] = value.reveal()
+            variables[f"BAO_{key.upper()}"] = value.reveal()
             value.wipe()
-        return found
+        return variables
 
     mount, _, service = source_keys.get("path", "").replace("{profile}", profile).strip("/").partition("/")
     server_environment = {**environment, "BAO_ADDR": address} if address else environment

@@ -37,15 +37,18 @@ def expand_references(
         text = _read_text(lookup)
         if text is not None:
             try:
-                found = find_references(text)
+                references = find_references(text)
             except CorruptError as failure:
                 _fail(lookup, failure)
                 continue
-            if found:
-                texts[lookup], wanted[lookup] = text, found
+            if references:
+                texts[lookup], wanted[lookup] = text, references
     if not wanted:
         return
-    results = yield from read_references(operations, [each for group in wanted.values() for each in group], may_reach)
+
+    results = yield from read_references(
+        operations, [reference for group in wanted.values() for reference in group], may_reach
+    )
     try:
         for lookup, text in texts.items():
             error = yield from _find_error(operations, lookup, wanted[lookup], results)
@@ -60,7 +63,7 @@ def expand_references(
 
 def list_referenced_refs(lookups: Iterable[ChainLookup]) -> list[Ref]:
     """Return the entries that the values refer to."""
-    return [each.ref for lookup in lookups for each in find_references(_read_text(lookup) or "")]
+    return [reference.ref for lookup in lookups for reference in find_references(_read_text(lookup) or "")]
 
 
 def _read_text(lookup: ChainLookup) -> str | None:
@@ -86,7 +89,7 @@ def _find_error(
     for reference in wanted:
         if reference in results.failures:
             return results.failures[reference]
-    missing = [each for each in wanted if each not in results.values]
+    missing = [reference for reference in wanted if reference not in results.values]
     if missing:
         error: NotFoundError = yield from build_not_found_error(operations, {lookup.declaration.variable: missing[0]})
         return error
@@ -101,7 +104,9 @@ def _replace(lookup: ChainLookup, text: str, wanted: list[Reference], results: R
             new = Secret(view)  # of any bytes
     else:
         try:
-            new = Secret(replace_references(text, {each: results.values[each].reveal() for each in wanted}))
+            new = Secret(
+                replace_references(text, {reference: results.values[reference].reveal() for reference in wanted})
+            )
         except CorruptError as error:
             _fail(lookup, error)
             return

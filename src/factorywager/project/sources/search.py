@@ -46,6 +46,7 @@ class ChainLookup:
         item, name = self.remaining_chain.pop(0), self.declaration.variable
         place = source.describe_location(self.declaration)
         self.service = answer.services.get(name)
+
         failure = answer.failures.get(name)
         if failure is not None:
             # A protected secret has a value, so no other source may replace it.
@@ -55,6 +56,7 @@ class ChainLookup:
             self.warnings.append(f"{name}: skipped {place}, which failed: {failure}")
             self.tried.append(SourceAttempt(place, f"failed: {failure}"))
             return
+
         self.value = answer.values.pop(name, None)
         if self.value is not None:
             self.place, self.source = place, source
@@ -68,7 +70,7 @@ class ChainLookup:
         self.source = later.source
         self.service = later.service
         self.failure = later.failure
-        self.tried += [each for each in later.tried if each not in self.tried]
+        self.tried += [attempt for attempt in later.tried if attempt not in self.tried]
         self.warnings += later.warnings
 
 
@@ -94,7 +96,7 @@ class ChainSearch:
 
     def run(self, declarations: Sequence[Declaration]) -> Flow[dict[str, ChainLookup]]:
         """Search for the values of these declarations; returns how each search ended."""
-        lookups = {each.variable: ChainLookup(each) for each in declarations}
+        lookups = {declaration.variable: ChainLookup(declaration) for declaration in declarations}
         try:
             all_lookups = list(lookups.values())
             while pending := self._advance(all_lookups):
@@ -127,24 +129,24 @@ class ChainSearch:
         return cheap or dict(list(pending.items())[:1])
 
     def _ask(self, pending: Mapping[str, Sequence[Declaration]], lookups: Sequence[ChainLookup]) -> Flow[None]:
-        query = [_SourceQuery(self._sources[name], wanted) for name, wanted in pending.items()]
-        query = [
-            each if each.source.is_expensive else _SourceQuery(each.source, _list_pending_for(each.source, lookups))
-            for each in query
+        queries = [_SourceQuery(self._sources[name], wanted) for name, wanted in pending.items()]
+        queries = [
+            query if query.source.is_expensive else _SourceQuery(query.source, _list_pending_for(query.source, lookups))
+            for query in queries
         ]
-        slow = [each for each in query if each.source.may_block]
-        for each in query:
-            if not each.source.may_block or len(slow) == 1:
-                self._record_answer(each, (yield from self._read(each)))
+        slow = [query for query in queries if query.source.may_block]
+        for query in queries:
+            if not query.source.may_block or len(slow) == 1:
+                self._record_answer(query, (yield from self._read(query)))
         if len(slow) > 1:
             from factorywager.flow.gather import Gather
 
-            flows = [self._read(each) for each in slow]
-            for each, outcome in zip(
+            flows = [self._read(query) for query in slow]
+            for query, outcome in zip(
                 slow, (yield Gather(flows, self._deadline, "no response from the source")), strict=True
             ):
                 self._record_answer(
-                    each, _fail_all(each, outcome.failure) if outcome.result is None else outcome.result
+                    query, _fail_all(query, outcome.failure) if outcome.result is None else outcome.result
                 )
 
     def _read(self, query: _SourceQuery) -> Flow[SourceAnswer]:
@@ -158,11 +160,11 @@ class ChainSearch:
 
     def _record_answer(self, query: _SourceQuery, answer: SourceAnswer) -> None:
         known = self._answers.setdefault(query.source.name, {})
-        known.update(dict.fromkeys((each.variable for each in query.wanted), answer))
+        known.update(dict.fromkeys((declaration.variable for declaration in query.wanted), answer))
 
 
 def _list_pending_for(source: Source, lookups: Sequence[ChainLookup]) -> list[Declaration]:
-    """Everything that the source may still have to answer, so that it is asked once."""
+    """The declarations that the source may still have to answer for, so that it is asked once."""
     return [
         lookup.declaration
         for lookup in lookups
@@ -172,4 +174,4 @@ def _list_pending_for(source: Source, lookups: Sequence[ChainLookup]) -> list[De
 
 def _fail_all(query: _SourceQuery, error: FactoryWagerError | None) -> SourceAnswer:
     assert error is not None
-    return SourceAnswer({}, dict.fromkeys((each.variable for each in query.wanted), error))
+    return SourceAnswer({}, dict.fromkeys((declaration.variable for declaration in query.wanted), error))

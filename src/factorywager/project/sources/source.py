@@ -120,6 +120,7 @@ class EnvironmentSource:
         values: dict[str, Secret] = {}
         failures: dict[str, FactoryWagerError] = {}
         reasons: dict[str, str] = {}
+
         for declaration in wanted:
             text = self._environment.get(self.get_variable(declaration))
             if text is None:
@@ -148,7 +149,7 @@ class AbsentSource:
 
     def read(self, wanted: Sequence[Declaration], deadline: Deadline) -> Flow[SourceAnswer]:
         yield from ()
-        return SourceAnswer({}, {}, dict.fromkeys((each.variable for each in wanted), NO_FILE))
+        return SourceAnswer({}, {}, dict.fromkeys((declaration.variable for declaration in wanted), NO_FILE))
 
 
 class FailedSource:
@@ -193,6 +194,7 @@ class PromptSource:
         if self._ask is None:
             yield from ()
             return SourceAnswer({}, {}, {declaration.variable: self._why_not for declaration in wanted})
+
         dismissed: FactoryWagerError | None = None
         for declaration in wanted:
             if dismissed is None:

@@ -90,20 +90,22 @@ class StoreSource:
         from factorywager.stores.spelling import ignores_case
 
         refs, variable = self.list_usual_refs(declaration), self._find_other_spelling(declaration)
-        for at, ref in enumerate(refs):
-            found = ref
+        for index, ref in enumerate(refs):
+            existing = ref
             value = yield from self.operations.stored().get(ref)
             if value is not None:
                 value.wipe()
             if variable and (yield from has_other_spelling(self.operations, Ref(ref.service, variable))):
                 if value is None:
-                    found = Ref(ref.service, variable)
+                    existing = Ref(ref.service, variable)
                 elif not ignores_case(self.operations.name, ref.service):
                     _warn_of_duplicate_spelling(ref, variable)
             elif value is None:
                 continue
-            selected = refs[at - at % len(self._manifest.profiles)]
-            return found if selected == ref else (yield from self._choose_ref_in_service(selected.service, declaration))
+            selected = refs[index - index % len(self._manifest.profiles)]
+            return (
+                existing if selected == ref else (yield from self._choose_ref_in_service(selected.service, declaration))
+            )
         return (yield from self.choose_new_ref(declaration))
 
     def _choose_ref_in_service(self, service: str, declaration: Declaration) -> Flow[Ref]:
@@ -119,7 +121,11 @@ class StoreSource:
         return None if declaration.name_in_source(self.name) else self._manifest.variable_names.get(declaration.entry)
 
     def _find_other_spellings(self, declarations: Sequence[Declaration]) -> dict[str, str]:
-        return {each.variable: other for each in declarations if (other := self._find_other_spelling(each))}
+        return {
+            declaration.variable: other
+            for declaration in declarations
+            if (other := self._find_other_spelling(declaration))
+        }
 
     def _entry(self, declaration: Declaration) -> str:
         return declaration.name_in_source(self.name) or declaration.entry
@@ -135,6 +141,7 @@ class StoreSource:
         failures: dict[str, FactoryWagerError] = {}
         remaining: dict[str, Declaration] = {}
         services: dict[str, str] = {}
+
         try:
             for declaration in wanted:
                 if declaration.foreign_entry is not None:
@@ -150,14 +157,17 @@ class StoreSource:
                     remaining[declaration.variable] = declaration
                 else:
                     failures[declaration.variable] = ArgumentValueError("invalid secret name")
+
             searched_services = [self._service] if self._service else self._manifest.services
             for service in searched_services:
-                in_service = [each for each in remaining.values() if service in self.list_services(each)]
+                in_service = [
+                    declaration for declaration in remaining.values() if service in self.list_services(declaration)
+                ]
                 if in_service:
                     yield from self._read_service(operations, service, in_service, answer, failures)
                     done = answer.values | failures
                     services |= dict.fromkeys(remaining.keys() & done.keys(), service)
-                    remaining = {name: each for name, each in remaining.items() if name not in done}
+                    remaining = {name: declaration for name, declaration in remaining.items() if name not in done}
         except BaseException:
             for value in answer.values.values():
                 value.wipe()
@@ -174,30 +184,35 @@ class StoreSource:
     ) -> Flow[None]:
         """Read these variables from one service into ``answer``. Unreadable entries go into ``failures``."""
         reject_reserved_service(operations, service)
-        names = {each.variable: self._entry(each) for each in wanted}
+        names = {declaration.variable: self._entry(declaration) for declaration in wanted}
         is_bulk = operations.name in _BULK_READ_STORES
         others = self._find_other_spellings(wanted) if is_bulk else {}
-        found = yield from operations.get_readable(service, list(dict.fromkeys([*names.values(), *others.values()])))
+
+        stored = yield from operations.get_readable(service, list(dict.fromkeys([*names.values(), *others.values()])))
         try:
-            answered = found.keys() | found.unreadable.keys()
-            missing = self._find_other_spellings([each for each in wanted if names[each.variable] not in answered])
+            answered = stored.keys() | stored.unreadable.keys()
+            missing = self._find_other_spellings(
+                [declaration for declaration in wanted if names[declaration.variable] not in answered]
+            )
             if missing and not is_bulk:
                 more = yield from _read_other_spellings(operations, service, list(dict.fromkeys(missing.values())))
-                found.update(more)
-                found.unreadable.update(more.unreadable)
+                stored.update(more)
+                stored.unreadable.update(more.unreadable)
         except BaseException:
-            for value in found.values():
+            for value in stored.values():
                 value.wipe()
             raise
-        unused = dict(found)  # unlike `found`, it does not contain the unreadable names
+
+        unused = dict(stored)  # unlike `stored`, it does not contain the unreadable names
         for variable, other in others.items():
-            if names[variable] in unused and other in unused and found[other] != found[names[variable]]:
+            if names[variable] in unused and other in unused and stored[other] != stored[names[variable]]:
                 _warn_of_duplicate_spelling(Ref(service, names[variable]), other)
+
         for variable, name in (names | missing).items():
-            if name in found.unreadable:
-                failures[variable] = found.unreadable[name]
-            elif name in found:
-                answer.values[variable] = unused.pop(name) if name in unused else Secret(found[name].bytes)
+            if name in stored.unreadable:
+                failures[variable] = stored.unreadable[name]
+            elif name in stored:
+                answer.values[variable] = unused.pop(name) if name in unused else Secret(stored[name].bytes)
         for value in unused.values():
             value.wipe()
 

@@ -69,8 +69,8 @@ class ProfileEntries:
         """
         from factorywager.project.team.known_copies import list_unrecorded
 
-        shared = [each for each in lookups if find_source(self._manifest, each.declaration, "team")]
-        refs = {each.declaration.variable: Ref(each.service or "", each.declaration.entry) for each in shared}
+        shared = [lookup for lookup in lookups if find_source(self._manifest, lookup.declaration, "team")]
+        refs = {lookup.declaration.variable: Ref(lookup.service or "", lookup.declaration.entry) for lookup in shared}
         own = list_unrecorded(store, refs.values()) if isinstance(error, NotFoundError | UnavailableError) else ()
         return [name for name, ref in refs.items() if ref not in own and self._index.may_have(ref)]
 
@@ -105,10 +105,12 @@ def replace_with_team_values(
             lookup.value.wipe()
         lookup.tried.append(SourceAttempt(lookup.place or "", reason))
     declarations = [lookups[name].declaration for name in reasons]
-    found = yield from search.run([_resume_chain(manifest, each, ()) for each in declarations])
-    unreadable = [each for each in declarations if found[each.variable].value is None]
-    found |= yield from search.run([_resume_chain(manifest, each, ("env",)) for each in unreadable])
-    for name, result in found.items():
+    team_lookups = yield from search.run([_resume_chain(manifest, declaration, ()) for declaration in declarations])
+    unreadable = [declaration for declaration in declarations if team_lookups[declaration.variable].value is None]
+    team_lookups |= yield from search.run(
+        [_resume_chain(manifest, declaration, ("env",)) for declaration in unreadable]
+    )
+    for name, result in team_lookups.items():
         lookups[name].continue_with(result)
 
 
@@ -122,5 +124,7 @@ def _resume_chain(manifest: Manifest, declaration: Declaration, earlier_kinds: C
     """Return the declaration with its chain from the team file on, after its earlier sources of these kinds."""
     kinds = [manifest.sources[item.source]["kind"] for item in declaration.chain]
     start = kinds.index("team")
-    chain = [item for at, item in enumerate(declaration.table["chain"]) if at >= start or kinds[at] in earlier_kinds]
+    chain = [
+        item for index, item in enumerate(declaration.table["chain"]) if index >= start or kinds[index] in earlier_kinds
+    ]
     return Declaration(declaration.variable, {**declaration.table, "chain": chain})

@@ -35,10 +35,8 @@ def plan_checkout_record(folder: str, service: str) -> ManifestChange | None:
 
 
 def plan_project_records(project: Project) -> list[ManifestChange]:
-    """The same for its monorepo's top and its apps too, whose services may be named after their packages."""
-    services = {
-        each.directory: each.manifest.service for each in (project, *map(_load_project, _list_members(project)))
-    }
+    """Like `plan_checkout_record`, also for the monorepo's top and apps, whose services may be named after packages."""
+    services = {app.directory: app.manifest.service for app in (project, *map(_load_project, _list_members(project)))}
     services.setdefault(project.root, project.manifest.document["services"][0])
     return list(filter(None, (plan_checkout_record(*record) for record in services.items())))
 
@@ -64,7 +62,7 @@ def is_own_project(project: Project) -> bool:
     for directory in (project.directory, *submodules):
         for folder, service in _list_records(directory):
             records.setdefault(folder, set()).add(service)
-    return all(_matches_records(each, records) for each in (project, *map(_load_project, members)))
+    return all(_matches_records(app, records) for app in (project, *map(_load_project, members)))
 
 
 def _list_members(project: Project) -> list[str]:
@@ -75,7 +73,9 @@ def _matches_records(project: Project, records: dict[str, set[str]]) -> bool:
     """An import records only the folders with secrets. The service of an app begins with that of its monorepo."""
     top, *apps = project.manifest.document["services"]
     recorded = set().union(*records.values())
-    below = (each for folder in records if is_within(os.path.dirname(folder), project.root) for each in records[folder])
+    below = (
+        service for folder in records if is_within(os.path.dirname(folder), project.root) for service in records[folder]
+    )
     if project.directory in records and project.manifest.service not in records[project.directory]:
         return False
     if top not in recorded and not any(service.startswith(f"{top}.") for service in below):

@@ -32,7 +32,9 @@ def find_replaced_values(
     """See `TeamCheckout.find_replaced_values`."""
     if not values:
         return {}
-    return (yield from _ask_checkout(team, lambda each, terms: each.find_replaced_values(values, purpose, terms)))
+    return (
+        yield from _ask_checkout(team, lambda checkout, terms: checkout.find_replaced_values(values, purpose, terms))
+    )
 
 
 def find_exposed_values(team: Operations, values: Mapping[Ref, Secret | None]) -> Flow[set[Ref]]:

@@ -46,7 +46,7 @@ def describe_unreadable(name: str, error: FactoryWagerError) -> str:
 
 def _format_resolve_command(ref: Ref, hints: HintBuilder) -> str:
     store = Settings.current().store  # `fw team` commands take no other store of the user's
-    found = hints.find_name(ref, STORE)
-    if found is None:
+    entry_name = hints.find_name(ref, STORE)
+    if entry_name is None:
         return hints.format_exact_command(_RESOLVE, ref, "MEMBER", store=store)
-    return hints.format_command(_RESOLVE, found.name, "MEMBER", project=found.project, store=store)
+    return hints.format_command(_RESOLVE, entry_name.name, "MEMBER", project=entry_name.project, store=store)

@@ -59,7 +59,7 @@ class TeamFileIndex:
     def may_have(self, ref: Ref) -> bool:
         """Whether the team has an entry, or its files cannot tell."""
         files = [self._files[profile] for profile in (MAIN, find_profile(ref.service)) if profile in self._files]
-        return any(each is None or each.damaged or each.current_lines(ref, "") for each in files)
+        return any(file is None or file.damaged or file.current_lines(ref, "") for file in files)
 
     def name_file(self, service: str) -> str:
         """Return the name of the file that has a service's entries."""
@@ -67,9 +67,9 @@ class TeamFileIndex:
 
     def list_entries(self) -> list[Ref]:
         """Return the entries of the files that can be read; `team list` reports the others."""
-        files = [each for each in self._files.values() if each is not None]
-        found = (names for file in files for names in file.lines if is_entry(names) and file.current_lines(names, ""))
-        return [Ref(*names) for names in dict.fromkeys(found)]
+        files = [file for file in self._files.values() if file is not None]
+        entries = (names for file in files for names in file.lines if is_entry(names) and file.current_lines(names, ""))
+        return [Ref(*names) for names in dict.fromkeys(entries)]
 
     def list_deleted(self) -> set[Ref]:
         """Return the entries that the team once had, and has no longer."""

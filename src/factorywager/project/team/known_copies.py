@@ -68,7 +68,7 @@ def find_changed_side(path: str, dates: CopyDates) -> ChangedSide:
     current = _read_record(path)
     if (record := current or _read_record(path + _WRITTEN_SUFFIX)) is None:
         return "unknown"
-    own_time, team_time = (float("inf") if each is None else each.timestamp() for each in dates)
+    own_time, team_time = (float("inf") if date is None else date.timestamp() for date in dates)
     if own_time < record[0] or team_time < record[1]:
         return "unknown"
     if current is not None and own_time == record[0]:

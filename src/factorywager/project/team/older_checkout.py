@@ -36,7 +36,7 @@ def find_older_variables(
     Raises:
         CorruptError: the team file, or the record of what the user has seen, is damaged.
     """
-    found: dict[str, str] = {}
+    advice: dict[str, str] = {}
     with ExitStack() as resources:
         team = _open_team(resolver, resources) if values else None
         if team is not None:
@@ -45,16 +45,16 @@ def find_older_variables(
             if purpose == "push":  # the other purposes change nothing on a host
                 yield from _warn_if_git_fails(resolver)
             try:
-                found = yield from ReplacedValues(resolver, team, purpose).find_variables(values, expected)
+                advice = yield from ReplacedValues(resolver, team, purpose).find_variables(values, expected)
             except (AccessDeniedError, NotFoundError, UnavailableError):
-                found = {}  # a user who is no member deploys values of their own
+                advice = {}  # a user who is no member deploys values of their own
     if undeclared := [name for name in expected if name not in resolver.manifest.declarations]:
         from factorywager.project.newer_declarations import find_newer_declarations, warn_of_unchecked_branches
 
         if purpose == "push":
             yield from warn_of_unchecked_branches(resolver.project, undeclared)
-        found |= find_newer_declarations(resolver.project, undeclared)
-    return found
+        advice |= find_newer_declarations(resolver.project, undeclared)
+    return advice
 
 
 def describe_older_values(resolver: Resolver, values: Mapping[str, LocalValue]) -> Flow[list[str]]:
@@ -110,8 +110,10 @@ def _open_team(resolver: Resolver, resources: ExitStack) -> Operations | None:
         return resolver.operations
     manifest = resolver.manifest
     if manifest.reads_team:
-        sources = (source for each in manifest.declarations.values() for source in resolver.list_stores(each))
-        return next((each.operations for each in sources if manifest.sources[each.name]["kind"] == STORE), None)
+        sources = (
+            source for declaration in manifest.declarations.values() for source in resolver.list_stores(declaration)
+        )
+        return next((source.operations for source in sources if manifest.sources[source.name]["kind"] == STORE), None)
     if not os.path.isdir(records_directory("team-seen", "")) or os.path.lexists(storage.find("")):
         return None
     store = open_store_by_name(

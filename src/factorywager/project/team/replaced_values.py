@@ -111,11 +111,11 @@ class ReplacedValues:
                 for ref, value in self._match_entries(refs, places.get(name), values.get(name), shared).items():
                     compared[ref] = value
                     owners.setdefault(ref, []).append(name)
-            found = yield from find_replaced_values(self._copies.team, compared, self._purpose)
+            advice = yield from find_replaced_values(self._copies.team, compared, self._purpose)
         finally:
             wipe_entries(values)
-        replaced = {name: found[ref] for ref in found if compared[ref] is not None for name in owners[ref]}
-        absent = {name: found[ref] for ref in found if compared[ref] is None for name in owners[ref]}
+        replaced = {name: advice[ref] for ref in advice if compared[ref] is not None for name in owners[ref]}
+        absent = {name: advice[ref] for ref in advice if compared[ref] is None for name in owners[ref]}
         own = [name for name in replaced if _is_in_store(places[name], self._copies.own)]
         pairs = [pair for name in own for pair in self._copies.list_pairs(self._manifest.declarations[name])]
         yield from self._copies.find_protected(pairs)  # for the advice

@@ -29,6 +29,7 @@ def warn_of_shell_values(resolver: Resolver, lookups: Iterable[ChainLookup], *, 
         team = open_team_source(resolver, declaration)
         if team is None or (is_start and not _prefers_file(resolver, declaration.variable)):
             continue
+
         refs = list_team_refs(manifest, declaration)
         with suppress(FactoryWagerError):  # whoever has every value in the environment needs no team key
             values = yield from read_entries(team, refs)
@@ -36,6 +37,7 @@ def warn_of_shell_values(resolver: Resolver, lookups: Iterable[ChainLookup], *, 
             if team_value is not None and team_value != lookup.value:
                 names.append(declaration.variable)
             wipe_entries(values)
+
     if names:
         pull = format_project_command(resolver, "team pull", *names)
         problem = f"your shell's {', '.join(names)} is used in place of the team's value"

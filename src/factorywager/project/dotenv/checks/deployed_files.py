@@ -38,12 +38,14 @@ def describe_expanding_lines(layout: DotenvLayout, names: Collection[str], deadl
     """
     if not names or not any(loader.reexpands for loader in layout.loaders):
         return []
+
     warnings = []
     for file in layout.list_loaded_files():
         references = _select_by_form(file, names, "reference")
         affected = [*references, *_select_by_form(file, names, "value")]
         if not affected or layout.is_unread(file):
             continue
+
         is_deployed = yield from is_tracked(file.path, deadline)
         if is_deployed:
             advice = "remove each line that is not needed, or use a value without $"

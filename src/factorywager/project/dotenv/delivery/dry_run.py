@@ -23,7 +23,7 @@ def try_delivery(
     """The error of `run` if these values cannot reach the dotenv loader.  Nothing is written or unlocked.
 
     Args:
-        warnings: gets those of `run`.
+        warnings: receives the warnings that `run` would show.
     """
     values: dict[str, str] = {}
     is_job = bool(resolver.environment.get("CI"))
@@ -37,13 +37,20 @@ def try_delivery(
         includes_members=False,
     )
     delivery = DotenvDelivery(resolver, request)
-    for name, each in outcomes.items():
-        layout, is_line = resolver.dotenv.layout_by_variable.get(name), os.path.isabs(each.source or "")
-        if layout is not None and each.value is not None and not is_line and each.declaration.allows_delivery("run"):
-            with each.value.bytes as view:
+
+    for name, outcome in outcomes.items():
+        layout, is_line = resolver.dotenv.layout_by_variable.get(name), os.path.isabs(outcome.source or "")
+        if (
+            layout is not None
+            and outcome.value is not None
+            and not is_line
+            and outcome.declaration.allows_delivery("run")
+        ):
+            with outcome.value.bytes as view:
                 value = os.fsdecode(bytes(view))
             if not delivery.router.needs_reference(layout, name, value):  # `run` would update that line first
                 values[name] = value
+
     try:
         yield from delivery.compute_variables(values)
     except ConflictError as error:

@@ -30,7 +30,7 @@ class StartHookDelivery(DotenvDelivery):
 
     def __init__(self, resolver: Resolver, request: DeliveryRequest) -> None:
         def mention(text: str) -> None:
-            """Say nothing after `fw import --undo`, which leaves the hook on and the values in their files."""
+            """Stay silent after `fw import --undo`, which leaves the hook on and the values in their files."""
             if request.mention is not None and (resolver.manifest.members or resolver.dotenv.layouts[-1].is_set_up):
                 request.mention(text)
 
@@ -62,8 +62,8 @@ class StartHookDelivery(DotenvDelivery):
         }
         self.loader_values |= {**left, **secrets}
         if not self._resolver.manifest.has_selected_profile:
-            # One that an outer `fw` has set would otherwise be removed.
-            candidates = {name: each for name, each in candidates.items() if name not in left or name in os.environ}
+            # A setting that an outer `fw` has set would otherwise be removed.
+            candidates = {name: layout for name, layout in candidates.items() if name not in left or name in os.environ}
         return super()._choose_settings(candidates, secrets, kept)
 
     def _set_reference(
@@ -79,6 +79,7 @@ class StartHookDelivery(DotenvDelivery):
         inherited = names & environment.keys()
         referenced = {name: value for name in inherited if (value := self._find_referenced(layout, name)) is not None}
         stale = {name for name in inherited if read_caller_value(layout, name, environment) is None} | {*referenced}
+
         own = {name: value for name, value in environment.items() if name not in stale}
         built = {
             name: layout
@@ -86,9 +87,10 @@ class StartHookDelivery(DotenvDelivery):
             if (line := layout.find_line(name)) is not None and line.form == "value" and not is_restricted(name)
         }
         secrets = {**values, **referenced}
-        found = expand_settings(built, own, secrets) | secrets
-        for name in stale & found.keys():
-            self._replacements.setdefault(name, set()).add(found[name])
+        fresh_values = expand_settings(built, own, secrets) | secrets
+        for name in stale & fresh_values.keys():
+            self._replacements.setdefault(name, set()).add(fresh_values[name])
+
         # An installer keeps what the caller has set, unless a loader may put the secret in its place.
         is_overridden = any(loader.overrides for loader in layout.loaders)
         self.loader_secrets |= names if is_overridden else names - own.keys()

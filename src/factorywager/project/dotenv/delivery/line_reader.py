@@ -49,6 +49,7 @@ class LineReader:
         lines = [line for line in lines if self._request.may_deliver(line.name)]
         if not lines:
             return {}
+
         is_needed = file.mode in (None, *resolver.manifest.profiles) or self._router.is_loaded(layout, file)
         is_same = file.mode is None and layout.table.directory == resolver.project.directory
         source = resolver if is_same else resolver.open_directory(layout.table.directory, file.mode)
@@ -67,6 +68,7 @@ class LineReader:
         finally:
             if not is_same:
                 source.close()
+
         self.secrets += values.items()
         return values
 
@@ -141,7 +143,7 @@ class LineReader:
         entry = get_shadowed_entry_name(resolver.manifest.declarations[name].entry)
         try:
             value = yield from read_first(
-                operations, [Ref(each, entry) for each in resolver.manifest.services_of(name)]
+                operations, [Ref(service, entry) for service in resolver.manifest.services_of(name)]
             )
         except LockedError as error:
             if skipped is None or not error.is_protected:

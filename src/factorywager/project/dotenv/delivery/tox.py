@@ -15,7 +15,7 @@ _MAX_BYTES: Final = 1 << 20  # bytes of a configuration file
 
 def pass_through_tox(folders: Iterable[str], names: Iterable[str], environment: Mapping[str, str]) -> str:
     """The caller's overrides, and those that add these variables to every ``pass_env``."""
-    sections = [*_BASE_SECTIONS, *(each for folder in dict.fromkeys(folders) for each in _find_sections(folder))]
+    sections = [*_BASE_SECTIONS, *(section for folder in dict.fromkeys(folders) for section in _find_sections(folder))]
     listed = ",".join(names)
     overrides = [environment.get("TOX_OVERRIDE", ""), *(f"{section}.pass_env+={listed}" for section in sections)]
     return ";".join(filter(None, overrides))

@@ -49,10 +49,12 @@ def read_undeclared(
         for service in resolver.manifest.services:
             entries += [Ref(service, variable_to_entry_name(name)), Ref(service, name)]
         entries = [entry for entry in entries if entry not in declared_entries]
+
         if line.form != "reference":
             if request.has_caller_value(layout, name):
                 continue
             entries = list(filter(line.names_entry, entries))
+
         if entries and request.may_deliver(name):
             value = yield from _read_line(resolver, layout, line, entries, request, reported)
             if value is not None:
@@ -79,6 +81,7 @@ def _read_line(
             value = yield from read_first(resolver.operations, entries)
         except FactoryWagerError as error:
             problem += f", and could not be read: {error.message}"
+
         built = list_built_lines([file for file in layout.imported if file.mode in (None, *layout.profiles)], line.name)
         if value is None and built and line.name not in reported:
             reported.add(line.name)
@@ -86,6 +89,7 @@ def _read_line(
                 f"{built[0].name} lacks its part {line.name}, which is {problem}; merge the branch that declares it, "
                 "or use this branch's name for it in the file"
             )
+
     # `LineReader.read_lines` reports an undeclared reference later.
     if value is None and line.form != "reference" and line.name not in reported:
         request.advise(state_fact(line.name, f"{problem}; run `fw import` to declare it, or remove the line"))

@@ -30,7 +30,9 @@ def find_names_to_guard(path: str, loaders: Collection[str]) -> set[str]:
     names: set[str] = set()
     if name == ".env" and loaders and not _list_other_loaders(loaders):
         with suppress(OSError):
-            for other in (os.path.join(folder, each) for each in os.listdir(folder) if each.endswith(YAML_SUFFIXES)):
+            for other in (
+                os.path.join(folder, sibling) for sibling in os.listdir(folder) if sibling.endswith(YAML_SUFFIXES)
+            ):
                 names |= find_defaults(other, folder, read_source(other))
     return names
 

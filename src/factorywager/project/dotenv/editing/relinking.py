@@ -55,6 +55,7 @@ def _rewrite_file(layout: DotenvLayout, file: DotenvFile, names: Collection[str]
             return False
         if (yield from read_committed_file(file.real_path, deadline)) is not None:
             return False
+
         # Commands that start together must end up with the same reference.
         lock = yield from lock_project_files(deadline)
         with lock:

@@ -14,17 +14,19 @@ from factorywager.project.dotenv.values import list_used_variables
 def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:
     """The file with new comments or references for these variables.
 
-    One without a line gets it above the first line that is built from it, or else at the end.
+    A variable without a line gets one above the first line that is built from it, or else at the end.
     """
     text = _decode(raw)
     lacking = texts.keys() - index_lines(text).keys()
     # A line that is commented out keeps its place, since later lines may be built from it.
     for offset in sorted((offset for name, offset in list_disabled(text).items() if name in lacking), reverse=True):
         text = text[:offset] + text[offset:].lstrip("# \t")
+
     lines = index_lines(text)
     newline = "\r\n" if "\r\n" in text else "\n"
     in_order = sorted(lines.values(), key=lambda line: line.span)
     first_uses = {part: line.span[0] for line in reversed(in_order) for part in list_used_variables(line.text)}
+
     edits: list[tuple[int, int, str]] = []
     appended = ""
     for name, new in texts.items():
@@ -38,12 +40,14 @@ def replace_lines(raw: bytes, texts: Mapping[str, str]) -> bytes:
             edits.append((begin, begin, _format_line(name, new, exported=False) + newline))
         else:
             appended += _format_line(name, new, exported=False) + newline
+
     parts = []
     offset = 0
     for begin, end, new in sorted(edits):
         parts += [text[offset:begin], new]
         offset = end
     rewritten = "".join([*parts, text[offset:]])
+
     if appended and rewritten and not rewritten.endswith(("\n", "\r")):
         rewritten += newline
     return add_header(_encode(rewritten + appended, like=raw))
@@ -79,7 +83,7 @@ def rename_link(raw: bytes, old: str, new: str, entry: str) -> bytes:
 
     def rename(row: str) -> str:
         row = row.replace(old, new, 1).replace(f"FW_{old.upper()}_", f"FW_{new.upper()}_", 1)
-        return re.sub(r"(fw://\S*/)[^\s/'\"]+", lambda found: found[1] + entry, row, count=1)
+        return re.sub(r"(fw://\S*/)[^\s/'\"]+", lambda match: match[1] + entry, row, count=1)
 
     return _edit_link(raw, old, rename)
 

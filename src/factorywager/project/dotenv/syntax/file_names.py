@@ -75,8 +75,8 @@ def is_backup_copy(file: str) -> bool:
 
 def parse_profile(file: str) -> str | None:
     """The profile whose values a file has, as frameworks name it: ``production`` of ``.env.production``."""
-    found = None if file in USUAL_NAMES or is_backup_copy(file) else re.fullmatch(_PROFILE_PATTERN, file)
-    return found and found[1]
+    match = None if file in USUAL_NAMES or is_backup_copy(file) else re.fullmatch(_PROFILE_PATTERN, file)
+    return match and match[1]
 
 
 def parse_mode(name: str) -> str | None:

@@ -31,13 +31,13 @@ def add_header(raw: bytes, lines: tuple[str, str] = HEADER) -> bytes:
     if remove_header(raw) != raw:
         return raw
     text = raw.decode("utf-8", "surrogateescape")
-    newline = found[0] if (found := re.search(_NEWLINE, text)) else "\n"
-    comment, at = newline.join(lines), 0
+    newline = match[0] if (match := re.search(_NEWLINE, text)) else "\n"
+    comment, offset = newline.join(lines), 0
     if text.startswith((_BOM, "#!")):  # the first line stays first: not every loader skips a byte order mark
         spans = [line.span for line in index_lines(text.replace(_BOM, " ", 1)).values()]
         ends = (end for end in re.finditer(_NEWLINE, text) if not any(a < end.start() < b for a, b in spans))
-        at = next((end.end() for end in ends), -1)
-    text = text + newline + comment if at < 0 else text[:at] + comment + newline + text[at:]
+        offset = next((end.end() for end in ends), -1)
+    text = text + newline + comment if offset < 0 else text[:offset] + comment + newline + text[offset:]
     return text.encode("utf-8", "surrogateescape")
 
 

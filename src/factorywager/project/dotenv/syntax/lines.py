@@ -103,23 +103,23 @@ class DotenvLine(NamedTuple):
 def index_lines(text: str) -> dict[str, DotenvLine]:
     """The line that counts for each variable: its last assignment, or else the comment that `import` left."""
     lines: dict[str, DotenvLine] = {}
-    for found in _LINE.finditer(text):
-        name, value = found["name"], found["value"]
-        begin, exported = found.start("line"), found["export"] is not None
-        if found["hash"] is not None:
+    for match in _LINE.finditer(text):
+        name, value = match["name"], match["value"]
+        begin, exported = match.start("line"), match["export"] is not None
+        if match["hash"] is not None:
             if name not in lines or lines[name].form == "comment":
-                lines[name] = DotenvLine(name, "comment", value, found.span("line"), exported)
+                lines[name] = DotenvLine(name, "comment", value, match.span("line"), exported)
             continue
         if value[:1] not in ("'", '"', "`"):
-            is_comment = value[:1] == "#" and text[found.start("value") - 1] != "="
+            is_comment = value[:1] == "#" and text[match.start("value") - 1] != "="
             value = "" if is_comment else value.replace("\t#", " #").partition(" #")[0].rstrip()
-        elif found["quoted"] is None:
+        elif match["quoted"] is None:
             from factorywager.formats.dotenv import trim_misquoted
 
             value = trim_misquoted(value)
-        span = (begin, found.start("value") + len(value))
+        span = (begin, match.start("value") + len(value))
         variable = _parse_reference(name, value)
-        is_bare = text.startswith(f"{name}={value}", found.start()) and text[span[1] : span[1] + 1] in "\r\n"
+        is_bare = text.startswith(f"{name}={value}", match.start()) and text[span[1] : span[1] + 1] in "\r\n"
         is_bare = is_bare and name not in lines and "\n" not in value
         if variable is None:
             lines[name] = DotenvLine(name, "value", value, span, exported, is_bare)
@@ -130,7 +130,7 @@ def index_lines(text: str) -> dict[str, DotenvLine]:
 
 def list_disabled(text: str) -> dict[str, int]:
     """The variables whose reference or comment the user has commented out, each with the position of its line."""
-    found, offset = {}, 0
+    offsets, offset = {}, 0
     for row in text.splitlines(keepends=True):
         if ("FW_" in row or ("fw://" in row and row.count("#") > 1)) and row.lstrip().startswith("#"):
             rest = row.lstrip()[1:]
@@ -138,9 +138,9 @@ def list_disabled(text: str) -> dict[str, int]:
             enabled_row = f"# {assignment}" if "fw://" in rest else assignment
             for line in index_lines(enabled_row).values():
                 if line.form == "reference" or (line.form == "comment" and rest.lstrip().startswith("#")):
-                    found[line.name] = offset
+                    offsets[line.name] = offset
         offset += len(row)
-    return found
+    return offsets
 
 
 def make_reference(name: str, *, turbo: bool, shadowed: bool = False, guarded: bool = False) -> str:

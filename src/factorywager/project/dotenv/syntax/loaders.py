@@ -61,8 +61,8 @@ ANY_MODE: Final = ("*",)
 _USUAL_MODES: Final = ("development", "test", "production")
 
 LOADERS: Final[Mapping[str, DotenvLoader]] = {
-    each.name: each
-    for each in (
+    loader.name: loader
+    for loader in (
         # Node and Bun
         DotenvLoader("dotenv", "Node's dotenv", "node", expands=False, preloadable=True, runtime=NODE),
         DotenvLoader(
@@ -149,16 +149,16 @@ LOADERS: Final[Mapping[str, DotenvLoader]] = {
 
 
 SYNTAXES_NEEDING_BRACES: Final = ("python", "phpdotenv", "make")
-"""Those in which ``${NAME}`` is a variable, but ``$NAME`` is not."""
+"""The syntaxes in which ``${NAME}`` is a variable, but ``$NAME`` is not."""
 
 SYNTAXES_EXPANDING_SINGLE_QUOTES: Final = ("python", "expand", "bun")
-"""Those that expand the variable in ``URL='${HOST}/api'``."""
+"""The syntaxes that expand the variable in ``URL='${HOST}/api'``."""
 
 SYNTAXES_KEEPING_QUOTES: Final = ("docker", "make")
-"""Those in which quotes are part of the value. If a project has only these, the later one decides."""
+"""The syntaxes in which quotes are part of the value. If a project has only these, the later one decides."""
 
 LOADERS_EXPANDING_FROM_FILE: Final = ("dotenv-values", "pydantic-settings", "viper", "viper-env", "godotenv")
-"""Those that take ``${HOST}`` from the file's line even if the caller has set it, as all with ``overrides`` do."""
+"""The loaders that take ``${HOST}`` from the file even if the caller has set it, as all with ``overrides`` do."""
 
 
 # Text that a loader alters in the value of a reference, however it is escaped.  dotenv-expand and dotenvx pass the
@@ -184,13 +184,13 @@ def escape_for_loaders(value: str, loaders: Iterable[DotenvLoader]) -> str | Non
 
     Returns ``None`` if no text does that.
     """
-    texts = {_escape_for_loader(value, each) for each in loaders} or {value}
+    texts = {_escape_for_loader(value, loader) for loader in loaders} or {value}
     return texts.pop() if len(texts) == 1 else None
 
 
 def is_expanded_again(loaders: Iterable[DotenvLoader], value: str) -> bool:
     """Whether a loader alters a value from the environment, if one of its files has a line for the variable."""
-    return "$" in value and any(each.reexpands for each in loaders)
+    return "$" in value and any(loader.reexpands for loader in loaders)
 
 
 def _escape_for_loader(value: str, loader: DotenvLoader) -> str | None:

@@ -31,7 +31,7 @@ class _QuoteRule(NamedTuple):
 def _list_escapes(characters: str) -> dict[str, str]:
     """A backslash before each of these characters, and the character that the pair stands for."""
     controls = dict(zip("abfnrtv", "\a\b\f\n\r\t\v", strict=True))
-    return {"\\" + each: controls.get(each, each) for each in characters}
+    return {"\\" + character: controls.get(character, character) for character in characters}
 
 
 _BARE: Final = ""

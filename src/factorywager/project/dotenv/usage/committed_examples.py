@@ -50,7 +50,7 @@ class CommittedExamples:
             folder = os.path.normpath(os.path.dirname(path))
             text = decode_file_text(raw)
             comments = [_COMMENT_MARK.sub("", row) for row in text.splitlines() if _COMMENT_MARK.match(row)]
-            for line in (line for each in (text, *comments) for line in index_lines(each).values()):
+            for line in (line for fragment in (text, *comments) for line in index_lines(fragment).values()):
                 self._paths.setdefault((line.name, _unquote(line.text)), {}).setdefault(folder, path)
 
     def find_example(self, name: str, written: str, near: str) -> str | None:

@@ -33,13 +33,13 @@ def _make_reader(syntax: LanguageSyntax, reads: str, optional: str = r"(?!)") ->
         if "env" not in text.lower():
             return
         code, lines = blank_non_code(text, syntax), LinePositions(text)
-        for found in pattern.finditer(code):
-            name = text[slice(*found.span("text"))]
+        for match in pattern.finditer(code):
+            name = text[slice(*match.span("text"))]
             if VARIABLE_NAME.fullmatch(name):
                 is_optional = (
-                    optional_pattern.search(found["how"]) is not None or _FALLBACK.match(code, found.end()) is not None
+                    optional_pattern.search(match["how"]) is not None or _FALLBACK.match(code, match.end()) is not None
                 )
-                yield EnvRead(name, *lines.line_and_column(found.start("text")), optional=is_optional)
+                yield EnvRead(name, *lines.line_and_column(match.start("text")), optional=is_optional)
 
     return find_reads
 

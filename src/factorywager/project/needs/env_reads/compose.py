@@ -95,7 +95,7 @@ def _find_names(documents: list[Any]) -> Iterator[Any]:
             elif isinstance(entries, list):
                 yield from entries
     for section in ("secrets", "configs"):
-        yield from (each.get("environment") for _, each in list_definitions(documents, section))
+        yield from (definition.get("environment") for _, definition in list_definitions(documents, section))
 
 
 def _walk_values(nodes: list[Any]) -> Iterator[Any]:

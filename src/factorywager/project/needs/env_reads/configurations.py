@@ -33,13 +33,13 @@ def find_spring_reads(text: str) -> Iterator[EnvRead]:
 
 def find_properties_reads(text: str) -> Iterator[EnvRead]:
     """Every read in ``application.properties``."""
-    return _find_reads(_SPRING_PATTERN, _COMMENT.sub(lambda found: " " * len(found[0]), text))
+    return _find_reads(_SPRING_PATTERN, _COMMENT.sub(lambda comment: " " * len(comment[0]), text))
 
 
 def _find_reads(pattern: re.Pattern[str], text: str) -> Iterator[EnvRead]:
     lines = LinePositions(text)
-    for found in pattern.finditer(text):
-        how = found["how"] or ""
+    for match in pattern.finditer(text):
+        how = match["how"] or ""
         yield EnvRead(
-            found["name"], *lines.line_and_column(found.start("name")), optional=how == ":" or "default:" in how
+            match["name"], *lines.line_and_column(match.start("name")), optional=how == ":" or "default:" in how
         )

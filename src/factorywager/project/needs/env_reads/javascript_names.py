@@ -39,17 +39,18 @@ def find_string_values(name: str, code: str, offset: int) -> Iterator[tuple[int,
         rf"\bfunction\s+(?P<function>[\w$]+)\s*{parameters}(?=\{{)",
         rf"\b(?:const|let|var)\s+(?P<function>[\w$]+)\s*=\s*{parameters}=>",
     )
-    if (found := _find_enclosing(lists, code, offset)) is not None:
-        yield from _find_list_items(found["list"], found.start("list"), code)
-    elif (found := _find_enclosing(functions, code, offset)) is not None:
-        yield from _find_call_arguments(found["function"], code)
+
+    if (enclosing := _find_enclosing(lists, code, offset)) is not None:
+        yield from _find_list_items(enclosing["list"], enclosing.start("list"), code)
+    elif (enclosing := _find_enclosing(functions, code, offset)) is not None:
+        yield from _find_call_arguments(enclosing["function"], code)
     else:
         declarations = _search_before(
             rf"\b(?:const|let|var)\s+{escaped}\b(?:{_INITIALIZER}([\"'`])({BLANK}+)\1\s*(?=as\b|[;,\n]|\Z))?",
             code,
             offset,
         )
-        in_scope = [each for each in declarations if _is_in_scope(code, each.end(), offset, statements=True)]
+        in_scope = [match for match in declarations if _is_in_scope(code, match.end(), offset, statements=True)]
         if in_scope and in_scope[-1][2] and in_scope[-1][0].startswith("const"):
             yield *in_scope[-1].span(2), False
 
@@ -61,24 +62,24 @@ def _search_before(pattern: str, code: str, offset: int) -> Iterator[re.Match[st
 
 def _find_enclosing(patterns: Iterable[str], code: str, offset: int) -> re.Match[str] | None:
     """Return the start of a block or statement that encloses an offset and matches one of these patterns."""
-    found = (each for pattern in patterns for each in _search_before(pattern, code, offset))
-    return next((each for each in found if _is_in_scope(code, each.end(), offset)), None)
+    matches = (match for pattern in patterns for match in _search_before(pattern, code, offset))
+    return next((match for match in matches if _is_in_scope(code, match.end(), offset)), None)
 
 
 def _find_call_arguments(function: str, code: str) -> Iterator[tuple[int, int, bool]]:
     """The strings that a function is called with."""
     call_pattern = rf"(?<![\w$.]){re.escape(function)}(?:<[^<>()]*>)?\(\s*([\"'`])({BLANK}+)\1\s*(,)?"
-    yield from ((*found.span(2), found[3] is not None) for found in re.finditer(call_pattern, code))
+    yield from ((*call.span(2), call[3] is not None) for call in re.finditer(call_pattern, code))
 
 
 def _find_list_items(written: str, offset: int, code: str) -> Iterator[tuple[int, int, bool]]:
     """The strings of a list, or of the constant with this name."""
     if not written.startswith("["):
-        found = re.search(rf"\bconst\s+{re.escape(written)}{_INITIALIZER}(?={_STRING_ARRAY})", code)
-        if found is None:
+        constant = re.search(rf"\bconst\s+{re.escape(written)}{_INITIALIZER}(?={_STRING_ARRAY})", code)
+        if constant is None:
             return
-        offset = found.end()
-    yield from ((*each.span(2), False) for each in _STRING.finditer(code, offset, code.index("]", offset)))
+        offset = constant.end()
+    yield from ((*string.span(2), False) for string in _STRING.finditer(code, offset, code.index("]", offset)))
 
 
 def _is_in_scope(code: str, begin: int, offset: int, *, statements: bool = False) -> bool:

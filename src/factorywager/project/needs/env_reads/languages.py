@@ -59,14 +59,15 @@ def find_reader(file: str, head: str) -> EnvReader | None:
     named = named or _BY_EXTENSION.get(extension) or _find_by_interpreter(head)
     if named is None:
         return None
+
     module, _, name = named.partition(".")
     reader: EnvReader = getattr(import_module(f".{module}", __package__), name)
     return reader
 
 
 def _find_by_interpreter(head: str) -> str | None:
-    found = re.match(r"#!\s*(?:\S*/)?(?:env\s+(?:-S\s+)?)?(?:\S*/)?([a-z]+)[0-9.]*\b", head)
-    if found is None:
+    shebang = re.match(r"#!\s*(?:\S*/)?(?:env\s+(?:-S\s+)?)?(?:\S*/)?([a-z]+)[0-9.]*\b", head)
+    if shebang is None:
         return None
     return {
         "python": "python.find_reads",
@@ -75,4 +76,4 @@ def _find_by_interpreter(head: str) -> str | None:
         "bun": "javascript.find_reads",
         "deno": "javascript.find_reads",
         **dict.fromkeys(("sh", "bash", "zsh", "dash", "ksh"), "shell.find_reads"),
-    }.get(found[1])
+    }.get(shebang[1])

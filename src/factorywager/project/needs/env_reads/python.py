@@ -82,6 +82,7 @@ def find_notebook_reads(text: str) -> Iterator[EnvRead]:
     cells = document.get("cells", ()) if isinstance(document, Mapping) else ()
     if not isinstance(cells, list):
         return
+
     lines, offset = LinePositions(text), 0
     for cell in cells:
         if not isinstance(cell, Mapping) or cell.get("cell_type") != "code":
@@ -89,11 +90,12 @@ def find_notebook_reads(text: str) -> Iterator[EnvRead]:
         line_numbers: list[int] = []
         source = _read_cell_lines(cell)
         for line in source:
-            found = text.find(json.dumps(line)[1:-1], offset)
-            if found < 0:
-                found = text.find(json.dumps(line, ensure_ascii=False)[1:-1], offset)
-            offset = max(offset, found)
+            position = text.find(json.dumps(line)[1:-1], offset)
+            if position < 0:
+                position = text.find(json.dumps(line, ensure_ascii=False)[1:-1], offset)
+            offset = max(offset, position)
             line_numbers.append(lines.line_and_column(offset)[0])
+
         code = "".join("pass\n" if line.lstrip().startswith(("%", "!")) else line for line in source)
         for use in find_reads(code):
             yield use._replace(line=line_numbers[use.line - 1])
@@ -144,9 +146,9 @@ class PythonModule:
         elif isinstance(value, ast.Call):
             dotted_name = self.resolve_name(value.func)
             if dotted_name in ("environ.Env", "environs.Env", "starlette.config.Config"):
-                keywords = {each.arg: self.resolve_text(each.value) for each in value.keywords}
+                keywords = {keyword.arg: self.resolve_text(keyword.value) for keyword in value.keywords}
                 self._callers[name] = keywords.get("env_prefix") or keywords.get("prefix") or ""
-                self._schemes[name] = {each.arg: each.value for each in value.keywords}
+                self._schemes[name] = {keyword.arg: keyword.value for keyword in value.keywords}
         elif self._is_environment(value):
             self._known[name] = self.resolve_name(value)
 
@@ -269,7 +271,7 @@ class PythonModule:
             yield EnvRead(match[1] or match[2], node.lineno, node.col_offset + 1, True)
 
     def _read_first_argument(self, node: ast.Call, *, optional: bool, type: Any = None) -> Iterator[EnvRead]:  # noqa: A002 - `EnvRead.type`
-        named = next((each.value for each in node.keywords if each.arg in ("key", "var")), None)
+        named = next((keyword.value for keyword in node.keywords if keyword.arg in ("key", "var")), None)
         first = node.args[0] if node.args else named
         if first is not None:
             yield from self._make_reads(first, optional=optional, type=type, prefix=self._prefix(node))
@@ -336,7 +338,7 @@ def _has_keyword(node: ast.Call, name: str) -> bool:
 
 
 def _find_cast(node: ast.Call) -> str | None:
-    for each in node.keywords:
-        if each.arg == "cast" and isinstance(each.value, ast.Name):
-            return TYPES.get(each.value.id)
+    for keyword in node.keywords:
+        if keyword.arg == "cast" and isinstance(keyword.value, ast.Name):
+            return TYPES.get(keyword.value.id)
     return None

@@ -13,10 +13,10 @@ PossibleValues: TypeAlias = Sequence[tuple[ast.expr, bool]]  # each with whether
 
 
 def find_possible_values(nodes: Sequence[ast.AST]) -> Mapping[ast.AST, PossibleValues]:
-    """What each use of a parameter or of a loop's variable may stand for, as far as this file shows.
+    """The values that each use of a parameter or of a loop's variable may have, as far as this file shows.
 
     Args:
-        nodes: the file's, outer ones first.
+        nodes: the file's nodes, outer ones first.
     """
     calls: dict[str, list[ast.Call]] = {}
     lists: dict[str, ast.expr] = {}
@@ -25,11 +25,11 @@ def find_possible_values(nodes: Sequence[ast.AST]) -> Mapping[ast.AST, PossibleV
             calls.setdefault(function, []).append(node)
         elif isinstance(node, ast.Assign) and isinstance(node.targets[0], ast.Name):
             lists[node.targets[0].id] = node.value
-    found: dict[ast.AST, PossibleValues] = {}
+    values_by_use: dict[ast.AST, PossibleValues] = {}
     for node in nodes:
         for name, values in _find_bindings(node, calls, lists):
-            found |= {each: values for each in ast.walk(node) if isinstance(each, ast.Name) and each.id == name}
-    return found
+            values_by_use |= {use: values for use in ast.walk(node) if isinstance(use, ast.Name) and use.id == name}
+    return values_by_use
 
 
 def _find_bindings(

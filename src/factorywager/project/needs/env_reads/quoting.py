@@ -77,11 +77,13 @@ def blank_non_code(text: str, syntax: LanguageSyntax) -> str:
     quotes = {quote.delimiter: quote for quote in syntax.quotes}
     ends = dict(syntax.comments)
     marks = _compile_marks(syntax)
-    while (found := marks.search(text, offset)) is not None:
-        mark, begin = found[0], found.start()
+
+    while (match := marks.search(text, offset)) is not None:
+        mark, begin = match[0], match.start()
         pieces.append(text[offset:begin])
-        offset = found.end()
+        offset = match.end()
         quote = None
+
         if mark in ends:
             end = text.find(ends[mark], offset)
             offset = len(text) if end < 0 else end + (len(ends[mark]) if ends[mark] != "\n" else 0)
@@ -98,11 +100,13 @@ def blank_non_code(text: str, syntax: LanguageSyntax) -> str:
         else:
             pieces.append(mark)
             braces += (mark == "{") - (mark == "}")
+
         if quote is not None:
             offset, opened = _blank_string(text, offset, quote, pieces)
             if opened:
                 open_strings.append((quote, braces))
                 braces = 0
+
     pieces.append(text[offset:])
     return "".join(pieces)
 
@@ -128,14 +132,14 @@ def _compile_string_ends(quote: StringSyntax) -> re.Pattern[str]:
 def _blank_string(text: str, offset: int, quote: StringSyntax, pieces: list[str]) -> tuple[int, bool]:
     """Blank a string from here to its end, or to code in it; returns where that is, and whether it is code."""
     begin = offset
-    while (found := _compile_string_ends(quote).search(text, offset)) is not None:
-        offset = found.end()
-        if not found.lastgroup:
-            pieces.append(_NOT_NEWLINE.sub(BLANK, text[begin : found.start()]))
-            if found[0] == "\n" and quote.delimiter != "\n":
-                return found.start(), False
-            pieces.append(found[0])
-            return offset, found[0] != quote.delimiter
+    while (match := _compile_string_ends(quote).search(text, offset)) is not None:
+        offset = match.end()
+        if not match.lastgroup:
+            pieces.append(_NOT_NEWLINE.sub(BLANK, text[begin : match.start()]))
+            if match[0] == "\n" and quote.delimiter != "\n":
+                return match.start(), False
+            pieces.append(match[0])
+            return offset, match[0] != quote.delimiter
     pieces.append(_NOT_NEWLINE.sub(BLANK, text[begin:]))
     return len(text), False
 
@@ -143,8 +147,8 @@ def _blank_string(text: str, offset: int, quote: StringSyntax, pieces: list[str]
 def _find_regex_end(text: str, offset: int, syntax: LanguageSyntax) -> int | None:
     if syntax.regex_literal is None or not _BEFORE_REGEX.search(text, max(0, offset - 20), offset):
         return None
-    found = syntax.regex_literal.match(text, offset)
-    return found.end() if found else None
+    match = syntax.regex_literal.match(text, offset)
+    return match.end() if match else None
 
 
 class LinePositions:

@@ -39,19 +39,21 @@ def find_template_reads(text: str) -> Iterator[EnvRead]:
 def _find_reads(text: str, begin: int, lines: LinePositions) -> Iterator[EnvRead]:
     if "ENV" not in text:
         return
+
     code = blank_non_code(text, RUBY)
-    for found in _READ.finditer(code):
-        name = text[found.start("text") : found.end("text")]
-        how, after = found["how"], found["after"] or ""
-        if not VARIABLE_NAME.fullmatch(name) or (how == "[" and _ASSIGNMENT.match(code, found.end())):
+    for read in _READ.finditer(code):
+        name = text[read.start("text") : read.end("text")]
+        how, after = read["how"], read["after"] or ""
+        if not VARIABLE_NAME.fullmatch(name) or (how == "[" and _ASSIGNMENT.match(code, read.end())):
             continue
         if how == "[":
-            optional = _FALLBACK.match(code, found.end()) is not None
+            optional = _FALLBACK.match(code, read.end()) is not None
         else:
             optional = not how.startswith(".fetch") or after not in ("", ")")
-        yield EnvRead(name, *lines.line_and_column(begin + found.start("text")), optional=optional)
-    for found in _SEVERAL.finditer(code):
-        name_pattern = _WORD if found[3] is None else _STRING
-        for match in name_pattern.finditer(code, *found.span(2)):
+        yield EnvRead(name, *lines.line_and_column(begin + read.start("text")), optional=optional)
+
+    for read in _SEVERAL.finditer(code):
+        name_pattern = _WORD if read[3] is None else _STRING
+        for match in name_pattern.finditer(code, *read.span(2)):
             place = lines.line_and_column(begin + match.start(1))
-            yield EnvRead(text[match.start(1) : match.end(1)], *place, optional=found[1] != "fetch_values")
+            yield EnvRead(text[match.start(1) : match.end(1)], *place, optional=read[1] != "fetch_values")

@@ -67,11 +67,11 @@ class SettingsClasses:
             if any(base.rpartition(".")[2] in self._settings for base in self._bases(node)):
                 self._settings.add(name)
         self._inner = {
-            _get_annotation_name(each.annotation)
+            _get_annotation_name(statement.annotation)
             for name in self._settings & self._classes.keys()
             if self._read_naming_options(self._classes[name]).delimiter
-            for each in self._classes[name].body
-            if isinstance(each, ast.AnnAssign)
+            for statement in self._classes[name].body
+            if isinstance(statement, ast.AnnAssign)
         }
 
     def find_reads(self, node: ast.ClassDef) -> Iterator[EnvRead]:
@@ -140,7 +140,10 @@ class SettingsClasses:
             parent = self._classes.get(base.rpartition(".")[2])
             if parent is not None and parent is not node and depth < _MAX_DEPTH:
                 options |= self._read_naming_options(parent, depth + 1)._asdict()
-        class_options = {**_read_config_options(node), **{each.arg: each.value for each in node.keywords if each.arg}}
+        class_options = {
+            **_read_config_options(node),
+            **{each.arg: each.value for each in node.keywords if each.arg},
+        }
         for key, option in _OPTIONS.items():
             if option in class_options:
                 value = class_options[option]
@@ -152,12 +155,12 @@ class SettingsClasses:
         if field is None:
             return []
         text = self._module.resolve_text
-        for each in field.keywords:
-            if each.arg in ("validation_alias", "alias", "env"):
-                choices = each.value.args if isinstance(each.value, ast.Call) else [each.value]
+        for keyword in field.keywords:
+            if keyword.arg in ("validation_alias", "alias", "env"):
+                choices = keyword.value.args if isinstance(keyword.value, ast.Call) else [keyword.value]
                 return [name for item in choices if (name := text(item)) is not None]
-            if each.arg == "metadata" and isinstance(each.value, ast.Dict):  # of a dataclass
-                options = zip(each.value.keys, each.value.values, strict=True)
+            if keyword.arg == "metadata" and isinstance(keyword.value, ast.Dict):  # of a dataclass
+                options = zip(keyword.value.keys, keyword.value.values, strict=True)
                 return [name for key, item in options if text(key) == "variable" and (name := text(item))]
         return []
 
@@ -210,7 +213,7 @@ def _list_fields(node: ast.ClassDef) -> Iterator[tuple[str, str, ast.AnnAssign]]
 
 def _has_fields(node: ast.ClassDef) -> bool:
     """Whether it is a model, and no enumeration."""
-    return any(isinstance(each, ast.AnnAssign) for each in node.body)
+    return any(isinstance(statement, ast.AnnAssign) for statement in node.body)
 
 
 def _is_scalar_type(kind: str) -> bool:

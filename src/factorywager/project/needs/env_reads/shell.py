@@ -26,19 +26,20 @@ def find_reads(text: str) -> Iterator[EnvRead]:
     """Every read of a variable that no earlier command sets."""
     code, lines = _blank_non_code(text), LinePositions(text)
     sets: dict[str, re.Match[str]] = {}
-    for found in _SET.finditer(code):
-        sets.setdefault(str(found[found.lastindex or 0]), found)
-    for found in _READ.finditer(code):
-        group = "bare" if found["bare"] is not None else "name"
-        at = found.start(group)
-        before = sets.get(found[group])
+    for match in _SET.finditer(code):
+        sets.setdefault(str(match[match.lastindex or 0]), match)
+
+    for match in _READ.finditer(code):
+        group = "bare" if match["bare"] is not None else "name"
+        offset = match.start(group)
+        before = sets.get(match[group])
         if (
             before is None
-            or before.start() > at
-            or (before.lastindex == 1 and not _COMMAND_END.search(code, before.end(), at))
+            or before.start() > offset
+            or (before.lastindex == 1 and not _COMMAND_END.search(code, before.end(), offset))
         ):
-            how = (found["how"] or "").removeprefix(":")
-            yield EnvRead(found[group], *lines.line_and_column(at), optional=how in ("-", "=", "+") and bool(how))
+            how = (match["how"] or "").removeprefix(":")
+            yield EnvRead(match[group], *lines.line_and_column(offset), optional=how in ("-", "=", "+") and bool(how))
 
 
 def _blank_non_code(text: str) -> str:
@@ -60,6 +61,6 @@ def _blank_heredocs(text: str) -> str:
         if end is not None:
             end = None if line.strip("\t ") == end else end
             lines[number] = " " * len(line)
-        elif (found := _QUOTED_HEREDOC.search(line)) is not None:
-            end = found[1]
+        elif (heredoc := _QUOTED_HEREDOC.search(line)) is not None:
+            end = heredoc[1]
     return "\n".join(lines)
