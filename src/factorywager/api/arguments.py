@@ -143,6 +143,7 @@ def read_set_args(
     elif default_service is not None and value is MISSING and name is not MISSING and service is not MISSING:
         # The call is set("name", "value"), on an object that has its own service.
         service, name, value = default_service, service, name
+
     service, name = _unpack("set", service, name, default_service)
     if not isinstance(service, str) or not isinstance(name, str):
         raise ArgumentTypeError(NOT_STRINGS)
@@ -154,6 +155,7 @@ def read_set_args(
         persist = "enterprise"
     if persist not in ("local", "enterprise"):
         raise ArgumentValueError(BAD_PERSIST)
+
     ref = _validate_ref(service, name)
     specific = {"persist": persist, "unrestricted": unrestricted is not MISSING and bool(unrestricted)}
     return SetArguments(ref, read_value(value), specific)
@@ -279,6 +281,7 @@ def _unpack(verb: str, service: object, name: object, default_service: str | Non
             raise ArgumentTypeError(NOT_AN_OBJECT)
         if default_service is not None:
             service, name = MISSING, service
+
     if service is MISSING and default_service is not None:
         service = default_service
     return service, name

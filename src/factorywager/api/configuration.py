@@ -237,13 +237,13 @@ class HybridConfigBase(ServiceBoundBase):
             return self._resolve(name, env)
         ref = self._ref(name)
         variables = standard_names.variables_for_name(self._service, name) if env is None else (env,)
-        found = self._find(ref, *variables)
-        return self._fall_back_to_legacy(ref, found) if self._has_legacy_fallback else found
+        search = self._find(ref, *variables)
+        return self._fall_back_to_legacy(ref, search) if self._has_legacy_fallback else search
 
     def _find(self, ref: Ref, *variables: str, read: BulkRead | None = None) -> Flow[str]:
         from .hybrid import find_in_store_or_env
 
-        operations, named = self._secrets.operations.texts, [read_name(each) for each in variables]
+        operations, named = self._secrets.operations.texts, [read_name(variable) for variable in variables]
         return reveal_value(operations, ref, find_in_store_or_env(operations, ref, named, self._services, read))
 
     def _fall_back_to_legacy(self, ref: Ref, flow: Flow[str]) -> Flow[str]:
@@ -255,10 +255,10 @@ class HybridConfigBase(ServiceBoundBase):
             missing = error
         from . import legacy
 
-        found = yield from legacy.get(self._secrets.operations.texts, ref, follow_references=True)
-        if found is None:
+        value = yield from legacy.get(self._secrets.operations.texts, ref, follow_references=True)
+        if value is None:
             raise missing
-        return found
+        return value
 
 
 def _select_value(name: str, flow: Flow[dict[str, str]]) -> Flow[str]:

@@ -113,14 +113,14 @@ def parse_url(url: Secret) -> dict[str, str]:
     address = authority.rpartition("@")[2]
     host, _, port = address.rpartition(":") if ":" in address.rpartition("]")[2] else (address, "", "")
     login = parse_login(text) if "@" in authority else None
-    found = {
+    fields = {
         "host": unquote(host.removeprefix("[").removesuffix("]")),
         "port": port,
         "user": login and login.user,
         "password": login and login.password,
         "database": unquote(path),
     }
-    return {field: value for field, value in found.items() if value}
+    return {field: value for field, value in fields.items() if value}
 
 
 def store(operations: Operations, service: str, credentials: DatabaseCredentials) -> Flow[None]:
@@ -140,12 +140,12 @@ def load(
         NotFoundError: some are missing, and the message names them; or a reference names an entry that does not exist.
         ConflictError: references lead in a circle.
     """
-    found = yield from operations.get_many(service, _list_candidate_names(service))
-    names = yield from _find_names_in_use(operations, service, found)
+    entries = yield from operations.get_many(service, _list_candidate_names(service))
+    names = yield from _find_names_in_use(operations, service, entries)
     for name, stored in names.items():
-        if stored not in found and (text := settings(standard_names.variable_for_name(standard_names.SERVICE, name))):
-            found[stored] = Secret(text)
-    missing = [name for name in names.values() if name not in found]
+        if stored not in entries and (text := settings(standard_names.variable_for_name(standard_names.SERVICE, name))):
+            entries[stored] = Secret(text)
+    missing = [name for name in names.values() if name not in entries]
     if missing:
         raise operations.error(
             NotFoundError,
@@ -157,7 +157,7 @@ def load(
 
     values: dict[str, Secret] = {}
     for name, stored in names.items():
-        values[name] = yield from follow(operations, found[stored])
+        values[name] = yield from follow(operations, entries[stored])
     texts = {
         name: operations.text(Ref(service, stored), values[name])
         for name, stored in names.items()
@@ -275,12 +275,12 @@ def _percent_encode(text: str) -> str:
 
 def _encode_into(target: memoryview, source: memoryview) -> int:
     """Percent-encode byte by byte; returns the number of bytes written."""
-    at = 0
+    offset = 0
     for byte in source:
         if byte in _UNRESERVED:
-            target[at] = byte
-            at += 1
+            target[offset] = byte
+            offset += 1
         else:
-            target[at : at + 3] = bytes((0x25, _HEX[byte >> 4], _HEX[byte & 15]))
-            at += 3
-    return at
+            target[offset : offset + 3] = bytes((0x25, _HEX[byte >> 4], _HEX[byte & 15]))
+            offset += 3
+    return offset

@@ -40,7 +40,7 @@ def list_program_files() -> Sequence[str]:
 
 def _is_program_file(file: str) -> bool:
     return not file.startswith(("<", _PACKAGE_DIR, _STDLIB_DIR)) and not any(
-        each in file for each in _SITE_PACKAGES_DIRS
+        folder in file for folder in _SITE_PACKAGES_DIRS
     )
 
 

@@ -157,19 +157,22 @@ def collect_all(flows: Mapping[str, Flow[T]]) -> Flow[dict[str, T]]:
     Raises:
         NotFoundError: some find nothing; one error has the reason of each.
     """
-    found: dict[str, T] = {}
+    results: dict[str, T] = {}
     missing: list[NotFoundError] = []
     for name, flow in flows.items():
         try:
-            found[name] = yield from flow
+            results[name] = yield from flow
         except NotFoundError as error:
             missing.append(error)
+
     if not missing:
-        return found
+        return results
     if len(missing) == 1:
         raise missing[0]
     raise NotFoundError(
-        "\n  ".join([f"{len(missing)} values are missing:", *(f"{each.name}: {each.message}" for each in missing)]),
+        "\n  ".join(
+            [f"{len(missing)} values are missing:", *(f"{failure.name}: {failure.message}" for failure in missing)]
+        ),
         hint="store each one with `fw set`, or set its environment variable",
         store=missing[0].store,
         service=missing[0].service,

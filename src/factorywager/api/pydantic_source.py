@@ -75,13 +75,13 @@ class _ProjectEnvSource(EnvSettingsSource):
         fields = self.settings_cls.model_fields.items()
         field_variables = {variable for name, info in fields for _, variable, _ in self._extract_field_info(info, name)}
         folded = {variable.lower(): variable for variable in field_variables}
-        found: dict[str, str] = {}
+        matches: dict[str, str] = {}
         for name in declared:
             if self.case_sensitive and self._match_variable(name, field_variables) is not None:
-                found[name] = name
+                matches[name] = name
             elif (head := self._match_variable(name.lower(), folded)) is not None:
-                found[name] = folded[head] + name[len(head) :].lower()
-        return {name: variable for name, variable in found.items() if name == variable or variable not in found}
+                matches[name] = folded[head] + name[len(head) :].lower()
+        return {name: variable for name, variable in matches.items() if name == variable or variable not in matches}
 
     def build_field_values(self, texts: Mapping[str, _ResolvedText]) -> dict[str, Any]:
         """The values of the fields, from those of the variables."""
@@ -93,7 +93,12 @@ class _ProjectEnvSource(EnvSettingsSource):
         """The variable that has this name, or within whose value it is."""
         delimiter = self.env_nested_delimiter
         return next(
-            (each for each in variables if name == each or (delimiter and name.startswith(each + delimiter))), None
+            (
+                variable
+                for variable in variables
+                if name == variable or (delimiter and name.startswith(variable + delimiter))
+            ),
+            None,
         )
 
     def prepare_field_value(self, field_name: str, field: FieldInfo, value: Any, value_is_complex: bool) -> Any:
@@ -121,7 +126,7 @@ class _ProjectEnvSource(EnvSettingsSource):
     def _unwrap(self, value: Any) -> Any:
         """The same, with plain texts, and ``None`` for each that stands for it."""
         if isinstance(value, dict):
-            return {key: self._unwrap(each) for key, each in value.items()}
+            return {key: self._unwrap(child) for key, child in value.items()}
         if not isinstance(value, _ResolvedText):
             return value
         return None if self._is_none_marker(value) else _redact(to_pydantic_argument(str, value.outcome), value.outcome)
@@ -158,7 +163,7 @@ def _redact(value: Any, outcome: ValueOutcome) -> Any:
     if not outcome.declaration.secret:
         return value
     if isinstance(value, dict):
-        return {key: _redact(each, outcome) for key, each in value.items()}
+        return {key: _redact(child, outcome) for key, child in value.items()}
     if isinstance(value, list):
-        return [_redact(each, outcome) for each in value]
+        return [_redact(child, outcome) for child in value]
     return _RedactedText(value) if isinstance(value, str) else value

@@ -115,6 +115,7 @@ class SecretsBase:
         observers = read_observers(observers)
         if timeout is not None:
             timeout = read_seconds("timeout", timeout)
+
         self._init_args: dict[str, Any] = {
             "store": store,
             "service": service,
@@ -128,6 +129,7 @@ class SecretsBase:
             "history": history,
             "offline": offline,
         }
+
         self._service = None if service is None else read_name(service)
         interactive = may_prompt(interactive)
         self._operations = Operations(
@@ -143,6 +145,7 @@ class SecretsBase:
             offline=make_offline_cache(offline),
             unlocker=make_unlocker(may_ask=interactive),
         )
+
         self._watches: dict[int, Watch] = {}  # those that run
         if self._operations.cache is not None:
             self._install_cache_fast_path(self._operations.cache)
@@ -430,9 +433,9 @@ def reveal_value(operations: Operations, ref: Ref, flow: Flow[Secret]) -> Flow[s
 def reveal_many(operations: Operations, service: str, flow: Flow[PartialValues[Secret]]) -> Flow[PartialValues[str]]:
     from factorywager.model.partial_values import PartialValues
 
-    found = yield from flow
-    texts: PartialValues[str] = PartialValues(unreadable=found.unreadable)
-    for name, secret in found.items():
+    secrets = yield from flow
+    texts: PartialValues[str] = PartialValues(unreadable=secrets.unreadable)
+    for name, secret in secrets.items():
         try:
             texts[name] = operations.text((service, name), secret)
         except CorruptError as error:

@@ -106,6 +106,7 @@ def _instantiate(model: type[T], fields: list[SettingsField], outcomes: Mapping[
             f"no value for {', '.join(missing)}: required by {model.__name__}, but optional in the manifest",
             hint="give the field a default, or make the variable required in factorywager.toml",
         )
+
     is_pydantic = hasattr(model, "model_fields")
     values = {
         field.key: to_pydantic_argument(field.annotation, outcome)
@@ -114,12 +115,15 @@ def _instantiate(model: type[T], fields: list[SettingsField], outcomes: Mapping[
         for field in fields
         if (outcome := outcomes.get(field.variable)) is not None
     }
+
     try:
         return model(**values)
     except ValueError as error:  # pydantic's has the values in its text
         if not hasattr(error, "errors"):
             raise
-        wrong = [f"{'.'.join(map(str, each['loc']))} ({each['type']})" for each in error.errors(include_input=False)]
+        wrong = [
+            f"{'.'.join(map(str, detail['loc']))} ({detail['type']})" for detail in error.errors(include_input=False)
+        ]
     raise CorruptError(f"invalid values for {model.__name__}: {', '.join(wrong)}")
 
 
@@ -137,9 +141,9 @@ def list_fields(model: type[Any], declared: Collection[str]) -> list[SettingsFie
     """
     if hasattr(model, "model_fields"):
         fields = []
-        for name, each in model.model_fields.items():
-            key, variable = _find_alias(each, declared) or (name, name.upper())
-            fields.append(SettingsField(key, variable, each.annotation, each.is_required()))
+        for name, info in model.model_fields.items():
+            key, variable = _find_alias(info, declared) or (name, name.upper())
+            fields.append(SettingsField(key, variable, info.annotation, info.is_required()))
         return fields
     import dataclasses
 
@@ -149,13 +153,13 @@ def list_fields(model: type[Any], declared: Collection[str]) -> list[SettingsFie
     no_default = dataclasses.MISSING
     return [
         SettingsField(
-            each.name,
-            each.metadata.get("variable", each.name.upper()),
-            types[each.name],
-            each.default is no_default and each.default_factory is no_default,
+            field.name,
+            field.metadata.get("variable", field.name.upper()),
+            types[field.name],
+            field.default is no_default and field.default_factory is no_default,
         )
-        for each in dataclasses.fields(model)
-        if each.init
+        for field in dataclasses.fields(model)
+        if field.init
     ]
 
 
@@ -165,9 +169,9 @@ def _find_alias(field: Any, declared: Collection[str]) -> tuple[str, str] | None
     Pydantic-settings finds the variable of an alias in small letters, too.
     """
     alias = field.validation_alias if field.validation_alias is not None else field.alias
-    names = [each for each in getattr(alias, "choices", [alias]) if isinstance(each, str)]
-    found = [(name, form) for name in names for form in (name, name.upper())]
-    return next((each for each in found if each[1] in declared), found[0] if found else None)
+    names = [choice for choice in getattr(alias, "choices", [alias]) if isinstance(choice, str)]
+    candidates = [(name, form) for name in names for form in (name, name.upper())]
+    return next((pair for pair in candidates if pair[1] in declared), candidates[0] if candidates else None)
 
 
 # --- values ---------------------------------------------------------------------------------
@@ -195,12 +199,14 @@ def _convert_for_dataclass(field: SettingsField, outcome: ValueOutcome) -> Any:
     wanted = _without_none(field.annotation)
     if wanted is Secret:
         return Secret(outcome.value.bytes)
+
     text = outcome.value.reveal()
     if wanted in (str, Any):
         return text
     kind = _SCALAR_KINDS.get(getattr(wanted, "__name__", ""))
     if kind is not None and get_declared_kind(outcome) not in _UNIT_KINDS:
         return _convert_scalar(outcome, kind, text)
+
     value = to_python_value(outcome, text)
     origin = getattr(wanted, "__origin__", wanted)
     if origin is Literal:
@@ -274,5 +280,5 @@ def _without_none(annotation: Any) -> Any:
     """``X`` of ``X | None``."""
     from types import NoneType
 
-    others = [each for each in get_args(annotation) if each is not NoneType]
+    others = [member for member in get_args(annotation) if member is not NoneType]
     return others[0] if len(others) == 1 and NoneType in get_args(annotation) else annotation
