@@ -173,11 +173,11 @@ def _list_candidate_names(service: str) -> Sequence[str]:
     return (*standard_names.DATABASE_ENTRIES, *migrated)
 
 
-def _find_names_in_use(operations: Operations, service: str, found: Container[str]) -> Flow[dict[str, str]]:
+def _find_names_in_use(operations: Operations, service: str, stored: Container[str]) -> Flow[dict[str, str]]:
     """The names that the entries of `DATABASE_ENTRIES` have: where both are there, the one that was written later."""
     pairs = dict(zip(standard_names.DATABASE_ENTRIES, standard_names.MIGRATED_DATABASE_ENTRIES, strict=True))
-    names = {name: other if other in found and name not in found else name for name, other in pairs.items()}
-    duplicated = {other: name for name, other in pairs.items() if name in found and other in found}
+    names = {name: other if other in stored and name not in stored else name for name, other in pairs.items()}
+    duplicated = {other: name for name, other in pairs.items() if name in stored and other in stored}
     if duplicated:
         from factorywager.project.legacy_names import find_names_in_use
 

@@ -88,11 +88,11 @@ def _describe_toml_error(message: str, text: str, file: str) -> ManifestProblem:
     return ManifestProblem(place, f"invalid TOML: {describe_toml_error(message)}")
 
 
-def _locate_offset(file: str, line_starts: list[int], at: int) -> FilePosition:
+def _locate_offset(file: str, line_starts: list[int], offset: int) -> FilePosition:
     from bisect import bisect_right
 
-    line = bisect_right(line_starts, at)
-    return FilePosition(file, line, at - line_starts[line - 1] + 1)
+    line = bisect_right(line_starts, offset)
+    return FilePosition(file, line, offset - line_starts[line - 1] + 1)
 
 
 def _stringify_dates(value: Any) -> Any:

@@ -286,9 +286,9 @@ def append_to_list(text: str, path: tuple[str, ...], item: str) -> str:
     return verify_edit(f"{normalized[:end]}{addition}{normalized[rest.end() :]}", expected, text)
 
 
-def insert_lines(text: str, at: int, lines: str, gap: str) -> str:
-    """The text with lines inserted at a place, and an empty line after them."""
-    before, after = text[:at].rstrip("\n"), text[at:].lstrip("\n")
+def insert_lines(text: str, offset: int, lines: str, gap: str) -> str:
+    """The text with lines inserted at an offset, and an empty line after them."""
+    before, after = text[:offset].rstrip("\n"), text[offset:].lstrip("\n")
     return f"{before}{gap if before else ''}{lines}" + (f"\n{after}" if after else "")
 
 

@@ -151,21 +151,21 @@ class DeclarationDrafts:
         draft.files_with_value.add(file)
         self._in_use.append(file)
 
-    def _add_value(self, draft: VariableDraft, found: FoundValue, file: str, *, example: bool) -> None:
+    def _add_value(self, draft: VariableDraft, variable: FoundValue, file: str, *, example: bool) -> None:
         """Record a plaintext value."""
-        name = found.label or found.key
-        proposed = infer_type(name, found.value, example=example)
+        name = variable.label or variable.key
+        proposed = infer_type(name, variable.value, example=example)
         if proposed is not None:
             draft.types.append(proposed)
 
-        judgement = judge_value(name, found.value, secret=found.secret, example=example)
+        judgement = judge_value(name, variable.value, secret=variable.secret, example=example)
         # Loaders pass {{…}} on as text, so GREETING="Hello {{name}}" is a setting if the rest of it looks like one.
-        if judgement.must_stay and "{{" in found.value and classify_name(name, "") is not True:
-            without_template = judge_value(name, re.sub(r"\{\{[^{}]*\}\}", "", found.value))
+        if judgement.must_stay and "{{" in variable.value and classify_name(name, "") is not True:
+            without_template = judge_value(name, re.sub(r"\{\{[^{}]*\}\}", "", variable.value))
             if without_template.exclusion_reason == CONFIGURATION:
                 judgement = without_template
 
-        if judgement.suspicion is not None or _WITH_PASSWORD.search(found.value):
+        if judgement.suspicion is not None or _WITH_PASSWORD.search(variable.value):
             draft.is_secret.append(True)
         elif judgement.exclusion_reason in (CONFIGURATION, PUBLIC, PUBLIC_ON_WEB):
             draft.is_secret.append(False)
@@ -180,7 +180,7 @@ class DeclarationDrafts:
             return
         # Another program supplies the value for a reference of 1Password, or for a text that dotenvx has encrypted.
         draft.is_replaced |= judgement.must_stay
-        if not found.value:
+        if not variable.value:
             return
         draft.files.append(file)
 
@@ -242,7 +242,7 @@ class DeclarationDrafts:
     @property
     def profiles(self) -> list[str]:
         """The profiles that have a file of their own."""
-        return sorted({found for file in self.list_plaintext_files(self._drafts) if (found := parse_profile(file))})
+        return sorted({profile for file in self.list_plaintext_files(self._drafts) if (profile := parse_profile(file))})
 
     def build_declarations(
         self, service: str | None, *, above: Sequence[str] = (), file_sources: Mapping[str, str] = MappingProxyType({})

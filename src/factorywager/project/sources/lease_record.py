@@ -49,22 +49,25 @@ AuthLookup: TypeAlias = Callable[[str, Deadline], Flow[Secret | None]]
 
 
 def build_lease_record(
-    source: str, project: str, said: Mapping[str, Any], directory: str, environment: Mapping[str, str]
+    source: str, project: str, source_keys: Mapping[str, Any], directory: str, environment: Mapping[str, str]
 ) -> LeaseRecord:
     """The lease that a source of a project's file describes; it is not obtained yet.
 
     Args:
-        said: the source's table, which has one issuer; spans of time are seconds there.
+        source_keys: the source's table, which has one issuer; spans of time are seconds there.
         directory: that of the file.
     """
-    if "command" in said:
-        return LeaseRecord(source, project, "command", {"argv": said["command"], "directory": directory})
-    if "path" in said:
+    if "command" in source_keys:
+        return LeaseRecord(source, project, "command", {"argv": source_keys["command"], "directory": directory})
+    if "path" in source_keys:
         return LeaseRecord(
-            source, project, "openbao", build_openbao_config(said["path"], environment, said.get("request"))
+            source,
+            project,
+            "openbao",
+            build_openbao_config(source_keys["path"], environment, source_keys.get("request")),
         )
-    kind = next(issuer for issuer in ISSUERS if issuer in said)
-    return LeaseRecord(source, project, kind, said[kind])
+    kind = next(issuer for issuer in ISSUERS if issuer in source_keys)
+    return LeaseRecord(source, project, kind, source_keys[kind])
 
 
 # The settings that lead to a server; none is secret.

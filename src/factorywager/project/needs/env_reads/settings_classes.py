@@ -142,7 +142,7 @@ class SettingsClasses:
                 options |= self._read_naming_options(parent, depth + 1)._asdict()
         class_options = {
             **_read_config_options(node),
-            **{each.arg: each.value for each in node.keywords if each.arg},
+            **{keyword.arg: keyword.value for keyword in node.keywords if keyword.arg},
         }
         for key, option in _OPTIONS.items():
             if option in class_options:
@@ -236,9 +236,11 @@ def _get_annotation_name(node: ast.expr) -> str:
     return node.attr if isinstance(node, ast.Attribute) else getattr(node, "id", "")
 
 
-def _is_optional(each: ast.AnnAssign, field: ast.Call | None) -> bool:
+def _is_optional(statement: ast.AnnAssign, field: ast.Call | None) -> bool:
     if field is None:
-        return each.value is not None and not (isinstance(each.value, ast.Constant) and each.value.value is Ellipsis)
+        return statement.value is not None and not (
+            isinstance(statement.value, ast.Constant) and statement.value.value is Ellipsis
+        )
     if field.args:
         return not (isinstance(field.args[0], ast.Constant) and field.args[0].value is Ellipsis)
     return any(item.arg in ("default", "default_factory") for item in field.keywords)

@@ -48,10 +48,10 @@ def _blank_non_code(text: str) -> str:
     return _NON_CODE.sub(_blank, text)
 
 
-def _blank(found: re.Match[str]) -> str:
-    if found["double"] is not None:
-        return found[0]
-    return re.sub(r"[^\n]", " ", found[0])
+def _blank(match: re.Match[str]) -> str:
+    if match["double"] is not None:
+        return match[0]
+    return re.sub(r"[^\n]", " ", match[0])
 
 
 def _blank_heredocs(text: str) -> str:
