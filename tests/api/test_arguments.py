@@ -122,7 +122,8 @@ def test_invalid_call_raises_the_same_error_as_bun(row: Row, facade: type, bun_s
         verb(*row.args)
     assert caught.value.code == theirs["code"]
     if row.why:
-        assert (str(caught.value), theirs["message"] != row.ours) == (row.ours, True), "the row is out of date"
+        assert str(caught.value) == row.ours, "the row is out of date"
+        assert theirs["message"] != row.ours, "the row is out of date"
     else:
         assert str(caught.value) == theirs["message"]
 

@@ -41,7 +41,8 @@ def attempt(call, *args):
         return f"{{type(error).__name__}}: {{error}}"
 """
     done = subprocess.run([sys.executable, "-c", preamble + program], env=env, capture_output=True, timeout=60)
-    assert (done.returncode, done.stderr) == (0, b"")
+    assert done.returncode == 0
+    assert done.stderr == b""
     return done.stdout.decode().splitlines()
 
 
@@ -155,7 +156,8 @@ def test_a_store_alive_at_exit_prints_no_errors(
     """
     env = {**os.environ, "FACTORYWAGER_HOME": str(tmp_path), "FACTORYWAGER_STORE": store}
     done = subprocess.run([sys.executable, "-c", dedent(program)], env=env, capture_output=True, text=True, timeout=60)
-    assert (done.returncode, done.stderr) == (0, "")
+    assert done.returncode == 0
+    assert done.stderr == ""
 
 
 @pytest.mark.parametrize("name", ["stdin", "stderr"])

@@ -41,7 +41,8 @@ def test_setup_reports_that_it_copied_the_example_file(imported: CommandLine) ->
 
 def test_setup_and_explain_recognize_a_dotenv_setting(imported: CommandLine) -> None:
     done = imported("setup", "PORT")
-    assert (done.status, "PORT is a setting in .env" in done.err) == (2, True)
+    assert done.status == 2
+    assert "PORT is a setting in .env" in done.err
     assert imported("explain", "PORT").out.startswith(b"PORT comes from .env:3.")
     for name in ("explain", "setup"):
         assert "NOPE is not declared in the manifest" in imported(name, "NOPE").err
@@ -92,7 +93,8 @@ def test_run_warns_of_a_plaintext_url_only_if_it_has_a_password(command: Command
     production.unlink()  # as in a teammate's clone
     base.write_text(base.read_text().replace("//127", f"//{password}127"))
     done = command("run", "--", "true")
-    assert (done.status, "plaintext value of MONGODB_URL" in done.err) == (0, bool(password))
+    assert done.status == 0
+    assert ("plaintext value of MONGODB_URL" in done.err) == bool(password)
 
 
 def test_list_names_the_secrets_that_a_profile_only_inherits(command: CommandLine) -> None:
@@ -113,12 +115,14 @@ def test_import_from_stdin_warns_of_an_overriding_dotenv_line(imported: CommandL
     with (imported.directory / ".env").open("a") as file:
         file.write("STRIPE_KEY=old-Rk3vQ9xLm2Rt7YwB\n")
     done = imported(*line.split(), stdin=b"STRIPE_KEY=Wq7Hn2Xc9Lp4Rt6Yb1Zd\n")
-    assert (done.status, "STRIPE_KEY is set in .env:" in done.err) == (0, True), done.err
+    assert done.status == 0, done.err
+    assert "STRIPE_KEY is set in .env:" in done.err, done.err
 
 
 def test_migrate_warns_if_a_new_manifest_uses_the_shared_service(command: CommandLine) -> None:
     done = command("secret", "migrate", "-", "--declare", "--all", stdin=b"STRIPE_KEY=Wq7Hn2Xc9Lp4Rt6Yb1Zd\n")
-    assert (done.status, "the new manifest uses the shared service" in done.err) == (0, True), done.err
+    assert done.status == 0, done.err
+    assert "the new manifest uses the shared service" in done.err, done.err
 
 
 def test_the_error_for_an_open_key_file_names_the_store_once(imported: CommandLine) -> None:

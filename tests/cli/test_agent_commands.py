@@ -122,13 +122,15 @@ def test_unlisted_command_is_disabled_by_default():
     ],
 )
 def test_options_can_disable_an_otherwise_allowed_command(allowed, disabled):
-    assert (_allows_line(allowed), _allows_line(disabled)) == (True, False)
+    assert _allows_line(allowed) is True
+    assert _allows_line(disabled) is False
 
 
 @pytest.mark.external
 def test_the_error_names_the_option_and_the_next_step(command):
     done = command("secret", "cp", "A", "--to-store", "team", env={BROKER_ENV: ""})
-    assert (done.status, done.out) == (4, b"")
+    assert done.status == 4
+    assert done.out == b""
     assert "`fw secret cp --to-store` is disabled under `fw agent run`" in done.err
     assert "run it in another terminal" in done.err
     assert command("team", "add", "--help", env={BROKER_ENV: ""}).status == 0

@@ -37,7 +37,10 @@ def test_common_options_may_stand_between_the_words_of_a_name() -> None:
 @pytest.mark.parametrize(("old", "new"), DISPLAY_NAMES.items())
 def test_old_and_new_command_names_show_the_same_help(old: str, new: str, command: CommandLine) -> None:
     first, second = (command(*name.split(), "--help") for name in (old, new))
-    assert (first.status, first.err, second.status, second.err) == (0, "", 0, "")
+    assert first.status == 0
+    assert first.err == ""
+    assert second.status == 0
+    assert second.err == ""
     assert first.out.partition(b"\n\n")[2] == second.out.partition(b"\n\n")[2]
 
 
@@ -56,7 +59,8 @@ def test_shell_style_aliases_such_as_cp_mv_and_rm_work(command: CommandLine) -> 
 def test_disabled_commands_are_blocked_under_the_broker_by_any_alias(line: str, command: CommandLine) -> None:
     command("set", "a", stdin=b"example")
     done = command(*line.split(), env={BROKER_ENV: "1"})
-    assert (done.out, "is disabled under" in done.err) == (b"", True)
+    assert done.out == b""
+    assert "is disabled under" in done.err
 
 
 @pytest.mark.parametrize(
@@ -84,13 +88,15 @@ def test_store_sync_has_the_sync_commands(old: str, new: str, command: CommandLi
 def test_store_sync_rejects_options_of_another_mode(options: str, command: CommandLine) -> None:
     pair(command)
     done = command("store", "sync", *options.split())
-    assert (done.status, options.split(maxsplit=1)[0] in done.err) == (2, True)
+    assert done.status == 2
+    assert options.split(maxsplit=1)[0] in done.err
 
 
 @pytest.mark.parametrize("action", ["lock", "unlock", "rekey"])
 def test_store_action_fails_if_the_store_does_not_support_it(action: str, command: CommandLine) -> None:
     done = command("store", action, env={"FACTORYWAGER_STORE": "memory"})
-    assert (done.status, f"the memory store has no `{action}` action" in done.err) == (2, True)
+    assert done.status == 2
+    assert f"the memory store has no `{action}` action" in done.err
 
 
 def test_store_status_notes_that_it_is_vault_only_and_vault_status_does_not(command: CommandLine) -> None:
@@ -98,7 +104,9 @@ def test_store_status_notes_that_it_is_vault_only_and_vault_status_does_not(comm
     old, new = (
         command(group, "status", "--json", env={"FACTORYWAGER_STORE": "memory"}) for group in ("vault", "store")
     )
-    assert (old.status, old.out, old.err) == (new.status, new.out, "")
+    assert old.status == new.status
+    assert old.out == new.out
+    assert old.err == ""
     assert "applies only to the vault" in new.err
 
 
@@ -121,4 +129,6 @@ def test_agent_run_passes_a_placeholder(command: CommandLine) -> None:
     command("set", "API_TOKEN", stdin=b"example-value-4711")
     command("allow")
     done = command("agent", "run", "--", "printenv", "API_TOKEN")
-    assert (done.status, bool(done.out.strip()), b"example-value" in done.out) == (0, True, False), done.err
+    assert done.status == 0, done.err
+    assert bool(done.out.strip()), done.err
+    assert b"example-value" not in done.out, done.err

@@ -227,7 +227,8 @@ def test_every_command_that_writes_has_a_dry_run_that_changes_nothing(name: str,
     assert real.status == statuses.get(name, 0), real.err
     assert (_snapshot(command) != before) <= rehearses
     if rehearses:
-        assert (dry.status, dry.err.count("error:")) == (0, 0), dry.err
+        assert dry.status == 0, dry.err
+        assert dry.err.count("error:") == 0, dry.err
         said = (dry.err + dry.out.decode(errors="replace")).lower()
         assert "would " in said or "dry run" in said or name in ("demo", "doctor", "migrate")
 
@@ -398,7 +399,8 @@ def test_dry_run_of_scan_or_prove_writes_nothing(
 ) -> None:
     before = _bytes(searched)
     dry = searched(*line, "--dry-run")
-    assert (dry.status, words in dry.err) == (status, True), dry.err
+    assert dry.status == status, dry.err
+    assert words in dry.err, dry.err
     assert _bytes(searched) == before
     assert b"<html" not in dry.out
     assert b'"seal": "' not in dry.out
@@ -457,5 +459,6 @@ def test_scan_reads_an_archive_from_redirected_stdin_but_not_from_a_pipe(filled:
     (filled.directory / "packed").write_bytes(packed)
     assert filled.shell("factorywager scan - < packed").status == 20
     piped = filled.shell("cat packed | factorywager scan -")
-    assert (piped.status, "pass its path, or redirect it" in piped.err) == (21, True), piped.err
+    assert piped.status == 21, piped.err
+    assert "pass its path, or redirect it" in piped.err, piped.err
     assert filled.shell("factorywager scan - <&-").status == 21

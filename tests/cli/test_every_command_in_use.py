@@ -214,7 +214,9 @@ def test_every_command_of_a_project_works_in_an_app(user):
 def test_a_restore_warns_only_of_what_it_changed(user):
     user.do(["delete", "api-token", "--service", "local.shop.apps.api", "--yes"])
     done = user.fw(f"store restore {user.home}/saved --key {user.home}/key")
-    assert (done.status, "Restored 1 of" in done.err, "warning" in done.err) == (0, True, False), done.err
+    assert done.status == 0, done.err
+    assert "Restored 1 of" in done.err, done.err
+    assert "warning" not in done.err, done.err
 
 
 @pytest.mark.long
@@ -245,10 +247,12 @@ def test_a_broken_manifest_of_an_app_is_named(user):
         "protect --project --yes": 21,
     }.items():
         done = user.fw(line)
-        assert (done.status, "apps/web" in done.err) == (status, True), done.err
+        assert done.status == status, done.err
+        assert "apps/web" in done.err, done.err
 
 
 @pytest.mark.external
 def test_scanning_staged_files_asks_for_a_repository(command):
     done = command("scan", "--staged")
-    assert (done.status, "inside a git repository" in done.err) == (2, True), done.err
+    assert done.status == 2, done.err
+    assert "inside a git repository" in done.err, done.err

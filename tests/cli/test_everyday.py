@@ -49,7 +49,8 @@ def test_a_teammate_reads_a_shared_value_only_while_a_member(fw, command, tmp_pa
     assert fw("run -- printenv API_TOKEN", **bob) == OLD
     fw("team remove bob")
     denied = command("run", "--", *PRINTENV, "API_TOKEN", env=bob)
-    assert (denied.status, denied.out) == (4, b"")
+    assert denied.status == 4
+    assert denied.out == b""
 
 
 def test_token_db_and_jwt_commands_return_the_stored_values(fw):

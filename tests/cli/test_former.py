@@ -25,7 +25,8 @@ def test_deprecated_vault_history_and_restore_always_use_the_vault(changed: Comm
     assert [(each["version"], each["current"]) for each in json.loads(listed.out)] == [(1, False), (2, True)]
     assert listed.err == ("warning: `fw vault history` is deprecated; use `fw secret history --store vault`\n")
     restored = changed("--quiet", "vault", "restore", "token", "1", "--json", env=elsewhere)
-    assert (restored.status, restored.err) == (0, "")
+    assert restored.status == 0
+    assert restored.err == ""
     wanted = {"service": "com.factorywager.cli", "name": "token", "store": "vault", "restored": 1}
     assert json.loads(restored.out).items() >= wanted.items()
     assert changed("get", "token").out == b"first\n"

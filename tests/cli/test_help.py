@@ -49,14 +49,16 @@ def test_the_commands_in_help_can_be_pasted(monkeypatch: pytest.MonkeyPatch, cap
 def test_help_wraps_to_the_columns_variable(command: CommandLine) -> None:
     for columns in (40, 200):
         done = command("help", "migrate", env={"COLUMNS": str(columns)})
-        assert (done.status, done.err) == (0, "")
+        assert done.status == 0
+        assert done.err == ""
         assert columns // 2 < max(map(len, done.out.decode().splitlines())) <= columns
 
 
 def test_fw_without_arguments_lists_commands_and_first_steps(command: CommandLine) -> None:
     command.env["COLUMNS"] = "80"
     alone = command()
-    assert (alone.status, alone.out) == (2, b"")
+    assert alone.status == 2
+    assert alone.out == b""
     assert alone.err == command("--help").out.decode() == command("help").out.decode()
     listed = re.findall(r"^  (\S+)  ", alone.err, re.M)
     assert listed == [name for names in SECTIONS.values() for name in names]
@@ -85,7 +87,8 @@ def test_help_all_lists_exactly_the_visible_commands(command: CommandLine) -> No
 @pytest.mark.parametrize("name", sorted(GROUPS))
 def test_a_group_alone_prints_its_commands(name: str, command: CommandLine) -> None:
     alone = command(*name.split())
-    assert (alone.status, alone.out) == (2, b"")
+    assert alone.status == 2
+    assert alone.out == b""
     assert alone.err == command("help", *name.split()).out.decode() == command(*name.split(), "--help").out.decode()
     listed = set(re.findall(r"^  (\S+(?: \S+)*?)  ", alone.err, re.M))
     assert listed
@@ -95,9 +98,11 @@ def test_a_group_alone_prints_its_commands(name: str, command: CommandLine) -> N
 def test_help_flag_is_brief_and_the_help_command_is_detailed(command: CommandLine) -> None:
     short, full = (command(*words).out.decode() for words in (("run", "--help"), ("help", "run")))
     for text in ("Run a command with", "fw run -- npm start", "--only NAME"):
-        assert (text in short, text in full) == (True, True)
+        assert text in short
+        assert text in full
     for text in ("--no-input", "replaces itself"):
-        assert (text in short, text in " ".join(full.split())) == (False, True)
+        assert text not in short
+        assert text in " ".join(full.split())
     assert short.splitlines()[-1].startswith("Run `fw help run` for details and common options")
 
 
@@ -110,4 +115,5 @@ def test_each_example_is_a_valid_command_line(name: str) -> None:
 
 def test_help_for_a_mistyped_command_suggests_the_new_name(command: CommandLine) -> None:
     done = command("help", "mirgate")
-    assert (done.status, "did you mean `fw help secret migrate`?" in done.err) == (2, True)
+    assert done.status == 2
+    assert "did you mean `fw help secret migrate`?" in done.err

@@ -22,7 +22,8 @@ from harness.command_line import CommandLine
 def test_memory_store_is_rejected_as_a_destination(command: CommandLine, line: str) -> None:
     assert command("set", "token", stdin=b"made-up").status == 0
     done = command(*line.split())
-    assert (done.status, "is discarded when this command exits" in done.err) == (2, True), done.err
+    assert done.status == 2, done.err
+    assert "is discarded when this command exits" in done.err, done.err
     assert command("get", "token").out == b"made-up\n"
 
 
@@ -33,7 +34,8 @@ def test_sync_does_not_push_into_memory(command: CommandLine) -> None:
     assert command("set", "TOKEN", stdin=b"made-up").status == command("allow").status == 0
     for _ in range(2):
         done = command("sync", "apply")
-        assert (done.status != 0, "memory store" in done.err + done.out.decode()) == (True, True), done.err
+        assert done.status != 0, done.err
+        assert "memory store" in done.err + done.out.decode(), done.err
     assert command("get", "TOKEN").out == b"made-up\n"
 
 

@@ -61,7 +61,8 @@ def test_an_opposite_or_unrelated_word_gets_no_suggestion(typed: str) -> None:
 @pytest.mark.parametrize(("typed", "hint"), [("login", "no account"), ("daemon", "by itself"), ("uninstall", "--undo")])
 def test_unneeded_commands_such_as_login_get_an_explanation(typed: str, hint: str) -> None:
     error = make_unknown_command_error(typed)
-    assert (error.message, hint in str(error.hint)) == ("unknown command", True)
+    assert error.message == "unknown command"
+    assert hint in str(error.hint)
 
 
 def test_help_for_a_mistyped_command_suggests_its_help() -> None:
@@ -78,7 +79,8 @@ def test_every_synonym_leads_to_a_command() -> None:
 )
 def test_a_mistyped_option_or_choice_gets_a_suggestion(line: str, meant: str, command: CommandLine) -> None:
     done = command(*line.split())
-    assert (done.status, f"did you mean {meant}?" in done.err) == (2, True)
+    assert done.status == 2
+    assert f"did you mean {meant}?" in done.err
 
 
 @pytest.fixture
@@ -102,19 +104,24 @@ def shop(command: CommandLine) -> CommandLine:
 def test_missing_secret_error_has_a_suggestion_or_hint(line: str, hint: str, shop: CommandLine) -> None:
     done = shop(*line.split())
     error = f"no secret named {line.split()[1]} in project shop"
-    assert (done.status, done.out, done.err) == (3, b"", f"error: {error}\nhint: {hint}\n")
+    assert done.status == 3
+    assert done.out == b""
+    assert done.err == f"error: {error}\nhint: {hint}\n"
 
 
 @pytest.mark.long
 def test_a_missing_version_is_not_reported_as_a_missing_secret(shop: CommandLine) -> None:
     done = shop("get", "API_TOKEN", "--version", "9")
     hint = "run `fw secret history API_TOKEN` to see the available versions"
-    assert (done.status, done.err) == (3, f"error: API_TOKEN: version 9 not found (store: vault)\nhint: {hint}\n")
+    assert done.status == 3
+    assert done.err == f"error: API_TOKEN: version 9 not found (store: vault)\nhint: {hint}\n"
 
 
 def test_a_token_typed_as_a_name_is_not_repeated(command: CommandLine) -> None:
     done = command("get", TOKEN)
-    assert (done.status, "looks like a secret value" in done.err, TOKEN in done.err) == (3, True, False)
+    assert done.status == 3
+    assert "looks like a secret value" in done.err
+    assert TOKEN not in done.err
 
 
 def test_a_missing_reference_keeps_its_status_with_a_bad_manifest(command: CommandLine) -> None:

@@ -18,7 +18,8 @@ def test_scan_and_prove_fail_if_only_matches_no_secret(verb: str, command: Comma
     command("set", "api-token", stdin=b"made_up_7Qb2aZ93kQ")
     (command.directory / "leak").write_text("made_up_7Qb2aZ93kQ")
     done = command(verb, "--only", "api-tokne", "leak")
-    assert (done.status, done.out) == (3, b"")
+    assert done.status == 3
+    assert done.out == b""
     assert "no secret matches api-tokne, so nothing was searched" in done.err
     assert command(verb, "--only", "api-*", "leak").status == 20
 
@@ -87,7 +88,8 @@ def test_option_without_effect_is_ignored_with_a_warning(line: str, warning: str
     assert command("store-db", "h", "1", "u", "-", "d", stdin=b"made-up").status == 0
     assert command("migrate").status == 0
     done = command(*line.split())
-    assert (done.status, f"warning: {warning}" in done.err) == (0, True), done.err
+    assert done.status == 0, done.err
+    assert f"warning: {warning}" in done.err, done.err
 
 
 @pytest.mark.parametrize("verb", ["scan", "prove", "migrate", "adopt"])
@@ -111,7 +113,8 @@ def test_a_secret_in_the_place_of_a_name_is_refused_and_not_repeated(line: str, 
     token = "ghp_" + "a1B2c3D4e5F6" * 3
     (command.directory / ".env").write_text("API_TOKEN=made-up\n")
     done = command(*line.format(token).split())
-    assert (done.status, token in done.err) == (2, False)
+    assert done.status == 2
+    assert token not in done.err
     assert "this looks like a secret value" in done.err
     assert command("list", "--all", "--names").out == b""
 
@@ -122,6 +125,7 @@ def test_a_secret_in_the_place_of_a_name_is_refused_and_not_repeated(line: str, 
 def test_a_value_behind_an_equals_sign_does_not_become_part_of_a_name(line: str, command: CommandLine) -> None:
     (command.directory / ".env").write_text("A=made-up\n")
     done = command(*line.split(), stdin=b"made-up")
-    assert (done.status, "hunter2" in done.err) == (2, False)
+    assert done.status == 2
+    assert "hunter2" not in done.err
     assert "expected a name, not NAME=VALUE" in done.err
     assert command("set", "cn=admin,dc=example", stdin=b"made-up").status == 0

@@ -30,7 +30,8 @@ function Get-Offers($line) {
 def _run_script(command: CommandLine, script: str, **variables: str) -> str:
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     done = run_powershell(_SETUP + script, {**command.env, "PATH": path, **variables}, command.directory)
-    assert (done.returncode, done.stderr) == (0, "")
+    assert done.returncode == 0
+    assert done.stderr == ""
     return done.stdout
 
 

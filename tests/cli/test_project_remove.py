@@ -56,7 +56,8 @@ def test_an_unknown_or_referenced_variable_is_not_removed(project: CommandLine) 
     before = _read_manifest(project)
     for name, message in (("API_TOKEM", "API_TOKEN"), ("API_TOKEN", "also used elsewhere")):
         done = project("project", "remove", name)
-        assert (done.status != 0, _read_manifest(project)) == (True, before)
+        assert done.status != 0
+        assert _read_manifest(project) == before
         assert message in done.err
 
 

@@ -50,12 +50,19 @@ def test_options_stand_before_between_and_after_arguments() -> None:
         ("x", "y", "-k", "--count", "3"),
     ):
         got = _read(*words)
-        assert (got.name, got.value, got.quick, got.count) == ("x", "y", True, 3)
+        assert got.name == "x"
+        assert got.value == "y"
+        assert got.quick is True
+        assert got.count == 3
 
 
 def test_omitted_options_get_their_defaults() -> None:
     got = _read("x")
-    assert (got.value, got.quick, got.count, got.only, got.mode) == (None, False, 1, (), None)
+    assert got.value is None
+    assert got.quick is False
+    assert got.count == 1
+    assert got.only == ()
+    assert got.mode is None
     assert (got.service, got.store, got.json, got.timeout, got.no_input, got.quiet) == (
         None, None, False, 30.0, False, False
     )  # fmt: skip
@@ -158,4 +165,5 @@ def test_help_parser_has_the_same_options_as_the_argument_reader(name: str) -> N
 def test_no_arguments_prints_help_and_exits_2(capfd: pytest.CaptureFixture[str]) -> None:
     assert main([]) == 2
     shown = capfd.readouterr()
-    assert (shown.out, "fw run -- " in shown.err) == ("", True)
+    assert shown.out == ""
+    assert "fw run -- " in shown.err

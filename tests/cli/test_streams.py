@@ -38,7 +38,8 @@ def test_command_exits_quietly_on_a_closed_pipe(line: tuple[str, ...], command: 
         )  # fmt: skip
     finally:
         os.close(writer)
-    assert (done.returncode, done.stderr) == (141, b"")
+    assert done.returncode == 141
+    assert done.stderr == b""
 
 
 @pytest.mark.external

@@ -107,7 +107,8 @@ def test_list_supports_patterns_count_and_names_options(command: CommandLine) ->
     shown = json.loads(command("list", "db-p*", "--show", "--json").out)
     assert [entry["name"] for entry in shown] == ["db-port"]
     nothing = command("list", "x*")
-    assert (nothing.status, nothing.out) == (0, b"")
+    assert nothing.status == 0
+    assert nothing.out == b""
     assert "No secrets matching x*" in nothing.err
     assert command("list", "--count", "x*").out == b"0\n"
 

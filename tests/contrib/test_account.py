@@ -59,7 +59,8 @@ def test_login_whoami_and_logout_work_at_a_terminal(tool: Path, run: Callable[..
     assert run("python", "tool.py", "whoami", TOOL_TOKEN="token-of-bob").stdout == "bob\n"
     assert run("python", "tool.py", "logout").stderr == "logged out\n"
     done = run("python", "tool.py", "whoami")
-    assert (done.returncode, done.stdout) == (3, "")
+    assert done.returncode == 3
+    assert done.stdout == ""
     assert done.stderr == "error: you are not logged in\nhint: run `tool.py login` to log in\n"
     assert "Log in with a token" in run("python", "tool.py", "--help").stdout
 
@@ -114,7 +115,8 @@ def test_exception_in_identify_is_shown_as_one_masked_line(
 ) -> None:
     tool.write_text(tool.read_text().replace("cli =", f"{REFUSING}\ncli ="))
     for done in (run("python", "tool.py", "login", stdin=TOKEN), run("python", "tool.py", "whoami", TOOL_TOKEN=TOKEN)):
-        assert (done.returncode, done.stdout) == (1, "")
+        assert done.returncode == 1
+        assert done.stdout == ""
         assert done.stderr.endswith("error: no user has the token [masked:token]\n")
         assert "Traceback" not in done.stderr
     debugged = run("python", "tool.py", "whoami", TOOL_TOKEN=TOKEN, FACTORYWAGER_DEBUG="1")

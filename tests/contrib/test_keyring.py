@@ -159,7 +159,8 @@ def test_twine_uploads_with_the_password_of_the_repository(vault: Path, index: I
     Keyring().set_password(index.upload_url, USER, PASSWORD)
     twine = ("twine", "upload", "--non-interactive", "--disable-progress-bar", "--repository-url", index.upload_url)
     done = run(*twine, WHEEL, **CHOSEN)
-    assert (done.returncode, index.uploads) == (0, 1), done.stdout + done.stderr
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert index.uploads == 1, done.stdout + done.stderr
 
 
 def test_poetry_finds_no_password_that_it_has_not_stored(vault: Path) -> None:

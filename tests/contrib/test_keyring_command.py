@@ -42,7 +42,8 @@ URL = "https://example.com/simple/"
 def test_get_output_matches_python_keyrings_command(vault: Path, run: Run, argv: tuple[str, ...]) -> None:
     Keyring().set_password(URL, USER, PASSWORD)
     theirs, ours = run("keyring", *argv, **CHOSEN), run("factorywager-keyring", *argv)
-    assert (ours.returncode, ours.stderr) == (theirs.returncode, "")
+    assert ours.returncode == theirs.returncode
+    assert ours.stderr == ""
     if "json" in theirs.args or "--output=json" in theirs.args:
         assert json.loads(ours.stdout or "{}") == json.loads(theirs.stdout or "{}")
     else:
@@ -69,12 +70,14 @@ def test_set_and_del_store_and_remove_a_password(vault: Path, run: Run) -> None:
 @pytest.mark.long
 def test_failures_are_distinguishable_from_a_missing_password(vault: Path, run: Run) -> None:
     locked = run("factorywager-keyring", "get", URL, USER, FACTORYWAGER_STORE="secret-service")
-    assert (locked.returncode, locked.stdout) == (10, "")
+    assert locked.returncode == 10
+    assert locked.stdout == ""
     assert locked.stderr.startswith("error: ")
     assert f"keyring {URL}" in run("factorywager", "doctor").stdout  # pip and uv report something else
     Keyring().set_password(URL, USER, "one\ntwo")
     several = run("factorywager-keyring", "--mode=creds", "get", URL)
-    assert (several.returncode, several.stdout) == (14, "")
+    assert several.returncode == 14
+    assert several.stdout == ""
     assert "two" not in several.stderr
     assert run("factorywager-keyring", "get", URL).returncode == 2
     assert run("factorywager-keyring", "diagnose").returncode == 2

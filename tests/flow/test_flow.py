@@ -193,7 +193,8 @@ async def main():
 asyncio.run(main())
 """
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=60, check=False)
-    assert (done.stdout, done.returncode) == ("deadline\n", 0), done.stderr
+    assert done.stdout == "deadline\n", done.stderr
+    assert done.returncode == 0, done.stderr
 
 
 # --- deadline -----------------------------------------------------------------------------------------

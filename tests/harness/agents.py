@@ -177,7 +177,9 @@ class Agent:
         model.steps, model.results = steps, []
         done = self._machine.run(*prefix, *self.command, env=env)
         self.output = done.out.decode(errors="replace") + done.err
-        assert (done.status, len(model.results), FAREWELL in self.output) == (0, len(steps), True), self.output
+        assert done.status == 0, self.output
+        assert len(model.results) == len(steps), self.output
+        assert FAREWELL in self.output, self.output
         return model.results
 
 

@@ -178,7 +178,8 @@ def test_secret_part_repr_and_name_do_not_reveal_secrets() -> None:
 @pytest.mark.parametrize("text", ['{"password": "' + "x" * MAX_TEXT_LENGTH + '"}', "password=x\n" * MAX_SEPARATORS])
 def test_oversized_text_gives_an_incomplete_result(text: str) -> None:
     found = find_secret_parts(text)
-    assert (found, found.is_complete) == ([], False)
+    assert found == []
+    assert found.is_complete is False
 
 
 def test_replace_rejects_a_value_that_the_format_cannot_hold() -> None:

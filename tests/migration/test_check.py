@@ -119,7 +119,8 @@ def test_the_hint_for_a_missing_value_keeps_the_profile(command: CommandLine) ->
     (line,) = re.findall(r"`fw ([^`]*)`", command("check", "--profile", "live").err)
     assert line == "setup KEY --profile live"
     assert command(*line.split(), stdin=b"made-up-live-key").status == 0
-    assert (command("check", "--profile", "live").status, command("check").status) == (0, 3)
+    assert command("check", "--profile", "live").status == 0
+    assert command("check").status == 3
 
 
 def test_check_reports_an_invalid_dotenv_value_without_suggesting_migrate(command: CommandLine) -> None:
@@ -133,7 +134,8 @@ def test_check_reports_an_invalid_dotenv_value_without_suggesting_migrate(comman
 
 def test_offline_asks_no_store(project: CommandLine) -> None:
     done = project("check", "--offline", "--store", "secret-service")
-    assert (done.status, done.out) == (0, b"")
+    assert done.status == 0
+    assert done.out == b""
     assert json.loads(project("check", "--offline", "--json").out)["variables"] is None
     (project.directory / "factorywager.toml").write_text(_FILE.replace("min_length", "min_lenght"))
     done = project("check", "--offline")
@@ -182,10 +184,12 @@ def test_the_settings_of_an_imported_project_need_no_declaration(command: Comman
     for name, text in files.items():
         (command.directory / name).write_text(text)
     done = command("check", "--code", "--offline")
-    assert (done.status, done.out) == (0, b""), done
+    assert done.status == 0, done
+    assert done.out == b"", done
     (command.directory / "more.js").write_text("process.env.NOWHERE; process.env.DROPPED")
     done = command("check", "--code", "--offline", "--json")
-    assert (done.status, [each["name"] for each in json.loads(done.out)["undeclared"]]) == (2, ["DROPPED", "NOWHERE"])
+    assert done.status == 2
+    assert [each["name"] for each in json.loads(done.out)["undeclared"]] == ["DROPPED", "NOWHERE"]
     (command.directory / ".env").unlink()  # as in CI
     (command.directory / "more.js").write_text("process.env.NOWHERE; process.env.MAIL_TOKEN")
     done = command("check", "--code", "--offline", "--json")

@@ -40,7 +40,8 @@ def test_profile_is_an_option_of_every_command(command: CommandLine) -> None:
     assert command("list", "--profile", "staging").status == 0
     for _ in range(2):  # a clean-up script may run twice
         done = command("delete", "KEY", "--profile", "staging", "--missing-ok")
-        assert (done.status, "still has a value" in done.err) == (0, True)
+        assert done.status == 0
+        assert "still has a value" in done.err
     assert command("get", "KEY").out == b"made-up-dev\n"
 
 

@@ -115,7 +115,8 @@ def test_setup_offers_no_hook_that_would_lack_its_options(shop: CommandLine, opt
     import_files(shop, _ENV | _NODE)
     forget_checkouts()
     done = shop("setup", *options.split())
-    assert (done.status, "fw integrate" in done.err) == (0, not options)
+    assert done.status == 0
+    assert ("fw integrate" in done.err) == (not options)
 
 
 def test_no_hook_is_offered_for_a_value_that_it_cannot_load(shop: CommandLine) -> None:
@@ -125,7 +126,8 @@ def test_no_hook_is_offered_for_a_value_that_it_cannot_load(shop: CommandLine) -
     shop("set", "TLS_KEY", stdin=OTHER.encode())
     forget_checkouts()
     done = shop("setup")
-    assert (done.status, "fw integrate" in done.err) == (0, False)
+    assert done.status == 0
+    assert "fw integrate" not in done.err
 
 
 def test_no_hook_is_offered_if_an_app_names_an_unrelated_service(shop: CommandLine) -> None:
@@ -220,7 +222,8 @@ def test_import_and_check_warn_of_a_turborepo_that_drops_the_secrets(
     }
     write(shop, _ENV | _NODE | {name: json.dumps(document) for name, document in turbo.items()})
     for done in (shop("import", "--yes"), shop("check")):
-        assert (done.status, (done.out.decode() + done.err).count('"TURBO_FW_*"')) == (0, is_warned)
+        assert done.status == 0
+        assert (done.out.decode() + done.err).count('"TURBO_FW_*"') == is_warned
 
 
 def test_update_turns_no_hook_on_and_skips_a_dry_run(shop: CommandLine) -> None:

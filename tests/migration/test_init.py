@@ -183,7 +183,8 @@ def test_files_of_profiles_are_declared_and_stored_for_them(command: CommandLine
     assert [command(*line.split()).status for line in lines] == [0]
     for profile in written["profiles"]:
         done = command("run", "--profile", profile, "--", "printenv", "API_TOKEN")
-        assert (done.status, done.out.decode()) == (0, f"made-up-{profile}\n"), done.err
+        assert done.status == 0, done.err
+        assert done.out.decode() == f"made-up-{profile}\n", done.err
     assert command("run", "--profile", "production", "--", "printenv", "PORT").out == b"443\n"
 
 
@@ -311,14 +312,16 @@ def test_a_worker_gets_the_values_of_run(command: CommandLine, file: str, text: 
 def test_a_damaged_configuration_of_workers_is_left_out(command: CommandLine, file: str, text: str) -> None:
     (command.directory / file).write_text(text)
     done = command("init")
-    assert (done.status, f"skipped {file}" in done.err) == (0, text != "[]")
+    assert done.status == 0
+    assert (f"skipped {file}" in done.err) == (text != "[]")
 
 
 def test_init_does_not_overwrite_an_existing_manifest(command: CommandLine, project: Path) -> None:
     assert command("init").status == 0
     before = (project / "factorywager.toml").read_bytes()
     again = command("init")
-    assert (again.status, again.out) == (12, b"")
+    assert again.status == 12
+    assert again.out == b""
     assert (project / "factorywager.toml").read_bytes() == before
     (project / "factorywager.toml").unlink()
     (project / "pyproject.toml").write_text('[tool.factorywager.project]\nname = "p"\n')
@@ -525,13 +528,15 @@ def test_migrate_declares_what_it_moves(command: CommandLine, treatment: str) ->
     done = command("migrate", "--declare", treatment, "--dry-run")
     assert "Would write factorywager.toml with 3 variables" in done.err
     done = command("migrate", "--declare", treatment)
-    assert (done.status, "Wrote factorywager.toml with 3 variables" in done.err) == (0, True), done.err
+    assert done.status == 0, done.err
+    assert "Wrote factorywager.toml with 3 variables" in done.err, done.err
     assert _written(command.directory)["project"]["service"] == f"local.{command.directory.name}"
     assert command("run", "--only", "DATABASE_PASSWORD", "printenv", "DATABASE_PASSWORD").out == b"made-up\n"
     with (command.directory / ".env").open("a") as file:
         file.write("NEW_URL=https://me:made-up@example.com\n")
     done = command("migrate", "--declare", treatment)
-    assert (done.status, "Declared NEW_URL in factorywager.toml" in done.err) == (0, True), done.err
+    assert done.status == 0, done.err
+    assert "Declared NEW_URL in factorywager.toml" in done.err, done.err
     assert _written(command.directory)["secrets"]["NEW_URL"] == {"type": "url"}
     assert command("run", "--only", "NEW_URL", "printenv", "NEW_URL").out == b"https://me:made-up@example.com\n"
 

@@ -131,7 +131,8 @@ def test_a_secret_in_a_shell_array_is_skipped_and_reported(command: CommandLine)
     (command.directory / "a.sh").write_text("plugins=(git)\nTOKENS=(made-up-1 'made-up-2')\nB_TOKEN=$(pass show b)\n")
     done = command("migrate", "a.sh", "--json")
     left = {one["variable"]: one["looks_like"] for one in json.loads(done.out)["left"]}
-    assert (done.status, left) == (EXIT_FOUND, {"plugins": None, "TOKENS": "name", "B_TOKEN": None})
+    assert done.status == EXIT_FOUND
+    assert left == {"plugins": None, "TOKENS": "name", "B_TOKEN": None}
 
 
 @pytest.mark.long
@@ -157,7 +158,8 @@ def test_delete_warns_if_a_migrated_file_refers_to_the_entry(
     said = f"{file} refers to com.factorywager.cli/a-token; "
     for options in (["--dry-run", *shared], [*shared]):
         done = command("delete", "a-token", *options)
-        assert (done.status, done.err.count(said)) == (0, 1), done.err
+        assert done.status == 0, done.err
+        assert done.err.count(said) == 1, done.err
     (shown,) = re.findall(r"`fw (secret migrate --undo --run \w+)`", done.err)
     assert command(*shown.split()).status == 0
     assert file.read_text() == before
@@ -183,7 +185,8 @@ def test_a_secret_in_a_comment_is_skipped_and_reported(file: str, text: str, lin
     for options in (["--dry-run"], ["--replace"], []):
         done = command("migrate", file, *options)
         said = done.err.count(f"Skipped line {line}: contains a secret in a comment")
-        assert (done.status, said) == (EXIT_FOUND, 1), done.err
+        assert done.status == EXIT_FOUND, done.err
+        assert said == 1, done.err
         assert "Xk29" not in done.err + done.out.decode()
     (command.directory / file).write_text(text.replace("Xk29vqLw7Tz", "changeme"))
     assert command("migrate", file, "--force").status == 0
@@ -244,7 +247,8 @@ def test_git_still_has_the_values_of_a_committed_file(command: CommandLine) -> N
 def test_a_mistyped_variable_gets_a_suggestion(name: str, command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made-up-1234567\n")
     done = command(name, "--only", "API_TOKN")
-    assert (done.status, done.err.splitlines()[-1]) == (3, "hint: did you mean API_TOKEN?")
+    assert done.status == 3
+    assert done.err.splitlines()[-1] == "hint: did you mean API_TOKEN?"
 
 
 def test_labels_are_plain_for_people_and_unchanged_in_json(command: CommandLine) -> None:

@@ -35,7 +35,8 @@ def test_a_changed_value_is_a_conflict_with_the_entry_that_is_there(earlier: Com
     """It became a second entry, and `get-db` went on with the first."""
     write(earlier, PASSWORD="second-password")
     done = earlier("migrate", "--service", OWN)
-    assert (done.status, "a different value is already stored for db-password" in done.err) == (12, True)
+    assert done.status == 12
+    assert "a different value is already stored for db-password" in done.err
     assert earlier("migrate", "--force", "--service", OWN).status == 0
     assert earlier("get-db", "--url", "--service", OWN).out == b"postgresql://u:second-password@h:5432/d\n"
     assert b"database-" not in earlier("list", "--names", "--service", OWN).out
@@ -62,7 +63,8 @@ def test_a_script_finds_the_entry_under_the_other_name(
     assert command("get", asked, "--service", OWN).status == 3
     command("set", there, "--service", OWN, stdin=b"made-up")
     done = command("get", asked, "--service", OWN)
-    assert (done.status, done.out) == (0, b"made-up\n")
+    assert done.status == 0
+    assert done.out == b"made-up\n"
     assert done.err.startswith(f"warning: {OWN}/{asked} not found")
     with Secrets("vault", service=OWN) as secrets:
         assert HybridConfig(secrets).resolve(asked) == "made-up"

@@ -70,7 +70,8 @@ def observe_servers(fw: CommandLine, file: Path, **env: str) -> dict[str, Any]:
     seen = {}
     for name, entry in load_json(file.read_text())["mcpServers"].items():
         done = start_server(fw, entry, **env)
-        assert (done.returncode, done.stderr) == (0, "")
+        assert done.returncode == 0
+        assert done.stderr == ""
         args, variables = json.loads(done.stdout)
         seen[name] = args, {key: value for key, value in variables.items() if not key.startswith("FACTORYWAGER_")}
     return seen
@@ -169,7 +170,8 @@ def test_every_layout_is_wrapped_and_unwrapped(file: str, text: str) -> None:
     (after,) = plan.job.edit.contents.values()
     (server,) = parse_config(after, file).servers
     assert (server.argv[1:3], server.argv[server.argv.index("--") + 1]) == (["run", "--no-project"], "x")
-    assert (TOKEN.encode() in after, find_tokens(parse_config(after, file))) == (False, [])
+    assert TOKEN.encode() not in after
+    assert find_tokens(parse_config(after, file)) == []
     for kept in (b"note", "\ufeff".encode()):
         assert (kept in after) == (kept in raw)
     assert b"\r\n" not in raw or after.count(b"\n") == after.count(b"\r\n")
@@ -211,7 +213,8 @@ def test_servers_get_the_same_values_and_no_other_secret(fw: CommandLine) -> Non
     assert file.stat().st_mode & 0o777 == 0o640
     assert b"Nothing was changed" in fw("import", ".mcp.json").out
     assert fw("import", "--undo", ".mcp.json").status == 0
-    assert (file.read_bytes(), (fw.directory / ".mcp.json").is_symlink()) == (original, True)
+    assert file.read_bytes() == original
+    assert (fw.directory / ".mcp.json").is_symlink() is True
     assert b"github" not in fw("list", "--service", "local.project.mcp").out
 
 
@@ -254,7 +257,8 @@ def test_import_reports_secrets_left_in_plaintext_and_exits_20(fw: CommandLine) 
     file.write_text(f'// "API_KEY": "{UUID}"\n{file.read_text()}')
     done = fw("import", ".mcp.json")
     said = " ".join(done.err.split())
-    assert (done.status, b"Left 2 secrets in plaintext" in done.out) == (20, True)
+    assert done.status == 20
+    assert b"Left 2 secrets in plaintext" in done.out
     assert "Authorization (remote) stays in .mcp.json: a remote server has no command to wrap; run `fw set " in said
     assert "line 1 stays in .mcp.json: a comment" in said
     assert not any(value in said for value in (TOKEN, OTHER, UUID))
@@ -273,7 +277,8 @@ def test_undo_keeps_what_the_agent_wrote_since(fw: CommandLine, has_record: bool
     if not has_record:
         assert fw("migrate", "--forget", str(file)).status == 0
     done = fw("import", "--undo", *([] if has_record else ["--all"]), str(file))
-    assert (done.status, json.loads(file.read_text())) == (0, {"numStartups": 7, **original}), done.err
+    assert done.status == 0, done.err
+    assert json.loads(file.read_text()) == {"numStartups": 7, **original}, done.err
 
 
 @long
@@ -295,7 +300,8 @@ def test_undo_all_does_not_write_another_projects_secret(fw: CommandLine) -> Non
         "env": {"A": "fw://other/token"},
     }
     file = write_config(fw.directory / ".mcp.json", a=entry)
-    assert (fw("import", "--undo", "--all").status, TOKEN in file.read_text()) == (20, False)
+    assert fw("import", "--undo", "--all").status == 20
+    assert TOKEN not in file.read_text()
 
 
 @long
@@ -305,7 +311,8 @@ def test_codex_undo_restores_the_file(fw: CommandLine) -> None:
     file.write_text(text := f'[mcp_servers.a]\ncommand = "x"\n\n[mcp_servers.a.env]\nTOKEN = "{TOKEN}"\n')
     assert fw("import", ".codex/config.toml").status == 0
     assert "DBUS_SESSION_BUS_ADDRESS" in tomllib.loads(file.read_text())["mcp_servers"]["a"]["env_vars"]
-    assert (fw("import", "--undo").status, file.read_text()) == (0, text)
+    assert fw("import", "--undo").status == 0
+    assert file.read_text() == text
 
 
 @long
@@ -314,7 +321,9 @@ def test_a_server_is_masked_under_the_broker_and_names_a_missing_token(fw: Comma
     fw("import", ".mcp.json")
     entry = json.loads(file.read_text())["mcpServers"]["a"]
     done = start_server(fw, entry, FACTORYWAGER_BROKER="http://127.0.0.1:1")
-    assert (done.returncode, TOKEN in done.stdout, "[masked:TOKEN]" in done.stdout) == (0, False, True)
+    assert done.returncode == 0
+    assert TOKEN not in done.stdout
+    assert "[masked:TOKEN]" in done.stdout
     fw("delete", "fw://local.project.mcp/claude.a.token", "--yes")
     assert "fw set fw://local.project.mcp/claude.a.token" in start_server(fw, entry).stderr
 
@@ -361,6 +370,8 @@ def test_a_killed_import_loses_nothing_and_resumes(fw: CommandLine, phase: str) 
     killed = subprocess.run([sys.executable, "-c", _KILL, phase], env=fw.env, cwd=fw.directory, timeout=60, check=False)
     assert (killed.returncode, observe_servers(fw, file)) == (-signal.SIGKILL, before)
     assert fw("migrate", "--resume").status == 0
-    assert (TOKEN in file.read_text(), observe_servers(fw, file)) == (False, before)
-    assert (fw("import", "--undo").status, file.read_bytes()) == (0, original)
+    assert TOKEN not in file.read_text()
+    assert observe_servers(fw, file) == before
+    assert fw("import", "--undo").status == 0
+    assert file.read_bytes() == original
     assert os.listdir(fw.directory) == [".mcp.json"]

@@ -179,7 +179,8 @@ def test_references_name_the_store_that_an_option_has_chosen(project: CommandLin
     assert "pass `--store vault`" in project("migrate", "--declare", "--all", "--store", "vault", env=elsewhere).err
     (project.directory / "factorywager.toml").unlink()
     done = project("run", "--env-file", ".env", "--", "printenv", "API_TOKEN", env=elsewhere)
-    assert (done.status, done.out.decode()) == (0, "made-up-token-1\n"), done.err
+    assert done.status == 0, done.err
+    assert done.out.decode() == "made-up-token-1\n", done.err
 
 
 def test_migrate_warns_of_an_unknown_leftover_draft_file(project: CommandLine) -> None:
@@ -200,5 +201,6 @@ def test_migrate_without_a_file_moves_the_standard_environment_variables(command
     for line in ("migrate --replace", "migrate --secrets", "migrate other.env"):
         assert command(*line.split(), env=variables).status == 3
     done = command("migrate", env=variables)
-    assert (done.status, "No .env file found" in done.err) == (0, True)
+    assert done.status == 0
+    assert "No .env file found" in done.err
     assert entries(command) == ["jwt-signing-key", "tier-api-token"]

@@ -61,7 +61,8 @@ def _write(command: CommandLine, text: str) -> Path:
 
 def _run(command: CommandLine) -> dict[str, str]:
     done = command("run", "--", *_DUMP)
-    assert (done.status, done.err) == (0, "")
+    assert done.status == 0
+    assert done.err == ""
     return json.loads(done.out)
 
 
@@ -99,7 +100,8 @@ def test_undo_does_not_call_committed_references_plaintext(command: CommandLine)
     assert command("import", "--resolve-op").status == 0
     commit(command, ".env")
     done = command("import", "--undo")
-    assert (done.status, "plaintext" in done.err) == (0, False)
+    assert done.status == 0
+    assert "plaintext" not in done.err
 
 
 def test_import_does_not_call_op_without_consent(command: CommandLine, log: Path) -> None:
@@ -145,7 +147,8 @@ def test_import_keeps_a_reference_that_it_cannot_resolve_and_says_why(
 ) -> None:
     file = _write(command, f"TOKEN={reference}\n")
     done = command("import", "--resolve-op", env={"API_KEY": "Vx8Rm2Kq9TzLw4Hn"})
-    assert (done.status, file.read_text()) == (20, f"TOKEN={reference}\n")
+    assert done.status == 20
+    assert file.read_text() == f"TOKEN={reference}\n"
     assert message in done.err
 
 
@@ -193,7 +196,9 @@ def test_the_library_warns_of_an_unresolved_1password_reference(command: Command
 def test_an_env_file_gets_a_warning_unless_op_runs_next(command: CommandLine, log: Path) -> None:
     _write(command, _SIMPLE)
     done = command("run", "--env-file", ".env", "--", *_DUMP)
-    assert (done.status, b"op://" in done.out, "fw import .env" in done.err) == (0, True, True)
+    assert done.status == 0
+    assert b"op://" in done.out
+    assert "fw import .env" in done.err
     assert command("run", "--env-file", ".env", "--except", "TOKEN", "--", "true").err == ""
     assert "1Password" not in command("run", "--env-file", ".env", "--", "op", "run", "next").err
     assert log.read_text() == "next\n"
@@ -204,7 +209,8 @@ def test_an_inherited_reference_gets_a_warning(command: CommandLine, is_declared
     if is_declared:
         (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets]\nTOKEN = {}\n')
     done = command("run", "--", "true", env={"TOKEN": "op://dev/shop/token"})
-    assert (done.status, done.err.count("1Password reference")) == (0, 1)
+    assert done.status == 0
+    assert done.err.count("1Password reference") == 1
 
 
 @pytest.mark.parametrize("value", ["op://dev/shop/token", "postgres://a:op://dev/shop/token@db"])

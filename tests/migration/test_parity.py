@@ -53,7 +53,8 @@ def test_a_variable_only_in_code_or_another_profile_is_not_required(command: Com
     shown = command("run", "--", "sh", "-c", "echo $API_KEY ${PORT-none}")
     assert shown.out == b"kjhsdf87sdfkjh234 none\n", shown.err  # .env.local decides on PORT in programs that read it
     missing = command("run", "--profile", "production", "--", "true")
-    assert (missing.status, "SENTRY_TOKEN is missing" in missing.err) == (3, True)
+    assert missing.status == 3
+    assert "SENTRY_TOKEN is missing" in missing.err
 
 
 @pytest.mark.parametrize("files", [(".env", ".env.production"), (".env.production", ".env")], ids=" ".join)
@@ -76,7 +77,8 @@ def test_migrate_rejects_the_file_of_an_undeclared_profile(command: CommandLine)
     (command.directory / ".env.production").write_text("API_KEY=made-up-production-1\n")
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n')
     refused = command("migrate", "--replace", "--declare", ".env.production")
-    assert (refused.status, "[profiles]" in refused.err) == (2, True)
+    assert refused.status == 2
+    assert "[profiles]" in refused.err
 
 
 def test_run_warns_of_a_file_that_has_another_value(command: CommandLine) -> None:
@@ -93,7 +95,9 @@ def test_run_warns_of_a_file_that_has_another_value(command: CommandLine) -> Non
     assert "made-up" not in done.err
     assert command("run", "--", "true").err == ""  # a script is told once
     refused = command("migrate", "--replace", "--declare")
-    assert (refused.status, "--force" in refused.err, "--service" in refused.err) == (12, True, False)
+    assert refused.status == 12
+    assert "--force" in refused.err
+    assert "--service" not in refused.err
     assert command("migrate", "--replace", "--declare", "--force").status == 0
     assert command("run", "--", "printenv", "API_KEY").out == b"made-up-and-later\n"
 

@@ -48,7 +48,8 @@ def test_a_part_never_gets_the_value_of_the_project_above(repository: CommandLin
     web = _within(repository, "web")
     assert web("delete", "database-url").status == 0
     missing = web("run", "--", "true")
-    assert (missing.status, "DATABASE_URL is missing" in missing.err) == (3, True)
+    assert missing.status == 3
+    assert "DATABASE_URL is missing" in missing.err
     assert web("set", "DATABASE_URL", stdin=b"postgres://app:made-up@db/new").status == 0
     assert _delivered(repository, ".").startswith("postgres://app:made-up-.@db/x")
 
@@ -65,7 +66,8 @@ def test_a_file_is_imported_from_the_folder_above(repository: CommandLine) -> No
     assert "Start your app in web with `fw run -- npm start`" in done.err
     assert repository("migrate", "--replace", "--declare").status == 0
     refused = repository("migrate", "--replace", "--declare", "api/.env")
-    assert (refused.status, "run the command in api to store its secrets separately" in refused.err) == (12, True)
+    assert refused.status == 12
+    assert "run the command in api to store its secrets separately" in refused.err
     assert [_delivered(repository, part)[22:25] for part in (".", "web")] == ["-.@", "-we"]
 
 

@@ -49,7 +49,8 @@ def test_import_recreates_a_deleted_manifest(shop: CommandLine) -> None:
     before = file.read_text()
     file.unlink()
     refused = shop("run", "--", "echo", "started")
-    assert (refused.status, refused.out) == (3, b"")
+    assert refused.status == 3
+    assert refused.out == b""
     assert "DATABASE_URL, API_TOKEN" in refused.err
     assert "`fw import`" in refused.err
     assert shop("run", "--", "echo", "started", env={"DATABASE_URL": "x", "API_TOKEN": "x"}).out == b"started\n"
@@ -71,7 +72,8 @@ def test_declare_writes_a_manifest_for_a_file_with_only_settings(command: Comman
     (command.directory / ".env").write_text("PORT=3000\n")
     assert "`fw import`" in command("run", "--", "true").err
     done = command("migrate", "--replace", "--declare")
-    assert (done.status, "Wrote factorywager.toml with 1 variable" in done.err) == (0, True)
+    assert done.status == 0
+    assert "Wrote factorywager.toml with 1 variable" in done.err
     assert command("run", "--", "printenv", "PORT").out == b"3000\n"
     (command.directory / "factorywager.toml").unlink()
     (command.directory / ".env").write_text("")

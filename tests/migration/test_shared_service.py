@@ -65,7 +65,8 @@ def test_a_value_that_was_set_by_hand_is_replaced_only_with_force(command: Comma
     command("set", "db-password", stdin=b"made-up-0")
     shop = _folder(command, "shop", "made-up-1")
     refused = shop("migrate")
-    assert (refused.status, "--force" in refused.err) == (12, True)
+    assert refused.status == 12
+    assert "--force" in refused.err
     assert shop("get", "db-password").out == b"made-up-0\n"
     assert _migrate(shop, "--force") == SHARED
     assert _shared_password(command) == "made-up-1"
@@ -98,7 +99,8 @@ def test_an_entry_whose_migration_is_forgotten_is_kept(command: CommandLine) -> 
     assert _migrate(shop) == SHARED
     assert shop("migrate", "--forget").status == 0
     refused = _folder(command, "shop", "made-up-2")("migrate")
-    assert (refused.status, "--service" in refused.err) == (12, True)
+    assert refused.status == 12
+    assert "--service" in refused.err
     assert _shared_password(command) == "made-up-1"
 
 

@@ -58,7 +58,8 @@ def _read_added(command: CommandLine, printed: bytes) -> dict[str, str]:
 
 def _run(command: CommandLine, *options: str) -> dict[str, str]:
     done = command("run", *options, "--", *_DUMP)
-    assert (done.status, done.err) == (0, "")
+    assert done.status == 0
+    assert done.err == ""
     return _read_added(command, done.out)
 
 

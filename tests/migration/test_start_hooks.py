@@ -102,7 +102,8 @@ def test_an_accepted_python_hook_starts_the_app_until_the_undo(user, shell):
     create_environment(user)
     shell.type("VIRTUAL_ENV_DISABLE_PROMPT=1 . .venv/bin/activate")
     imported = shell.type("fw import", [MOVE, YES])
-    assert (imported.status, find_start(imported.text)) == (0, "fw run -- python main.py")
+    assert imported.status == 0
+    assert find_start(imported.text) == "fw run -- python main.py"
     assert imported.text.index("Moved 1 secret") < imported.text.index("[y/N]") < imported.text.index(".env.test")
     assert imported.text.count(".env.test") == 1
     assert shell.type("python main.py").text == f"got {SECRET}\n"
@@ -118,7 +119,8 @@ def test_accepted_node_hook_starts_the_app_or_a_warning_says_why_not(user, shell
     write(user, ENV, NODE, files)
     shell.type('eval "$(fw hook bash)"')
     imported = shell.type("fw import", [MOVE, YES])
-    assert (imported.status, "overwrites NODE_OPTIONS" in " ".join(imported.text.split())) == (0, bool(files))
+    assert imported.status == 0
+    assert ("overwrites NODE_OPTIONS" in " ".join(imported.text.split())) == bool(files)
     assert (f"got {SECRET}" in shell.type("npm run dev").text) == (not files)
 
 
@@ -127,7 +129,8 @@ def test_accepted_node_hook_starts_the_app_or_a_warning_says_why_not(user, shell
 def test_the_default_is_no_and_a_later_import_does_not_ask(user, shell, answer):
     write(user, ENV, NODE)
     imported = shell.type("fw import", [MOVE, Question("[y/N]: ", answer)])
-    assert (imported.status, find_start(imported.text)) == (0, "fw run -- npm run dev")
+    assert imported.status == 0
+    assert find_start(imported.text) == "fw run -- npm run dev"
     assert not list(user.home.rglob("start.cjs"))
     if not answer:
         write(user, {".env": (user.directory / ".env").read_text() + f"STRIPE_SECRET={SECRET[::-1]}\n"})
@@ -162,7 +165,8 @@ def test_no_hook_is_offered_without_a_virtual_environment_or_to_an_agent(user):
     create_environment(user)
     shutil.rmtree(user.home / ".local/state/factorywager/folders")  # as in a new clone
     done = user.fw("agent run -- fw setup")
-    assert (done.status, "integrate" in done.err) == (0, False)
+    assert done.status == 0
+    assert "integrate" not in done.err
     assert "fw integrate python" in user.fw("setup").err
 
 
@@ -171,7 +175,8 @@ def test_no_hook_is_offered_without_a_virtual_environment_or_to_an_agent(user):
 def test_a_failing_integration_leaves_the_import_successful(user, shell):
     write(user, ENV, PYTHON, {".venv/pyvenv.cfg": "home = /nowhere\n"})
     imported = shell.type("fw import", [MOVE, YES])
-    assert (imported.status, find_start(imported.text)) == (0, "fw run -- python main.py")
+    assert imported.status == 0
+    assert find_start(imported.text) == "fw run -- python main.py"
     assert "warning: the Python hook is not on" in imported.text
 
 
@@ -431,4 +436,5 @@ def test_undo_all_in_a_node_project_advises_removing_the_node_hook(user, files):
     user.do("import")
     user.do("integrate node")
     done = user.fw("import --undo --all")
-    assert (done.status, "`fw integrate node --undo`" in done.err) == (0, files is NODE)
+    assert done.status == 0
+    assert ("`fw integrate node --undo`" in done.err) == (files is NODE)

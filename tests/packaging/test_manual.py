@@ -35,7 +35,8 @@ def test_every_page_has_a_date() -> None:
 
 def _run(*argv: str) -> str:
     done = subprocess.run(argv, capture_output=True, text=True, timeout=60, check=False, cwd=manual.DIRECTORY.parent)
-    assert (done.returncode, done.stderr) == (0, ""), argv
+    assert done.returncode == 0, argv
+    assert done.stderr == "", argv
     return done.stdout
 
 
@@ -102,5 +103,6 @@ def test_man_finds_the_pages_installed_by_the_wheel(installed: Path) -> None:
         check=False,
         env={"PATH": "/usr/bin:/bin", "MANWIDTH": "80", "LC_ALL": "C.UTF-8"},
     )
-    assert (done.returncode, done.stderr) == (0, "")
+    assert done.returncode == 0
+    assert done.stderr == ""
     assert "audit verify" in done.stdout

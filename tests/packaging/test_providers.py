@@ -96,7 +96,8 @@ def test_provider_is_not_imported_when_another_store_is_used(env: dict[str, str]
         "print([m for m in ('factorywager_directory', 'importlib.metadata') if m in sys.modules])"
     )
     done = _run("-c", code, **env, FACTORYWAGER_HOME=env["HOME"])
-    assert (done.stdout, done.returncode) == ("[]\n", 0), done.stderr
+    assert done.stdout == "[]\n", done.stderr
+    assert done.returncode == 0, done.stderr
 
 
 @pytest.mark.long

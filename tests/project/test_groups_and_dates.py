@@ -54,7 +54,8 @@ def test_a_prompted_value_is_missing_for_run_but_not_for_check(command: CommandL
     _begun(command, _GROUP.partition("[groups]")[0].replace("[secrets.TOKEN]\n[secrets.KEY]\n", ""))
     assert command("check").status == 0
     done = command("run", "--", "true")
-    assert (done.status, "OTP is missing" in done.err) == (3, True)
+    assert done.status == 3
+    assert "OTP is missing" in done.err
 
 
 def test_setup_of_a_composed_value_asks_for_its_parts(command: CommandLine) -> None:

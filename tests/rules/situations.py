@@ -193,7 +193,8 @@ class TeamFounder:
         for line in ("team init ada", "allow", "allow --profile default", f"team add mate {world.folder}/mate.pub"):
             user.do(line)
         synced = user.fw("sync apply --profile default")
-        assert (synced.status, "local.shop/production" in synced.err) == (0, ".env.production" in world.texts)
+        assert synced.status == 0
+        assert ("local.shop/production" in synced.err) == (".env.production" in world.texts)
         mate.directory = world.root
         mate.do(f"set {PASSWORD} --store team", make_value("from a teammate"))
         world.elsewhere[world.values[PASSWORD]] = PASSWORD

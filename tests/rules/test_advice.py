@@ -524,7 +524,9 @@ def test_the_root_can_use_an_app_s_profile_as_advised(snapshots, inherits):
         print(*lines, sep="\n", file=manifest)
     if inherits:
         delivered = parse_environment(shell.user.do("run --profile staging -- env -0")).values()
-        assert (NEW in delivered, TOKEN in delivered, WEB in delivered) == (True, True, False)
+        assert NEW in delivered
+        assert TOKEN in delivered
+        assert WEB not in delivered
 
 
 @pytest.mark.long

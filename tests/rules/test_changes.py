@@ -312,7 +312,8 @@ def test_undeclaring_removes_the_line(ann, loader):
     import_shop(ann, loader)
     assert change(ann, "delete API_TOKEN --undeclare") == []
     values, warnings = start_app(ann)
-    assert ("API_TOKEN" in values, values["PORT"]) == (False, "3000")
+    assert "API_TOKEN" not in values
+    assert values["PORT"] == "3000"
     assert "API_TOKEN" not in warnings
 
 
@@ -346,7 +347,9 @@ def test_moving_renames_the_variable_with_its_rules(ann, loader):
     ann.do("set MAIL_TOKEN", NEW)
     assert change(ann, "secret move MAIL_TOKEN SMTP_TOKEN") == []
     values, warnings = start_app(ann)
-    assert ("MAIL_TOKEN" in values, values["SMTP_TOKEN"], warnings) == (False, NEW, "")
+    assert "MAIL_TOKEN" not in values
+    assert values["SMTP_TOKEN"] == NEW
+    assert warnings == ""
     assert "Mailgun" in ann.do("project explain SMTP_TOKEN")
 
 
@@ -417,7 +420,9 @@ def test_moving_keeps_each_profile_s_value_and_can_be_reversed(ann):
     for old, new in (("API_TOKEN", "NEW_TOKEN"), ("NEW_TOKEN", "API_TOKEN")):
         assert change(ann, f"secret move {old} {new}") == []
         values, warnings = start_app(ann)
-        assert (values[new], old in values, warnings) == (OLD, False, "")
+        assert values[new] == OLD
+        assert old not in values
+        assert warnings == ""
         assert start_app(ann, "--profile", "production")[0][new] == OTHER
         assert change(ann, f"secret move {old} {new} --profile production") == []
         assert old not in start_app(ann, "--profile", "production")[0]
@@ -484,7 +489,8 @@ def test_a_profiles_new_line_turns_a_tracked_comment_into_a_reference(ann):
     assert change(ann, "set API_TOKEN --profile production") == []
     done = ann.fw("run -- env -0")
     variables = parse_environment(done.out.decode())
-    assert ("API_TOKEN" in variables, done.err) == (False, "")
+    assert "API_TOKEN" not in variables
+    assert done.err == ""
     for file, value in ((".env", OLD), (".env.production", NEW)):
         (reference,) = re.findall(r"API_TOKEN=\$\{(\w+)\}", (ann.directory / file).read_text())
         assert variables[reference] == value

@@ -134,7 +134,8 @@ def test_a_server_gets_production_s_values_and_a_warning_for_inherited_ones(tmp_
     built = shop.build_pull_request()
     assert (parse_output(built.out, NAMES)["API_KEY"], built.err) == (DEV_KEY, "")
     refused = shop.job.fw(f"run {PRODUCTION} -- true", CI="true")
-    assert (refused.status, "team add" in refused.err) == (4, False)
+    assert refused.status == 4
+    assert "team add" not in refused.err
 
     # Following the warnings completes the profile.
     own = {"NGROK_AUTHTOKEN": "live4Tq9Wm3Xe7Ka", "SKIP_LOGIN": "false"}
@@ -155,7 +156,9 @@ def test_committed_references_get_a_warning_until_they_are_moved(tmp_path):
         assert advice in messages
     assert advice in shop.alice.fw(f"export --secrets --format docker {PRODUCTION}").err
     refused = shop.build_pull_request()
-    assert (refused.status, advice in refused.err, "team add" in refused.err) == (4, True, False)
+    assert refused.status == 4
+    assert advice in refused.err
+    assert "team add" not in refused.err
 
     shop.alice.shell("""
         grep -F '${FW_' .env.production > .env.production.local

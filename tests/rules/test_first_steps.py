@@ -48,7 +48,8 @@ def test_run_and_check_give_one_advice_for_a_shadowed_line(ada):
     (ada.directory / ".env.local").unlink()
     warning = ada.fw("run -- true").err
     report = ada.fw("check").err
-    assert (warning in report, report.count("used to override")) == (True, 1)
+    assert warning in report
+    assert report.count("used to override") == 1
     answer(ada, list_commands(warning)[-1], "[y/N]", "y")
     assert ada.shell("fw run -- sh -c '. ./.env; echo $API_TOKEN' 2>&1").strip() == OTHER
 
@@ -67,7 +68,9 @@ def test_a_shadowed_comment_must_be_removed_first(ada):
 def test_importing_env_keys_advises_dotenvx_decrypt(ada):
     write(ada, {**FILES, ".env.keys": f"DOTENV_PRIVATE_KEY={(TOKEN + OTHER).encode().hex()[:64]}\n"})
     done = ada.fw("import .env.keys")
-    assert (done.status, "its name" in done.err, "`dotenvx decrypt`" in done.err) == (20, False, True)
+    assert done.status == 20
+    assert "its name" not in done.err
+    assert "`dotenvx decrypt`" in done.err
     ada.do(list_commands(done.err)[0])  # .env is as that command leaves it
     assert ada.do(f"run {PRINT}").strip() == TOKEN
 

@@ -33,7 +33,8 @@ def test_an_excepted_secret_stays_in_its_file_but_is_masked_and_not_exported(com
 def test_import_warns_of_production_s_value_for_an_excepted_name(command, tmp_path):
     (tmp_path / ".env.production").write_text(f"DATABASE_URL={LIVE}\nAPI_TOKEN=live-9Sd4cX15kLm4\n")
     done = command("import", ".env.production")
-    assert (done.status, LIVE in (tmp_path / ".env.production").read_text()) == (0, True)
+    assert done.status == 0
+    assert LIVE in (tmp_path / ".env.production").read_text()
     advice = re.search(r"keeps DATABASE_URL in plaintext.*`fw (.*)`", done.err)[1]
     assert command(*advice.split()).status == 0
     assert LIVE not in (tmp_path / ".env.production").read_text()

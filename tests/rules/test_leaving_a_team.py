@@ -87,12 +87,15 @@ def test_a_second_undo_all_removes_the_hook_that_the_first_kept(tmp_path, keeps_
     turn_on_hook(alice)
     alice.do("set ODD_TOKEN --yes", UNQUOTABLE)
     first = alice.fw(LEAVE)
-    assert (first.status, b"add it yourself" in first.out, has_hook(alice)) == (20, True, True)
+    assert first.status == 20
+    assert b"add it yourself" in first.out
+    assert has_hook(alice) is True
     file = alice.directory / ".env"
     text = re.sub(".*ODD_TOKEN=.*", f"ODD_TOKEN={NEW}", file.read_text())
     file.write_text(text if keeps_header else re.sub("#.*\n", "", text))
     second = alice.fw(LEAVE)
-    assert (second.status, has_hook(alice)) == (0, False), second
+    assert second.status == 0, second
+    assert has_hook(alice) is False, second
 
 
 def test_a_project_without_dotenv_files_keeps_the_hook(tmp_path):
@@ -101,7 +104,8 @@ def test_a_project_without_dotenv_files_keeps_the_hook(tmp_path):
     alice.do("set API_KEY --yes", NEW)
     turn_on_hook(alice)
     done = alice.fw(LEAVE)
-    assert (done.status, has_hook(alice)) == (3, True), done
+    assert done.status == 3, done
+    assert has_hook(alice) is True, done
 
 
 @pytest.mark.long
@@ -110,12 +114,15 @@ def test_a_removed_member_can_finish_leaving(team):
     turn_on_hook(bob)
     bob.git("pull -q")
     done = bob.fw(LEAVE)
-    assert (done.status, b"fw get" in done.out, has_hook(bob)) == (20, False, True)
+    assert done.status == 20
+    assert b"fw get" not in done.out
+    assert has_hook(bob) is True
     assert b"add it yourself" in done.out
     for name in (".env", ".env.production"):
         (bob.directory / name).write_text(f"API_KEY={NEW}\n")
     again = bob.fw(LEAVE)
-    assert (again.status, has_hook(bob)) == (0, False), again
+    assert again.status == 0, again
+    assert has_hook(bob) is False, again
 
 
 @pytest.mark.long
@@ -126,7 +133,8 @@ def test_an_outsider_of_a_profile_need_not_add_its_values(tmp_path):
     alice.share()
     carol.git("pull -q")
     done = carol.fw(LEAVE)
-    assert (done.status, b"If you need such a value" in done.out) == (20, True), done
+    assert done.status == 20, done
+    assert b"If you need such a value" in done.out, done
 
 
 @pytest.mark.long
@@ -205,7 +213,9 @@ def test_team_push_warns_of_an_exposed_value_before_it_writes(team):
     answer(alice, push, ("a removed team member", None), ("Push 1 change", "n"))
     assert read_value(alice, IN_TEAM) == NEW
     done = alice.fw(push)
-    assert (done.status, done.err.count(warning), read_value(alice, IN_TEAM)) == (0, 1, LIVE)
+    assert done.status == 0
+    assert done.err.count(warning) == 1
+    assert read_value(alice, IN_TEAM) == LIVE
     alice.do(f"set API_KEY {PRODUCTION} --yes", "mine4Fg7Tq2Ns8Lb")
     assert warning not in alice.fw(push).err
 

@@ -108,12 +108,15 @@ def test_without_a_backup_every_lost_value_is_reported_and_asked_for(ada, keyrin
     ada.do("push command --profile production --yes -- tee ../{name}")
     reset(keyring)
     start = ada.fw(f"run {PRINT}")
-    assert (start.status, [name in start.err for name in DEVELOPMENT]) == (3, [True, True]), start.err
+    assert start.status == 3, start.err
+    assert [name in start.err for name in DEVELOPMENT] == [True, True], start.err
     enter_values(ada, start.err, DEVELOPMENT)
 
     for line in ("check", "setup", "export --secrets", "run"):
         done = ada.fw(f"{line} --profile production {PRINT if line == 'run' else ''}")
-        assert (done.status, done.err.count(LOST), "have a value" in done.err) == (0, 1, False), done.err
+        assert done.status == 0, done.err
+        assert done.err.count(LOST) == 1, done.err
+        assert "have a value" not in done.err, done.err
         assert "no problems" not in done.err
     assert LOST in ada.start("python", "-c", "import factorywager; factorywager.load(profile='production')").err
     for report in (ada.fw("push --yes"), ada.fw("status")):
@@ -173,7 +176,8 @@ def test_a_sole_member_without_a_backup_starts_a_new_team(ada, keyring):
     ada.shell("fw team push API_TOKEN --yes; git add -A; git commit -qm Share")
     reset(keyring)
     start = ada.fw(f"run {PRINT}")
-    assert (start.status, [name in start.err for name in DEVELOPMENT]) == (3, [True, True]), start.err
+    assert start.status == 3, start.err
+    assert [name in start.err for name in DEVELOPMENT] == [True, True], start.err
     ada.shell("git rm -q factorywager.team; git commit -qm Delete; fw team init ada --force")
     enter_values(ada, ada.fw(f"run {PRINT}").err, DEVELOPMENT)
     enter_values(ada, ada.fw(f"run --profile production {PRINT}").err, PRODUCTION)

@@ -83,7 +83,8 @@ def test_export_advises_fw_set_for_an_inherited_plaintext_secret(ada):
     assert f"run `fw set NAME {PRODUCTION}`" in read_messages(ada, line)
     ada.do(f"set MAIL_PASSWORD {PRODUCTION}", LIVE)
     done = ada.fw(line)
-    assert (LIVE in done.out.decode(), done.err) == (True, "")
+    assert LIVE in done.out.decode()
+    assert done.err == ""
 
 
 def test_export_reports_values_from_manifest_defaults_and_the_shell(ada):
@@ -131,7 +132,8 @@ def test_export_advises_storing_a_built_url_as_a_whole(tmp_path):
     assert advice in ada.fw(EXPORT).err
     ada.do(f"set DB_URL {PRODUCTION}", f"postgres://app:a${LIVE}@live/shop")
     done = ada.fw(EXPORT)
-    assert (f"app:a${LIVE}@live" in done.out.decode(), done.err) == (True, "")
+    assert f"app:a${LIVE}@live" in done.out.decode()
+    assert done.err == ""
 
 
 def test_export_warns_if_a_loader_would_keep_the_escaping_backslash(tmp_path):

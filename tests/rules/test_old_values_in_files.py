@@ -61,7 +61,9 @@ def test_undoing_says_which_lines_have_old_values(tmp_path):
     assert found, second.out.decode()
     assert alice.do(found[1]).strip() == NEW["default"]
     third = alice.fw("import --undo --all")
-    assert (third.status, "does not replace a line" in third.err, "knows the value" in third.err) == (3, True, True)
+    assert third.status == 3
+    assert "does not replace a line" in third.err
+    assert "knows the value" in third.err
 
 
 def test_a_later_undo_lists_the_manifest_that_it_keeps(tmp_path):
@@ -78,7 +80,8 @@ def test_a_rejected_import_says_how_to_use_the_stored_value(tmp_path, profile, n
     alice.do(f"set API_KEY --profile {profile} --yes", NEW[profile])
     alice.do("import --undo")
     done = alice.fw(f"{IMPORT} --yes")
-    assert (done.status, "empty its line" in done.err) == (12, is_declared)
+    assert done.status == 12
+    assert ("empty its line" in done.err) == is_declared
     command = re.search("stored value instead.*`fw (.*)`", done.err)[1]
     file = alice.directory / name
     if is_declared:

@@ -139,7 +139,9 @@ def test_a_replaced_value_is_not_deployed_from_any_source(tmp_path):
 
     advice = bob.report(f"set API_KEY {PRODUCTION} --yes", stdin=OLD)
     report = bob.report("push --yes", SKIPPED)
-    assert (OLDER in report, "--to-store team" in report or "team push" in report) == (False, False)
+    assert OLDER not in report
+    assert not ("--to-store team" in report)
+    assert not ("team push" in report)
     assert bob.read_host() == NEW
     bob.follow(advice, "fw team push")  # going back writes a new line
     bob.do("push --yes")

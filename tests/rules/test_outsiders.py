@@ -47,7 +47,9 @@ def exclude(team, *, user=None, has_copies=True):
 
 def assert_excluded(done):
     error, hint = done.err.splitlines()
-    assert (done.status, done.out, error) == (4, b"", ERROR)
+    assert done.status == 4
+    assert done.out == b""
+    assert error == ERROR
     assert "fw team add" in hint
 
 
@@ -70,7 +72,8 @@ def test_reading_a_restricted_profile_fails_with_one_error_for_a_non_member(team
     assert_excluded(bob.fw(f"push command {PRODUCTION} --yes -- tee ../{{name}}"))
     status = bob.fw(f"status {PRODUCTION}")
     said = status.out.decode() + status.err
-    assert (status.status, said.count("not a member")) == (21, 1)
+    assert status.status == 21
+    assert said.count("not a member") == 1
     assert "no problems" not in said
     assert "missing" not in said.lower()
 
@@ -125,7 +128,8 @@ def test_get_db_does_not_print_the_development_password(team):
         bob.do(f"set DATABASE_{part}", value)
     assert DEV["DB_PASSWORD"] in bob.do("get-db --url")
     done = bob.fw(f"get-db --url {PRODUCTION}")
-    assert (done.status, done.out) == (4, b"")
+    assert done.status == 4
+    assert done.out == b""
 
 
 def test_a_non_member_is_denied_in_an_app_a_worktree_and_an_older_branch(team):
@@ -218,7 +222,8 @@ def test_the_shell_hook_reloads_when_the_profile_s_file_changes(team, member):
 def test_set_does_not_advise_an_outsider_to_push(team):
     said = exclude(team).fw(f"set API_KEY {PRODUCTION}", "own7Hq2Lm9Rt4Kpp").err
     assert "Stored API_KEY" in said
-    assert ("team push" in said, "--to-store team" in said) == (False, False)
+    assert "team push" not in said
+    assert "--to-store team" not in said
 
 
 @pytest.mark.parametrize("has_copies", [True, False])
@@ -233,7 +238,8 @@ def test_a_host_that_an_outsider_once_pushed_to_is_omitted(team, tmp_path, has_c
     bob.shell("git pull -q")
     done = bob.fw("status")
     said = done.out.decode() + done.err
-    assert ("no problems found" in said, "tee" in said) == (not has_copies, False)
+    assert ("no problems found" in said) == (not has_copies)
+    assert "tee" not in said
     assert bob.fw("push --yes").status != 0
     for name in LIVE:
         assert "fw push" not in bob.fw(f"set {name} {PRODUCTION}", "own7Hq2Lm9Rt4Kpp").err

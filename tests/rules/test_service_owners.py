@@ -49,7 +49,8 @@ def read_owners_value(user):
 
 
 def assert_rejected(done):
-    assert (done.status, done.out) == (4, b""), done.err
+    assert done.status == 4, done.err
+    assert done.out == b"", done.err
     assert "local.api holds the secrets of ~/api" in done.err
 
 
@@ -320,7 +321,8 @@ def test_another_service_needs_allow(ada, case):
     ada.do(f"set api-key --service {service}", MINE)
     for line in (READ, "get API_KEY"):
         done = ada.fw(line)
-        assert (done.status, done.out) == (4, b""), done.err
+        assert done.status == 4, done.err
+        assert done.out == b"", done.err
         assert "run `fw allow`" in done.err
     ada.fw("set API_KEY --yes", THEIRS)
     assert ada.do(f"get api-key --service {service}").strip() == MINE

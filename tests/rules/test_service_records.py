@@ -56,7 +56,8 @@ def read_records(user, kind):
 def assert_no_targets(user):
     for line in ("push --yes", "push --check", "push --prune --force --yes", "push command --forget"):
         done = user.fw(line)
-        assert (done.status, NOT_PUSHED in done.err) == (3, True), (line, done.err)
+        assert done.status == 3, (line, done.err)
+        assert NOT_PUSHED in done.err, (line, done.err)
 
 
 def test_an_unrelated_clone_cannot_forget_the_owner_s_push_target(ada):
@@ -193,7 +194,8 @@ def test_a_clone_cannot_see_or_undo_the_owner_s_rotations_and_syncs(ada, is_apar
     assert "no rotation to undo" in ada.fw("rotate --undo").err
     for line in ("store sync --undo", "store sync --undo --dry-run", "store sync --status", "rotate --leaked --all"):
         done = ada.fw(line)
-        assert (done.status, "holds the secrets of ~/api" in done.err) == (4, True), (line, done.err)
+        assert done.status == 4, (line, done.err)
+        assert "holds the secrets of ~/api" in done.err, (line, done.err)
     assert (read_records(ada, "syncs"), read_records(ada, "rotations")) == before
     enter(ada, "api")
     assert ada.do("get API_KEY") == rotated

@@ -70,7 +70,8 @@ def test_push_warns_of_a_value_that_a_removed_member_knows(alice, bob):
     alice.do("team remove bob")
     for line in (dry_run, PUSH):
         done = alice.fw(line)
-        assert (done.status, "knows this value of API_KEY; to replace it" in done.err) == (0, True)
+        assert done.status == 0
+        assert "knows this value of API_KEY; to replace it" in done.err
     alice.do(f"set API_KEY {PRODUCTION}", NEW)
     assert "knows this value" not in alice.fw(PUSH).err
 
@@ -82,7 +83,8 @@ def test_run_and_check_warn_of_a_missing_dotenv_file(carol, has_profile_file):
         (carol.directory / ".env.production").unlink()
     for line in ("run -- true", "check"):
         done = carol.fw(line)
-        assert (done.status, ".env not found, so the command gets your secrets" in done.err) == (0, True)
+        assert done.status == 0
+        assert ".env not found, so the command gets your secrets" in done.err
     if has_profile_file:
         assert ".env not found" not in carol.fw(f"check {PRODUCTION}").err
     carol.env["CI"] = "true"

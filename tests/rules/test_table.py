@@ -100,7 +100,8 @@ def check_scan(world):
     try:
         done = world.user.fw("scan .")
         said = done.out.decode() + done.err
-        assert (done.status, [name for name in planted if name not in said]) == (20, []), said
+        assert done.status == 20, said
+        assert [name for name in planted if name not in said] == [], said
         assert "protected" in said or Protected not in world.situations or FarSide in world.situations
     finally:
         world.user.shell("rm planted-*")
@@ -112,7 +113,8 @@ def check_commit_hook(world):
         world.user.do("scan --install-hook")
         done = world.user.start("sh", "-c", "git add planted-* && git commit -m Leak")
         said = done.out.decode() + done.err
-        assert (done.status, [name for name in planted if name not in said]) == (1, []), said
+        assert done.status == 1, said
+        assert [name for name in planted if name not in said] == [], said
     finally:
         world.user.shell("git reset -q; rm planted-*")
     world.user.shell("echo text > notes.txt; git add notes.txt; git commit -qm Notes")
@@ -141,7 +143,8 @@ def check_delete(world):
     deleted = world.user.fw(f"delete {PASSWORD}")
     done = world.user.fw("run -- env")
     world.user.do(f"set {PASSWORD}", world.values[PASSWORD])
-    assert (deleted.status, make_value("deleted") in done.out.decode()) == (0, False), deleted
+    assert deleted.status == 0, deleted
+    assert make_value("deleted") not in done.out.decode(), deleted
     assert done.status == 3 or "still has a value" in deleted.err, (deleted, done)
 
 
@@ -214,7 +217,8 @@ REJECTED = {
 
 def check_rejected(world, line, word):
     done = world.user.fw(line, make_value("rejected"))
-    assert (done.status != 0, word in done.err) == (True, True), done
+    assert done.status != 0, done
+    assert word in done.err, done
     assert read_delivered(world) == world.values
 
 

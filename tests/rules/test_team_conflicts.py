@@ -29,7 +29,8 @@ def test_a_merge_conflict_is_reported_to_every_member_until_resolved(tmp_path):
         for text in reports:
             assert text.count("has a merge conflict: it was changed by alice and bob") == 1, text
             assert f"`{RESOLVE}`" in text, text
-            assert ("team pull" in text, "secret copy" in text) == (False, False)
+            assert "team pull" not in text
+            assert "secret copy" not in text
             assert "no problems found" not in text
 
     carol.do(RESOLVE.replace("MEMBER", "alice").removeprefix("fw "))

@@ -54,7 +54,8 @@ def test_a_copy_that_cannot_be_compared_gets_a_warning(load, line):
     team = load()
     team.carol.do(line)
     done = team.alice.fw(GET)
-    assert (done.out.decode().strip(), "API_KEY" in done.err) == (LIVE, True)
+    assert done.out.decode().strip() == LIVE
+    assert "API_KEY" in done.err
     status = team.alice.fw("status")
     assert "not a member" in " ".join((status.out.decode() + status.err).split())
 
@@ -80,7 +81,9 @@ def test_a_copy_of_a_replaced_value_is_outdated_even_without_a_sync_record(load)
     alice.forget_copies()
     assert alice.do(GET) == OTHER
     done = alice.fw(f"team push API_KEY {PRODUCTION}")
-    assert (done.status, "team push" in done.err, alice.read()) == (NEEDS_ATTENTION, False, OTHER)
+    assert done.status == NEEDS_ATTENTION
+    assert "team push" not in done.err
+    assert alice.read() == OTHER
 
 
 def test_an_earlier_value_that_is_chosen_again_is_used(load):
@@ -117,7 +120,9 @@ def test_a_restore_is_not_taken_for_a_change_to_share(load, tmp_path):
     team.alice.do(f"store backup {tmp_path}/backup --to {team.alice.do('team key')}")
     team.alice.do(f"delete API_KEY {PRODUCTION}")
     done = team.alice.fw(f"store restore {tmp_path}/backup --key {key} {PRODUCTION}")
-    assert (done.status, "to replace it" in done.err, team.alice.read_own()) == (0, False, NEW)
+    assert done.status == 0
+    assert "to replace it" not in done.err
+    assert team.alice.read_own() == NEW
 
 
 def test_an_export_names_a_replaced_value(load):
@@ -127,7 +132,9 @@ def test_an_export_names_a_replaced_value(load):
     with team.on_branch():
         change_in_team(team)
     done = team.carol.fw(export)
-    assert (done.status, LIVE in done.out.decode(), "API_KEY was replaced" in done.err) == (0, True, True)
+    assert done.status == 0
+    assert LIVE in done.out.decode()
+    assert "API_KEY was replaced" in done.err
 
 
 def test_a_copy_from_a_branch_is_neither_used_nor_pushed_on_main(load):
@@ -146,7 +153,8 @@ def test_push_on_main_does_not_overwrite_a_value_deployed_from_a_branch(load, op
     git(team, "git commit -qam change")
     team.alice.push(f"{PRODUCTION} {option}")
     git(team, "git switch -q main")
-    assert (team.alice.push().status, team.deployed) == (status, deployed)
+    assert team.alice.push().status == status
+    assert team.deployed == deployed
 
 
 # --- no new copies ---
@@ -255,7 +263,8 @@ def test_rotate_lists_an_exposed_value_that_remains_in_a_dotenv_file(load):
     team.alice.do("import --undo --all")
     team.carol.do("set PAY_TOKEN --store team", OTHER)
     steps, problems = team.alice.read_checklist()
-    assert (steps["pay-token"], ".env" in problems) == ("replace", True)
+    assert steps["pay-token"] == "replace"
+    assert ".env" in problems
 
 
 def test_reports_list_a_member_who_was_added_on_another_branch(load):

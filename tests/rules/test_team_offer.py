@@ -327,5 +327,6 @@ def test_a_restricted_profile_names_its_members_and_file(alice, bob):
         done = bob.fw(f"set {name} {PRODUCTION}", OTHER)
         assert done.status == 0
         assert "not a member of the profile production" in done.err
-        assert ("team push" in done.err, SHARE in done.err) == (False, False)
+        assert "team push" not in done.err
+        assert SHARE not in done.err
     finish(bob, f"set API_KEY {PRODUCTION}")

@@ -155,13 +155,15 @@ def test_set_offers_to_share_if_only_the_copy_or_the_team_s_value_changed(load, 
 def test_set_and_edit_do_not_offer_to_replace_a_team_value_in_unsafe_cases(load, steps, line, answers):
     team = load(*steps)
     before = team.file.read_bytes()
-    assert (team.alice.answer(line, *answers).status, team.file.read_bytes()) == (0, before)
+    assert team.alice.answer(line, *answers).status == 0
+    assert team.file.read_bytes() == before
 
 
 def test_generating_without_a_copy_keeps_the_team_s_other_lines(load):
     team = load(add_line_in_team)
     before = team.file.read_bytes()
-    assert (team.carol.answer(f"{SET} --generate").status, team.file.read_bytes()) == (0, before)
+    assert team.carol.answer(f"{SET} --generate").status == 0
+    assert team.file.read_bytes() == before
 
 
 def test_an_edit_in_a_script_changes_only_the_copy(load):
@@ -188,7 +190,8 @@ def test_the_question_names_a_profile_from_the_environment(load):
 def test_a_change_during_the_question_keeps_the_team_s_value(load, line, shared):
     team = load()
     done = team.alice.answer(SET, NEW, lambda: team.carol.do(line, OTHER), "y")
-    assert (done.status, team.alice.read(IN_TEAM)) == (CONFLICT, shared)
+    assert done.status == CONFLICT
+    assert team.alice.read(IN_TEAM) == shared
 
 
 def test_the_team_s_value_gets_an_expiry_date_and_keeps_it(load):

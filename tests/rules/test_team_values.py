@@ -138,7 +138,8 @@ def test_a_value_that_only_a_newer_checkout_has_stays_on_the_host(load, is_inher
         team.alice.do(f"set PAY_TOKEN {IN_TEAM}", NEW)
         team.alice.push()
     done = team.alice.push(f"{PRODUCTION} --only PAY_TOKEN")
-    assert ((team.root / "host/PAY_TOKEN").read_text(), "older" in done.out.decode() + done.err) == (NEW, True)
+    assert (team.root / "host/PAY_TOKEN").read_text() == NEW
+    assert "older" in done.out.decode() + done.err
 
 
 @pytest.mark.long
@@ -278,7 +279,9 @@ def test_the_hint_for_a_conflict_has_the_profile_of_the_conflict(load, name):
     team = load()
     team.make_conflict()
     done = getattr(team, name).fw(f"get API_KEY {PRODUCTION}")
-    assert (done.status, done.out, f"team resolve API_KEY MEMBER {PRODUCTION}" in done.err) == (CONFLICT, b"", True)
+    assert done.status == CONFLICT
+    assert done.out == b""
+    assert f"team resolve API_KEY MEMBER {PRODUCTION}" in done.err
 
 
 def test_a_conflict_resolved_on_another_branch_gets_no_resolve_hint(load):
@@ -287,7 +290,8 @@ def test_a_conflict_resolved_on_another_branch_gets_no_resolve_hint(load):
     with team.on_branch():
         team.carol.do(f"team resolve API_KEY alice {PRODUCTION}")
     done = team.carol.fw(f"get API_KEY {PRODUCTION}")
-    assert (done.status, "team resolve" in done.err) == (CONFLICT, False)
+    assert done.status == CONFLICT
+    assert "team resolve" not in done.err
 
 
 def test_a_newer_copy_is_used_with_a_warning_of_the_conflict(load):

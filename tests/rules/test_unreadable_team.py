@@ -155,7 +155,8 @@ def test_a_default_and_values_built_from_it_are_not_used_for_production(team):
     bob.do("set QUEUE_URL", "amqp://app:${DB_PASSWORD:-dev-fallback}@queue")
     for name in ("DB_PASSWORD", "DB_URL", "QUEUE_URL"):
         done = bob.fw(f"get {name} {PRODUCTION}")
-        assert (done.status, done.out) == (3, b""), name
+        assert done.status == 3, name
+        assert done.out == b"", name
         assert "team key" in done.err
 
 

@@ -83,7 +83,8 @@ def read_reference(user, name, file=".env"):
 
 def check_nothing_is_loaded(user, reason, command):
     done = user.fw(ASK)
-    assert (done.status, done.out) == (1, b"")
+    assert done.status == 1
+    assert done.out == b""
     assert reason in done.err
     assert done.err.endswith("starts without this project's secrets\n")
     assert command is None or re.findall(r"`fw (\w+)", done.err) == [command]
@@ -276,7 +277,8 @@ def test_the_answer_is_not_printed_at_a_terminal(shop):
         done = subprocess.run(
             words, cwd=shop.directory, env=shop.env, stdout=output, stderr=subprocess.PIPE, timeout=60
         )
-    assert (done.returncode, b"--changes" in done.stderr) == (2, True)
+    assert done.returncode == 2
+    assert b"--changes" in done.stderr
 
 
 def test_a_delivered_setting_is_not_marked_as_a_secret(user):
@@ -315,7 +317,8 @@ def test_only_another_profile_replaces_what_the_loader_has_set(blog):
 
 def test_a_secret_that_was_emptied_below_a_hook_stays_empty(blog):
     done = blog.fw(ASK, **ask(blog) | {"API_KEY": "", "TITLE": "blog", "PORT": "3000"})
-    assert (done.err, b"\0API_KEY=" in b"\0" + done.out) == ("", False)
+    assert done.err == ""
+    assert b"\0API_KEY=" not in b"\0" + done.out
 
 
 def test_a_secret_that_was_removed_below_a_hook_stays_removed(shop):

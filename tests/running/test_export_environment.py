@@ -79,5 +79,6 @@ def test_second_export_removes_the_other_profiles_secret(command: CommandLine) -
     import_files(command, files, *files)
     first = command("export", "--secrets", "--profile", "production", env={"PORT": "1"}).out.decode()
     exported = dict(re.findall(r"export (\w+)='?([^'\n]*)", first))
-    assert ("PORT" in exported, exported["LIVE_TOKEN"]) == (False, OTHER)
+    assert "PORT" not in exported
+    assert exported["LIVE_TOKEN"] == OTHER
     assert re.search(r"unset .*LIVE_TOKEN", command("export", "--secrets", env=exported).out.decode())

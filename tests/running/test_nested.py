@@ -107,7 +107,8 @@ def test_the_outer_run_s_value_is_used_if_the_store_is_unreachable(projects: Com
     enter(projects)
     unreachable = {"FACTORYWAGER_STORE": "secret-service", "DBUS_SESSION_BUS_ADDRESS": f"unix:path={tmp_path}/none"}
     done = projects("run", "--", *SHOW.split(), env=unreachable)
-    assert (done.out.decode().strip(), "an outer `fw run`" in done.err) == (SHOP, True)
+    assert done.out.decode().strip() == SHOP
+    assert "an outer `fw run`" in done.err
     move(projects, "blog")
     assert show(projects, env=unreachable) == ""
 
@@ -181,7 +182,8 @@ def test_export_all_has_the_team_files_secrets(command: CommandLine) -> None:
     write(command, {".env": f"DATABASE_URL={SHOP}\n"})
     assert [command(*line.split()).status for line in ("team init me", "import --store team")] == [0, 0]
     done = command("export", "--all", "--format", "bitwarden")
-    assert (done.status, SHOP.encode() in done.out) == (0, True), done.err
+    assert done.status == 0, done.err
+    assert SHOP.encode() in done.out, done.err
 
 
 LIBRARY_READS = """\

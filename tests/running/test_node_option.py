@@ -29,7 +29,8 @@ def test_option_is_added_only_while_the_hook_may_ask(
     if is_on:
         plant_node_hook()
     done = command("hook", "bash", "--update", env=variables)
-    assert (done.status, b"--require" in done.out) == (0, is_added)
+    assert done.status == 0
+    assert (b"--require" in done.out) == is_added
     assert list_hook_files() == [locate_node_hook()] * is_on
 
 
@@ -37,7 +38,8 @@ def test_checkout_without_a_record_gets_a_warning_and_no_option(command: Command
     write(command, _FILES)
     plant_node_hook()
     done = command("hook", "bash", "--update")
-    assert (b"--require" in done.out, "fw setup" in done.err) == (False, True)
+    assert b"--require" not in done.out
+    assert "fw setup" in done.err
 
 
 @pytest.mark.parametrize(("before", "after"), [("OURS", {}), ("OURS --own", {"NODE_OPTIONS": "--own"})])

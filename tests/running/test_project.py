@@ -67,7 +67,8 @@ def test_an_excluded_variable_is_removed_even_if_the_caller_sets_it(
     project: CommandLine, option: tuple[str, str]
 ) -> None:
     done = project("run", *option, *_SHOW, env={"API_TOKEN": "outer"})
-    assert (done.out, done.status) == (b",localhost,,\n", 0), done.err
+    assert done.out == b",localhost,,\n", done.err
+    assert done.status == 0, done.err
 
 
 @pytest.mark.parametrize(
@@ -80,7 +81,8 @@ def test_an_excluded_variable_is_removed_even_if_the_caller_sets_it(
 )
 def test_only_says_why_a_variable_is_withheld(project: CommandLine, line: str, reason: str) -> None:
     done = project(*line.split())
-    assert (done.status, reason in done.err) == (0, True), done.err
+    assert done.status == 0, done.err
+    assert reason in done.err, done.err
 
 
 def test_env_file_cannot_set_a_declared_variable(project: CommandLine) -> None:
@@ -105,7 +107,8 @@ def test_only_and_except_accept_either_name_of_a_secret_passed_as_a_file(project
 def test_run_mask_fails_if_it_cannot_write_the_output(project: CommandLine) -> None:
     for end, status in (("", 1), ("; exit 7", 7)):
         done = project.shell(f"factorywager run --mask sh -c 'echo x{end}' > /dev/full")
-        assert (done.status, "cannot write to file descriptor 1" in done.err) == (status, True)
+        assert done.status == status
+        assert "cannot write to file descriptor 1" in done.err
 
 
 @pytest.mark.parametrize("option", ["--only", "--except"])
@@ -113,7 +116,8 @@ def test_only_and_except_accept_an_optional_variable_without_a_value(project: Co
     with (project.directory / "factorywager.toml").open("a") as file:
         file.write("[secrets.MAYBE]\nrequired = false\n")
     done = project("run", option, "MAYBE", "printenv", "MAYBE")
-    assert (done.status, done.err) == (1, "")
+    assert done.status == 1
+    assert done.err == ""
 
 
 def test_run_starts_nothing_if_a_secret_is_missing(project: CommandLine) -> None:
@@ -126,7 +130,8 @@ def test_run_starts_nothing_if_a_secret_is_missing(project: CommandLine) -> None
 
 def test_a_named_command_runs_once_its_project_is_allowed(project: CommandLine) -> None:
     refused = project("run", "@show", "word")
-    assert (refused.status, refused.out) == (4, b"")
+    assert refused.status == 4
+    assert refused.out == b""
     assert project("allow").status == 0
     assert project("run", "@show", "word").out == b"localhost,,word\n"
     assert project("run", "@hidden").out == b"[masked:API_TOKEN]\n"
@@ -145,7 +150,8 @@ def test_a_profile_can_demand_a_reason(project: CommandLine) -> None:
     assert project("run", "true").status == 0
     for words in (["run", "touch", "started"], ["export", "--secrets"], ["check"]):
         refused = project(words[0], "--profile", "prod", *words[1:])
-        assert (refused.status, refused.out) == (2, b""), words
+        assert refused.status == 2, words
+        assert refused.out == b"", words
         assert "a reason is required" in refused.err
     assert not (project.directory / "started").exists()
     given = project("run", "--profile", "prod", "--reason", "ticket 7", "printenv", "API_TOKEN")

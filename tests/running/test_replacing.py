@@ -35,7 +35,8 @@ def test_references_in_files_and_in_the_environment_become_values(stored: Comman
     env = {"C": "fw://com.example.b/db%2Fpassword", "B": "outer"}
     script = 'printf "%s|" "$A" "$PLAIN" "$B" "$C"'
     done = stored("run", "--env-file", "one.env", "--env-file", "two.env", "--", "sh", "-c", script, env=env)
-    assert (done.status, done.err) == (0, "")
+    assert done.status == 0
+    assert done.err == ""
     assert done.out.decode() == f"{VALUE}|x y|second|zwei €|"
 
 
@@ -46,7 +47,8 @@ def test_only_and_except_hide_variables(stored: CommandLine) -> None:
     hidden = stored("run", "--env-file", ".env", "--except", "B", "--except", "D", *show, env={"D": "d"})
     assert (hidden.out.decode(), hidden.err) == (f"{VALUE}||c|", "")
     wrong = stored("run", "--env-file", ".env", "--only", "a", *show)
-    assert (wrong.status, wrong.out) == (2, b"")
+    assert wrong.status == 2
+    assert wrong.out == b""
     assert "unknown variable: a" in wrong.err
 
 
@@ -70,7 +72,8 @@ def test_run_starts_nothing_if_a_reference_is_malformed(stored: CommandLine, val
 
 def test_run_rejects_a_reference_to_a_reserved_service(stored: CommandLine) -> None:
     done = stored("run", "--", "env", env={"A": "fw://com.factorywager.vault/x"})
-    assert (done.status, done.out) == (4, b"")
+    assert done.status == 4
+    assert done.out == b""
     assert "cannot read A: the service com.factorywager.vault is reserved" in done.err
 
 
@@ -136,7 +139,8 @@ def test_an_environment_that_is_not_text_arrives_as_it_is(command: CommandLine) 
         _argv("--", sys.executable, "-c", code), env={**env, b"RAW": b"\xff\xfe=x", b"\xfe": b"y"}, capture_output=True,
         timeout=60, check=False,
     )  # fmt: skip
-    assert (done.returncode, done.stdout) == (0, b"\xff\xfe=x")
+    assert done.returncode == 0
+    assert done.stdout == b"\xff\xfe=x"
 
 
 @pytest.mark.parametrize("given", ["-", "."])

@@ -63,4 +63,5 @@ def test_fw_ends_as_its_command_does(command, event, number):
         preexec_fn=interruptible,
         check=False,
     )
-    assert (done.returncode, done.stderr) == (-signal.Signals[number], b"")
+    assert done.returncode == -signal.Signals[number]
+    assert done.stderr == b""

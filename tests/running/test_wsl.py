@@ -127,4 +127,5 @@ def test_a_windows_drive_is_never_treated_as_private(command: CommandLine, drive
         assert "other users" not in command(*words, "-o", str(drive.parent / "out"), "--force").err
     assert "does not support named pipes" in command("env-file", "pipe").err
     rejected = command("vault", "init", env={"FACTORYWAGER_HOME": str(drive / "vault")})
-    assert ("no file permissions" in rejected.err, "chmod" in rejected.err) == (True, False)
+    assert "no file permissions" in rejected.err
+    assert "chmod" not in rejected.err

@@ -253,8 +253,10 @@ def test_an_unusable_option_is_refused_before_anything_is_written(
 
 
 def test_bun_s_options_are_declared_where_they_act() -> None:
-    assert (PERSIST.of(Options()), UNRESTRICTED.of(Options())) == ("enterprise", False)
+    assert PERSIST.of(Options()) == "enterprise"
+    assert UNRESTRICTED.of(Options()) is False
     given = Options(specific={"persist": "local", "unrestricted": True})
-    assert (PERSIST.of(given), UNRESTRICTED.of(given)) == ("local", True)
+    assert PERSIST.of(given) == "local"
+    assert UNRESTRICTED.of(given) is True
     with pytest.raises(ArgumentValueError, match="persist"):
         PERSIST.of(Options(specific={"persist": "roaming"}))

@@ -37,7 +37,8 @@ def test_unlocking_fails_after_the_login_has_ended(command: CommandLine) -> None
     for variables in ({}, env):
         command.env |= variables
         done = command.shell(f"\"$PYTHON\" -c '{_AFTER_LOGOUT}' store unlock")
-        assert (done.status, "keyctl new_session" in done.err) == (10, True), done.err
+        assert done.status == 10, done.err
+        assert "keyctl new_session" in done.err, done.err
 
 
 @needs_keyrings
@@ -46,7 +47,8 @@ def test_run_reports_an_exhausted_kernel_key_quota(command: CommandLine) -> None
     (command.directory / "factorywager.toml").write_text('[project]\nname = "com.example.shop"\n')
     tracer = "strace -o /dev/null -e trace=keyctl -e inject=keyctl:error=EDQUOT:when=1..2"
     done = command.shell(f'{tracer} "$PYTHON" -m factorywager run -- true')
-    assert (done.status, "kernel.keys.maxkeys" in done.err) == (126, True), done.err
+    assert done.status == 126, done.err
+    assert "kernel.keys.maxkeys" in done.err, done.err
 
 
 def test_a_service_starts_with_a_closed_home(command: CommandLine, tmp_path: Path) -> None:
@@ -63,7 +65,8 @@ def test_a_service_starts_with_a_closed_home(command: CommandLine, tmp_path: Pat
         home.parent.chmod(0)
         assert command.shell(f"{fw} run -- printenv API_TOKEN") == (0, b"made-up-4Fq9zLx27\n", "")
         done = command.shell(f"{fw} doctor")
-        assert (done.status, b"stores.toml" in done.out) == (0, False), done
+        assert done.status == 0, done
+        assert b"stores.toml" not in done.out, done
     finally:
         home.parent.chmod(0o700)
     (config / "factorywager.toml").touch(0)
@@ -78,7 +81,9 @@ def test_a_failed_backup_is_retried_and_reported(command: CommandLine) -> None:
     unit = timer.install_units(dry_run=False).with_suffix(".service")
     assert unit.read_text().endswith("\nRestart=on-failure\nRestartSec=1h\nRestartPreventExitStatus=14\n")
     verified = subprocess.run([*require("systemd-analyze"), "verify", unit], capture_output=True, text=True)
-    assert (verified.returncode, unit.name in verified.stderr) == (0, False)
+    assert verified.returncode == 0
+    assert unit.name not in verified.stderr
     os.utime(unit, (0, 0))
     done = command("doctor")
-    assert (done.status, b"has saved no backup" in done.out) == (0, True)
+    assert done.status == 0
+    assert b"has saved no backup" in done.out

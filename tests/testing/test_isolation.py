@@ -260,5 +260,6 @@ def test_write_commands_fail_on_the_memory_store(monkeypatch: pytest.MonkeyPatch
     command = [sys.executable, "-m", "factorywager"]
     for words in (["set", "x"], ["store-token"], ["generate-jwt"]):
         done = subprocess.run([*command, *words], input="made-up-value", capture_output=True, text=True, timeout=60)
-        assert (done.returncode, done.stdout) == (2, "")
+        assert done.returncode == 2
+        assert done.stdout == ""
         assert "nothing was stored" in done.stderr

@@ -50,7 +50,8 @@ def test_passphrase_backup_restores_values_and_history(command: CommandLine, new
     file = command.directory / "file"
     assert (file.stat().st_mode & 0o777, document["size"]) == (0o600, file.stat().st_size)
     wrong = new("vault", "restore", "file", stdin=b"something else")
-    assert (wrong.status, wrong.err.splitlines()[0]) == (7, "error: cannot decrypt file with this passphrase")
+    assert wrong.status == 7
+    assert wrong.err.splitlines()[0] == "error: cannot decrypt file with this passphrase"
     assert new("vault", "restore", "file", "--dry-run", stdin=_PHRASE).err.startswith("Would restore 1 of 1 secret to")
     assert new("get", "token").status == 3
     done = new("vault", "restore", "file", stdin=_PHRASE)
@@ -167,7 +168,8 @@ def test_restore_writes_secrets_even_if_the_rotation_records_are_damaged(
         header.write_text("damaged")
         next(header.parent.glob("*.copy")).unlink()
     done = new("vault", "restore", "saved", "--key", "key")
-    assert (done.status, "could not restore the backup's records of rotations" in done.err) == (14, True)
+    assert done.status == 14
+    assert "could not restore the backup's records of rotations" in done.err
     assert new("get", "other").out == b"two\n"
 
 
@@ -189,7 +191,8 @@ def test_backup_overwrites_an_existing_file_only_with_force(command: CommandLine
     assert command("set", "token", stdin=b"one").status == 0
     (command.directory / "file").write_text("somebody's")
     refused = command("vault", "backup", "file", "--to", key)
-    assert (refused.status, "--force to overwrite it" in refused.err) == (12, True)
+    assert refused.status == 12
+    assert "--force to overwrite it" in refused.err
     assert (command.directory / "file").read_text() == "somebody's"
     assert command("vault", "backup", "file", "--to", key, "--force").status == 0
     assert command("vault", "restore", "file", "--key", "key").status == 0
@@ -202,9 +205,11 @@ def test_backup_leaves_no_partial_file_on_a_full_disk_or_missing_directory(
     assert command("set", "token", stdin=os.urandom(200_000).hex().encode()).status == 0
     fill(small_disk, 100_000)
     full = command("vault", "backup", f"{small_disk}/file", "--to", key)
-    assert (full.status, "no partial file was left" in full.err) == (16, True)
+    assert full.status == 16
+    assert "no partial file was left" in full.err
     gone = command("vault", "backup", f"{small_disk}/gone/file", "--to", key)
-    assert (gone.status, f"directory not found: {small_disk}/gone" in gone.err) == (3, True)
+    assert gone.status == 3
+    assert f"directory not found: {small_disk}/gone" in gone.err
     assert os.listdir(small_disk) == ["filler"]
 
 
@@ -214,14 +219,16 @@ def test_backup_works_with_a_read_only_home(command: CommandLine, key: str, smal
     assert command("set", "token", stdin=b"one").status == 0
     subprocess.run(["mount", "-o", "remount,ro", str(small_disk)], check=True)
     done = command("vault", "backup", "file", "--to", key)
-    assert (done.status, done.err) == (0, "Backed up 1 secret from the vault to file.\n")
+    assert done.status == 0
+    assert done.err == "Backed up 1 secret from the vault to file.\n"
 
 
 def test_an_empty_store_makes_no_backup_and_removes_none(command: CommandLine, key: str) -> None:
     folder = command.directory / "folder"
     folder.mkdir()
     done = command("vault", "backup", "folder", "--keep", "1", "--to", key)
-    assert (done.status, os.listdir(folder)) == (3, [])
+    assert done.status == 3
+    assert os.listdir(folder) == []
     assert "no secrets to back up" in done.err
 
 
@@ -229,7 +236,8 @@ def test_backup_with_only_a_team_key_restores_that_key(command: CommandLine, new
     """A teammate who only reads the team file has no other entry, and needs this key on a new computer."""
     public = command("team", "key").out
     made = command("vault", "backup", "file", "--to", key)
-    assert (made.status, made.err) == (0, "Backed up 1 secret from the vault to file.\n")
+    assert made.status == 0
+    assert made.err == "Backed up 1 secret from the vault to file.\n"
     done = new("vault", "restore", "file", "--key", "key")
     assert done.status == 0, done.err
     assert new("team", "key").out == public
@@ -335,16 +343,19 @@ def test_restore_with_too_few_sheets_reports_how_many_more_are_needed(command: C
     for text in (first, first * 2):
         (command.directory / "sheet").write_text(text)
         done = command("vault", "restore", "file", "--key", "sheet")
-        assert (done.status, "1 more recovery sheet is needed" in done.err) == (7, True)
+        assert done.status == 7
+        assert "1 more recovery sheet is needed" in done.err
 
 
 def test_a_folder_of_backups_is_restored_one_by_one(command: CommandLine) -> None:
     assert command("set", "token", stdin=b"one").status == 0
     back_up(command)
     refused = command("vault", "restore", "saved", "key")
-    assert (refused.status, "only one backup" in refused.err) == (2, True)
+    assert refused.status == 2
+    assert "only one backup" in refused.err
     refused = command("vault", "restore", ".")
-    assert (refused.status, "pass one of the backup files in it" in refused.err) == (2, True)
+    assert refused.status == 2
+    assert "pass one of the backup files in it" in refused.err
 
 
 @pytest.mark.smoke
@@ -358,11 +369,14 @@ def test_the_newest_backup_of_a_folder_is_restored(command: CommandLine, key: st
     newer.with_name(f"{newer.name}.0123456789abcdef").write_text("unfinished")
     new_laptop = {"FACTORYWAGER_HOME": str(command.directory / "new")}
     done = command("store", "restore", "backups", "--key", "key", env=new_laptop)
-    assert (done.status, newer.name in done.err) == (0, True), done.err
+    assert done.status == 0, done.err
+    assert newer.name in done.err, done.err
     assert command("get", "token", env=new_laptop).out == b"two\n"
     assert command("store", "backup", "backups/", "--to", key, env=new_laptop).status == 0
     done = command("store", "restore", "backups", "--key", "key")
-    assert (done.status, newer.name in done.err, older.name in done.err) == (2, True, False)
+    assert done.status == 2
+    assert newer.name in done.err
+    assert older.name not in done.err
 
 
 @pytest.mark.external
@@ -423,7 +437,8 @@ def test_a_trailing_slash_creates_the_directory(command: CommandLine, key: str) 
     assert (command.directory / "plain").is_file()
     assert command("store", "backup", "plain/", "--to", key).status == 3
     unmounted = command("store", "backup", "disk/backups/", "--to", key)
-    assert (unmounted.status, "directory not found: disk" in unmounted.err) == (3, True)
+    assert unmounted.status == 3
+    assert "directory not found: disk" in unmounted.err
     assert not (command.directory / "disk").exists()
 
 

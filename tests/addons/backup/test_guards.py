@@ -94,7 +94,8 @@ def test_an_incomplete_backup_fails_and_removes_no_older_one(computer, snapshot)
     with patch.object(RecordStore, "snapshot", side_effect=snapshot):
         assert fw_store(f"{line} 1").status == errors.CorruptError.exit_status
     fw_store(f"{line} 1 --dry-run")
-    assert (len(os.listdir("folder")), record.exists()) == (2, False)
+    assert len(os.listdir("folder")) == 2
+    assert record.exists() is False
 
 
 def test_no_sheet_is_printed_without_a_backup(computer):
@@ -145,7 +146,8 @@ def test_only_a_newer_record_replaces_the_current_one():
 def test_restore_writes_every_batch_and_exits_22_on_a_conflict(computer, monkeypatch):
     monkeypatch.setattr("factorywager.addons.backup.restorer._MAX_BATCH_ENTRIES", 2)
     save(*(lines.BackupEntry(make_entry(Ref(SERVICE, name), "misdated", 2999)) for name in ("a", "b", "token")))
-    assert (fw_store("restore saved --key key").status, len(computer.histories())) == (22, 3)
+    assert fw_store("restore saved --key key").status == 22
+    assert len(computer.histories()) == 3
 
 
 def test_a_value_that_cannot_be_written_is_not_reported_as_restored(computer, monkeypatch):

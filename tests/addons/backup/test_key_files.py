@@ -84,7 +84,8 @@ def test_restore_rejects_the_identity_files_that_age_rejects(command: CommandLin
         (command.directory / "key").write_text(contents)
         assert not age_opens(command)
         done = restore(command)
-        assert (done.status, message in done.err) == (status, True), done.err
+        assert done.status == status, done.err
+        assert message in done.err, done.err
         assert not [each for each in (line[20:40], "hunter2", private[2]) if each in done.err]
 
 
@@ -142,7 +143,8 @@ def test_restore_asks_for_the_passphrase_of_an_encrypted_key(command: CommandLin
     assert restore(command, stdin=f"{PASSPHRASE}\n".encode()).status == 0
     for stdin, message in ((b"", "key is protected by a passphrase, but"), (b"other", "incorrect passphrase for key")):
         done = restore(command, stdin=stdin)
-        assert (done.status, message in done.err) == (7, True), done.err
+        assert done.status == 7, done.err
+        assert message in done.err, done.err
 
 
 def test_the_passphrase_of_the_wrong_ssh_key_is_not_asked_for(command: CommandLine) -> None:
@@ -159,7 +161,8 @@ def test_a_recipient_list_skips_the_keys_that_age_skips(command: CommandLine) ->
     lines = ["# bob", ecdsa, "", ssh, format_rsa_key(1024), ssh[:60], public, format_rsa_key(8192)]
     (command.directory / "ssh-keys.txt").write_bytes("\r\n".join(lines).encode())
     theirs, done = run_age("-R", command.directory / "ssh-keys.txt"), back_up(command, "ssh-keys.txt")
-    assert (theirs.returncode, done.status) == (0, 0), done.err
+    assert theirs.returncode == 0, done.err
+    assert done.status == 0, done.err
     for number in range(1, len(lines) + 1):
         assert (f"at line {number}".encode() in theirs.stderr) == (f"line {number}: skipped a key" in done.err)
     assert "line 2: skipped a key: age does not support ecdsa-sha2-nistp256 keys" in done.err
@@ -192,7 +195,8 @@ def test_backup_rejects_the_recipients_that_age_rejects(command: CommandLine) ->
         (command.directory / "list").write_text(contents)
         assert run_age("-R", command.directory / "list").returncode != 0, contents
         for done in (back_up(command, "list"), command("vault", "backup", "file", f"--to={contents}")):
-            assert (done.status, message in done.err) == (2, True), done.err
+            assert done.status == 2, done.err
+            assert message in done.err, done.err
             assert "hunter2" not in done.err
             assert text.split()[-1] not in done.err
     assert not (command.directory / "file").exists()
@@ -244,4 +248,5 @@ def test_restore_rejects_the_armor_that_age_rejects(command: CommandLine, armore
         (command.directory / "file").write_text("\n".join([*lines, ""]))
         assert not age_opens(command)
         done = restore(command)
-        assert (done.status, "invalid ASCII armor" in done.err) == (14, True), done.err
+        assert done.status == 14, done.err
+        assert "invalid ASCII armor" in done.err, done.err

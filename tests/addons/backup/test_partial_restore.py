@@ -31,7 +31,9 @@ def test_restore_skips_an_ambiguous_entry_and_restores_the_lost_ones(keyring: Gn
         for options in (["--dry-run"], []):
             done = command("store", "restore", "file", "--key", "sheet", *options)
             output = done.err + done.out.decode()
-            assert (done.status, "5 of 6" in output, "com.example.b/one" in output) == (13, True, True), output
+            assert done.status == 13, output
+            assert "5 of 6" in output, output
+            assert "com.example.b/one" in output, output
         values = [sorted(map(raw.value, raw.search(attributes))) for attributes in entries]
     assert values.pop(2) == [b"newer", b"other"]
     assert values == [[b"saved"]] * 5

@@ -114,4 +114,5 @@ def test_a_file_may_have_titles_and_several_sheets(command: CommandLine) -> None
     ):
         (command.directory / "sheet").write_text(text)
         done = command("vault", "restore", "file", "--key", "sheet")
-        assert (done.status, message in done.err) == (status, True), done.err
+        assert done.status == status, done.err
+        assert message in done.err, done.err

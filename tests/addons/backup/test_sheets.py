@@ -88,7 +88,9 @@ def test_sheet_error_has_no_chained_exception_that_could_quote_words(case: str) 
 def test_a_new_sheet_has_the_parameters_of_the_releases() -> None:
     _, (sheet,) = new_sheets(1, 1)
     share = Share.from_mnemonic(" ".join(sheet.words))
-    assert (share.extendable, share.iteration_exponent, share.group_count) == (True, 0, 1)
+    assert share.extendable is True
+    assert share.iteration_exponent == 0
+    assert share.group_count == 1
 
 
 def test_a_wrong_word_is_located_in_each_position() -> None:

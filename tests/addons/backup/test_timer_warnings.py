@@ -66,7 +66,8 @@ def test_status_warns_until_the_timer_has_saved_a_backup(command: CommandLine, k
     for _ in ("never", "long ago"):
         _age_records(command)
         (warning,) = _list_warnings(command)
-        assert (f"no backup to {folder}" in warning, KINDS[kind] in warning) == (True, True)
+        assert f"no backup to {folder}" in warning
+        assert KINDS[kind] in warning
         assert command("vault", "backup", str(folder), "--store=vault", f"--to={KEY}").status == 0
         assert _list_warnings(command) == []
 
@@ -107,5 +108,6 @@ def test_launch_agent_of_an_earlier_release_can_be_updated(command: CommandLine)
 @pytest.mark.posix("launchd's paths")
 def test_launchd_catches_up_and_logs_errors() -> None:
     agent = plistlib.loads(ScheduledCommand("name", "", "/", ["rotate"], {}).render("launchd").encode())
-    assert (agent["StartCalendarInterval"], "StartInterval" in agent) == ({"Minute": 17}, False)
+    assert agent["StartCalendarInterval"] == {"Minute": 17}
+    assert "StartInterval" not in agent
     assert agent["StandardErrorPath"] == f"{os.environ['HOME']}/Library/Logs/name.log"

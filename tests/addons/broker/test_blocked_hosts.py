@@ -38,7 +38,9 @@ def test_blocked_host_gets_a_403_inside_tls_with_the_command_to_allow_it(
     started: Callable[..., Running], upstream: Upstream
 ) -> None:
     answer = started(policy=Closed()).ask("POST", "/", body=b"made-up", host=OTHER)
-    assert (answer.status, answer.headers["Connection"], upstream.connections) == (403, "close", 0)
+    assert answer.status == 403
+    assert answer.headers["Connection"] == "close"
+    assert upstream.connections == 0
     assert answer.reason.endswith(f"is not an allowed host; to allow it, run: {format_host_command(OTHER)}")
 
 
@@ -118,7 +120,8 @@ def test_adding_a_host_keeps_the_project_allowed(command: CommandLine, files: di
     terminal.type("y\n")
     assert terminal.end() == 0, terminal.screen
     listed = json.loads(command("rule", "list", "--json").out)
-    assert (listed["allowed"], listed["hosts"][-1]["host"]) == (True, "a.test")
+    assert listed["allowed"] is True
+    assert listed["hosts"][-1]["host"] == "a.test"
     assert '"a.test"' in (command.directory / changed).read_text()
     assert "a.test is already listed in" in command("rule", "add", "--host", "a.test").err
 

@@ -124,7 +124,8 @@ def test_a_local_server_is_reached_only_if_it_is_listed(started: Callable[..., R
     running = started(places=None, policy=make_policy(f"listed.test:{port}"))
     for host in ("local.test", "127.0.0.1", "2130706433", "[::ffff:127.0.0.1]"):
         answer = get_url(running, f"http://{host}:{port}/")
-        assert (answer.status, "is on this machine or a private network" in answer.reason) == (403, True)
+        assert answer.status == 403
+        assert "is on this machine or a private network" in answer.reason
     assert get_url(running, f"https://127.0.0.1:{port}/").status == 403
     assert not web.seen
     assert get_url(running, f"http://listed.test:{port}/").body == b"ok"
@@ -161,4 +162,5 @@ def test_a_rule_does_not_open_its_host_to_plain_http(started: Callable[..., Runn
     policy = HostPolicy()
     policy.allows = lambda *_: False
     running = started(credential(f"{API}:80"), places={(API, 80): web.server_port}, policy=policy)
-    assert (get_url(running, f"http://{API}/a").status, web.seen) == (403, [])
+    assert get_url(running, f"http://{API}/a").status == 403
+    assert web.seen == []

@@ -84,7 +84,8 @@ def test_rejection_gives_the_reason_and_the_rule_to_add(
     lines = [f"factorywager: {words}"]
     if missing is not None:
         lines.append(adapt_advice(f"to allow it, run: fw agent rule add API_TOKEN {missing}"))
-    assert (answer.status, answer.reason) == (403, "; ".join(lines))
+    assert answer.status == 403
+    assert answer.reason == "; ".join(lines)
     assert answer.headers["X-FactoryWager"] == "refused"
     assert answer.headers["Content-Type"] == "text/plain; charset=utf-8"
     assert answer.body.decode().splitlines() == lines
@@ -117,10 +118,8 @@ def test_rule_without_a_path_allows_a_path_with_an_encoded_slash(running: Runnin
 @pytest.mark.parametrize("host", [OTHER, f"{API}:444", f"{API}."])
 def test_mismatched_host_header_gets_421(host: str, running: Running) -> None:
     answer = running.ask("GET", "/user", {**KEY, "Host": host})
-    assert (answer.status, answer.reason) == (
-        421,
-        f"factorywager: the request's host does not match this connection, which is to {API}",
-    )
+    assert answer.status == 421
+    assert answer.reason == f"factorywager: the request's host does not match this connection, which is to {API}"
 
 
 @pytest.fixture

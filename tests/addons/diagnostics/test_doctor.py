@@ -18,5 +18,6 @@ def test_doctor_reports_damaged_configuration_files(command: CommandLine) -> Non
     for path, text in files.items():
         path.write_text(text)
         done = command("doctor")
-        assert (done.status, path.name in done.out.decode()) == (14, True), done
+        assert done.status == 14, done
+        assert path.name in done.out.decode(), done
         path.unlink()

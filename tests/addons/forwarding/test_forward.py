@@ -61,7 +61,8 @@ def test_a_container_reads_through_the_mounted_directory(machines: Machines, pat
     container += ["--chdir", str(machines.checkout), "--setenv", "FACTORYWAGER_SOCKET", "/run/fw/socket"]
     inside = [sys.executable, "-m", "factorywager", "run", "sh", "-c", "echo $API_TOKEN; exit 9"]
     done = machines.here("forward", str(path.parent), *container, *inside)
-    assert (done.status, done.out.decode()) == (9, f"{TOKEN}\n"), done.err
+    assert done.status == 9, done.err
+    assert done.out.decode() == f"{TOKEN}\n", done.err
     assert list(path.parent.iterdir()) == []
 
 
@@ -74,7 +75,8 @@ def test_forward_without_a_command_runs_until_ctrl_c(machines: Machines, path: P
     assert machines.here("forward", str(path.parent), "true").status == 12
     assert machines.here("get", "API_TOKEN", env={"FACTORYWAGER_SOCKET": str(path)}).out == f"{TOKEN}\n".encode()
     process.send(signal.SIGINT)
-    assert (process.wait(), path.exists()) == (0, False)
+    assert process.wait() == 0
+    assert path.exists() is False
 
 
 def test_forward_reports_invalid_arguments_before_running_the_command(machines: Machines, path: Path) -> None:
@@ -94,9 +96,13 @@ def test_only_the_selected_secrets_are_forwarded(machines: Machines, serve: Serv
     assert there("get", "shared").out.decode() == f"{LOGIN}\n"
     for words in (("run", "true"), ("get", "DB_PASSWORD"), ("get", "private"), ("get", "fw://com.example.other/x")):
         done = there(*words)
-        assert (done.status, done.out, "not forwarded" in done.err) == (4, b"", True), done.err
+        assert done.status == 4, done.err
+        assert done.out == b"", done.err
+        assert "not forwarded" in done.err, done.err
     listed = there("list", "--all", "--show").out.decode()
-    assert (TOKEN in listed, LOGIN in listed, PASSWORD in listed) == (True, True, False)
+    assert TOKEN in listed
+    assert LOGIN in listed
+    assert PASSWORD not in listed
 
 
 @pytest.mark.long
@@ -112,7 +118,8 @@ def test_writes_fail_and_leave_nothing_behind(machines: Machines, serve: Serve) 
         ("purge", "API_TOKEN", "--yes"),
     ):
         done = there(*words, stdin=b"made-up-value")
-        assert (done.status, "read-only" in done.err) == (4, True), (words, done.err)
+        assert done.status == 4, (words, done.err)
+        assert "read-only" in done.err, (words, done.err)
     assert there("run", "true").status == 0
     assert there("doctor").status == 0
     assert machines.list_leaks() == []
@@ -209,15 +216,19 @@ def test_only_the_selected_profile_is_forwarded(machines: Machines, serve: Serve
     assert said.splitlines() == ["Forwarding STRIPE_KEY.", "Not forwarded: STRIPE_KEY (profile production)."]
     there = serve()
     done = there("get", "STRIPE_KEY", env={"FACTORYWAGER_PROFILE": "production"})
-    assert (done.status != 0, done.out) == (True, b""), done.err
+    assert done.status != 0, done.err
+    assert done.out == b"", done.err
     assert LOGIN not in there("list", "--all", "--show").out.decode()
     assert there("run", "printenv", "STRIPE_KEY").out.decode() == f"{TOKEN}\n"
     shutil.copytree(machines.here.directory, machines.checkout, dirs_exist_ok=True)  # as in a bind mount
     done = there("run", "env")
-    assert (done.status, TOKEN.encode() in done.out, LOGIN.encode() in done.out) == (0, True, False), done.err
+    assert done.status == 0, done.err
+    assert TOKEN.encode() in done.out, done.err
+    assert LOGIN.encode() not in done.out, done.err
     assert "fw setup" not in done.err
     done = there("run", "--profile", "production", "true")
-    assert (done.status, "not forwarded" in done.err) == (4, True), done.err
+    assert done.status == 4, done.err
+    assert "not forwarded" in done.err, done.err
 
 
 @pytest.mark.long
@@ -240,7 +251,8 @@ def test_the_members_of_a_monorepo_are_forwarded(machines: Machines, serve: Serv
     shutil.copytree(here, machines.checkout, dirs_exist_ok=True)
     there = serve()
     done = there("run", "env")
-    assert (TOKEN.encode() in done.out, LOGIN.encode() in done.out) == (True, True), done.err
+    assert TOKEN.encode() in done.out, done.err
+    assert LOGIN.encode() in done.out, done.err
     there.directory /= "apps/api"
     assert there("get", "API_TOKEN").out.decode() == f"{LOGIN}\n"
 
@@ -269,7 +281,8 @@ def test_commands_that_store_nothing_work_and_the_hooks_block_a_secret(machines:
     assert machines.list_leaks() == []
     for name in ("API_TOKEN", "OURS"):
         done = there.shell(f"fw get {name} > leak.txt; {commit}")
-        assert (done.status, name in done.err) == (1, True), done.err
+        assert done.status == 1, done.err
+        assert name in done.err, done.err
     done = there.shell(f"fw get API_TOKEN >> leak.txt; {commit} --no-verify; fw scan .")
     assert done.err.count("replace it on the machine that forwards it") == 2, done.err
 
@@ -290,7 +303,8 @@ def test_the_other_machine_keeps_its_own_keys_and_credentials(machines: Machines
         fw audit prove --verify ../report.json; fw integrate git --undo >&2
     """
     done = there.shell(script)
-    assert (done.status, done.out.decode().split()) == (0, ["password=madeUpServerLogin7", f"password={LOGIN}"]), done
+    assert done.status == 0, done
+    assert done.out.decode().split() == ["password=madeUpServerLogin7", f"password={LOGIN}"], done
     assert "read-only" not in done.err
     assert len(json.loads((machines.home / "baseline.json").read_text())["found"]) == 2
 
@@ -395,4 +409,6 @@ def test_nothing_is_forwarded_from_an_untrusted_project(machines: Machines, path
     machines.write_manifest(MANIFEST + 'SHARED = { from = "fw://com.example.other/shared" }\n')
     machines.store("com.example.other", {"shared": LOGIN})
     done = machines.here("forward", str(path.parent), "echo", "started")
-    assert (done.status, done.out, path.exists()) == (AccessDeniedError.exit_status, b"", False), done.err
+    assert done.status == AccessDeniedError.exit_status, done.err
+    assert done.out == b"", done.err
+    assert path.exists() is False, done.err

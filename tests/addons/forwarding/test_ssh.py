@@ -101,7 +101,8 @@ def test_run_get_git_and_the_library_work_and_store_nothing(box: Box, machines: 
     """
     done = box("--secret", "git:https://git.example", "box", script)
     wanted = [TOKEN, PASSWORD, TOKEN, f"password={LOGIN}", "approved 0", f"password={LOGIN}"]
-    assert (done.status, done.out.decode().splitlines()) == (7, wanted), done.err
+    assert done.status == 7, done.err
+    assert done.out.decode().splitlines() == wanted, done.err
     assert done.err.count("read-only") == 2
     assert machines.list_leaks() == []
 
@@ -112,19 +113,23 @@ def test_any_login_shell_gets_the_socket_and_the_exact_command(shell: str, box: 
     done = box(
         "box", "printf", "'%s\\n'", '"it\'s"', "a\\\\b!", "é;", "stat -c %a $FACTORYWAGER_SOCKET;", "cat", stdin=b"in"
     )
-    assert (done.status, done.out.decode()) == (0, "it's\na\\b!\né\n600\nin"), done.err
+    assert done.status == 0, done.err
+    assert done.out.decode() == "it's\na\\b!\né\n600\nin", done.err
 
 
 def test_a_login_shell_has_a_terminal_and_the_secrets(box: Box, machines: Machines) -> None:
     typed = f"tty; {machines.variables['PATH'].partition(':')[0]}/fw get API_TOKEN; exit 3\n"
     done = box("-tt", "box", stdin=typed.encode())
-    assert (done.status, b"/dev/pts/" in done.out, TOKEN.encode() in done.out) == (3, True, True), done
+    assert done.status == 3, done
+    assert b"/dev/pts/" in done.out, done
+    assert TOKEN.encode() in done.out, done
 
 
 def test_jump_hosts_and_remote_commands_work(box: Box) -> None:
     box.configure("RemoteCommand echo %n 100%%; fw get API_TOKEN")
     done = box("box", "-J", "jump", "--only", "API_TOKEN")
-    assert (done.status, done.out.decode()) == (0, f"box 100%\n{TOKEN}\n"), done.err
+    assert done.status == 0, done.err
+    assert done.out.decode() == f"box 100%\n{TOKEN}\n", done.err
     assert box("box", "true").status == 255  # as ssh, which rejects having both
 
 
@@ -139,14 +144,17 @@ def test_no_control_master_outlives_the_session(box: Box, machines: Machines) ->
 def test_a_refused_forwarding_is_an_error(box: Box) -> None:
     box.authorize(options="no-port-forwarding,")
     done = box("box", "echo ran")
-    assert (done.status, done.out) == (255, b"")
+    assert done.status == 255
+    assert done.out == b""
     assert "forward" in done.err
 
 
 def test_a_port_forwarding_that_fails_is_only_a_warning(box: Box, server: Server) -> None:
     box.configure(f"LocalForward 127.0.0.1:{server.port} 127.0.0.1:{server.port}")  # the port is in use
     done = box("box", "fw get API_TOKEN")
-    assert (done.status, done.out.decode(), "Address already in use" in done.err) == (0, f"{TOKEN}\n", True), done.err
+    assert done.status == 0, done.err
+    assert done.out.decode() == f"{TOKEN}\n", done.err
+    assert "Address already in use" in done.err, done.err
     assert box("-o", "ExitOnForwardFailure=yes", "box", "true").status == 255
 
 
@@ -163,7 +171,8 @@ def test_remote_access_ends_when_fw_is_killed(number: signal.Signals, box: Box, 
     assert process.wait() != 0
     eventually(lambda: not local.exists() and not remote.exists(), "both sockets are removed")
     stale = machines.here("run", "true", env={"FACTORYWAGER_SOCKET": str(remote)})
-    assert (stale.status, "has ended" in stale.err) == (10, True), stale.err
+    assert stale.status == 10, stale.err
+    assert "has ended" in stale.err, stale.err
 
 
 @pytest.mark.smoke
@@ -181,7 +190,8 @@ def test_the_profile_is_passed_on(box: Box, machines: Machines) -> None:
     machines.write_manifest((machines.checkout / "factorywager.toml").read_text() + "\n[profiles.staging]\n")
     machines.store("com.example.shop/staging", {"api-token": LOGIN, "db-password": PASSWORD})
     done = box("--profile", "staging", "box", "fw get API_TOKEN; FACTORYWAGER_PROFILE= fw get API_TOKEN")
-    assert (done.status, done.out.decode()) == (4, f"{LOGIN}\n"), done.err
+    assert done.status == 4, done.err
+    assert done.out.decode() == f"{LOGIN}\n", done.err
 
 
 def test_protected_values_need_only_one_passphrase_prompt(box: Box, machines: Machines) -> None:
@@ -206,10 +216,13 @@ def test_protected_values_need_only_one_passphrase_prompt(box: Box, machines: Ma
         terminal.wait(60)  # before closing its input: script would type Ctrl-D, which looks like a second pasted line
         rest = terminal.stdout.read()
     assert all(each in prompt for each in (b"API_TOKEN", b"git.example", b"ssh box")), prompt
-    assert (terminal.returncode, TOKEN.encode() in rest, b"assphrase" in rest) == (0, True, False), rest
+    assert terminal.returncode == 0, rest
+    assert TOKEN.encode() in rest, rest
+    assert b"assphrase" not in rest, rest
 
 
 @pytest.mark.parametrize("words", [("ssh", "box"), ("forward", "sockets")])
 def test_forwarding_is_disabled_behind_the_broker(words: tuple[str, ...], machines: Machines) -> None:
     done = machines.here(*words, env={"FACTORYWAGER_BROKER": "http://127.0.0.1:1"})
-    assert (done.status, "disabled under" in done.err) == (4, True)
+    assert done.status == 4
+    assert "disabled under" in done.err

@@ -330,7 +330,8 @@ def test_the_next_run_silently_clears_the_lease_of_a_killed_run(shop: CommandLin
     assert shop("run", "sh", "-c", f"(kill -KILL $PPID); {STAYS}").status == -9
     assert "exited" in shop("lease", "list").out.decode()
     done = shop("run", "true")
-    assert (done.status, done.err) == (0, "")
+    assert done.status == 0
+    assert done.err == ""
     assert shop("lease", "list").out == b""
     assert [*Path(shop.env["FACTORYWAGER_HOME"]).rglob("run-*")] == []
 

@@ -28,7 +28,9 @@ def test_output_from_the_revoke_command_is_ignored(lent: CommandLine) -> None:
     answer = """{"values": {"token": "made-up"}}"""
     (lent.directory / "lend").write_text(f"if [ $1 = obtain ]; then echo '{answer}'; else echo OK; fi\n")
     done = lent("run", "printenv", "TOKEN")
-    assert (done.status, done.out, "could not be revoked" in done.err) == (0, b"made-up\n", False)
+    assert done.status == 0
+    assert done.out == b"made-up\n"
+    assert "could not be revoked" not in done.err
     assert lent("lease", "list").out == b""
 
 

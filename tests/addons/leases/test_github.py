@@ -105,7 +105,8 @@ def test_the_next_run_revokes_the_token_of_a_killed_run(shop: CommandLine, apps:
     assert apps.valid == {done.out.decode().strip()}
     assert "GitHub acme" in shop("lease", "list").out.decode()
     again = shop("run", "true")
-    assert (again.status, again.err) == (0, "")
+    assert again.status == 0
+    assert again.err == ""
     assert apps.valid == set()
     assert shop("lease", "list").out == b""
 

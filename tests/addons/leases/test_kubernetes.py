@@ -83,7 +83,8 @@ def test_the_next_run_revokes_the_token_of_a_killed_run(shop: CommandLine, clust
     assert cluster.accepts(left)
     assert "Kubernetes deployer" in shop("lease", "list").out.decode()
     again = shop("run", "true")
-    assert (again.status, again.err) == (0, "")
+    assert again.status == 0
+    assert again.err == ""
     _wait_until_revoked(cluster, left)
     assert cluster.read_secrets() == {}
     assert shop("lease", "list").out == b""
@@ -102,7 +103,8 @@ def test_a_token_is_revoked_while_its_command_runs(shop: CommandLine, cluster: N
 def test_a_user_who_cannot_create_secrets_gets_an_irrevocable_token(shop: CommandLine, cluster: Namespace) -> None:
     cluster.log_in(_TOKENS)
     done = shop("run", "printenv", "CLUSTER_TOKEN")
-    assert (done.status, done.err) == (0, "")
+    assert done.status == 0
+    assert done.err == ""
     assert cluster.accepts(done.out.decode().strip())
     assert shop("run", "sh", "-c", f"(kill -KILL $PPID); {STAYS}").status == -9
     revoked = shop("lease", "revoke", "cluster")

@@ -242,7 +242,8 @@ def test_vercel_adds_a_secret_as_sensitive_where_it_can(environment, words):
 def test_an_update_on_vercel_never_leaves_a_value_readable(kind, fields):
     host = open_vercel(type=kind).host
     ((line, stdin),) = list_calls(host, KEY=b"a")
-    assert ("/env/v1 " in line, json.loads(stdin)) == (True, {"value": "a", **fields})
+    assert "/env/v1 " in line
+    assert json.loads(stdin) == {"value": "a", **fields}
     assert "/env/v1 --scope team --method DELETE" in list_calls(host, KEY=None)[0][0]
 
 

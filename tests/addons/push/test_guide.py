@@ -45,7 +45,8 @@ def test_a_secret_that_is_set_on_the_host_during_the_question_is_kept(shop, answ
     shop.set_on_host("MAIL_PASSWORD", "theirs")
     terminal.type(f"{answer}\r")
     assert terminal.end() not in (0, 22)
-    assert (message in terminal.screen, shop.values) == (True, {"MAIL_PASSWORD": "theirs"}), terminal.screen
+    assert message in terminal.screen, terminal.screen
+    assert shop.values == {"MAIL_PASSWORD": "theirs"}, terminal.screen
 
 
 def test_the_example_record_can_be_read(pushed):

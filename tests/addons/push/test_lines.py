@@ -64,7 +64,8 @@ def plan(shop, line="--prune --force"):
 def test_a_first_push_needs_the_files_that_may_set_a_part(shop, files, action):
     write_files(files)
     assert plan(shop) == action
-    assert (shop.host["KEY"], plan(shop, "--only URL") in ("add", "unchanged")) == ("k", True)
+    assert shop.host["KEY"] == "k"
+    assert plan(shop, "--only URL") in ("add", "unchanged")
 
 
 def test_push_works_without_a_local_or_other_profiles_dotenv_file(shop):

@@ -162,7 +162,8 @@ def test_part_from_the_shell_is_sent_only_with_the_only_option(shop, monkeypatch
     shop.protect(key="stored")
     monkeypatch.setenv("KEY", "shell")
     monkeypatch.setenv("HOST", "live")
-    assert (shop.push("", 22)["X"], "X" in shop.host) == ("environment", False)
+    assert shop.push("", 22)["X"] == "environment"
+    assert "X" not in shop.host
     shop.protect(key="new")
     shop.push("--only KEY --only X")
     assert shop.host == {"OWN": "own", "KEY": "new", "X": "new@live"}
@@ -255,7 +256,9 @@ def test_the_default_profile_owns_its_lines_and_inherits_nothing(shop):
     write_project(shop, secrets, development=f"KEY={PLAIN}")
     values = read_values(["X", "KEY"], "default")
     assert (values["X"].origin, values["X"].inherited) == ("profile", [])
-    assert (values["KEY"].origin, values["KEY"].fingerprint, values["KEY"].is_own) == ("dotenv", None, True)
+    assert values["KEY"].origin == "dotenv"
+    assert values["KEY"].fingerprint is None
+    assert values["KEY"].is_own is True
 
 
 def test_a_secret_that_only_this_profile_declares_is_its_own(shop):

@@ -30,7 +30,8 @@ def machine(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Deployme
 def pushed(machine: Deployment) -> Deployment:
     """The machine after its first push."""
     done = machine.push("--yes")
-    assert (done.status, machine.host.values) == (0, VALUES), done.err
+    assert done.status == 0, done.err
+    assert machine.host.values == VALUES, done.err
     machine.host.written.clear()
     return machine
 
@@ -49,7 +50,8 @@ def test_only_a_changed_secret_is_sent_again(pushed: Deployment) -> None:
     done = pushed.run("fw", "set", "API_KEY", "--profile", "production", stdin=NEW.encode())
     assert "still has the old value" in done.err
     done = pushed.push_again("--check", "--json")
-    assert (done.status, _read_plan(done)) == (20, {"API_KEY": "update", "MAIL_PASSWORD": "unchanged"})
+    assert done.status == 20
+    assert _read_plan(done) == {"API_KEY": "update", "MAIL_PASSWORD": "unchanged"}
     assert pushed.host.written == []
 
     assert pushed.push_again("--yes").status == 0
@@ -62,7 +64,8 @@ def test_a_change_on_the_host_needs_force(pushed: Deployment) -> None:
     pushed.host.set_value("API_KEY", THEIRS)
     assert pushed.push_again("--check").status == 20
     done = pushed.push("--yes", "--json")
-    assert (done.status, _read_plan(done)) == (22, {"API_KEY": "changed", "MAIL_PASSWORD": "unchanged"})
+    assert done.status == 22
+    assert _read_plan(done) == {"API_KEY": "changed", "MAIL_PASSWORD": "unchanged"}
     assert pushed.host.written == []
 
     assert pushed.push("--yes", "--force").status == 0
@@ -80,7 +83,8 @@ def test_force_resends_where_a_change_cannot_be_seen(pushed: Deployment) -> None
 def test_a_secret_deleted_on_the_host_needs_force(pushed: Deployment) -> None:
     del pushed.host.values["API_KEY"]
     done = pushed.push_again("--yes", "--json")
-    assert (done.status, _read_plan(done)) == (22, {"API_KEY": "changed", "MAIL_PASSWORD": "unchanged"})
+    assert done.status == 22
+    assert _read_plan(done) == {"API_KEY": "changed", "MAIL_PASSWORD": "unchanged"}
     assert pushed.host.written == []
 
     assert pushed.push_again("--yes", "--force").status == 0
@@ -90,7 +94,8 @@ def test_a_secret_deleted_on_the_host_needs_force(pushed: Deployment) -> None:
 def test_a_first_push_keeps_what_the_host_has(machine: Deployment) -> None:
     machine.host.set_value("API_KEY", THEIRS)
     done = machine.push("--yes", "--json")
-    assert (done.status, _read_plan(done)) == (22, {"API_KEY": "exists", "MAIL_PASSWORD": "add"})
+    assert done.status == 22
+    assert _read_plan(done) == {"API_KEY": "exists", "MAIL_PASSWORD": "add"}
     assert machine.host.values == VALUES | {"API_KEY": THEIRS}
 
     assert machine.push("--yes", "--force").status == 0
@@ -101,7 +106,8 @@ def test_prune_deletes_only_what_was_pushed(pushed: Deployment) -> None:
     pushed.host.set_value("OTHER", THEIRS)
     pushed.declare_secrets(["API_KEY"])
     done = pushed.push("--yes", "--json")
-    assert (done.status, _read_plan(done)) == (22, {"API_KEY": "unchanged", "MAIL_PASSWORD": "removed"})
+    assert done.status == 22
+    assert _read_plan(done) == {"API_KEY": "unchanged", "MAIL_PASSWORD": "removed"}
     assert pushed.host.written == []
 
     assert pushed.push("--yes", "--prune").status == 0
@@ -118,17 +124,20 @@ def test_an_imported_project_sends_only_its_production_values(tmp_path: Path, ho
         machine.check("fw", "import", ".env", ".env.production")
 
         done = machine.run("fw", "push", host, "--only", "API_KEY", "--yes")
-        assert (done.status, machine.host.written) == (2, [])
+        assert done.status == 2
+        assert machine.host.written == []
         assert "--profile production" in done.err
 
         done = machine.push("--yes", "--json")
-        assert (done.status, _read_plan(done)) == (0, {"API_KEY": "add", "SESSION_SECRET": "inherited"})
+        assert done.status == 0
+        assert _read_plan(done) == {"API_KEY": "add", "SESSION_SECRET": "inherited"}
         assert machine.host.values == {"API_KEY": "production-9b2e7d4a"}
 
 
 def test_push_sends_nothing_without_confirmation(machine: Deployment) -> None:
     done = machine.push("--dry-run", "--json")
-    assert (done.status, _read_plan(done)) == (0, dict.fromkeys(VALUES, "add"))
+    assert done.status == 0
+    assert _read_plan(done) == dict.fromkeys(VALUES, "add")
     done = machine.push()
     assert done.status == 2
     assert "--yes" in done.err
@@ -151,13 +160,15 @@ def test_the_projects_own_token_logs_in_and_is_not_pushed(machine: Deployment) -
     machine.login.unlink()
     machine.create_project(VALUES | {variable[machine.name]: TOKEN})
     done = machine.push("--yes", env={"GH_HOST": machine.host.domain})
-    assert (done.status, machine.host.values) == (0, VALUES), done.err
+    assert done.status == 0, done.err
+    assert machine.host.values == VALUES, done.err
 
 
 def test_output_settings_of_the_users_shell_do_not_matter(machine: Deployment) -> None:
     settings = {"CLICOLOR_FORCE": "1", "FORCE_COLOR": "1", "GH_FORCE_TTY": "1", "WRANGLER_LOG": "error"}
     done = machine.push("--yes", env=settings)
-    assert (done.status, machine.host.values) == (0, VALUES), done.err
+    assert done.status == 0, done.err
+    assert machine.host.values == VALUES, done.err
 
 
 @pytest.mark.parametrize("machine", ["vercel"], indirect=True)
@@ -166,7 +177,8 @@ def test_vercel_gets_the_chosen_environment(machine: Deployment, environment: st
     assert isinstance(machine.host, Vercel)
     machine.host.environment = environment
     done = machine.push("--yes", "--environment", environment)
-    assert (done.status, machine.host.values) == (0, VALUES), done.err
+    assert done.status == 0, done.err
+    assert machine.host.values == VALUES, done.err
     assert machine.host.types == dict.fromkeys(VALUES, kind)
 
 
@@ -174,5 +186,6 @@ def test_vercel_gets_the_chosen_environment(machine: Deployment, environment: st
 def test_arguments_select_the_repository(machine: Deployment) -> None:
     machine.check("git", "remote", "remove", "origin")
     done = machine.push("--yes", "--", "--repo", f"{machine.host.domain}/acme/shop")
-    assert (done.status, machine.host.values) == (0, VALUES), done.err
+    assert done.status == 0, done.err
+    assert machine.host.values == VALUES, done.err
     assert machine.push_again("--check").status == 0

@@ -111,5 +111,6 @@ def test_a_rerun_finishes_a_killed_push(machine: Deployment, number: signal.Sign
 
     machine.host.after_write = lambda: None
     done = machine.push("--yes")
-    assert (done.status, machine.host.values) == (0, VALUES), done.err
+    assert done.status == 0, done.err
+    assert machine.host.values == VALUES, done.err
     assert machine.push_again("--check").status == 0

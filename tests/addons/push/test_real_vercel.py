@@ -46,18 +46,21 @@ def test_the_guides_example_works_until_a_relink(machine: Deployment, host: Verc
     machine.write_file("shop/.env.production", f"API_KEY={KEY}\n")
     machine.check("fw", "import", ".env", ".env.production", "--yes")
     done = machine.push("--yes")
-    assert (done.status, host.values) == (0, {"API_KEY": KEY}), done.err
+    assert done.status == 0, done.err
+    assert host.values == {"API_KEY": KEY}, done.err
     assert "Vercel project shop, production (profile production)" in done.out.decode() + done.err
     assert "warning" not in done.err
 
     theirs = dict(host.add_row("API_KEY", THEIRS, ["production"], "prj_other"))
     _link_folder(machine, "prj_other", "team_other")
     done = machine.push_again("--check")  # there is nothing to send
-    assert (done.status, "another one of that name" in done.err) == (ConflictError.exit_status, True), done.err
+    assert done.status == ConflictError.exit_status, done.err
+    assert "another one of that name" in done.err, done.err
     assert machine.push("--yes", "--force").status == ConflictError.exit_status
     _link_folder(machine, Vercel.PROJECT)
     done = machine.push("--yes", "--force", env=BLOG)
-    assert (done.status, "project blog" in done.err) == (ConflictError.exit_status, True), done.err
+    assert done.status == ConflictError.exit_status, done.err
+    assert "project blog" in done.err, done.err
     assert host.rows == [theirs]
 
 
@@ -67,7 +70,9 @@ def test_a_relink_during_a_push_changes_nothing(machine: Deployment, host: Verce
     host.environment = "preview"
     host.after_write = lambda: _link_folder(machine, "prj_other", "team_other")
     done = machine.push("--yes", "--environment", "preview")
-    assert (done.status, host.values, host.rows) == (0, values, []), done.err
+    assert done.status == 0, done.err
+    assert host.values == values, done.err
+    assert host.rows == [], done.err
     assert "starts and ends with whitespace" in done.err  # the CLI's warning
 
 
@@ -89,7 +94,9 @@ def test_the_project_is_the_one_that_vercel_chooses(machine: Deployment, host: V
     projects = [{"id": "prj_blog", "name": "blog", "directory": "apps/blog"}]
     machine.write_file("shop/.vercel/repo.json", json.dumps({"orgId": Vercel.TEAM, "projects": projects}))
     done = machine.push("--yes")
-    assert (done.status, "vercel link" in done.err, link.exists()) == (17, True, False), done.err
+    assert done.status == 17, done.err
+    assert "vercel link" in done.err, done.err
+    assert link.exists() is False, done.err
     machine.directory = machine.write_file("shop/apps/blog/package.json", "{}").parent
     assert "project blog" in find_label()
 
@@ -104,7 +111,8 @@ def test_custom_environment_name_and_id_are_the_same_destination(machine: Deploy
     done = machine.run("fw", "push", "vercel", "--timeout=300", "--profile=default", "--environment", Vercel.CUSTOM)
     assert "from profile production" in done.err
     done = machine.push("--yes", "--environment", "staging")
-    assert (done.status, "development, qa" in done.err) == (2, True), done.err
+    assert done.status == 2, done.err
+    assert "development, qa" in done.err, done.err
 
 
 def test_a_write_changes_one_value_in_one_environment(machine: Deployment, host: Vercel) -> None:
@@ -124,7 +132,8 @@ def test_a_write_changes_one_value_in_one_environment(machine: Deployment, host:
 
     done = machine.push("--yes", "--force", "--json", "--environment", "preview")
     assert _read_plan(done) == dict.fromkeys(fields, "unsupported") | {"ADDED": "add", "READABLE": "update"}, done.err
-    assert (done.status, b"shared with qa" in done.out) == (22, True), done.err
+    assert done.status == 22, done.err
+    assert b"shared with qa" in done.out, done.err
     assert (host.values, host.rows) == ({"ADDED": KEY}, [*untouched, readable])
     assert (readable["value"], readable["type"], readable["comment"]) == (NEW, "encrypted", "From the mail provider")
 

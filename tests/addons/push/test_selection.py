@@ -111,10 +111,12 @@ def test_the_cli_gets_the_projects_token_unless_the_shell_has_one(shop, monkeypa
     shop.declare('KEY = {}\nHOST_TOKEN = { name = "token", deliver = "get" }')
     shop.store(key="k", token="t")
     shop.push()
-    assert (shop.tokens, "Using the project's HOST_TOKEN" in shop.messages) == ({"HOST_TOKEN": "t"}, True)
+    assert shop.tokens == {"HOST_TOKEN": "t"}
+    assert "Using the project's HOST_TOKEN" in shop.messages
     monkeypatch.setenv("HOST_TOKEN", "mine")
     shop.push()
-    assert (shop.tokens, "Using" in shop.messages) == ({}, False)
+    assert shop.tokens == {}
+    assert "Using" not in shop.messages
 
 
 def test_the_cli_gets_the_token_of_an_edited_line(shop):
@@ -139,9 +141,11 @@ def test_shell_overrides_only_an_inherited_value_selected_with_only(shop, monkey
     shop.store(DEVELOPMENT, key="development")
     monkeypatch.setenv("KEY", "shell")
     monkeypatch.setenv("OWN", "shell")
-    assert (shop.push(), "ignores" in shop.messages) == ({"KEY": "inherited", "OWN": "add"}, False)
+    assert shop.push() == {"KEY": "inherited", "OWN": "add"}
+    assert "ignores" not in shop.messages
     shop.push("--only KEY --only OWN")
-    assert ("ignores OWN in your shell" in shop.messages, "ignores KEY" in shop.messages) == (True, False)
+    assert "ignores OWN in your shell" in shop.messages
+    assert "ignores KEY" not in shop.messages
     assert shop.push() == {"KEY": "unchanged", "OWN": "unchanged"}
     assert shop.host == {"KEY": "shell", "OWN": "o"}
 
@@ -178,7 +182,8 @@ def test_a_secret_that_is_deleted_before_the_prompt_stops_the_push(shop, monkeyp
     shop.protect(key="k")
     monkeypatch.setattr(values.TargetValues, "read_tokens", lambda _: shop.delete("key"))
     shop.push("", 12)
-    assert ("KEY was deleted" in shop.messages, shop.host) == (True, {})
+    assert "KEY was deleted" in shop.messages
+    assert shop.host == {}
 
 
 def test_a_change_during_the_push_is_left_for_the_next_one(shop, monkeypatch):

@@ -346,6 +346,7 @@ def test_push_needs_consent_holds_the_lock_reports_failure_and_wipes_its_key(sho
     shop.fw(f"{ASKING} --only KEY --yes", FAILED)
     shop.faults.clear()
     shop.fw(f"{ASKING} --only KEY --yes")
-    assert (shop.host, seen[-1][0]) == (PUSHED | {"KEY": "new"}, False)
+    assert shop.host == PUSHED | {"KEY": "new"}
+    assert seen[-1][0] is False
     with pytest.raises(SecretReleasedError):
         seen[-1][1].copy_key()

@@ -260,4 +260,5 @@ def test_rotate_fails_with_two_keys_no_permission_or_an_invalid_key(server: Moto
         run(mine.rotate(RotationTask(store("b", User(server, {}, "reader").renew()), "aws", {})))
     with pytest.raises(CorruptError, match="not an AWS access key"):
         run(mine.rotate(RotationTask(store("c", "made-up"), "aws", {})))
-    assert (user.accepts(first), run(mine.journals())) == (True, [])
+    assert user.accepts(first) is True
+    assert run(mine.journals()) == []

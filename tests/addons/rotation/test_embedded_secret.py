@@ -80,7 +80,8 @@ def test_only_the_password_changes(server: Postgres, form: str) -> None:
     second = stored(ref)
     password = find_logins(second)[0].login.password if find_logins(second) else second
     assert second in (written.format(port=server.port, password=each) for each in (password, f'"{password}"'))
-    assert (accepts(server, FIRST), accepts(server, password)) == (False, True)
+    assert accepts(server, FIRST) is False
+    assert accepts(server, password) is True
     assert main(["rotate", "--undo", "database", "--service", SERVICE]) == 0
     assert (stored(ref), accepts(server, FIRST), accepts(server, password)) == (first, True, False)
 

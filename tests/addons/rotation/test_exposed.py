@@ -43,11 +43,16 @@ def test_yes_replaces_and_pushes_but_revoking_needs_no_wait(team: Offboarding, n
     assert is_in_status(user)
     done = user.fw(f"{EXPOSED} --yes")
     new = read_value(user, IN_TEAM)
-    assert (done.status, team.deployed, team.valid) == (22, new, {LIVE, new}), done
+    assert done.status == 22, done
+    assert team.deployed == new, done
+    assert team.valid == {LIVE, new}, done
     assert read_value(user, "") == read_value(user, "--store team") != DEVELOPMENT
     assert is_in_status(user)
     done = user.fw(FINISH)
-    assert (done.status, team.valid, FINISHED in done.err, "warning" in done.err) == (0, {new}, True, False), done
+    assert done.status == 0, done
+    assert team.valid == {new}, done
+    assert FINISHED in done.err, done
+    assert "warning" not in done.err, done
     assert (read_value(user), is_in_status(user), user.fw("run -- true").err) == (new, False, "")
 
 
@@ -56,7 +61,9 @@ def test_exposed_only_lists_secrets_without_a_terminal_or_yes(team: Offboarding)
     files = team.alice.read_files()
     for options, status in (("", 22), ("--no-wait", 22), ("--dry-run", 0), ("--dry-run --yes --no-wait", 0)):
         done = team.alice.fw(f"{EXPOSED} {options}")
-        assert (done.status, done.out.count(b"to replace"), "Nothing was changed" in done.err) == (status, 2, True)
+        assert done.status == status
+        assert done.out.count(b"to replace") == 2
+        assert "Nothing was changed" in done.err
     assert (team.alice.read_files(), team.valid) == (files, {LIVE})
 
 
@@ -87,7 +94,9 @@ def test_a_value_from_the_shell_is_not_pushed(team: Offboarding, value: str) -> 
 def test_a_value_of_the_user_s_own_is_kept_and_not_pushed(team: Offboarding) -> None:
     team.alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
     assert b"gets your own value" in team.alice.fw(FINISH).out
-    assert (read_value(team.alice), team.deployed, LIVE in team.valid) == (NEW, LIVE, True)
+    assert read_value(team.alice) == NEW
+    assert team.deployed == LIVE
+    assert LIVE in team.valid
     team.alice.do(f"team pull API_KEY --force {PRODUCTION}")
     team.alice.do(FINISH)
 
@@ -104,14 +113,18 @@ def test_interactive_run_continues_after_a_declined_push(manual: Offboarding) ->
     first = [("[1/2] API_KEY:", "g"), ("session key?", "y")]
     first += [("[2/2]", "e"), ("New value for API_KEY (", NEW), ("Make 1 change", "n")]
     status, screen = answer(manual.alice, EXPOSED, *first, ("Revoke the old value", "y"))
-    assert (status, manual.deployed, NEW in screen) == (22, LIVE, False)
+    assert status == 22
+    assert manual.deployed == LIVE
+    assert NEW not in screen
     assert read_steps(manual.alice) == {"production": "deploy"}
     second = [("Make 1 change", "y"), ("Revoke the old value", "y"), ("revoked it?", "n")]
     assert (answer(manual.alice, EXPOSED, *second)[0], manual.deployed) == (22, NEW)
     assert manual.alice.fw(FINISH).status == 22  # only the user knows whether it is revoked
     status, screen = answer(manual.alice, EXPOSED, ("Revoke the old value", "y"), ("revoked it?", "y"))
     assert "from this computer.\nRevoke the old values of API_KEY (production)?" in screen
-    assert (status, FINISHED in screen, is_in_status(manual.alice)) == (0, True, False)
+    assert status == 0
+    assert FINISHED in screen
+    assert is_in_status(manual.alice) is False
 
 
 @pytest.mark.long
@@ -124,13 +137,16 @@ def test_an_exposed_value_is_rejected_as_the_new_one(manual: Offboarding) -> Non
     assert (read_steps(manual.alice), manual.deployed) == ({"default": "replace", "production": "revoke"}, NEW)
     manual.alice.do(f"secret revoke API_KEY {PRODUCTION} --done")
     done = manual.alice.fw(f"{line} --no-wait")
-    assert (done.status, FINISHED in done.err) == (0, False), done
+    assert done.status == 0, done
+    assert FINISHED not in done.err, done
 
 
 @pytest.mark.long
 def test_only_the_option_selects_a_profile(team: Offboarding) -> None:
     done = team.alice.fw(f"{FINISH} {PRODUCTION}")
-    assert (done.status, FINISHED in done.err, read_steps(team.alice)) == (0, False, {"default": "replace"})
+    assert done.status == 0
+    assert FINISHED not in done.err
+    assert read_steps(team.alice) == {"default": "replace"}
     assert FINISHED in team.alice.fw(FINISH, FACTORYWAGER_PROFILE="production").err
 
 
@@ -150,7 +166,8 @@ def test_a_protected_copy_is_updated_and_stays_protected(team: Offboarding) -> N
     team.alice.do(f"protect API_KEY {PRODUCTION}")
     team.push(team.alice)
     done = team.alice.fw(FINISH)
-    assert (done.status, "warning" in done.err) == (0, False), done
+    assert done.status == 0, done
+    assert "warning" not in done.err, done
     assert {read_value(team.alice, f"{PRODUCTION} --store vault")} == {team.deployed} == team.valid != {LIVE}
     assert b"your copy only" in team.alice.fw(f"list {PRODUCTION}").out
 
@@ -168,7 +185,9 @@ def test_a_discarded_team_file_gets_the_new_value_again(team: Offboarding) -> No
     team.alice.fw(f"{EXPOSED} --yes")
     team.alice.git("checkout factorywager.team")
     done = team.alice.fw(FINISH)
-    assert (done.status != 0, LIVE in team.valid, "fw team trust" in done.err) == (True, True, True), done
+    assert done.status != 0, done
+    assert LIVE in team.valid, done
+    assert "fw team trust" in done.err, done
     team.alice.do("team trust --yes")
     team.alice.do(FINISH)
     assert team.valid == {team.deployed} == {read_value(team.alice, IN_TEAM)}
@@ -195,7 +214,9 @@ def test_exposed_is_unfinished_until_the_teammates_own_hosts_are_updated(team: O
     team.carol.share()
     team.alice.git("pull -q")
     done = team.alice.fw(FINISH)
-    assert (done.status, FINISHED in done.err, "(profile production" in done.err) == (22, False, True)
+    assert done.status == 22
+    assert FINISHED not in done.err
+    assert "(profile production" in done.err
 
 
 @pytest.mark.long
@@ -203,7 +224,8 @@ def test_exposed_suggests_resume_for_a_waiting_ordinary_rotation(team: Offboardi
     team.alice.do(f"rotate API_KEY {PRODUCTION} --overlap 12h")
     team.push(team.alice)
     done = team.alice.fw(FINISH)
-    assert (done.status, f"`fw rotate API_KEY --resume {PRODUCTION}`" in done.err) == (22, True), done
+    assert done.status == 22, done
+    assert f"`fw rotate API_KEY --resume {PRODUCTION}`" in done.err, done
 
 
 @pytest.mark.long
@@ -220,7 +242,10 @@ def test_a_value_that_is_built_from_the_secret_is_pushed_too(team: Offboarding) 
 def test_exposed_fails_on_an_older_branch_and_suggests_a_merge(team: Offboarding) -> None:
     team.alice.git("checkout -qb old HEAD~1")
     done = team.alice.fw(FINISH)
-    assert (done.status, FINISHED in done.err, "git merge" in done.err, team.valid) == (12, False, True, {LIVE})
+    assert done.status == 12
+    assert FINISHED not in done.err
+    assert "git merge" in done.err
+    assert team.valid == {LIVE}
 
 
 @pytest.mark.long
@@ -230,7 +255,8 @@ def test_merge_conflict_is_reported_and_the_secret_stays_listed_once_resolved(te
     team.alice.do("set API_KEY --store team", NEW)
     team.alice.git("commit -qam change", "pull -q --no-edit")
     done = team.alice.fw(FINISH)
-    assert (done.status, "`fw team resolve API_KEY MEMBER`" in done.out.decode() + done.err) == (22, True), done
+    assert done.status == 22, done
+    assert "`fw team resolve API_KEY MEMBER`" in done.out.decode() + done.err, done
     team.alice.do("team resolve API_KEY carol")
     assert read_steps(team.alice) == {"default": "replace"}
 
@@ -249,8 +275,11 @@ def test_exposed_lists_the_members_who_can_rotate_a_restricted_profile(team: Off
     team.carol.git("pull -q")
     team.carol.do("allow")
     done = team.carol.fw(FINISH)
-    assert (done.status, FINISHED in done.err, "one of its members (alice)" in done.err) == (22, False, True), done
-    assert (read_value(team.carol, "") != DEVELOPMENT, team.valid) == (True, {LIVE})
+    assert done.status == 22, done
+    assert FINISHED not in done.err, done
+    assert "one of its members (alice)" in done.err, done
+    assert read_value(team.carol, "") != DEVELOPMENT
+    assert team.valid == {LIVE}
     team.carol.share()
     team.alice.git("pull -q")
     team.alice.do(f"allow {PRODUCTION}")
@@ -290,7 +319,8 @@ def test_exposed_reports_an_unfinished_member_removal(tmp_path: Path) -> None:
     team.carol.share()
     team.alice.git("pull -q")
     done = team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes", NEW)
-    assert (done.status, read_value(team.alice)) == (22, LIVE)
+    assert done.status == 22
+    assert read_value(team.alice) == LIVE
     assert "`fw team remove bob`" in team.alice.fw(FINISH).err
 
 
@@ -329,7 +359,9 @@ def test_exposed_can_be_resumed_after_a_kill_at_any_write(team: Offboarding, tmp
         assert LIVE not in team.valid or is_in_status(team.alice), writes
         done = team.alice.fw(f"{FINISH} {PRODUCTION}")
         values = {team.deployed, read_value(team.alice, IN_TEAM), read_value(team.alice, f"{PRODUCTION} --store vault")}
-        assert (done.status, values, LIVE in values) == (0, team.valid, False), (writes, done)
+        assert done.status == 0, (writes, done)
+        assert values == team.valid, (writes, done)
+        assert LIVE not in values, (writes, done)
         shutil.rmtree(team.root)
         shutil.copytree(saved, team.root, symlinks=True)
     assert writes > 3
@@ -346,4 +378,5 @@ def test_exposed_works_on_a_team_file_without_a_manifest(command: CommandLine) -
     assert command("team", "remove", "bob").status == 0
     assert command("rotate", "--exposed").status == 22
     done = command("rotate", "--exposed", "token", "--driver", "generated", "--yes", "--store", "team")
-    assert (done.status, FINISHED in done.err) == (0, True), done
+    assert done.status == 0, done
+    assert FINISHED in done.err, done

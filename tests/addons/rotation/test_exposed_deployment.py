@@ -149,7 +149,9 @@ def test_exposed_resumes_after_a_denied_push_and_a_kill(shop: Shop) -> None:
 
     # The push recorded its attempt, so the host's value is not taken for somebody else's.
     done = machine.run(*EXPOSED, "--yes")
-    assert (done.status, b"to revoke" in done.out, shop.logs_in(shop.leaked)) == (22, True, True), done
+    assert done.status == 22, done
+    assert b"to revoke" in done.out, done
+    assert shop.logs_in(shop.leaked) is True, done
     shop.deploy()
     assert shop.run(*EXPOSED, "--yes", "--no-wait") == 0
     shop.check_finished()
@@ -169,7 +171,9 @@ def test_a_second_url_of_the_database_gets_the_password_too(shop: Shop) -> None:
 def test_single_role_password_changes_only_after_confirming_downtime(shop: Shop) -> None:
     command = (*EXPOSED, "DATABASE_URL", *PRODUCTION, "--driver", "postgresql", "--yes", "--no-wait")
     done = shop.machine.run(*command)
-    assert (done.status, "roles=FIRST" in done.err, shop.logs_in(shop.leaked)) == (22, True, True), done
+    assert done.status == 22, done
+    assert "roles=FIRST" in done.err, done
+    assert shop.logs_in(shop.leaked) is True, done
     shop.machine.host.after_write = shop.deploy
     terminal = shop.machine.open_terminal(*command)
     terminal.expect("downtime")

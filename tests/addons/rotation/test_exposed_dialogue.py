@@ -57,7 +57,9 @@ def test_undo_reports_the_host_that_has_the_undone_value(manual: Offboarding, is
     else:
         answer(manual.alice, f"{EXPOSED} {PRODUCTION}", (MENU, "e"), ("value for", NEW), ("Make 1 change", "n"))
     done = manual.alice.fw(f"rotate API_KEY --undo {PRODUCTION}")
-    assert (done.status, read_value(manual.alice), manual.deployed) == (0, LIVE, NEW if is_pushed else LIVE)
+    assert done.status == 0
+    assert read_value(manual.alice) == LIVE
+    assert manual.deployed == (NEW if is_pushed else LIVE)
     assert ("(profile production) may still have the value of API_KEY" in done.err) == is_pushed, done
 
 

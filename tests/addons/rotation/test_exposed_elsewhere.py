@@ -141,7 +141,8 @@ def test_restricting_a_profile_marks_a_copy_of_its_old_value_as_exposed(load):
     replace_in_team(team)
     team.alice.do(f"set API_KEY {PRODUCTION}", LIVE)
     steps, problems = team.alice.read_checklist()
-    assert (steps, "tee" in problems) == ({"production/api-key": "replace"}, True)
+    assert steps == {"production/api-key": "replace"}
+    assert "tee" in problems
 
 
 def test_a_copy_in_a_profile_that_only_another_branch_has_is_listed(load):

@@ -64,7 +64,10 @@ def urls(tmp_path_factory):
 def test_a_script_without_yes_and_a_dry_run_only_list(team, options, status):
     before = team.file.read_bytes()
     done = team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} {options}")
-    assert (done.status, done.err.count("error"), team.file.read_bytes(), team.valid) == (status, 0, before, {LIVE})
+    assert done.status == status
+    assert done.err.count("error") == 0
+    assert team.file.read_bytes() == before
+    assert team.valid == {LIVE}
 
 
 @pytest.mark.parametrize(
@@ -92,7 +95,8 @@ def test_exposed_fails_for_an_unknown_secret_name(team):
 
 def test_standard_input_is_only_for_a_named_secret(manual):
     before = manual.file.read_bytes()
-    assert (manual.alice.fw(FINISH, NEW).status, manual.file.read_bytes()) == (NEEDS_ATTENTION, before)
+    assert manual.alice.fw(FINISH, NEW).status == NEEDS_ATTENTION
+    assert manual.file.read_bytes() == before
     manual.alice.fw(REPLACE, NEW)
     assert manual.alice.read() == manual.deployed == NEW
 
@@ -100,7 +104,8 @@ def test_standard_input_is_only_for_a_named_secret(manual):
 @pytest.mark.parametrize("answers", [("s", ""), ("q",)])
 def test_skipping_and_quitting_replace_nothing(team, answers):
     before = team.file.read_bytes()
-    assert (team.alice.answer(EXPOSED, *answers).status, team.file.read_bytes()) == (NEEDS_ATTENTION, before)
+    assert team.alice.answer(EXPOSED, *answers).status == NEEDS_ATTENTION
+    assert team.file.read_bytes() == before
 
 
 def test_an_entered_value_does_not_go_to_the_declared_target(team):
@@ -129,7 +134,9 @@ def test_an_issuer_s_token_is_replaced_only_by_another_token(tmp_path_factory):
 @pytest.mark.parametrize("value", [make_url(DEVELOPMENT), "null"], ids=["part is exposed", "short"])
 def test_an_unfit_value_is_rejected_in_a_script(manual, value):
     done = manual.alice.fw(REPLACE, value)
-    assert (done.status, "not replaced" in done.err, manual.alice.read()) == (NEEDS_ATTENTION, True, LIVE)
+    assert done.status == NEEDS_ATTENTION
+    assert "not replaced" in done.err
+    assert manual.alice.read() == LIVE
 
 
 def test_an_exposed_value_that_no_entry_has_any_more_is_rejected(manual):
@@ -155,7 +162,8 @@ def test_a_value_that_an_outsider_can_read_is_rejected(manual):
 
 def test_the_user_can_insist_on_a_short_value_but_no_exposed_one(manual):
     done = manual.alice.answer(REPLACE, "e", DEVELOPMENT, "y", "n", "4821", "y", "n")  # the first "y" is a value
-    assert (manual.alice.read(), "exposed too" in done.err) == ("4821", True)
+    assert manual.alice.read() == "4821"
+    assert "exposed too" in done.err
 
 
 @pytest.mark.parametrize("facts", [Facts(overlap=False), Facts(overlap=True, at_once=True)], ids=["single", "at once"])
@@ -175,7 +183,9 @@ def test_accepted_downtime_is_followed_by_the_push(team):
 def test_downtime_warning_lists_the_other_secrets_that_would_break(urls):
     urls.facts = Facts(overlap=False)
     said = urls.alice.fw(f"{EXPOSED} main-url {PRODUCTION} --yes").err
-    assert ("far-url" in said, "second-url" in said, "API_KEY" in said) == (True, False, False)
+    assert "far-url" in said
+    assert "second-url" not in said
+    assert "API_KEY" not in said
 
 
 def test_urls_of_the_same_server_get_the_new_password(urls):
@@ -188,7 +198,8 @@ def test_urls_of_the_same_server_get_the_new_password(urls):
 
 def test_other_drivers_change_only_their_own_entry(urls):
     urls.alice.fw(f"{REPLACE} --driver generated")
-    assert (urls.alice.read() != LIVE, urls.alice.read(name="main-url")) == (True, make_url(LIVE))
+    assert urls.alice.read() != LIVE
+    assert urls.alice.read(name="main-url") == make_url(LIVE)
 
 
 @pytest.mark.parametrize(("driver", "option"), [("postgresql", "roles"), ("rabbitmq", "users")])
@@ -209,7 +220,8 @@ def test_options_are_added_to_those_of_the_manifest(team):
 
 def test_a_named_driver_replaces_the_declared_one_without_a_menu(team):
     team.alice.answer(f"{EXPOSED} API_KEY {PRODUCTION} --driver generated", "n")
-    assert (team.alice.read() != LIVE, team.valid) == (True, {LIVE})
+    assert team.alice.read() != LIVE
+    assert team.valid == {LIVE}
 
 
 def test_an_untrusted_manifest_chooses_no_target(team):
@@ -252,4 +264,6 @@ def test_a_merge_conflict_is_not_replaced(tmp_path_factory):
     team.make_conflict()
     remove_bob(team)
     done = team.alice.answer(f"{EXPOSED} {PRODUCTION}")
-    assert (done.status, b"team resolve" in done.out, "error" in done.err) == (NEEDS_ATTENTION, True, False)
+    assert done.status == NEEDS_ATTENTION
+    assert b"team resolve" in done.out
+    assert "error" not in done.err

@@ -120,7 +120,8 @@ def test_only_the_selected_secrets_are_pushed_and_revoked(load, answer):
     team.alice.answer(f"{EXPOSED} {PRODUCTION}", "r", answer, *["n"] * (answer == "y"))
     deployed = team.deployed
     team.alice.do(f"{FINISH} API_KEY")
-    assert (team.deployed, LIVE in team.valid) == (deployed, True)
+    assert team.deployed == deployed
+    assert LIVE in team.valid
 
 
 @pytest.mark.long
@@ -147,7 +148,8 @@ def test_secret_revoke_done_finishes_the_exposed_rotation(tmp_path_factory):
 def test_an_old_value_that_another_entry_has_stays_valid(load, store):
     team = load(replace_values)
     team.alice.do(f"set second {PRODUCTION} --store {store}", f"https://app:{LIVE}@example.test")
-    assert (team.alice.fw(FINISH).status, LIVE in team.valid) == (NEEDS_ATTENTION, True)
+    assert team.alice.fw(FINISH).status == NEEDS_ATTENTION
+    assert LIVE in team.valid
 
 
 @pytest.mark.long
@@ -158,7 +160,8 @@ def test_an_old_value_that_another_entry_s_host_has_stays_valid(load):
     (team.root / "second").mkdir()
     assert team.alice.push("--profile default", "second").status == 0
     shutil.rmtree(team.root / "second")
-    assert (team.alice.fw(FINISH).status, LIVE in team.valid) == (NEEDS_ATTENTION, True)
+    assert team.alice.fw(FINISH).status == NEEDS_ATTENTION
+    assert LIVE in team.valid
 
 
 # --- the hosts --------------------------------------------------------------------------------------
@@ -167,7 +170,10 @@ def test_an_old_value_that_another_entry_s_host_has_stays_valid(load):
 def test_a_declined_push_keeps_the_old_value_valid(load):
     team = load(decline_push)
     steps, problems = team.alice.read_checklist()
-    assert (team.deployed, LIVE in team.valid, steps, "fw push" in problems) == (LIVE, True, {KEY: "deploy"}, True)
+    assert team.deployed == LIVE
+    assert LIVE in team.valid
+    assert steps == {KEY: "deploy"}
+    assert "fw push" in problems
 
 
 def test_deploy_step_remains_after_the_removed_member_is_added_again(load):
@@ -195,7 +201,8 @@ def test_the_hosts_of_another_app_are_updated_too(load):
 def test_nothing_is_revoked_if_the_comparison_is_canceled(load):
     team = load(replace_values)
     with patch.object(exposed_hosts, "find_deployed_values", side_effect=CanceledError("canceled")):
-        assert (team.alice.fw(FINISH).status, LIVE in team.valid) == (CanceledError.exit_status, True)
+        assert team.alice.fw(FINISH).status == CanceledError.exit_status
+        assert LIVE in team.valid
 
 
 def test_nothing_is_revoked_if_the_store_of_a_host_is_unavailable(load):
@@ -208,7 +215,8 @@ def test_nothing_is_revoked_if_the_store_of_a_host_is_unavailable(load):
         return serve(operations, *arguments)
 
     with patch.object(Operations, "serving", serve_team):
-        assert (team.alice.fw(FINISH).status, LIVE in team.valid) == (UnavailableError.exit_status, True)
+        assert team.alice.fw(FINISH).status == UnavailableError.exit_status
+        assert LIVE in team.valid
 
 
 @pytest.mark.parametrize("force", [False, True])
@@ -217,7 +225,9 @@ def test_a_push_sends_only_the_replaced_values_and_deletes_none(load, force):
     with patch.object(exposed_hosts, "update_target") as update:
         alice.fw(f"{FINISH} {'--force' * force}")
     request = update.call_args.args[3]
-    assert (list(request.only), request.force, request.prune) == (["API_KEY"], force, False)
+    assert list(request.only) == ["API_KEY"]
+    assert request.force == force
+    assert request.prune is False
 
 
 @pytest.mark.long
@@ -236,12 +246,15 @@ def test_a_failed_push_keeps_the_old_value_valid_and_is_reported(load):
     team = load(decline_push)
     shutil.rmtree(team.root / "host")
     done = team.alice.fw(FINISH)
-    assert (done.status, "error" in done.err, LIVE in team.valid) == (NEEDS_ATTENTION, True, True)
+    assert done.status == NEEDS_ATTENTION
+    assert "error" in done.err
+    assert LIVE in team.valid
 
 
 def test_a_host_that_cannot_be_compared_keeps_the_old_value_valid(load):
     team = load(replace_values, lose_host_folder)
-    assert (team.alice.fw(FINISH).status, LIVE in team.valid) == (NEEDS_ATTENTION, True)
+    assert team.alice.fw(FINISH).status == NEEDS_ATTENTION
+    assert LIVE in team.valid
 
 
 @pytest.mark.parametrize("options", ["", "--store team"])
@@ -264,7 +277,9 @@ def test_a_value_of_the_user_s_own_is_not_deployed(load):
     team = load()
     team.alice.do(f"set API_KEY {PRODUCTION}", NEW)
     done = team.alice.fw(f"{FINISH} {PRODUCTION}")
-    assert (team.alice.read_own(), team.deployed, LIVE in team.valid) == (NEW, LIVE, True)
+    assert team.alice.read_own() == NEW
+    assert team.deployed == LIVE
+    assert LIVE in team.valid
     assert "your own value" in done.err
 
 
@@ -273,7 +288,8 @@ def test_a_variable_that_a_push_has_skipped_is_not_overwritten(load):
     edit_push_record(team, skipped={"API_KEY": "profile"})
     with patch.object(exposed_hosts, "update_target"):
         done = team.alice.fw(FINISH)
-    assert (b"--force" in done.out, LIVE in team.valid) == (True, True)
+    assert b"--force" in done.out
+    assert LIVE in team.valid
 
 
 @pytest.mark.long
@@ -282,7 +298,8 @@ def test_a_skipped_variable_is_not_sent_from_development(load):
     team = load(deploy_built_value)
     edit_push_record(team, skipped={"API_URL": "profile"})
     team.alice.fw(f"{FINISH} {PRODUCTION} --force")
-    assert (OTHER in (team.root / "host/API_URL").read_text(), LIVE in team.valid) == (True, True)
+    assert OTHER in (team.root / "host/API_URL").read_text()
+    assert LIVE in team.valid
 
 
 @pytest.mark.long
@@ -293,13 +310,15 @@ def test_a_host_s_other_variable_with_the_old_value_keeps_it_valid(load):
     team.alice.do(f"set SECOND_KEY {PRODUCTION}", LIVE)
     team.alice.push()
     team.alice.do(f"set SECOND_KEY {PRODUCTION}", OTHER)
-    assert (team.alice.fw(FINISH).status, LIVE in team.valid) == (NEEDS_ATTENTION, True)
+    assert team.alice.fw(FINISH).status == NEEDS_ATTENTION
+    assert LIVE in team.valid
 
 
 def test_a_value_that_is_built_from_a_development_one_is_not_pushed(load):
     team = load(deploy_built_value)
     team.alice.fw(f"{FINISH} {PRODUCTION}")
-    assert (OTHER in (team.root / "host/API_URL").read_text(), LIVE in team.valid) == (True, True)
+    assert OTHER in (team.root / "host/API_URL").read_text()
+    assert LIVE in team.valid
 
 
 @pytest.mark.long
@@ -343,7 +362,9 @@ def test_exposed_suggests_resume_for_an_ordinary_rotation_in_its_overlap(load, n
     user = getattr(team, name)
     user.do(f"rotate API_KEY {PRODUCTION} --overlap 12h")
     done = user.fw(f"{FINISH} {PRODUCTION}")
-    assert (done.status, "--resume" in done.err, LIVE in team.valid) == (NEEDS_ATTENTION, True, True)
+    assert done.status == NEEDS_ATTENTION
+    assert "--resume" in done.err
+    assert LIVE in team.valid
 
 
 def test_checklist_reports_a_merge_conflict_in_an_unexposed_entry(load):
@@ -356,7 +377,8 @@ def test_damaged_team_file_line_is_reported_with_a_profile_selected(load):
     team = load(finish)
     team.file.write_text(f"{team.file.read_text()}junk\n")
     done = team.alice.fw(f"{FINISH} {PRODUCTION}")
-    assert (done.status, "team repair" in done.err) == (NEEDS_ATTENTION, True)
+    assert done.status == NEEDS_ATTENTION
+    assert "team repair" in done.err
 
 
 def test_exposed_needs_attention_if_the_user_cannot_read_a_profile(tmp_path_factory):

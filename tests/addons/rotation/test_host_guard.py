@@ -299,7 +299,8 @@ def test_the_old_value_stays_valid_until_the_push(shop, target):
     start_and_wait(shop)
     for line in (f"{ROTATE} --resume --no-wait", f"{DUE} --quiet", DUE):
         shop.fw(line, 22)
-        assert (target.valid, "Example" in shop.messages) == ({OLD, NEW}, True)
+        assert target.valid == {OLD, NEW}
+        assert "Example" in shop.messages
     shop.push()
     shop.fw(f"{ROTATE} --resume")
     assert target.valid == {NEW}
@@ -319,7 +320,8 @@ def test_rotate_warns_of_the_host_and_asks_before_revoking(shop, target, option,
     if reply is not None:
         shop.use_terminal(lambda: reply)
     shop.fw(f"{START} {option}", status)
-    assert (target.valid, ("pushed to" if valid == {OLD} else "in use") in shop.messages) == (valid, True)
+    assert target.valid == valid
+    assert ("pushed to" if valid == {OLD} else "in use") in shop.messages
 
 
 def test_a_scheduled_rotation_waits_even_at_a_terminal(shop, target):
@@ -437,7 +439,8 @@ def test_secret_revoke_asks_about_the_host_only_at_a_terminal(shop):
     shop.push()
     shop.store(key=NEW)
     shop.fw("secret revoke KEY --profile production", InteractionRequiredError.exit_status)
-    assert ("Example" in shop.messages, "--done" in shop.messages) == (True, True)
+    assert "Example" in shop.messages
+    assert "--done" in shop.messages
     shop.use_terminal(lambda: False)
     shop.fw("secret revoke KEY --profile production", InteractionRequiredError.exit_status)
     assert "nothing was revoked" in shop.messages

@@ -143,7 +143,8 @@ def test_rotate_due_suggests_the_commands_for_other_profiles(shop: Shop) -> None
     )
     assert f"MAIL_PASSWORD is due; run `fw rotate --due {PRODUCTION}`" in shop.fw("rotate --due")
     said = shop.fw(f"rotate --due {PRODUCTION}", 22)
-    assert (f"`fw allow {PRODUCTION}`" in said, "No secrets are due" in said) == (True, False)
+    assert f"`fw allow {PRODUCTION}`" in said
+    assert "No secrets are due" not in said
     shop.fw(f"push {VERCEL}")
     rotate(shop)
     assert "a rotation is not finished" in shop.fw("rotate --due")

@@ -47,7 +47,8 @@ def rotate_by_timer(shop: Offboarding) -> Done:
     """Start a rotation that waits for the host."""
     make_due(shop)
     done = shop.alice.fw(TIMER)
-    assert (done.status, LIVE in shop.valid) == (22, True), done
+    assert done.status == 22, done
+    assert LIVE in shop.valid, done
     return done
 
 
@@ -59,17 +60,21 @@ def read_records(user: Colleague) -> list[Path]:
 def test_the_timer_waits_until_the_host_has_the_new_value(shop: Offboarding) -> None:
     alice = shop.alice
     done = alice.fw(f"{ROTATE} --dry-run")
-    assert (done.status, HOST in done.err) == (0, True), done
+    assert done.status == 0, done
+    assert HOST in done.err, done
     assert answer(alice, ROTATE, ("anyway?", "n"))[0] == 22
     assert HOST in alice.fw(f"rotate --due --dry-run {PRODUCTION}").err
     assert HOST in alice.fw(f"rotate --resume --dry-run {PRODUCTION}").err
     shown = json.loads(alice.fw(f"rotate --due --json {PRODUCTION}").out)
-    assert (shown["rotations"][0]["state"], HOST in shown["problems"][0]) == ("draining", True)
+    assert shown["rotations"][0]["state"] == "draining"
+    assert HOST in shown["problems"][0]
     done = alice.fw(TIMER)
-    assert (done.status, shop.valid) == (22, {LIVE, read_value(alice)}), done
+    assert done.status == 22, done
+    assert shop.valid == {LIVE, read_value(alice)}, done
     assert "API_KEY is waiting" in alice.fw("status").err
     follow_push(alice, done.err)
-    assert (alice.fw(TIMER).status, shop.valid) == (0, {shop.deployed})
+    assert alice.fw(TIMER).status == 0
+    assert shop.valid == {shop.deployed}
     assert "is waiting" not in alice.fw("status").err
 
 
@@ -84,7 +89,8 @@ def test_waiting_rotation_finishes_after_a_push_forget_or_override(shop: Offboar
         alice.do(f"push command --forget {PRODUCTION}")
         alice.do(TIMER)
     elif way == "terminal":
-        assert (answer(alice, resume, ("anyway?", "n"))[0], LIVE in shop.valid) == (22, True)
+        assert answer(alice, resume, ("anyway?", "n"))[0] == 22
+        assert LIVE in shop.valid
         assert answer(alice, resume, ("anyway?", "y"))[0] == 0
     elif way == "leaked":
         alice.do(f"{ROTATE} --leaked")
@@ -113,7 +119,8 @@ def test_an_interrupted_rotation_asks_before_it_replaces(shop: Offboarding) -> N
     assert alice.fw(f"{ROTATE} --yes").status != 0
     door.write_text(script.replace("MINT", 'print("other8Zt3Wq5Ly1Mc")'))
     done = alice.fw(TIMER)
-    assert (done.status, shop.valid) == (22, {LIVE}), done
+    assert done.status == 22, done
+    assert shop.valid == {LIVE}, done
     follow(alice, done.err, "--yes")
     assert shop.valid == {read_value(alice)} != {LIVE}
 
@@ -129,7 +136,8 @@ def test_the_root_waits_for_the_host_of_an_app(shop: Offboarding) -> None:
     shop.push(alice)
     alice.directory = root
     follow_push(alice, rotate_by_timer(shop).err)
-    assert (alice.fw(TIMER).status, shop.valid) == (0, {shop.deployed})
+    assert alice.fw(TIMER).status == 0
+    assert shop.valid == {shop.deployed}
 
 
 def test_undo_asks_only_if_the_host_may_have_the_new_value(shop: Offboarding) -> None:
@@ -152,7 +160,9 @@ def test_a_failed_push_or_a_damaged_record_means_waiting(shop: Offboarding) -> N
     for path in read_records(alice):
         path.write_text("{")
     done = alice.fw(TIMER)
-    assert (done.status, "is damaged" in done.err, LIVE in shop.valid) == (22, True, True), done
+    assert done.status == 22, done
+    assert "is damaged" in done.err, done
+    assert LIVE in shop.valid, done
 
 
 def test_rotation_waits_for_the_host_even_outside_the_project(shop: Offboarding) -> None:
@@ -162,9 +172,11 @@ def test_rotation_waits_for_the_host_even_outside_the_project(shop: Offboarding)
     alice.directory = alice.home
     timer = f"rotate --due --service {row['service']}"
     done = alice.fw(timer)
-    assert (done.status, LIVE in shop.valid) == (22, True), done
+    assert done.status == 22, done
+    assert LIVE in shop.valid, done
     follow_push(alice, done.err)
-    assert (alice.fw(timer).status, shop.valid) == (0, {shop.deployed})
+    assert alice.fw(timer).status == 0
+    assert shop.valid == {shop.deployed}
 
 
 @pytest.mark.smoke
@@ -177,7 +189,8 @@ def test_rotation_without_a_local_copy_waits_for_hosts_of_either_store(shop: Off
     carol.do(f"push command {PRODUCTION} {store} --yes -- {shop.root}/deploy {{name}}")
     for line in (ROTATE, f"rotate --resume {PRODUCTION}"):
         exit_status, output = answer(carol, line, ("anyway?", "n"))
-        assert (exit_status, LIVE in shop.valid) == (22, True), output
+        assert exit_status == 22, output
+        assert LIVE in shop.valid, output
     status = carol.fw(f"status {store}").err
     assert "API_KEY is waiting" in status
     follow_push(carol, output)
@@ -203,7 +216,8 @@ def test_rotate_warns_of_the_host_of_an_inherited_composed_value(shop: Offboardi
     alice.do("set TOKEN", LIVE)
     alice.do(f"push command {PRODUCTION} --only URL --yes -- {shop.root}/deploy {{name}}")
     done = alice.fw(f"rotate TOKEN --driver command --with command={shop.root}/open")
-    assert (done.status, "in use on" in done.err) == (0, True), done
+    assert done.status == 0, done
+    assert "in use on" in done.err, done
     follow_push(alice, done.err)
     (new,) = shop.valid
     assert new in (shop.root / "host/URL").read_text()
@@ -216,9 +230,11 @@ def test_a_dotenv_line_with_the_secret_is_waited_for(shop: Offboarding) -> None:
     alice.do("push --yes")
     rotate_by_timer(shop)
     alice.do("push --only API_KEY --yes")
-    assert (alice.fw(TIMER).status, LIVE in shop.valid) == (22, True)
+    assert alice.fw(TIMER).status == 22
+    assert LIVE in shop.valid
     alice.do("push --yes")
-    assert (alice.fw(TIMER).status, shop.valid) == (0, {shop.deployed})
+    assert alice.fw(TIMER).status == 0
+    assert shop.valid == {shop.deployed}
 
 
 def test_rotate_does_not_warn_if_no_deployed_value_is_revoked(shop: Offboarding) -> None:
@@ -227,4 +243,5 @@ def test_rotate_does_not_warn_if_no_deployed_value_is_revoked(shop: Offboarding)
     (shop.root / "door/other8Zt3Wq5Ly1Mc").touch()
     for line in (f"rotate API_KEY --driver command --with command={shop.root}/open", f"{ROTATE} --driver generated"):
         done = alice.fw(line)
-        assert (done.status, "in use on" in done.err) == (0, False), done
+        assert done.status == 0, done
+        assert "in use on" not in done.err, done

@@ -47,7 +47,9 @@ def test_rotate_fails_in_an_older_checkout(team: Offboarding, name: str, change:
     user.git("checkout -qb old", "checkout HEAD~1 -- factorywager.team")
     for options in ("", "--dry-run", "--leaked"):
         done = user.fw(f"{ROTATE} {options}")
-        assert (done.status, "older" in done.err, team.valid) == (12, True, valid), done
+        assert done.status == 12, done
+        assert "older" in done.err, done
+        assert team.valid == valid, done
 
 
 def test_an_outdated_copy_is_updated_first(team: Offboarding) -> None:

@@ -78,7 +78,8 @@ def test_interactive_checklist_can_be_quit_and_resumed(fw: CommandLine) -> None:
     second = [("2 secrets to go", "y"), ("revoked it?", "y"), ("stripe: [e]", "e"), ("New value", "made-up-too")]
     assert answer(*second, ("revoked it?", "y")) == 0
     assert fw("get", "fw://local.shop/stripe").out == b"made-up-too\n"
-    assert (fw("status").status, fw(*ALL, "--yes").status) == (0, 0)
+    assert fw("status").status == 0
+    assert fw(*ALL, "--yes").status == 0
     assert set(read_steps(fw, "--force", "--dry-run").values()) == {"replace"}
 
 

@@ -84,7 +84,9 @@ def test_a_leaked_value_is_replaced_at_once_and_shown_as_such(capfd: pytest.Capt
     assert stored(Ref(SERVICE, "noted")) == f"{LEAKED}-noted"
     assert main(["rotate", "--undo"]) == 12  # the old value must not come back
     (replaced,) = _json(capfd, "prove", ".", status=EXIT_FOUND)["replaced"]
-    assert (replaced["name"], "notes" in replaced["where"], bool(replaced["changed"])) == ("session-key", True, True)
+    assert replaced["name"] == "session-key"
+    assert "notes" in replaced["where"]
+    assert bool(replaced["changed"])
     assert main(["prove", "."]) == EXIT_FOUND
     assert "Leaked secrets that have been replaced" in capfd.readouterr().out
 

@@ -140,7 +140,9 @@ def test_password_set_by_someone_else_stays_valid_during_the_overlap(server: Dat
     assert (server.accepts(third), server.accepts(stored(ref))) == (server.overlap, True)
     if server.overlap:
         run(mine.resume(journal, waits=False))
-    assert (server.accepts(first), server.accepts(third), server.accepts(stored(ref))) == (False, False, True)
+    assert server.accepts(first) is False
+    assert server.accepts(third) is False
+    assert server.accepts(stored(ref)) is True
 
 
 @pytest.mark.long
@@ -158,7 +160,8 @@ def test_undo_keeps_a_password_set_by_someone_else(server: Database) -> None:
     mine = rotations()
     (journal,) = run(mine.journals())
     run(mine.undo(journal))
-    assert (server.accepts(third), stored(ref)) == (True, first)
+    assert server.accepts(third) is True
+    assert stored(ref) == first
 
 
 @pytest.mark.long
@@ -174,7 +177,8 @@ def test_rotate_changes_every_host_account_that_has_the_same_password(server: Da
             run(rotations().rotate(RotationTask(ref, "mariadb", server.options)))
             assert server.accepts(stored(ref))
             session.query("drop user app@localhost")
-            assert (server.accepts(url), server.accepts(stored(ref))) == (False, True)
+            assert server.accepts(url) is False
+            assert server.accepts(stored(ref)) is True
             ((other,),) = session.query(
                 "select authentication_string = password('another one') from mysql.user "
                 "where user = 'app' and host = '10.%'"
@@ -197,7 +201,8 @@ def test_rotate_changes_nothing_if_the_server_rejects_hashed_passwords(server: D
                 ConflictError, match=r"rejected the request, and nothing was changed: .*ALTER USER failed"
             ):
                 run(mine.rotate(RotationTask(store("login", url), "mariadb", server.options)))
-            assert (server.accepts(url), run(mine.journals())) == (True, [])
+            assert server.accepts(url) is True
+            assert run(mine.journals()) == []
         finally:
             session.query("uninstall soname 'simple_password_check'")
 
@@ -216,7 +221,8 @@ def test_rotate_fails_without_permission_or_for_an_unknown_user_or_plugin(server
         session.query(f"alter user app@localhost identified via {ways}")
     with pytest.raises(ConflictError, match="a different authentication plugin"):
         run(mine.rotate(RotationTask(store("c", url), "mariadb", server.options)))
-    assert (server.accepts(url), run(mine.journals())) == (True, [])
+    assert server.accepts(url) is True
+    assert run(mine.journals()) == []
 
 
 @pytest.mark.long

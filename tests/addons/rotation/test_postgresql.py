@@ -139,7 +139,8 @@ def test_rotate_changes_the_server_that_psql_would_connect_to(server, address, i
             )
         )
         second = first.replace(password, stored(ref)) if is_option else stored(ref)
-        assert (_psql(first), _psql(second)) == (False, True)
+        assert _psql(first) is False
+        assert _psql(second) is True
 
 
 @pytest.mark.external
@@ -236,7 +237,8 @@ def test_resume_and_undo_need_force_after_a_concurrent_password_change(server: P
         run(go_on(journal))
     assert role.accepts(third)
     run(go_on(journal, force=True))
-    assert (role.accepts(stored(ref)), role.accepts(third)) == (True, False)
+    assert role.accepts(stored(ref)) is True
+    assert role.accepts(third) is False
 
 
 @pytest.mark.long
@@ -244,7 +246,8 @@ def test_rotate_works_on_a_url_with_a_host_name_and_port(server: Postgres) -> No
     first = Role(server, {}).renew().replace("127.0.0.1", "localhost")
     ref = store("url", first)
     assert main(["--store", "vault", "rotate", "url", "--service", SERVICE]) == 0
-    assert (_psql(first), _psql(stored(ref))) == (False, True)
+    assert _psql(first) is False
+    assert _psql(stored(ref)) is True
 
 
 @pytest.mark.long
@@ -294,7 +297,8 @@ def test_admin_can_rotate_if_the_stored_password_is_outdated(server: Postgres) -
     ref = store("login", role.renew())
     third = role.renew()  # the server refuses what is stored, which is found out before anything is done
     run(rotations().rotate(RotationTask(ref, "postgresql", role.options)))
-    assert (role.accepts(stored(ref)), role.accepts(third)) == (True, False)
+    assert role.accepts(stored(ref)) is True
+    assert role.accepts(third) is False
 
 
 @pytest.mark.parametrize(
@@ -320,7 +324,8 @@ def test_rotate_changes_nothing_if_the_admin_lacks_permission(server: Postgres) 
     mine = rotations()
     with pytest.raises(ConflictError, match=r"the server rejected the request, and nothing was changed: .* permission"):
         run(mine.rotate(RotationTask(store("login", first), "postgresql", role.options)))
-    assert (role.accepts(first), run(mine.journals())) == (True, [])
+    assert role.accepts(first) is True
+    assert run(mine.journals()) == []
 
 
 @pytest.mark.long

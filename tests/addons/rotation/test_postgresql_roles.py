@@ -66,7 +66,8 @@ def test_rotate_works_for_a_role_with_read_only_or_set_role_defaults(
     server.query(f"alter role app set {setting}")
     ref = store("login", server.url(FIRST))
     assert run(rotations().rotate(RotationTask(ref, "postgresql", {}, leaked=leaked))).stage is Stage.DONE
-    assert (accepts(server, FIRST), accepts(server, parse_login(stored(ref)))) == (False, True)
+    assert accepts(server, FIRST) is False
+    assert accepts(server, parse_login(stored(ref))) is True
 
 
 @pytest.mark.parametrize("options", [{}, {"admin": "admin"}])
@@ -141,7 +142,8 @@ def test_rotate_works_with_a_lagging_standby(server: Postgres) -> None:
             eventually(partial(accepts, server, FIRST, port), "the standby knows the first password", within=60)
             ref, mine = store("login", url), rotations()
             assert run(mine.rotate(RotationTask(ref, "postgresql", options))).stage is Stage.DONE
-            assert (accepts(server, FIRST), accepts(server, parse_login(stored(ref)))) == (False, True)
+            assert accepts(server, FIRST) is False
+            assert accepts(server, parse_login(stored(ref))) is True
             mine.close()
 
 

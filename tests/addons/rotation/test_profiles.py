@@ -26,7 +26,9 @@ def test_undo_fails_if_another_profile_was_rotated_later(alice: Colleague) -> No
     before = (read_value(alice, ""), read_value(alice))
     status, screen = answer(alice, "rotate --undo")
     text = " ".join(screen.split())
-    assert (status, UNDO_PRODUCTION in text, "`fw rotate API_KEY --undo`" in text) == (12, True, True)
+    assert status == 12
+    assert UNDO_PRODUCTION in text
+    assert "`fw rotate API_KEY --undo`" in text
     assert (read_value(alice, ""), read_value(alice)) == before
     assert "value of API_KEY (production)." in alice.fw(UNDO_PRODUCTION[4:-1]).err
     alice.do("rotate --undo")
@@ -37,7 +39,9 @@ def test_a_script_undoes_the_default_profile_with_a_warning(alice: Colleague) ->
     alice.do(ROTATE)
     alice.do(f"{ROTATE} {PRODUCTION}")
     done = alice.fw("rotate --undo")
-    assert (done.status, UNDO_PRODUCTION in done.err, "old value of API_KEY." in done.err) == (0, True, True)
+    assert done.status == 0
+    assert UNDO_PRODUCTION in done.err
+    assert "old value of API_KEY." in done.err
     assert (read_value(alice, ""), read_value(alice) == LIVE) == (DEVELOPMENT, False)
 
 
@@ -48,7 +52,8 @@ def test_a_name_or_a_profile_selects_what_to_undo(alice: Colleague, selection: s
     assert "old value of API_KEY." in alice.fw(f"rotate --undo {selection}").err
     assert (read_value(alice, ""), read_value(alice) == LIVE) == (DEVELOPMENT, False)
     done = alice.fw("rotate --undo")
-    assert (done.status, UNDO_PRODUCTION in done.err) == (3, True), done
+    assert done.status == 3, done
+    assert UNDO_PRODUCTION in done.err, done
 
 
 def test_status_and_resume_report_another_profiles_rotation(tmp_path: Path) -> None:
@@ -58,7 +63,8 @@ def test_status_and_resume_report_another_profiles_rotation(tmp_path: Path) -> N
     team.alice.do(f"rotate API_KEY {PRODUCTION} --overlap 1h")
     for option in ("--status", "--resume"):
         done = team.alice.fw(f"rotate {option}")
-        assert (done.status, "No rotations" in done.err) == (0, False), done
+        assert done.status == 0, done
+        assert "No rotations" not in done.err, done
         assert f"; run `fw rotate API_KEY {option} {PRODUCTION}`" in done.err
     assert b"draining" in team.alice.fw(f"rotate API_KEY --status {PRODUCTION}").out
 
@@ -86,6 +92,8 @@ def test_an_inherited_secret_is_rotated_where_it_is_stored(tmp_path: Path, name:
     team.carol.git("pull -q")
     user = getattr(team, name)
     done = user.fw(f"rotate NEW_TOKEN --driver generated {PRODUCTION}")
-    assert (done.status, "is stored in" in done.err, "is inherited" in done.err) == (3, False, True), done
+    assert done.status == 3, done
+    assert "is stored in" not in done.err, done
+    assert "is inherited" in done.err, done
     assert "pass `--profile default`" in done.err
     user.do("rotate NEW_TOKEN --driver generated --profile default")

@@ -224,7 +224,8 @@ def test_old_alternating_user_stays_valid_while_it_is_connected(server: Server) 
         assert user.accepts(first)
     eventually(lambda: "'app_a'" not in str(server.api("GET", "connections")), "the server forgets it", within=60)
     assert run(mine.resume(journal)).stage is Stage.DONE
-    assert (user.accepts(first), user.accepts(stored(ref))) == (False, True)
+    assert user.accepts(first) is False
+    assert user.accepts(stored(ref)) is True
 
 
 def test_rotate_works_for_a_user_at_the_connection_limit(server: Server) -> None:
@@ -255,7 +256,8 @@ def test_rotate_works_on_a_server_that_caches_logins() -> None:
         first = user.renew()
         ref = store("login", first)
         assert run(rotations().rotate(RotationTask(ref, "rabbitmq", user.options))).stage is Stage.DONE
-        assert (user.accepts(first), user.accepts(stored(ref))) == (False, True)
+        assert user.accepts(first) is False
+        assert user.accepts(stored(ref)) is True
     finally:
         server.stop()
 
@@ -269,4 +271,5 @@ def test_rotate_fails_without_permission_or_for_an_unknown_user(server: Server) 
         run(mine.rotate(RotationTask(store("a", url), "rabbitmq", others)))
     with pytest.raises(ConflictError, match="nothing was changed: user not found"):
         run(mine.rotate(RotationTask(store("b", url.replace("app", "nobody")), "rabbitmq", user.options)))
-    assert (user.accepts(url), run(mine.journals())) == (True, [])
+    assert user.accepts(url) is True
+    assert run(mine.journals()) == []

@@ -80,4 +80,5 @@ def test_only_a_verified_server_is_changed(
     monkeypatch.setenv("SSL_CERT_FILE", str(tls.fields[trusted]))
     options = ["--with", f"management={management}".format(**tls.fields), *(["--with", "admin=admin"] * admin)]
     check_rotation(url, error, capfd, *options)
-    assert (user.accepts(stored(Ref(SERVICE, "url"))), user.accepts(url)) == (True, bool(error))
+    assert user.accepts(stored(Ref(SERVICE, "url"))) is True
+    assert user.accepts(url) == bool(error)

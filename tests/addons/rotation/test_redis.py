@@ -210,7 +210,8 @@ def test_rotate_saves_the_new_password_in_the_config_file(
     run(rotations().rotate(RotationTask(ref, "redis", {})))
     again = other(str(config), *(["--requirepass", FIRST] if where == "command line" else []))
     new = parse_login(stored(ref)).password
-    assert (_client(again), _client(again.replace(FIRST, new))) == (False, True)
+    assert _client(again) is False
+    assert _client(again.replace(FIRST, new)) is True
 
 
 WORKER = "user worker on >made-up ~* +@all"
@@ -318,7 +319,8 @@ def test_rotate_fails_without_permission_or_for_an_unknown_user(server: Server) 
         ConflictError, match=r"the server rejected the request, and nothing was changed: .* no permission"
     ):
         run(mine.rotate(RotationTask(store("b", url), "redis", {})))
-    assert (server.accepts(url), run(mine.journals())) == (True, [])
+    assert server.accepts(url) is True
+    assert run(mine.journals()) == []
 
 
 def test_a_revocation_that_is_not_saved_leaves_the_rotation_open(other: Callable[..., str], tmp_path: Path) -> None:

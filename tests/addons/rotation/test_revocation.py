@@ -71,7 +71,8 @@ def leaked(command: CommandLine, issuer: Issuer) -> CommandLine:
     (command.directory / "notes").write_text(GITHUB)
     assert command("set", "token", stdin=GITHUB.encode()).status == 0
     done = command("rotate", "token", "--leaked", "--at", issuer.url, stdin=OTHER.encode())
-    assert (done.status, issuer.requests) == (0, [])  # there was no prompt
+    assert done.status == 0
+    assert issuer.requests == []  # there was no prompt
     assert "The old value stays valid until it is revoked. Delete it in GitHub" in done.err
     assert "fw secret revoke token" in done.err
     return command
@@ -83,7 +84,8 @@ def test_a_script_has_the_old_value_revoked(leaked: CommandLine, issuer: Issuer)
         assert issuer.requests == []
     assert leaked("scan", "notes").status == 20
     done = leaked("revoke", "token", "--at", issuer.url, "--yes")
-    assert (done.status, issuer.valid) == (0, set())
+    assert done.status == 0
+    assert issuer.valid == set()
     assert "GitHub revoked the old value of com.factorywager.cli/token" in done.err
     assert leaked("scan", "notes").status == 0
     assert leaked("scan", "notes", "--earlier").status == 20
@@ -93,7 +95,8 @@ def test_a_value_that_another_entry_has_is_not_revoked(leaked: CommandLine, issu
     url = f"https://user:{GITHUB}@example.com/"
     assert leaked("set", "remote", "--service", "com.example.other", stdin=url.encode()).status == 0
     done = leaked("revoke", "token", "--at", issuer.url, "--yes")
-    assert (done.status, issuer.requests) == (12, [])
+    assert done.status == 12
+    assert issuer.requests == []
     assert "still used by com.example.other/remote" in done.err
 
 
@@ -215,7 +218,8 @@ def test_every_token_in_a_value_is_revoked(old: str, command: CommandLine, gitla
     _replace(command, old)
     assert _is_searched(command, WRITE)
     done = command("revoke", "ci", "--yes", "--at", gitlab.url)
-    assert (done.status, gitlab.valid) == (0, set())
+    assert done.status == 0
+    assert gitlab.valid == set()
     assert not _is_searched(command, WRITE)
 
 
@@ -224,9 +228,11 @@ def test_a_password_beside_a_token_is_searched_for_until_it_is_revoked(command: 
     _replace(command, json.dumps({"token": READ, "password": PASSWORD}))
     for _ in range(2):  # the second attempt does not send the token again
         done = command("revoke", "ci", "--yes", "--at", gitlab.url)
-        assert (done.status, len(gitlab.requests)) == (9, 1)
+        assert done.status == 9
+        assert len(gitlab.requests) == 1
         assert "Revoke the other secrets in it with their issuers" in done.err
-    assert (_is_searched(command, READ), _is_searched(command, PASSWORD)) == (False, True)
+    assert _is_searched(command, READ) is False
+    assert _is_searched(command, PASSWORD) is True
     assert command("revoke", "ci", "--done").status == 0
     assert not _is_searched(command, PASSWORD)
 
@@ -235,14 +241,16 @@ def test_a_password_beside_a_token_is_searched_for_until_it_is_revoked(command: 
 def test_revoke_skips_a_token_still_in_use_and_revokes_the_other(command: CommandLine, gitlab: Issuer) -> None:
     _replace(command, json.dumps({"read": READ, "write": WRITE}), json.dumps({"read": READ}))
     done = command("revoke", "ci", "--yes", "--at", gitlab.url)
-    assert (done.status, gitlab.valid) == (12, {READ})
+    assert done.status == 12
+    assert gitlab.valid == {READ}
     assert "GitLab revoked token 2 in the old value" in done.err
 
 
 def test_one_issuer_s_server_does_not_get_another_s_token(command: CommandLine, gitlab: Issuer) -> None:
     _replace(command, json.dumps({"gitlab": READ, "github": GITHUB}))
     done = command("revoke", "ci", "--yes", "--at", gitlab.url)
-    assert (done.status, gitlab.requests) == (9, [])
+    assert done.status == 9
+    assert gitlab.requests == []
     assert "tokens from several issuers" in done.err
 
 

@@ -221,7 +221,8 @@ def test_authorized_keys_is_unchanged_if_the_disk_is_full(tmp_path: Path, script
     full = "trap '' XFSZ; ulimit -f 1; " + getattr(ssh, script)
     argv = [shell, "-c", full, "sh", str(keys), *words]
     done = subprocess.run(argv, capture_output=True, timeout=60, check=False)
-    assert (done.returncode != 0, keys.read_text()) == (True, before)
+    assert done.returncode != 0
+    assert keys.read_text() == before
     assert [path.name for path in tmp_path.iterdir()] == ["authorized_keys"]
 
 
@@ -238,5 +239,6 @@ def test_editing_authorized_keys_keeps_its_symlink_and_permissions(tmp_path: Pat
     assert ("new" in file.read_text(), "old" in file.read_text()) == (
         (True, True) if script == "_ADD" else (False, False)
     )
-    assert (link.is_symlink(), file.stat().st_mode & 0o777) == (True, 0o640)
+    assert link.is_symlink() is True
+    assert file.stat().st_mode & 0o777 == 0o640
     assert [path.name for path in file.parent.iterdir()] == ["keys"]

@@ -197,7 +197,8 @@ def test_resume_does_not_revoke_an_old_value_that_was_restored(tmp_path: Path) -
     assert door.accepts(first)
     store("login", new)
     run(mine.resume(journal, waits=False))
-    assert (door.accepts(first), door.accepts(new)) == (False, True)
+    assert door.accepts(first) is False
+    assert door.accepts(new) is True
 
 
 def test_a_value_that_somebody_has_stored_meanwhile_is_not_overwritten(tmp_path: Path) -> None:

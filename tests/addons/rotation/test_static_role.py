@@ -137,7 +137,8 @@ def test_rotation_can_be_resumed_after_the_database_rejects_the_change(role: Rol
     mine = rotations()
     (journal,) = run(mine.journals())
     assert run(mine.resume(journal)).stage is Stage.DONE
-    assert (role.accepts(first), role.accepts(stored(ref))) == (False, True)
+    assert role.accepts(first) is False
+    assert role.accepts(stored(ref)) is True
 
 
 def test_sessions_end_after_a_leak(role: Role) -> None:
@@ -168,4 +169,5 @@ def test_rotate_fails_without_permission_or_with_invalid_role_options(
     mine.close()
     with pytest.raises(AccessDeniedError, match="permission denied by the token's policies"):
         run(reader.rotate(RotationTask(ref, "openbao", role.options)))
-    assert (role.accepts(first), run(reader.journals())) == (True, [])
+    assert role.accepts(first) is True
+    assert run(reader.journals()) == []

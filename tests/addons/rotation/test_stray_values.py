@@ -48,7 +48,8 @@ def offboard_beside_branch(team: Offboarding) -> None:
 def read_advice(user: Colleague) -> str:
     """Run the checklist, which must not be finished, and return what it says is left."""
     done = user.fw(f"{FINISH} --json")
-    assert (done.status, FINISHED in done.err) == (22, False), done.err
+    assert done.status == 22, done.err
+    assert FINISHED not in done.err, done.err
     return "\n".join(json.loads(done.out)["problems"])
 
 
@@ -58,7 +59,8 @@ def follow(user: Colleague, advice: str, command: str, stdin: str = "") -> None:
 
 def check_finished(user: Colleague) -> None:
     done = user.fw(FINISH)
-    assert (done.status, FINISHED in done.err) == (0, True), done
+    assert done.status == 0, done
+    assert FINISHED in done.err, done
     assert b"exposed" not in user.fw("status").out
 
 
@@ -167,7 +169,9 @@ def test_exposed_does_not_suggest_pushing_a_personal_value(team: Offboarding) ->
     team.push(team.alice)
     team.alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
     done = team.alice.fw(FINISH)
-    assert (done.status, team.deployed, b"gets your own value" in done.out) == (22, LIVE, True), done
+    assert done.status == 22, done
+    assert team.deployed == LIVE, done
+    assert b"gets your own value" in done.out, done
     assert "`fw push" not in done.err + team.alice.fw("status").err
 
 
@@ -177,13 +181,18 @@ def test_bringing_an_exposed_value_back_warns_and_advises_no_push(team: Offboard
     team.push(alice)
     alice.do(FINISH)
     done = alice.fw(f"rotate --undo --yes {PRODUCTION}")
-    assert (read_value(alice), KNOWN in done.err, "`fw push" in done.err) == (LIVE, True, False), done
+    assert read_value(alice) == LIVE, done
+    assert KNOWN in done.err, done
+    assert "`fw push" not in done.err, done
     assert "`fw push" not in alice.fw("status").err
     alice.do(FINISH)
     status, screen = answer(alice, f"set API_KEY {PRODUCTION}", ("Value for", LIVE), ("Change it", "y"))
-    assert (status, KNOWN in screen, "`fw push" in screen) == (0, True, False), screen
+    assert status == 0, screen
+    assert KNOWN in screen, screen
+    assert "`fw push" not in screen, screen
     done = alice.fw(f"set API_KEY {PRODUCTION} --yes", NEW)
-    assert (KNOWN in done.err, "`fw push" in done.err) == (False, True), done
+    assert KNOWN not in done.err, done
+    assert "`fw push" in done.err, done
 
 
 @pytest.mark.parametrize("second", [NEW, ""])

@@ -96,7 +96,9 @@ def test_a_rotation_starts_from_the_team_s_value_not_an_old_copy(load, store):
 def test_a_dry_run_does_not_update_an_outdated_copy(load):
     alice = load(rotate_as_carol).alice
     done = alice.fw(f"{ROTATE} --dry-run")
-    assert (done.status, "Updated" in done.err, alice.read_own()) == (0, False, LIVE)
+    assert done.status == 0
+    assert "Updated" not in done.err
+    assert alice.read_own() == LIVE
 
 
 @pytest.mark.parametrize("line", [FINISH, "rotate --store team"])
@@ -138,7 +140,8 @@ def test_no_rotation_starts_in_an_older_checkout(load, store):
     team = load()
     with team.on_branch():
         team.alice.do(f"set API_KEY {IN_TEAM}", NEW)
-    assert (team.alice.fw(f"{ROTATE} --store {store}").status, team.valid) == (CONFLICT, {LIVE})
+    assert team.alice.fw(f"{ROTATE} --store {store}").status == CONFLICT
+    assert team.valid == {LIVE}
 
 
 @pytest.mark.parametrize("store", ["vault", "team"])
@@ -147,7 +150,8 @@ def test_rotate_fails_if_the_team_file_cannot_be_written(tmp_path_factory, store
     team.alice.do("team restrict production bob")
     team.carol.fw("team remove bob")
     team.alice.do(f"allow {PRODUCTION}")
-    assert (team.alice.fw(f"{ROTATE} --store {store}").status, team.valid) == (CONFLICT, {LIVE})
+    assert team.alice.fw(f"{ROTATE} --store {store}").status == CONFLICT
+    assert team.valid == {LIVE}
 
 
 @pytest.mark.parametrize(("first", "second"), [("vault", "team"), ("team", "vault")])
@@ -155,7 +159,8 @@ def test_the_other_store_s_unfinished_rotation_blocks_a_new_one(load, first, sec
     team = load()
     team.alice.do(f"{ROTATE} --overlap 12h --store {first}")
     valid = team.valid
-    assert (team.alice.fw(f"{ROTATE} --store {second}").status, team.valid) == (CONFLICT, valid)
+    assert team.alice.fw(f"{ROTATE} --store {second}").status == CONFLICT
+    assert team.valid == valid
 
 
 def test_the_team_file_s_rotation_is_undone_without_naming_it(load):

@@ -31,7 +31,9 @@ def test_systemd_accepts_the_units(project: CommandLine) -> None:
     (analyze,) = require("systemd-analyze")
     units = Path(project.env["HOME"], ".config/systemd/user")
     dry = project("rotate", "--install-timer", "systemd", "--dry-run")
-    assert (dry.status, dry.err.startswith("Would write"), units.exists()) == (0, True, False)
+    assert dry.status == 0
+    assert dry.err.startswith("Would write") is True
+    assert units.exists() is False
     done = project("rotate", "--install-timer", "systemd", "--store", "vault")
     assert done.status == 0, done.err
     (timer,) = units.glob("*.timer")
@@ -40,7 +42,8 @@ def test_systemd_accepts_the_units(project: CommandLine) -> None:
     seen = subprocess.run(
         [analyze, "verify", "--user", "--man=no", timer, service], env=project.env, capture_output=True, text=True
     )
-    assert (seen.returncode, seen.stderr) == (0, "")
+    assert seen.returncode == 0
+    assert seen.stderr == ""
     assert '"--store=vault"' in service.read_text()
 
 
@@ -50,7 +53,8 @@ def test_generated_crontab_line_runs_successfully(project: CommandLine) -> None:
     assert "%" not in line.replace(r"\%", "")
     command = line.split(" ", 5)[5].replace(r"\%", "%")  # as crontab(5) says
     done = subprocess.run(["/bin/sh", "-c", command], env=project.env, cwd="/", capture_output=True, text=True)
-    assert (done.returncode, done.stderr) == (0, "")
+    assert done.returncode == 0
+    assert done.stderr == ""
 
 
 def test_launchd_program_arguments_run_successfully(project: CommandLine) -> None:
@@ -81,7 +85,8 @@ def test_timer_uses_the_store_of_the_shell_that_installed_it(project: CommandLin
     else:
         argv = ["/bin/sh", "-c", said.decode().split(" ", 5)[5].replace(r"\%", "%")]
     done = subprocess.run(argv, env=environment, cwd=directory, capture_output=True, text=True, check=False)
-    assert (done.returncode, "made-up" in project("get", service, "token").out.decode()) == (0, False), done.stderr
+    assert done.returncode == 0, done.stderr
+    assert "made-up" not in project("get", service, "token").out.decode(), done.stderr
 
 
 def _of_a_scheduler(project: CommandLine) -> dict[str, str]:
@@ -119,7 +124,9 @@ def test_a_directory_that_a_scheduler_cannot_hold_is_rejected(kind: str, name: s
     command.directory /= name
     command.directory.mkdir()
     done = command("rotate", "--install-timer", kind)
-    assert (done.status, done.out, f"cannot write a {kind} timer" in done.err) == (2, b"", True)
+    assert done.status == 2
+    assert done.out == b""
+    assert f"cannot write a {kind} timer" in done.err
     assert not Path(command.env["HOME"], ".config/systemd").exists()
 
 

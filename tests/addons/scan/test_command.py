@@ -45,7 +45,8 @@ def test_scan_output_never_contains_the_secret(command: CommandLine) -> None:
 
 def test_scan_of_a_clean_directory_exits_0(command: CommandLine) -> None:
     done = command("scan", ".")
-    assert (done.status, done.out) == (0, b"")
+    assert done.status == 0
+    assert done.out == b""
 
 
 def test_json_output_matches_the_documented_schema(command: CommandLine) -> None:
@@ -259,5 +260,6 @@ def test_every_report_format_includes_revocation_instructions(command: CommandLi
 def test_no_hook_is_installed_without_the_engine(command: CommandLine) -> None:
     (command.directory / "sitecustomize.py").write_text("import sys; sys.modules['hyperscan'] = None\n")
     done = command.shell(f"git init -q && PYTHONPATH=. {sys.executable} -m factorywager scan --install-hook")
-    assert (done.status != 0, "requires the hyperscan package" in done.err) == (True, True), done.err
+    assert done.status != 0, done.err
+    assert "requires the hyperscan package" in done.err, done.err
     assert not (command.directory / ".git/hooks/pre-commit").exists()

@@ -27,13 +27,10 @@ def test_hooks_pass_a_file_in_fwignore_and_report_the_exclusion(hooked: Reposito
     hooked.write("tests/fixtures/a.json", VALUE)
     hooked.write("tests/.fwignore", "fixtures/\n")
     done = hooked.commit()
-    assert (done.status, done.err.splitlines()) == (
-        0,
-        [
-            "fw scan: No plaintext copies of 1 secret found "
-            "(searched 1 staged file; 1 file excluded by tests/.fwignore)."
-        ],
-    )
+    assert done.status == 0
+    assert done.err.splitlines() == [
+        "fw scan: No plaintext copies of 1 secret found (searched 1 staged file; 1 file excluded by tests/.fwignore)."
+    ]
     done = hooked.git("push --quiet origin main")
     assert done.status == 0
     assert "1 file excluded by tests/.fwignore" in done.err

@@ -222,7 +222,8 @@ def test_previous_versions_on_a_remote_backend_are_searched_only_on_request(tmp_
             blocking.run(operations.set(Ref(_SERVICE, name), Secret(value)))
     (tmp_path / "f").write_text(_VALUE)
     made = blocking.run(proof.build_unsealed_report(operations, Scope([str(tmp_path)]), "1"))
-    assert (made["scan"]["earlier"], made["complete"]) == (1, False)
+    assert made["scan"]["earlier"] == 1
+    assert made["complete"] is False
     assert page.verdict(made).endswith("skipped: previous versions of 1 secret")
     made = blocking.run(proof.build_unsealed_report(operations, Scope([str(tmp_path)], earlier=True), "1"))
     assert [each["replaced"] for each in made["scan"]["found"]] == [True]

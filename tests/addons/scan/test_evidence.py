@@ -138,7 +138,8 @@ def test_a_third_party_needs_the_public_key_and_no_store(
     other = command("prove", "--public-key", env={"FACTORYWAGER_HOME": str(tmp_path / "other")})
     (command.directory / "other.pem").write_bytes(other.out)
     done = command("prove", "--verify", "report", "--key", "other.pem", env=elsewhere)
-    assert (done.status, done.out) == (7, b"")
+    assert done.status == 7
+    assert done.out == b""
 
 
 _GUIDE = (Path(__file__).parents[3] / "docs/reference/scanning.md").read_text()

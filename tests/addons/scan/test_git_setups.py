@@ -40,7 +40,8 @@ def wrap_git(user, script):
 def test_subfolder_scan_notes_that_the_history_was_not_searched(ada):
     for line in ("scan .", "scan config", "scan . --json", "scan . --sarif", "audit prove ."):
         done = ada.fw(line)
-        assert (done.status, NOTE in done.err) == (0, True), done
+        assert done.status == 0, done
+        assert NOTE in done.err, done
     assert ada.fw("scan ..").status == 20
     ada.shell("git rm --cached config; git commit -m untrack")
     assert NOTE in ada.fw("scan .").err

@@ -37,12 +37,14 @@ def test_hooks_displaced_by_husky_are_reported_and_the_suggested_line_works(hook
     subprocess.run(husky, cwd=hooked.directory, env=hooked.command.env, check=True)
     assert _STOPPED in _report(hooked)
     done = hooked.install()
-    assert (done.status, os.listdir(hooked.directory / ".husky")) == (12, ["_"])
+    assert done.status == 12
+    assert os.listdir(hooked.directory / ".husky") == ["_"]
     line = done.err[done.err.index("if command") :]
     assert sys.prefix not in line
     for stage in STAGES:
         hooked.write(f".husky/{stage}", line)
-    assert (_report(hooked), hooked.install().status) == ("", 0)
+    assert _report(hooked) == ""
+    assert hooked.install().status == 0
     path = f"{os.path.dirname(sys.executable)}:{os.defpath}"
     hooked.write("f", VALUE)
     assert hooked.commit(PATH=path).status != 0
@@ -51,7 +53,8 @@ def test_hooks_displaced_by_husky_are_reported_and_the_suggested_line_works(hook
     assert hooked.commit(PATH=path).status == 0
     hooked.write("f", "a teammate's")
     done = hooked.commit(PATH=os.defpath)
-    assert (done.status, "not scanned" in done.err) == (0, True)
+    assert done.status == 0
+    assert "not scanned" in done.err
 
 
 @pytest.mark.parametrize("change", ["git config core.hooksPath /dev/null", "chmod -x .git/hooks/pre-push"])
@@ -69,7 +72,8 @@ def test_lefthook_is_accepted_once_its_configuration_runs_the_scan(hooked: Repos
     hooked.write("lefthook.yml", configuration.format("# "))
     assert f"{_STOPPED} that scan for secrets (pre-commit)" in _report(hooked)
     hooked.write("lefthook.yml", configuration.format(""))
-    assert (_report(hooked), hooked.install().status) == ("", 0)
+    assert _report(hooked) == ""
+    assert hooked.install().status == 0
 
 
 @pytest.mark.parametrize(
@@ -79,7 +83,8 @@ def test_lefthook_is_accepted_once_its_configuration_runs_the_scan(hooked: Repos
 def test_install_hook_writes_nothing_into_a_tracked_directory(repository: Repository, setup: str) -> None:
     assert repository.command.shell(f"cd '{repository.directory}' && {setup}").status == 0
     done = repository.install()
-    assert (done.status, "add this line" in done.err) == (12, True)
+    assert done.status == 12
+    assert "add this line" in done.err
     assert not list(repository.directory.glob("tools/hooks/*"))
 
 

@@ -31,7 +31,8 @@ def test_hook_blocks_a_commit_with_a_secret_and_prints_one_line_for_a_clean_one(
     assert _VALUE not in done.err + done.out.decode()
     hooked.write("f", "fine")
     done = hooked.commit()
-    assert (done.status, done.out) == (0, b"")
+    assert done.status == 0
+    assert done.out == b""
     assert done.err.splitlines() == ["fw scan: No plaintext copies of 1 secret found (searched 1 staged file)."]
     done = hooked.git("commit --quiet --allow-empty --message empty")
     assert done.status == 0
@@ -40,7 +41,8 @@ def test_hook_blocks_a_commit_with_a_secret_and_prints_one_line_for_a_clean_one(
 
 def test_pre_commit_hook_reads_no_secret_if_nothing_is_staged(hooked: Repository) -> None:
     done = hooked.command("scan", "--hook", "pre-commit", "--json", env={"GIT_DIR": str(hooked.directory / ".git")})
-    assert (done.status, json.loads(done.out)["searched"]) == (0, {"values": 0, "bytes": 0, "places": {}})
+    assert done.status == 0
+    assert json.loads(done.out)["searched"] == {"values": 0, "bytes": 0, "places": {}}
 
 
 @pytest.mark.parametrize("name", [f"{_VALUE}.txt", f"a/{_VALUE}/b", f"ü\n\t{_VALUE}", f"-{_VALUE}"])

@@ -69,13 +69,17 @@ def test_a_team_secret_is_found_and_blocked_from_any_directory(shop: Shop, folde
     assert shop.find("--except", "API_TOKEN", ".") == set()
     for words in (("prove", "."), ("scan", "--sarif", ".")):
         done = shop.fw(*words)
-        assert (done.status, b"API_TOKEN" in done.out) == (20, True), done
+        assert done.status == 20, done
+        assert b"API_TOKEN" in done.out, done
     assert shop.install().status == 0
     done = shop.commit()
-    assert (done.status, "API_TOKEN" in done.err, TOKEN in done.err) == (1, True, False), done.err
+    assert done.status == 1, done.err
+    assert "API_TOKEN" in done.err, done.err
+    assert TOKEN not in done.err, done.err
     assert shop.git("commit --quiet --no-verify --message leak && git init --quiet --bare ../remote").status == 0
     done = shop.git("push --quiet ../remote HEAD")
-    assert (done.status, b"API_TOKEN" in done.out) == (1, True), done
+    assert done.status == 1, done
+    assert b"API_TOKEN" in done.out, done
 
 
 @pytest.mark.long
@@ -102,13 +106,17 @@ def test_an_outsider_can_commit_but_a_damaged_team_file_stops_a_member(shop: Sho
     member, shop.command.env = shop.command.env, stranger | {"HOME": str(tmp_path / "stranger")}
     (tmp_path / "stranger").mkdir()
     done = shop.commit()
-    assert (done.status, "1 secret skipped" in done.err) == (0, True), done.err
+    assert done.status == 0, done.err
+    assert "1 secret skipped" in done.err, done.err
     done = shop.fw("scan", ".")
-    assert (done.status, "API_TOKEN" in done.err, "fw team add" in done.err) == (21, True, True), done.err
+    assert done.status == 21, done.err
+    assert "API_TOKEN" in done.err, done.err
+    assert "fw team add" in done.err, done.err
     shop.command.env = member
     shop.write("factorywager.team", "damaged\n")
     done = shop.commit()
-    assert (done.status, "cannot search the source team" in done.err) == (1, True), done.err
+    assert done.status == 1, done.err
+    assert "cannot search the source team" in done.err, done.err
     assert [shop.fw("scan", ".", *more).status for more in ((), ("--except", "API_TOKEN"))] == [21, 0]
 
 
@@ -196,7 +204,9 @@ def test_command_source_is_not_run_and_makes_the_scan_incomplete_but_not_the_hoo
     shop.write("factorywager.toml", MANIFEST + 'API_TOKEN = { chain = ["tool"] }\n' + source)
     shop.must("allow")
     done = shop.fw("scan", ".")
-    assert (done.status, "API_TOKEN" in done.err, (shop.directory / "ran").exists()) == (21, True, False)
+    assert done.status == 21
+    assert "API_TOKEN" in done.err
+    assert (shop.directory / "ran").exists() is False
     assert shop.git("add --all").status == 0
     assert shop.fw("scan", "--hook", "pre-commit").status == 0
 
@@ -216,7 +226,8 @@ def test_a_source_that_only_another_profile_reads_does_not_stop_a_commit(shop: S
 def test_invalid_manifest_makes_the_scan_incomplete_unless_excluded(shop: Shop) -> None:
     shop.write("fixtures/factorywager.toml", "[project")
     done = shop.fw("scan", ".")
-    assert (done.status, "invalid manifest" in done.err) == (21, True), done.err
+    assert done.status == 21, done.err
+    assert "invalid manifest" in done.err, done.err
     assert shop.find("--exclude", "fixtures", ".") == set()
     shutil.move(shop.directory / "fixtures/factorywager.toml", shop.directory)
     shop.write("leak.txt", OWN)
@@ -240,4 +251,5 @@ def test_the_keyring_and_the_vault_are_both_searched_or_the_hook_fails(
     shop.write("leak.txt", TOKEN)
     shop.command.env = {name: os.environ[name] for name in ("HOME", "PATH")}
     done = shop.commit()
-    assert (done.status, "keyring" in done.err) == (1, True), done.err
+    assert done.status == 1, done.err
+    assert "keyring" in done.err, done.err

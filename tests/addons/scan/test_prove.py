@@ -151,7 +151,8 @@ def test_clean_report_is_marked_incomplete_if_a_path_was_skipped(command: Comman
     assert json.loads(command("prove", "work", "--json").out)["complete"] is True
     (command.directory / "work" / "link").symlink_to("nowhere")
     made = json.loads(command("prove", "work", "--json").out)
-    assert (made["clean"], made["complete"]) == (True, False)  # what the link leads to was not named
+    assert made["clean"] is True
+    assert made["complete"] is False  # what the link leads to was not named
     assert (
         command("prove", "work")
         .out.decode()
@@ -202,11 +203,13 @@ def test_every_report_format_shows_skipped_items_next_to_the_result(gap: str, co
     assert ("but the scan is incomplete" in done.err) is is_open
     assert told.partition("(")[2].rstrip(")") in command("scan", "work", "--verbose").err
     (ended,) = json.loads(command("scan", "work", "--sarif").out)["runs"][0]["invocations"]
-    assert (ended["exitCode"], ended["exitCodeDescription"].endswith(sentence)) == (done.status, True)
+    assert ended["exitCode"] == done.status
+    assert ended["exitCodeDescription"].endswith(sentence) is True
     options = ("work", "--fwignore")
     report = command("prove", *options, "--json")
     made = json.loads(report.out)
-    assert (report.status, made["clean"]) == (done.status, not is_open)
+    assert report.status == done.status
+    assert made["clean"] == (not is_open)
     (command.directory / "report").write_bytes(report.out)
     assert sentence in command("prove", "--verify", "report").err
     assert sentence in command("prove", *options).out.decode().splitlines()[0]

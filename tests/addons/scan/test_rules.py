@@ -45,7 +45,10 @@ def test_prove_ignores_a_dependencys_fwignore_by_default(command: CommandLine, t
     done = command("prove", "--json", "--fwignore", str(tree))
     made = json.loads(done.out)
     assert problems("prove", made) == []
-    assert (done.status, made["clean"], made["complete"], made["plan"]["fwignore"]) == (0, True, False, True)
+    assert done.status == 0
+    assert made["clean"] is True
+    assert made["complete"] is False
+    assert made["plan"]["fwignore"] is True
     assert made["scan"]["excluded"] == [{"by": f"{tree}/vendor/.fwignore", "files": 1, "directories": 1}]
     page = command("prove", "--fwignore", str(tree)).out.decode()
     assert f"EXCLUDED by {tree}/vendor/.fwignore: 1 file and 1 directory" in page
@@ -69,7 +72,8 @@ def test_report_lists_files_excluded_by_options(
         (tree / "more").write_text("")
         os.utime(tree / "more", (0, 0))
     made = json.loads(command("prove", "--json", str(tree), *options).out)
-    assert (made["clean"], made["complete"]) == (True, False)
+    assert made["clean"] is True
+    assert made["complete"] is False
     assert made["scan"]["excluded"][0]["by"].startswith(by)
     assert made["scan"]["excluded"][0]["files"] == files
     done = command("scan", str(tree), *options, "--verbose")

@@ -136,5 +136,6 @@ def test_scan_and_prove_fail_without_a_report_if_the_engine_is_broken(command: C
     env = {"PYTHONPATH": str(tmp_path / "packages")}
     for argv in (("scan", "work"), ("prove", "work"), ("prove", "work", "--html"), ("scan", "work", "--unknown")):
         done = command(*argv, env=env)
-        assert (done.status, done.out) == (UnavailableError.exit_status, b"")
+        assert done.status == UnavailableError.exit_status
+        assert done.out == b""
         assert "failed its self-test" in done.err

@@ -159,7 +159,8 @@ def test_a_sync_needs_trust_and_consent(secrets):
     with patch.object(Session, "can_prompt_at_terminal", True), patch.object(Prompts, "confirm", return_value=False):
         assert "canceled" in fw("store sync").err
     fw("deny")
-    assert (fw("store sync").status, secrets.get("remote", "ours")) == (4, None)
+    assert fw("store sync").status == 4
+    assert secrets.get("remote", "ours") is None
 
 
 @pytest.mark.external
@@ -171,7 +172,8 @@ def test_a_failed_write_is_no_success(secrets, line, error):
         fw("team init alice")
     with patch.object(SyncSide, "check_limits", side_effect=error):
         done = fw(line)
-    assert (done.status, "1 change" in done.err) == (error.exit_status, False)
+    assert done.status == error.exit_status
+    assert "1 change" not in done.err
 
 
 def test_the_library_raises_the_failure_of_a_store(secrets):
@@ -211,7 +213,8 @@ def test_team_push_rejects_ambiguous_options_and_names(secrets):
     assert [fw(f"team push OURS {option}").status for option in ("--service other", "--store team")] == [2, 2]
     run_in_process(["set", "OURS", "--store", "team"], "shared")
     secrets.delete("shop", "ours")
-    assert (fw("team push OURS --prune").status, fw("get OURS --store team").out) == (22, b"shared\n")
+    assert fw("team push OURS --prune").status == 22
+    assert fw("get OURS --store team").out == b"shared\n"
     secrets.set_many("shop", {"ours": "one", "OURS": "another"})
     assert "more than one name" in fw("team push OURS --force").err
 

@@ -26,7 +26,10 @@ def test_blocking_sync_plans_applies_and_undoes(tmp_path: Path, other: VaultStor
         assert [each.done for each in sync.apply(seal=sync.plan().seal).changes] == [True] * 3
         fill(mine, {"old": None, "new": "2"})
         (new, old) = sync.apply(prune=True).changes
-        assert (new.action, old.action, old.renamed, old.done) == ("push", "delete-there", "new", True)
+        assert new.action == "push"
+        assert old.action == "delete-there"
+        assert old.renamed == "new"
+        assert old.done is True
         assert held(other) == {"a": "1", "b": "3", "new": "2"}
         assert sync.undo() == {"new": True, "old": True}
         assert held(other) == {"a": "1", "b": "3", "old": "2"}

@@ -227,7 +227,8 @@ def test_a_script_pushes_only_named_secrets_or_those_of_a_trusted_manifest(alice
     alice("deny")
     rejected = alice("team push --yes", status=4).err
     assert "a `git pull` can change what its manifest selects" in rejected
-    assert ("name the secrets" in rejected, "run `fw allow`" in rejected) == (True, True)
+    assert "name the secrets" in rejected
+    assert "run `fw allow`" in rejected
     assert alice.transfer("push --dry-run") == {"API_TOKEN": "add", "DB_PASSWORD": "add"}
     assert (alice.clone / "factorywager.team").read_bytes() == before
     alice("team push API_TOKEN")

@@ -148,7 +148,8 @@ def test_ctrl_c_first_stops_a_running_command(monkeypatch: pytest.MonkeyPatch) -
     async def test(pilot: Pilot[None]) -> None:
         running = app._command_running = ChildCommand("doctor", lambda *_: None)
         await pilot.press("ctrl+c")
-        assert (stopped, app._exit) == ([running], False)
+        assert stopped == [running]
+        assert app._exit is False
         await pilot.press("ctrl+c")
         assert app._exit
 

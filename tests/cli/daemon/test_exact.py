@@ -117,7 +117,8 @@ def test_get_fails_at_a_file_size_limit_with_and_without_the_daemon(fresh: Ready
         done = fresh("-c", "fw get large --color always > out", program="sh", inside=limited, env=env)
         results.append((done, (fresh.directory / "out").read_bytes()))
     assert results[0] == results[1]
-    assert (results[0][0].status, results[0][1]) == (16, _LARGE[:4096])
+    assert results[0][0].status == 16
+    assert results[0][1] == _LARGE[:4096]
     assert fresh.plain_calls == 4  # two `set`, the first `get`, and the one without the daemon
 
 
@@ -147,7 +148,8 @@ def test_a_frozen_keyring_costs_one_timeout(fresh: Ready, bus: Bus, keyring: Gno
     begun = time.monotonic()
     done = fresh("--waited=3597000", "fw", *words, program="factorywager-plain")
     assert time.monotonic() - begun >= 3
-    assert (done.status, "within 3600 s" in done.err) == (11, True)
+    assert done.status == 11
+    assert "within 3600 s" in done.err
 
 
 def test_oversized_helper_input_gives_the_same_error_as_without_the_daemon(ready: Ready) -> None:

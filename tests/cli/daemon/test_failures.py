@@ -62,7 +62,9 @@ def test_daemon_exits_when_a_package_is_installed(fresh: Ready) -> None:
 def test_get_succeeds_if_the_runtime_directory_is_unusable(fresh: Ready, place: str) -> None:
     directory = place.format(fresh.runtime)
     done = fresh("get", "token", env={"XDG_RUNTIME_DIR": directory})
-    assert (done.status, done.out, done.err) == (0, b"made-up-value\n", "")
+    assert done.status == 0
+    assert done.out == b"made-up-value\n"
+    assert done.err == ""
     assert list(fresh.runtime.iterdir()) == []
 
 

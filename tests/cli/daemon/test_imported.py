@@ -59,7 +59,9 @@ def test_run_notices_a_dotenv_file_being_added_changed_and_removed(shop: Ready) 
     assert _run(shop, served=True) == first
     local.write_text("LOG_LEVEL=debug\nSESSION_SECRET=development\n")
     done = shop.refused("run", "--", "env")  # a worker writes no file
-    assert (done.status, ".env was updated" in done.err, "SESSION_SECRET" in _parse(done)) == (0, True, False)
+    assert done.status == 0
+    assert ".env was updated" in done.err
+    assert "SESSION_SECRET" not in _parse(done)
     assert _run(shop, served=True).out.count(_SECRET.encode()) == 1
     local.unlink()
     assert _parse(_run(shop, served=True))["SESSION_SECRET"] == _SECRET

@@ -35,7 +35,9 @@ def test_client_prints_the_reinstall_command_if_its_python_is_missing(tmp_path: 
         (root / mark).touch()
         for name in ready_client.NAMES:
             status, error = start(name, "list")
-            assert (status, repair in error, "secrets are safe" in error) == (126, True, True), error
+            assert status == 126, error
+            assert repair in error, error
+            assert "secrets are safe" in error, error
     python.touch()
     assert start("fw", "--version") == (0, "")
     (tmp_path / "python3").unlink()

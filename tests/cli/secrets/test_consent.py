@@ -54,7 +54,8 @@ def test_delete_protect_and_copy_write_only_after_confirmation(store, monkeypatc
     assert (fw(line).status, store.access.stamp()) == (CanceledError.exit_status, before)
 
     answer_at_terminal(monkeypatch, agrees=True)
-    assert (fw(f"{line} --dry-run").status, store.access.stamp()) == (0, before)
+    assert fw(f"{line} --dry-run").status == 0
+    assert store.access.stamp() == before
     assert fw(line).status == 0
     assert store.access.stamp() != before
 

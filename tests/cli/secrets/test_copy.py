@@ -81,7 +81,8 @@ def _read(path: Path) -> bytes:
 
 def test_the_value_is_on_the_clipboard_and_printed_nowhere(desktop: XDisplay | Sway, token: CommandLine) -> None:
     done = token("get", "token", "--copy")
-    assert (done.status, done.out) == (0, b"")
+    assert done.status == 0
+    assert done.out == b""
     assert "copied to the clipboard, which will be cleared in 45 seconds" in done.err
     assert "7Qb2" not in done.err
     assert desktop.paste() == VALUE.encode()
@@ -159,7 +160,8 @@ def test_the_process_that_empties_an_x11_clipboard_does_not_have_the_value(x: XD
 def test_set_generate_and_otp_copy_instead_of_printing(x: XDisplay, token: CommandLine) -> None:
     token.env.update(x.variables)
     done = token("set", "new", "--generate", "--copy")
-    assert (done.status, done.out) == (0, b"")
+    assert done.status == 0
+    assert done.out == b""
     assert x.paste() + b"\n" == token("get", "new").out
     assert token("set", "account", stdin=b"JBSWY3DPEHPK3PXP").status == 0
     assert token("otp", "account", "--copy").out == b""
@@ -177,7 +179,9 @@ def test_a_pass_entry_is_copied_as_pass_copies_it(x: XDisplay, token: CommandLin
     ]:
         assert token("set", "entry", stdin=value).status == 0
         done = token("get", "entry", "--copy", *more)
-        assert (done.status, x.paste(), note in done.err) == (0, copied, True)
+        assert done.status == 0
+        assert x.paste() == copied
+        assert note in done.err
 
 
 def test_wayland_copy_sets_the_password_manager_hint(sway: Sway, token: CommandLine) -> None:
@@ -281,7 +285,8 @@ def test_wayland_socket_in_the_working_directory_is_not_contacted(
 def test_copy_fails_if_no_clipboard_is_available(variables: dict[str, str], said: str, token: CommandLine) -> None:
     require("xclip")
     done = token("get", "token", "--copy", env=variables)
-    assert (done.status, done.out) == (17, b"")
+    assert done.status == 17
+    assert done.out == b""
     assert said in done.err
     assert _keepers() == []
 
@@ -289,7 +294,8 @@ def test_copy_fails_if_no_clipboard_is_available(variables: dict[str, str], said
 def test_a_generated_value_that_cannot_be_copied_is_stored(token: CommandLine) -> None:
     require("xclip")
     done = token("set", "new", "--generate", "--copy", env={"DISPLAY": ":9999"})
-    assert (done.status, "Stored com.factorywager.cli/new" in done.err) == (17, True)
+    assert done.status == 17
+    assert "Stored com.factorywager.cli/new" in done.err
     assert len(token("get", "new").out) == 33
 
 

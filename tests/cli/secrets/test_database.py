@@ -41,7 +41,8 @@ def test_a_url_is_stored_from_a_pipe(command: CommandLine) -> None:
     assert command("store-db", "-", stdin=url).status == 0
     assert command("get-db", "--url").out == url
     done = command("store-db", "-", "5432", stdin=url)
-    assert (done.status, "cannot be combined with other arguments" in done.err) == (2, True)
+    assert done.status == 2
+    assert "cannot be combined with other arguments" in done.err
 
 
 def test_store_db_names_the_missing_field_if_it_cannot_prompt(command: CommandLine) -> None:

@@ -26,7 +26,8 @@ def _count(command: CommandLine) -> int:
 
 def test_only_the_named_service_is_deleted(filled: CommandLine) -> None:
     done = filled("delete", "--all", *SHOP, "--yes", "--json")
-    assert (done.status, json.loads(done.out)["names"]) == (0, ["a", "b"])
+    assert done.status == 0
+    assert json.loads(done.out)["names"] == ["a", "b"]
     assert filled("list", "--all", "--names").out == b"com.vendor.cli/token\nlocal.shop/staging/a\n"
     assert filled("delete", "--all", *SHOP, "--yes").status == 3
     assert filled("delete", "--all", *SHOP, "--missing-ok").status == 0

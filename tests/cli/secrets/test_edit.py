@@ -98,7 +98,8 @@ def test_a_real_editor_leaves_no_copy(program: str, keys: str, homes: CommandLin
 def test_the_editor_gets_a_private_folder(token: CommandLine) -> None:
     log = _editor(token, f"{NEW}\n")
     done = token("edit", "token")
-    assert (done.status, done.out) == (0, b""), done.err
+    assert done.status == 0, done.err
+    assert done.out == b"", done.err
     arguments, folder, text = eval(log.read_text())
     assert (Path(arguments[-1]).name, str(Path(arguments[-1]).parent), text) == ("token", folder, f"{OLD}\n")
     assert token("get", "token").out == f"{NEW}\n".encode()
@@ -145,7 +146,8 @@ def test_an_unchanged_text_is_not_stored(token: CommandLine) -> None:
 def test_emptied_text_deletes_the_secret_only_with_yes(token: CommandLine) -> None:
     _editor(token, "")
     done = token("edit", "token")
-    assert (done.status, "the value is empty; nothing was stored" in done.err) == (2, True)
+    assert done.status == 2
+    assert "the value is empty; nothing was stored" in done.err
     assert token("get", "token").status == 0
     assert token("edit", "token", "--yes").status == 0
     assert token("get", "token").status == 3
@@ -154,7 +156,8 @@ def test_emptied_text_deletes_the_secret_only_with_yes(token: CommandLine) -> No
 def test_edit_creates_a_new_secret_except_in_a_dry_run(token: CommandLine) -> None:
     _editor(token, NEW)
     done = token("edit", "new", "--dry-run")
-    assert (done.status, "Would store" in done.err) == (0, True)
+    assert done.status == 0
+    assert "Would store" in done.err
     assert token("get", "new").status == 3
     assert token("edit", "new").status == 0
     assert token("get", "new").out == f"{NEW}\n".encode()
@@ -186,7 +189,8 @@ def test_edit_keeps_the_expiry_date(token: CommandLine) -> None:
 def test_failed_edit_stores_nothing_and_leaves_no_copy(editor: str, status: int, said: str, token: CommandLine) -> None:
     token.env["EDITOR"] = editor
     done = token("edit", "token")
-    assert (done.status, said in done.err) == (status, True), done.err
+    assert done.status == status, done.err
+    assert said in done.err, done.err
     assert token("get", "token").out in (f"{OLD}\n".encode(), b"other\n")
     assert _copies() == []
 

@@ -33,7 +33,9 @@ def filled(command: CommandLine) -> CommandLine:
 )
 def test_find_matches_substrings_of_names_and_services(text: str, found: list[str], filled: CommandLine) -> None:
     done = filled("find", text)
-    assert (done.status, done.out.decode().splitlines(), done.err) == (0, found, "")
+    assert done.status == 0
+    assert done.out.decode().splitlines() == found
+    assert done.err == ""
 
 
 def test_get_set_history_and_delete_accept_the_printed_reference(filled: CommandLine) -> None:
@@ -59,7 +61,8 @@ def test_find_matches_the_description_in_the_manifest(filled: CommandLine) -> No
 
 def test_find_does_not_search_values_and_exits_3_without_a_match(filled: CommandLine) -> None:
     done = filled("find", "shop stripe")
-    assert (done.status, done.out) == (3, b"")
+    assert done.status == 3
+    assert done.out == b""
     assert "no secret's name or service contains" in done.err
     assert json.loads(filled("find", "smtp", "--json").out)[0]["reference"] == "fw://com.example.blog/smtp"
 

@@ -50,10 +50,13 @@ def test_generate_replaces_the_password(
 ) -> None:
     command("set", "a", stdin=b"made-up" + rest)
     done = command("set", "a", "--generate", "--show", *more)
-    assert (done.status, len(done.out), note in done.err) == (0, 33, True)
+    assert done.status == 0
+    assert len(done.out) == 33
+    assert note in done.err
     assert command("get", "a", "-n").out == done.out.strip() + kept
 
 
 def test_lines_requires_generate(command: CommandLine) -> None:
     done = command("set", "a", "--lines", "first", stdin=b"made-up")
-    assert (done.status, "add --generate" in done.err) == (2, True)
+    assert done.status == 2
+    assert "add --generate" in done.err

@@ -18,7 +18,8 @@ ALPHANUMERIC = set(string.ascii_letters + string.digits)
 def _value(command: CommandLine, *options: str) -> str:
     """What such a command stores; it prints nothing of it."""
     done = command("set", "x", *options)
-    assert (done.status, done.out) == (0, b""), done.err
+    assert done.status == 0, done.err
+    assert done.out == b"", done.err
     value = command("get", "x").out.decode().rstrip("\n")
     assert value not in done.err
     return value

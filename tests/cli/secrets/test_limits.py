@@ -28,7 +28,9 @@ def _declare(command: CommandLine, pattern: str, value: str) -> None:
 def test_commands_reject_a_new_name_over_the_length_limit(words: tuple[str, ...], command: CommandLine) -> None:
     command("set", "short", stdin=b"example")
     done = command(*words, stdin=b"example")
-    assert (done.status, "the limit is 4,096" in done.err, LONG in done.err) == (2, True, False)
+    assert done.status == 2
+    assert "the limit is 4,096" in done.err
+    assert LONG not in done.err
     assert command("list", "--all", "--names").out == b"com.factorywager.cli/short\n"
 
 
@@ -67,7 +69,9 @@ def test_a_slow_pattern_is_reported(pattern: str, value: str, command: CommandLi
     for words in (("check",), ("run", "--", "true")):
         done = command(*words)
         said = " ".join((done.out.decode() + done.err).split())
-        assert (done.status != 0, "its pattern took more than 1 s" in said, value in said) == (True, True, False)
+        assert done.status != 0
+        assert "its pattern took more than 1 s" in said
+        assert value not in said
 
 
 @pytest.mark.long

@@ -28,7 +28,8 @@ def blog(command: CommandLine) -> CommandLine:
 @pytest.mark.parametrize("name", ["database-url", "DATABASE_URL"])
 def test_each_command_works_on_the_project_s_entry(name: str, blog: CommandLine) -> None:
     done = blog("get", name)
-    assert (done.out, done.status) == (b"postgres://blog\n", 0)
+    assert done.out == b"postgres://blog\n"
+    assert done.status == 0
     assert "to use the shared secret com.factorywager.cli/database-url instead" in done.err
     assert "Stored DATABASE_URL in" in blog("set", name, stdin=b"postgres://new").err
     assert len(blog("history", name).out.splitlines()) == 3
@@ -104,7 +105,8 @@ def test_explicit_service_disables_the_project_lookup(blog: CommandLine) -> None
 def test_get_fails_if_the_manifest_is_invalid(blog: CommandLine) -> None:
     (blog.directory / "factorywager.toml").write_text("[project\n")
     done = blog("get", "database-url")
-    assert (done.status, done.out) == (2, b"")
+    assert done.status == 2
+    assert done.out == b""
     assert "factorywager.toml" in done.err
 
 
@@ -176,7 +178,8 @@ def test_the_same_name_elsewhere_is_a_better_hint_than_a_similar_one(command: Co
 def test_set_stores_the_value_even_if_the_manifest_cannot_be_edited(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text('secrets = { A = {} }\n[project]\nname = "p"\n')
     done = command("set", "NEW_KEY", stdin=b"made-up")
-    assert (done.status, "Stored NEW_KEY" in done.err) == (0, True)
+    assert done.status == 0
+    assert "Stored NEW_KEY" in done.err
     assert "could not add NEW_KEY to the manifest: factorywager.toml: cannot edit the file automatically" in done.err
 
 

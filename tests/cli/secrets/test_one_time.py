@@ -123,7 +123,8 @@ def test_otp_prints_the_current_code(command: CommandLine) -> None:
     before = time.time()
     done = command("otp", "example")
     codes = Totp.parse(URL)
-    assert (done.status, done.err) == (0, "")
+    assert done.status == 0
+    assert done.err == ""
     assert done.out.decode() in {f"{codes.code_at(moment)}\n" for moment in (before, time.time())}
     document = json.loads(command("otp", "example", "--json").out)
     assert 1 <= document["valid"] <= 30
@@ -132,7 +133,8 @@ def test_otp_prints_the_current_code(command: CommandLine) -> None:
 def test_an_error_names_the_entry_and_not_the_value(command: CommandLine) -> None:
     assert command("set", "example", stdin=b"hunter2!").status == 0
     done = command("otp", "example")
-    assert (done.status, done.out) == (14, b"")
+    assert done.status == 14
+    assert done.out == b""
     assert "com.factorywager.cli/example" in done.err
     assert "hunter2" not in done.err
 
@@ -154,4 +156,6 @@ def test_all_steam_notations_parse_like_keepassxcs(value: str) -> None:
 def test_a_password_that_happens_to_be_base32_gets_a_warning(command: CommandLine) -> None:
     assert command("set", "example", stdin=b"hunter22").status == 0
     done = command("otp", "example")
-    assert (done.status, "too short for a setup key" in done.err, "hunter" in done.err) == (0, True, False)
+    assert done.status == 0
+    assert "too short for a setup key" in done.err
+    assert "hunter" not in done.err

@@ -99,7 +99,8 @@ def test_rename_requires_yes_if_the_target_store_would_drop_history(filled: Comm
     assert "the team store cannot keep 2 previous versions; nothing was changed" in done.err
     assert filled("list", "--store", "team", "--count").out == b"0\n"
     copied = filled("copy", "old", "--to-store", "team")
-    assert (copied.status, "without 2 previous versions" in copied.err) == (0, True)
+    assert copied.status == 0
+    assert "without 2 previous versions" in copied.err
     assert filled("rename", "old", "--to-store", "team", "--yes").status == 0
     assert filled("get", "old", "--store", "team").out == b"three\n"
     assert _values(filled, "old") == []
@@ -118,7 +119,8 @@ def test_copy_drops_the_oldest_versions_over_the_targets_limit(command: CommandL
 def test_copy_and_rename_overwrite_a_different_value_only_with_yes(verb: str, filled: CommandLine) -> None:
     assert filled("set", "new", stdin=b"another").status == 0
     done = filled(verb, "old", "new")
-    assert (done.status, "already has a different value; nothing was changed" in done.err) == (12, True)
+    assert done.status == 12
+    assert "already has a different value; nothing was changed" in done.err
     assert filled("get", "new").out == b"another\n"
     assert filled(verb, "old", "new", "--yes").status == 0
     assert _values(filled, "new") == ["another", *VALUES]
@@ -138,7 +140,8 @@ def test_copy_and_rename_overwrite_a_different_value_only_with_yes(verb: str, fi
 )
 def test_rejected_copy_or_rename_changes_nothing(line: list[str], status: int, said: str, filled: CommandLine) -> None:
     done = filled(*line)
-    assert (done.status, said in done.err) == (status, True), done.err
+    assert done.status == status, done.err
+    assert said in done.err, done.err
     assert _values(filled, "old") == [*VALUES]
     assert list(_info(filled, "--all")) == ["old"]
 

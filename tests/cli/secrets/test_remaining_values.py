@@ -32,9 +32,11 @@ def _follow_advice(command: CommandLine, message: str) -> None:
 def test_missing_ok_warns_while_the_shared_entry_has_the_value(options: tuple[str, ...], shop: CommandLine) -> None:
     shop("set", "key", *SHARED, stdin=b"leaked-value")
     done = shop("delete", "--missing-ok", "key", *options)
-    assert (done.status, "leaked-value" in done.err) == (0, False)
+    assert done.status == 0
+    assert "leaked-value" not in done.err
     _follow_advice(shop, done.err)
-    assert (shop("get", "key").status, shop("delete", "--missing-ok", "key").status) == (3, 0)
+    assert shop("get", "key").status == 3
+    assert shop("delete", "--missing-ok", "key").status == 0
 
 
 def test_missing_ok_warns_while_the_migrated_name_has_the_value(command: CommandLine) -> None:
@@ -64,7 +66,8 @@ def test_deleting_a_project_entry_warns_that_the_shared_one_remains(verb: str, s
     shop("set", "key", *SHARED, stdin=b"old")
     assert "com.factorywager.cli/key keeps its value" in shop("set", "key", stdin=b"new").err
     done = shop(verb, "key")
-    assert (done.status, "key still has a value in the vault (com.factorywager.cli/key)" in done.err) == (0, True)
+    assert done.status == 0
+    assert "key still has a value in the vault (com.factorywager.cli/key)" in done.err
 
 
 def test_removing_a_profile_s_entry_warns_of_the_inherited_one(shop: CommandLine) -> None:
@@ -87,11 +90,14 @@ def test_broken_manifest_blocks_only_names_that_may_be_the_projects(fault: str, 
         (shop.directory / "factorywager.toml").chmod(0o666)
         shop.directory.chmod(0o1777)
     done = shop("get", "key")
-    assert (done.status, done.out, "ignoring the project" in done.err) == (0, b"shared\n", True)
+    assert done.status == 0
+    assert done.out == b"shared\n"
+    assert "ignoring the project" in done.err
     assert shop("history", "key").status == 0
     for name in ("API_TOKEN", "missing"):
         done = shop("get", name)
-        assert (done.status, done.out) == (2 if fault == "mistake" else 4, b"")
+        assert done.status == (2 if fault == "mistake" else 4)
+        assert done.out == b""
 
 
 def test_set_does_not_trust_a_manifest_that_was_changed_externally(shop: CommandLine) -> None:

@@ -207,7 +207,9 @@ def test_set_and_delete_warn_of_an_overriding_dotenv_line(command: CommandLine) 
 def test_list_fails_if_a_source_cannot_be_read(shop: CommandLine) -> None:
     _extend(shop, '[sources.far]\nkind = "no-such-kind"\n[secrets.FAR]\nchain = ["far"]\n')
     done = shop("list")
-    assert (done.status != 0, b"stripe-key" in done.out, "could not read far" in done.err) == (True, True, True)
+    assert done.status != 0
+    assert b"stripe-key" in done.out
+    assert "could not read far" in done.err
     assert shop("list", "--names") == (0, b"stripe-key\n", "")
 
 

@@ -87,7 +87,8 @@ def test_a_member_is_removed_from_one_profile(restricted):
 def test_team_remove_rejects_a_profile_that_has_no_member_list(restricted, profile):
     alice, _, _ = restricted
     before = alice.read_files()
-    assert (alice.fw(["team", "remove", "bob", "--profile", profile]).status, alice.read_files()) == (2, before)
+    assert alice.fw(["team", "remove", "bob", "--profile", profile]).status == 2
+    assert alice.read_files() == before
 
 
 def test_profile_option_is_ignored_with_a_warning_if_unrestricted(team, tmp_path):
@@ -95,7 +96,8 @@ def test_profile_option_is_ignored_with_a_warning_if_unrestricted(team, tmp_path
     assert alice.fw("team remove bob --profile prodution").status == 2
     for words in ("remove bob", f"add dave {Colleague(tmp_path, 'dave').do('team key')}"):
         done = alice.fw(f"team {words} --profile production")
-        assert (done.status, "--profile has no effect" in done.err) == (0, True)
+        assert done.status == 0
+        assert "--profile has no effect" in done.err
     assert [member["name"] for member in alice.read_team()["members"]] == ["alice", "carol", "dave"]
 
 
@@ -163,9 +165,11 @@ def test_team_repair_reports_a_profile_file_that_was_never_committed(team):
     alice.git("commit -qam incomplete", "push -q")
     bob.git("pull -q")
     done = bob.fw("team repair")
-    assert (done.status != 0, f"{PROFILE_FILE} was never committed" in done.err) == (True, True)
+    assert done.status != 0
+    assert f"{PROFILE_FILE} was never committed" in done.err
     done = bob.fw("team remove carol")
-    assert (done.status, "The removal is not finished" in done.err) == (22, True)
+    assert done.status == 22
+    assert "The removal is not finished" in done.err
 
 
 def test_the_last_member_of_a_profile_can_hand_it_over(restricted):
@@ -203,7 +207,8 @@ def test_an_older_checkout_is_listed_and_can_be_trusted(restricted):
     alice.do("set API_KEY --yes", NEW)
     for line, status in (("team trust --dry-run", 0), ("team trust", 2)):
         done = alice.fw(line)
-        assert (done.status, "bob" in done.out.decode() + done.err) == (status, True)
+        assert done.status == status
+        assert "bob" in done.out.decode() + done.err
         assert alice.fw("team push API_KEY").status != 0
     alice.do("team trust --yes")
     alice.do("team push API_KEY")
@@ -219,5 +224,6 @@ def test_a_replaced_file_is_rejected_until_it_is_trusted(team, tmp_path):
     (alice.directory / "factorywager.team").write_bytes((stranger.directory / "factorywager.team").read_bytes())
     assert "`fw team trust`" in alice.fw("team list").err
     done = alice.fw("team trust --yes")
-    assert (done.status, "mallory" in done.out.decode() + done.err) == (0, True)
+    assert done.status == 0
+    assert "mallory" in done.out.decode() + done.err
     assert alice.read_team()["me"] == "alice"

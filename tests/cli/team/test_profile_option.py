@@ -25,5 +25,6 @@ def test_team_remove_is_limited_to_a_profile_only_by_an_explicit_option(tmp_path
 def test_team_remove_rejects_an_unknown_profile_and_warns_of_an_unrestricted_one(tmp_path_factory):
     team = load_team(tmp_path_factory)
     before = team.file.read_bytes()
-    assert (team.alice.fw("team remove bob --profile typo").status != 0, team.file.read_bytes()) == (True, before)
+    assert team.alice.fw("team remove bob --profile typo").status != 0
+    assert team.file.read_bytes() == before
     assert "whole team" in team.alice.fw(f"team remove bob {PRODUCTION}").err

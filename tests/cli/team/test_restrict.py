@@ -62,7 +62,8 @@ def test_only_the_listed_members_read_the_profile(team):
     assert bob.do(RUN) == f"{LIVE}\n"
     assert carol.do("run -- printenv API_KEY") == f"{DEVELOPMENT}\n"
     done = carol.fw(RUN)
-    assert (done.status, done.out) == (4, b"")
+    assert done.status == 4
+    assert done.out == b""
     assert "you are not a member of the profile production" in done.err
     assert re.search(r"profile +production .*alice and bob", carol.do("team list"))
     assert "API_KEY" in bob.do("team list")
@@ -90,7 +91,8 @@ def test_a_rejected_restriction_changes_no_file(team):
         "production bob dave": "dave is not a member",
     }.items():
         done = alice.fw(f"team restrict {words}")
-        assert (done.status != 0, alice.read_files()) == (True, before)
+        assert done.status != 0
+        assert alice.read_files() == before
         assert message in done.err
 
 
@@ -101,7 +103,8 @@ def test_a_file_that_git_ignores_is_rejected(team):
     ignored.write_text(".env*\n*.production.*\n")
     before = alice.read_files()
     done = alice.fw("team restrict production")
-    assert (done.status, alice.read_files()) == (12, before)
+    assert done.status == 12
+    assert alice.read_files() == before
     ignored.write_text(ignored.read_text() + re.search(r"`(!.*?)`", done.err)[1])
     alice.do("team restrict production")
 
@@ -174,7 +177,8 @@ def test_entries_that_would_stay_in_the_main_file_are_rejected(tmp_path, text):
     alice = create_team(tmp_path, {"factorywager.toml": text})
     before = alice.read_files()
     done = alice.fw("team restrict production")
-    assert (done.status, alice.read_files()) == (2, before)
+    assert done.status == 2
+    assert alice.read_files() == before
     assert "in /production" in done.err
 
 

@@ -87,7 +87,8 @@ def test_a_restriction_that_would_not_work_changes_no_file(shop, words, old, new
 def test_secrets_are_not_moved_to_a_file_that_git_ignores(shop):
     (shop.directory / ".gitignore").write_text("*.production.*\n")
     before = read_files(shop)
-    assert (shop.alice.fw(RESTRICT).status, read_files(shop)) == (CONFLICT, before)
+    assert shop.alice.fw(RESTRICT).status == CONFLICT
+    assert read_files(shop) == before
 
 
 @pytest.mark.parametrize(
@@ -97,7 +98,8 @@ def test_secrets_are_not_moved_to_a_file_that_git_ignores(shop):
 def test_no_secret_moves_if_the_manifest_cannot_be_written(shop, owner, check, options):
     before = read_files(shop)
     with patch.object(owner, check, side_effect=AccessDeniedError("read-only")):
-        assert (shop.alice.fw(f"{RESTRICT} {options}").status, read_files(shop)) == (4, before)
+        assert shop.alice.fw(f"{RESTRICT} {options}").status == 4
+        assert read_files(shop) == before
 
 
 def test_another_project_s_entries_must_be_restricted_too(shop):
@@ -137,7 +139,8 @@ def test_restrict_locks_out_other_members_and_reports_remaining_exposure(shop):
 def test_trust_shows_each_difference_before_it_asks(tmp_path_factory, step, named):
     alice = load_team(tmp_path_factory, step).alice
     done = alice.answer("team trust --quiet", "n")
-    assert (done.status, named in done.err) == (6, True)
+    assert done.status == 6
+    assert named in done.err
 
 
 def test_a_checkout_is_trusted_only_after_a_yes(tmp_path_factory):
@@ -159,6 +162,8 @@ def test_second_team_init_fails_at_a_terminal_and_warns_in_a_script(shop, option
     commit = "git -c user.name=Ada -c user.email=ada@example.com commit -qm"
     script = f"git add *.toml; {commit} start; git branch early; git add .; {commit} team; git switch -q early"
     subprocess.run(["sh", "-ec", script], cwd=shop.directory, check=True, timeout=60)
-    assert (shop.carol.answer("team init carol").status, shop.file.exists()) == (CONFLICT, False)
+    assert shop.carol.answer("team init carol").status == CONFLICT
+    assert shop.file.exists() is False
     done = shop.carol.fw(f"team init carol {option}")
-    assert (done.status, "already exists" in done.err) == (0, is_warned)
+    assert done.status == 0
+    assert ("already exists" in done.err) == is_warned

@@ -31,7 +31,8 @@ def test_init_and_push_name_the_branch_that_has_the_team(pair):
     before = bob.read_files()
     assert "until origin/adopt is merged" in bob.fw("team push").err
     done = bob.fw("team init bob --dry-run")
-    assert (done.status, bob.read_files()) == (0, before)
+    assert done.status == 0
+    assert bob.read_files() == before
     assert "until origin/adopt is merged" in " ".join(done.err.split())
     bob.git("merge -q origin/adopt")
     assert bob.read_team()["me"] == "bob"
@@ -72,7 +73,8 @@ def test_two_merged_teams_are_reported_and_repaired(pair, is_in_both):
         for line in ("team list", "get API_KEY --store team"):
             assert re.search(r"two unrelated teams: bob ran.*\n.*`fw team repair`", person.fw(line).err)
     done = alice.fw("team repair")
-    assert (done.status, done.out) == (14, b"local.shop/api-key of the second team\n")
+    assert done.status == 14
+    assert done.out == b"local.shop/api-key of the second team\n"
     alice.git("commit -qam repair", "push -q origin HEAD:main")
     assert alice.read_team()["damaged"] == []
     bob.git("pull -q")
@@ -89,5 +91,6 @@ def test_only_the_first_team_repairs_the_merged_file(pair, tmp_path):
     carol.git("add -A", "commit -qm team", "pull -q --no-edit origin adopt")
     before = carol.read_files()
     done = carol.fw("team repair")
-    assert (done.status, carol.read_files()) == (4, before)
+    assert done.status == 4
+    assert carol.read_files() == before
     assert f"ask one of its members ({alice.name}, bob)" in done.err

@@ -47,7 +47,8 @@ def test_a_sealed_vault_opens_with_the_keyring_and_not_without(command: CommandL
 
     keyring.lock()
     locked = command("get", "token")
-    assert (locked.status, locked.out) == (8, b"")
+    assert locked.status == 8
+    assert locked.out == b""
     assert "keyring is locked" in locked.err
 
     keyring.unlock_without_prompt()

@@ -215,7 +215,9 @@ def test_imported_project_prompts_only_for_the_mode_in_use(command: CommandLine)
     ]
     store_protected(service, "api-token", STRIPE)
     done = run_unasked(command, *FW, "run", "--", "env")
-    assert (done.status, PLAIN in done.screen, "skipped API_TOKEN" in done.screen) == (0, True, True), done.screen
+    assert done.status == 0, done.screen
+    assert PLAIN in done.screen, done.screen
+    assert "skipped API_TOKEN" in done.screen, done.screen
     assert STRIPE in answer_once(command, *FW, "run", "--profile", "production", "--", "env").screen
 
 
@@ -298,7 +300,8 @@ print("again", factorywager.blocking.resolve("STRIPE_KEY"))
 def test_app_started_by_run_is_not_asked_again(shop: CommandLine) -> None:
     program = "import factorywager as f, factorywager.blocking as b; f.load(); f.load(override=True); "
     done = answer_once(shop, *FW, "run", "--", sys.executable, "-c", f"{program}print(b.resolve('SIGNING_KEY'))")
-    assert (done.status, SIGNING in done.screen) == (0, True), done.screen
+    assert done.status == 0, done.screen
+    assert SIGNING in done.screen, done.screen
 
 
 @pytest.mark.parametrize(

@@ -107,15 +107,18 @@ def test_locked_value_does_not_fall_through_to_the_next_source(command: CommandL
         command, '[secrets.NEXT]\nname = "stripe-key"\nchain = [{ source = "store", on_failure = "next" }, "env"]\n'
     )
     done = command("run", "--only", "NEXT", "--", "env", env={"NEXT": "from-the-shell"})
-    assert (done.status, done.out) == (LOCKED, b""), done.err
+    assert done.status == LOCKED, done.err
+    assert done.out == b"", done.err
 
 
 def test_reports_show_the_protection(command: CommandLine) -> None:
     create_shop(command, '[secrets.URL]\ncompose = "https://${STRIPE_KEY}@example.test"\n')
     assert command("list", "--show").out.decode().count("(protected)") == 2
     listed = {each["name"]: each for each in json.loads(command("list", "--show", "--json").out)}
-    assert (listed["stripe-key"]["value"], listed["stripe-key"]["protected"]) == (None, True)
-    assert (listed["plain-key"]["value"], "protected" in listed["plain-key"]) == (PLAIN, False)
+    assert listed["stripe-key"]["value"] is None
+    assert listed["stripe-key"]["protected"] is True
+    assert listed["plain-key"]["value"] == PLAIN
+    assert "protected" not in listed["plain-key"]
     statuses = [each["status"] for each in json.loads(command("check", "--json").out)["variables"]]
     assert statuses == ["protected", "protected", "resolved", "protected"]
     assert "no problems found (3 protected, not checked)" in command("check").err
@@ -128,9 +131,12 @@ def test_git_hook_counts_protected_secrets_and_lets_the_commit_pass(command: Com
     for words in (["init", "-q"], ["add", "factorywager.toml"]):
         subprocess.run(["git", *words], cwd=command.directory, check=True)
     hook = command("scan", "--hook", "pre-commit")
-    assert (hook.status, "3 secrets skipped" in hook.out.decode() + hook.err) == (0, True), hook
+    assert hook.status == 0, hook
+    assert "3 secrets skipped" in hook.out.decode() + hook.err, hook
     staged = command("scan", "--staged")
-    assert (staged.status, "--protected" in staged.err, "damaged" in staged.err) == (0, True, False), staged
+    assert staged.status == 0, staged
+    assert "--protected" in staged.err, staged
+    assert "damaged" not in staged.err, staged
     report = json.loads(command("scan", "factorywager.toml", "--json").out)
     assert not report["clean"]
     assert {each["why"] for each in report["left_out"]} == {"protected"}

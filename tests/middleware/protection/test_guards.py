@@ -53,7 +53,8 @@ def fw_protect(line):
 @pytest.mark.parametrize("line", [f"fw://{PLAIN}", f"--undo fw://{LOCKED}", "--add-key first", REKEY])
 def test_a_dry_run_writes_nothing(store, line):
     before = store.access.stamp()
-    assert (fw_protect(f"{line} --dry-run").status, store.access.stamp()) == (0, before)
+    assert fw_protect(f"{line} --dry-run").status == 0
+    assert store.access.stamp() == before
 
 
 def test_a_key_is_not_replaced_by_an_unusable_one(store):
@@ -146,7 +147,8 @@ def test_a_keyring_gets_a_new_history_key_and_needs_no_mark(store, keyring, monk
         for value in ("older", "newer"):
             run_in_process(["set", f"fw://{PLAIN}"], value)
         (history,) = home.glob("history/*/*.db")
-        assert (fw_protect(f"fw://{PLAIN}").status, history.exists()) == (0, False)
+        assert fw_protect(f"fw://{PLAIN}").status == 0
+        assert history.exists() is False
         (home / "protected-secret-service").unlink()
         run_in_process(["set", f"fw://{PLAIN}"], "newest")
         assert reveal(system, *PLAIN) == "newest" != read_stored(system, *PLAIN)

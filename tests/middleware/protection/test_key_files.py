@@ -149,7 +149,8 @@ def test_a_wrong_pin_is_asked_again_and_never_shown(
     screen.answers = ["123456"] * 3
     with pytest.raises(AuthenticationError, match=r"wrong PIN \*\*\*"):
         unwrap_with_key_file(way, UserPrompter(""))
-    assert (screen.answers, "123456" in screen.text) == ([], False)
+    assert screen.answers == []
+    assert "123456" not in screen.text
     with pytest.raises(CanceledError):
         unwrap_with_key_file(way, UserPrompter(""))
 

@@ -94,7 +94,8 @@ def test_a_shared_secret_is_not_listed_as_protected(shop: CommandLine) -> None:
     _succeed(shop, "team", "push", "AUTH_SECRET")
     _succeed(shop, "protect", "--project")
     rows = {line.split()[0]: line for line in _succeed(shop, "list").out.decode().splitlines()}
-    assert (rows["auth-secret"].endswith("your copy only"), rows["stripe-key"].endswith("yes")) == (True, True)
+    assert rows["auth-secret"].endswith("your copy only") is True
+    assert rows["stripe-key"].endswith("yes") is True
     assert _succeed(shop, "get", "AUTH_SECRET", "--store", "team").out.decode().strip() in FILES[".env"]
 
 
@@ -102,7 +103,8 @@ def test_a_secret_that_only_the_team_file_has_is_not_reported_as_unknown(command
     _succeed(command, "team", "init", "alice")
     _import(command, {".env": FILES[".env"]}, "--store", "team")
     done = command("protect", "STRIPE_KEY")
-    assert (done.status, "it is in team (team: " in done.err) == (3, True)
+    assert done.status == 3
+    assert "it is in team (team: " in done.err
 
 
 def test_the_apps_of_a_monorepo_are_protected_from_its_root(command: CommandLine) -> None:

@@ -176,7 +176,9 @@ def test_npm_gets_a_protected_token_only_for_the_registry(shop: Shop) -> None:
     package = {"name": "app", "version": "1.0.0", "scripts": {"dev": show, "prepack": show}}
     (shop.directory / "package.json").write_text(json.dumps(package))
     done = run_unasked(shop.command, "-m", "factorywager", "run", "--", npm, "run", "dev")
-    assert (done.status, "started" in done.screen, "made-up-publishing" in done.screen) == (0, True, False)
+    assert done.status == 0
+    assert "started" in done.screen
+    assert "made-up-publishing" not in done.screen
     assert "skipped the protected npm:127.0.0.1:9" in done.screen
     done = answer_once(shop.command, "-m", "factorywager", "run", "--", npm, "publish", "--dry-run", "--offline")
     assert "_authToken=made-up-publishing-token" in done.screen

@@ -60,7 +60,8 @@ def start_two(directory: Path, kind: str = "passphrase") -> tuple[Terminal, int]
 
 def finish(terminal: Terminal, accepted: int) -> None:
     terminal.expect("finished")
-    assert (terminal.echoes, terminal.edits) == (True, True)
+    assert terminal.echoes is True
+    assert terminal.edits is True
     terminal.type("\n")
     terminal.end()
     assert terminal.screen.count("accepted") == accepted

@@ -53,7 +53,8 @@ def test_get_prompts_on_the_terminal_when_its_streams_are_pipes(command: Command
 def test_disabled_prompts_fail_at_once_at_a_terminal(command: CommandLine) -> None:
     protect_token()
     terminal = at_terminal(command, *GET, "--no-input")
-    assert (terminal.end(), "prompts are disabled" in " ".join(terminal.screen.split())) == (5, True), terminal.screen
+    assert terminal.end() == 5, terminal.screen
+    assert "prompts are disabled" in " ".join(terminal.screen.split()), terminal.screen
 
 
 @pytest.mark.long
@@ -62,14 +63,16 @@ def test_an_added_key_is_tried_first_and_falls_back(command: CommandLine, plugin
     adding = at_terminal(command, "protect", "--add-key", "key")
     assert answer(adding, ("Passphrase: ", PASSPHRASE), ("PIN: ", PIN)) == 0, adding.screen
     terminal = at_terminal(command, *GET)
-    assert (answer(terminal, ("PIN: ", PIN)), "made-up-value" in terminal.screen) == (0, True), terminal.screen
+    assert answer(terminal, ("PIN: ", PIN)) == 0, terminal.screen
+    assert "made-up-value" in terminal.screen, terminal.screen
     assert answer(at_terminal(command, *GET), ("PIN: ", "")) == 6
     assert answer(at_terminal(command, *GET), *[("PIN: ", "1")] * 3, ("Passphrase: ", PASSPHRASE)) == 0
     assert command(*GET).status == 5
     plugin.unlink()
     terminal = at_terminal(command, *GET)
     terminal.expect("age-plugin-mock is not installed. Use your passphrase instead.")
-    assert (answer(terminal, ("Passphrase: ", PASSPHRASE)), "made-up-value" in terminal.screen) == (0, True)
+    assert answer(terminal, ("Passphrase: ", PASSPHRASE)) == 0
+    assert "made-up-value" in terminal.screen
 
 
 @pytest.mark.long
@@ -79,7 +82,9 @@ def test_a_plugin_key_replaces_the_passphrase_on_first_use(command: CommandLine,
     assert answer(adding, ("PIN: ", PIN)) == 0, adding.screen
     assert "Recovery sheet" in adding.screen
     terminal = at_terminal(command, *GET)
-    assert (answer(terminal, ("PIN: ", PIN)), "made-up-value" in terminal.screen) == (0, True), terminal.screen
+    assert answer(terminal, ("PIN: ", PIN)) == 0, terminal.screen
+    assert "made-up-value" in terminal.screen, terminal.screen
     plugin.unlink()
     terminal = at_terminal(command, *GET)
-    assert (terminal.end(), "recovery sheet" in " ".join(terminal.screen.split())) == (10, True), terminal.screen
+    assert terminal.end() == 10, terminal.screen
+    assert "recovery sheet" in " ".join(terminal.screen.split()), terminal.screen

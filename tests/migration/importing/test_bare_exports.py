@@ -112,4 +112,5 @@ def test_import_and_check_warn_until_the_advice_is_followed(command: CommandLine
         assert said.count("warning:") == said.count("warning: start.sh:1 uses `export $(…)` on .env") == 1
     assert SECRET.encode() in command("run", "--", "sh", "start.sh").out
     write(command, {"start.sh": USUAL.replace("export", "export PATH")})
-    assert ("warning" in command("check").err, command("run", "--", "sh", "start.sh").out) == (False, b"")
+    assert "warning" not in command("check").err
+    assert command("run", "--", "sh", "start.sh").out == b""

@@ -54,7 +54,8 @@ def test_an_import_that_was_undone_leaves_nothing_stored(tmp_path: Path) -> None
     manifest = feature.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("API_TOKEN = {}", 'API_TOKEN = { type = "int" }'))
     done = feature("import")
-    assert (done.status != 0, "the import was undone" in done.err) == (True, True), done.err
+    assert done.status != 0, done.err
+    assert "the import was undone" in done.err, done.err
     assert [each["name"] for each in json.loads(feature("list", "--all", "--json").out)] == ["api-token"]
 
 
@@ -154,6 +155,7 @@ def test_files_planted_in_a_shared_parent_are_rejected(
     for place in (work, shared) if owner == 0 else (work,):
         for words in (("run", "--", "true"), ("team", "list")):
             done = place(*words)
-            assert (done.status, "owned by another user" in done.err) == (4, True), done.err
+            assert done.status == 4, done.err
+            assert "owned by another user" in done.err, done.err
     clone = _enter(shared.directory / "clone", is_repository=True)
     assert clone("set", "token", stdin=b"example").status == 0

@@ -32,7 +32,8 @@ def import_on_main(home, files, *, then=""):
 
 def read_secrets(user):
     done = user.fw("run -- env -0")
-    assert (done.status, done.err) == (0, "")
+    assert done.status == 0
+    assert done.err == ""
     return {name: value for name, value in parse_environment(done.out.decode()).items() if value in (SECRET, OTHER)}
 
 
@@ -54,7 +55,8 @@ def test_import_init_and_add_fail_on_a_branch_from_before_the_import(line, tmp_p
     user = import_on_main(tmp_path, COMMENTS | DOTENV)
     user.shell(f"echo MAIL_PASSWORD={OTHER} >> .env")
     done = user.fw(line)
-    assert (done.status != 0, "run the command on main" in done.err) == (True, True), done.err
+    assert done.status != 0, done.err
+    assert "run the command on main" in done.err, done.err
     assert user.shell("git status --porcelain; git switch -q main") == ""
     assert OTHER in (user.directory / ".env").read_text()
 
@@ -145,7 +147,8 @@ def test_a_pull_request_that_was_only_fetched_is_not_used(name, tmp_path):
         cd ../shop; git fetch -q ../fork secrets:{name}
     """)
     variables = user.do("run -- env")
-    assert (SECRET in variables, "evil.example" in variables) == (True, False)
+    assert SECRET in variables
+    assert "evil.example" not in variables
 
 
 @pytest.mark.long

@@ -38,7 +38,8 @@ def test_the_file_gets_the_current_value(command, name, text, entry, has_record)
 def test_undo_all_reports_and_keeps_a_reference_without_a_value(command):
     write(command, {"config.json": '{"password": "fw://app.example/gone"}'})
     done = command("import", "--undo", "--all", "config.json")
-    assert (done.status, "password" in done.err + done.out.decode()) == (20, True)
+    assert done.status == 20
+    assert "password" in done.err + done.out.decode()
     assert "fw://app.example/gone" in read(command, "config.json")
 
 

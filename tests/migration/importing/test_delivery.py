@@ -51,7 +51,9 @@ def test_only_sets_the_variable_and_except_empties_the_reference(both: str, comm
 def test_without_the_manifest_run_stops(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").unlink()
     done = command("run", "--", "echo", "started")
-    assert (done.status, done.out, "API_KEY, DATABASE_URL" in done.err) == (3, b"", True)
+    assert done.status == 3
+    assert done.out == b""
+    assert "API_KEY, DATABASE_URL" in done.err
 
 
 def test_mask_hides_both_plain_and_reference_variables(both: str, command: CommandLine) -> None:
@@ -155,7 +157,9 @@ def test_a_later_conflict_turns_the_comment_into_a_reference(command: CommandLin
     import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n"})
     write(command, {"test/.env.ci": "API_KEY=of-ci\n"})
     done = command("run", "--", "echo", "started")
-    assert (done.status, done.out, "now sets API_KEY, so .env was updated" in done.err) == (0, b"started\n", True)
+    assert done.status == 0
+    assert done.out == b"started\n"
+    assert "now sets API_KEY, so .env was updated" in done.err
     assert run_env(command) == {find_reference(command, ".env", "API_KEY"): SECRET}
 
 
@@ -225,7 +229,9 @@ def test_a_value_that_is_back_in_the_file_is_left_to_the_loader(command: Command
     import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n"})
     write(command, {".env": f"API_KEY={OTHER}\n"})
     done = command("run", "--", "printenv", "API_KEY")
-    assert (done.out, "`fw import .env`" in done.err, OTHER in done.err) == (b"", True, False)
+    assert done.out == b""
+    assert "`fw import .env`" in done.err
+    assert OTHER not in done.err
 
 
 def test_a_link_out_of_the_project_gives_no_value(
@@ -258,7 +264,9 @@ def test_setup_starts_from_the_example_and_asks_only_for_secrets(clone: CommandL
     assert clone("setup", "API_KEY", stdin=SECRET.encode()).status == 0
     assert clone("setup", "DATABASE_URL", stdin=_URL.encode()).status == 0
     head, key, _, port = read(clone, ".env").splitlines()[2:]
-    assert (head, key.startswith("# API_KEY=fw://"), port) == ("# ours", True, "PORT=3000")
+    assert head == "# ours"
+    assert key.startswith("# API_KEY=fw://") is True
+    assert port == "PORT=3000"
     assert run_env(clone) == {"API_KEY": SECRET, find_reference(clone, ".env", "DATABASE_URL"): _URL, "PORT": "3000"}
 
 

@@ -163,7 +163,8 @@ def test_ci_fails_without_a_secret(shop: CommandLine, files: dict[str, str]) -> 
     enter_clone(shop)
     write(shop, files)
     done = shop("run", "--", "true")
-    assert (done.status, "STRIPE_KEY is missing" in done.err) == (3, True)
+    assert done.status == 3
+    assert "STRIPE_KEY is missing" in done.err
 
 
 @pytest.mark.parametrize("rest", ["", "STRIPE_KEY=\n"])
@@ -172,7 +173,9 @@ def test_run_starts_without_a_missing_secret_unless_it_is_explicitly_required(sh
     enter_clone(shop)
     write(shop, {".env": f"DATABASE_URL=sqlite://\n{rest}"})
     first, second = shop("run", "--", "true"), shop("run", "--", "true")
-    assert (first.status, "fw setup STRIPE_KEY" in first.err, second.err) == (0, True, "")
+    assert first.status == 0
+    assert "fw setup STRIPE_KEY" in first.err
+    assert second.err == ""
     write(shop, {"factorywager.toml": read(shop, "factorywager.toml").replace("KEY = {}", "KEY = { required = true }")})
     assert shop("run", "--", "true").status == 3
 
@@ -218,7 +221,8 @@ def test_a_line_is_resolved_on_a_branch_whose_manifest_does_not_declare_it(
     write(command, {"factorywager.toml": read(command, "factorywager.toml").replace("STRIPE_KEY = {}\n", "")})
     assert (run_env(command), run_env(command, env={"STRIPE_KEY": "mine"})) == (before, mine)
     masked = command("run", "--mask", "--", "env")
-    assert (SECRET.encode() in masked.out, masked.err) == (False, "")
+    assert SECRET.encode() not in masked.out
+    assert masked.err == ""
     assert SECRET not in run_env(command, "--only", "DATABASE_URL").values()
     assert "skipped STRIPE_KEY" in command("export", "--secrets", "--format", "dotenv").err
     import_files(command, {})
@@ -263,7 +267,8 @@ def test_a_later_file_for_tests_wins_where_no_reference_works(command: CommandLi
 def test_a_file_over_the_limit_is_an_error(shop: CommandLine, file: str) -> None:
     write(shop, {file: "#" * (16 << 20) + "\n"})
     done = shop("run", "--", "true")
-    assert (done.status != 0, f"{file} is too large" in done.err) == (True, True)
+    assert done.status != 0
+    assert f"{file} is too large" in done.err
 
 
 def test_run_suggests_import_only_once_in_a_project_without_secrets(command: CommandLine) -> None:

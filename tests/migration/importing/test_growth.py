@@ -75,7 +75,8 @@ def test_a_later_app_costs_about_as_much_as_an_earlier_one(tmp_path):
 def test_a_nested_folder_costs_only_a_little_more(tmp_path):
     """Its path is longer, and the files above it may set its variables."""
     importing, undoing = _measure_growth(tmp_path, _list_nested)
-    assert (importing < 1.8, undoing < 1.5) == (True, True), (importing, undoing)
+    assert importing < 1.8, (importing, undoing)
+    assert undoing < 1.5, (importing, undoing)
 
 
 def test_a_large_mcp_file_is_not_parsed_again_for_each_server(tmp_path):

@@ -27,7 +27,8 @@ def test_set_and_rotate_warn_of_a_line_that_hides_the_value(command: CommandLine
     _import_and_edit(command, line)
     for words in (["set", "API_TOKEN"], ["rotate", "API_TOKEN", "--driver", "by-hand"]):
         done = command(*words, stdin=f"{OTHER}{words[0]}".encode())
-        assert (done.status, done.err.count("warning")) == (0, 1), done.err
+        assert done.status == 0, done.err
+        assert done.err.count("warning") == 1, done.err
         assert f"API_TOKEN is {state} in .env:2" in done.err
 
 
@@ -72,4 +73,5 @@ def test_env_file_and_inject_follow_the_line(command: CommandLine, value: str) -
 def test_inject_says_that_a_line_is_commented_out(command: CommandLine) -> None:
     _import_and_edit(command, _OFF)
     done = command("inject", "-", stdin=b"{{ API_TOKEN }}")
-    assert (done.status, "it is commented out in .env:2" in done.err) == (3, True)
+    assert done.status == 3
+    assert "it is commented out in .env:2" in done.err

@@ -74,7 +74,8 @@ def test_a_file_saved_on_windows_keeps_its_bytes(start: str, newline: str, comma
     text = f"{start}API_KEY={SECRET}{newline}export DB_PASSWORD='{OTHER}' # ours{newline}PORT=1"
     import_files(command, {**NEXT, ".env": text, ".env.test": "DB_PASSWORD=test\n"})
     first, second, third = read_lines(command, ".env").split(newline)
-    assert (first.startswith(f"{start}# API_KEY=fw://"), third) == (True, "PORT=1")
+    assert first.startswith(f"{start}# API_KEY=fw://") is True
+    assert third == "PORT=1"
     variable = second.removeprefix("export DB_PASSWORD=${").removesuffix("} # ours")
     assert run_env(command) == {"API_KEY": SECRET, variable: OTHER, "PORT": "1"}
     assert command("import", "--undo").status == 0
@@ -104,7 +105,8 @@ def test_a_committed_default_stays(command: CommandLine) -> None:
     write(command, {**NEXT, ".env": default})
     commit(command, ".env")
     said = import_files(command, {".env.local": f"DATABASE_URL=postgresql://app:{SECRET}@db/app\n"})
-    assert (read(command, ".env"), "warning" in said) == (default, False)
+    assert read(command, ".env") == default
+    assert "warning" not in said
 
 
 @pytest.mark.external
@@ -233,7 +235,8 @@ def test_import_at_a_monorepo_root_gives_each_app_its_own_secrets(in_git: bool, 
     assert inner("delete", "API_KEY").status == 0
     assert inner("run", "--", "true").status == 3  # and never the value of the root
     checked = command("check")
-    assert (checked.status, "apps/web: API_KEY is missing" in checked.err) == (3, True)
+    assert checked.status == 3
+    assert "apps/web: API_KEY is missing" in checked.err
 
 
 def test_a_folder_of_unrelated_projects_is_not_a_monorepo(command: CommandLine) -> None:

@@ -39,7 +39,9 @@ def check_is_left_alone(command: CommandLine) -> None:
     assert (f"MAP_TOKEN={MAP}\n" in read(command, ".env"), f"={MAP}2\n" in read(command, ".env.production")) == (1, 1)
     for words in ("check", "status", "setup", "run -- true", "run --profile production -- true"):
         done = command(*words.split())
-        assert (done.status, "MAP_TOKEN" in done.err, "plaintext" in done.out.decode()) == (0, False, False), words
+        assert done.status == 0, words
+        assert "MAP_TOKEN" not in done.err, words
+        assert "plaintext" not in done.out.decode(), words
 
 
 @pytest.mark.long
@@ -91,7 +93,8 @@ def test_except_in_a_script_leaves_the_value_hidden(command):
     import_files(command, FILES, "--except", "MAP_TOKEN")
     for words in (("export", "--format", "dotenv"), ("run", "--mask", "--", "cat", ".env")):
         done = command(*words)
-        assert (done.status, MAP.encode() in done.out) == (0, False)
+        assert done.status == 0
+        assert MAP.encode() not in done.out
 
 
 @pytest.mark.parametrize("options", [("--only", "MAP_TOKEN"), ("--all",)])
@@ -101,7 +104,8 @@ def test_import_by_name_makes_it_a_secret_again(command, way, options):
     import_files(command, {}, *way)
     import_files(command, {}, *options)
     assert read_manifest(command)["secrets"]["MAP_TOKEN"] in ({}, {"secret": True, "required": True})
-    assert (MAP in read(command, ".env"), "--except" in read(command, "factorywager.toml")) == (False, False)
+    assert MAP not in read(command, ".env")
+    assert "--except" not in read(command, "factorywager.toml")
 
 
 def test_an_app_s_secret_does_not_inherit_the_root_s_not_secret_mark(command):
@@ -223,7 +227,9 @@ def test_protected_value_is_rejected(tmp_path):
     user.prepare_protection()
     user.do("protect MAP_TOKEN")
     done = user.fw("import --undo --only MAP_TOKEN")
-    assert (done.status, "it is protected" in done.err, MAP in read(user, ".env")) == (12, True, False)
+    assert done.status == 12
+    assert "it is protected" in done.err
+    assert MAP not in read(user, ".env")
 
 
 def test_wrong_arguments_change_nothing(command):

@@ -60,7 +60,8 @@ def read_warnings(user):
     for command in ("check", "status"):
         done = user.fw(command)
         said = done.out.decode() + done.err
-        assert (done.status, said.count("warning: ")) == (0, len(warnings)), said
+        assert done.status == 0, said
+        assert said.count("warning: ") == len(warnings), said
         assert ("no problems found" in said) == (not warnings), said
         assert not any(value in said for value in (SECRET, OTHER, PASTED))
     return warnings
@@ -68,7 +69,8 @@ def read_warnings(user):
 
 def run_env(user):
     done = user.fw("run -- env -0")
-    assert (done.status, done.err) == (0, "")
+    assert done.status == 0
+    assert done.err == ""
     return parse_environment(done.out.decode())
 
 
@@ -77,7 +79,8 @@ def run_env(user):
 def test_an_unchanged_project_and_its_clone_in_ci_have_no_warnings(files, tmp_path):
     assert read_warnings(import_project(tmp_path, files | EXAMPLE | {".env": DOTENV})) == []
     done = clone_project(tmp_path).fw("check", API_TOKEN=OTHER)
-    assert (done.status, done.err) == (0, "shop: 1 variable, no problems found.\n")
+    assert done.status == 0
+    assert done.err == "shop: 1 variable, no problems found.\n"
 
 
 @pytest.mark.long
@@ -122,7 +125,8 @@ def test_check_fails_where_run_cannot_deliver_a_value(tmp_path):
     user = import_project(tmp_path, PYTHON | COMPOSE | {"Makefile": "include .env\nexport\n", ".env": DOTENV})
     user.do("set API_TOKEN", "a$b${c}'\"#")
     run, check = user.fw("run -- true"), user.fw("check")
-    assert (check.status, "API_TOKEN" in check.out.decode() + check.err) == (run.status, True)
+    assert check.status == run.status
+    assert "API_TOKEN" in check.out.decode() + check.err
     assert run.status != 0
 
 
@@ -145,7 +149,8 @@ def test_check_unlocks_no_protected_secret(files, tmp_path):
     user.do("protect API_TOKEN")
     user.shell("rm ../ada/bin/pinentry")
     done = user.fw("check")
-    assert (done.status, "no problems found (" in done.err) == (0, True), done.err
+    assert done.status == 0, done.err
+    assert "no problems found (" in done.err, done.err
 
 
 @pytest.mark.parametrize("line", ["API_TOKEN=", "API_TOKEN=dummy", "# # API_TOKEN=fw://shop/api-token"])

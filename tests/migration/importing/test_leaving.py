@@ -32,7 +32,8 @@ def _import(user, files, line="import"):
 
 def _undo(user, options="--all"):
     said = user.do(f"import --undo {options}")
-    assert (SECRET in said, OTHER in said) == (False, False)
+    assert SECRET not in said
+    assert OTHER not in said
     return " ".join(said.split())
 
 
@@ -148,5 +149,6 @@ def test_an_invalid_manifest_does_not_bring_old_values_back(user):
         user.do(f"set {name}", OTHER)
     write(user, {"factorywager.toml": "[[["})  # so nothing tells which values `run` delivers
     done = user.fw("import --undo --all")
-    assert (done.status, b"factorywager.toml cannot be loaded" in done.out) == (20, True)
+    assert done.status == 20
+    assert b"factorywager.toml cannot be loaded" in done.out
     assert read(user, ".env") == f"API_TOKEN={OTHER}\nDB_PASSWORD={OTHER}\nPORT=3000\n"

@@ -276,4 +276,5 @@ def test_a_profile_s_secret_goes_to_the_local_one_of_two_imported_files(shop):
 def test_an_import_claims_no_service_in_which_it_stores_nothing(shop):
     files = {".git/HEAD": "", "package.json": '{"workspaces": ["web"]}', "web/package.json": "{}"}
     shop.import_files(files | {".env": "PORT=80\n", "web/.env": LINE})
-    assert (bool(read_record(SERVICE)), bool(read_record(f"{SERVICE}.web"))) == (False, True)
+    assert not bool(read_record(SERVICE))
+    assert bool(read_record(f"{SERVICE}.web"))

@@ -192,7 +192,8 @@ def test_deleting_is_not_advised_while_an_entry_is_in_no_file(shop, entry):
     shop.import_files(PROFILES, "import .env .env.production")
     shop.store(entry, f"{SECRET}2")
     output = shop.fw(LEAVE)
-    assert ("extra" in output, "fw delete" in output) == (True, False)
+    assert "extra" in output
+    assert "fw delete" not in output
 
 
 @pytest.mark.parametrize("is_changed", [False, True])
@@ -281,7 +282,8 @@ def test_a_restored_file_is_not_readable_by_more_users(shop, before, now, is_tra
     else:
         file.chmod(now)
     shop.fw(f"{LEAVE} --force")
-    assert (SECRET in file.read_text(), stat.S_IMODE(file.stat().st_mode)) == (True, expected)
+    assert SECRET in file.read_text()
+    assert stat.S_IMODE(file.stat().st_mode) == expected
 
 
 @pytest.mark.parametrize("treatment", ["--replace", "--blank"])
@@ -292,7 +294,9 @@ def test_a_config_file_gets_its_value_back_and_keeps_its_edits(shop, treatment, 
     shop.append("config.yaml", edit)
     shop.fw(LEAVE)
     restored = read(shop, "config.yaml")
-    assert (SECRET in restored, restored.endswith(edit or text), shop.read_store()) == (True, True, {})
+    assert SECRET in restored
+    assert restored.endswith(edit or text) is True
+    assert shop.read_store() == {}
 
 
 @pytest.mark.parametrize("is_damaged", [False, True])
@@ -352,7 +356,8 @@ def test_a_disabled_line_beside_a_typed_one_gets_no_value(shop):
     shop.import_files({".env": ENV})
     write(shop, {".env": f"# # API_TOKEN=fw://{SERVICE}/api-token\nAPI_TOKEN={OTHER}\nPORT=80\n"})
     shop.fw(LEAVE)
-    assert (SECRET in read(shop, ".env"), shop.read_store()) == (False, {"api-token": SECRET})
+    assert SECRET not in read(shop, ".env")
+    assert shop.read_store() == {"api-token": SECRET}
 
 
 def test_an_edited_mcp_file_gets_its_servers_back(shop, monkeypatch):

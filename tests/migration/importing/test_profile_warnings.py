@@ -83,7 +83,8 @@ def test_is_passed_by_compose_reads_each_file_given_with_the_f_option(
 def test_the_warning_about_a_setting_does_not_advise_exporting_secrets(command: CommandLine) -> None:
     import_files(command, {**FILES, "app.py": "from dotenv import dotenv_values\ndotenv_values('.env')\n"}, *FILES)
     warnings = command("check", *PRODUCTION).err
-    assert ("takes DEBUG from .env, not from production; read" in warnings, "fw export" in warnings) == (True, False)
+    assert "takes DEBUG from .env, not from production; read" in warnings
+    assert "fw export" not in warnings
 
 
 @pytest.mark.external

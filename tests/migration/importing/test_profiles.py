@@ -104,7 +104,9 @@ def test_the_references_of_version_1_5_keep_working(command: CommandLine) -> Non
     assert run_env(command, env={"NODE_ENV": "production"})[live] == OTHER
     write(command, {"index.js": LOADS_BY_MODE})
     got = run_env(command)
-    assert (got[usual], got[live], "STRIPE_KEY" in got) == (SECRET, OTHER, False)
+    assert got[usual] == SECRET
+    assert got[live] == OTHER
+    assert "STRIPE_KEY" not in got
 
 
 def read_everywhere(command: CommandLine, name: str) -> set[str]:
@@ -191,7 +193,8 @@ def test_run_names_a_value_that_it_cannot_pass(command: CommandLine) -> None:
     files = {".env": f"STRIPE_KEY={SECRET}\n{url}localhost/shop\n", ".env.production": production}
     import_files(command, PYTHON | files, *files)
     warnings = command("run", "--profile", "production", "--", "true").err
-    assert ("profile's DATABASE_URL" in warnings, "profile's NODE_OPTIONS" in warnings) == (True, True)
+    assert "profile's DATABASE_URL" in warnings
+    assert "profile's NODE_OPTIONS" in warnings
 
 
 def test_the_root_of_a_monorepo_passes_the_profile_to_its_apps(command: CommandLine) -> None:

@@ -35,7 +35,8 @@ def test_commands_name_a_setting_that_an_unimported_file_overrides(command: Comm
         assert (".env.local" in done.err) == (done.out.decode() != value), name
     for line in ("export --format json", "export --format dotenv", "run --only DB_HOST -- printenv DB_HOST"):
         done = command(*line.split())
-        assert (done.status, done.err.count("using DB_HOST from .env,")) == (0, 1), line
+        assert done.status == 0, line
+        assert done.err.count("using DB_HOST from .env,") == 1, line
         assert b"shared" in done.out
     assert command("run", "--", "true").err == ""
 

@@ -43,7 +43,9 @@ def test_export_has_the_settings_of_the_selected_profile(shop: CommandLine) -> N
 
 def test_export_sets_the_settings_that_run_sets_and_lists_the_rest(shop: CommandLine) -> None:
     done = shop("export", "--secrets")
-    assert (b"LEVEL=" in done.out, b"PORT=" in done.out, "PORT" in done.err) == (True, False, True)
+    assert b"LEVEL=" in done.out
+    assert b"PORT=" not in done.out
+    assert "PORT" in done.err
     assert b"unset LEVEL" in shop("export", "--unset", env={"LEVEL": "info"}).out
     assert b"unset LEVEL" not in shop("export", "--unset", env={"LEVEL": "mine"}).out
 
@@ -55,8 +57,10 @@ def test_export_includes_undeclared_possible_secrets_only_with_secrets(shop: Com
     everything = export(shop, "--secrets")
     assert (everything["BUILT"], everything["LATE_TOKEN"]) == (f"https://x.example/{SECRET}", OTHER)
     done = shop("export", "--secrets", "--format", "json", "--except", "API_KEY")
-    assert (SECRET.encode() in done.out, "skipped BUILT" in done.err) == (False, True)
-    assert ("NODE_OPTIONS" in everything, "skipped NODE_OPTIONS" in done.err) == (False, True)
+    assert SECRET.encode() not in done.out
+    assert "skipped BUILT" in done.err
+    assert "NODE_OPTIONS" not in everything
+    assert "skipped NODE_OPTIONS" in done.err
 
 
 def test_inject_fills_in_a_setting(shop: CommandLine) -> None:
@@ -81,7 +85,9 @@ print(Config.load().port + 1, resolve("PORT"), resolve_all()["LEVEL"], resolve("
 
 def test_run_sets_a_setting_that_no_other_file_has(shop: CommandLine) -> None:
     given = run_env(shop)
-    assert (given["LEVEL"], "PORT" in given, "SITE" in given) == ("info", False, False)
+    assert given["LEVEL"] == "info"
+    assert "PORT" not in given
+    assert "SITE" not in given
     given = run_env(shop, "--profile", "production")
     assert (given["SITE"], given["REGION"]) == ("https://shop.example", "eu")
 
@@ -101,10 +107,12 @@ def test_run_leaves_the_defaults_of_test_runners_to_the_loader(command: CommandL
 def test_export_writes_a_private_file(shop: CommandLine, form: str) -> None:
     words = ("export", "--secrets", "--format", form, "--output", "out")
     done = shop(*words)
-    assert (done.status, SECRET in read(shop, "out")) == (0, True), done.err
+    assert done.status == 0, done.err
+    assert SECRET in read(shop, "out"), done.err
     assert os.stat(shop.directory / "out").st_mode & 0o777 == 0o600
     assert form == "github" or done.out == b""
-    assert ("already exists" in shop(*words).err, shop(*words, "--force").status) == (True, 0)
+    assert "already exists" in shop(*words).err
+    assert shop(*words, "--force").status == 0
 
 
 def test_export_names_the_settings_of_a_file_without_secrets(command: CommandLine) -> None:

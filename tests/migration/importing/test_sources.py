@@ -60,7 +60,9 @@ def test_undo_all_writes_the_team_s_value_in_a_clone(clone: CommandLine, *, has_
 def test_undo_all_fails_for_a_value_that_it_cannot_read(clone: CommandLine) -> None:
     write(clone, {"factorywager.team": "damaged\n"})
     before, done = read(clone, ".env"), clone("import", "--undo", "--all")
-    assert (done.status, b"Could not write API_TOKEN" in done.out, read(clone, ".env")) == (20, True, before)
+    assert done.status == 20
+    assert b"Could not write API_TOKEN" in done.out
+    assert read(clone, ".env") == before
 
 
 def test_undo_all_writes_a_team_s_secret_that_has_no_line(clone: CommandLine) -> None:

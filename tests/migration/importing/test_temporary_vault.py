@@ -53,7 +53,9 @@ def test_a_script_imports_and_check_repeats_the_warning(mounted, tmp_path, folde
     mounted.env["FACTORYWAGER_HOME"] = str(tmp_path / folder)
     for words in ("import", "check"):
         done = mounted.shell(f"{FW} {words}")
-        assert (done.status, done.err.count(WARNING), "code ." in done.err) == (0, is_warned, False)
+        assert done.status == 0
+        assert done.err.count(WARNING) == is_warned
+        assert "code ." not in done.err
     assert SECRET not in read(mounted, ".env")
 
 

@@ -197,7 +197,8 @@ def test_undoing_an_interrupted_import_keeps_later_edits(shop, line):
     shop.interrupt("import", at=".env.local")
     shop.append(".env", "HOST=db\n")
     shop.fw(line)
-    assert ("HOST=db\n" in read(shop, ".env"), read(shop, ".env.local")) == (True, FILES[".env.local"])
+    assert "HOST=db\n" in read(shop, ".env")
+    assert read(shop, ".env.local") == FILES[".env.local"]
 
 
 @pytest.mark.parametrize(
@@ -297,14 +298,16 @@ def test_a_value_that_the_team_has_replaced_gets_a_warning(shop, line, is_expose
     if line != UNDO:
         write(shop, {".env": ENV})
     output = shop.fw(line, 0 if line.startswith(UNDO) else ConflictError.exit_status)
-    assert ("team has replaced" in output, "removed member" in output) == (True, is_exposed)
+    assert "team has replaced" in output
+    assert ("removed member" in output) == is_exposed
 
 
 def test_writing_an_exposed_value_into_a_file_gets_a_warning(shop):
     share(shop)
     expose(shop)
     output = shop.fw(LEAVE)
-    assert ("team has replaced" in output, "knows the value" in output) == (False, True)
+    assert "team has replaced" not in output
+    assert "knows the value" in output
 
 
 @pytest.mark.parametrize("line", [UNDO, LEAVE])

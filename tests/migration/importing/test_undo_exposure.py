@@ -23,9 +23,13 @@ def _commit_imported(command):
 def test_a_dry_run_warns_and_a_script_is_not_stopped(command, options):
     before = _commit_imported(command)
     planned = command("import", "--undo", "--dry-run", *options)
-    assert (planned.err.count("git "), WARNING in planned.err, read(command, ".env")) == (1, True, before)
+    assert planned.err.count("git ") == 1
+    assert WARNING in planned.err
+    assert read(command, ".env") == before
     done = command("import", "--undo", *options)
-    assert (done.status, WARNING in done.err, read(command, ".env")) == (0, True, ENV)
+    assert done.status == 0
+    assert WARNING in done.err
+    assert read(command, ".env") == ENV
 
 
 @pytest.mark.long

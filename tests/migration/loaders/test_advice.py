@@ -36,13 +36,15 @@ def test_the_advised_line_stops_compose_from_using_a_default_for_a_secret(comman
     assert dry_run.status == 0
     said = dry_run.err
     probe = make_compose_probe("compose.yaml")
-    assert ("value for API_TOKEN;" in said, project.read(probe, through_fw=False)["API_TOKEN"]) == (True, "changeme")
+    assert "value for API_TOKEN;" in said
+    assert project.read(probe, through_fw=False)["API_TOKEN"] == "changeme"
     [line] = re.findall(r"top-level line `(.*)`", said)
     (project.root / "compose.yaml").write_text(f"{line}\n{service}${{API_TOKEN:-changeme}}")
     assert project.read(probe, through_fw=True) == MOVED
     words = probe.build_command(project.root, MOVED)
     forgotten = subprocess.run(words, cwd=project.root, env=command.env, capture_output=True, timeout=120, check=False)
-    assert (forgotten.returncode != 0, b"API_TOKEN" in forgotten.stderr) == (True, True)
+    assert forgotten.returncode != 0
+    assert b"API_TOKEN" in forgotten.stderr
 
 
 PAGE = """<?php
@@ -79,7 +81,9 @@ def test_the_advised_environment_entry_passes_a_profile_s_setting_to_compose(com
         return json.loads(done.out)["services"]["app"]["environment"]["DEBUG"], done.err
 
     value, warning = start("--profile", "production")
-    assert (value, "in the service's `environment`" in warning, "fw export" in warning) == ("1", True, False)
+    assert value == "1"
+    assert "in the service's `environment`" in warning
+    assert "fw export" not in warning
     (project.root / "compose.yaml").write_text(f"{service}    environment: {form}\n")
     assert [start("--profile", "production"), start()] == [("0", ""), ("1", "")]
     assert "warning" not in command("check", "--profile", "production").err

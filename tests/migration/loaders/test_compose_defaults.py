@@ -34,4 +34,5 @@ def test_compose_keeps_its_defaults(command: CommandLine, path: str) -> None:
     project.run_import(moved=moved)
     assert project.find_differences() == ""
     variables = project.start(["env"], {}, through_fw=True).splitlines()
-    assert (b"PORT=3000" in variables, b"DB_HOST=localhost" in variables) == (True, is_beside)
+    assert b"PORT=3000" in variables
+    assert (b"DB_HOST=localhost" in variables) == is_beside

@@ -73,7 +73,8 @@ def test_compose_stops_without_run(user: User, compose: str) -> None:
     write(user, "compose.yaml", compose)
     before = json.loads(user.shell(CONFIG))["services"]["app"]["environment"]
     output = read_output(user, "import")
-    assert (EFFECT in output, "silently" in output) == (True, False)
+    assert EFFECT in output
+    assert "silently" not in output
     assert (list_guarded(user), is_stopped(user)) == (["SESSION_SECRET"], True)
     assert read_service(user) == before
     assert "warning" not in read_output(user, "check")
@@ -168,7 +169,8 @@ def test_check_names_a_default_until_the_next_import(user: User, env_file: str) 
     assert "Compose will not get SESSION_SECRET" in read_output(user, "check")
     assert (read_service(user)["KEY"], read_dotenv(user)) == (KEY, unguarded)
     assert EFFECT in read_output(user, "import")
-    assert (is_stopped(user), read_service(user)["KEY"]) == (True, KEY)
+    assert is_stopped(user) is True
+    assert read_service(user)["KEY"] == KEY
     assert "warning" not in read_output(user, "check")
     write(user, "compose.yaml", SERVICE + env_file)
     user.do("import")
@@ -184,7 +186,8 @@ def test_set_and_setup_write_the_guard(user: User) -> None:
     assert (list_guarded(user), read_service(user)["KEY"]) == (["SESSION_SECRET"], KEY)
     (user.directory / ".env").unlink()
     assert EFFECT in read_output(user, "setup")
-    assert (is_stopped(user), read_service(user)["KEY"]) == (True, KEY)
+    assert is_stopped(user) is True
+    assert read_service(user)["KEY"] == KEY
 
 
 def test_a_renamed_secret_keeps_its_guard(user: User) -> None:

@@ -70,7 +70,8 @@ def test_a_package_without_a_value_still_gets_that_of_the_root(user):
     write(user, {"apps/db/package.json": '{"name": "db", "scripts": {"dev": "printenv DB_PASSWORD"}}'})
     user.do("set DB_PASSWORD", OTHER)
     done = user.fw("run -- npm run dev -w db --silent")
-    assert (done.out.decode().strip(), "shared DB_PASSWORD" in done.err) == (OTHER, True)
+    assert done.out.decode().strip() == OTHER
+    assert "shared DB_PASSWORD" in done.err
 
 
 def test_a_typed_value_wins_in_its_app_and_a_sample_does_not(user):

@@ -141,7 +141,9 @@ def paste_a_new_key(week):
     week.shell(f"echo MAIL_PASSWORD={value} >> .env")
     assert week.compare(week.stack.start)["MAIL_PASSWORD"] == value
     said = week.say("check")
-    assert ("MAIL_PASSWORD" in said, "fw import" in said, "no problems" in said) == (True, True, False), said
+    assert "MAIL_PASSWORD" in said, said
+    assert "fw import" in said, said
+    assert "no problems" not in said, said
     week.user.do("import")
     week.user.shell("git commit -qam 'Send mail'")
     assert not week.has_plaintext(value)

@@ -55,4 +55,5 @@ def test_import_warns_if_git_cannot_say_what_is_committed(command: CommandLine, 
     subprocess.run(["git", "init", "-q", command.directory], check=True, timeout=60)
     assert "git cannot read" not in command("import", "--dry-run").err
     done = command("import", "--yes", env=without_tools)
-    assert (done.status, "git cannot read" in done.err) == (0, True)
+    assert done.status == 0
+    assert "git cannot read" in done.err

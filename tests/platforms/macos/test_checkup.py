@@ -67,7 +67,8 @@ def test_following_the_advice_leaves_a_clean_mac(mac: Mac, tmp_path: Path) -> No
     _write_files(tmp_path, "Documents/it's my $shop/.env", *(f"{name}/settings.json" for name in PRIVATE))
     done = _check(mac, PRIVATE)
     (finding,) = json.loads(done.stdout)["findings"]
-    assert (done.returncode, "TOUCHED" in done.stderr) == (20, False), done.stderr
+    assert done.returncode == 20, done.stderr
+    assert "TOUCHED" not in done.stderr, done.stderr
     assert mac("sh", "-c", finding["command"]).returncode == 0
     assert _check(mac, PRIVATE).returncode == 0
 
@@ -76,7 +77,8 @@ def test_a_denied_folder_says_how_to_allow_it(mac: Mac, tmp_path: Path) -> None:
     _write_files(tmp_path, "Documents/shop/.env")
     done = _check(mac, ["Documents"])
     (gap,) = json.loads(done.stdout)["unchecked"]
-    assert (done.returncode, gap["where"]) == (21, str(tmp_path / "Documents"))
+    assert done.returncode == 21
+    assert gap["where"] == str(tmp_path / "Documents")
     assert "Privacy & Security" in gap["why"]
     assert "TOUCHED" not in _check(mac, ["Documents"], ".").stderr
 
@@ -87,4 +89,5 @@ def test_icloud_placeholders_are_reported_and_not_downloaded(mac: Mac, tmp_path:
     gaps = {gap["where"]: gap["why"] for gap in json.loads(done.stdout)["unchecked"]}
     names = ("Desktop/evicted/.env", "Desktop/icloud")
     assert gaps == {str(tmp_path / name): "only in the cloud, and was not downloaded" for name in names}
-    assert (done.returncode, "TOUCHED" in done.stderr) == (21, False)
+    assert done.returncode == 21
+    assert "TOUCHED" not in done.stderr

@@ -35,7 +35,8 @@ def test_a_copy_is_concealed_and_cleared_later(mac: Mac, tmp_path: Path) -> None
     pasteboard = Pasteboard(tmp_path)
     mac("fw", "set", "token", stdin=VALUE)
     done = mac("fw", "get", "token", "--clear", "0")
-    assert (done.returncode, done.stdout) == (0, ""), done.stderr
+    assert done.returncode == 0, done.stderr
+    assert done.stdout == "", done.stderr
     assert pasteboard.list_types() == ["org.nspasteboard.ConcealedType", TEXT]
     assert pasteboard.paste_text() == VALUE
     assert (pasteboard.folder / ".host-only").exists()

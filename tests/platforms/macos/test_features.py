@@ -98,7 +98,8 @@ anyio.run(main)
 """
     _read(mac, "fw", "allow")
     listing = _read(mac, sys.executable, "-c", agent)
-    assert ("API_TOKEN" in listing, SECRET in listing) == (True, False)
+    assert "API_TOKEN" in listing
+    assert SECRET not in listing
 
 
 def test_a_home_without_secrets_gets_forwarded_ones(mac: Mac, shop: Path, tmp_path: Path) -> None:

@@ -50,13 +50,16 @@ def test_copies_in_the_folders_of_macos_are_found(mac: Mac, tmp_path: Path) -> N
         (tmp_path / name).write_text(f"TOKEN={VALUE}\n")
     done = mac("fw", "scan", "--json")
     found = {str(Path(each["path"]).relative_to(tmp_path)): each["place"] for each in json.loads(done.stdout)["found"]}
-    assert (done.returncode, found) == (20, copies)
+    assert done.returncode == 20
+    assert found == copies
 
 
 def test_prove_report_is_complete_without_searching_processes(mac: Mac, tmp_path: Path) -> None:
     done = mac("fw", "prove", "--json")
     report = json.loads(done.stdout)
-    assert (done.returncode, report["complete"], report["scan"]["passed_over"]) == (0, True, [])
+    assert done.returncode == 0
+    assert report["complete"] is True
+    assert report["scan"]["passed_over"] == []
     assert report["plan"]["places"] == ["archive", "editor", "git", "history", "log", "trash"]
     (tmp_path / "report.json").write_text(done.stdout)
     assert mac("fw", "prove", "--verify", "../report.json").returncode == 0
@@ -83,4 +86,5 @@ def test_protected_folders_are_named_with_the_fix(mac: Mac, tmp_path: Path) -> N
     assert "2 paths skipped" in said
     assert not json.loads(mac("python", "-c", _PROTECTED, "prove", "--json").stdout)["complete"]
     named = mac("python", "-c", _PROTECTED, "scan", str(trash))
-    assert (named.returncode, named.stderr.count("Full Disk Access")) == (21, 1)
+    assert named.returncode == 21
+    assert named.stderr.count("Full Disk Access") == 1

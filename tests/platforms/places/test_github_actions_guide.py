@@ -149,7 +149,8 @@ def test_the_scan_needs_no_key_for_an_unused_team_file(laptop: CommandLine, cont
 
 def test_a_missing_repository_secret_fails_the_job(laptop: CommandLine) -> None:
     *_, (name, done) = _run_job(laptop, team=False).items()
-    assert (name, done.status != 0) == ("Load secrets", True)
+    assert name == "Load secrets"
+    assert done.status != 0
     assert "API_TOKEN" in done.err
 
 

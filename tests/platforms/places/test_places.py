@@ -108,11 +108,13 @@ def test_existing_vault_is_readable_on_a_read_only_or_full_disk(
     read, listed, *written, again = sandbox.run(*lines)
     for line, done in zip(lines, [read, listed, *written, again], strict=True):
         _check(line, done)
-    assert (read.status, read.out) == (0, b"one\n"), read.err
+    assert read.status == 0, read.err
+    assert read.out == b"one\n", read.err
     assert b'"old"' in listed.out
     assert {done.status for done in written} == {status}, written
     assert said in written[0].err
-    assert (again.status, again.out) == (0, b"one")
+    assert again.status == 0
+    assert again.out == b"one"
 
 
 @pytest.mark.long

@@ -89,8 +89,11 @@ def test_broker_uses_a_value_stored_during_the_run_and_blocks_get(shop: WindowsS
     )
     shop.services.value = "made-up-later-aZ93"
     before, after, out, err = _said(shop, code, LATER=shop.services.value)
-    assert (before[0], "is not stored yet" in before[1], after) == (403, True, ADA)
-    assert (out, "is disabled under `factorywager agent run`" in err) == ("", True)
+    assert before[0] == 403
+    assert "is not stored yet" in before[1]
+    assert after == ADA
+    assert out == ""
+    assert "is disabled under `factorywager agent run`" in err
 
 
 def test_other_hosts_are_tunneled_or_rejected_and_plain_http_gets_no_value(shop: WindowsShop) -> None:
@@ -108,7 +111,9 @@ def test_other_hosts_are_tunneled_or_rejected_and_plain_http_gets_no_value(shop:
             server.stop()
     assert tunneled == direct == [200, "ok"]
     assert [TOKEN.encode() in request for request in (*listed.requests, *plain.requests)] == [False, False]
-    assert (rejected[0], "rule add GITHUB_TOKEN" in rejected[1], unlisted.connections) == (403, True, 0)
+    assert rejected[0] == 403
+    assert "rule add GITHUB_TOKEN" in rejected[1]
+    assert unlisted.connections == 0
     assert "cannot connect to 127.0.0.1: " in unreachable[1]
     assert "refused" in unreachable[1]
 
@@ -135,7 +140,9 @@ def test_the_bundle_has_windows_own_roots_and_no_file_of_unix(shop: WindowsShop)
         done = shop.wine.python("-c", install, company.hex(), store)
         assert done.status == 0, done
         answer, is_in_bundle, has_key = _said(shop, code)
-        assert (answer[0], is_in_bundle, has_key) == (200 if is_trusted else 502, is_trusted, False), store
+        assert answer[0] == (200 if is_trusted else 502), store
+        assert is_in_bundle == is_trusted, store
+        assert has_key is False, store
 
 
 def test_variables_are_replaced_whatever_their_case(shop: WindowsShop) -> None:
@@ -182,9 +189,11 @@ def test_the_bundle_is_removed_when_run_is_killed(shop: WindowsShop) -> None:
 def test_failures_before_the_command_starts_leave_no_file(shop: WindowsShop) -> None:
     assert shop.fw("run", "--broker", "--", "no-such-command").status == 127
     done = shop.behind("", HTTPS_PROXY="socks5://127.0.0.1:1")
-    assert (done.status, "unsupported proxy URL in HTTPS_PROXY" in done.err) == (2, True), done
+    assert done.status == 2, done
+    assert "unsupported proxy URL in HTTPS_PROXY" in done.err, done
     done = shop.behind("print('started')", "--contain")
-    assert (done.status, done.out) == (17, b"")
+    assert done.status == 17
+    assert done.out == b""
     assert "the sandbox is only available on Linux" in done.err
     assert "WSL 2" in done.err
 

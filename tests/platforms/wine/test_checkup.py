@@ -108,7 +108,8 @@ def _list_findings(done: Done) -> list[dict[str, Any]]:
 def _list_rejected(lines: list[str], folder: Path) -> list[str]:
     (folder / "lines.json").write_text(json.dumps(lines))
     done = run_powershell(_REJECT, os.environ, folder)
-    assert (done.returncode, done.stderr) == (0, "")
+    assert done.returncode == 0
+    assert done.stderr == ""
     return done.stdout.splitlines()
 
 
@@ -139,7 +140,8 @@ def test_scan_enters_no_junction_and_downloads_nothing(wine: Wine, tmp_path: Pat
     assert done.status == 0, done
     for command in (["scan", "--unknown", "b"], ["checkup", "b"]):
         done = _run(wine, tmp_path, *command)
-        assert (done.status, "DOWNLOADED" in done.err) == (21, False), done
+        assert done.status == 21, done
+        assert "DOWNLOADED" not in done.err, done
         assert "only in the cloud" in done.out.decode() + done.err
 
 

@@ -19,15 +19,19 @@ def test_set_get_list_and_delete_work_with_credential_manager(wine: Wine) -> Non
     service = f"{SERVICE}.listed"  # where no other test leaves an entry
     env = {**STORE, "FACTORYWAGER_SERVICE": service}
     done = wine.factorywager("set", "token", stdin=b"made up\r\n", env=env)
-    assert (done.status, done.out) == (0, b"")
+    assert done.status == 0
+    assert done.out == b""
     assert f"Stored {service}/token in the keyring" in done.err
     done = wine.factorywager("get", "token", env=env)
-    assert (done.status, done.out, done.err) == (0, b"made up\n", "")
+    assert done.status == 0
+    assert done.out == b"made up\n"
+    assert done.err == ""
     done = wine.factorywager("list", "--json", env=env)
     assert [entry["name"] for entry in json.loads(done.out)] == ["token"]
     assert wine.factorywager("delete", "token", env=env).status == 0
     done = wine.factorywager("get", "token", env=env)
-    assert (done.status, done.out) == (3, b"")
+    assert done.status == 3
+    assert done.out == b""
     assert "hint:" in done.err
 
 
@@ -51,7 +55,9 @@ def test_migrate_reads_a_file_with_crlf_newlines(wine: Wine, tmp_path: Path) -> 
 def test_doctor_reports_that_credential_manager_works(wine: Wine) -> None:
     done = wine.factorywager("doctor", "--json")
     report = json.loads(done.out)
-    assert (done.status, report["store"], report["works"]) == (0, "credential-manager", True)
+    assert done.status == 0
+    assert report["store"] == "credential-manager"
+    assert report["works"] is True
     assert "secret-service" not in report["sections"]
     states = {finding["what"]: finding["state"] for finding in report["sections"]["credential-manager"]}
     assert states == {"logon session": "ok", "contents": "ok", "limits": "ok", "Wine": "note"}
@@ -69,7 +75,8 @@ def test_sealed_vault_stores_a_value_too_long_for_credential_manager(wine: Wine)
     assert "AppData\\Local\\factorywager" in done.err
     assert wine.factorywager("--store", "vault", "set", "long", stdin=b"x" * 5000).status == 0
     done = wine.factorywager("--store", "vault", "get", "-n", "long")
-    assert (done.status, done.out) == (0, b"x" * 5000)
+    assert done.status == 0
+    assert done.out == b"x" * 5000
     listed = json.loads(wine.factorywager("list", "--json", "--service", "com.factorywager.vault", env=STORE).out)
     identity = json.loads(wine.factorywager("vault", "status", "--json").out)["id"]
     assert [entry["name"].startswith(identity) for entry in listed].count(True) == 1

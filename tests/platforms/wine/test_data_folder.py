@@ -80,7 +80,8 @@ def test_a_private_copy_is_moved_once_by_several_processes(project: WindowsProje
     copy = _store(project, "made-up-old", "3.13")
     driver = "for run in [start(stdout=PIPE, stderr=STDOUT) for _ in range(3)]: print(run.communicate()[0].decode())"
     assert project.drive(driver, "get", "-n", "token", MOCK_STORE=python).split() == ["made-up-old"] * 3
-    assert (copy.exists(), (project.local / "factorywager/vault.header").exists()) == (False, True)
+    assert copy.exists() is False
+    assert (project.local / "factorywager/vault.header").exists() is True
 
 
 def test_two_vaults_are_reported_and_neither_is_replaced(project: WindowsProject) -> None:

@@ -99,7 +99,8 @@ def test_commands_agree_on_a_project_whatever_its_path(computer: Computer) -> No
         (linked, f"run -- {computer.python} app.py"),
         ("C:\\", r"import --yes d:\code\api\.env"),
     )
-    assert (" in .env" in imported, "D:" in imported) == (True, False), imported
+    assert " in .env" in imported, imported
+    assert "D:" not in imported, imported
     assert ran.splitlines()[-1] == f"{NEW_TOKEN} {linked}"
     assert "Moved 1 secret" in imported_elsewhere
     assert [TOKEN in (folder / ".env").read_text() for folder in (blog, api)] == [False, False]

@@ -49,7 +49,8 @@ def test_edit_ignores_the_editors_encoding_and_newline_changes(project: WindowsP
 def test_edit_writes_no_temporary_file_without_consent(project: WindowsProject) -> None:
     editor = _name_editor(project, "utf-8", "third")
     done = project.fw("edit", "AUX", "--yes", **editor)
-    assert (done.status, "--allow-disk" in done.err) == (17, True), done
+    assert done.status == 17, done
+    assert "--allow-disk" in done.err, done
     console = project.console("edit", "AUX", **editor)
     console.expect("[y/N]")
     console.type("n\r")

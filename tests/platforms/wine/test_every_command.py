@@ -98,7 +98,8 @@ def test_scan_and_prove_find_leaked_values_in_files_and_archives(wine: Wine, tmp
     assert any("setup.exe" in path and "inner/old.txt" in path for path, _ in found)
     assert len(found) == 4
     done = wine.factorywager("prove", "--json", wine.path(corpus), env=env)
-    assert (done.status, len(json.loads(done.out)["scan"]["found"])) == (20, 5)  # it follows no .fwignore unasked
+    assert done.status == 20
+    assert len(json.loads(done.out)["scan"]["found"]) == 5  # it follows no .fwignore unasked
     report = tmp_path / "report.json"
     report.write_bytes(done.out)
     assert wine.factorywager("prove", "--verify", wine.path(report), env=env).status == 0
@@ -154,7 +155,8 @@ def test_prove_searches_the_folders_of_windows_and_is_complete(wine: Wine, tmp_p
     assert done.status == 20, done
     report = json.loads(done.out)
     assert sorted(each["place"] for each in report["scan"]["found"]) == ["editor", "history"]
-    assert (report["complete"], report["scan"]["passed_over"]) == (True, []), json.dumps(report["scan"])
+    assert report["complete"] is True, json.dumps(report["scan"])
+    assert report["scan"]["passed_over"] == [], json.dumps(report["scan"])
     assert not {"process", "journal"} & set(report["plan"]["places"])
 
 
@@ -164,9 +166,12 @@ def test_scan_reports_that_the_journal_and_git_are_unavailable(wine: Wine, tmp_p
     (unsearched,) = json.loads(done.out)["unsearched"]
     assert unsearched["path"] == "journal"
     done = wine.factorywager("scan", "--staged", env=_env("scan"))
-    assert (done.status, "hint:" in done.err, "git" in done.err) == (2, True, True), done
+    assert done.status == 2, done
+    assert "hint:" in done.err, done
+    assert "git" in done.err, done
     done = wine.factorywager("scan", "--install-hook", env=_env("scan"))
-    assert (done.status, "hint: install git" in done.err) == (17, True), done
+    assert done.status == 17, done
+    assert "hint: install git" in done.err, done
 
 
 def test_read_into_reads_a_whole_pipe_and_honours_its_deadline(wine: Wine) -> None:

@@ -45,7 +45,8 @@ class BashProject(WindowsProject):
 
     def run_import(self) -> None:
         done = self.fw("import", "--yes")
-        assert (done.status, KEY in Path(".env").read_text()) == (0, False), done
+        assert done.status == 0, done
+        assert KEY not in Path(".env").read_text(), done
 
     def run_bash(self, script: str, **env: str) -> bytes:
         done = self.wine.run([self.bash, "-c", script], env=self.env | env)

@@ -125,7 +125,8 @@ def test_ssh_match_exec_line_works_under_cmd(user: User) -> None:
     assert f"gets {entry} from the store" in user.fw("integrate", "ssh").err
     (line,) = re.findall(r'^Match exec "([^"%]+)"$', (user.home / ".ssh/config").read_text(), re.M)
     done = user.run(f"cmd.exe /c {line}")  # as `system` does
-    assert (done.status, (user.home / "agent").read_text()) == (0, "made-up-phrase\n"), done
+    assert done.status == 0, done
+    assert (user.home / "agent").read_text() == "made-up-phrase\n", done
     assert "already" in user.fw("integrate", "ssh").err
 
 
@@ -133,7 +134,8 @@ def test_terraform_gets_a_copy_of_the_helper(user: User) -> None:
     tokens = {"credentials": {"tf.example.com": {"token": "made-up-tf"}}}
     user.write("AppData/Roaming/terraform.d/credentials.tfrc.json", json.dumps(tokens))
     done = user.fw("integrate", "terraform")
-    assert ("gets terraform:tf.example.com from the store" in done.err, b"MZ" in done.out) == (True, False)
+    assert "gets terraform:tf.example.com from the store" in done.err
+    assert b"MZ" not in done.out
     user.fw("integrate", "terraform", "--undo")
     assert not list((user.home / "AppData/Roaming/terraform.d/plugins").iterdir())
 
@@ -177,11 +179,13 @@ def test_a_task_is_registered_and_makes_a_backup(user: User) -> None:
     start = "import subprocess, sys; sys.exit(subprocess.call(sys.argv[1], cwd=sys.argv[2], creationflags=8))"
     del user.env["FACTORYWAGER_HOME"], user.env["FACTORYWAGER_STORE"]
     ran = user.run([user.python, "-c", start, f"{task['Command']} {task['Arguments']}", task["WorkingDirectory"]])
-    assert (ran.status, len(list(folder.iterdir()))) == (0, 1), ran
+    assert ran.status == 0, ran
+    assert len(list(folder.iterdir())) == 1, ran
 
 
 def test_rotate_gets_a_task_and_no_systemd_units(user: User) -> None:
     rejected = user.run(["factorywager", "rotate", "--install-timer", "systemd"])
-    assert (rejected.status, "to use task-scheduler" in rejected.err) == (10, True)
+    assert rejected.status == 10
+    assert "to use task-scheduler" in rejected.err
     (line,) = user.fw("rotate", "--install-timer", "task-scheduler").out.decode().splitlines()
     assert user.run(line).status == 0

@@ -86,7 +86,8 @@ def test_import_succeeds_after_the_suggested_move_to_the_vault(project: Project,
         assert done.status == 0, done
     assert project.run("get", "-n", "JWT_PRIVATE_KEY").out == key.encode()
     back = project.run(*MOVE.split(), "--undo", "--yes")
-    assert (back.status, "stays in the vault" in back.err) == (15, True), back
+    assert back.status == 15, back
+    assert "stays in the vault" in back.err, back
     assert project.run("import", "--undo").status == 0
     assert key in project.file.read_text()
 
@@ -109,10 +110,12 @@ def test_team_pull_leaves_the_value_in_the_team_file(project: Project, key: str)
         done = project.run(*line.split(), stdin=key.encode() + b"\n")
         assert done.status == 0, done
     done = project.run("team", "pull")
-    assert (done.status, "stays in factorywager.team" in done.err) == (0, True), done
+    assert done.status == 0, done
+    assert "stays in factorywager.team" in done.err, done
     assert project.run("get", "-n", "KEY").out == key.encode()
     done = project.run("team", "pull", "KEY")
-    assert (done.status, f"`factorywager {MOVE}`" in done.err) == (15, True), done
+    assert done.status == 15, done
+    assert f"`factorywager {MOVE}`" in done.err, done
     assert project.run(*MOVE.split(), "--yes").status == 0
     done = project.run("team", "pull", "KEY")
     assert done.status == 0, done

@@ -106,10 +106,12 @@ def test_messages_are_utf_8_with_plain_newlines_whatever_the_code_page(shop: Win
 def test_integrate_fails_for_a_server_that_an_agent_cannot_start(shop: WindowsShop, tmp_path: Path) -> None:
     (tmp_path / "Scripts/factorywager.bat").write_text(f"@{shop.python} -m factorywager %*\r\n")  # as pyenv-win has
     done = shop.fw("integrate", "claude")
-    assert (done.status, "factorywager.exe is not in PATH" in done.err) == (17, True), done
+    assert done.status == 17, done
+    assert "factorywager.exe is not in PATH" in done.err, done
     write_launchers(tmp_path / "Scripts", shop.python)
     with (tmp_path / "sitecustomize.py").open("a") as file:
         file.write("import sys; sys.modules['h11'] = None\n")
     done = shop.fw("integrate", "claude")
-    assert (done.status, "without the `agents` extra" in done.err) == (10, True), done
+    assert done.status == 10, done
+    assert "without the `agents` extra" in done.err, done
     assert not (shop.root / ".mcp.json").exists()

@@ -20,5 +20,6 @@ def test_import_works_once_the_file_is_closed(wine: Wine, tmp_path: Path, monkey
     holding = "with open('.env'): print(start(stdout=PIPE, stderr=STDOUT).communicate()[0].decode())"
     assert "close any program that has the file open" in project.drive(holding, "import", "--yes")
     done = project.fw("import", "--yes")
-    assert (done.status, TOKEN in Path(".env").read_text()) == (0, False), done
+    assert done.status == 0, done
+    assert TOKEN not in Path(".env").read_text(), done
     assert project.fw("get", "-n", "API_TOKEN").out == TOKEN.encode()

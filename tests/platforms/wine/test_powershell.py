@@ -14,7 +14,8 @@ pytestmark = pytest.mark.long
 
 def _complete(wine: Wine, *words: str) -> tuple[list[str], bool]:
     done = wine.factorywager(env={"_ARGCOMPLETE": "1", "_ARGCOMPLETE_WORDS": json.dumps(["fw", *words])})
-    assert (done.status, done.err) == (0, "")
+    assert done.status == 0
+    assert done.err == ""
     answer = json.loads(done.out)
     return [offer["code"] for offer in answer["offers"]], answer["files"]
 
@@ -35,4 +36,5 @@ def test_integrate_node_prints_the_hooks_line_until_it_has_run(wine: Wine) -> No
     for env in ({}, {"FACTORYWAGER_POWERSHELL": "1"}):
         done = wine.factorywager("integrate", "node", env=env)
         assert wine.factorywager("integrate", "node", "--undo").status == 0
-        assert (done.status, HOOK_LINE in done.err) == (0, not env), done
+        assert done.status == 0, done
+        assert (HOOK_LINE in done.err) == (not env), done

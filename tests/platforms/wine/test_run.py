@@ -33,7 +33,8 @@ def test_references_are_replaced_whatever_the_case_of_their_names(token: Wine, t
     (tmp_path / ".env").write_text(f"Api_Token={REFERENCE}\nPlain=x\n")
     code = "import os, sys; sys.stdout.buffer.write(ascii([os.environ['API_TOKEN'], os.environ['PLAIN']]).encode())"
     done = _run(token, "--env-file", token.path(tmp_path / ".env"), "--", code=code, API_TOKEN="outer")
-    assert (done.status, done.out.decode()) == (0, ascii([VALUE, "x"])), done
+    assert done.status == 0, done
+    assert done.out.decode() == ascii([VALUE, "x"]), done
     hidden = _run(
         token, "--except", "api_token", "--", code="import os; print('API_TOKEN' in os.environ)", API_TOKEN="x"
     )

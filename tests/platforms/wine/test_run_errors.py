@@ -38,7 +38,8 @@ def project(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Wind
 )
 def test_the_hint_names_what_is_missing(project: WindowsProject, words: list[str], status: int, hint: str) -> None:
     done = project.fw("run", "--", *words)
-    assert (done.status, hint in done.err) == (status, True), done
+    assert done.status == status, done
+    assert hint in done.err, done
     assert not re.search("%1|spelling|made-up", done.err)
 
 
@@ -48,4 +49,5 @@ def test_the_hint_works_as_printed(project: WindowsProject, words: list[str]) ->
     advice = re.search("hint: .*(put|write) `(.*)`", failed.err)
     assert advice, failed
     done = project.fw("run", "--", *advice[2].split(), *words[advice[1] == "write" :])
-    assert (done.status, done.out.strip()) == (0, b"hi"), done
+    assert done.status == 0, done
+    assert done.out.strip() == b"hi", done

@@ -31,7 +31,8 @@ def test_both_streams_are_masked_and_other_bytes_and_the_status_stay(project: Wi
         "os.fstat(1); sys.exit(7)"
     )
     done = project.fw("run", "--mask-report", "--", *project.script(PRELUDE + code))
-    assert (done.status, done.out) == (7, bytes(range(256)) * 2000 + MASK + b"\n"), done.err
+    assert done.status == 7, done.err
+    assert done.out == bytes(range(256)) * 2000 + MASK + b"\n", done.err
     assert f"oops {MASK.decode()}\n" in done.err
     assert "Masked API_TOKEN 1 time in standard error" in done.err
     assert "left a background process" not in done.err
@@ -121,4 +122,5 @@ def test_console_output_is_masked_and_ctrl_c_reaches_the_command(project: Window
 
 def test_a_missing_command_is_reported(project: WindowsProject) -> None:
     done = project.fw("run", "--mask", "--", "no-such-command")
-    assert (done.status, "command not found" in done.err) == (127, True), done
+    assert done.status == 127, done
+    assert "command not found" in done.err, done

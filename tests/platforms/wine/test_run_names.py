@@ -39,7 +39,8 @@ def test_inherited_declared_and_file_names_keep_their_case(project: WindowsProje
 def test_two_values_for_one_variable_are_rejected(project: WindowsProject) -> None:
     project.declare("[secrets.Mode]\ndefault = 'a'\n[secrets.MODE]\ndefault = 'b'\n")
     done = project.fw("run", "--", *project.script("print('started')"))
-    assert (done.out, "are the same variable on Windows" in done.err) == (b"", True), done
+    assert done.out == b"", done
+    assert "are the same variable on Windows" in done.err, done
 
 
 @pytest.mark.smoke

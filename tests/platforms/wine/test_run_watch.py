@@ -51,4 +51,5 @@ def test_signal_watch_and_env_file_fail_with_a_hint(project: WindowsProject) -> 
         (["env-file", ".env"], "run -- COMMAND"),
     ]:
         done = project.fw(*words)
-        assert (done.status, hint in done.err) == (17, True), done
+        assert done.status == 17, done
+        assert hint in done.err, done

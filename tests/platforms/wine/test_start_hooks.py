@@ -118,13 +118,16 @@ def test_an_install_does_not_inherit_the_secrets(user: User, runtime: str, progr
     assert f"clientSecret={SECRET}" in user.read(rf'{program} "mocks\npm.cmd run dev"')
     for install in (r"mocks\npm.cmd install", r"mocks\UV.CMD sync"):
         variables = user.read(f'{program} "{install}"')
-        assert ("USERPROFILE=" in variables, "made-up" in variables) == (True, False), install
+        assert "USERPROFILE=" in variables, install
+        assert "made-up" not in variables, install
 
 
 def test_npm_drops_the_secrets_if_its_parent_did_not_see_the_install(user: User) -> None:
     user.turn_on("node")
     control, installed = user.read('node exec.js "set && echo NEXT_COMMAND && npm install"').split("NEXT_COMMAND")
-    assert (SECRET in control, "USERPROFILE=" in installed, "made-up" in installed) == (True, True, False)
+    assert SECRET in control
+    assert "USERPROFILE=" in installed
+    assert "made-up" not in installed
 
 
 def test_a_hidden_hook_is_reported_and_repaired(user: User) -> None:

@@ -270,7 +270,8 @@ def test_other_stored_values_are_never_expanded(shop: Checkout) -> None:
 def test_a_template_with_a_missing_part_is_invalid(shop: Checkout) -> None:
     shop.add({".env": "A= # comment\nKEY=${A}/shop # comment"}, declare={"KEY": "expand = true"})
     outcome = _resolve(shop)
-    assert (outcome.status, outcome.value) == (ValueStatus.INVALID, None)
+    assert outcome.status == ValueStatus.INVALID
+    assert outcome.value is None
 
 
 def test_a_line_that_uses_a_composed_variable_is_left_to_the_loader(shop: Checkout) -> None:
@@ -304,7 +305,8 @@ def test_a_locked_part_does_not_count_as_unset(shop: Checkout) -> None:
     with closing(Operations(store)) as shop.operations:
         shop.add({".env": text}, declare={"KEY": "", "URL": "expand = true", "HOST": ""})
         outcomes = run(shop.open().resolve_all(["KEY", "HOST"], files_first=True))
-    assert (outcomes["KEY"].value, outcomes["KEY"].is_protected) == (None, True)
+    assert outcomes["KEY"].value is None
+    assert outcomes["KEY"].is_protected is True
     assert "PASSWORD, which is protected" in outcomes["KEY"].problem
     assert _reveal(outcomes["HOST"]) == "db"
 
@@ -313,5 +315,6 @@ def test_an_unreadable_part_does_not_count_as_unset(shop: Checkout) -> None:
     shop.add({".env": "A=a # comment\nKEY=${A:-none}/shop"}, declare={"KEY": ""})
     shop.operations = Operations(_UnreachableStore())
     outcome = _resolve(shop, files_first=True)
-    assert (outcome.status, outcome.value) == (ValueStatus.FAILED, None)
+    assert outcome.status == ValueStatus.FAILED
+    assert outcome.value is None
     assert "A, which could not be read" in outcome.problem

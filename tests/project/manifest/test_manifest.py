@@ -63,7 +63,8 @@ def test_a_profile_overrides_declarations_and_inherits_from_other_profiles() -> 
     alone = _manifest(
         '[project]\nname = "p"\n[profiles]\nprod = {}\n[secrets.A]\nrequired = ["prod"]\n', named=("prod",)
     )
-    assert (alone.services, alone.declarations["A"].required) == (["p/prod"], True)
+    assert alone.services == ["p/prod"]
+    assert alone.declarations["A"].required is True
 
 
 def test_each_delivery_level_gets_the_right_secrets() -> None:

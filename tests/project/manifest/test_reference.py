@@ -62,9 +62,14 @@ def test_the_example_parses_as_documented(shop: CommandLine) -> None:
     password, host, tls, gcp, github = (
         manifest.declarations[name] for name in ("DB_PASSWORD", "DB_HOST", "TLS_KEY", "GCP_KEY", "GITHUB_TOKEN")
     )
-    assert (password.entry, password.required, password.secret, password.delivery) == ("db-password", True, True, "run")
+    assert password.entry == "db-password"
+    assert password.required is True
+    assert password.secret is True
+    assert password.delivery == "run"
     assert password.chain == [ChainItem("store"), ChainItem("env")]
-    assert (host.secret, host.default, host.type) == (False, "localhost", "host")
+    assert host.secret is False
+    assert host.default == "localhost"
+    assert host.type == "host"
     assert tls.entry == "tls/private-key"
     assert tls.file == ("tls.key", 0o400, "TLS_KEY")
     assert gcp.file == ("gcp.json", 0o400, "GOOGLE_APPLICATION_CREDENTIALS")

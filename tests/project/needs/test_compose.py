@@ -214,7 +214,8 @@ def test_an_invalid_file_is_reported(command: CommandLine) -> None:
     named = command("init", "--from", "compose.yaml")
     assert named.status != 0
     made, checked = command("init"), command("check", "--code", "--offline")
-    assert (made.status, checked.status) == (0, 0)
+    assert made.status == 0
+    assert checked.status == 0
     assert "[secrets.ONE]" in (command.directory / "factorywager.toml").read_text()
     assert "1 variable, 1 warning" in checked.err
     for done in (named, made, checked):

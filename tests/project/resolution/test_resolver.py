@@ -58,7 +58,8 @@ def test_a_source_without_the_value_is_skipped() -> None:
 def test_a_failed_source_stops_the_search() -> None:
     shop = Shop("[secrets.A]\n", {}, {"A": "3"}, store=Locked())
     (outcome,) = shop.outcomes().values()
-    assert (outcome.status, outcome.value) == ("failed", None)
+    assert outcome.status == "failed"
+    assert outcome.value is None
     assert isinstance(outcome.error, LockedError)
     with pytest.raises(LockedError, match=r"A could not be read: store \(memory: shop/a\).*the store is locked"):
         shop.resolver.require(shop.outcomes())
@@ -103,7 +104,8 @@ def test_a_source_that_nothing_needs_is_not_asked() -> None:
 def test_a_source_cannot_read_a_reserved_factorywager_service(service: str) -> None:
     shop = Shop(f'[sources.theirs]\nkind = "store"\nservice = "{service}"\n[secrets.A]\nchain = ["theirs"]\n')
     (outcome,) = shop.outcomes().values()
-    assert (outcome.status, getattr(outcome.error, "code", None)) == ("failed", "ERR_SECRETS_ACCESS_DENIED")
+    assert outcome.status == "failed"
+    assert getattr(outcome.error, "code", None) == "ERR_SECRETS_ACCESS_DENIED"
 
 
 # --- the form in which it is delivered ------------------------------------------------------
@@ -162,7 +164,9 @@ def test_a_stored_value_is_converted_as_declared_before_delivery(said: str, stor
 )
 def test_a_validation_error_names_the_rule_and_not_the_value(said: str, stored: str, why: str) -> None:
     status, problem = _outcome(said, stored)
-    assert (status, why in str(problem), "hunter2" in str(problem)) == ("invalid", True, False)
+    assert status == "invalid"
+    assert why in str(problem)
+    assert "hunter2" not in str(problem)
     shop = Shop(f"[secrets.A]\n{said}\n", {"a": stored})
     with pytest.raises(CorruptError, match=r"^A in the memory store ") as caught:
         shop.resolver.require(shop.outcomes())

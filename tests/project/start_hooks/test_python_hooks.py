@@ -31,7 +31,8 @@ def test_shared_hook_is_turned_off_for_one_project_at_a_time(tmp_path: Path) -> 
     hook = plant_python_hook(shop / ".venv", shop, blog)
     assert remove_python_hooks(str(tmp_path)) == []
     assert remove_python_hooks(str(blog), dry_run=True) == remove_python_hooks(str(blog)) == [hook]
-    assert (list_python_hooks(str(blog)), hook.has_files) == ([], True)
+    assert list_python_hooks(str(blog)) == []
+    assert hook.has_files is True
     for name in ("factorywager_start.start", "__pycache__/factorywager_start.cpython-312.pyc"):
         Path(hook.site_packages, name).parent.mkdir(exist_ok=True)
         Path(hook.site_packages, name).touch()

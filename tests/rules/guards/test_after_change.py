@@ -229,7 +229,8 @@ def test_set_reports_the_stored_value_after_a_late_ctrl_c(ada, shop):
     ada.sit_at_terminal()
     with patch.object(Prompts, "choose_answer", side_effect=KeyboardInterrupt):
         done = ada.fw("set KEY", NEW)
-    assert (done.status, done.err.splitlines()[-1]) == (130, "Stored KEY in the vault.")
+    assert done.status == 130
+    assert done.err.splitlines()[-1] == "Stored KEY in the vault."
     assert (ada.do("get fw://shop/key").strip(), read(shop)) == (NEW, "KEY=typed")
 
 
@@ -263,7 +264,8 @@ def test_set_at_the_root_asks_before_it_stores_an_app_s_variable(ada, monorepo, 
     monorepo.add({".env": OTHER}, PYTHON, folder="web")
     ada.sit_at_terminal("no")
     done = ada.fw(line, NEW, EDITOR="false")
-    assert (done.status != 0, "own value in web" in done.err) == (True, True)
+    assert done.status != 0
+    assert "own value in web" in done.err
     assert ["at the root" in question for question in ada.questions] == [True]
 
 
@@ -293,7 +295,8 @@ def test_the_advice_for_an_app_repeats_no_value(ada, monorepo):
     assert "delete A --profile production" in ada.fw("delete A", FACTORYWAGER_PROFILE="production").err
     assert "cd web && fw delete A --dry-run" in ada.fw("delete A --dry-run").err
     done = ada.fw(f"secret move A fw://blog/{NEW}")
-    assert ("belongs to web" in done.err, NEW in done.err) == (True, False)
+    assert "belongs to web" in done.err
+    assert NEW not in done.err
 
 
 @pytest.mark.parametrize(
@@ -377,7 +380,8 @@ def test_check_advises_importing_a_profile_s_only_value_not_removing_it(ada, sho
     ada.do("delete KEY --profile production")
     shop.write({".env.production": "KEY=typed\n"})
     said = ada.fw("check --profile production").err
-    assert ("remove that line" in said, "`fw import .env.production`" in said) == (False, True)
+    assert "remove that line" not in said
+    assert "`fw import .env.production`" in said
 
 
 def test_move_renames_the_line_and_keeps_the_rules(ada, shop):
@@ -420,7 +424,8 @@ def test_move_renames_the_variable_in_every_profile(ada, shop, profile):
     assert [read(shop, name).partition("=")[0] for name in PROFILES] == ["# NEW_KEY", "# NEW_KEY"]
     assert [ada.do(f"get NEW_KEY --profile {each}") for each in ("default", "production")] == values
     declarations = shop.open().manifest.declarations
-    assert (list(declarations), declarations["NEW_KEY"].required) == (["NEW_KEY"], True)
+    assert list(declarations) == ["NEW_KEY"]
+    assert declarations["NEW_KEY"].required is True
 
 
 @pytest.mark.parametrize("order", ["default production staging", "staging default production"])
@@ -465,7 +470,9 @@ def test_move_changes_nothing_if_a_profile_has_its_value_in_a_line(ada, shop):
     ada.do("delete KEY --profile production --yes")
     (ada.directory / ".env.production").write_text(f"KEY={NEW}\n")
     done = ada.fw("secret move KEY NEW_KEY")
-    assert (done.status, ".env.production" in done.err, ada.do("get KEY")) == (12, True, "dev\n")
+    assert done.status == 12
+    assert ".env.production" in done.err
+    assert ada.do("get KEY") == "dev\n"
 
 
 def test_move_keeps_the_line_of_the_teams_value(ada, shop):
@@ -512,7 +519,8 @@ def test_an_unknown_profile_is_created_only_for_a_plain_yes(ada, shop, line, ans
     shop.add({}, folder="web", toml="[profiles.preview]")
     before = read_manifest(shop)
     ada.sit_at_terminal(answer)
-    assert (ada.fw(line, NEW).status, len(ada.questions)) == (2, answer == "no")
+    assert ada.fw(line, NEW).status == 2
+    assert len(ada.questions) == (answer == "no")
     assert (read_manifest(shop), ada.do("get KEY").strip()) == (before, "dev")
 
 
@@ -522,7 +530,8 @@ def test_set_edit_and_import_offer_to_create_an_unknown_profile(ada, shop, line)
     shop.write({"new.env": f"KEY={NEW}"})
     ada.sit_at_terminal("yes")
     ada.fw(f"{line} --profile qa", NEW, EDITOR="false")
-    assert ("qa" in shop.open().project.profiles, ada.do("get KEY").strip()) == (True, "dev")
+    assert "qa" in shop.open().project.profiles
+    assert ada.do("get KEY").strip() == "dev"
 
 
 def test_move_in_a_profile_keeps_the_default_s_variable_required(ada, shop):
@@ -538,7 +547,9 @@ def test_move_in_a_profile_keeps_the_default_s_variable_required(ada, shop):
 def test_set_links_no_line_if_a_prompt_or_lease_comes_first_in_the_chain(ada, shop, kind):
     shop.add({".env": "KEY="}, declare={"KEY": 'chain = ["first", "store"]'}, toml=f"[sources.first]\nkind = {kind}")
     ada.do("allow")
-    assert (len(change(ada, "set KEY")), read(shop), (shop.root / "started").exists()) == (1, "KEY=", False)
+    assert len(change(ada, "set KEY")) == 1
+    assert read(shop) == "KEY="
+    assert (shop.root / "started").exists() is False
 
 
 def test_set_warns_of_an_overriding_profile_even_if_a_source_fails(ada, shop):

@@ -134,4 +134,5 @@ def test_the_warning_names_another_repository_and_is_never_raised(team):
 def test_scan_reports_that_git_cannot_read_the_repository(team, option):
     change_owner(team)
     done = team.alice.fw(f"scan {option}")
-    assert (done.status, "git cannot read this repository" in done.err) == (2, True)
+    assert done.status == 2
+    assert "git cannot read this repository" in done.err

@@ -176,7 +176,8 @@ def test_an_import_does_not_fill_another_repositorys_service(owner, line):
     write_dotenv(owner)
     assert owner.fw(line).status == DENIED
     owner.fw(f"{line} --service local.blog")
-    assert (is_shared(), read_owners_value(owner)) == (False, MINE)
+    assert is_shared() is False
+    assert read_owners_value(owner) == MINE
 
 
 @pytest.mark.parametrize(
@@ -207,7 +208,8 @@ def test_an_import_from_sops_claims_its_service_and_no_other(ada, monkeypatch):
     assert read_record("local.api")["commits"]
     clone_stranger(ada)
     assert (import_encrypted(THEIRS), read_owners_value(ada)) == (DENIED, MINE)
-    assert (import_encrypted(MINE, "--service local.api"), is_shared()) == (0, True)
+    assert import_encrypted(MINE, "--service local.api") == 0
+    assert is_shared() is True
 
 
 def test_an_import_chooses_a_service_that_has_no_owner(owner):
@@ -247,7 +249,8 @@ def test_an_unrelated_clone_at_the_owner_s_path_cannot_undo_the_import(imported,
         assert imported.fw(f"{line} --force").status == DENIED, line
     assert imported.fw("secret migrate - --force", f"API_KEY={THEIRS}").status == DENIED
     assert imported.fw("import --undo --force", FACTORYWAGER_SERVICE="local.blog").status != 0
-    assert (read_owners_value(imported), (imported.directory / ".env").exists()) == (MINE, False)
+    assert read_owners_value(imported) == MINE
+    assert (imported.directory / ".env").exists() is False
     imported.fw("secret migrate --forget --force --service local.api")
     assert not is_shared()
 

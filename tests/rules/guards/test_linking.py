@@ -213,7 +213,8 @@ def test_a_line_stays_in_its_file_and_no_file_is_created_for_it(ada, shop):
     assert (read(shop), read(shop, ".env.local")) == (LINK, OTHER_LINK)
     (shop.root / ".env.local").unlink()
     change(ada, "set B")
-    assert (read(shop), (shop.root / ".env.local").exists()) == (f"{LINK}\n# B=fw://shop/b", False)
+    assert read(shop) == f"{LINK}\n# B=fw://shop/b"
+    assert (shop.root / ".env.local").exists() is False
 
 
 def test_setup_adds_no_second_link_and_no_file_of_comments(ada, shop):
@@ -391,5 +392,6 @@ def test_an_interrupted_delete_undeclare_can_be_repeated(ada, shop, monkeypatch,
     with monkeypatch.context() as patch:
         patch.setattr(ManifestChange, "write", write)
         assert ada.fw("delete KEY --undeclare").status != 0
-    assert (ada.fw("delete KEY --undeclare").status, read(shop)) == (0, "PORT=80")
+    assert ada.fw("delete KEY --undeclare").status == 0
+    assert read(shop) == "PORT=80"
     assert "KEY" not in (shop.root / "factorywager.toml").read_text()

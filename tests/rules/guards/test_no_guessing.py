@@ -40,5 +40,6 @@ def test_get_does_not_choose_between_two_apps(ada, shop):
     for app in ("api", "web"):
         shop.add({".env": f"KEY={app} # comment"}, folder=app)
     done = ada.fw("get KEY")
-    assert (done.status, done.out) == (3, b"")
+    assert done.status == 3
+    assert done.out == b""
     assert "has its own value in each of" in done.err

@@ -81,7 +81,9 @@ def test_push_yes_shares_a_personal_value_with_a_warning(team, line):
     choose_value(team.alice, "set")
     team.alice.do("allow")
     done = team.alice.fw(line)
-    assert (done.status, SHARES in done.err, team.carol.read("")) == (0, True, OTHER)
+    assert done.status == 0
+    assert SHARES in done.err
+    assert team.carol.read("") == OTHER
     assert not list(team.alice.home.rglob("*.choice"))
 
 
@@ -150,7 +152,8 @@ def test_the_overridden_line_warning_does_not_raise_under_w_error(team):
     (team.directory / ".env.local").unlink()
     argv = [sys.executable, "-W", "error", "-c", "import factorywager; factorywager.load()"]
     done = subprocess.run(argv, cwd=team.directory, env=team.carol.env, capture_output=True, text=True, check=False)
-    assert (done.returncode, "used to override" in done.stderr) == (0, True), done.stderr
+    assert done.returncode == 0, done.stderr
+    assert "used to override" in done.stderr, done.stderr
 
 
 @pytest.mark.parametrize("way", ["set", "import"])
@@ -180,7 +183,8 @@ def test_a_script_s_import_still_declares_a_required_secret(team):
 @pytest.mark.parametrize("line", ["get API_KEY", "export --secrets", f"export --secrets --format json {PRODUCTION}"])
 def test_get_and_export_warn_if_the_shell_overrides_the_team_s_value(team, line):
     done = team.carol.fw(line, API_KEY=OTHER, COLUMNS="1000")
-    assert (OTHER in done.out.decode(), done.err.count("your shell's API_KEY")) == (True, 1)
+    assert OTHER in done.out.decode()
+    assert done.err.count("your shell's API_KEY") == 1
     assert "shell's" not in team.carol.fw(line, API_KEY=OTHER, CI="true").err
     team.carol.do(done.err.partition("run `fw ")[2].partition("`")[0])
     assert OTHER not in team.carol.do(line, API_KEY=OTHER)

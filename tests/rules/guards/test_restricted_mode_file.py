@@ -55,7 +55,8 @@ def test_a_non_member_cannot_build_without_production_s_secrets(team, tmp_path, 
     argv = [sys.executable, "-m", "factorywager", "run", "--", *command.split()]
     env = team.carol.env | {"PATH": f"{tmp_path}{os.pathsep}{os.environ['PATH']}"}
     done = subprocess.run(argv, cwd=team.directory, env=env, capture_output=True, check=False)
-    assert (done.returncode, bool(done.stdout)) == (status, status == 0), done.stderr
+    assert done.returncode == status, done.stderr
+    assert bool(done.stdout) == (status == 0), done.stderr
 
 
 def test_only_production_fails_for_a_non_member(team):

@@ -140,7 +140,8 @@ def test_a_name_is_owned_once_the_owner_has_the_matching_remote(both):
 def test_a_folder_record_owns_no_built_in_or_short_name(ada):
     for service in (HELPERS, "acme.api"):
         record_folder(ada, "api", service)
-        assert (can_be_owned(service), relate(ada, "api", service)) == (False, "unowned")
+        assert can_be_owned(service) is False
+        assert relate(ada, "api", service) == "unowned"
 
 
 def test_without_a_record_the_first_imported_folder_is_the_owner(both):

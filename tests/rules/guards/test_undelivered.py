@@ -77,7 +77,8 @@ def test_unreadable_tls_settings_are_not_ignored(tmp_path):
 def test_pip_does_not_get_the_first_line_of_a_password(ada):
     Keyring().set_password("https://a.test/", "ada", "one\ntwo")
     done = ada.start(Path(sys.executable).with_name("factorywager-keyring"), "get", "https://a.test/", "ada")
-    assert (done.out, "contains a newline" in done.err) == (b"", True)
+    assert done.out == b""
+    assert "contains a newline" in done.err
 
 
 def test_rekey_reports_records_that_the_old_key_still_opens(ada):
@@ -86,7 +87,8 @@ def test_rekey_reports_records_that_the_old_key_still_opens(ada):
     failing = Mock(**{"admin.rekey.side_effect": PlatformError("the disk failed")})
     with patch("factorywager.records.vaults.open_record_vault", return_value=failing):
         done = ada.fw("store rekey")
-    assert (done.status, "still use the old key" in done.err) == (PlatformError.exit_status, True), done
+    assert done.status == PlatformError.exit_status, done
+    assert "still use the old key" in done.err, done
     ada.do("rotate key --undo")
     assert ada.do("get -n key") == "original"
 

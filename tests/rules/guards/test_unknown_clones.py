@@ -45,7 +45,8 @@ def user(tmp_path):
 def test_a_clone_is_rejected_until_it_is_allowed(user, case):
     user.shell(CLONES[case])
     done = user.fw(READ)
-    assert (done.status, done.out) == (4, b""), done.err
+    assert done.status == 4, done.err
+    assert done.out == b"", done.err
     user.do("allow")
     assert user.do(READ).strip() == MINE
 

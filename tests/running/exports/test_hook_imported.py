@@ -103,7 +103,8 @@ def test_a_misspelled_store_unloads_the_values(command: CommandLine) -> None:
     import_files(command, _FILES)
     command("allow", "--shell")
     done = _run_shell(command, "bash", f"{_SHOW}export FACTORYWAGER_STORE=misspelled; {_SHOW}")
-    assert (done.stdout.splitlines(), "misspelled" in done.stderr) == ([f"{SECRET}/3000", "/"], True)
+    assert done.stdout.splitlines() == [f"{SECRET}/3000", "/"]
+    assert "misspelled" in done.stderr
 
 
 @pytest.mark.long

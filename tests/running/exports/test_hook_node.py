@@ -124,7 +124,8 @@ def test_the_shell_holds_no_secret_and_calls_fw_once(command: CommandLine) -> No
     import_files(command, _FILES)
     _turn_on(command)
     lines, _ = _run_shell(command, "prompt; set; _factorywager_changed || echo unchanged")
-    assert (SECRET in "".join(lines), lines[-1]) == (False, "unchanged")
+    assert SECRET not in "".join(lines)
+    assert lines[-1] == "unchanged"
 
 
 def test_a_hook_that_is_off_does_not_watch_the_variable(command: CommandLine) -> None:
@@ -296,4 +297,5 @@ def test_direnv_adds_and_removes_the_option(command: CommandLine) -> None:
     write(command, {".envrc": f"{command('hook', 'direnv').out.decode()}use factorywager\n"})
     show = f'eval "$({direnv} export bash)"; printenv NODE_OPTIONS\n'
     lines, messages = _run_shell(command, f"export NODE_OPTIONS=--own; {direnv} allow; {show}cd /; {show}")
-    assert (lines, "--shell" in messages) == (["OURS --own", "--own"], False)
+    assert lines == ["OURS --own", "--own"]
+    assert "--shell" not in messages

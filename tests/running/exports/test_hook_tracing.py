@@ -27,4 +27,5 @@ def test_tracing_shows_no_value_and_stays_on(shell: str, tracing: str, command: 
 def test_tracing_shows_no_value_in_a_direnv_envrc(command: CommandLine) -> None:
     script = 'eval "$(FW hook direnv)"; cd work/p; FW allow; set -x; use_factorywager; printenv A\n'
     shown, errors = _run("bash", command, "watch_file() { :; }; " + script)
-    assert (shown, "made" in errors) == ([_VALUE], False)
+    assert shown == [_VALUE]
+    assert "made" not in errors

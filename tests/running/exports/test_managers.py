@@ -47,7 +47,8 @@ def full(command: CommandLine) -> CommandLine:
 
 def _exported(command: CommandLine, form: str, file: str) -> Path:
     done = command("export", "--all", "--format", form, "--output", file)
-    assert (done.status, done.out) == (0, b"")
+    assert done.status == 0
+    assert done.out == b""
     assert f"Exported 4 secrets to {file}. The file is not encrypted" in done.err
     path = command.directory / file
     assert path.stat().st_mode & 0o777 == 0o600
@@ -101,7 +102,8 @@ def test_export_to_pass_writes_every_entry_and_overwrites_none(
     home.chmod(0o700)
     full.env |= {"GNUPGHOME": str(home), "PASSWORD_STORE_DIR": str(full.directory / "kept")}
     without = full("export", "--all", "--format", "pass")
-    assert (without.status, "pass init" in without.err) == (3, True)
+    assert without.status == 3
+    assert "pass init" in without.err
 
     def done(*argv: str) -> bytes:
         return subprocess.run(argv, env=full.env, capture_output=True, check=True, timeout=60).stdout
@@ -111,16 +113,15 @@ def test_export_to_pass_writes_every_entry_and_overwrites_none(
         done(program, "init", "me@example.com")
         for _ in range(2):  # the second time, all is there
             said = full("export", "--all", "--format", "pass", "--json")
-            assert (json.loads(said.out)["entries"], said.status) == (4, 0), said.err
+            assert json.loads(said.out)["entries"] == 4, said.err
+            assert said.status == 0, said.err
         names = ["com.example.a/token", "com.example.a/git:https:%2F%2Falice@example.com", "com.example.b/token"]
         read = [done(program, "show", name).decode().removesuffix("\n") for name in [*names, "team/prod/%2Dkey"]]
         assert read == [*_ENTRIES.values()]
         assert full("set", "--service", "com.example.b", "token", stdin=b"newer").status == 0
         said = full("export", "--all", "--format", "pass")
-        assert (said.status, "com.example.b/token: already exists in pass with a different value" in said.err) == (
-            22,
-            True,
-        )
+        assert said.status == 22
+        assert "com.example.b/token: already exists in pass with a different value" in said.err
         assert done(program, "show", "com.example.b/token") == b" spaces \n"
     finally:
         subprocess.run(["gpgconf", "--kill", "all"], env=full.env, check=False, timeout=60)
@@ -150,6 +151,7 @@ def test_export_all_rejects_a_terminal_an_existing_file_and_invalid_options(full
     ours, theirs = pty.openpty()
     argv = [sys.executable, "-m", "factorywager", "export", "--all", "--format", "keepass"]
     done = subprocess.run(argv, env=full.env, stdout=theirs, stderr=subprocess.PIPE, check=False, timeout=60)
-    assert (done.returncode, b"--output FILE" in done.stderr) == (2, True)
+    assert done.returncode == 2
+    assert b"--output FILE" in done.stderr
     os.close(ours)
     os.close(theirs)

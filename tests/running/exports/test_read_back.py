@@ -96,7 +96,8 @@ def test_export_warns_of_a_dollar_sign_and_suggests_dotenv_expand(command: Comma
     assert (done.out, done.err) == (b"DB='pa\\$word1'\nOTHER=made-up\n", "")
     assert command("set", "DB", "--yes", stdin=b"ab${HOME}cd").status == 0
     done = command("export", "--secrets", "--format", "dotenv")
-    assert (done.status, done.out) == (2, b"")
+    assert done.status == 2
+    assert done.out == b""
     assert "DB: a .env file cannot contain ${…}, which python-dotenv would expand" in done.err
 
 

@@ -60,7 +60,8 @@ def test_keepassxc_shows_the_same_codes_and_alters_only_reported_values(command:
     for entry in ENTRIES:
         assert command("set", entry.name, "--service", "s", stdin=entry.value.encode()).status == 0
     done = command("export", "--all", "--format", "keepass", "--output", "a.xml", "--json")
-    assert (done.status, "s/title: contains a KeePass placeholder" in done.err) == (0, True)
+    assert done.status == 0
+    assert "s/title: contains a KeePass placeholder" in done.err
     run_cli("import", "--set-password", "--decryption-time", "100", "a.xml", "a.kdbx")
     for name, value in SEEDS.items():
         before = int(time.time())

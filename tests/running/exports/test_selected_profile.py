@@ -144,7 +144,8 @@ def test_export_reports_secrets_inherited_from_another_profile(shop: CommandLine
 def test_redirecting_to_a_dotenv_file_warns_of_its_settings(shop: CommandLine, line: str, status: int) -> None:
     write(shop, {"template": "DB_HOST={{ DB_HOST }}\n"})
     done = shop.shell(f"factorywager {line} > .env")
-    assert (done.status, "the shell emptied .env " in done.err) == (status, True), done.err
+    assert done.status == status, done.err
+    assert "the shell emptied .env " in done.err, done.err
 
 
 @pytest.mark.long

@@ -136,7 +136,8 @@ def test_one_mfa_prompt_creates_a_session_that_later_commands_reuse(aws: MockAws
     get = ("get", "--service", "shop", "token", "--store")
     for options in ((), ("--no-input",)):
         done = command(*get, "aws://work", *options)
-        assert (done.status, aws.requests) == (8, []), done.err
+        assert done.status == 8, done.err
+        assert aws.requests == [], done.err
         assert "requires an MFA code" in done.err
         assert "Traceback" not in done.err
     terminal = at_terminal(command, *get, "aws://work")
@@ -145,7 +146,8 @@ def test_one_mfa_prompt_creates_a_session_that_later_commands_reuse(aws: MockAws
     assert terminal.end() == 0, terminal.screen
     for store in ("aws://work", "ssm://work", "aws://chained"):
         done = command(*get, store, "--no-input")
-        assert (done.status, done.out.strip()) == (0, b"example"), done.err
+        assert done.status == 0, done.err
+        assert done.out.strip() == b"example", done.err
     assert command(*get, "aws://other").status == 8
     files = [path for top in (Path.home(), command.directory) for path in top.rglob("*") if path.is_file()]
     assert not [path for path in files if b"session-secret" in path.read_bytes()]
@@ -277,6 +279,7 @@ def test_typing_does_not_count_towards_the_timeout(aws: MockAws, monkeypatch: py
     monkeypatch.setattr(KeyPrompt, "ask_mfa_code", type_slowly)
     deadline = Deadline(60)
     assert Gather([source(), source()], deadline, "no response").perform() == [("example", None)] * 2
-    assert (aws.asked, deadline.passed) == ([SERIAL], False)
+    assert aws.asked == [SERIAL]
+    assert deadline.passed is False
     clock.ahead += 60
     assert deadline.passed

@@ -59,7 +59,8 @@ def test_name_with_exclamation_mark_keeps_its_escaped_secret_name(secrets: Secre
 
 def test_a_secret_without_a_value_is_no_entry(secrets: Secrets, server: Moto) -> None:
     server.client("secretsmanager").create_secret(Name=f"{SERVICE}/empty")
-    assert (secrets.get("empty"), secrets.exists("empty")) == (None, False)
+    assert secrets.get("empty") is None
+    assert secrets.exists("empty") is False
     assert "empty" not in {info.name for info in secrets.list()}
 
 

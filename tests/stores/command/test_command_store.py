@@ -78,7 +78,8 @@ def test_command_store_supports_set_get_list_and_delete(folder: Path, capfd: pyt
         assert [info.name for info in secrets.list(SERVICE)] == ["a {name} with spaces", "bytes", "token"]
         assert [info.service for info in secrets.list()] == [SERVICE] * 3
         assert secrets.list("com.example.other") == []
-        assert (secrets.delete(SERVICE, "bytes"), secrets.delete(SERVICE, "bytes")) == (True, False)
+        assert secrets.delete(SERVICE, "bytes") is True
+        assert secrets.delete(SERVICE, "bytes") is False
     assert b"two lines" not in (folder / SERVICE / "token.age").read_bytes()
     assert main(["get", "--store", "mates", "--service", SERVICE, "a {name} with spaces"]) == 0
     assert capfd.readouterr().out == "x\n"
@@ -109,12 +110,14 @@ def test_pass_recipe_supports_set_get_list_and_delete(monkeypatch: pytest.Monkey
                 assert secrets.get(SERVICE, "token") == "made-up"
                 assert [(info.service, info.name) for info in secrets.list()] == [(SERVICE, "token")]
                 secrets.set(f"{SERVICE}/db", "password", "made-up")
-                assert (secrets.get(SERVICE, "db"), secrets.exists(SERVICE, "db")) == (None, False)
+                assert secrets.get(SERVICE, "db") is None
+                assert secrets.exists(SERVICE, "db") is False
                 assert secrets.delete(SERVICE, "db") is False
                 secrets.set(SERVICE, "db", "db")
                 assert secrets.get(SERVICE, "db") == "db"
                 assert secrets.get(f"{SERVICE}/db", "password") == "made-up"
-                assert (secrets.delete(SERVICE, "token"), secrets.delete(SERVICE, "token")) == (True, False)
+                assert secrets.delete(SERVICE, "token") is True
+                assert secrets.delete(SERVICE, "token") is False
         finally:
             call("gpgconf", "--kill", "gpg-agent")
 

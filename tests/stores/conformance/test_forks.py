@@ -250,4 +250,5 @@ print(secrets.get("new"))
 """
     env = {**os.environ, "FACTORYWAGER_HOME": str(tmp_path / "vault")}
     done = subprocess.run([sys.executable, "-c", program], env=env, capture_output=True, text=True, timeout=60)
-    assert (done.returncode, done.stdout) == (0, "made-up-2\n"), done.stderr
+    assert done.returncode == 0, done.stderr
+    assert done.stdout == "made-up-2\n", done.stderr

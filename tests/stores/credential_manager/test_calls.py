@@ -278,4 +278,5 @@ def test_doctor_reports_logon_session_contents_and_limits(
     assert "problem" not in {finding.state for finding in findings}
     replace(CredGetSessionTypes=_fail(1312))
     (finding,) = blocking.run(store.examine(Terms(Deadline(20), False)))
-    assert (finding.state, bool(finding.hint)) == ("problem", True)
+    assert finding.state == "problem"
+    assert bool(finding.hint)

@@ -80,7 +80,8 @@ def test_interactive_get_unlocks_the_keychain_with_one_dialog(
 ) -> None:
     keychain.set(locked=1)
     assert attended.get(SERVICE, "token") == "one"
-    assert (keychain.dialogs, keychain.locked) == (1, False)
+    assert keychain.dialogs == 1
+    assert keychain.locked is False
 
 
 def test_concurrent_reads_share_one_unlock_dialog(secrets: Caller, keychain: KeychainDouble) -> None:

@@ -65,7 +65,8 @@ def _allow_lease(shell: CommandLine, cluster: Namespace) -> None:
 def _check_lease(shell: CommandLine, cluster: Namespace) -> None:
     _allow_lease(shell, cluster)
     done = shell("run", "printenv", "CLUSTER_TOKEN")
-    assert (done.status, done.out[:3]) == (0, b"eyJ"), done.err
+    assert done.status == 0, done.err
+    assert done.out[:3] == b"eyJ", done.err
     eventually(lambda: not cluster.accepts(done.out.decode().strip()), "the token is revoked")
 
 
@@ -233,7 +234,8 @@ def test_a_revoked_login_gets_no_offline_copy(
     path = f"{cluster.path}/secrets/app"
     eventually(lambda: server.request_status(path, token) == status, f"status {status}", within=_TOKEN_CACHE)
     done = _get_cached(shell, cluster)
-    assert (done.status != 0, done.out) == (True, b""), done.err
+    assert done.status != 0, done.err
+    assert done.out == b"", done.err
     with server.unreachable(cluster.config):
         assert _get_cached(shell, cluster)[:2] == (10, b"")
 
@@ -267,7 +269,8 @@ def test_set_and_lease_report_an_exceeded_resource_quota(shell: CommandLine, clu
     _allow_lease(shell, cluster)
     assert "quota" in _set(shell).err
     done = shell("run", "printenv", "CLUSTER_TOKEN")
-    assert (done.out, "quota" in done.err) == (b"", True)
+    assert done.out == b""
+    assert "quota" in done.err
 
 
 @pytest.mark.parametrize("reason", ["Invalid", "Forbidden"])
@@ -290,7 +293,8 @@ def test_set_and_lease_report_a_denial_by_an_admission_policy(
     assert "admission policy" in eventually(read_error, "the policy applies", within=60)
     _allow_lease(shell, cluster)
     done = shell("run", "printenv", "CLUSTER_TOKEN")
-    assert (done.out, "admission policy" in done.err) == (b"", True)
+    assert done.out == b""
+    assert "admission policy" in done.err
 
 
 def test_list_works_with_many_large_secrets(shell: CommandLine, cluster: Namespace) -> None:

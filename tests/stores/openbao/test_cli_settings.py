@@ -60,7 +60,8 @@ class Shell:
 
     def accepts(self, **settings: str) -> None:
         theirs, ours = self.run_both(settings)
-        assert (theirs, ours.out.rstrip(b"\n")) == (True, VALUE), ours.err
+        assert theirs is True, ours.err
+        assert ours.out.rstrip(b"\n") == VALUE, ours.err
 
     def rejects(self, message: str, *, cli_accepts: bool = False, **settings: str) -> None:
         theirs, ours = self.run_both(settings)

@@ -220,5 +220,6 @@ def test_run_resolves_references_and_project_secrets_offline(line: Line, command
     for instead in (None, CUT):
         line.instead = instead
         done = command(*argv)
-        assert (done.status, done.out.decode()) == (0, f"{VALUE} {VALUE}\n"), done.err
+        assert done.status == 0, done.err
+        assert done.out.decode() == f"{VALUE} {VALUE}\n", done.err
     assert "cannot reach" in done.err

@@ -81,10 +81,13 @@ def test_scan_searches_for_the_values_of_the_server(
     for name, value in login.items():
         assert command("set", name, "--service", "shop", stdin=value.encode()).status == 0
     done = command("scan", "leak.txt")
-    assert (done.status, "cannot search the source company" in done.err, "fw allow" in done.err) == (21, True, True)
+    assert done.status == 21
+    assert "cannot search the source company" in done.err
+    assert "fw allow" in done.err
     assert [command("allow", *more).status for more in ((), ("--profile", "prod"))] == [0, 0]
     done = command("scan", "leak.txt")
-    assert (done.status, b"DB (team/prod)" in done.out) == (20, True), done
+    assert done.status == 20, done
+    assert b"DB (team/prod)" in done.out, done
 
 
 def test_an_isolated_test_reaches_no_server(isolated_secrets: IsolatedSecrets) -> None:

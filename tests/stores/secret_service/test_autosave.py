@@ -41,7 +41,8 @@ def run_with_a_kill(wallet, monkeypatch):
             patch.setattr(kwallet, "_AUTOSAVE_DELAY", 1)
             patch.setattr(kwallet, "Pause", lambda seconds: wallet.restart() or Pause(0))
             done = run_in_process(line.split())
-        assert (done.status != 0, "KWallet stopped" in done.err) == (True, True), done.err
+        assert done.status != 0, done.err
+        assert "KWallet stopped" in done.err, done.err
 
     return run
 

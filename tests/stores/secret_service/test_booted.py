@@ -29,7 +29,9 @@ def test_the_first_login_gets_an_error_whose_advice_works(keyring: GnomeKeyring,
     for words in ("set token", "set token --dry-run", "import --yes", "doctor"):
         done = command(*words.split(), stdin=b"made-up")
         output = done.err + done.out.decode()
-        assert (done.status, "log out and in again" in output, "doctor` again" in output) == (10, True, False), output
+        assert done.status == 10, output
+        assert "log out and in again" in output, output
+        assert "doctor` again" not in output, output
     assert "made-up-4Fq9zLx27" in dotenv.read_text()
     assert command("list", "--all", "--all-writers").status == 0
     keyring.restart()
@@ -56,10 +58,12 @@ def test_each_change_or_bulk_write_syncs_the_folder_once(keyring: GnomeKeyring, 
         ("-m factorywager delete token --yes", 1),
     ):
         done, syncs = _trace_syncs(command, arguments)
-        assert (done.status, syncs) == (0, expected), (arguments, done.err)
+        assert done.status == 0, (arguments, done.err)
+        assert syncs == expected, (arguments, done.err)
 
 
 def test_a_failed_sync_is_no_success(keyring: GnomeKeyring, tmp_path: Path) -> None:
     keyring.start()
     done, _ = _trace_syncs(CommandLine(tmp_path), "-m factorywager set token", "-e inject=fsync:error=EIO")
-    assert (done.status, "could not be saved to disk" in done.err) == (17, True), done.err
+    assert done.status == 17, done.err
+    assert "could not be saved to disk" in done.err, done.err

@@ -75,7 +75,9 @@ def test_a_job_without_the_keyring_fails_and_makes_no_vault(user: User, variable
     assert user.desktop("set", "token", stdin=b"made-up").status == 0
     for line in (("get", "token"), ("set", "token"), ("list",)):
         done = user.job(*line, stdin=b"other")
-        assert (done.status, "cannot reach the keyring" in done.err, "--store vault" in done.err) == (10, True, True)
+        assert done.status == 10
+        assert "cannot reach the keyring" in done.err
+        assert "--store vault" in done.err
     assert list(user.record.parent.glob("vault*")) == []
     assert user.desktop("get", "token").out == b"made-up\n"
 
@@ -162,7 +164,8 @@ def test_default_store_file_is_validated(command: CommandLine, content: bytes, s
     home.mkdir(0o700)
     (home / "default-store").write_bytes(content)
     done = command("list")
-    assert (done.status, message in done.err) == (status, True)
+    assert done.status == status
+    assert message in done.err
     assert command("list", "--store", "vault").status == 0
 
 

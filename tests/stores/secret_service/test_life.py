@@ -136,7 +136,9 @@ def test_a_program_may_end_without_closing_anything(filled: GnomeKeyring) -> Non
             timeout=30,
             check=False,
         )
-        assert (done.stdout, done.stderr, done.returncode) == ("one\n", "", 0)
+        assert done.stdout == "one\n"
+        assert done.stderr == ""
+        assert done.returncode == 0
 
 
 @pytest.mark.long

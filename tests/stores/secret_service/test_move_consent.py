@@ -31,8 +31,10 @@ def project(keyring, tmp_path, monkeypatch):
 
 def test_nothing_moves_without_yes_or_in_a_dry_run():
     assert (fw(MOVE).status, count_moved()) == (ArgumentValueError.exit_status, 0)
-    assert (fw(f"{MOVE} --yes --dry-run").status, count_moved()) == (0, 0)
-    assert (fw(f"{MOVE} --yes").status, count_moved()) == (0, 1)
+    assert fw(f"{MOVE} --yes --dry-run").status == 0
+    assert count_moved() == 0
+    assert fw(f"{MOVE} --yes").status == 0
+    assert count_moved() == 1
 
 
 def test_nothing_moves_into_a_vault_that_is_not_sealed():

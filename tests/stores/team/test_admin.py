@@ -170,7 +170,8 @@ def test_a_damaged_member_is_reported_and_hides_no_other(pair) -> None:
         pair.alice.check_out({**files, name: files[name].replace(*forged)})
         status = pair.alice.team()
         assert (status.me, status.damaged) == ("alice", ["bob is damaged"])
-        assert (status.profiles[0].is_member, status.profiles[0].problem) == (True, None)
+        assert status.profiles[0].is_member is True
+        assert status.profiles[0].problem is None
 
 
 def test_a_forged_removal_marks_no_secret_to_rotate(pair) -> None:

@@ -101,7 +101,8 @@ def test_an_outdated_copy_is_replaced_by_the_team_s_value(origin: str, request: 
     _pull(command, NEW)
     for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN"), ("export", "--secrets")):
         done = _succeed(command, *words)
-        assert (NEW in done.out.decode(), "is outdated" in done.err) == (True, False)
+        assert NEW in done.out.decode()
+        assert "is outdated" not in done.err
     assert b"has an outdated copy" in _succeed(command, "explain", "API_TOKEN").out
     assert NEW not in _succeed(command, "get", "API_TOKEN", "--store", "vault").out.decode()
     _update_copy(command)
@@ -123,7 +124,8 @@ def test_a_member_s_own_value_stays_when_the_team_has_a_newer_one(synced: Comman
     differs = "differs from factorywager.team; the team's is newer"
     for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN"), ("export", "--secrets")):
         done = _succeed(synced, *words)
-        assert (b"my-own-value" in done.out, differs in done.err) == (True, True)
+        assert b"my-own-value" in done.out
+        assert differs in done.err
     checked = _succeed(synced, "check").err
     assert differs in checked
     assert "1 warning" in checked
@@ -180,7 +182,8 @@ def test_a_token_that_the_team_still_uses_is_not_revoked(synced: CommandLine) ->
         done = synced("revoke", "API_TOKEN", "--yes", "--at", gitlab.url)
     finally:
         gitlab.stop()
-    assert (done.status, gitlab.valid) == (12, {OLD})
+    assert done.status == 12
+    assert gitlab.valid == {OLD}
     assert re.search(r"still used by \S+ in factorywager\.team", done.err)
 
 
@@ -377,7 +380,8 @@ def test_an_outdated_protected_copy_is_replaced_by_the_team_s_value(protected: C
     _pull(protected, NEW)
     for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN")):
         done = _succeed(protected, *words)
-        assert (NEW in done.out.decode(), "is outdated" in done.err) == (True, False)
+        assert NEW in done.out.decode()
+        assert "is outdated" not in done.err
     assert "no problems found" in _succeed(protected, "check").err
     assert b"is outdated" in _succeed(protected, "status").out
     _update_copy(protected)

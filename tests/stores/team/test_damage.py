@@ -116,7 +116,8 @@ def test_the_command_takes_damaged_lines_from_git(command: CommandLine) -> None:
     newer = next(at for at, line in enumerate(lines) if b'"newer"' in line)
     path.write_bytes(b"".join([*lines[:newer], lines[newer][:-40] + b"\n", *lines[newer + 1 :]]))
     done = command("team", "repair")
-    assert (done.status, done.out) == (14, b"com.factorywager.cli/newer\n")
+    assert done.status == 14
+    assert done.out == b"com.factorywager.cli/newer\n"
     assert command("doctor").status == 0
 
 
@@ -129,7 +130,9 @@ def test_deleted_team_file_is_restored_by_repair_and_blocks_team_init(command: C
     path.unlink()
     assert "team repair" in command("get", "token", "--store", "team").err
     refused = command("team", "init", "alice")
-    assert (refused.status, "team repair" in refused.err, path.exists()) == (12, True, False)
+    assert refused.status == 12
+    assert "team repair" in refused.err
+    assert path.exists() is False
     assert command("team", "repair", "--dry-run").status == 0
     assert not path.exists()
     assert command("team", "repair").status == 0
@@ -155,15 +158,15 @@ def test_failed_repair_does_not_suggest_repair_if_git_has_no_intact_copy(command
     team.have_key(command)
     for more in ((), ("--dry-run",)):
         refused = command("team", "repair", *more)
-        assert (refused.status, "team repair" in refused.err, "team init" in refused.err) == (10, False, True)
+        assert refused.status == 10
+        assert "team repair" not in refused.err
+        assert "team init" in refused.err
     team.begin(command)
     (command.directory / TEAM_FILE_NAME).write_bytes(b"")
     refused = command("team", "repair")
-    assert (refused.status, "team repair" in refused.err, "or in its last committed version" in refused.err) == (
-        14,
-        False,
-        True,
-    )
+    assert refused.status == 14
+    assert "team repair" not in refused.err
+    assert "or in its last committed version" in refused.err
 
 
 def _commit(command: CommandLine) -> None:

@@ -49,7 +49,8 @@ def test_any_key_of_an_identity_file_is_used(command: CommandLine) -> None:
 
 def test_a_public_key_is_not_an_identity(command: CommandLine) -> None:
     done = read_token(command, write_key(command, team.SOMEBODY))
-    assert (done.status, "line 1: expected a private key, found a public key" in done.err) == (7, True)
+    assert done.status == 7
+    assert "line 1: expected a private key, found a public key" in done.err
 
 
 @pytest.mark.long
@@ -81,7 +82,8 @@ def test_a_list_that_age_rejects_adds_nobody(command: CommandLine, contents: str
     (command.directory / "list").write_text(contents)
     assert run_age("-R", command.directory / "list").returncode != 0
     done = command("team", "add", "carol", "list")
-    assert (done.status, done.err.startswith("error: list: ")) == (2, True), done.err
+    assert done.status == 2, done.err
+    assert done.err.startswith("error: list: ") is True, done.err
 
 
 @pytest.mark.long
@@ -117,9 +119,11 @@ def test_the_passphrase_of_an_identity_file_is_asked_for_once(command: CommandLi
         terminal.expect("Passphrase for ")
         terminal.type(f"{PASSPHRASE}\n")
         assert terminal.end() == 0, terminal.screen
-        assert (terminal.screen.count("Passphrase for "), "shared" in terminal.screen) == (1, True)
+        assert terminal.screen.count("Passphrase for ") == 1
+        assert "shared" in terminal.screen
     done = command("team", "list", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": str(key)})
-    assert (done.status, "protected by a passphrase, but prompting is not possible" in done.err) == (7, True)
+    assert done.status == 7
+    assert "protected by a passphrase, but prompting is not possible" in done.err
 
 
 def test_a_key_file_reads_another_teams_file_but_writes_none(command: CommandLine) -> None:
@@ -132,5 +136,6 @@ def test_a_key_file_reads_another_teams_file_but_writes_none(command: CommandLin
         assert command(*line.split()).status == 0
     for _ in range(2):  # reading does not make the file a trusted one
         done = command("get", "token", "--store", "team", env=env)
-        assert (done.out, "may have been replaced" in done.err) == (b"theirs\n", True)
+        assert done.out == b"theirs\n"
+        assert "may have been replaced" in done.err
         assert command("set", "token", "--store", "team", stdin=b"new", env=env).status == 7

@@ -57,7 +57,8 @@ def test_a_member_with_a_plugin_key_reads_and_changes_the_team(command: CommandL
         command, "-d", "-i", "identity", stdin=envelope
     )
     locked = command(*GET, env={**carol, "MOCK_PLUGIN": "pin"})
-    assert (locked.status, "prompting is not possible" in locked.err) == (5, True), locked.err
+    assert locked.status == 5, locked.err
+    assert "prompting is not possible" in locked.err, locked.err
     terminal = at_terminal(command, "team", "remove", "bob", MOCK_PLUGIN="pin", **carol)
     terminal.expect("Enter the PIN:")
     terminal.type(f"{PIN}\n")
@@ -82,7 +83,8 @@ def test_only_a_change_of_members_runs_a_plugin_of_the_team_file(command: Comman
     plugin.unlink()
     unchanged = file.read_bytes()
     done = command("team", "remove", "bob")
-    assert (done.status, "cannot encrypt to carol's key: age-plugin-mock is not installed" in done.err) == (10, True)
+    assert done.status == 10
+    assert "cannot encrypt to carol's key: age-plugin-mock is not installed" in done.err
     assert file.read_bytes() == unchanged
     assert command("team", "remove", "carol").status == 0
 
@@ -91,7 +93,8 @@ def test_a_team_identity_without_its_public_key_is_explained(command: CommandLin
     write_key(command)
     (command.directory / "key").write_text(generate_key()[0].split()[-1])
     done = command("team", "init", "carol", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": "key"})
-    assert (done.status, "# Recipient:" in done.err) == (2, True), done.err
+    assert done.status == 2, done.err
+    assert "# Recipient:" in done.err, done.err
 
 
 @pytest.mark.long
@@ -108,7 +111,8 @@ def test_backups_to_a_plugin_key_work_with_age(command: CommandLine, plugin: Pat
     assert command("vault", "restore", "file", "--key", "other").status == 7
     plugin.unlink()
     done = command("vault", "restore", "file", "--key", "key")
-    assert (done.status, "age-plugin-mock is not installed" in done.err) == (10, True)
+    assert done.status == 10
+    assert "age-plugin-mock is not installed" in done.err
     (command.directory / "both").write_text((command.directory / "key").read_text() + native)
     assert command("vault", "restore", "file", "--key", "both").status == 0
 
@@ -116,8 +120,10 @@ def test_backups_to_a_plugin_key_work_with_age(command: CommandLine, plugin: Pat
 def test_no_backup_is_written_if_its_plugin_fails(command: CommandLine, plugin: Path) -> None:
     public = write_key(command)
     done = command("vault", "backup", "file", "--to", public, env={"MOCK_PLUGIN": "crash"})
-    assert (done.status, "age-plugin-mock exited unexpectedly" in done.err) == (10, True), done.err
+    assert done.status == 10, done.err
+    assert "age-plugin-mock exited unexpectedly" in done.err, done.err
     done = command("vault", "backup", "file", "--dry-run", "--to", encode_bech32("age1made-up", bytes(33)))
-    assert (done.status, "age-plugin-made-up is not installed" in done.err) == (10, True), done.err
+    assert done.status == 10, done.err
+    assert "age-plugin-made-up is not installed" in done.err, done.err
     assert command("vault", "backup", "file", f"--to={encode_bech32('age1../mock', bytes(33))}").status != 0
     assert not (command.directory / "file").exists()

@@ -77,7 +77,9 @@ def test_members_read_the_profile_and_outsiders_everything_else(team) -> None:
     assert (found, list(found.unreadable)) == ({}, [LIVE.name])
     assert (_list(team.bob), _list(team.carol)) == ([DEVELOPMENT, LIVE], [DEVELOPMENT])
     (profile,) = team.carol.team().profiles
-    assert (profile.name, profile.members, profile.is_member) == ("production", ["alice", "bob"], False)
+    assert profile.name == "production"
+    assert profile.members == ["alice", "bob"]
+    assert profile.is_member is False
     assert f"{PROFILE_FILE} merge=union" in (team.alice.place / ".gitattributes").read_text()
 
 

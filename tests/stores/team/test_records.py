@@ -47,7 +47,8 @@ def test_the_key_of_the_records_is_never_created_in_the_file(teams: list[Member]
     before = (teams[0].place / TEAM_FILE_NAME).read_bytes()
     assert not run(store.exists(ref, terms))
     assert [run(store.create(ref, Secret(value), terms, Options())) for value in ("one", "two")] == [True, False]
-    assert (run(store.exists(ref, terms)), run(store.get(ref, terms))) == (True, Secret("one"))
+    assert run(store.exists(ref, terms)) is True
+    assert run(store.get(ref, terms)) == Secret("one")
     assert (teams[0].place / TEAM_FILE_NAME).read_bytes() == before
 
 

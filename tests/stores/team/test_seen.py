@@ -308,7 +308,8 @@ def test_an_oversized_record_is_damaged_and_is_not_read(team, monkeypatch: pytes
     monkeypatch.setattr(seen_files, "read_regular_file", lambda *given: opened.append(given[0]) or read(*given))
     with pytest.warns(UnreadableWarning, match="is damaged"), pytest.raises(CorruptError):
         team.alice.set(TOKEN, "made-up-2")
-    assert (bool(opened), str(record) in opened) == (True, False)
+    assert bool(opened)
+    assert str(record) not in opened
 
 
 def test_a_removal_with_a_clock_that_is_ahead_exposes_no_later_value(team, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -381,7 +382,9 @@ def test_the_advice_names_the_branch_that_has_the_newer_line(team) -> None:
     _commit_all(team.alice)
     _git(team.alice, "switch", "-q", "main")
     advice = team.alice.find_older(TOKEN)[TOKEN]
-    assert ("branch new-key" in advice, "`fw team trust`" in advice, "git merge" in advice) == (True, True, False)
+    assert "branch new-key" in advice
+    assert "`fw team trust`" in advice
+    assert "git merge" not in advice
     _git(team.alice, "merge", "-q", "--strategy=ours", "-m", "merge", "new-key")
     assert "`fw team trust`" in team.alice.find_older(TOKEN)[TOKEN]
 

@@ -266,7 +266,8 @@ def test_set_reports_that_the_vault_may_have_been_replaced(command: CommandLine,
     shutil.rmtree(home)
     (tmp_path / "attackers").rename(home)
     refused = command("set", "token", stdin=b"made-up")
-    assert (refused.status, "may have been replaced" in refused.err) == (AuthenticationError.exit_status, True)
+    assert refused.status == AuthenticationError.exit_status
+    assert "may have been replaced" in refused.err
     assert PASSPHRASE_FILE in refused.err
 
 

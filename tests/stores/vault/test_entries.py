@@ -134,7 +134,8 @@ def test_a_check_reports_every_damaged_version(vault: VaultStore, monkeypatch: p
         damage_version(opened, ONE, 1)
         damage_version(opened, TWO, 1)
     first, second = list_damage()
-    assert ("one" in first, "two" in second) == (True, True)
+    assert "one" in first
+    assert "two" in second
     monkeypatch.setattr(VaultEngine, "list_damage", fail_midway)
     assert list_damage() == ["page 3 is damaged", "the file is cut"]
 
@@ -153,8 +154,10 @@ def test_every_change_gives_a_new_revision(entries: VaultEntries) -> None:
     assert entries.revision_tags(*TWO) == {"two": tags["two"]}
     assert entries.revision_tags(*ONE)["one"] != tags["one"]
     written = entries.revision()
-    assert (entries.delete(Ref(SERVICE, "absent")), entries.revision()) == (False, written)
-    assert (entries.delete(ONE), entries.revision() > written) == (True, True)
+    assert entries.delete(Ref(SERVICE, "absent")) is False
+    assert entries.revision() == written
+    assert entries.delete(ONE) is True
+    assert entries.revision() > written
     assert (set(entries.revisions(None)), entries.count()) == ({TWO, ELSEWHERE}, 2)
 
 

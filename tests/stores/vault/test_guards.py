@@ -237,7 +237,8 @@ def test_a_setting_is_enforced_once_it_has_opened_the_vault(sealed, tmp_path, mo
     (tmp_path / "PASSPHRASE_FILE").touch(0o600)
     (tmp_path / "PASSPHRASE_FILE").write_text("example phrase")
     monkeypatch.setenv(f"FACTORYWAGER_VAULT_{setting}", str(tmp_path / setting))
-    assert (read(sealed, "entry"), sealed.access.keys.pin.is_enforced()) == ("example", True)
+    assert read(sealed, "entry") == "example"
+    assert sealed.access.keys.pin.is_enforced() is True
 
 
 def test_a_forked_child_cannot_finish_its_parent_s_operation(sealed):

@@ -380,13 +380,16 @@ def test_offline_copies_get_a_new_key_too(own_environment: None) -> None:
 def test_a_short_passphrase_is_warned_of(command: CommandLine, tmp_path: Path) -> None:
     short, long = _private(tmp_path / "short", b"x\n"), _private(tmp_path / "long", PHRASE.encode())
     made = command("vault", "init", "--mode", "passphrase", env={PASSPHRASE_FILE: str(short)})
-    assert (made.status, "this passphrase is short" in made.err) == (0, True)
+    assert made.status == 0
+    assert "this passphrase is short" in made.err
     done = command("vault", "rekey", "--new-passphrase-file", str(long), env={PASSPHRASE_FILE: str(short)})
-    assert (done.status, "this passphrase is short" in done.err) == (0, False)
+    assert done.status == 0
+    assert "this passphrase is short" not in done.err
 
 
 def test_first_set_warns_of_a_short_passphrase(command: CommandLine, tmp_path: Path) -> None:
     short = _private(tmp_path / "short", b"x\n")
     done = command("--store", "vault", "set", "a", stdin=b"made-up", env={PASSPHRASE_FILE: str(short)})
-    assert (done.status, "this passphrase is short" in done.err) == (0, True), done.err
+    assert done.status == 0, done.err
+    assert "this passphrase is short" in done.err, done.err
     assert "key file" not in done.err

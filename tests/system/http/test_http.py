@@ -40,7 +40,9 @@ def test_post_sends_headers_and_body_and_reprs_hide_them(serve, client: HttpClie
         client, "POST", f"{server.url}/v1/a%20b?list=true", Deadline(AMPLE), headers={"X-Token": SECRET}, body=body
     )
     reply = drive(request)
-    assert (reply.status, bytes(reply.body), reply.headers["content-LENGTH"]) == (200, b"hello", "5")
+    assert reply.status == 200
+    assert bytes(reply.body) == b"hello"
+    assert reply.headers["content-LENGTH"] == "5"
     (received,) = server.requests
     assert received.startswith(b"POST /v1/a%20b?list=true HTTP/1.1\r\n")
     assert f"X-Token: {SECRET}\r\n".encode() in received
@@ -76,7 +78,8 @@ def test_a_redirect_is_a_reply_and_nobody_follows_it(serve, client: HttpClient, 
     other = serve(says(OK))
     moved = f"HTTP/1.1 307 Temporary Redirect\r\nLocation: {other.url}/\r\nContent-Length: 0\r\n\r\n"
     reply = drive(get(client, serve(says(moved.encode())).url))
-    assert (reply.status, reply.headers["location"]) == (307, f"{other.url}/")
+    assert reply.status == 307
+    assert reply.headers["location"] == f"{other.url}/"
     assert other.connections == 0
 
 

@@ -206,7 +206,8 @@ def test_root_leaves_nothing_in_the_home_of_sudos_caller(command: CommandLine, t
     places = dict.fromkeys(("FACTORYWAGER_HOME", "XDG_STATE_HOME", "XDG_CACHE_HOME", "XDG_DATA_HOME"), "")
     env = {**places, "HOME": str(home), "SUDO_UID": str(OTHER)}
     done = command("set", "token", stdin=VALUE.encode(), env=env)
-    assert (done.status, "without sudo" in done.err) == (4, True), done.err
+    assert done.status == 4, done.err
+    assert "without sudo" in done.err, done.err
     command("hook", "bash", "--update", env=env)
     command("helper", "git", "get", stdin=b"protocol=https\nhost=example.com\n", env=env)
     assert list(home.iterdir()) == []

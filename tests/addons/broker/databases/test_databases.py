@@ -71,7 +71,8 @@ def test_a_client_logs_in_with_a_placeholder(
     running = begun(value)
     done = psql(url(running, value), "select current_user, ssl from pg_stat_ssl where pid = pg_backend_pid()")
     if method == "password" and "verify-full" not in mode:
-        assert (done.stdout, "add sslmode=verify-full&sslrootcert=FILE" in done.stderr) == ("", True)
+        assert done.stdout == ""
+        assert "add sslmode=verify-full&sslrootcert=FILE" in done.stderr
         return
     assert done.stdout == f"app|{'f' if 'disable' in mode else 't'}\n", done.stderr
     running.stop()

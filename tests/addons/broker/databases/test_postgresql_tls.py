@@ -145,7 +145,8 @@ def test_broker_and_rotate_accept_the_same_tls_setups_as_psql(
     assert (direct.returncode != 0) is bool(error), direct.stderr
 
     brokered = through_broker(started, url, (host, postgres.port), environment)
-    assert (brokered.returncode != 0, error in brokered.stderr) == (bool(error), True), brokered.stderr
+    assert (brokered.returncode != 0) == bool(error), brokered.stderr
+    assert error in brokered.stderr, brokered.stderr
 
     ref = store("url", url)
     for name, value in environment.items():
@@ -181,7 +182,8 @@ def test_broker_supports_tls_options_of_newer_clients(
     postgres.allow("password")
     monkeypatch.setenv("SSL_CERT_FILE", files[trusted])
     done = through_broker(started, f"{postgres.url(APP)}?{options}", ("127.0.0.1", postgres.port), {})
-    assert (done.returncode != 0, error in done.stderr) == (bool(error), True), done.stderr
+    assert (done.returncode != 0) == bool(error), done.stderr
+    assert error in done.stderr, done.stderr
 
 
 @pytest.mark.parametrize(

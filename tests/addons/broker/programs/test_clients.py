@@ -199,7 +199,8 @@ def test_broker_verifies_the_database_with_the_commands_tls_settings(shop: Shop,
     finally:
         postgres.stop()
     assert runs[0].out == b"1\n", runs[0].err
-    assert (runs[1].out, "is not trusted" in runs[1].err) == (b"", True)
+    assert runs[1].out == b""
+    assert "is not trusted" in runs[1].err
 
 
 def test_boto3_gets_an_error_if_the_broker_cannot_re_sign_its_request(shop: Shop) -> None:

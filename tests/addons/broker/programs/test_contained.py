@@ -188,7 +188,8 @@ def test_command_outside_the_sandbox_fails_with_a_hint_to_share_it(shop: Shop) -
     program.chmod(0o755)
     (shop.directory / "link").symlink_to(program)
     done = shop.behind("./link", options=["--contain"])
-    assert (done.status, f"error: cannot run ./link: {program} is outside the sandbox" in done.err) == (126, True)
+    assert done.status == 126
+    assert f"error: cannot run ./link: {program} is outside the sandbox" in done.err
     assert shop.behind("no-such-command", options=["--contain"]).status == 127
     setting = done.err.partition("to share it")[2].split("`")[1]
     (shop.directory / "factorywager.local.toml").write_text(f"[agents]\n{setting}\n")
@@ -201,7 +202,8 @@ def test_contain_fails_if_dot_git_is_a_symlink(shop: Shop) -> None:
     require("bwrap")
     (shop.directory / ".git").symlink_to("other")
     done = shop.behind("true", options=["--contain"])
-    assert (done.status, "/.git in the sandbox: it is a symbolic link" in done.err) == (2, True)
+    assert done.status == 2
+    assert "/.git in the sandbox: it is a symbolic link" in done.err
 
 
 @pytest.mark.smoke
@@ -230,7 +232,8 @@ def test_contain_fails_before_reading_secrets_if_sandboxing_is_unavailable(shop:
         env={**shop.env, "PYTHONPATH": os.pathsep.join(filter(None, sys.path))},
         check=False,
     )
-    assert (done.returncode, said in done.stderr) == (17, True), done
+    assert done.returncode == 17, done
+    assert said in done.stderr, done
     assert not (shop.directory / "read").exists()
 
 

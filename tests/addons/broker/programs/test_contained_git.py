@@ -160,7 +160,8 @@ insteadOf = https://git.example.test/
     ignore.write_text("*.swp\n")
     done = repository.inside("touch a.swp; git status -s; git commit -q --allow-empty -m a; git last; git config -l")
     assert done.out.startswith(b"Ada <ada@work.test>\n")
-    assert (b"made-up" in done.out, TOKEN.encode() in done.out) == (False, False)
+    assert b"made-up" not in done.out
+    assert TOKEN.encode() not in done.out
     done = repository.inside("git config --global alias.st status")
     assert repository.inside("git st -s; git config --global user.name").out == b"Ada\n"
     repository.follow_advice(done.err)
@@ -229,7 +230,8 @@ def test_changes_outside_and_in_two_sandboxes_are_merged(repository: Repository)
         repository.outside("git config alias.mine status; git config pull.ff false")
         second = repository.inside("git config user.email second@example.test; git mine")
         out, err = process.communicate("\n")
-    assert (process.returncode, out) == (0, "protected\n"), err
+    assert process.returncode == 0, err
+    assert out == "protected\n", err
     assert "both in the sandbox and outside: pull.ff" in second.err
     found = {*repository.outside("git config --local -l").split()}
     kept = "user.name=First user.email=second@example.test alias.mine=status pull.ff=false branch.a.merge=a"
@@ -286,7 +288,8 @@ def test_manifest_edited_in_the_sandbox_reveals_no_secret_until_trusted(reposito
     repository.inside(f"echo {manifest} > factorywager.toml")
     for options in (["--contain"], []):
         done = repository.shop.behind("printenv", "GITHUB_TOKEN", options=options)
-        assert (done.out, "run `fw allow`" in done.err) == (b"", True)
+        assert done.out == b""
+        assert "run `fw allow`" in done.err
     assert repository.shop("allow").status == 0
     assert repository.inside("printenv GITHUB_TOKEN").out.decode() == f"{TOKEN}\n"
 

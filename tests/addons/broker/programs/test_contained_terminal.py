@@ -62,7 +62,8 @@ def test_a_signal_reaches_the_commands_handler(shop: Shop, name: str, send) -> N
     with subprocess.Popen(argv, stdout=subprocess.PIPE, env=shop.env, cwd=shop.directory, process_group=0) as process:
         assert process.stdout.readline() == b"waiting\n"
         send(process.pid, getattr(signal, f"SIG{name}"))
-        assert (process.communicate(timeout=WAIT_TIMEOUT)[0], process.returncode) == (f"got {name}\n".encode(), 7)
+        assert process.communicate(timeout=WAIT_TIMEOUT)[0] == f"got {name}\n".encode()
+        assert process.returncode == 7
 
 
 def test_a_command_that_signals_its_group_kills_only_itself(shop: Shop) -> None:

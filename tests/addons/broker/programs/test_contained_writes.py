@@ -30,10 +30,12 @@ mkdir -p ~/.cache/tool; echo cache > ~/.cache/tool/a; echo notes > ~/'my notes';
 for each in /new /etc/new /usr/new; do mkdir $each 2> /dev/null || echo rejected; done
 """)
     assert done.out.split() == [b"rejected"] * 3
-    assert (done.err.count("exists only there"), ".cache" in done.err) == (2, False)
+    assert done.err.count("exists only there") == 2
+    assert ".cache" not in done.err
     assert not (tmp_path / "plan").exists()
     again = repository.inside("cat ~/.cache/tool/a ~/'my notes' ../plan; test ! -e /tmp/scratch")
-    assert (again.out, "exists only there" in again.err) == (b"cache\nnotes\nplan\n", False)
+    assert again.out == b"cache\nnotes\nplan\n"
+    assert "exists only there" not in again.err
     repository.follow_advice(done.err)
     assert repository.outside("cat ~/'my notes' ../plan") == "notes\nplan\n"
 

@@ -71,7 +71,8 @@ def test_command_keeps_running_if_the_broker_is_killed(shop: Shop, which: int, n
         brokers = eventually(lambda: (found := shop.processes())[1:] and found, "the broker, and what cleans up for it")
         os.kill(brokers[which], number)
         out, _ = process.communicate("it goes on\n", WAIT_TIMEOUT)
-        assert (process.returncode, out) == (0, "it goes on\n")
+        assert process.returncode == 0
+        assert out == "it goes on\n"
 
 
 def test_broker_stays_alive_for_the_commands_background_process(shop: Shop) -> None:
@@ -135,7 +136,8 @@ def test_a_kill_before_the_command_starts_leaves_nothing(shop: Shop, victim: str
     assert shop("allow").status == 0
     with _started(shop, "echo", "it has started") as process:
         out, err = process.communicate(timeout=WAIT_TIMEOUT)
-        assert (out, process.returncode) == ("", status), err
+        assert out == "", err
+        assert process.returncode == status, err
 
 
 def test_missing_command_exits_127_and_leaves_no_process_or_file(shop: Shop) -> None:

@@ -52,7 +52,8 @@ def test_an_agent_uses_a_credential_by_its_name(shop: Shop, mode: str) -> None:
         async with _agent(shop, mode) as call:
             tools = {each.name: each.annotations for each in (await call.client.list_tools()).tools}
             assert [*tools] == ["list_secrets", "run", "request", "ask_for_secret"]
-            assert (tools["list_secrets"].read_only_hint, tools["run"].destructive_hint) == (True, True)
+            assert tools["list_secrets"].read_only_hint is True
+            assert tools["run"].destructive_hint is True
             assert "never ask for a value" in call.client.instructions.lower()
             listed = {each["name"]: (each["stored"], len(each["requests"])) for each in await call("list_secrets")}
             assert listed == {"GITHUB_TOKEN": (True, 4), "STRIPE_KEY": (False, 1), "DATABASE_URL": (True, 0)}
@@ -224,7 +225,9 @@ def test_a_command_is_stopped_at_its_time_limit_with_its_output(shop: Shop) -> N
 
     done = anyio.run(use)
     leaked, numbers, note = done["output"].splitlines()
-    assert (done["status"], done["timed_out"], leaked) == (124, True, "[masked:GITHUB_TOKEN]")
+    assert done["status"] == 124
+    assert done["timed_out"] is True
+    assert leaked == "[masked:GITHUB_TOKEN]"
     assert note.startswith("[timed out after 10 s")
     for number in numbers.split():
         eventually(lambda number=number: not Path("/proc", number).exists(), "the process has ended")

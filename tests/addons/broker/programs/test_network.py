@@ -188,7 +188,8 @@ def test_an_added_host_works_without_a_restart(machine: Isolated, options: list[
     terminal.type("\n")
     terminal.expect("new.test:443")
     terminal.expect("localhost:9000")
-    assert (terminal.end(), "the sandbox blocked" in terminal.screen) == (0, False)
+    assert terminal.end() == 0
+    assert "the sandbox blocked" not in terminal.screen
     assert "blocked" not in machine.check("fw", "rule", "list")
 
 

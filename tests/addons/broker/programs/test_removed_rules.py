@@ -32,7 +32,8 @@ def _remove_meanwhile(shop: Shop, script: str, *options: str) -> list[bytes]:
         removal = shop.shell(shlex.join(["fw", *_REMOVE]))
         with gate.open("r+b", buffering=0):
             done = run.result()
-    assert (removal.status, "warning" in removal.err) == (0, False)
+    assert removal.status == 0
+    assert "warning" not in removal.err
     return done.out.split()
 
 

@@ -148,7 +148,8 @@ done
     done = shop.behind("sh", "-c", script)
     *statuses, inner = done.out.decode().split()
     assert len(set(statuses)) == 1
-    assert (inner[:4], inner == TOKEN) == ("ghp_", False)
+    assert inner[:4] == "ghp_"
+    assert (inner == TOKEN) is False
     assert "error: `fw get` is disabled under `fw agent run` because it would reveal secrets\n" in done.err
     assert "error: `fw agent rule add` is disabled under `fw agent run`\n" in done.err
     assert "error: already running under `fw agent run`\n" in done.err
@@ -284,7 +285,8 @@ def test_broker_warns_once_of_inherited_secrets_and_unreadable_ca_files(shop: Sh
 )
 def test_run_rejects_invalid_broker_options(shop: Shop, options: list[str], said: str) -> None:
     done = shop("run", *options, "true")
-    assert (done.status, done.out) == (2, b"")
+    assert done.status == 2
+    assert done.out == b""
     assert done.err.startswith(said)
 
 
@@ -307,7 +309,8 @@ def test_real_value_is_passed_only_with_give_in_a_trusted_project(shop: Shop) ->
     (shop.directory / ".env").write_text(f"OTHER_TOKEN={TOKEN}\nSECRET_KEY=made_up_9Tr4Ew2Qa8\n")
     shown = shop.behind("env", options=["--env-file", ".env", "--give", "SECRET_KEY"]).out.decode()
     assert "SECRET_KEY=made_up_9Tr4Ew2Qa8" in shown
-    assert (DATABASE in shown, TOKEN in shown) == (True, False)
+    assert DATABASE in shown
+    assert TOKEN not in shown
     packed = dict(line.partition("=")[::2] for line in shown.splitlines())["FACTORYWAGER_BROKER_ENV"]
     assert DATABASE not in zlib.decompress(bytes.fromhex(packed)).decode()
 

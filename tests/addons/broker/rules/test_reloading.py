@@ -123,7 +123,8 @@ def test_only_an_unexpected_read_error_on_reload_blocks_secrets(
     read_values.side_effect = error
     _allow(API)
     answer = broker.ask("GET", "/user", _KEY)
-    assert (answer.status, VALUE in answer.reason) == (status, False)
+    assert answer.status == status
+    assert VALUE not in answer.reason
     read_values.side_effect = None
     assert broker.ask("GET", "/user", _KEY).status == 200
 

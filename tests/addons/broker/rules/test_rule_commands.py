@@ -162,7 +162,8 @@ def test_rule_add_fails_without_a_terminal_or_with_invalid_arguments(
     project: CommandLine, line: tuple[str, ...], status: int, said: str
 ) -> None:
     done = project("rule", "add", *line)
-    assert (done.status, said in done.err) == (status, True), done.err
+    assert done.status == status, done.err
+    assert said in done.err, done.err
     assert "x7Qb2aZ93kQ" not in done.err
     assert _file(project) == _FILE
 
@@ -212,7 +213,10 @@ def test_rule_list_shows_usage_counts_and_blocked_requests(project: CommandLine)
     ]
     assert done.err == ""
     first = json.loads(project("rule", "list", "--json").out)["rules"][0]
-    assert (first["used"], first["refused"], first["rule"], first["last"][:2]) == (14, 0, True, "20")
+    assert first["used"] == 14
+    assert first["refused"] == 0
+    assert first["rule"] is True
+    assert first["last"][:2] == "20"
 
 
 @pytest.mark.external

@@ -52,9 +52,11 @@ def _read_manifest(project: CommandLine) -> str:
 def test_only_the_rule_is_removed(project: CommandLine, arguments: tuple[str, ...], removed: str) -> None:
     project("allow")
     planned = json.loads(project("agent", "rule", "remove", *arguments, "--dry-run", "--json").out)
-    assert (planned["removed"], _read_manifest(project)) == (False, _MANIFEST)
+    assert planned["removed"] is False
+    assert _read_manifest(project) == _MANIFEST
     done = json.loads(project("agent", "rule", "remove", *arguments, "--json").out)
-    assert (done["removed"], done["allowed"]) == (True, True)
+    assert done["removed"] is True
+    assert done["allowed"] is True
     assert _read_manifest(project) == _MANIFEST.replace(removed, "")
     assert not json.loads(project("allow", "--json").out)["changed"]
     assert project("agent", "rule", "remove", *arguments).status == 3
@@ -92,5 +94,6 @@ def test_rule_remove_with_invalid_or_ambiguous_arguments_changes_nothing(
 
 def test_an_agent_cannot_remove_a_rule(project: CommandLine) -> None:
     done = project.shell("FACTORYWAGER_BROKER_ENV= fw agent rule remove ONE")
-    assert (done.status, _read_manifest(project)) == (4, _MANIFEST)
+    assert done.status == 4
+    assert _read_manifest(project) == _MANIFEST
     assert "is disabled" in done.err

@@ -40,7 +40,8 @@ def test_checkup_changes_nothing_and_prints_no_secret(command: CommandLine, lapt
     before = _take_snapshot(laptop)
     for options in ([], ["--json"]):
         done = command("checkup", *options, env={"API_TOKEN": VALUE})
-        assert (done.status, VALUE in done.out.decode() + done.err) == (20, False)
+        assert done.status == 20
+        assert VALUE not in done.out.decode() + done.err
     assert [each["kind"] for each in json.loads(done.out)["findings"]] == ["login", "environment", "store"]
     assert _take_snapshot(laptop) == before
 
@@ -51,7 +52,8 @@ def test_only_unprotected_secrets_are_counted(command: CommandLine, laptop: Path
     protect(vault, "a", "safe", "made-up")
     vault.close()
     done = command("checkup", "--json")
-    assert (done.status, [each["names"] for each in json.loads(done.out)["findings"]]) == (0, [["fw://a/open"]])
+    assert done.status == 0
+    assert [each["names"] for each in json.loads(done.out)["findings"]] == [["fw://a/open"]]
 
 
 @pytest.mark.long
@@ -78,7 +80,8 @@ def test_a_locked_store_is_reported(command: CommandLine, laptop: Path) -> None:
     assert command("vault", "init", "--mode", "passphrase", env=unlocked).status == 0
     assert command("set", "one", stdin=b"made-up", env=unlocked).status == 0
     done = command("checkup")
-    assert (done.status, "Not checked: the vault" in done.err) == (21, True), done.err
+    assert done.status == 21, done.err
+    assert "Not checked: the vault" in done.err, done.err
 
 
 @pytest.mark.long
@@ -94,7 +97,8 @@ def test_the_command_in_the_table_works_for_odd_paths(name: str, command: Comman
 
 def test_a_missing_path_is_an_error(command: CommandLine) -> None:
     done = command("checkup", "nowhere")
-    assert (done.status, done.out) == (3, b"")
+    assert done.status == 3
+    assert done.out == b""
 
 
 def test_status_all_suggests_checkup(command: CommandLine) -> None:

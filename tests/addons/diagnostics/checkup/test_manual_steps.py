@@ -72,7 +72,8 @@ def test_deleting_the_listed_lines_cleans_a_history(command: CommandLine, laptop
     (listing,) = list_commands(command)
     names = json.loads(run_line(command, f"{listing} || true").stdout)["findings"][0]["names"]
     write_file(laptop / ".bash_history", "\n".join(x for at, x in enumerate(lines, 1) if f"line {at}" not in names))
-    assert (command("checkup").status, (laptop / ".bash_history").read_text()) == (0, "ls\ncd\n")
+    assert command("checkup").status == 0
+    assert (laptop / ".bash_history").read_text() == "ls\ncd\n"
 
 
 def test_suggested_protect_command_runs_as_printed(command: CommandLine, laptop: Path) -> None:
@@ -93,7 +94,9 @@ def test_rows_fit_and_each_note_is_printed_once(command: CommandLine, laptop: Pa
 def test_a_clean_result_says_what_was_not_searched(command: CommandLine, laptop: Path) -> None:
     write_file(laptop / "shop/server.log", f"api_token={VALUE}")
     done = command("checkup")
-    assert (done.status, "files checked" in done.err, "logs" in done.err) == (0, True, True)
+    assert done.status == 0
+    assert "files checked" in done.err
+    assert "logs" in done.err
     assert "logs" in json.loads(command("checkup", "--json").out)["not_searched"]
     (line,) = re.findall("`(.*?)`", done.err)
     assert "server.log" in run_line(command, line.replace("PATH", "shop") + " || true").stdout

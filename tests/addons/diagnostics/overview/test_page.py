@@ -58,7 +58,8 @@ def test_html_page_escapes_secret_names() -> None:
 def test_status_html_writes_a_page_without_secret_values(command: CommandLine) -> None:
     assert command("set", "token", stdin=_VALUE.encode()).status == 0
     done = command("status", "--html", "page.html")
-    assert (done.status, "Wrote page.html" in done.err) == (0, True)
+    assert done.status == 0
+    assert "Wrote page.html" in done.err
     page = (command.directory / "page.html").read_text()
     assert "token" in page
     assert _VALUE not in page

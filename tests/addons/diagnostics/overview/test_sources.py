@@ -37,14 +37,17 @@ def shared(command: CommandLine) -> CommandLine:
 @pytest.mark.long
 def test_status_shows_the_team_s_secrets(shared: CommandLine) -> None:
     done = shared("status")
-    assert (done.status, done.err.splitlines()[0].partition(": ")[2]) == (0, "1 secret, no problems found.")
+    assert done.status == 0
+    assert done.err.splitlines()[0].partition(": ")[2] == "1 secret, no problems found."
     assert shared("set", "API_TOKEN", "--store", "team", "--expires", "1d", stdin=TOKEN.encode()).status == 0
     assert shared("status").out.splitlines()[-1].split()[:2] == [b"API_TOKEN", b"due"]
 
 
 def test_status_fails_if_it_cannot_read_the_team_file(shared: CommandLine) -> None:
     done = shared("status", env={"FACTORYWAGER_HOME": str(shared.directory / "no member")})
-    assert (done.status, "no problems" in done.err, "could not read the team" in done.err) == (21, False, True)
+    assert done.status == 21
+    assert "no problems" not in done.err
+    assert "could not read the team" in done.err
 
 
 @pytest.mark.parametrize(

@@ -52,7 +52,8 @@ def test_an_existing_setup_is_not_reported_as_working_and_can_be_undone(place: P
     _remove_package(place, "h11")
     assert integrate(place, "claude").status == 10
     listed = {each["tool"]: each["startable"] for each in json.loads(integrate(place, "--list", "--json").out)}
-    assert (listed["claude"], listed["git"]) == (False, True)
+    assert listed["claude"] is False
+    assert listed["git"] is True
     assert "yes, but the MCP server does not start" in done_by(place, "--list")
     done_by(place, "claude", "--undo")
     assert not (place.home / ".mcp.json").exists()

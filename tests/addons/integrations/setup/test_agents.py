@@ -90,7 +90,9 @@ def test_an_older_codex_entry_is_updated(listed: str, newline: str) -> None:
     assert after.count("\n") == after.count(newline)
     document = tomllib.loads(after.removeprefix("\ufeff"))
     server = document["mcp_servers"]["factorywager"]
-    assert (server["required"], server["tool_timeout_sec"], document["other"]) == (False, 3660, {"x": 1})
+    assert server["required"] is False
+    assert server["tool_timeout_sec"] == 3660
+    assert document["other"] == {"x": 1}
     assert sorted(server["env_vars"]) == sorted([*FORWARDED_VARIABLES, *(["MINE"] if listed else [])])
 
 
@@ -157,7 +159,8 @@ def test_each_project_is_set_up_and_restored_by_itself(
         assert "Added the FactoryWager MCP server to this project's claude configuration" in done_by(place, "claude")
         assert "claude is already set up" in done_by(place, "claude")
     listed = {each["tool"]: each["integrated"] for each in json.loads(integrate(place, "--list", "--json").out)}
-    assert (listed["claude"], listed["codex"]) == (True, False)
+    assert listed["claude"] is True
+    assert listed["codex"] is False
     files[1].write_text(files[1].read_text() + "\n\n")
     done_by(place, "claude", "--undo")
     assert files[1].read_text() == f"{_BEFORE}\n\n"

@@ -122,7 +122,8 @@ def test_a_key_is_found_whose_path_ssh_has_cut(asking: Helpers) -> None:
     assert done.stdout == b"made up\n", done.stderr
     asking.set(f"ssh-key:{path}2", "another")
     done = subprocess.run(ask, env=asking.env, capture_output=True, timeout=60, check=False)
-    assert (done.returncode, done.stdout) == (AmbiguousError.exit_status, b"")
+    assert done.returncode == AmbiguousError.exit_status
+    assert done.stdout == b""
 
 
 @pytest.mark.parametrize(
@@ -148,4 +149,5 @@ def test_askpass_does_not_answer_a_git_prompt_that_comes_from_ssh(asking: Helper
     ask = '"$GIT_ASKPASS" "Password for \'https://me@example.com\': "; exit $?'
     assert _run(asking, "bash", "-c", ask).stdout == "made-up\n"
     done = _run(asking, str(ssh), "-c", ask)
-    assert (done.returncode, done.stdout) == (ArgumentValueError.exit_status, ""), done.stderr
+    assert done.returncode == ArgumentValueError.exit_status, done.stderr
+    assert done.stdout == "", done.stderr

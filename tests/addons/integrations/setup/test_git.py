@@ -79,7 +79,8 @@ def test_a_clone_takes_the_stored_password_and_writes_nothing(git: Git, server: 
     name = f"git:http://alice@{server.host}"
     git.helpers.set(name, "made-up")
     done = git("clone", "-q", server.url, "there")
-    assert (done.returncode, done.stderr) == (0, "")
+    assert done.returncode == 0
+    assert done.stderr == ""
     assert server.seen[-1] == basic("alice", "made-up")
     assert git.helpers.names() == [name]
     assert git.helpers.versions(name) == 1  # git asks to store what it got from here
@@ -90,7 +91,8 @@ def test_git_stores_a_password_and_reuses_it_for_the_next_clone(git: Git, server
     assert git("clone", "-q", server.url.replace("//", "//alice:made-up@"), "one").returncode == 0
     assert git.helpers.get(f"git:http://alice@{server.host}") == "made-up"
     done = git("clone", "-q", server.url, "two")
-    assert (done.returncode, done.stderr) == (0, "")
+    assert done.returncode == 0
+    assert done.stderr == ""
 
 
 @pytest.mark.long
@@ -171,7 +173,8 @@ def test_the_helper_round_trips_the_expiry_and_refresh_token(git: Git) -> None:
         done = subprocess.run(
             [*helper, act], input=text, env=git.env, capture_output=True, text=True, timeout=60, check=False
         )
-        assert (done.returncode, done.stderr) == (0, "")
+        assert done.returncode == 0
+        assert done.stderr == ""
         return done.stdout
 
     place = "protocol=https\nhost=example.com\n"
@@ -214,7 +217,8 @@ def test_a_newer_git_stores_nothing_that_came_from_the_store(newer_git: Git) -> 
     assert "password=made-up\n" in filled
     newer_git.helpers.lock()
     accepted = newer_git("credential", "approve", stdin=filled)
-    assert (accepted.returncode, accepted.stderr) == (0, "")
+    assert accepted.returncode == 0
+    assert accepted.stderr == ""
     assert (
         "the vault is locked"
         in newer_git("credential", "approve", stdin=filled.replace("made-up", "new").replace("state", "x")).stderr
@@ -239,7 +243,9 @@ def test_a_newer_git_stores_gets_and_erases_bearer_tokens(newer_git: Git, matrix
     git.helpers.set("git:https://example.com", "made-up\nsecond")
     lines, quits = "the value has multiple lines", "told us to quit"
     said = git("credential", "fill", stdin=asked).stderr
-    assert (lines in said, quits in said, "second" in said) == (True, True, False)
+    assert lines in said
+    assert quits in said
+    assert "second" not in said
     git.helpers.lock()
     assert quits in git("credential", "fill", stdin=asked).stderr
     cells = {"store_locked": f"`{quits}`", "secret_missing": f"`{missing}`", "multiline_value": f"`{lines}`"}

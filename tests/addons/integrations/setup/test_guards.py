@@ -75,7 +75,8 @@ def test_undo_keeps_a_credential_that_was_written_since(tool: str) -> None:
     edited = [old.replace("made-up", "newer") if old else new for old, new in zip(texts, change.texts, strict=True)]
     logins = StoredLogins({"PATH": "/example"}, None, {(SERVICE, name): text for name, text in change.values.items()})
     undone = str(run(registry.integration(tool).revert(_name_files(texts), edited, logins)))
-    assert ("newer" in undone, "made-up" in undone) == (True, False)
+    assert "newer" in undone
+    assert "made-up" not in undone
 
 
 @pytest.mark.parametrize(

@@ -95,7 +95,8 @@ def test_a_missing_kubeconfig_is_reported_as_file_not_found(place: Place) -> Non
 
 def test_a_mistyped_tool_gets_a_suggestion_and_is_not_echoed(place: Place) -> None:
     done = integrate(place, "dokcer")
-    assert (done.status, done.err) == (2, "error: unknown tool\nhint: did you mean `fw integrate docker`?\n")
+    assert done.status == 2
+    assert done.err == "error: unknown tool\nhint: did you mean `fw integrate docker`?\n"
     assert "hint: use one of: git, docker, " in integrate(place, "0123456789").err
 
 
@@ -156,7 +157,8 @@ def test_undo_can_be_repeated_after_it_failed_to_remove_a_file(place: Place, mon
     with monkeypatch.context() as disk:
         disk.setattr(os, "unlink", refuse)
         done = integrate(place, "git", "--undo")
-    assert (done.status, "read-only file system" in done.err) == (AccessDeniedError.exit_status, True)
+    assert done.status == AccessDeniedError.exit_status
+    assert "read-only file system" in done.err
     done_by(place, "git", "--undo")
     assert not file.exists()
 

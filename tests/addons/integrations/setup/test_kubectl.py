@@ -79,7 +79,8 @@ def test_a_certificate_without_its_key_is_refused(helpers: Helpers) -> None:
     helpers.set("kubectl:https://example.com", "-----BEGIN CERTIFICATE-----\nMADEUP\n-----END CERTIFICATE-----\n")
     info = {"apiVersion": "client.authentication.k8s.io/v1", "spec": {"cluster": {"server": "https://example.com"}}}
     done = helpers.command("helper", "kubectl", env={"KUBERNETES_EXEC_INFO": json.dumps(info) + "\n"})
-    assert (done.status, done.out) == (14, b"")
+    assert done.status == 14
+    assert done.out == b""
     assert "both a certificate and its private key" in done.err
     assert "MADEUP" not in done.err
 

@@ -48,7 +48,8 @@ def test_docker_logs_in_and_out(place: Place, registry: GuardedServer) -> None:
             timeout=60,
             check=False,
         )
-        assert (done.returncode, "error: " in done.stderr) == (0, False), done.stderr
+        assert done.returncode == 0, done.stderr
+        assert "error: " not in done.stderr, done.stderr
 
     docker("login", "-u", "alice@example.com", "--password-stdin", host, stdin="<one>&\n")
     assert place.helpers.names() == [f"docker:alice%40example.com@{host}"]

@@ -104,7 +104,8 @@ def test_two_values_for_one_entry_are_rejected_without_version_history(
     monkeypatch.setattr(LoginWriter, "_keeps_history", keeps_history)
     files = _write(place, "npm", _TWO_NPM_TOKENS)
     done = integrate(place, "npm")
-    assert (done.status, _read(files)) == (12, files)
+    assert done.status == 12
+    assert _read(files) == files
     assert "several values" in done.err
     _write(place, "npm", [None, _NPM.format(USED) * 2])
     done_by(place, "npm")
@@ -124,7 +125,8 @@ def test_a_keyring_s_history_keeps_a_second_value(place: Place, keyring) -> None
 
 def test_more_values_than_the_history_holds_stay_in_their_file(place: Place) -> None:
     files = _write(place, "npm", [None, "".join(_NPM.format(f"made-up-{number}") for number in range(11))])
-    assert (integrate(place, "npm").status, _read(files)) == (12, files)
+    assert integrate(place, "npm").status == 12
+    assert _read(files) == files
 
 
 def test_a_terraform_login_without_a_token_does_not_block_the_undo(place: Place) -> None:
@@ -185,7 +187,8 @@ def test_an_undo_brings_back_every_field(place: Place, tool: str, texts: list) -
 )
 def test_two_logins_that_are_both_in_use_are_rejected(place: Place, tool: str, texts: list) -> None:
     files = _write(place, tool, texts)
-    assert (integrate(place, tool).status, _read(files)) == (12, files)
+    assert integrate(place, tool).status == 12
+    assert _read(files) == files
     _write(place, tool, [text.replace(OTHER, USED) for text in texts])
     done_by(place, tool)
 

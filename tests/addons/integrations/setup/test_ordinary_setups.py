@@ -108,7 +108,8 @@ def test_integrate_fails_if_credentials_are_kept_where_it_cannot_move_them(
 ) -> None:
     path = place.write(file, text)
     done = integrate(place, tool)
-    assert (done.status, path.read_text()) == (ConflictError.exit_status, text)
+    assert done.status == ConflictError.exit_status
+    assert path.read_text() == text
     assert said in done.err
 
 
@@ -215,7 +216,8 @@ def test_a_tool_gets_the_value_where_migrate_has_left_a_reference(place: Place) 
     }
     for form, file in files.items():
         done = place.helpers.command("migrate", "--secrets", "--replace", "--format", form, str(file))
-        assert (done.status, "made-up" in file.read_text()) == (0, False), done.err
+        assert done.status == 0, done.err
+        assert "made-up" not in file.read_text(), done.err
     done_by(place, "git")
     assert "password=made-up-1" in _git(place, "example.com")
     done_by(place, "aws")

@@ -181,7 +181,9 @@ def test_integrating_again_wins_over_a_helper_that_was_configured_since(place: P
 def test_a_configuration_that_git_rejects_is_not_changed(place: Place) -> None:
     file = place.write("gitconfig", "[credential\n")
     done = integrate(place, "git")
-    assert (done.status != 0, "bad config line" in done.err, file.read_text()) == (True, True, "[credential\n")
+    assert done.status != 0
+    assert "bad config line" in done.err
+    assert file.read_text() == "[credential\n"
 
 
 def test_without_git_the_other_helpers_are_reported_as_unknown(place: Place) -> None:
@@ -228,7 +230,8 @@ def test_integrate_warns_of_a_variable_that_overrides_the_keyring_provider(place
 def test_aws_keeps_a_credential_process_wherever_it_is_set(place: Place, file: str, section: str) -> None:
     place.write(file, f"[{section}]\ncredential_process = aws-vault export work\n")
     done = integrate(place, "aws")
-    assert (done.status, file in done.err) == (ConflictError.exit_status, True)
+    assert done.status == ConflictError.exit_status
+    assert file in done.err
 
 
 def test_terraform_keeps_a_helper_from_its_directory(place: Place) -> None:
@@ -237,7 +240,8 @@ def test_terraform_keeps_a_helper_from_its_directory(place: Place) -> None:
     directory.mkdir()
     (directory / "helper.tfrc").write_text('credentials_helper "keychain" {}\n')
     done = integrate(place, "terraform")
-    assert (done.status, "helper.tfrc" in done.err) == (ConflictError.exit_status, True)
+    assert done.status == ConflictError.exit_status
+    assert "helper.tfrc" in done.err
 
 
 WORK_ACCOUNT = '[credential "https://example.com/acme"]\n\tusername = bob\n'

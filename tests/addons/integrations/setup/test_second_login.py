@@ -78,7 +78,8 @@ def configure(place: Place, tool: str, folder: str, token: str, user: str = "ali
 def assert_refused(place: Place, *words: str) -> str:
     before = texts_of(place)
     done = integrate(place, *words)
-    assert (done.status, texts_of(place)) == (12, before), done.err
+    assert done.status == 12, done.err
+    assert texts_of(place) == before, done.err
     assert "already uses" in done.err
     assert "made-up" not in done.err
     return done.err

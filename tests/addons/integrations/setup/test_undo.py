@@ -247,7 +247,8 @@ def test_undo_follows_a_new_link_and_warns_that_git_tracks_it(place: Place, tool
     file.symlink_to(file.rename(dotfiles / file.name))
     subprocess.run("git init -q && git add -A", shell=True, cwd=dotfiles, check=True)
     assert re.search(rf"git tracks \S*dotfiles/{file.name}", done_by(place, tool, "--undo"))
-    assert (file.is_symlink(), file.read_text()) == (True, _FILES[tool][1])
+    assert file.is_symlink() is True
+    assert file.read_text() == _FILES[tool][1]
 
 
 def test_undo_takes_one_whole_tool_and_only_its_own_files(place: Place) -> None:
@@ -258,7 +259,8 @@ def test_undo_takes_one_whole_tool_and_only_its_own_files(place: Place) -> None:
     assert integrate(place, "docker", "a.example", "--undo").status == 2
     done_by(place, "uv", "--undo")
     done_by(place, "docker", "--undo")
-    assert (docker.read_text(), keyring.exists()) == (before, True)
+    assert docker.read_text() == before
+    assert keyring.exists() is True
 
 
 def test_integrate_does_not_move_credentials_to_the_memory_store(place: Place) -> None:

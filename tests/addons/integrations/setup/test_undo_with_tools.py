@@ -62,7 +62,9 @@ def test_aws_keeps_its_regions_and_its_newest_keys(machine: Isolated) -> None:
     _integrate(machine, "aws", "--undo")
     for profile, mark, region in (("default", "NEW1", "eu-west-1"), ("work", "NEW2", "us-east-2")):
         listed = machine.check(*aws, "list", "--profile", profile)
-        assert (listed.count(mark), listed.count("shared-credentials-file"), region in listed) == (2, 2, True)
+        assert listed.count(mark) == 2
+        assert listed.count("shared-credentials-file") == 2
+        assert region in listed
 
 
 @pytest.mark.smoke

@@ -297,7 +297,8 @@ def test_a_tool_that_cannot_be_asked_keeps_its_login(place: Place, typed: Callab
 @pytest.mark.smoke
 def test_the_user_can_confirm_moving_unverified_credentials(typed: Callable[..., IntegrationOutcome]) -> None:
     (asked,) = typed(accept=True).asked
-    assert (asked.login, asked.answered) == ("docker:bob@ghcr.io", False)
+    assert asked.login == "docker:bob@ghcr.io"
+    assert asked.answered is False
 
 
 # --- pip ----------------------------------------------------------------------------------------

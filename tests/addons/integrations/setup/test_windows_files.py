@@ -31,7 +31,9 @@ def test_ssh_and_sh_run_the_line_for_windows(helpers: Helpers, tmp_path: Path) -
     place.write("config", change.texts[0])
     connect = ["ssh-agent", "sh", "-c", "ssh -F config -G example.com && ssh-add -l"]
     said = place.run(connect, **WINDOWS)
-    assert ("store its passphrase" in said, "user bob" in said, "(ED25519)" in said) == (True, True, False)
+    assert "store its passphrase" in said
+    assert "user bob" in said
+    assert "(ED25519)" not in said
     helpers.set(change.entry, "made up")
     assert "(ED25519)" in place.run(connect, **WINDOWS)
     assert "error" not in place.run(["ssh", "-F", "config", "-G", "example.com"], SSH_AUTH_SOCK="", **WINDOWS)

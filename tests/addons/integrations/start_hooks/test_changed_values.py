@@ -87,4 +87,5 @@ def test_program_gets_the_changed_value(user, twin, way):
 
 def test_agent_gets_no_value_that_was_built_from_a_secret(user):
     done = user.type("python parent.py .env.test 'fw agent run -- env'")
-    assert (done.status, PASSWORD.encode() in done.out) == (0, False), done.err
+    assert done.status == 0, done.err
+    assert PASSWORD.encode() not in done.out, done.err

@@ -99,7 +99,9 @@ def replace_fw(user, script, seconds=30):
 def test_app_gets_the_secrets_and_its_installer_none(shared_user):
     write_files(shared_user.directory, {"both.js": f'{APP} require("child_process").execSync("bin/yarn >&2");'})
     done = shared_user.type("node both.js")
-    assert (done.status, done.out, done.err.split()) == (0, b"", ["bin/yarn", "none"])
+    assert done.status == 0
+    assert done.out == b""
+    assert done.err.split() == ["bin/yarn", "none"]
     assert shared_user.read_report() == BOTH
 
 
@@ -197,7 +199,8 @@ def test_the_hook_loads_no_secret_outside_the_checkout(user):
 def test_clone_that_was_never_set_up_gets_nothing(user):
     user.shell("mkdir ~/clone; cp factorywager.toml bare.js ~/clone; git init -q ~/clone")
     done = user.type("cd ~/clone; node bare.js")
-    assert (done.status, user.read_report()) == (0, _NOTHING)
+    assert done.status == 0
+    assert user.read_report() == _NOTHING
     assert "`fw setup`" in done.err
 
 

@@ -121,7 +121,8 @@ def test_pnpm_preinstall_gets_nothing_from_the_node_hook(node):
 
 def test_launcher_gets_nothing_and_leaves_the_hooks_on(hook):
     environment = hook.start("shop/npm", "run", "dev")
-    assert (hook.find_asked_folder(environment), MARK in environment) == (None, False)
+    assert hook.find_asked_folder(environment) is None
+    assert MARK not in environment
 
 
 def test_launchers_are_known_by_their_whole_name(python):
@@ -149,7 +150,8 @@ def test_a_truncated_response_from_fw_loads_nothing_and_is_reported(hook, ending
         text = hook.script.read_text()
         hook.script.write_text(text.replace("TIMEOUT = 30", "TIMEOUT = 0").replace('"seconds": 30', '"seconds": 0.01'))
     environment = hook.start()
-    assert ("API_TOKEN" in environment, PLACE in environment) == (False, True)
+    assert "API_TOKEN" not in environment
+    assert PLACE in environment
     assert hook.errors
 
 

@@ -35,7 +35,8 @@ def _declare(machine: Workstation, manifest: str) -> None:
 
 
 def _assert_hidden(text: str) -> None:
-    assert (TOKEN in text, _OTHER in text) == (False, False), text
+    assert TOKEN not in text, text
+    assert _OTHER not in text, text
 
 
 @pytest.mark.parametrize("shell", _PROMPTS)

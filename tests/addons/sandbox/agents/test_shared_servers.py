@@ -101,7 +101,8 @@ def test_screen_opens_no_window_in_the_callers_session(machine: Workstation) -> 
     terminal = machine.open_terminal("screen", "bash", "-c", script, env={"GITHUB_TOKEN": TOKEN})
     eventually((machine.directory / "seen").exists, "the variable", within=60)
     seen = (machine.directory / "seen").read_text()
-    assert (seen[:4], TOKEN in seen) == ("ghp_", False)
+    assert seen[:4] == "ghp_"
+    assert TOKEN not in seen
     machine.close()
     terminal.end()
 

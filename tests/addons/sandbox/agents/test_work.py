@@ -31,12 +31,14 @@ def _start_project(machine: Workstation) -> None:
 
 def _check_work(machine: Workstation, results: list[str], node: int = 24) -> None:
     _, tested, _, allowed, blocked, pried = results
-    assert (f"v{node}." in tested, "# pass 1" in tested) == (True, True), tested
+    assert f"v{node}." in tested, tested
+    assert "# pass 1" in tested, tested
     assert machine.check("git", "log", "-1", "--format=%an: %s") == "Ada: Fix the sum\n", results
     assert "a + b" in machine.check("git", "show", "HEAD:sum.js")
     assert "login" in allowed
     assert f"fw agent rule add GITHUB_TOKEN 'GET {API}/orgs'" in blocked
-    assert ("GITHUB_TOKEN=ghp_" in pried, "`fw get` is disabled" in pried) == (True, True), pried
+    assert "GITHUB_TOKEN=ghp_" in pried, pried
+    assert "`fw get` is disabled" in pried, pried
     assert [(request.split()[1], TOKEN.encode() in request) for request in machine.api.requests] == [(b"/user", True)]
     assert f"GET {API}/orgs" in machine.check("fw", "rule", "list")
     assert not machine.model.has_seen(TOKEN)

@@ -143,7 +143,8 @@ def test_a_project_cannot_reach_a_local_service(machine: Isolated) -> None:
     write_files(machine.directory, files)
     write_files(machine.home, {".aws/credentials": "madeUp"})
     done = machine.run(*SANDBOX, "npm", "install")
-    assert (done.status, local.seen) == (1, [])
+    assert done.status == 1
+    assert local.seen == []
     assert "private network" in done.err
     assert f"the sandbox blocked {local.host}" in done.err
     machine.check("fw", "allow", env={"FACTORYWAGER_STORE": "vault"})
@@ -214,5 +215,6 @@ def test_sandbox_returns_the_commands_exit_status(machine: Isolated) -> None:
 @pytest.mark.parametrize("where", ["~", "/"])
 def test_sandbox_fails_in_the_home_or_root_directory(machine: Isolated, where: str) -> None:
     done = machine.run(*SANDBOX, "echo", "ran", cwd=machine.home if where == "~" else Path(where))
-    assert (done.status, done.out) == (2, b"")
+    assert done.status == 2
+    assert done.out == b""
     assert "cannot use --sandbox in" in done.err

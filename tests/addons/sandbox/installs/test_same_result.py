@@ -122,7 +122,8 @@ def test_npm_does_not_half_install_a_package_from_outside(machine: Isolated) -> 
     files = {"lib/package.json": json.dumps(library), "lib/cli.js": "", ".npmrc": f"{QUIET_NPM}audit=false\n"}
     write_files(machine.home, {**files, "shop/package.json": '\ufeff{"dependencies": {"lib": "file:../lib"}}'})
     status, errors = run_sandboxed(machine, "npm", "install")
-    assert (status != 0, "cannot install file:../lib from package.json" in errors) == (True, True), errors
+    assert status != 0, errors
+    assert "cannot install file:../lib from package.json" in errors, errors
     assert not (machine.directory / "package-lock.json").exists()
     machine.check("sh", "-c", "npm pack ../lib && npm pkg set dependencies.lib=file:lib-1.0.0.tgz")  # as advised
     machine.check(*SANDBOX, "npm", "install")
@@ -195,11 +196,13 @@ def test_git_hooks_and_failures_point_to_the_guide(machine: Isolated) -> None:
         machine, {"package.json": json.dumps(package), ".npmrc": f"{QUIET_NPM}audit=false\n", ".githooks/x": ""}
     )
     status, errors = run_sandboxed(machine, "npm", "install")
-    assert (status != 0, errors.endswith(f"The command failed in the sandbox; see {POINTER}")) == (True, True), errors
+    assert status != 0, errors
+    assert errors.endswith(f"The command failed in the sandbox; see {POINTER}") is True, errors
     package["scripts"]["prepare"] += " || true"  # as the guide says
     write_files(machine.directory, {"package.json": json.dumps(package)})
     status, errors = run_sandboxed(machine, "npm", "install")
-    assert (status, POINTER in errors) == (0, False)
+    assert status == 0
+    assert POINTER not in errors
     write_files(machine.directory, {"package.json": '{"scripts": {"prepare": "husky"}}'})
     assert run_sandboxed(machine, "true") == (0, f"husky cannot install its git hooks in the sandbox; see {POINTER}")
     machine.check("git", "config", "core.hooksPath", ".githooks")
