@@ -207,6 +207,10 @@ OTHERS = {
         {"PLAIN": (1, False), "MAYBE": (1, True)},
     ),
     "words.rb": ("ENV.values_at(*%w[ONE TWO])", {"ONE": (1, True), "TWO": (1, True)}),
+    "submodule.py": (
+        "import os.path\nimport os.path as paths\nos.environ['ONE'], os.getenv('TWO'), paths.expandvars('$THREE')\n",
+        {"ONE": (3, False), "TWO": (3, True), "THREE": (3, True)},
+    ),
     "types.py": (
         "import os, environ\nenv = environ.Env(DEBUG=(bool, False), PORT=int)\nenv('DEBUG'), env('PORT')\n"
         "os.path.expandvars('$ONE/${TWO}')\n",

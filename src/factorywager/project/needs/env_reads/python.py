@@ -135,7 +135,9 @@ class PythonModule:
     def _record_import(self, node: ast.AST) -> None:
         if isinstance(node, ast.Import):
             for alias in node.names:
-                self._known[alias.asname or alias.name.partition(".")[0]] = alias.name
+                # Without `as`, `import os.path` binds the name `os` to the package.
+                module = alias.name if alias.asname else alias.name.partition(".")[0]
+                self._known[alias.asname or module] = module
         elif isinstance(node, ast.ImportFrom):
             for alias in node.names:
                 self._known[alias.asname or alias.name] = f"{node.module}.{alias.name}"
