@@ -98,7 +98,7 @@ class Shop:
         assert done.status == 0, done
         script = find_in_manual("docs/guides/deploy.md", r"^for file in .*")
         if not self.is_next:
-            script += "; " + find_in_manual("docs/guides/deploy.md", r"`(ln -s .*?)`")
+            script += "; " + find_in_manual("docs/reference/deploy.md", r"`(ln -s .*?)`")
         return self._load_on_server(script), done.out.decode() + done.err
 
     def start_server(self) -> tuple[Values, str]:
@@ -115,7 +115,7 @@ class Shop:
 
 @pytest.mark.parametrize(("loader", "target"), [("next", ".env.production.local"), ("django-environ", ".env")])
 def test_a_server_gets_production_s_values_and_a_warning_for_inherited_ones(tmp_path, loader, target):
-    shop = Shop(tmp_path, loader, find_in_manual("README.md", r"^fw import (\.env\.production.*)"))
+    shop = Shop(tmp_path, loader, find_in_manual("docs/guides/deploy.md", r"^fw import (\.env\.production.*)"))
     assert "warning: production only inherits NGROK_AUTHTOKEN, so" in shop.shared.err
 
     values, messages = shop.export(target)

@@ -18,7 +18,7 @@ pytestmark = pytest.mark.external
 
 def test_the_guide_shows_the_real_output(shop):
     page = parts("../guides/deploy.md")
-    del page["GitLab"]  # test_real_gitlab.py follows it
+    del page["Your own server"]  # tests/stores/team/test_page.py follows it
     blocks = re.findall(r"^```console\n(.*?)^```", "".join(page.values()), re.M | re.S)
     for line, *expected in (step.splitlines() for step in re.split(r"^\$ fw ", "".join(blocks), flags=re.M)[1:]):
         if line.startswith("set"):

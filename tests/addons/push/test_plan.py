@@ -1,4 +1,4 @@
-"""`plan_step` decides as the table of reasons in docs/guides/deploy.md says."""
+"""`plan_step` decides as the table of reasons in docs/reference/deploy.md says."""
 
 from __future__ import annotations
 

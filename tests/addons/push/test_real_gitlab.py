@@ -1,4 +1,4 @@
-"""The recipe for GitLab in docs/guides/deploy.md, with the real glab and a mock of GitLab's API."""
+"""The recipe for GitLab in docs/reference/deploy.md, with the real glab and a mock of GitLab's API."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from harness.pages.journey import parts, read_steps
 
 pytestmark = pytest.mark.long
 
-RECIPE = parts("../guides/deploy.md")["GitLab"]
+RECIPE = parts("../reference/deploy.md")["GitLab"]
 PUSH = read_steps(RECIPE)[-1]
 FIRST, SECOND = "sk_live_MadeUp8Hq2Zx", "-made$Up\\n%s'\"é`*7Rw2."
 LINES = "-----BEGIN MADE UP-----\r\n 4Kq8Zr\n\n-----END MADE UP-----"

@@ -12,6 +12,7 @@ import pytest
 import yaml
 
 from harness.command_line import CommandLine, Done
+from harness.pages.transcript import check_transcripts
 from harness.parts import require, require_from_conda
 
 pytestmark = pytest.mark.long
@@ -152,6 +153,10 @@ def test_a_missing_repository_secret_fails_the_job(laptop: CommandLine) -> None:
     assert name == "Load secrets"
     assert done.status != 0
     assert "API_TOKEN" in done.err
+
+
+def test_the_check_for_forks_needs_no_secret(laptop: CommandLine) -> None:
+    check_transcripts(PAGE, laptop.shell)
 
 
 def test_only_the_deployment_key_reads_production(laptop: CommandLine) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, closing
@@ -17,6 +18,8 @@ from harness.shell import Shell
 from harness.team import SOMEBODY
 
 GUIDE = parts("../guides/teams.md")
+DEPLOY_GUIDE = parts("../guides/deploy.md")
+AT_A_TERMINAL, IN_A_SCRIPT = GUIDE["Change a secret"].split("In a script")
 
 _GIT_CONFIG = "[user]\nname = Made Up\nemail = made-up@example.com\n[init]\ndefaultBranch = main\n"
 _COMMIT = "git add . && git commit -m change && git push origin main"
@@ -52,14 +55,25 @@ def _create_team(alice: Shell, bob: Shell) -> None:
     _type(alice, _COMMIT)
 
 
+def _prepare_production(alice: Shell) -> None:
+    _type(alice, r"printf 'STRIPE_KEY=Lv3Ty7Np1Ws5Qe9d\nDB_PASSWORD=Hb62rrKKc7480ffM\n' > .env.production.local")
+    follow(
+        DEPLOY_GUIDE["Prepare the profile"].replace("fw import", "fw import --yes"),
+        alice,
+        edit=lambda _, settings: _type(alice, f"printf '%s\\n' {shlex.join(settings.split())} > .env.production"),
+    )
+
+
 @pytest.mark.long
 def test_commands_of_the_team_reference_work(shells: list[Shell]) -> None:
     alice, bob = shells
     page = parts("../reference/team.md")
     _create_team(alice, bob)
     _type(alice, "mkdir ~/.ssh", "ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519")
-    for title in ("Rename a secret", "Delete a secret", "Push and pull", "Other commands", "Member keys"):
+    for title in ("Rename a secret", "Delete a secret", "Push and pull"):
         follow(page[title], alice)
+    follow(IN_A_SCRIPT, alice)
+    follow(page["Member keys"], alice)
     _type(alice, _COMMIT, "rm factorywager.team")
     follow(page["Recovery"], alice)
     _type(alice, "git checkout HEAD~1")
@@ -98,7 +112,7 @@ def test_a_lost_laptop_s_key_is_replaced(shells: list[Shell], is_alone: bool) ->
 def test_commands_of_the_team_guide_work(shells: list[Shell]) -> None:
     alice, bob = shells
     _create_team(alice, bob)
-    follow(GUIDE["Change a secret"], alice, secret="second")
+    follow(AT_A_TERMINAL, alice, secret="second")
     _type(alice, _COMMIT)
 
     _type(bob, "git clone ../shop.git", "cd shop")
@@ -113,10 +127,26 @@ def test_commands_of_the_team_guide_work(shells: list[Shell]) -> None:
     _type(alice, "printf third | fw set STRIPE_KEY", "git pull")
     follow(GUIDE["When your copy differs from the team's"], alice, statuses={"fw team push": 22})
 
-    _type(alice, r"printf 'STRIPE_KEY=Lv3Ty7Np1Ws5Qe9d\nDB_PASSWORD=Hb62rrKKc7480ffM\n' > .env.production.local")
-    _type(alice, "echo PORT=443 > .env.production")
-    follow(GUIDE["Share a profile's settings"].replace("fw import", "fw import --yes"), alice)
-    _type(alice, "fw team push STRIPE_KEY DB_PASSWORD --profile production --yes")
+    _prepare_production(alice)
     _type(alice, f"fw team add deploy {SOMEBODY}")
+    _type(alice, "ssh-keygen -q -t ed25519 -N '' -f ~/carol", "fw team add carol ~/carol.pub")
     follow(GUIDE["Restrict a profile"], alice)
     follow(GUIDE["Remove a member"], alice)
+
+
+@pytest.mark.long
+def test_a_server_joins_as_the_deploy_guide_shows(shells: list[Shell]) -> None:
+    alice, server = shells
+    section = DEPLOY_GUIDE["Your own server"].partition("### Without")[0]
+    making, adding, starting = re.split("On your machine|In the server's checkout", section)
+    _type(alice, "git init --bare ../shop.git", "git clone ../shop.git", "cd shop", "echo '.env*' > .gitignore")
+    _type(alice, "echo STRIPE_KEY=sk_test_earlier > .env", "fw import --yes", "fw team init alice")
+    _prepare_production(alice)
+    _type(alice, "fw team restrict production", "fw team push STRIPE_KEY DB_PASSWORD --profile production --yes")
+    follow(making, server)
+    _type(server, "mv server.pub ../alice/shop")
+    follow(adding, alice)
+    _type(alice, _COMMIT)
+    _type(server, "git clone ../shop.git", "cd shop")
+    shown = follow(starting.replace("npm start", "printenv STRIPE_KEY DB_HOST"), server)
+    assert shown.split() == ["Lv3Ty7Np1Ws5Qe9d", "db.example.com"]
