@@ -99,7 +99,7 @@ def read_environment(pid: int) -> dict[str, str]:
     """The environment with which a process was started; empty if it cannot be read."""
     try:
         with open(f"/proc/{pid}/environ", "rb") as file:
-            pairs = [os.fsdecode(each).partition("=") for each in file.read().split(b"\0")]
+            pairs = [os.fsdecode(assignment).partition("=") for assignment in file.read().split(b"\0")]
     except OSError:
         return {}
     return {name: value for name, _, value in pairs if name}

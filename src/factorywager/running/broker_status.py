@@ -26,10 +26,11 @@ def fetch_status(address: str) -> dict[str, Any]:
     """
     try:
         url = urlsplit(address)
-        login = b64encode(f"{url.username}:{url.password}".encode()).decode()
+        basic = b64encode(f"{url.username}:{url.password}".encode()).decode()
         head = (
-            f"CONNECT {STATUS_TARGET} HTTP/1.1\r\nHost: {STATUS_TARGET}\r\nProxy-Authorization: Basic {login}\r\n\r\n"
+            f"CONNECT {STATUS_TARGET} HTTP/1.1\r\nHost: {STATUS_TARGET}\r\nProxy-Authorization: Basic {basic}\r\n\r\n"
         )
+
         with socket.create_connection((url.hostname, url.port or 0), _TIMEOUT) as connection:
             connection.sendall(head.encode())
             with connection.makefile("rb") as response:

@@ -64,11 +64,13 @@ def match_declared_case(names: Sequence[str], manifest: Manifest) -> Sequence[st
     if os.name != "nt":
         return names
     declarations = manifest.declarations
-    known = dict.fromkeys([*declarations, *(each.file.variable for each in declarations.values() if each.file)])
+    known = dict.fromkeys(
+        [*declarations, *(declaration.file.variable for declaration in declarations.values() if declaration.file)]
+    )
     return [
         match
         for name in names
-        for match in [each for each in known if encode_name(each) == encode_name(name)] or [name]
+        for match in [spelling for spelling in known if encode_name(spelling) == encode_name(name)] or [name]
     ]
 
 
@@ -130,11 +132,11 @@ def resolve_declared(
 
     Args:
         imported: how imported secrets are delivered; ``None`` if the project has none.
-        shown: what the program gets of each, if that is not the value.
+        shown: maps an outcome to what the program gets, if that is not the value itself.
         is_for_hook: whether a start hook asks, which can keep no file or lease for its program.
 
     Raises:
-        NotFoundError, CorruptError, StoreError: a value is missing, wrong, or cannot be had; see `Resolver.require`.
+        NotFoundError, CorruptError, StoreError: a value is missing, invalid or unreadable; see `Resolver.require`.
     """
     manifest = resolver.manifest
     delivery = None if imported is None else _begin_delivery(resolver, imported, is_for_hook=is_for_hook)
@@ -261,8 +263,8 @@ def _reject_supervised(outcomes: Iterable[ValueOutcome]) -> None:
 
 
 def _warn_of_reuse(outcomes: Mapping[str, ValueOutcome]) -> None:
-    if failed := [each for each in outcomes.values() if each.value is not None and each.problem]:
-        names = ", ".join(each.name for each in failed)
+    if failed := [outcome for outcome in outcomes.values() if outcome.value is not None and outcome.problem]:
+        names = ", ".join(outcome.name for outcome in failed)
         warn(f"using {names} from {failed[0].source}, because of {failed[0].problem}", FallbackWarning)
 
 

@@ -95,7 +95,7 @@ def build_environment(
 
     Args:
         parent: the caller's environment.
-        given: what the program is given; it stands above what the caller has.
+        given: the variables that the program is given; they override the caller's.
         withheld: variables that the program may not see, even if its caller sets them.
         inherit: whether the program gets the caller's environment; without that, only what every program needs.
     """
@@ -124,7 +124,7 @@ def build_environment(
 
 
 def _is_passed_on(name: bytes) -> bool:
-    """Whether a variable of the caller's is none of this program's own, or a public one."""
+    """Whether the program inherits a variable: of FactoryWager's own, only the public ones are passed on."""
     return not name.startswith(_PREFIX) or name in _PUBLIC_FW_VARIABLES
 
 
@@ -135,10 +135,10 @@ def _is_basic(name: bytes) -> bool:
 def _stash_mentions(stash: bytes, names: Collection[bytes], values: Collection[bytes]) -> bool:
     """Whether a stash mentions a variable or a value; one that cannot be read may."""
     text = _decompress_stash(stash)
-    if text is None or any(each in text for each in values):
+    if text is None or any(value in text for value in values):
         return True
     text = text.upper() if os.name == "nt" else text
-    return any(each in text for each in names)
+    return any(name in text for name in names)
 
 
 def _decompress_stash(stash: bytes) -> bytes | None:

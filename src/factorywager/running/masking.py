@@ -127,11 +127,11 @@ class MaskEngine:
         in_either_case = [pattern.ignores_case for pattern in (*patterns, *fillers)]
         self._database: Any = compile_patterns(expressions, in_either_case) if patterns else None
         self._found: list[tuple[int, int]] = []
-        found = self._found
+        matches = self._found
 
         def note(number: int, begin: int, end: int, flags: int, context: object) -> None:
             if number < len(patterns):
-                found.append((number, end))
+                matches.append((number, end))
 
         self._note = note
 

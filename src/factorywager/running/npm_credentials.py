@@ -87,7 +87,7 @@ def _uses_registry(argv: Sequence[str]) -> bool:
 
 
 def _read_text(path: str) -> str:
-    if not os.path.isfile(path):  # a pipe can be read only once, and that is npm's
+    if not os.path.isfile(path):  # a pipe can be read only once, so it is left to npm
         return ""
     return (read_if_exists(path, _NPMRC_FILE) or b"").decode("utf-8", "replace")
 
@@ -98,7 +98,7 @@ def replace_with_placeholders(prepared: ChildEnvironment) -> Flow[ChildEnvironme
 
     environment = dict(prepared.environment)
     texts = {os.fsdecode(name): os.fsdecode(value) for name, value in environment.items()}
-    for name in [each for each in prepared.secret_values if each.startswith(_LOGIN_PREFIX)]:
+    for name in [variable for variable in prepared.secret_values if variable.startswith(_LOGIN_PREFIX)]:
         registry, _, key = name.removeprefix(_LOGIN_PREFIX).decode().rpartition(":")
         is_encoded = key != "_authToken"  # npm sends the others as Basic, and the broker replaces what is encoded there
         value = environment.pop(name)

@@ -83,6 +83,7 @@ class Options(ScopedOptions):
                 "--json cannot be used with `fw run`, which leaves standard output to the command",
                 hint="remove --json, or put it after the command if it is meant for the command",
             )
+
         if self.changes:
             self.reject_other_options("--changes", allowed=_WITH_CHANGES)
         elif self.sandbox:

@@ -48,13 +48,13 @@ class PassExporter:
         self._store = CommandStore("pass", _COMMANDS)
 
     def add(self, ref: Ref, value: Secret, terms: Terms) -> Flow[str | None]:
-        """Write one entry, unless it is there.
+        """Write one entry, unless it already exists.
 
         Returns:
             Why it was not written, as a clause; ``None`` if `pass` has it now.
 
         Raises:
-            StoreError: `pass` cannot be run, or did not end.
+            StoreError: `pass` cannot be run, or did not finish.
         """
         pass_ref = Ref(_escape(ref.service), _escape(ref.name).replace("/", "%2F"))
         path = f"{self._root}{os.sep}{pass_ref}.gpg"
@@ -67,6 +67,7 @@ class PassExporter:
                 )
             except PlatformError:
                 return "already exists in pass, which needs a terminal to decrypt it for comparison"
+
         try:
             yield from self._store.set(pass_ref, value, terms, PLAIN)
         except PlatformError as error:
@@ -75,7 +76,7 @@ class PassExporter:
 
 
 def _escape(text: str) -> str:
-    return _SPECIAL.sub(lambda found: f"%{ord(found[0]):02X}", text)
+    return _SPECIAL.sub(lambda match: f"%{ord(match[0]):02X}", text)
 
 
 def _exists(path: str) -> bool:

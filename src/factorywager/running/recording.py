@@ -64,20 +64,23 @@ class OriginTracker:
         """Return the origins of the command's variables that are not the caller's own, and of those that name files."""
         variables, declared, inherited, service = prepared.environment, self._declared, self._inherited, self._service
         when = 0 if has_unlocked or inherited is not None else 1  # only protected values need the time, which varies
+
         fresh: dict[bytes, VariableOrigin] = {}
         if declared is not None:
             fresh = dict.fromkeys(declared.values, (KIND_DECLARED, service, declared.choice, when))
             fresh |= {
-                encode_name(name): (KIND_DECLARED, each, declared.choice, when)
-                for name, each in declared.services.items()
+                encode_name(name): (KIND_DECLARED, own_service, declared.choice, when)
+                for name, own_service in declared.services.items()
             }
             fresh |= {
                 name: (KIND_SETTING, service, declared.choice, when)
                 for name, value in declared.settings.items()
                 if variables.get(name) == value
             }
+
         given_origin: VariableOrigin = (KIND_EXPLICIT, service, "", 1)
         origins = dict.fromkeys((*prepared.file_literals, *prepared.secret_values), given_origin) | fresh
+
         parent = read_own_environment()
         caller_variables = (
             parent
@@ -89,11 +92,13 @@ class OriginTracker:
                 del origins[name]
             elif caller_variables[name].startswith(SCHEME.encode()):
                 origins[name] = given_origin
+
         if inherited is not None:
             inherited_origins = {encode_name(name): origin for name, origin in inherited.origins.items()}
             origins = {
-                name: each for name, each in inherited_origins.items() if variables.get(name) == parent.get(name)
+                name: origin for name, origin in inherited_origins.items() if variables.get(name) == parent.get(name)
             } | origins
+
         for name in (origins.keys() - variables.keys()) | {*map(encode_name, EXTENDED_VARIABLES)}:
             origins.pop(name, None)
         if declared is not None:

@@ -20,28 +20,28 @@ def find_references(
 
     Args:
         source_label: where the variables are, for errors: ``the environment``.
-        whole: whether a reference within a longer text is an error; what a shell has collected may hold any text.
+        whole: whether a reference within a longer text is an error; a shell's variables may hold any text.
 
     Raises:
         CorruptError: a value begins like a reference and is not one.
-        ArgumentValueError: a reference stands inside a longer text.
+        ArgumentValueError: a reference is inside a longer text.
     """
-    found = {}
+    references = {}
     for name, value in variables.items():
-        at = value.find(_SCHEME)
-        if at == 0 and len(value) <= MAX_REFERENCE_LENGTH:
+        offset = value.find(_SCHEME)
+        if offset == 0 and len(value) <= MAX_REFERENCE_LENGTH:
             try:
-                found[name] = parse(value.decode(errors="replace"))
+                references[name] = parse(value.decode(errors="replace"))
             except CorruptError as error:
                 error.message = f"{_decode_name(name)} in {source_label}: {error.message}"
                 raise
-        elif whole and at > 0 and not value[at - 1 : at].isalnum():
+        elif whole and offset > 0 and not value[offset - 1 : offset].isalnum():
             raise ArgumentValueError(
                 f"{_decode_name(name)} in {source_label} has a reference inside a longer value, "
                 "where it cannot be resolved",
                 hint="make the reference the whole value, or compose the value in factorywager.toml",
             )
-    return found
+    return references
 
 
 def find_unresolved_in_dotenv(parent: Mapping[bytes, bytes]) -> tuple[list[str], list[str]]:
@@ -61,7 +61,7 @@ def find_unresolved_in_dotenv(parent: Mapping[bytes, bytes]) -> tuple[list[str],
         values = read_values(text, ".env", {}, lenient=True) if _SCHEME in text else {}
     except (OSError, FactoryWagerError):
         return [], []
-    commented = [each.key for each in find_commented_references(text) if each.key not in values]
+    commented = [comment.key for comment in find_commented_references(text) if comment.key not in values]
     if commented:
         from factorywager.project.folder_services import find_folder_service
         from factorywager.project.location import get_current_directory
@@ -101,11 +101,15 @@ def resolve_references(operations: Operations, wanted: Mapping[bytes, Reference]
             if (failure := result.failures.get(reference)) is not None:
                 failure.message = f"cannot read {_decode_name(variable)}: {failure.message}"
                 raise failure
-        missing = {_decode_name(name): each for name, each in wanted.items() if each not in result.values}
+        missing = {
+            _decode_name(name): reference for name, reference in wanted.items() if reference not in result.values
+        }
         if missing:
             raise (yield from build_not_found_error(operations, missing))
-        values = {each: _to_variable_value(operations, each, value) for each, value in result.values.items()}
-        return {variable: values[each] for variable, each in wanted.items()}
+        values = {
+            reference: _to_variable_value(operations, reference, value) for reference, value in result.values.items()
+        }
+        return {variable: values[reference] for variable, reference in wanted.items()}
     finally:
         for value in result.values.values():
             value.wipe()

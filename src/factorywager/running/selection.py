@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 def collect_blanks(resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> dict[str, str]:
     """The variables that are empty rather than unset, as under `run`, because their lines in a dotenv file are."""
     dotenv = resolver.dotenv
-    missing = [name for name, each in outcomes.items() if each.value is None]
+    missing = [name for name, outcome in outcomes.items() if outcome.value is None]
     return {name: "" for name in missing if dotenv.find_overriding_file(name) and dotenv.explain_absence(name)}
 
 
@@ -82,19 +82,19 @@ class VariableSelection:
         from factorywager.project.dotenv.settings import is_restricted
         from factorywager.project.dotenv.values import collect_dependencies
 
-        resolver, found = self.resolver, {}
+        resolver, included = self.resolver, {}
         hidden = resolver.manifest.declarations.keys() - {*self.declared}
         outcomes = yield from resolver.read_settings(self.settings, unlock=unlock, callers_first=callers_first)
-        for name, each in outcomes.items():
+        for name, outcome in outcomes.items():
             if not self._only and hidden & collect_dependencies(resolver.dotenv.settings[name], [name]):
                 warn(_describe_skipped(name, ", which is built from an excluded variable"))
-            elif each.value is None and (unlock or not each.is_protected):
-                warn(_describe_skipped(name, f": {each.problem}"))
+            elif outcome.value is None and (unlock or not outcome.is_protected):
+                warn(_describe_skipped(name, f": {outcome.problem}"))
             elif not self._only and is_restricted(name) and not resolver.is_allowed():
                 warn(_describe_skipped(name, ", which can make commands run other code; run `fw allow` to include it"))
             else:
-                found[name] = each
-        return found
+                included[name] = outcome
+        return included
 
     def _warn_of_unlisted_files(self, warn: Callable[[str], None]) -> None:
         """Name the variables that are only in a ``.env`` which the manifest does not list."""

@@ -26,9 +26,10 @@ def is_read_under_broker(pipe: int) -> bool:
         return False
     if not any(map(_has_broker, _list_processes())):
         return False
+
     pipe_stat, deadline = os.fstat(pipe), time.monotonic() + _OPEN_TIMEOUT
     while (
-        not (readers := [each for each in _list_processes() if _is_reading(each, pipe_stat)])
+        not (readers := [process for process in _list_processes() if _is_reading(process, pipe_stat)])
         and time.monotonic() < deadline
     ):
         time.sleep(_POLL_INTERVAL)
@@ -37,7 +38,7 @@ def is_read_under_broker(pipe: int) -> bool:
 
 def find_unguarded_files(directories: Iterable[str]) -> list[str]:
     """Return the files in these directories that `env-file` seems to serve without knowing who reads them."""
-    found = []
+    paths = []
     for directory in dict.fromkeys(directories):
         with suppress(OSError), os.scandir(directory) as entries:
             for entry in entries:
@@ -46,8 +47,8 @@ def find_unguarded_files(directories: Iterable[str]) -> list[str]:
                 else:
                     is_served = sys.platform == "darwin" and "env" in entry.name and stat.S_ISFIFO(entry.stat().st_mode)
                 if is_served:
-                    found.append(format_path(entry))
-    return found
+                    paths.append(format_path(entry))
+    return paths
 
 
 def _list_processes() -> list[str]:
@@ -77,10 +78,12 @@ def _is_under_broker(process: str) -> bool:
 
 def _is_reading(process: str, pipe: os.stat_result) -> bool:
     with suppress(OSError), os.scandir(f"/proc/{process}/fd") as descriptors:
-        for each in descriptors:
+        for descriptor in descriptors:
             with suppress(OSError):
                 # The pipe is replaced as soon as it is opened.  The mode of the link says how it was opened (proc(5)).
-                is_candidate = os.readlink(each).endswith(" (deleted)") and os.lstat(each).st_mode & stat.S_IRUSR
-                if is_candidate and os.path.samestat(os.stat(each), pipe):
+                is_candidate = (
+                    os.readlink(descriptor).endswith(" (deleted)") and os.lstat(descriptor).st_mode & stat.S_IRUSR
+                )
+                if is_candidate and os.path.samestat(os.stat(descriptor), pipe):
                     return True
     return False

@@ -57,10 +57,12 @@ def reject_server_commands(argv: Sequence[str]) -> None:
     Raises:
         ArgumentValueError: it is such a command.
     """
-    for at, word in enumerate(argv):
+    for position, word in enumerate(argv):
         if agent := re.fullmatch(_AGENT, os.path.basename(word)):
             name = agent[1]
-            arguments = " ".join(each if len(each.split()) == 1 else "PROMPT" for each in argv[at + 1 :])
+            arguments = " ".join(
+                argument if len(argument.split()) == 1 else "PROMPT" for argument in argv[position + 1 :]
+            )
             if re.match(_SERVER_ARGUMENTS[name], arguments):
                 raise ArgumentValueError(
                     f"this {name} command uses a shared server, which cannot run under the broker: the server keeps "

@@ -24,7 +24,7 @@ class TemplateSlot(NamedTuple):
     Attributes:
         target: a variable's name, or a reference.
         filters: what the value passes, in order.
-        line, column: where it stands, counted from 1.
+        line, column: its position, counted from 1.
     """
 
     target: str
@@ -37,7 +37,7 @@ class TemplateError(ValueError):
     """An invalid expression in a template.
 
     Attributes:
-        line, column: where it stands, counted from 1.
+        line, column: the expression's position, counted from 1.
     """
 
     def __init__(self, message: str, line: int, column: int) -> None:
@@ -53,13 +53,14 @@ def parse_template(text: str) -> list[str | TemplateSlot]:
         TemplateError: an expression is neither a name nor a reference, has an unknown filter, or is not closed.
     """
     parts: list[str | TemplateSlot] = []
-    at = 0
+    offset = 0
     for match in _SLOT.finditer(text):
-        parts.append(text[at : match.start()])
-        at = match.end()
+        parts.append(text[offset : match.start()])
+        offset = match.end()
         if match[0] == "{{{{":
             parts.append("{{")
             continue
+
         line = text.count("\n", 0, match.start()) + 1
         column = match.start() - text.rfind("\n", 0, match.start())
         if match[1] is None:
@@ -67,14 +68,16 @@ def parse_template(text: str) -> list[str | TemplateSlot]:
         inner = _INNER.fullmatch(match[1])
         if inner is None:
             raise TemplateError("invalid expression: expected {{ NAME }} or {{ fw://SERVICE/NAME }}", line, column)
-        filters = tuple(each.strip() for each in inner[2].split("|")[1:])
+
+        filters = tuple(name.strip() for name in inner[2].split("|")[1:])
         unknown = find_unknown_filter(filters)
         if unknown is not None:
             suggestion = suggest_name(unknown, FILTERS)
             advice = f"did you mean {suggestion}?" if suggestion else f"available filters: {FILTER_NAMES}"
             raise TemplateError(f"unknown filter {unknown!r}; {advice}", line, column)
         parts.append(TemplateSlot(inner[1], filters, line, column))
-    parts.append(text[at:])
+
+    parts.append(text[offset:])
     return [part for part in parts if part]
 
 

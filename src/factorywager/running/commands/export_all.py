@@ -49,10 +49,10 @@ class _ExportCandidate(NamedTuple):
 
 
 def export_all(session: Session, options: Options) -> Result[Any]:
-    """Write every entry, and report those that stay, with the reason.
+    """Export every entry, and report the skipped ones with the reason.
 
     Raises:
-        ArgumentValueError: the form is not that of a password manager, or a terminal would show the values.
+        ArgumentValueError: the format is not a password manager's, or a terminal would show the values.
         ConflictError: there is a file of that name.
         NotFoundError: there is nothing to write.
     """
@@ -62,20 +62,24 @@ def export_all(session: Session, options: Options) -> Result[Any]:
         raise ArgumentValueError(
             "specify the password manager to export to", hint=f"add --format with one of: {', '.join(MANAGER_FORMATS)}"
         )
+
     if options.format not in MANAGERS:
         if options.output is not None:
             raise ArgumentValueError(
                 "--output cannot be used with --format pass, which writes to the pass store", hint="remove --output"
             )
         return _export_to_pass(session)
+
     if options.output is None and (options.json or (sys.stdout.isatty() and not options.force)):
         raise ArgumentValueError(
             "this would print every secret in plaintext", hint="write the export to a file with --output FILE"
         )
+
     manager = MANAGERS[options.format]
     exportable, skipped = _split_exportable(session, manager)
     text = manager.write(exportable)
-    altered = [(Ref(each.service, each.name), how) for each in exportable if (how := manager.explain_change(each))]
+    altered = [(Ref(entry.service, entry.name), how) for entry in exportable if (how := manager.explain_change(entry))]
+
     if options.output is None:
         return _build_result(session, None, len(exportable), skipped, altered, text.removesuffix("\n"))
     write_output(session, options, text)
@@ -89,6 +93,7 @@ def _split_exportable(session: Session, manager: PasswordManager) -> tuple[list[
         if value is None:
             skipped.append((ref, reason))
             continue
+
         try:
             entry = ExportedEntry(*ref, value.reveal(), expires)
         except CorruptError:
@@ -183,10 +188,11 @@ def _is_elsewhere(place: ValueLocation, store: str) -> bool:
 def _read_place(
     session: Session, inventory: Inventory, place: ValueLocation, taken: set[Ref]
 ) -> _ExportCandidate | None:
-    """One of those values, unless the store has the same.  If its name is taken, the source's name is added."""
+    """Read a value kept outside the store, unless the store has the same.  A taken name gets the source's name too."""
     ref = place.ref or Ref(place.resolver.manifest.find_home_service(place.variable), place.declaration.entry)
     if place.kind == "command":
         return _ExportCandidate(ref, None, None, f"it comes from {place.description}")
+
     try:
         value = session.run(inventory.read_value(place))
         if ref in taken and value == session.run(session.operations.get(ref)):
@@ -195,6 +201,7 @@ def _read_place(
         raise
     except FactoryWagerError as error:
         return _ExportCandidate(ref, None, None, f"cannot read {place.description}: {error.message}")
+
     if ref in taken:
         ref = Ref(ref.service, f"{ref.name}.{place.kind if place.source is None else place.source.name}")
     taken.add(ref)
@@ -223,8 +230,10 @@ def _build_result(
         "left": [{"service": ref.service, "name": ref.name, "why": why} for ref, why in skipped],
         "altered": [{"service": ref.service, "name": ref.name, "why": how} for ref, how in altered],
     }
+
     for ref, how in altered:
         session.output.warning(f"{ref}: {how}")
+
     notes = [f"Exported {format_count(count, 'secret')}"]
     notes[0] += "." if output is None else f" to {output}. The file is not encrypted, so delete it after importing."
     if skipped:

@@ -53,10 +53,12 @@ def run(session: Session, options: Options) -> Result[Injected]:
         from factorywager.system.git import reject_tracked
 
         reject_tracked(options.output)
+
     parts = _read_template(options)
     slots = [part for part in parts if isinstance(part, TemplateSlot)]
     values = _resolve_values(session, options, slots)
     text = render_template(parts, values)
+
     if options.output is not None:
         from factorywager.system.files.leftovers import remove_leftovers
         from factorywager.system.files.modes import warn_unless_private
@@ -68,6 +70,7 @@ def run(session: Session, options: Options) -> Result[Injected]:
             with remove_leftovers(options.output):
                 write_atomically(options.output, text.encode(), 0o600)
             warn_unless_private(options.output)
+
     shown = options.output is None and not options.dry_run
 
     def document() -> Injected:
@@ -152,7 +155,11 @@ def _resolve_variables(
     unknown = [slot for slot in slots if slot.target in variables and slot.target not in known]
     if unknown:
         where = "factorywager.toml" if options.scope is None else f"scope {options.scope} of factorywager.toml"
-        withheld = {name: each for name, each in manifest.declarations.items() if not each.allows_delivery("get")}
+        withheld = {
+            name: declaration
+            for name, declaration in manifest.declarations.items()
+            if not declaration.allows_delivery("get")
+        }
         raise NotFoundError(
             "\n  ".join(
                 f"{_format_position(options, slot)}: {slot.target} is not "
@@ -165,17 +172,19 @@ def _resolve_variables(
             ),
             hint=next(filter(None, (suggest_similar(slot.target, known) for slot in unknown)), None),
         )
+
     resolver = current.resolver(session)
-    found = session.run(resolver.read_variables(variables))
-    resolver.require(found)
-    values = reveal_and_wipe(found) | collect_blanks(resolver, found)
+    outcomes = session.run(resolver.read_variables(variables))
+    resolver.require(outcomes)
+    values = reveal_and_wipe(outcomes) | collect_blanks(resolver, outcomes)
+
     for slot in slots:
         if slot.target in variables and slot.target not in values:
             why = resolver.dotenv.explain_absence(slot.target)
             raise NotFoundError(
                 f"{_format_position(options, slot)}: {slot.target} has no value{f'; {why}' if why else ''}"
             )
-    report_origins(session, resolver, variables, found.values())
+    report_origins(session, resolver, variables, outcomes.values())
     return values
 
 

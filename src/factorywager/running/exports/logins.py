@@ -12,7 +12,7 @@ from .quoting import join_lines
 
 _BARE: Final = re.compile(r"[\w.~!$%&*+,/:;<=>?@^|-]+", re.ASCII)  # what every reader of a .netrc takes as it is
 _LINE_BREAK: Final = re.compile("[\n\r\0]")
-_STRIPPED: Final = re.compile("[\t\n\r]")  # by `urlsplit`, without a word
+_STRIPPED: Final = re.compile("[\t\n\r]")  # `urlsplit` removes these silently
 _NETLOC: Final = re.compile("[^/?#]*")
 _HOST: Final = re.compile(r"(\[[^\]]*\]|[^:]*):?(\d*)")
 _POSTGRESQL: Final = ("postgresql", "postgres")
@@ -55,6 +55,7 @@ def _format_service(name: str, value: str) -> str:
         raise build_export_error(
             name, "a value that is not a postgresql:// URL", form, "select the URL variables with `--only NAME`"
         )
+
     login, _, hosts = url.netloc.rpartition("@")
     user, _, password = login.partition(":")
     places = [found.groups() for place in hosts.split(",") if (found := _HOST.fullmatch(place))]
@@ -66,6 +67,7 @@ def _format_service(name: str, value: str) -> str:
         "dbname": url.path.removeprefix("/"),
         **dict(part.partition("=")[::2] for part in url.query.split("&") if part),
     }
+
     written = {key: unquote(text) for key, text in settings.items() if text.strip(",")}
     if any(_LINE_BREAK.search(text) or text != text.rstrip() for text in written.values()):
         raise build_export_error(name, "a newline or trailing whitespace", form)
@@ -84,10 +86,12 @@ def _format_group(name: str, value: str) -> str:
         raise build_export_error(
             name, "a value that is not a mysql:// URL", form, "select the URL variables with `--only NAME`"
         )
+
     try:
         port = url.port
     except ValueError:
         raise build_export_error(name, "a non-numeric port", form) from None
+
     settings = {"host": url.hostname, "port": port, "user": url.username, "password": url.password}
     written = {key: unquote(str(text)) for key, text in settings.items() if text}
     if any(_LINE_BREAK.search(text) for text in written.values()):

@@ -63,10 +63,10 @@ class PasswordManager(NamedTuple):
 
 
 def _group_by_service(entries: Sequence[ExportedEntry]) -> Mapping[str, list[ExportedEntry]]:
-    found: dict[str, list[ExportedEntry]] = {}
+    by_service: dict[str, list[ExportedEntry]] = {}
     for entry in entries:
-        found.setdefault(entry.service, []).append(entry)
-    return found
+        by_service.setdefault(entry.service, []).append(entry)
+    return by_service
 
 
 def _write_bitwarden(entries: Sequence[ExportedEntry]) -> str:
@@ -130,11 +130,13 @@ def _write_keepass(entries: Sequence[ExportedEntry]) -> str:
             expiry = "" if entry.expires is None else f"<ExpiryTime>{entry.expires}</ExpiryTime><Expires>True</Expires>"
             password, seed, notes = entry.split_fields()
             fields = {"Password": password, "Notes": notes, "otp": "" if seed is None else seed.url}
+
             protected = "".join(
                 f'<String><Key>{key}</Key><Value ProtectInMemory="True">{_escape_xml(value)}</Value></String>'
                 for key, value in fields.items()
                 if value
             )
+
             lines.append(
                 f"<Entry><Times>{expiry}</Times>"
                 f"<String><Key>Title</Key><Value>{_escape_xml(entry.name)}</Value></String>{protected}</Entry>"
@@ -144,8 +146,8 @@ def _write_keepass(entries: Sequence[ExportedEntry]) -> str:
 
 
 def _check_xml_characters(entry: ExportedEntry) -> str | None:
-    has_one = any(_NOT_XML.search(text) for text in (entry.service, entry.name, entry.value))
-    return "contains control characters, which XML does not allow" if has_one else None
+    has_invalid = any(_NOT_XML.search(text) for text in (entry.service, entry.name, entry.value))
+    return "contains control characters, which XML does not allow" if has_invalid else None
 
 
 def _describe_keepass_change(entry: ExportedEntry) -> str | None:

@@ -50,12 +50,15 @@ def find_seed(name: str, value: str) -> ExportedSeed | None:
     line = find_seed_line(value)
     if line is None and not _SEED_NAME.search(name):
         return None
+
     try:
         codes = Totp.parse(value)
     except CorruptError:
         return None
+
     if line is None:
         return ExportedSeed(codes, codes.to_url("", name)) if len(codes.secret) >= MIN_SEED_LENGTH else None
+
     url = (line["url"] or "").strip()
     if not url.lower().startswith("otpauth:"):
         if len(codes.secret) < MIN_SEED_LENGTH:  # such as `totp: none`
