@@ -91,6 +91,7 @@ def follow_events(session: Session, pause: Callable[[], object]) -> Iterator[tup
 def describe_verdict(verdict: LogVerdict) -> list[str]:
     """Return a verdict as lines: the faults, how far the log is complete, and what was not checked."""
     lines = [*map(str, verdict.faults), *(f"{fault} (accepted)" for fault in verdict.accepted)]
+
     best = verdict.confirmed_by
     if best is None:
         lines.append(
@@ -108,6 +109,7 @@ def describe_verdict(verdict: LogVerdict) -> list[str]:
             f"{newer:,} newer {'record is' if newer == 1 else 'records are'} intact; "
             "without a newer checkpoint, deletion of the newest records cannot be detected"
         )
+
     lines += [
         f"not verified against {describe_anchor_location(location)}: {reason}"
         for location, reason in verdict.unavailable_anchors.items()

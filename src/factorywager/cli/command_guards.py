@@ -170,7 +170,7 @@ def _list_spellings(field: OptionField, value: object) -> set[str]:
     if field.name == "store":
         return {"--store"}
     values = value if isinstance(value, tuple) else (value,)
-    return {f"{field.label}={each[0] if each and isinstance(each, tuple) else each}" for each in values}
+    return {f"{field.label}={given[0] if given and isinstance(given, tuple) else given}" for given in values}
 
 
 def _make_error(line: str, *, is_reading: bool) -> AccessDeniedError:

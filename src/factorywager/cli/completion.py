@@ -52,6 +52,7 @@ def build_line_parser(line: str) -> ArgumentParser:
     help_parser = commands.add_parser("help", help="show help for a command", add_help=False)
     help_parser.add_argument("--all", action="store_true", help="list all commands")
     help_parser.add_argument("command", nargs="*").completer = _complete_commands  # type: ignore[attr-defined]
+
     typed = set(re.findall(r"[\w-]+", line))
     hidden = [name for name in sorted({*GROUPS, *SPELLINGS} - {*VISIBLE}) if _find_hidden_word(name) in typed]
     subparsers = {"": commands}
@@ -59,6 +60,7 @@ def build_line_parser(line: str) -> ArgumentParser:
         group, _, last = name.rpartition(" ")
         if not typed.issuperset(group.split()):
             continue
+
         summary = DESCRIPTIONS[name].summary if name in VISIBLE else ""
         parser = subparsers[group].add_parser(last, help=summary, add_help=name in GROUPS)
         if name in GROUPS:

@@ -61,9 +61,11 @@ def make_unknown_command_error(name: str, *, in_help: bool = False) -> ArgumentV
         return ArgumentValueError(f"`fw {name}` requires a subcommand", hint=hint)
     if name.lower() in _NOT_NEEDED:
         return ArgumentValueError("unknown command", hint=_NOT_NEEDED[name.lower()])
-    group = max((each for each in GROUPS if name.startswith(f"{each} ")), key=len, default="")
+
+    group = max((prefix for prefix in GROUPS if name.startswith(f"{prefix} ")), key=len, default="")
     word = name.removeprefix(group).strip().lower()
     closest = _suggest_subcommand(group, word) if group else _suggest_command(word)
+
     suggestion = ""
     if closest is not None:
         suggestion = (

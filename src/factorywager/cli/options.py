@@ -177,20 +177,20 @@ class BaseOptions:
     the option that took over, ``{"--old": "--new"}``, or a clause with the reason why none is needed: then it has no
     effect, and takes no value."""
     IGNORED: ClassVar[tuple[tuple[str, ...], ...]] = ()
-    """Each has a field, and those that have no effect beside it: they are ignored with a warning.  What would limit a
-    change is refused instead (`EXCLUSIVE`), because more would be changed than was asked for."""
+    """Each tuple has a field, then those that have no effect beside it, which are ignored with a warning.  An option
+    that would limit a change is rejected instead (`EXCLUSIVE`), because more would change than was asked for."""
     deprecation_warnings: Sequence[str] = ()  # a warning for each former name, and for each option without effect
 
     def __init_subclass__(cls) -> None:
-        found: dict[str, OptionField] = {}
+        fields: dict[str, OptionField] = {}
         for base in reversed(cls.__mro__):
             for name, value in vars(base).items():
                 if isinstance(value, OptionField):
                     value.name = name
-                    found[name] = value
+                    fields[name] = value
                 else:  # a subclass removes an option by giving it a constant value
-                    found.pop(name, None)
-        cls.FIELDS = tuple(found.values())
+                    fields.pop(name, None)
+        cls.FIELDS = tuple(fields.values())
 
     def __init__(self, **values: Any) -> None:
         for field in self.FIELDS:

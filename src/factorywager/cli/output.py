@@ -193,7 +193,7 @@ class Output:
     ) -> Iterator[None]:
         """Print our own warnings as lines; leave others to Python.
 
-        The notice that the vault serves appears once for each user, and never beside a document.
+        The notice about falling back to the vault appears once for each user, and never with ``--json``.
 
         Args:
             mark_seen: whether this run may mark that notice as seen.
@@ -238,9 +238,9 @@ class Output:
         self.write_error_text(describe_error(error), error.hint)
 
     def write_error_text(self, text: str, hint: str | None) -> None:
-        # an error about many things has one of them on a line, indented; any other line break is escaped
+        # An error that lists several items has each on an indented line. Any other newline is escaped.
         first, *rest = map(escape_text, adapt_program_name(text).split("\n  "))
-        write_stderr("\n".join([_format_labeled("error:", RED, first), *(fit_line(f"  {each}", 4) for each in rest)]))
+        write_stderr("\n".join([_format_labeled("error:", RED, first), *(fit_line(f"  {line}", 4) for line in rest)]))
         if hint is not None:
             write_stderr(_format_labeled("hint:", CYAN, escape_text(adapt_program_name(rewrite_as_options(hint)))))
 
@@ -252,7 +252,9 @@ def describe_error(error: FactoryWagerError) -> str:
     details = []
     if error.store == "audit log":  # not a store, though it is in that attribute
         details += [] if "audit log" in first else ["audit log"]
-    elif error.store and not any(each in f"{first} " for each in (f"the {error.store} ", f" {error.store} store")):
+    elif error.store and not any(
+        mention in f"{first} " for mention in (f"the {error.store} ", f" {error.store} store")
+    ):
         details.append(f"store: {error.store}")
     if error.native is not None and f"(code: {error.native})" not in error.message:
         details.append(f"code: {error.native}")
@@ -344,7 +346,7 @@ def rewrite_as_options(text: str) -> str:
     import re
 
     named = rf"\(({'|'.join(HINT_OPTIONS)})(?:=|(?=\))|(?<==))(\)?)"
-    return re.sub(named, lambda found: f"({HINT_OPTIONS[found[1]]}{found[2] or ' '}", text)
+    return re.sub(named, lambda match: f"({HINT_OPTIONS[match[1]]}{match[2] or ' '}", text)
 
 
 def adapt_program_name(text: str) -> str:

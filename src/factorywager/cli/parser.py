@@ -66,6 +66,7 @@ def add_options(
     common = parser.add_argument_group("common options")
     shared = {field.name for field in CommonOptions.FIELDS}
     groups: dict[tuple[str, ...], Any] = {}
+
     for field in options_class.FIELDS:
         if field.name in shared and not has_common:
             continue
@@ -75,9 +76,11 @@ def add_options(
             if names not in groups:
                 groups[names] = parser.add_mutually_exclusive_group()
             group = groups[names]
+
         action = _add_field(group, field)
         if field.name in completers:
             action.completer = completers[field.name]  # type: ignore[attr-defined]  # where argcomplete looks for it
+
     if has_common:
         common.add_argument("-h", "--help", action="help", help="show this help and exit")
 
@@ -99,5 +102,6 @@ def _add_field(group: Any, field: OptionField) -> argparse.Action:
             settings["nargs"] = argparse.REMAINDER
         elif not field.flags and not field.required:
             settings["nargs"] = "*" if field.many else "?"
+
     result: argparse.Action = group.add_argument(*(sorted(field.flags, key=len) or [field.name]), **settings)
     return result

@@ -38,25 +38,26 @@ class CommandLine(NamedTuple):
 
 
 def split_command_line(argv: Sequence[str]) -> CommandLine:
-    """Find the command's name among the common options that stand before it."""
+    """Find the command's name among the common options that precede it."""
     with_value = [flag for field in CommonOptions.FIELDS if field.metavar is not None for flag in field.flags]
     rest = list(argv)
     words: list[str] = []
-    at = 0
-    options = True  # until --, which stays among the arguments
-    while at < len(rest):
-        if options and rest[at] == "--":
-            options = False
-            at += 1
+    position = 0
+    in_options = True  # until --, which stays among the arguments
+    while position < len(rest):
+        if in_options and rest[position] == "--":
+            in_options = False
+            position += 1
             continue
-        if options and rest[at].startswith("-"):
-            at += 2 if rest[at] in with_value else 1
+        if in_options and rest[position].startswith("-"):
+            position += 2 if rest[position] in with_value else 1
             continue
-        words.append(rest.pop(at))
+        words.append(rest.pop(position))
         if " ".join(words) not in GROUPS:
             break
+
     typed = " ".join(words)
-    return CommandLine(SPELLINGS.get(typed, typed), rest, at, typed)
+    return CommandLine(SPELLINGS.get(typed, typed), rest, position, typed)
 
 
 O = TypeVar("O", bound=BaseOptions)  # noqa: E741 - options
@@ -115,12 +116,14 @@ class _OptionParser:
                 arguments.append(word)
                 if any(field.verbatim for field in self._positionals[: len(arguments)]):
                     arguments.extend(line)
+
         self._assign_positionals(arguments)
         for name, *others in options_class.IGNORED:
             if name in self._values:
                 self._ignore(others, name)
         for names in options_class.EXCLUSIVE:
             self._check_exclusive(names)
+
         options = options_class(**self._values)
         if self._deprecation_warnings:
             options.deprecation_warnings = self._deprecation_warnings
@@ -130,17 +133,20 @@ class _OptionParser:
         name, has_value, value = word.partition("=")
         if name in HELP:
             raise HelpRequested
+
         field = self._by_flag.get(name)
         if field is None and name in self._deprecated:
             self._take_deprecated(name, word, line)
             return
         if field is None:
             self._reject_unknown(word, len(self._words) - length_hint(line))
+
         if field.metavar is None:
             if has_value:
                 self._fail(f"{name} does not take a value")
             self._values[field.name] = True
             return
+
         if field.implied is not None and not has_value:
             remaining = length_hint(line)
             if not remaining or self._words[-remaining] not in field.choices:
@@ -170,6 +176,7 @@ class _OptionParser:
                 self._take(field, word)
             if field.required and not words:
                 missing.append(str(field.metavar))
+
         if missing:
             self._fail(
                 f"missing argument{'' if len(missing) == 1 else 's'}: {', '.join(missing)}", self._advise_quotes()
@@ -182,8 +189,8 @@ class _OptionParser:
         if sys.platform == "win32":
             from .windows_paths import expand_argument
 
-            for each in expand_argument(field, text):
-                self._take_value(field, each)
+            for expanded in expand_argument(field, text):
+                self._take_value(field, expanded)
         else:
             self._take_value(field, text)
 

@@ -77,6 +77,7 @@ def print_result(result: Result[D], output: Output) -> int:
     """Write a result; returns the exit status."""
     if result.summary is not None:
         output.note(result.summary)
+
     try:
         if output.as_json or result.json:
             if result.document is not None:
@@ -92,6 +93,7 @@ def print_result(result: Result[D], output: Output) -> int:
     finally:
         if result.value is not None:
             result.value.wipe()
+
     for note in result.notes:
         output.note(note)
     if result.failure is not None:

@@ -54,7 +54,7 @@ def build_documents_schema() -> dict[str, Any]:
 def find_document_type(name: str) -> Any:
     """The type of the document in what the command's ``run`` returns."""
     command = load(name)
-    known = {name: each for module in [*_import_document_modules(), command] for name, each in vars(module).items()}
+    known = {name: member for module in [*_import_document_modules(), command] for name, member in vars(module).items()}
     (kind,) = get_args(get_type_hints(command.run, known, include_extras=True)["return"])
     return kind
 
@@ -63,7 +63,7 @@ def find_document_type(name: str) -> Any:
 def _import_document_modules() -> list[ModuleType]:
     """The modules of documents, one beside the commands of each capability, and the shared one of this package."""
     packages = {__package__} | {find_module_name(name).rpartition(".")[0] for name in NAMES}
-    return [import_module(f"{each}.documents") for each in sorted(packages) if find_spec(f"{each}.documents")]
+    return [import_module(f"{package}.documents") for package in sorted(packages) if find_spec(f"{package}.documents")]
 
 
 def _definition(name: str) -> dict[str, Any]:
@@ -100,7 +100,7 @@ def _build_schema(kind: Any, *, top: bool = False) -> dict[str, Any]:
     elif origin is Literal:
         schema = {"const": arguments[0]} if len(arguments) == 1 else {"enum": list(arguments)}
     elif origin in (Union, UnionType):
-        schema = _union([_build_titled_schema(each) for each in arguments])
+        schema = _union([_build_titled_schema(member) for member in arguments])
     elif origin in (list, tuple):
         schema = {"type": "array", "items": _build_schema(arguments[0])}
     elif origin is dict:
@@ -135,8 +135,8 @@ def _object(kind: Any) -> dict[str, Any]:
     hints = get_type_hints(kind, include_extras=True)
     return {
         "type": "object",
-        "properties": {name: _build_schema(each) for name, each in hints.items()},
+        "properties": {name: _build_schema(hint) for name, hint in hints.items()},
         # not `__required_keys__`: before Python 3.14 it ignores NotRequired in annotations that are strings
-        "required": [name for name, each in hints.items() if get_origin(each) is not NotRequired],
+        "required": [name for name, hint in hints.items() if get_origin(hint) is not NotRequired],
         "additionalProperties": False,
     }

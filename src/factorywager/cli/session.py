@@ -88,6 +88,7 @@ class Session(ABC):
         self.guards: list[ServiceGuard] = []
         self.typed_services: set[str] = set()
         self.linked_files: list[str] = []
+
         self.options = options
         self.output = output
         self.settings = Settings.current(
@@ -276,8 +277,8 @@ class Session(ABC):
         """The guard of the manifest that names a service, unless the user has named it."""
         if not self.guards or service in self.typed_services or (self.has_named_service and service == self.service):
             return None
-        guard = next((each for each in self.guards if each.covers(service)), None)
-        if guard is None and any(each.project.manifest.members for each in self.guards):
+        guard = next((candidate for candidate in self.guards if candidate.covers(service)), None)
+        if guard is None and any(candidate.project.manifest.members for candidate in self.guards):
             return self._find_app_guard(service)
         return guard
 
@@ -369,9 +370,9 @@ class Session(ABC):
         self.unlocker.ask = None
 
     def confirm(self, ref: Ref, question: str) -> None:
-        """Ask before a value is lost, if a person is there and ``--yes`` is not given.
+        """Ask before a value is lost, if the user is at a terminal and ``--yes`` is not given.
 
-        A script is not asked, and a dry run loses nothing; but what may be all that opens a sealed vault is never lost
+        A script is not asked, and a dry run loses nothing; but what may be the only key to a sealed vault is never lost
         without ``--yes``.
 
         Raises:
@@ -513,7 +514,7 @@ class Session(ABC):
         return self.options.get_intent()
 
     def finish_changes(self) -> None:
-        """Make the changes so far reach `fw run` or say why they do not, and name the copies that keep old values."""
+        """Pass the changes so far on to `fw run` or warn that it ignores them, and name the copies with old values."""
         if "changes" not in self.__dict__ or not self.changes.entries:
             return
         changed, self.changes.entries = self.changes.entries, {}

@@ -78,6 +78,7 @@ def install(
             else "Nothing was installed."
         )
         return Result(lambda: document(definition), text=definition, note=note)
+
     note = f"{options.past_or_would('wrote', 'write').capitalize()} {path} without activating it"
     if not is_available:
         note += "; the timer cannot run until systemd is running"

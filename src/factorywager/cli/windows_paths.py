@@ -49,7 +49,7 @@ def _expand_wildcards(path: str) -> list[str]:
 
     parts = rest.replace("[", "[[]").replace("/", os.sep).split(os.sep)
     pattern = drive + os.sep.join("*" if part == "*.*" else part for part in parts)
-    found = sorted(glob(pattern, recursive=True, include_hidden=True), key=str.casefold)
-    if not found:
+    matches = sorted(glob(pattern, recursive=True, include_hidden=True), key=str.casefold)
+    if not matches:
         raise NotFoundError(f"no file matches {path}", hint="check the pattern and the current directory")
-    return [os.path.join(os.curdir, each) if each == "-" else each for each in found]  # - is standard input
+    return [os.path.join(os.curdir, match) if match == "-" else match for match in matches]  # - is standard input

@@ -28,7 +28,9 @@ _WIDE: Final = 120  # columns from which a row has room for three names
 
 def format_verdict_lines(clauses: Iterable[str]) -> list[str]:
     """Return the clauses as sentences that fit the terminal; one that starts with ``FILE:LINE:`` keeps its form."""
-    return [fit_line(each if re.match(r"\S+:\d+: ", each) else format_sentence(each), 2, STDOUT) for each in clauses]
+    return [
+        fit_line(clause if re.match(r"\S+:\d+: ", clause) else format_sentence(clause), 2, STDOUT) for clause in clauses
+    ]
 
 
 def is_routine(event: AuditEvent) -> bool:

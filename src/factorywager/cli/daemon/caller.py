@@ -51,7 +51,7 @@ def read_proc_file(path: str) -> bytes:
 
 def read_environ(process: str) -> list[bytes]:
     """The environment of a process, as execve(2) had it."""
-    return [each for each in read_proc_file(f"{process}/environ").split(b"\0") if b"=" in each]
+    return [assignment for assignment in read_proc_file(f"{process}/environ").split(b"\0") if b"=" in assignment]
 
 
 def read_context(process: str) -> tuple[Any, ...]:
@@ -66,7 +66,7 @@ def read_context(process: str) -> tuple[Any, ...]:
     """
     root = os.stat(f"{process}/root")
     return (
-        sorted(each for each in read_environ(process) if each.startswith(STARTUP_ENV_PREFIXES)),
+        sorted(variable for variable in read_environ(process) if variable.startswith(STARTUP_ENV_PREFIXES)),
         [line for line in read_proc_file(f"{process}/status").decode().splitlines() if line.startswith(_STATUS_FIELDS)],
         (root.st_dev, root.st_ino),
         [os.stat(f"{process}/ns/{name}").st_ino for name in _NAMESPACES],
@@ -82,16 +82,16 @@ def _read_if_present(path: str) -> bytes | None:
 
 
 def adopt_client_context(connection: socket.socket, server_context: tuple[Any, ...], proof: bytes) -> ClientProcess:
-    """Take the caller's place: its directory, its variables, its terminals, and whether it leads a process group.
+    """Adopt the caller's directory, variables and terminals, and whether it leads a process group.
 
     Args:
         server_context: the server's execution context, which must be the caller's too.
-        proof: what only a process can read that may do as much as the server.
+        proof: bytes that only a process with at least the server's privileges can read.
 
     Raises:
         PermissionError: the caller has another execution context than this process.
-        EOFError: it has asked nothing.
-        OSError: it has ended.
+        EOFError: the caller sent no request.
+        OSError: the caller has exited.
     """
     (pid,) = struct.unpack_from("@i", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
     process = connection.getsockopt(socket.SOL_SOCKET, _PEER_PIDFD)
@@ -99,28 +99,33 @@ def adopt_client_context(connection: socket.socket, server_context: tuple[Any, .
         request = file.read()
     if not request:
         raise EOFError
+
     proc_directory = f"/proc/{pid}"
     if not compare_digest(request[: len(proof)], proof) or read_context(proc_directory) != server_context:
         raise PermissionError
+
     os.chdir(f"{proc_directory}/cwd")
-    for number in (0, 1, 2):  # what does not pass through `Output` fails
+    for number in (0, 1, 2):  # a write that bypasses `Output` fails
         path = f"{proc_directory}/fd/{number}"
         target = os.readlink(path)
         os.close(number)
         fill_standard_descriptor(number, path if target.startswith(_TERMINALS) else os.devnull)
         if target.startswith(_HELPER_STDIN_PREFIX):
             reopen_for_reading(path, number)
+
     coerced = os.environb.get(b"LC_CTYPE")  # which the interpreter may have set (PEP 538)
     os.environ.clear()
-    for each in read_environ(proc_directory):
-        name, _, value = each.partition(b"=")
+    for assignment in read_environ(proc_directory):
+        name, _, value = assignment.partition(b"=")
         os.environb.setdefault(name, value)  # of two, the first counts, as for the interpreter
     if coerced is not None:
         os.environb[b"LC_CTYPE"] = coerced
+
     status = read_proc_stat(pid)
     if status.group == pid:  # how `run` recognizes a typed command, whose warnings it repeats
         os.setpgid(0, 0)
+
     arguments = read_proc_file(f"{proc_directory}/cmdline").split(b"\0")[1:-1]
     if select.select([process], [], [], 0)[0]:
-        raise ProcessLookupError  # its number may be another process's
-    return ClientProcess(status.parent, [os.fsdecode(each) for each in (request[len(proof) :], *arguments)])
+        raise ProcessLookupError  # the caller has exited, so its PID may now be another process's
+    return ClientProcess(status.parent, [os.fsdecode(word) for word in (request[len(proof) :], *arguments)])

@@ -184,15 +184,17 @@ class _ReadOnlySession(CommandSession):
         """Have the client execute it."""
         if inherits_files:
             exit_worker()
-        found = next(
+        executable = next(
             (path for path in list_candidate_paths(program) if os.path.isfile(path) and os.access(path, os.X_OK)),
             None,
         )
-        if found is None:
+        if executable is None:
             exit_worker()
         self._client_output.report()
-        self._client_output.send(_ARGUMENTS, b"".join(each + b"\0" for each in (found, *program.argv)))
-        self._client_output.send(_VARIABLES, b"".join(b"%b=%b\0" % each for each in program.environment.items()))
+        self._client_output.send(_ARGUMENTS, b"".join(word + b"\0" for word in (executable, *program.argv)))
+        self._client_output.send(
+            _VARIABLES, b"".join(b"%b=%b\0" % variable for variable in program.environment.items())
+        )
         exit_worker()
 
 
@@ -210,7 +212,7 @@ def _audit_hook(hook_directory: str, event: str, arguments: tuple[Any, ...]) -> 
         harmless = arguments[0].family == socket.AF_UNIX
     else:
         harmless = event in _ALLOWED_AUDIT_EVENTS or not event.startswith(("os.", "subprocess."))
-    if not harmless and not any(str(each).startswith(hook_directory) for each in arguments):
+    if not harmless and not any(str(argument).startswith(hook_directory) for argument in arguments):
         exit_worker()
 
 

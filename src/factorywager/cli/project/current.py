@@ -27,7 +27,7 @@ def project(session: Session) -> Project:
 
     Raises:
         NotFoundError: there is none.
-        ArgumentValueError: its files are wrong.
+        ArgumentValueError: its manifests are invalid.
     """
     return session.get_cached(_load_current_project)
 
@@ -41,11 +41,11 @@ def load_project(session: Session, profiles: Sequence[str], directory: str | Non
     from factorywager.model import __version__
     from factorywager.project.project import load_project
 
-    found = load_project(directory, profiles, os.environ, __version__)
-    for warning in found.warnings:
+    loaded = load_project(directory, profiles, os.environ, __version__)
+    for warning in loaded.warnings:
         session.output.warning(warning)
-    add_guard(session, found)
-    return found
+    add_guard(session, loaded)
+    return loaded
 
 
 def add_guard(session: Session, project: Project) -> ServiceGuard:
@@ -67,7 +67,7 @@ def manifest(session: Session) -> Manifest | None:
     """The manifest of this directory's project; ``None`` outside of one.
 
     Raises:
-        ArgumentValueError: the project's manifests are wrong.
+        ArgumentValueError: the project's manifests are invalid.
     """
     from factorywager.project.location import get_current_directory, may_have_project
 
@@ -80,8 +80,8 @@ def manifest(session: Session) -> Manifest | None:
 def team_manifest(session: Session) -> Manifest | None:
     """The manifest of this directory's project, if that reads a team file."""
     with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
-        found = manifest(session)
-        return found if found is not None and found.reads_team else None
+        loaded = manifest(session)
+        return loaded if loaded is not None and loaded.reads_team else None
     return None
 
 

@@ -89,9 +89,11 @@ def plan_removal(session: Session, variable: str, *, hint: str) -> DeclarationRe
         text = remove_declaration(file.text, variable, file.parent_tables)
     except UneditableManifestError as error:
         raise ConflictError(f"{file.display_path}: {error}", hint=hint) from None
-    for each in files:  # a scope, a composed value or an override would be left without it
-        if re.search(rf"\b{variable}\b", repr(_read_table(text if each is file else each.text, each.parent_tables))):
-            raise ConflictError(f"{variable} is also used elsewhere in {each.display_path}", hint=hint)
+
+    for other in files:  # a scope, a composed value or an override would be left without it
+        if re.search(rf"\b{variable}\b", repr(_read_table(text if other is file else other.text, other.parent_tables))):
+            raise ConflictError(f"{variable} is also used elsewhere in {other.display_path}", hint=hint)
+
     layout = current.resolver(session).dotenv.layout_by_variable.get(variable)
     keys = _read_table(file.text, file.parent_tables)["secrets"][variable]
     return DeclarationRemoval(variable, file.plan_change(text), layout, keys)

@@ -17,12 +17,12 @@ def describe_due_dates(session: Session, outcomes: Mapping[str, ValueOutcome]) -
     """The due date of each value with a policy and a date, as a clause; stores are asked only for those."""
     from factorywager.project.manifest.policy import has_policy
 
-    if not any(has_policy(each.declaration) for each in outcomes.values()):
+    if not any(has_policy(outcome.declaration) for outcome in outcomes.values()):
         return {}
     from datetime import UTC, datetime
 
     now = datetime.now(UTC)
     return {
-        name: each.describe(now)
-        for name, each in session.run(current.resolver(session).find_due_dates(outcomes)).items()
+        name: due_date.describe(now)
+        for name, due_date in session.run(current.resolver(session).find_due_dates(outcomes)).items()
     }

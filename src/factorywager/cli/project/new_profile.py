@@ -35,6 +35,7 @@ def offer_profile(session: Session) -> bool:
     project = _find_project_without(session, name) if is_valid_name(name) and _may_ask(session) else None
     if project is None:
         return False
+
     similar = suggest_name(name, project.profiles)
     guess = f" Did you mean {similar}?" if similar else ""
     question = f"There is no profile {name}, only {', '.join(project.profiles)}.{guess} Create {name}?"
@@ -42,6 +43,7 @@ def offer_profile(session: Session) -> bool:
         _wait_for_input(session.options.timeout)
     if not session.prompts.confirm(question):
         return False
+
     file = find_nearest_manifest(identify_path(project.directory), project.root)
     try:
         file.plan_change(add_profile(file.text, name, file.parent_tables)).write()
@@ -55,7 +57,9 @@ def offer_profile(session: Session) -> bool:
 
 def _may_ask(session: Session) -> bool:
     options = session.options
-    if session.command not in _STORING_COMMANDS or any(getattr(options, each, False) for each in _UNATTENDED_OPTIONS):
+    if session.command not in _STORING_COMMANDS or any(
+        getattr(options, option, False) for option in _UNATTENDED_OPTIONS
+    ):
         return False
     if STDIN in getattr(options, "files", ()):  # standard input has the values, also for a person
         return session.interactive and os.isatty(2) and is_in_foreground()

@@ -35,12 +35,14 @@ def read_sheet_file(session: Session, text: str, label: str) -> list[PrivateKey]
     for identifier in {sheet.identifier for sheet in sheets}:
         with suppress(AuthenticationError):  # reported below, unless another set is complete
             keys.append(recover_key(sheet for sheet in sheets if sheet.identifier == identifier))
+
     if draft is not None:
         problem = draft.problem.format(f"recovery sheet {draft.ordinal}" if sheets else _SINGLE_SHEET_LABEL)
         if not keys:
             raise ArgumentValueError(problem, hint=f"compare {label} with the printed sheet")
         if draft.entered_count is None:
             session.output.warning(f"{label}: {problem}")
+
     if not (keys or sheets):
         raise ArgumentValueError(
             f"{label}: no private key or recovery sheet found",
@@ -92,6 +94,7 @@ class _SheetPrompt:
             question = f"Next words ({self._partial.entered_count} of {SHEET_LENGTH} entered)"
         elif self.sheets and self._rejected is None:
             question = f"Words from another sheet ({self._count_needed()} more needed)"
+
         try:
             answer = self._session.prompts.read_lines(question)
             self._empty = 0 if answer.strip() else self._empty + 1

@@ -22,7 +22,7 @@ _TOKEN: Final = re.compile(r"age-secret-key-\S*|age1\w{20,}|[0-9]{4}-[0-9-]+|([0
 
 _ROWS: Final = SHEET_LENGTH // COLUMNS
 # Where each word is if the printed rows are typed from left to right, or the columns from top to bottom.
-_ORDERS: Final = (range(SHEET_LENGTH), [at % COLUMNS * _ROWS + at // COLUMNS for at in range(SHEET_LENGTH)])
+_ORDERS: Final = (range(SHEET_LENGTH), [index % COLUMNS * _ROWS + index // COLUMNS for index in range(SHEET_LENGTH)])
 _MAX_TITLE_WORDS: Final = 8  # words that may precede a mistyped sheet and look like part of it
 
 
@@ -70,15 +70,15 @@ def split_words(text: str) -> list[SheetWord]:
     """Return the words of a text, with their numbers."""
     words: list[SheetWord] = []
     for line in normalize("NFKC", text).lower().splitlines():
-        found: list[tuple[int | None, int | None]] = []
+        line_words: list[tuple[int | None, int | None]] = []
         number = None
         for digits, letters in _TOKEN.findall(line):
             if letters and letters != "word":  # as in "word 7: …"
-                found.append((_map_prefixes().get(letters[:4]), number))
+                line_words.append((_map_prefixes().get(letters[:4]), number))
             number = int(digits) if 0 < len(digits) <= 2 and 1 <= int(digits) <= SHEET_LENGTH else None
-        other = sum(value is None and number is None for value, number in found)
-        is_prose = other > 1 and 2 * sum(value is None for value, _ in found) > len(found)
-        words += [SheetWord(at, *each, is_prose) for at, each in enumerate(found, len(words))]
+        other = sum(value is None and number is None for value, number in line_words)
+        is_prose = other > 1 and 2 * sum(value is None for value, _ in line_words) > len(line_words)
+        words += [SheetWord(position, *word, is_prose) for position, word in enumerate(line_words, len(words))]
     return words
 
 
@@ -145,7 +145,7 @@ def _list_consecutive_readings(words: Sequence[SheetWord]) -> Iterator[list[Shee
             for order in _ORDERS:
                 third_word = candidates[start + order[2]]
                 if third_word.value == _THIRD_WORD_VALUE:  # it is the same on every sheet
-                    yield [candidates[start + at] for at in order]
+                    yield [candidates[start + offset] for offset in order]
 
 
 def correct_draft(draft: SheetDraft, text: str) -> SheetDraft | Sheet | None:
@@ -209,7 +209,7 @@ def _read_draft(words: Sequence[SheetWord]) -> SheetDraft:
 def _read_numbered_draft(by_number: dict[int, SheetWord], *, known_count: int) -> SheetDraft:
     """Read a sheet by its numbers. ``known_count`` is how many numbered words of the whole text are in the list."""
     values = [by_number[number].value if number in by_number else None for number in range(1, SHEET_LENGTH + 1)]
-    absent = [at for at in range(SHEET_LENGTH) if at + 1 not in by_number]
+    absent = [index for index in range(SHEET_LENGTH) if index + 1 not in by_number]
     if not absent:
         return _explain(values)
 
@@ -232,7 +232,7 @@ def _read_unnumbered_draft(values: list[int | None]) -> SheetDraft:
     if _THIRD_WORD_VALUE in values[2 : _MAX_TITLE_WORDS + 2]:
         start = values.index(_THIRD_WORD_VALUE, 2) - 2
     else:
-        start = next(at for at, value in enumerate(values) if value is not None)
+        start = next(index for index, value in enumerate(values) if value is not None)
 
     sheet = values[start : start + SHEET_LENGTH]
     if len(sheet) < SHEET_LENGTH:
@@ -244,7 +244,7 @@ def _find_wrong_word(values: Sequence[int | None]) -> Iterator[SheetDraft]:
     """Yield the readings in which exactly one word is wrong."""
     if len(values) >= SHEET_LENGTH:
         for order in _ORDERS:
-            reading = [values[at] for at in order]
+            reading = [values[index] for index in order]
             if locate_error(reading) is not None:
                 yield _explain(reading)
 
@@ -252,32 +252,32 @@ def _find_wrong_word(values: Sequence[int | None]) -> Iterator[SheetDraft]:
 def _find_misplaced_word(values: Sequence[int | None]) -> Iterator[SheetDraft]:
     """Yield the readings in which one word was skipped or added."""
     if len(values) >= SHEET_LENGTH - 1:
-        for at in reversed(range(SHEET_LENGTH)):
-            reading = [*values[:at], None, *values[at : SHEET_LENGTH - 1]]
-            if locate_error(reading) == at:
+        for index in reversed(range(SHEET_LENGTH)):
+            reading = [*values[:index], None, *values[index : SHEET_LENGTH - 1]]
+            if locate_error(reading) == index:
                 yield SheetDraft(
-                    reading, f"word {at + 1} of {{}} is missing", at, at if at == SHEET_LENGTH - 1 else None
+                    reading, f"word {index + 1} of {{}} is missing", index, index if index == SHEET_LENGTH - 1 else None
                 )
     if len(values) > SHEET_LENGTH:
-        for at in reversed(range(1, SHEET_LENGTH)):
-            if has_valid_checksum([*values[:at], *values[at + 1 : SHEET_LENGTH + 1]]):
-                yield SheetDraft(values[: SHEET_LENGTH + 1], f"{{}} has an extra word after word {at}")
+        for index in reversed(range(1, SHEET_LENGTH)):
+            if has_valid_checksum([*values[:index], *values[index + 1 : SHEET_LENGTH + 1]]):
+                yield SheetDraft(values[: SHEET_LENGTH + 1], f"{{}} has an extra word after word {index}")
 
 
 def _explain(values: Sequence[int | None]) -> SheetDraft:
     """Say what is wrong with twenty words in the order of the sheet."""
-    if unknown := [at for at, value in enumerate(values) if value is None]:
+    if unknown := [index for index, value in enumerate(values) if value is None]:
         return SheetDraft(
             values, f"{_name_words(unknown)} of {{}} {'are' if unknown[1:] else 'is'} misspelled", unknown[0]
         )
     if (wrong := locate_error(values)) is not None:
         return SheetDraft(values, f"word {wrong + 1} of {{}} is wrong", wrong)
-    for at in range(SHEET_LENGTH - 1):
-        if has_valid_checksum([*values[:at], values[at + 1], values[at], *values[at + 2 :]]):
-            return SheetDraft(values, f"{_name_words([at, at + 1])} of {{}} are swapped")
+    for index in range(SHEET_LENGTH - 1):
+        if has_valid_checksum([*values[:index], values[index + 1], values[index], *values[index + 2 :]]):
+            return SheetDraft(values, f"{_name_words([index, index + 1])} of {{}} are swapped")
     return SheetDraft(values, "more than one word of {} is wrong")
 
 
 def _name_words(indexes: Sequence[int]) -> str:
-    *others, last = (str(at + 1) for at in indexes)
+    *others, last = (str(index + 1) for index in indexes)
     return f"words {', '.join(others)} and {last}" if others else f"word {last}"

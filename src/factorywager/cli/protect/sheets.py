@@ -101,6 +101,7 @@ def combine_sheets(sheets: Iterable[Sheet]) -> bytes:
     first, *others = sheets
     if len({(sheet.identifier, sheet.exponent, sheet.threshold) for sheet in (first, *others)}) > 1:
         raise _mismatched_sheets_error()
+
     if first.threshold == 1:
         others = []  # it is complete, and there is no digest to check others against
     distinct = list({sheet.number: sheet for sheet in (first, *others)}.values())
@@ -110,6 +111,7 @@ def combine_sheets(sheets: Iterable[Sheet]) -> bytes:
             f"{missing} more recovery {'sheet is' if missing == 1 else 'sheets are'} needed",
             hint=f"provide any {first.threshold} different sheets from the set",
         )
+
     shamir = _import_shamir()
     mnemonics = [" ".join(sheet.words) for sheet in distinct]
     # The library takes no spare sheets. Each one takes the last place in turn, so that its digest is checked.
@@ -138,10 +140,10 @@ def locate_error(values: Sequence[int | None]) -> int | None:
     Args:
         values: ``None`` stands for a word that is known to be wrong.
     """
-    unknown = [at for at, value in enumerate(values) if value is None]
+    unknown = [position for position, value in enumerate(values) if value is None]
     error = _compute_error(values)
-    at = _map_errors().get(error) if error else next(iter(unknown), None)
-    return at if unknown in ([], [at]) else None
+    index = _map_errors().get(error) if error else next(iter(unknown), None)
+    return index if unknown in ([], [index]) else None
 
 
 def decode_sheet(data: Sequence[int]) -> Sheet:
@@ -225,7 +227,7 @@ def format_sheets(key: PrivateKey, sheets: Sequence[Sheet]) -> str:
 def format_words(sheet: Sheet) -> list[str]:
     """Return the rows of a sheet's numbered words."""
     words = [f"{number:2} {word:<10}" for number, word in enumerate(sheet.words, 1)]
-    return ["   ".join(words[at : at + COLUMNS]).rstrip() for at in range(0, len(words), COLUMNS)]
+    return ["   ".join(words[start : start + COLUMNS]).rstrip() for start in range(0, len(words), COLUMNS)]
 
 
 def _format_sheet(key: PrivateKey, sheet: Sheet, count: int) -> str:

@@ -1,4 +1,4 @@
-"""The part of `after_change` for deleted values: say what `run` does without them."""
+"""The part of `after_change` for deleted values: report what `run` does without them."""
 
 from __future__ import annotations
 
@@ -44,6 +44,7 @@ def check_deleted(session: Session, project: Project, variables: Mapping[str, Re
     names = [name for name in variables if name not in reported]
     if not names:
         return
+
     is_undeclared = session.intent.undeclares
     with (
         closing(current.create_resolver(session, project)) as resolver,
@@ -58,6 +59,7 @@ def check_deleted(session: Session, project: Project, variables: Mapping[str, Re
                 _warn_of_remaining_values(session, project, name, places)
             if is_undeclared:
                 continue
+
             possible = list(filter(may_supply, places))  # one that cannot be read may have a value
             remaining = [place for place in possible if place.error is None]
             layout = resolver.dotenv.layout_by_variable.get(name)

@@ -24,7 +24,7 @@ from factorywager.system.launch import NotStartedError, Program
 from factorywager.system.supervision.private_folder import open_private_folder
 
 _MAX_TEXT_SIZE: Final = 1 << 20  # bytes, as on standard input
-_MAX_OVERHEAD: Final = 5  # bytes: a byte-order mark, and the line end of Windows
+_MAX_OVERHEAD: Final = 5  # bytes: a byte-order mark and CRLF
 
 _MIN_EDIT_DURATION: Final = 1.0  # seconds; nobody edits faster.  chezmoi's `edit.minDuration` has the same default
 _NEEDS_SHELL: Final = re.compile(r"[~$`|&;<>()*?\[]|^\s*\w+=")  # quotes and spaces alone need none
@@ -79,7 +79,7 @@ class Editor:
         self._environment = environment
         self.program, self.exited_immediately = self._words[0], False
         if os.name != "nt" and _NEEDS_SHELL.search(line) and not os.path.isfile(line):
-            word = next((each for each in self._words if not _ASSIGNMENT.match(each)), line)
+            word = next((part for part in self._words if not _ASSIGNMENT.match(part)), line)
             self.program = os.path.expanduser(os.path.expandvars(word))
             self._words = ["/bin/sh", "-c", f'{line.strip()} "$@"', "sh"]  # as git runs it
         self._name = re.sub(r"[^\w.]+", "-", name)[-100:].lstrip("-.") or "value"
@@ -103,6 +103,7 @@ class Editor:
         """
         path = self._files.put(self._name, add_line_ending(value), 0o600)
         folder = os.path.dirname(path)
+
         started = monotonic()
         try:
             status = _run_editor([*self._words, *self._options(folder), path], self._environment, folder)
@@ -111,6 +112,7 @@ class Editor:
         self.exited_immediately = monotonic() - started < _MIN_EDIT_DURATION
         if status:
             raise PlatformError(f"{self.program} exited with an error; nothing was changed")
+
         try:
             text = read_regular_file(path, _MAX_TEXT_SIZE + _MAX_OVERHEAD + 1)
         except OSError:
@@ -124,7 +126,7 @@ class Editor:
         from shutil import which
 
         program = which(self.program, path=self._environment.get("PATH")) or self.program
-        names = [os.path.normcase(os.path.basename(each)) for each in (program, identify_path(program))]  # noqa: TID251
+        names = [os.path.normcase(os.path.basename(path)) for path in (program, identify_path(program))]  # noqa: TID251
         known = (make_options for name in names for prefix, make_options in _OPTIONS.items() if name.startswith(prefix))
         make_options = next(known, None)
         return () if make_options is None else make_options(folder)

@@ -41,11 +41,13 @@ def _reword_not_found(session: Session, error: NotFoundError, ref: Ref) -> None:
         place = f"project {manifest.project}"
         if profiles := session.settings.profiles:
             place += f" with profile {','.join(profiles)}"
+
     with suppress(FactoryWagerError):  # an invalid manifest, which the command did not need
         if ref.service in session.services and error.store in (session.store, "team"):
             error.hint = advise_not_found(session, ref) or _adapt_list_hint(session, error.hint, ref)
     if error.variable is not None and session.settings.named_store is None:
         error.store = None
+
     subject = (
         f"named {name}" if identify_token(ref.name) is None else "with that name (which looks like a secret value)"
     )

@@ -45,6 +45,6 @@ def replace_first_line(value: Secret, line: Secret) -> Secret:
 def _split_bytes(value: Secret) -> tuple[bytes, bytes]:
     """The first line, and the rest from its newline on."""
     with value.bytes as view:
-        found = _BREAK.search(view)
-        end = len(view) if found is None else found.start()
+        newline = _BREAK.search(view)
+        end = len(view) if newline is None else newline.start()
         return bytes(view[:end]), bytes(view[end:])

@@ -25,9 +25,9 @@ def has_protection_key(operations: Operations) -> Flow[bool]:
 
 def find_protected_refs(operations: Operations, services: Iterable[str]) -> Flow[set[Ref]]:
     """Return the protected secrets of these services, as far as the store tells without a prompt."""
-    found: set[Ref] = set()
+    refs: set[Ref] = set()
     for service in sorted(set(services)):
         with suppress(FactoryWagerError):  # the Keychain may list an item that it only reads after a dialog
             names = yield from operations.find_protected(service)
-            found.update(Ref(service, name) for name in names)
-    return found
+            refs.update(Ref(service, name) for name in names)
+    return refs

@@ -73,10 +73,14 @@ def plan_protection(operations: Operations, ref: Ref) -> Flow[ProtectionPlan]:
             ref,
             hint="protect the secret that it refers to instead",
         )
-    readable = [each.value for each in (yield from _read_previous(operations, ref)) if not is_protected(each.value)]
+
+    readable = [
+        version.value for version in (yield from _read_previous(operations, ref)) if not is_protected(version.value)
+    ]
     readable += [] if is_protected(value) else [value]
     if not readable:  # 1.4.0 left the undo data of integrations behind
         return ProtectionPlan(ref, value, (), (yield from find_undo_records(operations, ref, ())), is_leaked=False)
+
     is_leaked = any(leak.ref == ref and not leak.is_revoked for leak in (yield from leaks.list_leaks(operations)))
     return ProtectionPlan(ref, value, readable, (yield from find_undo_records(operations, ref, readable)), is_leaked)
 
@@ -89,19 +93,24 @@ def protect_entry(operations: Operations, plan: ProtectionPlan) -> Flow[None]:
             Verb.SET, lambda store, terms: _save_value_to_history(store, terms, plan), *ref
         )
     written = yield from _encrypt_value(operations, ref)
+
     previous = yield from _read_previous(operations, ref)
-    if readable := [*plan.plaintext_values, *(each.value for each in previous if not is_protected(each.value))]:
+    if readable := [
+        *plan.plaintext_values,
+        *(version.value for version in previous if not is_protected(version.value)),
+    ]:
         yield from delete_undo_records(operations, ref, readable)
         yield from leaks.delete_leak_records(operations, ref)
         if written is None and previous and not is_protected(previous[-1].value):  # an interrupted run encrypted it
             written = previous[-1].written
         yield from _drop_versions(operations, ref, readable, written)
-        if not all(is_protected(each.value) for each in (yield from _read_previous(operations, ref))):
+        if not all(is_protected(version.value) for version in (yield from _read_previous(operations, ref))):
             raise operations.error(
                 PlatformError, "some readable versions could not be removed", ref, hint="run `fw protect` on it again"
             )
     elif plan.runs:
         yield from delete_undo_records(operations, ref, ())
+
     yield from rekey_history(operations)
 
 
@@ -151,7 +160,9 @@ def _drop_versions(operations: Operations, ref: Ref, values: Sequence[Secret], w
         if entry is None or entry.current is None:
             return None
         present = Former(entry.current.value, date or entry.current.written)
-        return entry._replace(current=present, former=[each for each in entry.former if each.value not in values])
+        return entry._replace(
+            current=present, former=[version for version in entry.former if version.value not in values]
+        )
 
     def drop(store: Store, terms: Terms) -> Flow[None]:
         if isinstance(store, TransfersFullEntries):

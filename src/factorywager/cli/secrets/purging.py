@@ -80,7 +80,7 @@ def purge(operations: Operations, ref: Ref, *, dry_run: bool = False) -> Flow[Pu
         dry_run: only report what would be removed.
 
     Raises:
-        NotFoundError: there is nothing of such an entry.
+        NotFoundError: neither the entry nor a record of it exists.
         ConflictError: a migration or a rotation of it is not finished, and needs what it has kept.
         DeadlineError: another process migrates, rotates or syncs, and did not end; nothing was changed.
         PlatformError: previous versions could not be removed.
@@ -90,18 +90,20 @@ def purge(operations: Operations, ref: Ref, *, dry_run: bool = False) -> Flow[Pu
     operations = operations.stored()
     values = yield from _read_all_values(operations, ref)
     matches = [_MatchingJournals(operations, kind) for kind in list_journal_kinds()]
+
     try:
-        for each in matches:
-            yield from _find_journals(operations, each, ref, values, dry_run=dry_run)
-        if not values and not any(each.journals for each in matches):
+        for matching in matches:
+            yield from _find_journals(operations, matching, ref, values, dry_run=dry_run)
+        if not values and not any(matching.journals for matching in matches):
             raise operations.missing(ref)
+
         if not dry_run:
-            for each in matches:
-                if each.writer is not None and each.journals:
-                    yield from each.writer.drop_and_rekey(each.journals)
+            for matching in matches:
+                if matching.writer is not None and matching.journals:
+                    yield from matching.writer.drop_and_rekey(matching.journals)
             yield from leaks.delete_leak_records(operations, ref)
             yield from _forget_offline_copy(operations, ref)
-            # last: as long as the entry is there, the next call finds what has kept its values
+            # The entry goes last: while it exists, a repeated call can find the records that hold its values.
             yield from operations.delete(ref, for_good=True)
             # A deletion only warns if the history has kept a version, so check.
             if (yield from _has_any_value(operations, ref, values)):
@@ -112,9 +114,11 @@ def purge(operations: Operations, ref: Ref, *, dry_run: bool = False) -> Flow[Pu
     finally:
         for value in values:
             value.wipe()
-        for each in matches:
-            each.close()
-    return PurgeResult(len(values), {each.kind.name: len(each.journals) for each in matches if each.journals})
+        for matching in matches:
+            matching.close()
+    return PurgeResult(
+        len(values), {matching.kind.name: len(matching.journals) for matching in matches if matching.journals}
+    )
 
 
 def find_undo_records(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[dict[str, list[str]]]:
@@ -134,17 +138,17 @@ def delete_undo_records(operations: Operations, ref: Ref, values: Sequence[Secre
 def _visit_runs(
     operations: Operations, ref: Ref, values: Sequence[Secret], *, dry_run: bool
 ) -> Flow[dict[str, list[str]]]:
-    found = {}
+    run_ids = {}
     for kind in list_journal_kinds():
         if not values and kind.name != "integrations":  # the others encrypt what they keep of a protected entry
             continue
         with closing(_MatchingJournals(operations, kind)) as matching:
             yield from _find_journals(operations, matching, ref, values, dry_run=dry_run)
             if matching.journals:
-                found[kind.name] = [journal.identity for journal in matching.journals]
+                run_ids[kind.name] = [journal.identity for journal in matching.journals]
                 if matching.writer is not None:
                     yield from matching.writer.drop_and_rekey(matching.journals)
-    return found
+    return run_ids
 
 
 def count_undoable_runs(operations: Operations, ref: Ref) -> Flow[dict[str, int]]:
@@ -155,21 +159,24 @@ def count_undoable_runs(operations: Operations, ref: Ref) -> Flow[dict[str, int]
 
     .. versionadded:: 1.4
     """
-    found: dict[str, int] = {}
+    counts: dict[str, int] = {}
     for kind in list_journal_kinds():
         matching = _MatchingJournals(operations, kind)
         try:
             journals = yield from matching.reader.journals()
             journals = [
-                each for each in journals if journal_names_entry(kind.name, map(kind.codec.encode, each.items), ref)
+                journal
+                for journal in journals
+                if journal_names_entry(kind.name, map(kind.codec.encode, journal.items), ref)
             ]
         finally:
             matching.close()
+
         for journal in journals:
             _require_finished(operations, kind, journal, ref)
         if journals:
-            found[kind.name] = len(journals)
-    return found
+            counts[kind.name] = len(journals)
+    return counts
 
 
 def _require_finished(operations: Operations, kind: JournalKind[Any], journal: Journal[Any], ref: Ref) -> None:
@@ -184,7 +191,7 @@ def _require_finished(operations: Operations, kind: JournalKind[Any], journal: J
 
 def _read_all_values(operations: Operations, ref: Ref) -> Flow[list[Secret]]:
     """Every value of the entry that is kept."""
-    found = []
+    values = []
     try:
         versions = yield from operations.versions(ref)
     except ArgumentValueError:  # this store keeps none
@@ -193,8 +200,8 @@ def _read_all_values(operations: Operations, ref: Ref) -> Flow[list[Secret]]:
     for version in versions:
         value = yield from operations.get_version(ref, version.number)
         if value is not None:
-            found.append(value)
-    return found
+            values.append(value)
+    return values
 
 
 def _has_any_value(operations: Operations, ref: Ref, values: Sequence[Secret]) -> Flow[bool]:
@@ -212,7 +219,7 @@ def _find_journals(
 ) -> Flow[None]:
     """Find the runs of one kind that are about the entry, or have kept one of its values.
 
-    Until it is closed, no other process begins, resumes or undoes one.
+    Until ``matching`` is closed, no other process begins, resumes or undoes one.
     """
     journals = yield from matching.reader.journals()
     if journals and not dry_run:
@@ -248,7 +255,7 @@ def rekey_history(operations: Operations) -> Flow[None]:
 
 
 def _forget_offline_copy(operations: Operations, ref: Ref) -> Flow[None]:
-    """Remove it from the offline copy of a server, whether or not that is in use now."""
+    """Remove an entry from the offline copy of a server, whether or not that is in use now."""
     offline, terms = make_offline_middleware(0, is_enabled=False), operations.terms()
     try:
         cache = offline.get_cache((yield from operations.serving(terms)), terms)

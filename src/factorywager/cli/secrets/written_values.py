@@ -41,10 +41,12 @@ def check_written(session: Session, project: Project, variables: Mapping[str, Re
     """
     if not variables:
         return
+
     # The sources after the store cannot win, and may be slow to answer.
     manifest = project.manifest.truncate_chains(variables, ("store", session.store))
     operations = session.operations.declared().unprompted().internally(_REASON)
     operations.interactive = False
+
     with (
         closing(current.create_resolver(session, project._replace(manifest=manifest))) as usual,
         closing(usual.with_operations(Resolver, operations)) as resolver,
@@ -56,6 +58,7 @@ def check_written(session: Session, project: Project, variables: Mapping[str, Re
         try:
             if manifest.dotenvs and _link_lines(session, resolver, variables, outcomes, is_named=is_named):
                 inventory = _take_inventory(session, resolver, variables)
+
             problems = {
                 name: _find_problem(session, resolver, inventory.list_places(name), name, ref, outcomes.get(name))
                 for name, ref in variables.items()
@@ -230,5 +233,5 @@ def _try_delivery(session: Session, resolver: Resolver, outcomes: Mapping[str, V
     unrelated: list[str] = []
     if warnings:
         session.run(try_delivery(resolver, {}, unrelated))
-    for warning in group_warnings(each for each in warnings if each not in unrelated):
+    for warning in group_warnings(message for message in warnings if message not in unrelated):
         session.output.warning(warning)

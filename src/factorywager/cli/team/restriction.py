@@ -57,17 +57,20 @@ def plan_restriction(session: Session, team_path: str, profile: str) -> Restrict
             "the default profile cannot be restricted, because every member needs it",
             hint="keep the sensitive values in another profile, as `fw import .env.production` does, and restrict that",
         )
+
     projects = _list_projects(session, team_path)
     known = list(dict.fromkeys(name for project in projects for name in project.profiles if name != DEFAULT_PROFILE))
     if profile not in known:
         choices = f"choose from: {', '.join(known)}" if known else "create it with `fw import .env.NAME`"
         raise ArgumentValueError(f"unknown profile {profile!r}", hint=suggest_similar(profile, known) or choices)
+
     heirs: set[str] = set()
     shared: set[str] = set()
     for project in projects:
         if profile in project.profiles:
             shared.update(_check_entries(project, profile))
             heirs.update(_list_heirs(project, profile))
+
     files = dict.fromkeys(_find_top_manifest(project, team_path) for project in projects)
     changes = [change for file in files if (change := _plan_requirement(file)) is not None]
     return RestrictionPlan(changes, sorted(heirs), sorted(shared))
@@ -82,6 +85,7 @@ def _list_projects(session: Session, team_path: str) -> list[Project]:
         here.require_checked_out()
         projects[here.directory] = here
         members = here.manifest.members
+
     top = os.path.dirname(identify_path(team_path))
     paths = session.run(list_files_named(top, (MANIFEST_NAME, PYPROJECT), session.start_deadline()))
     for folder in dict.fromkeys([top, *members, *map(os.path.dirname, paths)]):
@@ -100,7 +104,7 @@ def _list_projects(session: Session, team_path: str) -> list[Project]:
 def _has_team_file(folder: str, team_path: str) -> bool:
     """Whether this team file is the nearest one to a folder."""
     name = os.path.basename(team_path)
-    paths = (os.path.join(each, name) for each in list_search_path(folder))
+    paths = (os.path.join(directory, name) for directory in list_search_path(folder))
     nearest = next(filter(os.path.lexists, paths), None)
     return nearest is not None and identify_path(nearest) == identify_path(team_path)
 
@@ -116,6 +120,7 @@ def _check_entries(project: Project, profile: str) -> list[str]:
             f"cannot restrict {profile}: the service of the default profile also ends in /{profile}",
             hint="change `service` under [project] in the manifest",
         )
+
     usual = _map_team_entries(project.manifest)
     entries = _map_team_entries(_load_project(project.directory, profile).manifest)
     outside = [variable for variable, ref in entries.items() if find_profile(ref.service) != profile]
@@ -132,8 +137,10 @@ def _check_entries(project: Project, profile: str) -> list[str]:
 
 def _map_team_entries(manifest: Manifest) -> dict[str, Ref]:
     """The strongest entry of each variable that is read from the team file."""
-    found = {name: list_team_refs(manifest, each) for name, each in manifest.declarations.items()}
-    return {name: refs[0] for name, refs in found.items() if refs and manifest.declarations[name].compose is None}
+    refs_by_name = {name: list_team_refs(manifest, declaration) for name, declaration in manifest.declarations.items()}
+    return {
+        name: refs[0] for name, refs in refs_by_name.items() if refs and manifest.declarations[name].compose is None
+    }
 
 
 def _list_heirs(project: Project, profile: str) -> Iterator[str]:
@@ -145,8 +152,8 @@ def _list_heirs(project: Project, profile: str) -> Iterator[str]:
 def _find_top_manifest(project: Project, team_path: str) -> ManifestFile:
     """The manifest that the project shares with the most others, without reaching those that have no such team file."""
     top = os.path.dirname(identify_path(team_path))
-    folders = [each for each in reversed(list_search_path(project.directory)) if is_within(each, project.root)]
-    below = [each for each in folders if is_within(each, top)]
+    folders = [folder for folder in reversed(list_search_path(project.directory)) if is_within(folder, project.root)]
+    below = [folder for folder in folders if is_within(folder, top)]
     return next(filter(None, map(find_manifest_in, [*below, *reversed(folders)])))
 
 

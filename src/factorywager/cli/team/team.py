@@ -140,6 +140,7 @@ class TeamOperations:
             yield from warn_if_git_fails(os.path.dirname(admin.path), consequence, terms.deadline)
             lost_in_main = yield from repair_file(admin, terms, MAIN, admin.path)
             lost = list(lost_in_main)
+
             paths = list_team_files(admin.path)  # now that the main file lists them
             skipped = {}
             failure = None

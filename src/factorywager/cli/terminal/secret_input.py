@@ -96,6 +96,7 @@ def read_stdin(deadline: Deadline, *, line: bool = False) -> LockedBuffer:
                 break
             if size == len(buffer.view):
                 buffer = buffer.grow()
+
         begin, end = find_value_span(buffer.view, size)
         size = end - begin
         if begin:

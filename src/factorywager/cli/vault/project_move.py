@@ -70,6 +70,7 @@ class ProjectMove:
             for ref in infos:
                 if (value := (yield from self._source.get(ref, self._terms()))) is not None:
                     values[ref] = value
+
             if not self.is_switched(service):
                 if values or not self._to_vault:  # otherwise the project was in the vault all along
                     yield from self._check_target(service, values)
@@ -78,6 +79,7 @@ class ProjectMove:
                 if (yield from self._list(self._source, service)) != infos:
                     raise ConflictError("another program changed a secret during the move", hint="try again")
                 self._store.switch(service, to_vault=self._to_vault)
+
             yield from self._delete_originals(service, values, infos)
         finally:
             for value in values.values():
@@ -88,13 +90,13 @@ class ProjectMove:
 
     def _has(self, store: Any, ref: Ref, value: Secret | None, *, may_prompt: bool = True) -> Flow[bool]:
         terms = self._terms()
-        found = yield from store.get(ref, terms._replace(interactive=terms.interactive and may_prompt))
-        if found is None:
+        stored_value = yield from store.get(ref, terms._replace(interactive=terms.interactive and may_prompt))
+        if stored_value is None:
             return False
         try:
-            return bool(found == value)
+            return bool(stored_value == value)
         finally:
-            found.wipe()
+            stored_value.wipe()
 
     def _check_target(self, service: str, values: Mapping[Ref, Secret]) -> Flow[None]:
         for ref in (yield from self._list(self._target, service)):
@@ -123,6 +125,7 @@ class ProjectMove:
                     yield from target.set(ref, value, self._terms(), Options(dated[ref].expires))
                     if (written := dated[ref].modified) is not None:
                         yield from target.backdate(ref, written, self._terms())
+
         for ref, value in values.items():
             if not (yield from self._has(self._target, ref, value)):
                 raise PlatformError(f"the copy of {ref} differs from the original, so {service} was not moved")

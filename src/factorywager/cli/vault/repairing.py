@@ -64,12 +64,12 @@ def list_store_records(names: Sequence[str]) -> list[RecordVaultLocation]:
     Args:
         names: the names of the known stores.
     """
-    found = []
+    locations = []
     for directory in list_record_directories():
         kind, name = directory.rsplit(os.sep, 2)[1:]
         store = "" if kind == OFFLINE else name if name in names else _NUMERIC_SUFFIX.sub("", name)
-        found.append(RecordVaultLocation(f"{kind}/{name}", directory, store))
-    return found
+        locations.append(RecordVaultLocation(f"{kind}/{name}", directory, store))
+    return locations
 
 
 def examine(operations: Operations, settings: Settings, registry: Registry = PROVIDERS) -> Flow[list[Diagnosis]]:
@@ -86,12 +86,12 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
             return examine_contents(vault.access, operations.terms())
 
         try:
-            found = yield from _with_vault(records, operations, settings, registry, examine_vault)
+            diagnoses = yield from _with_vault(records, operations, settings, registry, examine_vault)
         except FactoryWagerError as error:
-            found = [_diagnose_error(records, error)]
+            diagnoses = [_diagnose_error(records, error)]
         # the repair names permanent losses, and no user can set them again
-        damage = [each for each in found if each.hint == REPAIR_HINT or each.state == "note"]
-        findings += [each._replace(what=records.name) for each in damage] or [
+        damage = [diagnosis for diagnosis in diagnoses if diagnosis.hint == REPAIR_HINT or diagnosis.state == "note"]
+        findings += [diagnosis._replace(what=records.name) for diagnosis in damage] or [
             Diagnosis("ok", records.name, "integrity check passed")
         ]
     return findings
@@ -111,7 +111,7 @@ def repair(
     """Save what can be read of damaged records; the others are left as they are.
 
     Args:
-        start_anew: move those aside that nothing opens.
+        start_anew: set aside the records that can no longer be opened.
     """
     results = []
     for records in list_store_records(registry.names()):

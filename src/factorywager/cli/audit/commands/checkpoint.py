@@ -48,12 +48,14 @@ def run(session: Session, options: Options) -> Result[None]:
         raise ArgumentValueError("--stamp requires --output")
     if options.json:
         raise ArgumentValueError("a checkpoint cannot be printed as JSON", hint="remove --json")
+
     log = find_log(session)
     try:
         seed = session.run(read_seed(log.key_store, log.state))
         tree = pruning.build_tree(log.directory, seed)
-        if options.dry_run:  # the first one stores the key that signs
+        if options.dry_run:  # the first real checkpoint would store the signing key
             return Result(note=f"Would create a checkpoint of {tree.size:,} records.")
+
         note = session.run(checkpoints.create_checkpoint(log.key_store, log.state.log_id, tree))
         notes = []
         if options.openbao is not None:
@@ -63,6 +65,7 @@ def run(session: Session, options: Options) -> Result[None]:
             )
     finally:
         log.key_store.close()
+
     if options.git is not None:
         commit = session.run(checkpoint_storage.commit_to_git(options.git, note))
         notes.append(
@@ -76,6 +79,7 @@ def run(session: Session, options: Options) -> Result[None]:
         answer = session.run(checkpoint_storage.request_timestamp(options.stamp, note.encode()))
         write_atomically(f"{options.output}.tsr", answer, 0o644)
         notes.append(f"Wrote the timestamp to {options.output}.tsr; check it with `openssl ts -verify`.")
+
     return Result(text=None if notes else note.rstrip("\n"), note=notes)
 
 

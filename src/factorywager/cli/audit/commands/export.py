@@ -44,6 +44,7 @@ def run(session: Session, options: Options) -> Result[None]:
         raise ArgumentValueError(
             "--json cannot be combined with an export format", hint="remove --json, or run `fw audit show --json`"
         )
+
     opened, seed = find_log_and_seed(session)
     log = opened.state.log_id
     start = number = 0 if options.cursor is None else _read_cursor(options.cursor, log, options.timeout)
@@ -53,6 +54,7 @@ def run(session: Session, options: Options) -> Result[None]:
             hint="run `fw audit verify`; to export the whole log again, use a new cursor file",
             store=ERROR_STORE_NAME,
         )
+
     formatter, host = FORMATTERS[options.form], gethostname()
     for entry in LogReader(opened.directory, seed).iter_from(start):
         if start and number == start < entry.record.number:
@@ -62,6 +64,7 @@ def run(session: Session, options: Options) -> Result[None]:
         if entry.record.op not in METADATA_OPS:
             write(formatter(AuditEvent(log, entry.record, entry.who), host))
         number = entry.record.number + 1
+
     if options.cursor is not None and number > start:
         write_atomically(options.cursor, f"{log} {number}\n".encode(), 0o600)
     return Result()

@@ -32,6 +32,7 @@ def run(session: Session, options: Options) -> Result[AuditPruned]:
     compressed = [
         name for name in pruning.compress_segments(log.directory, dry_run=options.dry_run) if name not in files
     ]
+
     what = ", ".join(files) or "nothing: no log file is that old"
     notes = [f"{options.past_or_would('removed', 'remove').capitalize()} {what}."]
     if compressed:

@@ -70,6 +70,7 @@ def run(session: Session, options: Options) -> Result[AuditReport]:
         verdict = session.run(verify(log.key_store, log.directory, log.state))
     finally:
         log.key_store.close()
+
     lines = describe_verdict(verdict)
     rows = [(clause.names, clause.description, f"{count:,}") for clause, count in zip(CLAUSES, counts, strict=True)]
     return Result(
@@ -89,6 +90,6 @@ def count_by_clause(events: Iterable[AuditEvent]) -> list[int]:
     """The number of records for each of `CLAUSES`."""
     counts = [0] * len(CLAUSES)
     for event in events:
-        for at, clause in enumerate(CLAUSES):
-            counts[at] += clause.matches(event)
+        for index, clause in enumerate(CLAUSES):
+            counts[index] += clause.matches(event)
     return counts

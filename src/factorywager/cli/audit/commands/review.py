@@ -43,10 +43,11 @@ class Options(CommonOptions):
 def run(session: Session, options: Options) -> Result[list[AuditFinding]]:
     since = time() - _WEEK if options.since is None else options.since
     events = ((event, trusted) for event, trusted in read_events(session) if not (trusted and is_audit_key_read(event)))
-    found = [
+    findings = [
         (remark.reason.value, datetime.fromtimestamp(remark.event.record.time / 1e6, UTC), remark.event)
         for remark in find_unusual_events(events, since)
     ]
+
     rows = [
         (
             _LABELS.get(reason, reason),
@@ -56,9 +57,10 @@ def run(session: Session, options: Options) -> Result[list[AuditFinding]]:
             event.outcome,
             escape_text(label_program(event)),
         )
-        for reason, timestamp, event in found
+        for reason, timestamp, event in findings
     ]
-    spare = ("OPERATION",) if any(event.failed for *_, event in found) else ("RESULT", "OPERATION")
+    spare = ("OPERATION",) if any(event.failed for *_, event in findings) else ("RESULT", "OPERATION")
+
     return Result(
         lambda: [
             {
@@ -71,7 +73,7 @@ def run(session: Session, options: Options) -> Result[list[AuditFinding]]:
                 "end": event.outcome,
                 "program": event.program,
             }
-            for reason, timestamp, event in found
+            for reason, timestamp, event in findings
         ],
         table=Table(("REASON", "TIME", "OPERATION", "SECRET", "RESULT", "PROGRAM"), rows, spare) if rows else None,
         note=() if rows else "No unusual activity found.",

@@ -77,25 +77,28 @@ class Options(CommonOptions):
 def run(session: Session, options: Options) -> Result[list[AuditRecord]]:
     if options.follow:
         _follow(session, options)
-    found: list[tuple[AuditEvent, bool]] = []
+
+    selected: list[tuple[AuditEvent, bool]] = []
     hidden = 0
     if options.limit:
         for event, trusted in _select_events(session, options):
             if _is_hidden(options, event, trusted):
                 hidden += 1
                 continue
-            found.append((event, trusted))
-            if len(found) == options.limit:
+            selected.append((event, trusted))
+            if len(selected) == options.limit:
                 break
-    found.reverse()
+    selected.reverse()
+
     notes = [f"Not shown: {format_count(hidden, 'routine record')}. Add --all to see everything."] if hidden else []
-    if not found:
+    if not selected:
         return Result(list, note=notes or "No matching records in the audit log.")
-    spare = [""] if all(trusted for _, trusted in found) else []
-    spare += ["RESULT"] if all(event.outcome in ("", "ok") for event, _ in found) else []
+
+    spare = [""] if all(trusted for _, trusted in selected) else []
+    spare += ["RESULT"] if all(event.outcome in ("", "ok") for event, _ in selected) else []
     headers = ("", "TIME", "OPERATION", "SECRET", "RESULT", "PROGRAM")
-    table = Table(headers, [_row(session, options, *each) for each in found], spare)
-    return Result(lambda: [_document(*each) for each in found], table=table, note=notes)
+    table = Table(headers, [_row(session, options, *record) for record in selected], spare)
+    return Result(lambda: [_document(*record) for record in selected], table=table, note=notes)
 
 
 def _follow(session: Session, options: Options) -> NoReturn:

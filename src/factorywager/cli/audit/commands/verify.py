@@ -46,11 +46,13 @@ class Options(CommonOptions):
 def run(session: Session, options: Options) -> Result[AuditVerdict]:
     if options.key is not None and options.checkpoint is None:
         raise ArgumentValueError("--key requires --checkpoint")
+
     try:
         log = find_log(session)
     except NotFoundError:
         _check_log_never_existed(session)
         raise
+
     try:
         check = accept_faults if options.accept else verify
         verdict = session.run(check(log.key_store, log.directory, log.state))
@@ -62,6 +64,7 @@ def run(session: Session, options: Options) -> Result[AuditVerdict]:
             compared += _compare(session, log, saved, " in OpenBao")
     finally:
         log.key_store.close()
+
     failure = None
     if verdict.faults:
         failure = CorruptError(
@@ -70,6 +73,7 @@ def run(session: Session, options: Options) -> Result[AuditVerdict]:
             "acknowledge this",
             store="audit log",
         )
+
     lines = format_verdict_lines([*describe_verdict(verdict), *compared])
     if not verdict.faults:
         lines.insert(0, f"No {'new ' * bool(verdict.accepted)}signs of tampering found.")
@@ -80,7 +84,7 @@ def _check_log_never_existed(session: Session) -> None:
     """Check that a missing log was never created, rather than deleted.
 
     Raises:
-        CorruptError: the store has the key of a log that is not there.
+        CorruptError: the store has the key of a log that does not exist.
     """
     if session.run(session.operations.internally("the log that is missing").list(AUDIT_SERVICE)):
         raise CorruptError(

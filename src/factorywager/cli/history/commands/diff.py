@@ -35,14 +35,16 @@ class Options(CommonOptions):
 
 def run(session: Session, options: Options) -> Result[VersionDiff]:
     ref = resolve_for_reading(session, options.name)
-    one, other = _choose_versions(session, ref, options)
+    first, second = _choose_versions(session, ref, options)
     session.allow_protected([ref])
     operations = session.operations
-    before, after = _value(session, ref, one), _value(session, ref, other)
+    before, after = _value(session, ref, first), _value(session, ref, second)
+
     key = session.run(keys.find(operations))
-    prints = key or Fingerprints()
-    parts = compare(before, after, prints)
-    prints.wipe()
+    fingerprints = key or Fingerprints()
+    parts = compare(before, after, fingerprints)
+    fingerprints.wipe()
+
     rows = [
         (part.name, part.outcome, (part.left or "-")[:SHOWN_DIGITS], (part.right or "-")[:SHOWN_DIGITS])
         for part in parts
@@ -52,18 +54,18 @@ def run(session: Session, options: Options) -> Result[VersionDiff]:
             "service": ref.service,
             "name": ref.name,
             "store": session.store,
-            "versions": [one, other],
+            "versions": [first, second],
             "same": all(part.outcome == "same" for part in parts),
             "parts": [
                 {
                     "part": part.name,
                     "outcome": part.outcome,
-                    "fingerprints": [each and each[:SHOWN_DIGITS] for each in (part.left, part.right)],
+                    "fingerprints": [digest and digest[:SHOWN_DIGITS] for digest in (part.left, part.right)],
                 }
                 for part in parts
             ],
         },
-        table=Table(("PART", "OUTCOME", f"VERSION {one}", f"VERSION {other}"), rows),
+        table=Table(("PART", "OUTCOME", f"VERSION {first}", f"VERSION {second}"), rows),
         note=() if key else "These fingerprints will differ next time, because the store has no fingerprint key yet.",
     )
 

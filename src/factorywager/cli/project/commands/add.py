@@ -91,6 +91,7 @@ def run(session: Session, options: Options) -> Result[Declared]:
             "--default cannot be used for a secret, because defaults are saved in the manifest, which you commit",
             hint="add --public if the value is not a secret; otherwise omit --default and run `fw setup` to store it",
         )
+
     project = current.project(session)
     file = find_nearest_manifest(identify_path(os.curdir), project.root)
     existing = project.manifest.declarations.get(options.name)
@@ -100,6 +101,7 @@ def run(session: Session, options: Options) -> Result[Declared]:
     if (existing is not None or own_keys is not None) and not is_implied:
         where = "".join(f" at {place}" for place in project.manifest.declared_at(options.name)[:1])
         raise ConflictError(f"{options.name} is already declared{where}", hint="edit the existing declaration instead")
+
     for similar in (
         name
         for name in project.manifest.declarations
@@ -108,11 +110,13 @@ def run(session: Session, options: Options) -> Result[Declared]:
         session.output.warning(
             f"{similar} is declared too; the two are separate variables, and each needs its own value"
         )
+
     keys = options.to_declaration()
     if own_keys:  # `secret move` has declared it as optional
         keys.setdefault("required", True)
     change = file.plan_keys(options.name, keys) if is_implied else file.plan_declarations({options.name: keys})
     change.write(dry_run=options.dry_run)
+
     tree = parse_manifest(change.after, file.display_path)
     assert isinstance(tree, ManifestTree)  # `plan_declarations` has read it again
     line = tree.place((*file.parent_tables, "secrets", options.name)).line

@@ -64,7 +64,7 @@ def _share_services(session: Session, project: Project) -> list[str]:
     for folder in project.list_member_folders():
         with suppress(FactoryWagerError):  # a command that needs a broken manifest reports it
             projects.append(current.load_project(session, (), folder))
-    guards = [current.add_guard(session, each) for each in projects]
+    guards = [current.add_guard(session, guarded) for guarded in projects]
     owners = {service: owner for guard in guards for service, owner in guard.list_foreign_services().items()}
     if not session.dry_run:
         for service in owners:
@@ -91,7 +91,7 @@ def _describe_loading(project: Project, members: Sequence[Project], *, shell: bo
     from factorywager.project.delivery import list_deliverable
 
     if shell:
-        apps = ", ".join(format_path(each.directory) for each in members)
+        apps = ", ".join(format_path(member.directory) for member in members)
         also = f" The manifests in {apps} are allowed too." if apps else ""
         files = [name for name in list_deliverable(project.manifest, "run") if project.manifest.declarations[name].file]
         exception = f" except {', '.join(files)} (passed as files)" if files else ""

@@ -159,7 +159,15 @@ def _find_line(resolver: Resolver, outcome: ValueOutcome) -> str | None:
     if outcome.source is None:
         file = dotenv.find_disabling_file(name) or dotenv.find_overriding_file(name)
     else:
-        file = next((each for layout in dotenv.layouts for each in layout.files if each.path == outcome.source), None)
+        file = next(
+            (
+                dotenv_file
+                for layout in dotenv.layouts
+                for dotenv_file in layout.files
+                if dotenv_file.path == outcome.source
+            ),
+            None,
+        )
     return None if file is None else file.format_location(name)
 
 
@@ -168,6 +176,7 @@ def _list_other_locations(session: Session, outcome: ValueOutcome) -> list[Locat
     resolver = current.resolver(session)
     inventory = session.run(take_inventory(resolver, [outcome.name]))
     inventory.close()
+
     others: list[LocationExplanation] = []
     for place in inventory.places:
         if (place.is_selected and place.is_used) or place.description == outcome.source:
@@ -200,7 +209,7 @@ def _describe_file(layout: DotenvLayout, name: str, path: str) -> str:
     """When a program gets the value of a dotenv file that is not the variable's source."""
     if layout.is_set_by_profile(name):
         return "overridden by the profile"
-    file = next(each for each in layout.files if each.path == path)
+    file = next(dotenv_file for dotenv_file in layout.files if dotenv_file.path == path)
     return f"for the profile {file.mode}" if layout.is_unread(file) else "used if your dotenv loader prefers it"
 
 
@@ -219,7 +228,7 @@ def _find_last_read(session: Session, declaration: Declaration) -> AuditEvent | 
         for event, _ in islice(read_latest_events(session), _MAX_AUDIT_RECORDS):
             if event.record.op in reading and any((event.service, name) in refs for name in event.names):
                 return event
-    except FactoryWagerError:  # there is no log, or it cannot be read; `audit verify` says why
+    except FactoryWagerError:  # there is no log, or it cannot be read; `audit verify` gives the reason
         return None
     return None
 
@@ -237,7 +246,7 @@ def _list_keys(manifest: Manifest, declaration: Declaration) -> list[tuple[str, 
     ]
     if "name" not in declaration.table and declaration.foreign_entry is None and declaration.compose is None:
         keys.append(("name", declaration.entry, []))
-    return sorted(keys, key=lambda each: not each[2])
+    return sorted(keys, key=lambda row: not row[2])
 
 
 def _explain_sources(
@@ -246,7 +255,8 @@ def _explain_sources(
     if declaration.compose is not None:
         return []
     places = current.resolver(session).describe_sources(declaration)
-    tried = {} if outcome is None else {each.source: each.why for each in outcome.tried}
+    tried = {} if outcome is None else {attempt.source: attempt.why for attempt in outcome.tried}
+
     sources: list[SourceExplanation] = []
     ended = False
     for source, place in zip(declaration.chain, places, strict=True):
@@ -261,6 +271,7 @@ def _explain_sources(
             )
         else:
             state = _NOT_CHECKED
+
         sources.append(
             {"source": source.source, "place": place, "state": state, "goes_on": source.continues_on_failure}
         )

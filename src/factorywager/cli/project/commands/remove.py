@@ -34,10 +34,12 @@ def run(session: Session, options: Options) -> Result[Undeclared]:
     project = current.project(session)
     check_declared(project.manifest, [options.name])
     removal = plan_removal(session, options.name, hint="edit the manifest by hand")
+
     with closing(session.run(take_inventory(current.resolver(session), [options.name]))) as inventory:
-        places = [each for each in inventory.places if each.resolver.project.directory == project.directory]
-        remaining = [(each.operations.name, each.ref) for each in places if each.operations and each.ref]
+        places = [place for place in inventory.places if place.resolver.project.directory == project.directory]
+        remaining = [(place.operations.name, place.ref) for place in places if place.operations and place.ref]
         advice = list(dict.fromkeys(_describe_values(session, places)))
+
     note = removal.apply(session)
     return Result(
         lambda: {

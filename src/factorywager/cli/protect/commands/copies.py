@@ -41,15 +41,15 @@ def list_remaining_copies(
     """Return a line for each place that may still have a readable copy, besides the variables' ``others``."""
     if not plans:
         return []
-    found = [*_find_in_entries(session, plans, others), *_find_in_dotenv_files(session, plans)]
+    copies = [*_find_in_entries(session, plans, others), *_find_in_dotenv_files(session, plans)]
     if (manifest := find_manifest(session)) is not None:
         remotes = [
             name for name, remote in manifest.sync.items() if remote["store"] != "team" or not manifest.reads_team
         ]
-        found += [f"the remote {name}, if it was synced" for name in remotes]
+        copies += [f"the remote {name}, if it was synced" for name in remotes]
     last_backup = find_last_backup(session.store)
     return [
-        *found,
+        *copies,
         "older backups"
         + (f" (the last one was made on {last_backup:%Y-%m-%d})" if last_backup else " of this computer"),
     ]
@@ -60,7 +60,7 @@ def _find_in_entries(
 ) -> Iterator[str]:
     operations = session.operations.locked().internally("searched for copies")
     operations.interactive = False
-    excluded = {*(plan.ref for plan in plans), *(each.ref for each in others)}
+    excluded = {*(plan.ref for plan in plans), *(place.ref for place in others)}
     for service in sorted({info.service for info in session.run(session.operations.list())}):
         with suppress(FactoryWagerError):  # a keychain item that another program owns
             for name, value in session.run(operations.get_readable(service)).items():
@@ -73,7 +73,7 @@ def _find_in_entries(
 
 def _find_in_dotenv_files(session: Session, plans: Sequence[ProtectionPlan]) -> Iterator[str]:
     directories = {os.curdir} if find_manifest(session) is None else {os.curdir, current.project(session).root}
-    paths = {format_path(path) for each in directories for path in glob(os.path.join(escape(each), ".env*"))}
+    paths = {format_path(path) for directory in directories for path in glob(os.path.join(escape(directory), ".env*"))}
     for path in sorted(filter(os.path.isfile, paths)):  # not the pipe of `fw project env-file`
         with suppress(OSError), open(path, "rb") as file:
             for label in _list_contained(session, plans, file.read(_MAX_DOTENV_SIZE)):

@@ -76,14 +76,16 @@ def create_key(
     sheet_key, (sheet,) = new_sheets(1, 1)
     passphrases = [_ask_new_passphrase(session, passphrase_file)] if has_passphrase else []
     unlock_options = [
-        *(UnlockOption.create(PASSPHRASE, key, each) for each in passphrases),
+        *(UnlockOption.create(PASSPHRASE, key, passphrase) for passphrase in passphrases),
         UnlockOption.create(RECOVERY_SHEET, key, sheet_key.public),
     ]
     unlock_options += [_wrap_key(session, key, path) for path in key_files]
     record = KeyRecord.create(key, unlock_options, retired, find_pinentry())
+
     checked = KeyRecord.decode(record.ref.name, record.encode())
     for option in checked.unlock_options[: len(passphrases) + 1]:
         checked.list_keys(checked.unlock(option, [sheet_key, *passphrases]))
+
     lines = [
         f"Recovery sheet for protected secrets, {date.today():%Y-%m-%d}",
         "Write down these twenty words and keep them off this computer.",
@@ -96,6 +98,7 @@ def create_key(
         str(sheet_key),
     ]
     write_stderr("\n".join(["", *lines, ""]))  # before the key is stored, and even with --quiet: it is shown only once
+
     _store_record(session, record)
     return record
 
@@ -105,7 +108,7 @@ def add_key_files(session: Session, record: KeyRecord, key: PrivateKey, paths: S
     kept = [
         option
         for option in record.unlock_options
-        if option.details.get("path") not in {each.details["path"] for each in added}
+        if option.details.get("path") not in {new_option.details["path"] for new_option in added}
     ]
     _store_record(session, record._replace(unlock_options=[*kept, *added], pinentry=record.pinentry or find_pinentry()))
 

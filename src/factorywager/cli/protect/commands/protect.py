@@ -87,11 +87,13 @@ def run(session: Session, options: Options) -> Result[Protection]:
             f"secrets in the {store} store cannot be protected",
             hint="protection works in the keyring and in the vault; use `fw secret copy` to copy the secret there",
         )
+
     if not (selects or options.add_key or options.rekey):
         return _list_protected(session, options)
     refs = select_project(session) if options.project else select_named(session, options.names)
     if options.dry_run:
         return _change(session, options, refs)
+
     make_private_directory(default_vault_directory())
     busy, hint = "another `fw protect` did not finish", "answer its prompt, or stop it"
     path = os.path.join(default_vault_directory(), "protect.lock")
@@ -124,7 +126,9 @@ def _change(session: Session, options: Options, refs: Sequence[Ref]) -> Result[P
 
 def _find_all_protected(session: Session) -> list[Ref]:
     services = sorted({info.service for info in session.run(session.operations.list())})
-    return [Ref(each, name) for each in services for name in session.run(session.operations.find_protected(each))]
+    return [
+        Ref(service, name) for service in services for name in session.run(session.operations.find_protected(service))
+    ]
 
 
 def _list_protected(session: Session, options: Options) -> Result[Protection]:
@@ -228,7 +232,7 @@ def _choose_exit_status(others: Sequence[ValueLocation]) -> int:
     """A place that could not be read may have a readable value; another profile's source is only named."""
     return (
         EXIT_SCAN_INCOMPLETE
-        if any(each.error and (each.is_selected or each.kind == "manifest") for each in others)
+        if any(place.error and (place.is_selected or place.kind == "manifest") for place in others)
         else 0
     )
 
@@ -264,7 +268,7 @@ def _prepare_key(session: Session, options: Options, records: KeyRecords) -> Non
 def _describe_losses(plans: Sequence[ProtectionPlan]) -> str:
     counts = [(sum(plan.version_count for plan in plans), "", "previous version")]
     for kind in list_journal_kinds():
-        runs = {each for plan in plans for each in plan.runs.get(kind.name, ())}
+        runs = {run_id for plan in plans for run_id in plan.runs.get(kind.name, ())}
         counts.append((len(runs), "the undo data of ", kind.singular))
     counts.append((sum(plan.is_leaked for plan in plans), "", "leak record"))
     text = " and ".join(prefix + format_count(count, noun) for count, prefix, noun in counts if count)
@@ -276,17 +280,21 @@ def _unprotect(
 ) -> Result[Protection]:
     stored = {ref: session.run(session.operations.stored().require(ref)) for ref in refs}
     changed = [ref for ref in refs if is_protected(stored[ref])]
+
     if not options.dry_run:
         session.allow_protected(changed, program=("fw", "protect", "--undo"))
         values = {ref: session.run(session.operations.decrypt(ref, stored[ref])) for ref in changed}
         for ref, value in values.items():
             session.run(rewrite_entry(session.operations, ref, stored[ref], value))
             value.wipe()
+
     note = (
         f"{options.past_or_would('removed', 'remove').capitalize()} the protection of {_list_labels(session, changed)}."
     )
     notes = [note if changed else f"Not protected: {_list_labels(session, refs)}."]
-    notes += [f"Not changed: {describe_place(each)}" for each in others if each.is_protected or each.kind == "manifest"]
+    notes += [
+        f"Not changed: {describe_place(place)}" for place in others if place.is_protected or place.kind == "manifest"
+    ]
     return Result(
         lambda: _build_document(session, options, "undo", [_describe_secret(ref, ref in changed) for ref in refs]),
         note=notes,
@@ -302,6 +310,7 @@ def _rekey(session: Session, options: Options) -> Result[Protection]:
             records.find(Envelope.parse(session.run(session.operations.stored().require(ref))).key_id)
         records.find()
     require_new_passphrase(session, options.passphrase_file)
+
     if not options.dry_run:
         keys: dict[str, PrivateKey] = {}
         for old in records.active:
@@ -310,6 +319,7 @@ def _rekey(session: Session, options: Options) -> Result[Protection]:
         for old in (*records.active, *records.replaced):
             session.run(session.operations.internally("protect").delete(old.ref))
         session.unlocker.keys |= keys
+
         for ref in list(refs):
             stored: Secret = session.run(session.operations.stored().require(ref))
             try:
@@ -322,6 +332,7 @@ def _rekey(session: Session, options: Options) -> Result[Protection]:
                 continue
             session.run(rewrite_entry(session.operations, ref, stored, encrypt_value(public, ref, value)))
             value.wipe()
+
     count = format_count(len(refs), "protected secret")
     notes = [
         f"{options.past_or_would('replaced', 'replace').capitalize()} "
@@ -335,6 +346,7 @@ def _rekey(session: Session, options: Options) -> Result[Protection]:
         notes.append(
             f"{options.past_or_would('removed', 'remove').capitalize()} the key {path}; `--add-key` adds it again."
         )
+
     secrets = [_describe_secret(ref, changed=True) for ref in refs]
     return Result(lambda: _build_document(session, options, "rekey", secrets), note=notes)
 

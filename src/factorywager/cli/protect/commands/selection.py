@@ -141,7 +141,9 @@ def _find_ref(session: Session, place: ValueLocation) -> Ref | None:
 
 def _is_named(name: str, ref: Ref, place: ValueLocation | None) -> bool:
     declared = () if place is None else (place.variable, place.declaration.entry)
-    spellings = {variable_to_entry_name(each) if looks_like_variable(each) else each for each in (name, ref.name)}
+    spellings = {
+        variable_to_entry_name(spelling) if looks_like_variable(spelling) else spelling for spelling in (name, ref.name)
+    }
     return name in declared or len(spellings) == 1
 
 

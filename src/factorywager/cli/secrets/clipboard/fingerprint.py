@@ -19,7 +19,7 @@ class ValueFingerprint:
 
     def matches(self, found: bytes) -> bool:
         """Whether ``found`` is the value; some programs print a newline behind it."""
-        return any(compare_digest(self._hash(each), self._sum) for each in (found, found.removesuffix(b"\n")))
+        return any(compare_digest(self._hash(candidate), self._sum) for candidate in (found, found.removesuffix(b"\n")))
 
     def _hash(self, data: bytes | memoryview) -> bytes:
         return blake2b(data, key=self._key, digest_size=32).digest()

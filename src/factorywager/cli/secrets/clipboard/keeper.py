@@ -41,7 +41,7 @@ class Clipboard(Protocol):
 
     @property
     def is_serving(self) -> bool:
-        """Whether this process has to go on for the value to be there."""
+        """Whether this process must keep running for the value to stay on the clipboard."""
         ...
 
     def put(self, value: Secret) -> None:
@@ -141,16 +141,17 @@ class LatestCopyMarker:
             return True
 
     def release(self) -> None:
-        """Leave nothing behind."""
+        """Remove the marker file, unless a later copy has taken over."""
         if self._path and self.is_ours():
             try_remove(self._path)
 
 
 def main() -> None:
-    """Copy what standard input has, confirm that, and stay until the time is over."""
+    """Copy the value from standard input, confirm that, and keep running until the delay is over."""
     disable_core_dumps()
     kind, seconds = sys.argv[1], int(sys.argv[2])
     value = _read_value()
+
     try:
         clipboard = KINDS[kind](os.environ)
         clipboard.put(value)
@@ -160,10 +161,12 @@ def main() -> None:
         return
     finally:
         value.wipe()
+
     marker = LatestCopyMarker(kind, os.environ)
     marker.claim()  # before our parent ends, after which the user may copy again
     os.write(1, DONE)
     redirect_to_null(0, 1, 2)
+
     try:
         _wait_and_clear(clipboard, fingerprint, seconds, marker)
     finally:

@@ -79,6 +79,7 @@ class MacClipboard:
                 text = self._create_string(view)
             if not text:
                 raise PlatformError("the value is not UTF-8 text, so it cannot be copied to the clipboard")
+
             # Both types are in one item, so that a clipboard manager never sees the text without the marker.
             item = self._send(self._send(self._get_class("NSPasteboardItem"), "new"), "autorelease")
             is_ready = all(
@@ -86,6 +87,7 @@ class MacClipboard:
                 for kind, content in ((_CONCEALED, self._create_string(b"")), (_TEXT, text))
             )
             items = self._send(self._get_class("NSArray"), "arrayWithObject:", item)
+
             self._change_count = self._send(pasteboard, "prepareForNewContentsWithOptions:", _CURRENT_HOST_ONLY)
             if not (is_ready and self._send(pasteboard, "writeObjects:", items)):
                 raise PlatformError("the clipboard rejected the value", hint="try again")

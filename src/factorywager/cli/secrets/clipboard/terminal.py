@@ -97,7 +97,9 @@ class TerminalClipboard:
     def _send(self, value: memoryview) -> None:
         sequence = b"\x1b]52;c;" + b64encode(value) + b"\a"
         if self._environment.get("STY"):
-            pieces = (sequence[at : at + _SCREEN_CHUNK_SIZE] for at in range(0, len(sequence), _SCREEN_CHUNK_SIZE))
+            pieces = (
+                sequence[start : start + _SCREEN_CHUNK_SIZE] for start in range(0, len(sequence), _SCREEN_CHUNK_SIZE)
+            )
             sequence = b"".join(b"\x1bP" + piece + b"\x1b\\" for piece in pieces)
         try:
             write_all(self._terminal, sequence)
@@ -110,11 +112,12 @@ class TmuxClipboard(TerminalClipboard):
 
     def wait(self, seconds: float) -> bool:
         time.sleep(seconds)
-        return True  # tmux goes on when a shell ends
+        return True  # tmux keeps running when a shell exits
 
     def _send(self, value: memoryview) -> None:
         if not value:
             return  # tmux has no empty buffers
+
         tmux, deadline = find_program("tmux", self._environment), Deadline(_TMUX_TIMEOUT)
         if (
             _CLIPBOARD_CAPABILITY
@@ -125,6 +128,7 @@ class TmuxClipboard(TerminalClipboard):
                 hint="if your terminal supports OSC 52, run `tmux set -as terminal-features ',*:clipboard'`, then "
                 "detach and reattach",
             )
+
         if run_with_input(Command([tmux, *_COPY], self._environment), value, deadline):
             raise PlatformError(
                 "this version of tmux cannot access the terminal's clipboard", hint="upgrade to tmux 3.2 or later"

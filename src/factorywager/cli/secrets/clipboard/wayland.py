@@ -34,7 +34,7 @@ _HINT, _SECRET = "x-kde-passwordManagerHint", b"secret"
 _TIMEOUT: Final = 5.0  # seconds for an answer of the compositor, and for a program to take what it pastes
 _MAX_READ_SIZE: Final = 4 << 20  # bytes that are read back; a longer text is not ours
 
-_DISPLAY: Final = 1  # the object that is there from the beginning
+_DISPLAY: Final = 1  # wl_display, the only object that exists from the start
 _NULL_OBJECT: Final = 0
 
 # Each kind of object numbers its events, and its requests, from 0.
@@ -74,6 +74,7 @@ class WaylandClipboard:
         self._types: dict[int, set[str]] = {}  # of what was offered lately
         self._globals: dict[str, int] = {}
         self._registry = self._control = self._device = self._pending_callback = _NULL_OBJECT
+
         try:
             path = os.path.join(environment.get("XDG_RUNTIME_DIR", ""), environment.get("WAYLAND_DISPLAY", ""))
             if not os.path.isabs(path):
@@ -121,7 +122,7 @@ class WaylandClipboard:
         """Whether it is still ours, or a clipboard manager has taken it over."""
         if self.is_serving:
             return True
-        kind = next((each for each in _TEXT if each in self._types.get(self._selection, ())), None)
+        kind = next((text_type for text_type in _TEXT if text_type in self._types.get(self._selection, ())), None)
         if kind is None:
             return False
         try:
@@ -246,7 +247,7 @@ class WaylandClipboard:
                 while done < len(data) and select.select([], [descriptor], [], deadline.remaining())[1]:
                     with data[done:] as left:
                         done += os.write(descriptor, left)
-        except OSError:  # it does not want all of it
+        except OSError:  # the pasting program has closed the pipe early
             pass
         finally:
             os.close(descriptor)
@@ -261,14 +262,14 @@ class WaylandClipboard:
                 self._request(self._selection, 0, _encode_string(kind), write_end)
             finally:
                 os.close(write_end)
-            deadline, found = Deadline(_TIMEOUT), b""
+            deadline, text = Deadline(_TIMEOUT), b""
             while (
-                len(found) < _MAX_READ_SIZE
+                len(text) < _MAX_READ_SIZE
                 and wait_readable([read_end], deadline)
                 and (chunk := os.read(read_end, 1 << 16))
             ):
-                found += chunk
-            return found
+                text += chunk
+            return text
         finally:
             os.close(read_end)
 

@@ -107,18 +107,20 @@ def choose_clipboard(environment: Mapping[str, str]) -> str:
     """
     if os.name == "nt":
         return "windows"
+
     hosts = {host.name for host in detect_host_environments()}
     has_display = environment.get("DISPLAY") or environment.get("WAYLAND_DISPLAY")
     if "SSH" in hosts and not has_display:
-        found = None
+        kind = None
     elif sys.platform == "darwin":
-        found = "macos"
+        kind = "macos"
     else:
-        found = _find_desktop_clipboard(environment, in_wsl="WSL" in hosts)
-    if found is None and ("SSH" in hosts or not has_display) and _has_terminal(environment):
-        found = "terminal"
-    if found is not None:
-        return found
+        kind = _find_desktop_clipboard(environment, in_wsl="WSL" in hosts)
+    if kind is None and ("SSH" in hosts or not has_display) and _has_terminal(environment):
+        kind = "terminal"
+    if kind is not None:
+        return kind
+
     if has_display:
         raise PlatformError("no clipboard tool found", hint="install xclip")
     raise PlatformError(

@@ -151,6 +151,7 @@ class _Edit:
                 "dry_run": options.dry_run,
             },
         )
+
         label = label_secret(session, ref)
         if outcome == "stored":
             finish_storing(session, options, ref, result, self._offer, self._pending)
@@ -185,6 +186,7 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
     after, operations = Secret(text), session.operations
     if after == (before or Secret("")):
         return "unchanged"
+
     if not text and (session.can_prompt_at_terminal or options.yes):
         session.confirm(
             ref,
@@ -193,8 +195,10 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
         )
         session.run(operations.delete(ref))
         return "deleted"
+
     after = require_storable(after)
     warn_of_invalid_value(session, ref, after)
+
     current_value = session.run(operations.get(ref))
     if current_value is None and session.unlocker.keys:  # it was protected, and has been deleted
         operations = operations.protecting()
@@ -208,6 +212,7 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
             f"Another process changed {escape_text(label_secret(session, ref))} while you were editing. "
             "Overwrite its value?",
         )
+
     info = session.run(find_entry_info(EntryLocation(operations, ref)))
     session.run(operations.set(ref, after, StoreOptions(expires=info and info.expires)))
     return "stored"

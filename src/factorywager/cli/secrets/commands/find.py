@@ -34,21 +34,23 @@ def run(session: Session, options: Options) -> Result[list[FoundEntry]]:
         current.manifest(session)
     except FactoryWagerError as error:
         session.output.warning(f"cannot search the project's variable descriptions: {error}")
+
     text = _normalize(options.text)
-    found = [
+    matches = [
         info
         for info in session.run(session.operations.list())
         if text in _normalize(_describe(session, Ref(info.service, info.name)))
     ]
-    if not found:
+    if not matches:
         raise NotFoundError(
             "no secret's name or service contains that text",
             hint="run `fw list --all` to see all secrets",
             store=session.store,
         )
+
     return Result(
-        lambda: [_document(session, info) for info in found],
-        text="\n".join(_reference(session, info) for info in found),
+        lambda: [_document(session, info) for info in matches],
+        text="\n".join(_reference(session, info) for info in matches),
     )
 
 
@@ -58,7 +60,12 @@ def _normalize(text: str) -> str:
 
 def _describe(session: Session, ref: Ref) -> str:
     """The text to search for an entry: its name, and the variables and descriptions that the project has for it."""
-    return " ".join([str(ref), *(f"{each.variable} {each.about or ''}" for each in list_declarations(session, ref))])
+    return " ".join(
+        [
+            str(ref),
+            *(f"{declaration.variable} {declaration.about or ''}" for declaration in list_declarations(session, ref)),
+        ]
+    )
 
 
 def _reference(session: Session, info: Info) -> str:

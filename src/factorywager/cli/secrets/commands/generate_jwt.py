@@ -74,6 +74,7 @@ def _generate(operations: Operations, ref: Ref, new_key: Secret, *, force: bool)
         replaced = yield from operations.exists(ref)
         yield from operations.set(ref, new_key)
         return replaced
+
     # If the store can create an entry as one step, one of two simultaneous commands is rejected.
     stored = yield from operations.stored().get_or_create(ref, lambda: Secret(new_key.bytes))
     try:
@@ -97,8 +98,8 @@ def _new_key() -> Secret:
     ever holds two adjacent bytes of the key.
     """
     buffer = LockedBuffer(2 * _KEY_BYTES)
-    for at in range(_KEY_BYTES):
+    for index in range(_KEY_BYTES):
         byte = os.urandom(1)[0]
-        buffer.view[2 * at] = _HEX[byte >> 4]
-        buffer.view[2 * at + 1] = _HEX[byte & 15]
+        buffer.view[2 * index] = _HEX[byte >> 4]
+        buffer.view[2 * index + 1] = _HEX[byte & 15]
     return Secret.adopt(buffer)

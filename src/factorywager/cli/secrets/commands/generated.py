@@ -90,6 +90,7 @@ def _keep_other_lines(session: Session, options: Options, ref: Ref, new: Secret)
     old = None if options.lines == "all" else _read_current(session, ref, is_required=options.lines == "first")
     if old is None:
         return new, None
+
     try:
         if is_protected(old):
             return new, "The secret is protected, so all of it is replaced; `--lines first` keeps its other lines."
@@ -98,6 +99,7 @@ def _keep_other_lines(session: Session, options: Options, ref: Ref, new: Secret)
         if not options.lines and not is_pass_entry(old):
             verb = options.past_or_would("replaced", "replace").capitalize()
             return new, f"{verb} a value of several lines; `--lines first` replaces only the first."
+
         joined = replace_first_line(old, new)
         new.wipe()
         verb = options.past_or_would("replaced", "replace").capitalize()

@@ -66,23 +66,23 @@ class EntryValue(NamedTuple):
 
 
 def run(session: Session, options: Options) -> Result[Value | ClipboardResult]:
-    found = find_value(session, options.name, options.version)
+    entry = find_value(session, options.name, options.version)
     if options.version is None and os.isatty(1) and session.in_project:  # scripts do not pay for reading .env
         from factorywager.cli.secrets.remaining_values import warn_of_hiding_line
 
-        warn_of_hiding_line(session, found.ref)
+        warn_of_hiding_line(session, entry.ref)
     if options.lines == "all" or not (options.lines or options.uses_clipboard):
-        return output_value(session, found, options)
+        return output_value(session, entry, options)
     from factorywager.cli.secrets.first_line import has_several_lines, is_pass_entry, take_first_line
 
     note = None
-    if options.lines or is_pass_entry(found.secret):
-        whole, found = found.secret, found._replace(secret=take_first_line(found.secret))
+    if options.lines or is_pass_entry(entry.secret):
+        whole, entry = entry.secret, entry._replace(secret=take_first_line(entry.secret))
         whole.wipe()
         note = None if options.lines else "Copied only the first line; use `--lines all` to copy everything."
-    elif has_several_lines(found.secret):
+    elif has_several_lines(entry.secret):
         note = "Copied several lines; use `--lines first` to copy only the first."
-    result = output_value(session, found, options)
+    result = output_value(session, entry, options)
     if note is not None:
         result.notes = (*result.notes, note)
     return result

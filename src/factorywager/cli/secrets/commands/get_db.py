@@ -33,7 +33,7 @@ def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
             service = session.service  # the project has its own, for example in the team file
         elif _has_profile_password(session, service):
             service = session.service
-        found = session.run(
+        credentials = session.run(
             database.load(session.operations, service, lambda name: _read_variable(session, service, name))
         )
     except NotFoundError as error:
@@ -42,11 +42,11 @@ def run(session: Session, options: Options) -> Result[Database | DatabaseUrl]:
         error.hint = advise_legacy_service(session) or error.hint
         raise
     if options.url:
-        url = found.url()
+        url = credentials.url()
         return Result(lambda: {"url": url.reveal()}, value=url)
-    password = found.password.reveal() if options.show else REDACTED
-    rows = [(field, password if field == "password" else str(value)) for field, value in found._asdict().items()]
-    return Result(lambda: _document(found), table=Table(("FIELD", "VALUE"), rows))
+    password = credentials.password.reveal() if options.show else REDACTED
+    rows = [(field, password if field == "password" else str(value)) for field, value in credentials._asdict().items()]
+    return Result(lambda: _document(credentials), table=Table(("FIELD", "VALUE"), rows))
 
 
 def _has_profile_password(session: Session, service: str) -> bool:
@@ -60,7 +60,7 @@ def _has_profile_password(session: Session, service: str) -> bool:
     names = manifest.declarations.keys() & {"DATABASE_PASSWORD", "DB_PASSWORD"}
     outcomes = session.run(current.resolver(session).resolve_all(list(names), unlock=False))
     wipe_outcomes(outcomes)
-    return any(each.has_skipped_inherited for each in outcomes.values())
+    return any(outcome.has_skipped_inherited for outcome in outcomes.values())
 
 
 def _read_variable(session: Session, service: str, name: str) -> str | None:

@@ -22,9 +22,9 @@ class Options(ValueOptions):
 def run(session: Session, options: Options) -> Result[Value | ClipboardResult]:
     name = standard_names.API_TOKEN
     try:
-        found = find_value(session, name)
+        token = find_value(session, name)
     except NotFoundError as error:
         if error.name in (name, None):
             error.hint = "run `fw store-token` to store a token"
         raise
-    return output_value(session, found, options)
+    return output_value(session, token, options)

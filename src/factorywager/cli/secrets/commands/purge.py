@@ -42,8 +42,10 @@ def run(session: Session, options: Options) -> Result[Purged]:
         session.confirm(
             ref, f"Permanently delete {escape_text(label)} and its history? `fw scan` will no longer find copies of it."
         )
+
     purged = session.run(purge(session.operations, ref, dry_run=options.dry_run))
     warn_of_other_entry(session, options.name, ref)
+
     runs = "".join(f", undo data for {number} of its {name}" for name, number in purged.runs.items())
     versions = format_count(purged.versions, "version")
     return Result(
@@ -56,7 +58,9 @@ def run(session: Session, options: Options) -> Result[Purged]:
             "unreached": list(PURGE_LIMITATIONS),
             "dry_run": options.dry_run,
         },
-        text="\n".join(["Purging does not reach everything:", *(f"  {each}" for each in PURGE_LIMITATIONS)]),
+        text="\n".join(
+            ["Purging does not reach everything:", *(f"  {limitation}" for limitation in PURGE_LIMITATIONS)]
+        ),
         summary=f"{options.past_or_would('removed', 'remove').capitalize()} {label} "
         f"from {describe_store(session.store)}: {versions}{runs}.",
     )

@@ -124,7 +124,7 @@ def relocate_secret(
 
     Raises:
         ArgumentValueError: it would stay where it is, or belongs to this program itself.
-        ConflictError: another value is there, and there is no terminal to ask at.
+        ConflictError: the target has a different value, and there is no terminal to ask at.
         CanceledError: the answer was no.
     """
     old = EntryLocation(session.operations.declared() if session.in_project else session.operations, source)
@@ -567,6 +567,7 @@ def _warn_of_references(session: Session, old: EntryLocation, new: EntryLocation
     warn_of_referring_files(session, old.ref, instead=reference)
     if is_renamed or (project := find_project(session, old.ref.service)) is None:
         return
+
     manifest = project.manifest
     for declaration in list_declarations(session, old.ref):
         session.get_cached(make_reported_variables).add(declaration.variable)

@@ -175,6 +175,7 @@ def _require_all_profiles(
     updater = get_team_copy_updater(session)
     shared = {*list_team_entries()}
     refs = [ref for manifest in manifests for ref in manifest.list_refs(manifest.declarations[variable], "store")]
+
     for ref in refs:
         if ref.service in moved_services:
             continue

@@ -23,10 +23,10 @@ def find_shortcut_service(session: Session, names: Sequence[str]) -> str:
     if not session.in_project or session.shared_service is None:
         return session.service
     for service in session.services:
-        found = session.run(session.operations.locked().get_readable(service, list(names)))
-        for value in found.values():
+        values = session.run(session.operations.locked().get_readable(service, list(names)))
+        for value in values.values():
             value.wipe()
-        if found or found.unreadable:
+        if values or values.unreadable:
             return service
     return session.shared_service
 

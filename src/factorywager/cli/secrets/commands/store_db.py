@@ -85,6 +85,7 @@ def run(session: Session, options: Options) -> Result[StoredMany]:
     confirm_replacing(session, {Ref(service, key): value for key, value in credentials.values().items()})
     session.run(database.store(session.operations, service, credentials))
     _warn_if_run_ignores(session)
+
     names = list(standard_names.DATABASE_ENTRIES)
     return Result(
         lambda: {

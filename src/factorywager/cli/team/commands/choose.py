@@ -36,8 +36,9 @@ def run(session: Session, options: Options) -> Result[StoreResult]:
     exact, status = session.ref_to_write(options.name), session.run(team.status())
     conflicts = {ref for ref, _ in status.conflicts}
     candidates = list_candidates(session.switch_store(STORE, team.operations), options.name, reading=False)
-    ref = next((each for each in (exact, *candidates) if each in conflicts), exact)
+    ref = next((candidate for candidate in (exact, *candidates) if candidate in conflicts), exact)
     session.run(team.resolve_conflict(ref, options.member))
+
     label = label_team_secret(session, ref)
     file = TeamFileIndex(status.path).name_file(ref.service)
     kept = f"{options.member}'s value of {label}"

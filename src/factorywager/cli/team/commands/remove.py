@@ -41,6 +41,7 @@ def run(session: Session, options: Options) -> Result[TeamShown]:
     operations = current.team(session)
     removal = session.run(operations.remove(options.name, select_profile(session)))
     team = session.run(operations.status())
+
     places = join_with_and([f"from {profile or 'the team'}" for profile in removal.files])
     notes = []
     if removal.files and options.dry_run:
@@ -52,6 +53,7 @@ def run(session: Session, options: Options) -> Result[TeamShown]:
             command = format_rotation_command(session)
             notes.append(f"Then run `{command}` to replace the {secrets} that others know.")
     notes += [*_describe_unfinished(options, removal), *advise_removals(session, team)]
+
     result = make_change_result(session, team, notes)
     result.status = EXIT_NEEDS_ATTENTION if removal.unfinished else 0
     return result

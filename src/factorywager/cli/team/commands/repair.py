@@ -36,6 +36,7 @@ def run(session: Session, options: Options) -> Result[TeamRepaired]:
             "another member may still have their values",
             store="team",
         )
+
     files = join_with_and([*map(format_path, repair.paths)])
     notes = [f"{options.past_or_would('repaired', 'repair').capitalize()} {files}."]
     for profile, path in repair.skipped.items():
@@ -43,6 +44,7 @@ def run(session: Session, options: Options) -> Result[TeamRepaired]:
             f"Only a member of {profile} can check its file. "
             f"If you have changed it by mistake, run `git restore {quote_argument(format_path(path))}`."
         )
+
     return Result(
         lambda: {"damaged": list(repair.lost), "dry_run": options.dry_run},
         text="\n".join(map(escape_text, repair.lost)) or None,

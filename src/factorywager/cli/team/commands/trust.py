@@ -40,6 +40,7 @@ def run(session: Session, options: Options) -> Result[TeamTrusted]:
     if differences.is_empty:
         note = "This checkout has the newest team files that you have used, so there is nothing to reset."
         return Result(lambda: _build_document(differences, options), note=note)
+
     must_ask = not (options.yes or options.dry_run)
     # A question makes no sense without the differences, even with --quiet.
     is_part_of_question = must_ask and session.can_prompt_at_terminal
@@ -50,6 +51,7 @@ def run(session: Session, options: Options) -> Result[TeamTrusted]:
             session.output.note(line)
     if must_ask:
         _confirm_differences(session, differences)
+
     session.run(team.trust())
     note = f"{options.past_or_would('trusted', 'trust').capitalize()} this checkout's team files."
     return Result(lambda: _build_document(differences, options), note=note)
@@ -69,6 +71,7 @@ def _describe_differences(session: Session, differences: RecordDifferences) -> I
         yield "The record of the team files that you have used is damaged, so they cannot be compared."
         for profile, members in differences.members.items():
             yield f"The members of {profile or 'the team'} are {join_with_and(members)}."
+
     for profile in (*differences.foreign_files, *differences.older_files):
         file = "The team file" if profile == MAIN else f"The file of {profile}"
         is_foreign = profile in differences.foreign_files
@@ -76,6 +79,7 @@ def _describe_differences(session: Session, differences: RecordDifferences) -> I
         yield f"{file} {state}. Its members are {join_with_and(differences.members[profile])}."
         if readers := differences.new_readers[profile]:
             yield f"If you trust it, {join_with_and(readers)} can read what you store in it."
+
     for profile in differences.unrestricted:
         everybody = join_with_and(differences.members[MAIN])
         yield f"The profile {profile} is not restricted here, so {everybody} can read what you store for it."

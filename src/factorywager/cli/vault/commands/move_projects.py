@@ -113,8 +113,8 @@ def _check_store(session: Session, options: Options) -> None:
 def _plan_move(session: Session, store: SplitKeyring, options: Options) -> tuple[list[str], Counter[str]]:
     """Return the services to move, and how many entries each has at the source."""
     in_keyring, in_vault = (
-        Counter(info.service for info in session.run(each.list(None, session.operations.terms())))
-        for each in (store.keyring, store.vault)
+        Counter(info.service for info in session.run(side.list(None, session.operations.terms())))
+        for side in (store.keyring, store.vault)
     )
     projects = set(filter(can_move, list_project_services(session)))
     source, services = in_vault if options.undo else in_keyring, []

@@ -97,6 +97,7 @@ def _list_outdated_settings(session: Session, options: Options, mode: Mode | Non
             lines.append(f"unset {variable}: it is not used in {mode} mode")
         elif setting and new and identify_path(setting) != identify_path(new):
             lines.append(f"set {variable} to {escape_text(identify_path(new))}: it still points to the old file")
+
     if settings.vault_mode and settings.vault_mode != mode:
         lines.append(f"set {VAULT_MODE.variable} to {mode}, or the vault will be rejected")
     return lines

@@ -45,22 +45,27 @@ def run(session: Session, options: Options) -> Result[VaultRepair]:
             current.operations(session), session.settings, session.providers, start_anew=options.start_anew
         )
     )
-    lines = [*_describe_lost_entries(result), *(line for each in records for line in _describe_lost_records(each))]
+
+    lines = [
+        *_describe_lost_entries(result),
+        *(line for repaired in records for line in _describe_lost_records(repaired)),
+    ]
     failure = None
     if lines:
         hint = "run `fw store restore FILE` to restore it from a backup, or recover it from a team file or a remote"
-        if any(each.failure for each in records) and not options.start_anew:
+        if any(repaired.failure for repaired in records) and not options.start_anew:
             hint = "run `fw store repair --start-anew` to set aside the files that cannot be opened"
         failure = CorruptError("some data could not be recovered", hint=hint, store="vault")
+
     entries = format_count(result.entries, "secret")
-    answer = f"Would recover {entries}." if options.dry_run else f"The vault has {entries} intact."
+    summary = f"Would recover {entries}." if options.dry_run else f"The vault has {entries} intact."
     if not repairs_vault:
-        answer = f"No vault found; {'some run records are unreadable' if lines else 'all run records are intact'}."
+        summary = f"No vault found; {'some run records are unreadable' if lines else 'all run records are intact'}."
     if result.damaged_folder:
-        answer += f" The damaged files were moved to {result.damaged_folder}."
+        summary += f" The damaged files were moved to {result.damaged_folder}."
     return Result(
         lambda: _document(result, records, dry_run=options.dry_run),
-        summary=answer,
+        summary=summary,
         text="\n".join(lines) if lines else None,
         failure=failure,
     )
@@ -69,8 +74,8 @@ def run(session: Session, options: Options) -> Result[VaultRepair]:
 def _describe_lost_entries(result: RepairResult) -> list[str]:
     """The losses of the vault, with remedies."""
     lines = [
-        f"lost: {escape_text(str(each.ref))}{f' ({suggest_recovery(each)})' * bool(each.versions)}"
-        for each in result.lost
+        f"lost: {escape_text(str(lost.ref))}{f' ({suggest_recovery(lost)})' * bool(lost.versions)}"
+        for lost in result.lost
     ]
     if result.pages:
         parts = format_count(result.pages, "page")
@@ -82,20 +87,20 @@ def _describe_lost_records(repaired: RecordsRepairResult) -> list[str]:
     name, result, failure = repaired.records.name, repaired.result, repaired.failure
     if failure is not None:
         return [f"{name}: {escape_text(failure.message)}"]
-    if result is None or result.damaged_folder is None:  # else it was named before, and no user can set it again
+    if result is None or result.damaged_folder is None:  # an earlier repair listed these, and no user can set them
         return []
-    return [f"{name}: lost {escape_text(each.ref.name)}" for each in result.lost]
+    return [f"{name}: lost {escape_text(lost.ref.name)}" for lost in result.lost]
 
 
 def _document(result: RepairResult, records: list[RecordsRepairResult], *, dry_run: bool) -> VaultRepair:
     return {
         "entries": result.entries,
         "lost": [
-            {"service": each.ref.service, "name": each.ref.name, "versions": list(each.versions)}
-            for each in result.lost
+            {"service": lost.ref.service, "name": lost.ref.name, "versions": list(lost.versions)}
+            for lost in result.lost
         ],
         "unreadable_parts": result.pages,
         "damaged_files": result.damaged_folder,
-        "records": [line for each in records for line in _describe_lost_records(each)],
+        "records": [line for repaired in records for line in _describe_lost_records(repaired)],
         "dry_run": dry_run,
     }
