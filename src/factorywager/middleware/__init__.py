@@ -140,7 +140,7 @@ class BaseOperations:
         return kind(message, hint=hint, store=self.name, service=service, name=name)
 
     def close(self) -> None:
-        """Empty the cache, and give back the store's connections and keys; the next operation opens them again."""
+        """Empty the cache, and release the store's connections and keys; the next operation opens them again."""
         self._middleware.close()
         self.store.close()
 
@@ -170,7 +170,7 @@ class BaseOperations:
         return value
 
     def missing(self, ref: Ref, consequence: str = "") -> NotFoundError:
-        """The error for an entry that is not there; ``consequence`` ends its sentence.
+        """The error for a missing entry; ``consequence`` ends its sentence.
 
         .. versionadded:: 1.4
         """
@@ -214,12 +214,12 @@ class BaseOperations:
         Raises:
             StoreError: one of them exists and cannot be read (`get_readable` returns the others).
         """
-        found = yield from self.get_readable(service, names)
-        for error in found.unreadable.values():
-            for value in found.values():
+        values = yield from self.get_readable(service, names)
+        for error in values.unreadable.values():
+            for value in values.values():
                 value.wipe()
             raise error
-        return found
+        return values
 
     def get_readable(self, service: str, names: Sequence[str] | None = None) -> Flow[PartialValues[Secret]]:
         """Like `get_many`, but an unreadable secret does not fail the others. See `PartialValues`.
@@ -229,7 +229,7 @@ class BaseOperations:
         return self._run_operation(Verb.GET_MANY, service, tuple(names or ()), verbs.reading.read_many, service, names)
 
     def set_many(self, service: str, values: Mapping[str, Secret], options: Options = PLAIN) -> Flow[None]:
-        """Store several: as one change if the store can, else each for itself.
+        """Store several entries: as one change if the store can, else one by one.
 
         When some fail, the first one's error is raised, and its ``stored`` names those that are stored nevertheless.
         """
@@ -239,7 +239,7 @@ class BaseOperations:
         return _wipe_after(values.values(), flow)
 
     def create_many(self, service: str, values: Mapping[str, Secret]) -> Flow[Sequence[str]]:
-        """Store those that are absent, as one change; returns the names of those that were there, and stay as they are.
+        """Store the absent entries, as one change; returns the names of those that existed, which are unchanged.
 
         Raises:
             ArgumentValueError: the store is not `CreatesMany`.
@@ -250,7 +250,7 @@ class BaseOperations:
         return _wipe_after(values.values(), flow)
 
     def delete_many(self, service: str, names: Sequence[str]) -> Flow[None]:
-        """Delete those that are there: as one change if the store can, else one by one.
+        """Delete the entries that exist: as one change if the store can, else one by one.
 
         .. versionadded:: 1.4
         """

@@ -52,19 +52,19 @@ class CacheMiddleware:
         try:
             return (yield from call_next())
         finally:
-            self._cache.clear()  # whatever came of it
+            self._cache.clear()  # whether or not the write succeeded
 
     def _read_and_cache(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
         store = yield from context.get_store()
         snapshot = yield from self._cache.take_snapshot(store, context.terms)
-        found = yield from call_next()
+        response = yield from call_next()
         service = operation.service
-        if found is not None and service is not None:
-            values = found if operation.verb is Verb.GET_MANY else {operation.names[0]: found}
+        if response is not None and service is not None:
+            values = response if operation.verb is Verb.GET_MANY else {operation.names[0]: response}
             for name, value in values.items():
                 if not is_protected(value):  # the shortcut would return its stored form
                     self._cache.put(Ref(service, name), value, snapshot)
-        return found
+        return response
 
 
 WrapCachedValue: TypeAlias = Callable[[str, tuple[str, ...], Any], Any]
@@ -123,11 +123,11 @@ def make_cached_get_many(
         if wanted and isinstance(wanted, (list, tuple)):
             owner = default_service if owner is None else owner
             try:
-                found = lookup_all(owner, wanted)
-            except TypeError:  # what is not a key is not a name either, and `uncached` raises that
-                found = None
-            if found is not None:
-                return found if wrap is None else wrap(str(owner), tuple(wanted), found)
+                values = lookup_all(owner, wanted)
+            except TypeError:  # an unhashable argument is not a valid name, and `uncached` raises that error
+                values = None
+            if values is not None:
+                return values if wrap is None else wrap(str(owner), tuple(wanted), values)
         return uncached(service, names)
 
     return get_many

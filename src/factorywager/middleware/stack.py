@@ -152,8 +152,10 @@ class MiddlewareStack:
 
     def with_added(self, new: Middleware) -> MiddlewareStack:
         """Return a copy with one more middleware, in the place of the custom ones."""
-        at = next(at for at, layer in enumerate(self._layers) if isinstance(layer, ReservedServiceMiddleware))
-        return MiddlewareStack([*self._layers[:at], new, *self._layers[at:]])
+        position = next(
+            index for index, layer in enumerate(self._layers) if isinstance(layer, ReservedServiceMiddleware)
+        )
+        return MiddlewareStack([*self._layers[:position], new, *self._layers[position:]])
 
     def close(self) -> None:
         """Close what the middleware has opened. The next operation opens it again."""
@@ -235,21 +237,25 @@ class ProtectionMiddleware:
     every_read = False
 
     def __call__(self, operation: Operation, context: OperationContext, call_next: CallNext) -> Flow[Any]:
-        found = yield from call_next()
+        response = yield from call_next()
         unlocker, service = context.unlocker, operation.service
         if unlocker is None or service is None or context.cached:
-            return found
-        if isinstance(found, Secret):
-            if is_protected(found) and not is_reserved(service):
+            return response
+        if isinstance(response, Secret):
+            if is_protected(response) and not is_reserved(service):
                 from .protection.encryption import decrypt_value
 
                 ref = Ref(service, operation.names[0])
-                return (yield from decrypt_value(unlocker, (yield from context.get_store()), context.terms, ref, found))
-        elif hasattr(found, "unreadable") and (names := find_protected(found)) and not is_reserved(service):
+                return (
+                    yield from decrypt_value(unlocker, (yield from context.get_store()), context.terms, ref, response)
+                )
+        elif hasattr(response, "unreadable") and (names := find_protected(response)) and not is_reserved(service):
             from .protection.encryption import decrypt_several
 
-            yield from decrypt_several(unlocker, (yield from context.get_store()), context.terms, service, found, names)
-        return found
+            yield from decrypt_several(
+                unlocker, (yield from context.get_store()), context.terms, service, response, names
+            )
+        return response
 
 
 class ChangeLog:

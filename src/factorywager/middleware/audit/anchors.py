@@ -132,6 +132,7 @@ def save_to_store(log: AuditLog, store: Store, terms: Terms) -> Flow[bool]:
         state = yield from log.mark_anchored()
         if state is None:
             return False
+
         ref = Ref(AUDIT_SERVICE, anchor_name(state.log_id))
         previous = yield from store.get(ref, terms)
         drafts = draft_mismatch_record(
@@ -139,6 +140,7 @@ def save_to_store(log: AuditLog, store: Store, terms: Terms) -> Flow[bool]:
         )
         if drafts:
             state = (yield from log.write(drafts)) or state
+
         anchor = encode_anchor(state.step.number, state.last_mac, state.anchored_at)
         yield from store.set(ref, Secret(anchor), terms, PLAIN)
     except StoreError:  # the next write tries again, when it is due

@@ -46,7 +46,7 @@ def read(path: str) -> Flow[SignedCheckpoint]:
 
     Raises:
         NotFoundError, AccessDeniedError, PlatformError, TooLongError, DeadlineError: the file cannot be read.
-        CorruptError: it is something else.
+        CorruptError: the file is not a checkpoint.
     """
     raw = (yield from read_user_file_flow(path, _FILE, Deadline(_READ_TIMEOUT))).raw
     return parse_checkpoint(raw.decode(errors="replace"), describe_path(path))
@@ -56,7 +56,7 @@ def parse_checkpoint(text: str, where: str) -> SignedCheckpoint:
     """The checkpoint in a text.
 
     Raises:
-        CorruptError: it is something else.
+        CorruptError: the text is not a checkpoint.
     """
     try:
         return note.read(text)
@@ -81,6 +81,7 @@ def compare(signed: SignedCheckpoint, key: VerifyingKey, log: str, tree: MerkleT
         raise AuthenticationError(f"the checkpoint was modified, or was not signed with key {key.id}")
     if checkpoint.origin != _name(log):
         raise CorruptError(f"the checkpoint belongs to a different log: {checkpoint.origin}", store=ERROR_STORE_NAME)
+
     if tree.size > checkpoint.size:
         raise NotFoundError(
             f"the checkpoint covers {checkpoint.size:,} records, but the log's first {tree.size:,} have been pruned",

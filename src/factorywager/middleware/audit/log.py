@@ -52,7 +52,7 @@ class AuditLog:
         self._missed_since = 0
 
     def after_fork(self) -> None:
-        """Begin anew: a child must not share the parent's lock."""
+        """Reset the state: a child must not share the parent's lock."""
         self.close()
         self._reset()
 
@@ -196,6 +196,7 @@ class AuditLog:
     def _try_acquire(self) -> LogWriter | None:
         if not self._mutex.try_take():
             return None
+
         try:
             if self._lock is None:
                 self._lock = FileLock(f"{self.directory}{os.sep}lock", FILE_ERRORS)
@@ -204,9 +205,9 @@ class AuditLog:
                     self._writer = LogWriter(self.directory)
                 if self._writer.refresh():
                     return self._writer
-                self.close()  # the log was removed, and may have been made anew
+                self.close()  # the log was removed, and may have been recreated
         except BaseException:
-            self.close()  # with it, the lock
+            self.close()  # this releases the file lock too
             self._mutex.release()
             raise
         self._mutex.release()

@@ -52,8 +52,8 @@ def find_prunable(directory: str, seed: bytes, before: float) -> PrunableSegment
         if checked.end_position.step.number > tree.size:  # otherwise a killed prune left it behind
             times = [peek_time(line) for line in checked.valid_lines]
             # a clock that was wrong for a while does not decide about the other records
-            is_old = any(each < before * 1e6 for each in times)
-            if segment in active or not is_old or any(before * 1e6 <= each <= now for each in times):
+            is_old = any(timestamp < before * 1e6 for timestamp in times)
+            if segment in active or not is_old or any(before * 1e6 <= timestamp <= now for timestamp in times):
                 break
             tree.add(checked.valid_lines)
         old.append(segment)
@@ -71,7 +71,7 @@ def prune(directory: str, old: PrunableSegments) -> Flow[None]:
     writer = yield from log.acquire()
     try:
         state = writer.state()
-        assert state is not None  # it has segments
+        assert state is not None  # the log has segments
         peaks = [peak.hex() for peak in old.tree.subtree_roots]
         log.append(writer, state, [draft_record("pruned", {"who": log.writer_id, "to": old.tree.size, "peaks": peaks})])
     finally:
@@ -138,9 +138,9 @@ def read_pruned_tree(directory: str) -> MerkleTree:
     """The tree of the pruned records, from the latest record of a removal."""
     for segment in reversed(list_segments(directory)):
         data = segment.data()
-        at = data.rfind(b',"op":"pruned",')
-        if at >= 0:
-            record = decode_record(data[data.rfind(b"\n", 0, at) + 1 : data.find(b"\n", at)], None)
+        offset = data.rfind(b',"op":"pruned",')
+        if offset >= 0:
+            record = decode_record(data[data.rfind(b"\n", 0, offset) + 1 : data.find(b"\n", offset)], None)
             if record is not None:
                 return MerkleTree(record.members["to"], [bytes.fromhex(peak) for peak in record.members["peaks"]])
     return MerkleTree()

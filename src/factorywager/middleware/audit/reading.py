@@ -58,8 +58,8 @@ class LogReader:
         segments = list_segments(self._directory)
         times = (read_times(segment.data().split(b"\n")) for segment in segments)
         first, line = find_window(times, since) if since else (0, 0)
-        for at in range(len(segments) - 1, first - 1, -1):
-            yield from self._read(segments[at].data(), line if at == first else 0)
+        for index in range(len(segments) - 1, first - 1, -1):
+            yield from self._read(segments[index].data(), line if index == first else 0)
 
     def iter_from(self, number: int) -> Iterator[AuditEntry]:
         """Every record from this number on, in order.
@@ -86,11 +86,11 @@ class LogReader:
         lines = data.split(b"\n")
         segment_start = find_segment_start(data, self._first) or RecordPosition(self._first, INITIAL_MAC)
         keys, processes = LineKeys(segment_start.step), read_processes(lines)
-        for at in range(len(lines) - 1, start - 1, -1):
-            line, step = lines[at], keys.find_step(lines[at])
+        for index in range(len(lines) - 1, start - 1, -1):
+            line, step = lines[index], keys.find_step(lines[index])
             record = decode_record(line, step)
             if record is not None:
-                previous_mac = lines[at - 1][MAC_SLICE] if at else segment_start.last_mac
+                previous_mac = lines[index - 1][MAC_SLICE] if index else segment_start.last_mac
                 trusted = step is not None and verify_lines([line], 0, step, previous_mac)[0] == 1
                 yield AuditEntry(record, processes.get(str(record.members.get("who")), {}), trusted)
 
@@ -176,14 +176,14 @@ def find_window(times: Iterable[Sequence[int]], since: float) -> tuple[int, int]
         times: of each segment, as `read_times` returns them.
         since: seconds since 1970.
     """
-    cutoff, found = TimeCutoff(since), (0, 0)
-    for at, moments in enumerate(times):
+    cutoff, start = TimeCutoff(since), (0, 0)
+    for index, moments in enumerate(times):
         lines: Iterable[tuple[int, int]] = enumerate(moments, 1)
         if moments and cutoff.is_past(latest := max(moments)):  # only the last line with that time can matter
             lines = [(len(moments) - moments[::-1].index(latest), latest)]
         for number, moment in lines:
             if moment and cutoff.is_before(moment):
-                found = (at, number)
+                start = (index, number)
             if cutoff.has_passed:
-                return found
-    return found
+                return start
+    return start

@@ -68,6 +68,7 @@ class AuditRecorder:
         started = perf_counter()
         if required and writes:
             yield from self._record(operation, operation.names, context, _BEGUN, None, must_record=True)
+
         names = operation.names
         try:
             result = yield from call_next()
@@ -79,6 +80,7 @@ class AuditRecorder:
             else:  # canceled: the driver performs no more requests
                 self._record_canceled(operation, context, seconds)
             raise
+
         seconds = perf_counter() - started
         outcome, names = get_outcome(operation, context, result), get_affected_names(operation, result)
         try:
@@ -88,6 +90,7 @@ class AuditRecorder:
         except BaseException:
             _wipe(result)
             raise
+
         if writes and state is not None:
             yield from self._after_write(state, context)
         elif self._cache is not None and operation.verb.reads:

@@ -43,24 +43,26 @@ def find_unusual_events(events: Iterable[tuple[AuditEvent, bool]], since: float)
     programs: set[str] = set()
     uses: set[tuple[str, Ref]] = set()
     hours: Counter[int] = Counter()
-    cutoff, found = TimeCutoff(since), list[UnusualEvent]()
+    cutoff, unusual = TimeCutoff(since), list[UnusualEvent]()
     for event, trusted in events:
         program = str(event.who.get("program", ""))
         hour = datetime.fromtimestamp(event.record.time / 1e6).hour
         entries = {(program, ref) for ref in event.refs}
+
         if cutoff.is_before(event.record.time):
-            found.clear()
+            unusual.clear()
         elif not trusted:
-            found.append(UnusualEvent(UnusualReason.DAMAGED, event))
+            unusual.append(UnusualEvent(UnusualReason.DAMAGED, event))
         elif event.failed:
-            found.append(UnusualEvent(UnusualReason.FAILED, event))
+            unusual.append(UnusualEvent(UnusualReason.FAILED, event))
         elif program not in programs:
-            found.append(UnusualEvent(UnusualReason.PROGRAM, event))
+            unusual.append(UnusualEvent(UnusualReason.PROGRAM, event))
         elif not entries <= uses:
-            found.append(UnusualEvent(UnusualReason.ENTRY, event))
+            unusual.append(UnusualEvent(UnusualReason.ENTRY, event))
         elif hours.total() >= _MIN_BASELINE and not hours[hour]:
-            found.append(UnusualEvent(UnusualReason.HOUR, event))
+            unusual.append(UnusualEvent(UnusualReason.HOUR, event))
+
         programs.add(program)
         uses |= entries
         hours[hour] += 1
-    return found
+    return unusual

@@ -83,8 +83,8 @@ def find_record_mac(directory: str, number: int) -> bytes | None:
     for segment in reversed(list_segments(directory)):
         data = segment.data()
         if (peek_number(data) or 0) <= number:
-            at = data.find(mark)
-            return data[at : data.find(b"\n", at)][MAC_SLICE] if at >= 0 else None
+            offset = data.find(mark)
+            return data[offset : data.find(b"\n", offset)][MAC_SLICE] if offset >= 0 else None
     return None
 
 

@@ -57,16 +57,16 @@ def summarize_log(directory: str, seed: bytes, since: float, *, save: bool = Tru
     if save:
         remove_orphans(directory, segments)
     summaries = [_summarize_segment(segment, files, start) for segment in segments]
-    at, line = find_window((summary.times for summary in summaries), since)
-    found = [summary.actions for summary in summaries[at:]]
+    first, line = find_window((summary.times for summary in summaries), since)
+    actions = [summary.actions for summary in summaries[first:]]
     if line:
-        found[0] = dict(_drop_earlier(found[0], line))
-    return AuditActivity(found, (at, line) != (0, 0))
+        actions[0] = dict(_drop_earlier(actions[0], line))
+    return AuditActivity(actions, (first, line) != (0, 0))
 
 
 def _drop_earlier(actions: dict[AuditAction, Occurrences], start: int) -> Iterator[tuple[AuditAction, Occurrences]]:
-    for action, each in actions.items():
-        if pairs := [(time, line) for time, line in zip(*each, strict=True) if line >= start]:
+    for action, occurrences in actions.items():
+        if pairs := [(time, line) for time, line in zip(*occurrences, strict=True) if line >= start]:
             yield action, _pack_occurrences(pairs)
 
 
@@ -127,17 +127,20 @@ def _extend_summary(summary: SegmentSummary, data: bytes, end: int, start: Ratch
     """Extend a summary to cover the segment's first ``end`` bytes."""
     if end == summary.size:
         return summary
+
     lines = data[summary.size : end].removesuffix(b"\n").split(b"\n")
     programs = summary.decode_programs()
     for who, members in read_processes(lines).items():
         program = str(members.get("program", ""))
         if programs.setdefault(who, program) != program:  # it applies to the earlier records too
             return _extend_summary(_begin_summary(data, start), data, end, start)
+
     added = _group_records(lines, summary, programs)
     actions = dict(summary.actions)
     for action, pairs in added.items():
         earlier = zip(*actions[action], strict=True) if action in actions else ()
         actions[action] = _pack_occurrences([*earlier, *pairs])
+
     times = summary.times + read_times(lines)
     return SegmentSummary(
         stamp="",
@@ -160,20 +163,21 @@ def _group_records(
         programs: of each process; one without a description is added, so that a late description is noticed.
     """
     keys = LineKeys(summary.step)
-    found: dict[AuditAction, list[tuple[int, int]]] = {}
+    by_action: dict[AuditAction, list[tuple[int, int]]] = {}
     by_key: dict[str, list[tuple[int, int]]] = {}  # the same lists: most records repeat an earlier one
     for number, line in enumerate(lines, len(summary.times)):
         record = None if b',"op":"who",' in line[:64] else decode_record(line, keys.find_step(line))
         if record is None or record.op in METADATA_OPS or not 0 < record.time < _MAX_TIME:
             continue
+
         members = record.members
         program = programs.setdefault(str(members.get("who")), "")
         key = repr((record.op, members.get("by", ""), program, members.get("of")))
         if key not in by_key:
             action = _describe_record(record, program)
-            by_key[key] = found.setdefault(action, []) if action.refs else []
+            by_key[key] = by_action.setdefault(action, []) if action.refs else []
         by_key[key].append((record.time, number))
-    return found
+    return by_action
 
 
 def _describe_record(record: LogRecord, program: str) -> AuditAction:

@@ -137,18 +137,21 @@ def remove_orphans(directory: str, segments: Sequence[Segment]) -> None:
     numbers = {segment.name[:8] for segment in segments}
     with suppress(OSError):
         for name in os.listdir(directory):
-            if (found := _NAME.fullmatch(name)) and found[1] not in numbers:
+            if (match := _NAME.fullmatch(name)) and match[1] not in numbers:
                 try_remove(f"{directory}{os.sep}{name}")
 
 
 def _encode_summary(summary: SegmentSummary) -> bytes:
     """The length of a JSON header, the header, the arrays, and the programs."""
     stamp, size, digest, (number, seed, keys), times, actions, programs = summary
-    refs = {ref: at for at, ref in enumerate({ref for action in actions for ref in action.refs})}
-    rows = [[*action[:3], [refs[ref] for ref in action.refs], len(each.times)] for action, each in actions.items()]
+    refs = {ref: index for index, ref in enumerate({ref for action in actions for ref in action.refs})}
+    rows = [
+        [*action[:3], [refs[ref] for ref in action.refs], len(occurrences.times)]
+        for action, occurrences in actions.items()
+    ]
     header = json.dumps([stamp, size, digest, number, seed.hex(), keys.hex(), len(times), [*refs], rows]).encode()
     header = header.ljust(len(header) + -len(header) % _BLOCK)
-    columns = [column for each in actions.values() for column in each]
+    columns = [column for occurrences in actions.values() for column in occurrences]
     return b"".join([len(header).to_bytes(_LENGTH_BYTES), header, times, *columns, programs])
 
 
@@ -163,7 +166,7 @@ def _decode_summary(data: bytes) -> SegmentSummary:
     refs = [Ref(*name) for name in names]
     times = read_array("q", lines)
     actions = {
-        AuditAction(op, command, program, tuple(refs[at] for at in indexes)): Occurrences(
+        AuditAction(op, command, program, tuple(refs[index] for index in indexes)): Occurrences(
             read_array("q", length), read_array("I", length)
         )
         for op, command, program, indexes, length in rows

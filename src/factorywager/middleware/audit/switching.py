@@ -56,8 +56,9 @@ def turn_on(operations: BaseOperations, flags: int) -> Flow[LogState]:
     if operations.caller.rehearsing:
         check_can_make_directory(path, FILE_ERRORS)
     else:
-        for part in (os.path.dirname(path), path):  # both must be private, also if they are there
+        for part in (os.path.dirname(path), path):  # both must be private, even if they already exist
             make_private_directory(part, FILE_ERRORS)
+
     try:
         state = read_log_state(path)
     except CorruptError:
@@ -68,6 +69,7 @@ def turn_on(operations: BaseOperations, flags: int) -> Flow[LogState]:
         yield from read_seed(operations, state)  # a log that cannot be checked is not continued
     if operations.caller.rehearsing:
         return state._replace(flags=flags | ON)
+
     log = AuditLog(path)
     writer = yield from log.acquire()
     try:
@@ -96,6 +98,7 @@ def turn_off(*, dry_run: bool) -> Flow[LogState | None]:
         return None
     if dry_run:
         return state
+
     log = AuditLog(path)
     writer = yield from log.acquire()
     try:
@@ -117,6 +120,7 @@ def _create_log(operations: BaseOperations, path: str) -> Flow[LogState]:
             "the memory store cannot hold the audit log's key, because it is lost when the process exits",
             hint="choose a different store",
         )
+
     seed, name = os.urandom(SEED_BYTES), os.urandom(_IDENTITY_BYTES).hex()
     ref = Ref(AUDIT_SERVICE, name)
     yield from operations.internally("the audit log").set(ref, Secret(seed.hex()))
@@ -133,6 +137,7 @@ def _create_log(operations: BaseOperations, path: str) -> Flow[LogState]:
     )
     if operations.caller.rehearsing:
         return new
+
     log = AuditLog(path)
     writer = yield from log.acquire()
     try:
@@ -143,6 +148,7 @@ def _create_log(operations: BaseOperations, path: str) -> Flow[LogState]:
     finally:
         log.release()
         log.close()
+
     if state.log_id != name:  # another process was faster
         yield from operations.internally("the audit log").delete(ref)
     return state
@@ -152,7 +158,7 @@ def _recover_state(operations: BaseOperations, path: str) -> Flow[LogState]:
     """The state according to a log's records; the next record describes what follows them in the file.
 
     Raises:
-        NotFoundError: the log is not there, or its key is not in this store.
+        NotFoundError: the log has no records, or its key is not in this store.
         UnavailableError: a later version wrote these records.
     """
     segments = list_segments(path)
@@ -163,6 +169,7 @@ def _recover_state(operations: BaseOperations, path: str) -> Flow[LogState]:
             hint=f"move {path} elsewhere to start a new log",
         )
     get_log_format().check_version(head.members.get("format"))
+
     store = yield from operations.serving(operations.terms())
     state = LogState(
         head.members["log"],
@@ -175,11 +182,13 @@ def _recover_state(operations: BaseOperations, path: str) -> Flow[LogState]:
         flags=0,
         store=store.name,
     )
+
     position = RecordPosition(first_step((yield from read_seed(operations, state))), INITIAL_MAC)
     for segment in segments:
         data = segment.data()
         checked = check_segment(data, position, head.number + _MAX_SEGMENT_RECORDS)
         position = checked.end_position
+
     last = checked.valid_lines[-1] if checked.valid_lines else b""
     size = data.rfind(last) + len(last) + 1
     return state._replace(step=position.step, last_mac=position.last_mac, segment=int(segments[-1].name[:8]), size=size)

@@ -123,6 +123,7 @@ def verify(operations: BaseOperations, directory: str, state: LogState) -> Flow[
                 unavailable[by] = "it has no checkpoint of this log yet"
             else:
                 stored_anchors.append(StoredAnchor(by, anchor))
+
     return _verify_segments(directory, seed, stored_anchors)._replace(unavailable_anchors=unavailable)
 
 
@@ -247,6 +248,7 @@ def accept_faults(operations: BaseOperations, directory: str, state: LogState) -
         StoreError: the store, or the log, cannot be read or written.
     """
     verdict = yield from verify(operations, directory, state)
+
     log = AuditLog(directory)
     try:
         for _ in range(_ROUNDS):
@@ -254,8 +256,8 @@ def accept_faults(operations: BaseOperations, directory: str, state: LogState) -
                 break
             writer = yield from log.acquire()
             try:
-                found = [list(_normalize_fault(fault)) for fault in verdict.faults]
-                state = log.append(writer, writer.state() or state, [draft_record(_ACCEPTED, {"faults": found})])
+                faults = [list(_normalize_fault(fault)) for fault in verdict.faults]
+                state = log.append(writer, writer.state() or state, [draft_record(_ACCEPTED, {"faults": faults})])
             finally:
                 log.release()
             verdict = yield from verify(operations, directory, state)

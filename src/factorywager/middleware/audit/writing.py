@@ -136,7 +136,7 @@ class LogWriter:
         """
         if state is not self._last:
             state = self._recover_tail(state)
-        if state.size >= _SEGMENT_BYTES:  # one that was killed here may have begun the next segment
+        if state.size >= _SEGMENT_BYTES:  # a writer that was killed here may have begun the next segment
             state = self._recover_tail(state._replace(segment=state.segment + 1, size=0))
         if self.described_in_segment != state.segment:
             from .identity import describe_process
@@ -165,6 +165,7 @@ class LogWriter:
             return state
         if size == state.size:
             return self._put(state, [_head(state)])
+
         text = b""
         notes: list[RecordDraft] = []
         if size < state.size:
@@ -179,6 +180,7 @@ class LogWriter:
             if rest:
                 text = b"\n" * (not rest.endswith(b"\n"))
                 notes = [draft_record("torn", {"bytes": len(rest) + len(text), "after": previous_mac.decode()})]
+
         return self._put(state._replace(size=size), notes, text)
 
     def _put(self, state: LogState, drafts: Sequence[RecordDraft], text: bytes = b"") -> LogState:

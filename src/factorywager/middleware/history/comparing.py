@@ -68,7 +68,7 @@ def _split_json(value: bytes) -> dict[str, bytes]:
         document: Any = json.loads(value, parse_int=str, parse_float=str)
     except (ValueError, RecursionError):
         return {}
-    found: dict[str, bytes] = {}
+    leaves: dict[str, bytes] = {}
     pending = [("", document)] if isinstance(document, (dict, list)) else []
     while pending:
         pointer, part = pending.pop()
@@ -78,8 +78,8 @@ def _split_json(value: bytes) -> dict[str, bytes]:
             pending += [(f"{pointer}/{step}", member) for step, member in reversed(steps)]
         else:
             text = part if isinstance(part, str) else json.dumps(part)
-            found[pointer or "/"] = text.encode("utf-8", "surrogatepass")
-    return found
+            leaves[pointer or "/"] = text.encode("utf-8", "surrogatepass")
+    return leaves
 
 
 def _split_url(value: bytes) -> dict[str, bytes]:

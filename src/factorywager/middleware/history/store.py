@@ -40,7 +40,7 @@ _FORWARDED_ATTRIBUTES: Final = ("options", "text_only", "check_writable", "list_
 # A date belongs to an earlier value if the entry was written later by more than this: some stores keep whole seconds.
 _TIMESTAMP_TOLERANCE: Final = 2.0
 
-# A value that cannot be read can be replaced all the same, and only then can it not be kept.
+# An unreadable value can still be replaced, but it cannot be archived.
 _UNREADABLE: Final = (AccessDeniedError, AmbiguousError, CorruptError)
 
 
@@ -63,6 +63,7 @@ class HistoryStore:
     def __init__(self, store: Store, *, keeps_versions: bool) -> None:
         self._store = store
         self._keeps_versions = keeps_versions
+
         # as attributes, where `isinstance` finds them: the wrapper has a capability only if the store has it
         attributes = vars(self)
         attributes.update(
@@ -166,25 +167,25 @@ class HistoryStore:
         from factorywager.model import Version
 
         history = yield from self._archive.read_history(ref, terms)
-        found = list(history.versions)
+        versions = list(history.versions)
         try:
             value = yield from self._store.get(ref, terms)
             if value is None:
-                return found
+                return versions
             info = yield from self._info(ref, terms)
-            if found and found[0].written is None and info is not None:
-                found[0] = found[0]._replace(written=info.created)  # the first value is older than the history
+            if versions and versions[0].written is None and info is not None:
+                versions[0] = versions[0]._replace(written=info.created)  # the first value is older than the history
             if value == history.latest:  # it was to be replaced, and was not
-                last = found.pop()
-                found.append(last._replace(current=True))
+                last = versions.pop()
+                versions.append(last._replace(current=True))
             else:
                 written = (info and info.modified) or history.replaced
-                found.append(Version(found[-1].number + 1 if found else 1, written, True))
+                versions.append(Version(versions[-1].number + 1 if versions else 1, written, True))
             value.wipe()
         finally:
             if history.latest is not None:
                 history.latest.wipe()
-        return found
+        return versions
 
     def get_version(self, ref: Ref, number: int, terms: Terms) -> Flow[Secret | None]:
         previous = yield from self._archive.get(ref, number, terms)
@@ -263,8 +264,8 @@ class HistoryStore:
 
     def _read_current(self, service: str, names: Sequence[str], terms: Terms) -> Flow[Mapping[str, Secret]]:
         if len(names) > 1 and hasattr(self._store, "get_many"):
-            found: Mapping[str, Secret] = yield from self._untyped_store.get_many(service, names, terms)
-            return found
+            values: Mapping[str, Secret] = yield from self._untyped_store.get_many(service, names, terms)
+            return values
         read: dict[str, Secret] = {}
         for name in names:
             try:

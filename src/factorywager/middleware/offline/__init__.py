@@ -91,11 +91,12 @@ class OfflineMiddleware:
         cache = self.get_cache((yield from context.get_store()), context.terms)
         if cache is None:
             return (yield from call_next())
+
         terms, reads = context.terms, operation.verb in _READING
         if reads and self._is_enabled and (remaining := terms.deadline.remaining()) is not None:
             context.terms = terms._replace(deadline=Deadline(remaining / 2))  # the copy needs some time too
         try:
-            found = yield from call_next()
+            response = yield from call_next()
         except StoreError as error:
             if reads and self._is_enabled and _is_unreachable(error):
                 cached = yield from self._try_cache(
@@ -110,13 +111,14 @@ class OfflineMiddleware:
             raise
         finally:
             context.terms = terms
+
         if not reads:
             yield from self._try_cache(context, cache.forget(service, operation.names, terms))
         elif self._is_enabled:
             yield from self._try_cache(
-                context, cache.save(service, operation.names, _as_partial_values(operation, found), terms)
+                context, cache.save(service, operation.names, _as_partial_values(operation, response), terms)
             )
-        return found
+        return response
 
     def _try_cache(self, context: OperationContext, flow: Flow[T]) -> Flow[T | None]:
         """Run a flow on the offline cache. Its failure is a warning and does not fail the operation."""

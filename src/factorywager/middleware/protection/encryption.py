@@ -110,6 +110,7 @@ def decrypt_several(
 def _unlock_key(unlocker: Unlocker, store: Store, terms: Terms, key_id: str, refs: Sequence[Ref]) -> Flow[PrivateKey]:
     if unlocker.ask is None:
         raise _make_locked_error("run `fw get` or `fw run` in a terminal to unlock it")
+
     if unlocker.may_retry:
         unlocker.failure = None
     if unlocker.failure is None:
@@ -117,6 +118,7 @@ def _unlock_key(unlocker: Unlocker, store: Store, terms: Terms, key_id: str, ref
         protected_refs = yield from _add_expected_refs(unlocker, store, terms, refs)
         with pause_deadlines():
             yield Work(partial(_ask_once, unlocker, record, protected_refs), Deadline(None))
+
     if key_id in unlocker.keys:
         return unlocker.keys[key_id]
     failure = unlocker.failure
@@ -143,13 +145,15 @@ def _add_expected_refs(unlocker: Unlocker, store: Store, terms: Terms, refs: Seq
     for find in unlocker.ref_finders:
         with suppress(FactoryWagerError, OSError):  # reported when the command gets there
             announced += find()
+
     names_by_service: dict[str, list[str]] = {}
     for ref in dict.fromkeys(announced):
         names_by_service.setdefault(ref.service, []).append(ref.name)
-    found: set[Ref] = set()
+
+    protected: set[Ref] = set()
     for service, names in names_by_service.items():
-        found.update(Ref(service, name) for name in (yield from _list_protected(store, terms, service, names)))
-    protected_refs |= dict.fromkeys(ref for ref in announced if ref in found)
+        protected.update(Ref(service, name) for name in (yield from _list_protected(store, terms, service, names)))
+    protected_refs |= dict.fromkeys(ref for ref in announced if ref in protected)
     return list(protected_refs)
 
 

@@ -63,7 +63,7 @@ class Envelope(NamedTuple):
         FORMAT.check_version(number[:9].decode("ascii", "replace"))
         try:
             file = b64decode(text, validate=True)
-            (key_id,) = (each.arguments[-1] for each in parse_header(file)[0] if each.arguments[0] == _KEY_STANZA)
+            (key_id,) = (stanza.arguments[-1] for stanza in parse_header(file)[0] if stanza.arguments[0] == _KEY_STANZA)
         except (ValueError, CorruptError):
             raise _make_damaged_error() from None
         return cls(key_id, file)

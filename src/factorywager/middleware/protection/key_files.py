@@ -65,11 +65,13 @@ def wrap_to_key_file(key: bytes, path: str, prompter: UserPrompter, warn: Callab
             raise ArgumentValueError("expected the name of an identity file, not a key", hint="pass the file's path")
         if path == "-" or os.path.exists(path):
             raise ArgumentValueError(f"{path} is not a regular file", hint="save the identity in a file that you keep")
+
     path = os.path.abspath(path)
     passphrases: list[bytes] = []
     identity, *others = _read_key_file(path, prompter, warn, passphrases)
     if others:
         warn(f"{path} contains {1 + len(others)} keys; only the first one is used")
+
     if not isinstance(identity, PluginIdentity):
         public = parse_recipient(str(identity.public))
         assert not isinstance(public, PluginRecipient)
@@ -78,6 +80,7 @@ def wrap_to_key_file(key: bytes, path: str, prompter: UserPrompter, warn: Callab
         if not passphrases:
             warn(f"{path} has no passphrase, so any program that reads it can read your protected secrets")
         return KeyFile(path, "", wrapped)
+
     plugin = AgePlugin(identity, prompter)
     program = plugin.find_program()
     wrapped = encrypt(key, [_choose_recipient(identity, plugin, prompter)])
@@ -103,11 +106,12 @@ def unwrap_with_key_file(key_file: KeyFile, prompter: UserPrompter) -> bytes:
         identities = _read_key_file(key_file.path, prompter, prompter.show_message, [])
     except (NotFoundError, AccessDeniedError, PlatformError, ArgumentValueError) as error:
         raise UnavailableError.for_now(error.message, hint="put the identity file back") from None
-    if any(isinstance(each, PluginIdentity) for each in identities):
+    if any(isinstance(identity, PluginIdentity) for identity in identities):
         prompter.require_can_prompt()
         prompter.show_purpose()  # a device may wait for a touch without any message
     keys = [
-        AgePlugin(each, prompter, key_file.plugin) if isinstance(each, PluginIdentity) else each for each in identities
+        AgePlugin(identity, prompter, key_file.plugin) if isinstance(identity, PluginIdentity) else identity
+        for identity in identities
     ]
     return _open(key_file.wrapped, keys, key_file.path)
 

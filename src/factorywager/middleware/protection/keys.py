@@ -152,6 +152,7 @@ class KeyRecord(NamedTuple):
             record = cls(public, int(document["created"]), options, retired, pinentry)
         except (ValueError, TypeError, KeyError, AttributeError, OverflowError, CorruptError):
             raise _make_damaged_error() from None
+
         if record.ref.name != name or not options:
             raise _make_damaged_error()
         return record
@@ -192,6 +193,7 @@ class KeyRecords(NamedTuple):
 def read_records(store: Store, terms: Terms) -> Flow[KeyRecords]:
     if not hasattr(store, "list"):
         return KeyRecords([], [], [])
+
     infos = yield from cast("Lists", store).list(PROTECTION_SERVICE, terms)
     records, damaged = [], []
     for info in infos:
@@ -201,6 +203,7 @@ def read_records(store: Store, terms: Terms) -> Flow[KeyRecords]:
                 records.append(KeyRecord.decode(info.name, stored))
         except CorruptError:
             damaged.append(info.name)
+
     records.sort(key=lambda record: (record.created, record.key_id))
     retired = {key_id for record in records for key_id in record.retired}
     return KeyRecords(

@@ -39,21 +39,22 @@ def get_or_create(
     """
     key = (store.name, ref)
     while True:
-        found = yield from store.get(ref, terms)
-        if found is not None:
-            return found
+        value = yield from store.get(ref, terms)
+        if value is not None:
+            return value
+
         creation_lock = _creation_locks.setdefault(key, _CreationLock())
         is_acquired = yield _AcquireCreationLock(creation_lock, terms.deadline)
         try:
             if is_acquired:
                 if _creation_locks.get(key) is not creation_lock:  # it was made meanwhile
                     continue
-                found = yield from store.get(ref, terms)
-            if found is None:
-                found = yield from _make_and_store(store, terms, ref, make, operations)
+                value = yield from store.get(ref, terms)
+            if value is None:
+                value = yield from _make_and_store(store, terms, ref, make, operations)
             if is_acquired:
                 del _creation_locks[key]
-            return found
+            return value
         finally:
             if is_acquired:
                 creation_lock.release()
@@ -153,11 +154,11 @@ def _create_if_absent(store: Store, terms: Terms, ref: Ref, value: Secret) -> Fl
     with suppress(AccessDeniedError, PlatformError, StorageFullError):  # a home that cannot be written to
         file_lock = yield from _acquire_file_lock(terms)
     try:
-        found = yield from store.get(ref, terms)
-        if found is None:
+        existing = yield from store.get(ref, terms)
+        if existing is None:
             yield from store.set(ref, value, terms, PLAIN)
         else:
-            found.wipe()
+            existing.wipe()
     finally:
         if file_lock is not None:
             run_after_abandoned_calls(file_lock.close)

@@ -47,21 +47,22 @@ def read_protected(
     Args:
         unreadable: gets the names of the entries that were skipped, because they cannot be read.
     """
-    found: dict[str, Secret] = {}
+    values: dict[str, Secret] = {}
     if (names is None or len(names) > 1) and hasattr(store, "get_many"):
-        found = yield from store.get_many(service, names, terms)
+        values = yield from store.get_many(service, names, terms)
     else:
         if names is None:
             names = [info.name for info in (yield from list_entries(store, terms, service))]
         for name in names:
             try:
                 if (value := (yield from store.get(Ref(service, name), terms))) is not None:
-                    found[name] = value
+                    values[name] = value
             except _UNREADABLE:
                 if unreadable is not None:
                     unreadable.append(name)
-    protected = {name: found.pop(name) for name in find_protected(found)}
-    for value in found.values():
+
+    protected = {name: values.pop(name) for name in find_protected(values)}
+    for value in values.values():
         value.wipe()
     return protected
 

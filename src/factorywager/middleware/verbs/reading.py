@@ -25,30 +25,30 @@ PER_SECRET_ERRORS = (ConflictError, CorruptError)  # errors that do not affect t
 
 def read_many(store: Store, terms: Terms, service: str, names: Sequence[str] | None) -> Flow[PartialValues[Secret]]:
     if hasattr(store, "get_many"):  # not isinstance of `ability.ReadsMany`, which takes as long as five secrets
-        found: PartialValues[Secret] = PartialValues.of((yield from store.get_many(service, names, terms)))
+        values: PartialValues[Secret] = PartialValues.of((yield from store.get_many(service, names, terms)))
     else:
-        found = yield from _read_each(store, terms, service, names)
-    for name, error in found.unreadable.items():
+        values = yield from _read_each(store, terms, service, names)
+    for name, error in values.unreadable.items():
         error.store, error.service, error.name = store.name, service, name
-    for name, value in found.items():
+    for name, value in values.items():
         if value.expires is not None:
             warn_if_expired(Ref(service, name), value.expires)
-    return found
+    return values
 
 
 def _read_each(store: Store, terms: Terms, service: str, names: Sequence[str] | None) -> Flow[PartialValues[Secret]]:
     if names is None:
         names = [info.name for info in (yield from list_entries(store, terms, service))]
-    found: PartialValues[Secret] = PartialValues()
+    values: PartialValues[Secret] = PartialValues()
     for name in names:
         try:
             value = yield from store.get(Ref(service, name), terms)
         except PER_SECRET_ERRORS as error:
-            found.unreadable[name] = error
+            values.unreadable[name] = error
             continue
         if value is not None:
-            found[name] = value
-    return found
+            values[name] = value
+    return values
 
 
 def warn_if_expired(ref: Ref, expires: datetime) -> None:

@@ -27,10 +27,10 @@ from .record import (
     verify_lines,
 )
 
-# Records about the log itself, which a reader must be told of although their codes are right.
+# Records about the log itself, which must be reported although their MACs are valid.
 _NOTABLE: Final = re.compile(rb',"op":"(?:lost|torn|gap|off|pruned|replaced|accepted)"')
 
-_CHUNK_SIZE: Final = 1 << 15  # bytes that are taken apart at once: they stay in the processor's cache
+_CHUNK_SIZE: Final = 1 << 15  # bytes that are split at once: they stay in the processor's cache
 
 
 class RecordPosition(NamedTuple):
@@ -123,13 +123,14 @@ def verify_intact(data: bytes, position: RecordPosition) -> RecordPosition | Non
     """
     (number, seed, rest), previous_mac = position
     keys = _split_keys(rest)
-    at = 0
-    while at < len(data):
-        end = data.find(b"\n", at + _CHUNK_SIZE) + 1 or len(data)
-        *parts, last = data[at:end].split(BEFORE_MAC)
+    offset = 0
+    while offset < len(data):
+        end = data.find(b"\n", offset + _CHUNK_SIZE) + 1 or len(data)
+        *parts, last = data[offset:end].split(BEFORE_MAC)
         if not parts:
             return None
         parts[0] = previous_mac + AFTER_MAC + b"\n" + parts[0]
+
         while len(keys) <= len(parts):
             seed, more = derive_key_batch(seed)
             keys += _split_keys(more)
@@ -141,21 +142,23 @@ def verify_intact(data: bytes, position: RecordPosition) -> RecordPosition | Non
             return None
         if codes.hex().encode() != b"".join([part[:MAC_HEX_LENGTH] for part in parts[1:]]) + previous_mac:
             return None
+
         del keys[: len(parts)]
         number += len(parts)
-        at = end
+        offset = end
     return RecordPosition(RatchetStep(number, seed, b"".join(keys)), previous_mac)
 
 
 def _split_keys(keys: bytes) -> list[bytes]:
-    return [keys[at : at + KEY_BYTES] for at in range(0, len(keys), KEY_BYTES)]
+    return [keys[offset : offset + KEY_BYTES] for offset in range(0, len(keys), KEY_BYTES)]
 
 
 def _check_each(data: bytes, position: RecordPosition, limit: int) -> CheckedSegment:
     """Check a segment line by line."""
     *lines, rest = data.split(b"\n")
-    if rest:  # no line break ends it
+    if rest:  # the last line has no newline
         lines.append(rest)
+
     damages: list[DamagedRange] = []
     records: list[bytes] = []
     line = 0

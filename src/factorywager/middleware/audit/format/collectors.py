@@ -99,6 +99,7 @@ def cef(event: AuditEvent, host: str) -> bytes:
         "cs2Label": "entries",
         "cs2": _truncate(", ".join(event.names), _MAX_CEF_STRING),
     }
+
     escaped = {name: _escape_cef(str(value)) for name, value in fields.items() if value != ""}
     extension = " ".join(f"{name}={value}" for name, value in escaped.items())
     return (
@@ -215,6 +216,7 @@ def otlp(event: AuditEvent, host: str) -> bytes:
         "factorywager.entries": ", ".join(event.names),
         "error.type": event.outcome if event.failed else None,
     }
+
     nanoseconds = str(event.record.time * 1000)
     record = {
         "timeUnixNano": nanoseconds,
@@ -225,6 +227,7 @@ def otlp(event: AuditEvent, host: str) -> bytes:
         "body": {"stringValue": _describe_event(event)},
         "attributes": _attributes(attributes),
     }
+
     resource = {"attributes": _attributes({"service.name": "factorywager", "host.name": host})}
     scope = {"scope": {"name": "factorywager.audit"}, "logRecords": [record]}
     return _line({"resourceLogs": [{"resource": resource, "scopeLogs": [scope]}]})

@@ -22,7 +22,7 @@ from factorywager.model.named_tuple import NamedTuple
 from .ratchet import KEY_BYTES, RatchetStep, derive_key_batch
 
 MAC_HEX_LENGTH: Final = 32  # of its hexadecimal digits: 128 bits, as a code of GCM or Poly1305
-INITIAL_MAC: Final = b"0" * MAC_HEX_LENGTH  # stands before record 0
+INITIAL_MAC: Final = b"0" * MAC_HEX_LENGTH  # precedes record 0
 
 BEFORE_MAC: Final = b',"code":"'
 AFTER_MAC: Final = b'"}'
@@ -118,18 +118,18 @@ def verify_lines(
         Its index, or the number of lines; the keys of that record; the code of the record before it.
     """
     number, seed, keys = step
-    at = start
+    index = start
     remaining_lines = lines[start:] if start else lines
     for line in remaining_lines:
         code = _compute_mac(keys[:KEY_BYTES], previous_mac, line[:_HEAD_END])
         if line[_HEAD_END:] != BEFORE_MAC + code + AFTER_MAC:
             break
         previous_mac = code
-        at += 1
+        index += 1
         keys = keys[KEY_BYTES:]
         if not keys:
             seed, keys = derive_key_batch(seed)
-    return at, RatchetStep(number + at - start, seed, keys), previous_mac
+    return index, RatchetStep(number + index - start, seed, keys), previous_mac
 
 
 def peek_number(line: bytes) -> int | None:
@@ -158,6 +158,7 @@ def decode_record(line: bytes, step: RatchetStep | None) -> LogRecord | None:
         return None
     if type(number) is not int or type(time) is not int or not isinstance(op, str):
         return None
+
     encrypted = members.get("of")
     if isinstance(encrypted, str):
         subject = None if step is None else _decrypt_names(encrypted, step.key, time)
