@@ -95,12 +95,13 @@ class Account:
             try:
                 secret = _read_token(session)
             except ArgumentValueError as error:
-                error.hint = None  # which speaks of entries, and the user knows a token
+                error.hint = None  # the hint is about entries, but the user only knows of a token
                 raise
             except KeyboardInterrupt as error:  # no traceback for a user who changes their mind
                 error.__dict__[_LINE] = ""
                 _install_excepthook()
                 raise
+
             try:
                 user = self._identify(secret.reveal())
                 session.run(session.operations.set(self._ref, secret))

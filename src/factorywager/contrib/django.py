@@ -88,12 +88,12 @@ def _value(name: str, service: str | None, file: str) -> str:
         if service is None:
             return resolve(name, directory=os.path.dirname(os.path.abspath(file)))
         with Secrets(service=service) as secrets:
-            found = secrets.get(name)
+            value = secrets.get(name)
     except FactoryWagerError as error:
         hint = f" ({error.hint})" if error.hint else ""
         raise ImproperlyConfigured(f"{error}{hint}") from error
-    if found is None:
+    if value is None:
         raise ImproperlyConfigured(
             f"secret {service}/{name} not found; run `fw set --service {service} {name}` to store it"
         )
-    return found
+    return value

@@ -49,8 +49,8 @@ class Keyring(KeyringBackend):
             KeyringError: the store failed.
         """
         if username is None:
-            found = self.get_credential(service, None)
-            return None if found is None else found.password
+            credential = self.get_credential(service, None)
+            return None if credential is None else credential.password
         return self._run(self._passwords().get(service, username), KeyringError)
 
     def get_credential(self, service: str, username: str | None) -> Credential | None:
@@ -62,8 +62,8 @@ class Keyring(KeyringBackend):
         if username is not None:
             password = self.get_password(service, username)
             return None if password is None else SimpleCredential(username, password)
-        found = self._run(self._passwords().newest(service), KeyringError)
-        return None if found is None else SimpleCredential(*found)
+        credential = self._run(self._passwords().newest(service), KeyringError)
+        return None if credential is None else SimpleCredential(*credential)
 
     def set_password(self, service: str, username: str | None, password: str) -> None:
         """Store a password, replacing the current one.

@@ -99,15 +99,15 @@ def _show_credential(passwords: Passwords, service: str, user: str | None, *, as
     from factorywager.flow.blocking import run
 
     if user is None:
-        found = run(passwords.newest(service))
+        credential = run(passwords.newest(service))
     else:
         password = run(passwords.get(service, user))
-        found = None if password is None else (user, password)
-    if found is None:
+        credential = None if password is None else (user, password)
+    if credential is None:
         return _MISSING
     if not as_json:
-        _check_lines(service, *found)
-    _show({"username": found[0], "password": found[1]}, as_json=as_json)
+        _check_lines(service, *credential)
+    _show({"username": credential[0], "password": credential[1]}, as_json=as_json)
     return 0
 
 

@@ -61,10 +61,12 @@ class RedactingFilter(logging.Filter):
         clean = redact_record(self._redactor, record)
         if clean is record or sys.version_info >= (3, 12):
             return clean
+
         handler = _find_calling_handler()
         if handler is None:
             vars(record).update(vars(clean))
             return record
+
         following = logging.Filterer()
         following.filters = handler.filters[handler.filters.index(self) + 1 :]
         if following.filter(clean):

@@ -153,5 +153,5 @@ def callers(facade: str) -> Iterator[Callable[..., Caller]]:
     try:
         yield start
     finally:
-        for one in opened:
-            close_caller(one)
+        for caller in opened:
+            close_caller(caller)

@@ -82,12 +82,14 @@ def isolated(home: str | os.PathLike[str] | None = None) -> Iterator[IsolatedSec
             del os.environ[name]
         os.environ.update(_environment(isolated_store.home))
         _guard(isolated_store._reject, stack)
+
         before = set_isolated_store(isolated_store.store)
         try:
             yield isolated_store
         finally:
             set_isolated_store(before)
             isolated_store.store.clear()
+
     if isolated_store.attempts:
         tried = ", ".join(dict.fromkeys(isolated_store.attempts))
         raise AssertionError(f"this test tried to access {tried}, which isolated_secrets blocked")

@@ -114,9 +114,9 @@ class Redactor:
         try:
             data = "\n".join(texts).encode("utf-8", "surrogatepass")  # type: ignore[arg-type]
         except TypeError:
-            data = b"\n".join(_to_bytes(each) for each in texts)
+            data = b"\n".join(_to_bytes(text) for text in texts)
         if b"\x1b" in data:  # an escape sequence without an end could hide what follows
-            return any(self.bytes(each) != each for each in map(_to_bytes, texts))
+            return any(self.bytes(raw) != raw for raw in map(_to_bytes, texts))
         return self.bytes(data) != data
 
     def bytes(self, data: bytes) -> bytes:

@@ -61,12 +61,13 @@ class ExceptionCopier:
     def _copy_instance(self, error: BaseException) -> BaseException:
         """Copy an exception as the same class, if the copy formats the same way."""
         kind = type(error)
-        base: Any = next(each for each in kind.__mro__ if each.__module__ == "builtins")
+        base: Any = next(ancestor for ancestor in kind.__mro__ if ancestor.__module__ == "builtins")
         text = self._redactor.text(try_format(str, error) or "")
+
         copy: Any
         try:
             if isinstance(error, BaseExceptionGroup):
-                members = [self.error(each, each.__traceback__) for each in error.exceptions]
+                members = [self.error(member, member.__traceback__) for member in error.exceptions]
                 copy = self._made[id(error)] = base.__new__(kind, self._redactor.text(error.message), members)
             else:
                 copy = self._made[id(error)] = base.__new__(kind)
@@ -76,6 +77,7 @@ class ExceptionCopier:
                 return cast("BaseException", copy)
         except TypeError:  # a class that is written in C
             pass
+
         texts = text, self._redactor.text(try_format(repr, error) or "")
         copy = self._made[id(error)] = _make_proxy_exception(kind, base, texts, error, self._redactor.within)
         self._fill(copy, error)
@@ -122,6 +124,7 @@ def _make_code(code: CodeType, instruction: int, line: int, source: str) -> tupl
     elif isinstance(source, _MaskedSource):
         column, end_column = source.column(begin, column), source.column(end, end_column)
     first = min(getattr(code, "co_firstlineno", line), line)  # from which Python counts the lines of a code
+
     # Only a generator has a frame without being run, and only with `await` can a code with any variables make one.
     statement = ast.Expr(ast.Await(ast.Constant(None)))
     for node in ast.walk(statement):
@@ -135,6 +138,7 @@ def _make_code(code: CodeType, instruction: int, line: int, source: str) -> tupl
         co_firstlineno=first,
         co_flags=compiled.co_flags & ~CO_COROUTINE | _kind(code),
     )
+
     position = (begin, end, None, None) if column < 0 else (begin, end, column, end_column)
     return compiled, 2 * list(compiled.co_positions()).index(position)
 

@@ -108,6 +108,7 @@ class ObjectWalk:
             return value
         if id(value) in self._copies:
             return self._copies[id(value)][1]
+
         self._left -= 1
         self._depth += 1
         try:
@@ -138,13 +139,14 @@ class ObjectWalk:
         is_structure = isinstance(value, dict | list | tuple | set | frozenset | deque)
         if self._depth > _MAX_DEPTH or (is_structure and len(value) > self._left):
             return self._object(value)
+
         match value:
             case str() | int() | float() | Enum():
                 clean = self._object(value)
             case bytes() | bytearray() | memoryview():
                 data = bytes(value)
-                found = self.bytes(data)
-                clean = value if found == data else type(value)(found)
+                masked = self.bytes(data)
+                clean = value if masked == data else type(value)(masked)
             case dict():
                 clean = self._dict(value)
             case list():
@@ -172,6 +174,7 @@ class ObjectWalk:
         if hasattr(value, "__dict__"):
             vars(copy).update(vars(value))
         self._copies[id(value)] = value, copy
+
         is_same = True
         for name, item in base.items(value):
             clean_name, clean = self(name), self(item)
@@ -183,8 +186,8 @@ class ObjectWalk:
 
     def _list(self, value: Any, copy: Any) -> Any:
         self._copies[id(value)] = value, copy
-        for at, item in enumerate(value):
-            copy[at] = self(item)
+        for index, item in enumerate(value):
+            copy[index] = self(item)
         return value if _are_identical(copy, value) else copy
 
     def _tuple(self, value: tuple[Any, ...]) -> Any:
@@ -200,8 +203,8 @@ class ObjectWalk:
     def _record(self, value: Any) -> Any:
         """Dataclasses and the like, which some formatters write field by field; or any other object."""
         kind = type(value)
-        fields = next((getattr(kind, each) for each in _FIELDS if hasattr(kind, each)), ())
-        names = {each if isinstance(each, str) else each.name for each in fields}
+        fields = next((getattr(kind, attribute) for attribute in _FIELDS if hasattr(kind, attribute)), ())
+        names = {field if isinstance(field, str) else field.name for field in fields}
         items = read_attributes(value) if names else {}
         clean = {name: self(item) if name in names else item for name, item in items.items()}
         must_copy = not _are_identical(clean.values(), items.values())
@@ -276,20 +279,20 @@ class TextCollector(ObjectWalk):
         self._copies[id(error)] = error, error
         self._object(error)
         members = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
-        for each in (error.__cause__, error.__context__, getattr(error, "__notes__", None), *members):
-            self(each)
+        for related in (error.__cause__, error.__context__, getattr(error, "__notes__", None), *members):
+            self(related)
         return error
 
 
 def read_attributes(value: Any) -> dict[str, Any]:
     """An object's attributes, read without its own methods, which may ask a database."""
-    found = {}
+    slot_values = {}
     for kind in type(value).__mro__:
         for name, slot in vars(kind).items():
             if isinstance(slot, MemberDescriptorType):
                 with suppress(AttributeError):  # it is empty
-                    found[name] = slot.__get__(value)
-    return {**found, **getattr(value, "__dict__", {})}
+                    slot_values[name] = slot.__get__(value)
+    return {**slot_values, **getattr(value, "__dict__", {})}
 
 
 def set_attributes(target: Any, items: Mapping[str, Any]) -> None:

@@ -43,6 +43,7 @@ def _redact_record(redactor: Redactor, record: LogRecord) -> LogRecord:
     if event is not record.msg:
         record = copy(record)
         record.msg = event
+
     message = _message(record)
     collector = TextCollector(redactor)
     texts = collector.texts
@@ -58,6 +59,7 @@ def _redact_record(redactor: Redactor, record: LogRecord) -> LogRecord:
                 collector(item)
     if not collector.must_copy and not redactor.finds(texts):
         return record
+
     clean = copy(record)
     walk = ObjectWalk(redactor)
     vars(clean).update({name: walk(value) for name, value in vars(record).items() if name not in _STANDARD_FIELDS})

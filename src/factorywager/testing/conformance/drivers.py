@@ -109,6 +109,7 @@ class DriverConformance:
         second = self._stored(operations)
         assert second != first
         assert (target.accepts(first), target.accepts(second)) == (False, True)
+
         if driver.facts.mints:  # what the target has revoked cannot become valid again
             with pytest.raises(ConflictError):
                 run(rotations.undo(journal))
@@ -128,6 +129,7 @@ class DriverConformance:
         with pytest.raises(DeadlineError):
             run(interrupted.rotate(self._task(target, overlap=0)))
         interrupted.close()
+
         rotations = _rotations(operations, make)
         (journal,) = run(rotations.journals())
         if undo and driver.facts.at_once:  # the old one has ended, whatever was heard of it
@@ -139,6 +141,7 @@ class DriverConformance:
         else:
             _run_to_end(rotations, journal)
         rotations.close()
+
         now = self._stored(operations)
         assert (now == first) is undo
         assert target.accepts(now)
@@ -153,15 +156,17 @@ class DriverConformance:
         with suppress(DeadlineError):  # one that accepts both waits instead
             run(interrupted.rotate(self._task(target, overlap=3600)))
         interrupted.close()
+
         rotations = _rotations(operations, make)
         (journal,) = run(rotations.journals())
         new = run(operations.require(self.ref))
         if new != old and not driver.facts.at_once:  # then it forgets nothing: it has the only copy
             run(driver.install(old, new))
             run(driver.revoke(new, old, sessions=False))
+
         with suppress(ConflictError):  # what cannot be installed again is rolled back
             _run_to_end(rotations, journal)
-        assert not any(each.is_unfinished for each in run(rotations.journals()))
+        assert not any(journal.is_unfinished for journal in run(rotations.journals()))
         rotations.close()
         assert target.accepts(self._stored(operations))
 

@@ -130,6 +130,7 @@ class EntryConformance(Fixtures):
                 secrets.set_many(service, {"bytes": Secret(value)})
             assert secrets.exists(service, "bytes") is False
             return
+
         secrets.set(service, "bytes", Secret(value))
         secrets.set_many(service, {"several": Secret(value)})
         for name in ("bytes", "several"):
@@ -146,16 +147,17 @@ class EntryConformance(Fixtures):
             return
         secrets.set_many(service, {"good": "one", "other": "two"})
         secrets.set(service, "bytes", Secret(b"\xff\xfe"))
+
         calls: list[tuple[list[str] | None, dict[str, str]]] = [(["good", "bytes", "absent"], {"good": "one"})]
         if isinstance(store, Lists):
             calls.append((None, {"good": "one", "other": "two"}))
         for names, readable in calls:
             with pytest.warns(UnreadableWarning, match="bytes"):
-                found = secrets.get_many(service, names)
-            assert found == readable
-            assert "bytes" in found
-            assert "absent" not in found
-            for ask in (found.__getitem__, found.get):
+                values = secrets.get_many(service, names)
+            assert values == readable
+            assert "bytes" in values
+            assert "absent" not in values
+            for ask in (values.__getitem__, values.get):
                 with pytest.raises(CorruptError) as caught:
                     ask("bytes")
                 assert (caught.value.store, caught.value.name) == (store.name, "bytes")
@@ -177,6 +179,7 @@ class EntryConformance(Fixtures):
             assert secrets.get(odd, text) is None
             assert_names(secrets, store, odd, [])
             return
+
         secrets.set(odd, text, "one")
         assert secrets.get(odd, text) == "one"
         assert_names(secrets, store, odd, [text])
@@ -198,6 +201,7 @@ class EntryConformance(Fixtures):
             assert_refused(secrets, service, names[1])
             names = names[1:]
             secrets.delete(service, "Token")
+
         for name in names:
             secrets.set(service, name, f"value of {name!r}")
         assert secrets.get_many(service, names) == {name: f"value of {name!r}" for name in names}

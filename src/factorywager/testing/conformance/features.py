@@ -110,6 +110,7 @@ class LifeConformance(Fixtures):
         assert bound.get({"name": "token"}) == "one"
         assert bound.get(name="token") == "one"
         assert bound.exists("token") is True
+
         bound.set(f"{service}.other", "token", "two")
         if isinstance(store, Lists):
             assert [info.service for info in bound.list()] == [service]
@@ -117,6 +118,7 @@ class LifeConformance(Fixtures):
         assert bound.get_many(service, ["token"]) == {"token": "one"}
         with bound.lease("token") as view:
             assert bytes(view) == b"one"
+
         assert bound.delete("token") is True
         assert secrets.get(f"{service}.other", "token") == "two"
         close_caller(bound)
@@ -201,6 +203,7 @@ class LifeConformance(Fixtures):
     ) -> None:
         events: list[Event] = []
         secrets = make_caller(facade, "Secrets", store, interactive=interactive, observers=[events.append])
+
         value = "observed-value"
         secrets.set(service, "token", value)
         secrets.get(service, "token")
@@ -217,6 +220,7 @@ class LifeConformance(Fixtures):
         with pytest.raises(NotFoundError), secrets.lease(service, "absent"):
             pass
         close_caller(secrets)
+
         assert [(event.operation, event.names, event.outcome) for event in events] == [
             ("set", ("token",), "ok"),
             ("get", ("token",), "ok"),

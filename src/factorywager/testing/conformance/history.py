@@ -29,6 +29,7 @@ class HistoryConformance(Fixtures):
         before = datetime.now(UTC) - timedelta(seconds=2)
         for value in ("one", "two", "three"):
             keeping.set(service, "token", value)
+
         versions = keeping.versions(service, "token")
         assert all(isinstance(version, Version) for version in versions)
         assert [(version.number, version.current) for version in versions] == [(1, False), (2, False), (3, True)]

@@ -39,8 +39,8 @@ class SeveralConformance(Fixtures):
     def test_list_without_a_service_lists_them_all(self, secrets: Caller, service: str, store: Store) -> None:
         secrets.set(service, "a", "1")
         secrets.set(f"{service}.other", "b", "2")
-        found = {(info.service, info.name) for info in secrets.list()}
-        assert {(service, "a"), (f"{service}.other", "b")} <= found
+        listed = {(info.service, info.name) for info in secrets.list()}
+        assert {(service, "a"), (f"{service}.other", "b")} <= listed
         assert [info.service for info in secrets.list(service)] == [service]
 
     @needs(Lists)

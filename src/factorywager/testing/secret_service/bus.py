@@ -138,12 +138,14 @@ class MessageBus:
             self.detach(client)
             client.close()
             return []
+
         if self.daemon is None and self.activates:
             self.start()
         if self.daemon is None:
             return [new_error(call, f"{_E}ServiceUnknown", "s", (f"The name {SERVICE} was not provided",))]
         if self._faults.strikes(Fault.DIES_BEFORE_ACTING, member):
             return self._kill_during_call(call)
+
         name = self.daemon.name
         replies = self.daemon.handle(client.name, call)
         if self._faults.strikes(Fault.DIES_BEFORE_REPLYING, member):
@@ -239,6 +241,7 @@ class MessageBus:
             "GetConnectionUnixUser": ("u", (_read_user_id(),)),
             "Ping": (None, ()),
         }
+
         if owner is not None and bus_name in (SERVICE, owner):
             answers |= {"GetNameOwner": ("s", (owner,)), "GetConnectionUnixProcessID": ("u", (self._process(),))}
         return answers

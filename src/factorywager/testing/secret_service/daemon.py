@@ -105,9 +105,10 @@ class Daemon:
             output = ("ay", public)
         else:
             raise CallError(_UNSUPPORTED, f"The algorithm “{algorithm}” is not supported")
-        at = f"{ROOT}/session/s{next(self._numbers)}"
-        self._sessions[at] = (self._client, session)
-        return "vo", (output, at)
+
+        session_path = f"{ROOT}/session/s{next(self._numbers)}"
+        self._sessions[session_path] = (self._client, session)
+        return "vo", (output, session_path)
 
     def _close_session(self, path: str) -> Answer:
         self._session(path)
@@ -134,25 +135,25 @@ class Daemon:
         return unlocked, locked
 
     def _unlock(self, path: str, objects: list[str]) -> Answer:
-        locked = [each for each in objects if self._object_locked(each)]
-        open_now = [each for each in objects if each not in locked]
+        locked = [object_path for object_path in objects if self._object_locked(object_path)]
+        open_now = [object_path for object_path in objects if object_path not in locked]
         if self._faults.strikes(Fault.STAYS_LOCKED):
             return "aoo", (objects, NO_PATH)
         if not locked and not self._has(Fault.PROMPTS):
             return "aoo", (objects, NO_PATH)
 
         def action() -> Variant:
-            for each in locked:
-                self._open(each)
+            for object_path in locked:
+                self._open(object_path)
             return "ao", objects
 
         return "aoo", (open_now, self._prompt("unlock" if locked else "", action))
 
     def _lock(self, path: str, objects: list[str]) -> Answer:
-        for each in objects:
-            if each in self._keyring.collections:
-                self._keyring.collections[each].locked = True
-            self._opened.discard((self._client, each))
+        for object_path in objects:
+            if object_path in self._keyring.collections:
+                self._keyring.collections[object_path].locked = True
+            self._opened.discard((self._client, object_path))
         return "aoo", (objects, NO_PATH)
 
     def _get_secrets(self, path: str, paths: list[str], session: str) -> Answer:
@@ -160,14 +161,14 @@ class Daemon:
         if self._faults.strikes(Fault.GET_SECRETS_FAILS):
             raise CallError(self._personality.missed or self._personality.vanished, "an item is gone")
         secrets = {}
-        for each in paths:
-            found = self._keyring.find(each)
-            if found is None:
+        for item_path in paths:
+            located = self._keyring.find(item_path)
+            if located is None:
                 if self._personality.missed is not None:
-                    raise CallError(self._personality.missed, f"No such item: {each}")
+                    raise CallError(self._personality.missed, f"No such item: {item_path}")
                 continue
-            if not self._is_unreadable(*found) and not self._faults.strikes(Fault.GET_SECRETS_OMITS):
-                secrets[each] = self._encrypt_secret(session, found[1])
+            if not self._is_unreadable(*located) and not self._faults.strikes(Fault.GET_SECRETS_OMITS):
+                secrets[item_path] = self._encrypt_secret(session, located[1])
         return "a{o(oayays)}", (secrets,)
 
     def _get_secret(self, path: str, session: str) -> Answer:
@@ -291,10 +292,12 @@ class Daemon:
                 "Created": ("t", 1),
                 "Modified": ("t", 1),
             }
+
         collection, item = self._item(path)
         hashed = collection.locked and self._hashes(collection)
         attributes = {name: _hash(value) if hashed else value for name, value in item.attributes.items()}
         attributes |= dict.fromkeys(self._personality.adds, "")
+
         item_properties: dict[str, Variant] = {
             "Attributes": ("a{ss}", {f"gkr:compat:hashed:{name}": value for name, value in attributes.items()})
             if hashed
@@ -331,12 +334,12 @@ class Daemon:
     def _object_locked(self, path: str) -> bool:
         if path in self._keyring.collections:
             return self._keyring.collections[path].locked
-        found = self._keyring.find(path)
-        return found is not None and self._is_locked(*found)
+        located = self._keyring.find(path)
+        return located is not None and self._is_locked(*located)
 
     def _open(self, path: str) -> None:
-        found = self._keyring.find(path)
-        collection = self._keyring.collections.get(path) if found is None else found[0]
+        located = self._keyring.find(path)
+        collection = self._keyring.collections.get(path) if located is None else located[0]
         if collection is not None:
             collection.locked = False
             self._read.add(collection.path)
@@ -349,10 +352,10 @@ class Daemon:
         return self._keyring.collections[path]
 
     def _item(self, path: str) -> tuple[Collection, Item]:
-        found = self._keyring.find(path)
-        if found is None or (found[0].locked and self._personality.hides):
+        located = self._keyring.find(path)
+        if located is None or (located[0].locked and self._personality.hides):
             raise CallError(self._personality.vanished, f"Object does not exist at path “{path}”")
-        return found
+        return located
 
     def _session(self, path: str, unknown: str | None = None) -> PlainSession | EncryptedSession:
         if self._faults.strikes(Fault.STALE_SESSION):

@@ -65,6 +65,7 @@ class Server:
         while not self._over:
             for connection in self._connections:
                 self._selector.modify(connection.socket, connection.events, connection)
+
             for key, events in self._selector.select():
                 if isinstance(key.data, _Connection):
                     with self._lock:
@@ -73,7 +74,8 @@ class Server:
                     self._accept()
                 else:
                     os.read(self._wake, _CHUNK)
-            for connection in [each for each in self._connections if each.closed]:
+
+            for connection in [candidate for candidate in self._connections if candidate.closed]:
                 self._connections.remove(connection)
                 self._selector.unregister(connection.socket)
                 connection.close()

@@ -43,6 +43,7 @@ def damage(reply: Message, serial: int, fault: Fault) -> bytes:
             return bytes(_with_body(reply, "", ()).serialise(serial))
         case Fault.GARBAGE:
             return b"HTTP/1.1 400 Bad Request\r\n\r\n" + bytes(range(256))
+
     raw = bytearray(reply.serialise(serial))
     (body,) = struct.unpack_from("<I", raw, 4)
     start = len(raw) - body
@@ -75,11 +76,11 @@ def _with_body(reply: Message, signature: str, body: tuple[object, ...]) -> Mess
 
 def _lie(raw: bytearray, start: int, reply: Message, length: int) -> None:
     """Overwrite the body's first length."""
-    at = start
+    offset = start
     if reply.header.fields.get(HeaderFields.signature, "").startswith("v"):  # whose own signature comes first
-        at = (start + raw[start] + 5) & ~3
-    if at + 4 <= len(raw):
-        _put(raw, at, length)
+        offset = (start + raw[start] + 5) & ~3
+    if offset + 4 <= len(raw):
+        _put(raw, offset, length)
 
 
 def _put(raw: bytearray, at: int, number: int) -> None:
