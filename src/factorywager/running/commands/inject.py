@@ -164,8 +164,8 @@ def _resolve_variables(
             "\n  ".join(
                 f"{_format_position(options, slot)}: {slot.target} is not "
                 + (
-                    f"allowed in files (deliver = {each.delivery!r})"
-                    if (each := withheld.get(slot.target))
+                    f"allowed in files (deliver = {declaration.delivery!r})"
+                    if (declaration := withheld.get(slot.target))
                     else f"declared in {where}"
                 )
                 for slot in unknown

@@ -58,7 +58,7 @@ def _format_service(name: str, value: str) -> str:
 
     login, _, hosts = url.netloc.rpartition("@")
     user, _, password = login.partition(":")
-    places = [found.groups() for place in hosts.split(",") if (found := _HOST.fullmatch(place))]
+    places = [match.groups() for place in hosts.split(",") if (match := _HOST.fullmatch(place))]
     settings = {
         "host": ",".join(host.strip("[]") for host, _ in places),
         "port": ",".join(port for _, port in places),
