@@ -80,9 +80,9 @@ class Event(_Fields):
 
     if not TYPE_CHECKING:
 
-        def __getitem__(self, at):
+        def __getitem__(self, index):
             """``event[6]`` and ``event[7]`` are ``names`` and ``caller``, although unpacking omits them."""
-            return (self.names, self.caller)[at - 6] if at in (6, 7) else super().__getitem__(at)
+            return (self.names, self.caller)[index - 6] if index in (6, 7) else super().__getitem__(index)
 
         @classmethod
         def _make(cls, values):

@@ -43,12 +43,12 @@ def rewrite_library_commands(session: Session, text: str, store: str | None = No
     """
     from factorywager.project.hints import HintBuilder
 
-    def rewrite(found: re.Match[str]) -> str:
-        ref = Ref(found["service"], found["name"])
+    def rewrite(match: re.Match[str]) -> str:
+        ref = Ref(match["service"], match["name"])
         hints = HintBuilder(session.settings, lambda _, stronger: stronger.service != ref.service)  # an app's may exist
-        arguments = (found["before"] + found["after"]).split()
+        arguments = (match["before"] + match["after"]).split()
         other = None if store is None or store == session.store else store
-        return f"`{hints.format_entry_command(found['command'], ref, *arguments, store=other)}`"
+        return f"`{hints.format_entry_command(match['command'], ref, *arguments, store=other)}`"
 
     return _LIBRARY_COMMAND.sub(rewrite, text)
 

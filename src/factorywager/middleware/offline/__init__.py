@@ -147,12 +147,12 @@ def _is_access_revoked(error: StoreError) -> bool:
     return isinstance(error, AuthenticationError) and error.native is not None
 
 
-def _as_partial_values(operation: Operation, found: Any) -> Any:
+def _as_partial_values(operation: Operation, response: Any) -> Any:
     from factorywager.model.partial_values import PartialValues
 
     if operation.verb is Verb.GET_MANY:
-        return found
-    return PartialValues({} if found is None else {operation.names[0]: found})
+        return response
+    return PartialValues({} if response is None else {operation.names[0]: response})
 
 
 def _serve_cached(operation: Operation, context: OperationContext, cached: CachedValues, error: StoreError) -> Any:

@@ -61,24 +61,24 @@ class OfflineCache:
         self._vault.close()
         self._key_store.close()
 
-    def save(self, service: str, names: Sequence[str], found: PartialValues[Secret], terms: Terms) -> Flow[None]:
+    def save(self, service: str, names: Sequence[str], values: PartialValues[Secret], terms: Terms) -> Flow[None]:
         """Keep values that were just read.
 
         Args:
             names: the entries that were asked for; none for the whole service.
-            found: those that there are.
+            values: the values of those that exist.
         """
 
         def write(entries: VaultEntries) -> None:
             if not names:
                 _drop(entries, service, ())
                 entries.set(Ref(OFFLINE_SERVICE, service), Secret("-"), None, max_versions=1)
-            for name in names or found:
-                if name in found.unreadable:
+            for name in names or values:
+                if name in values.unreadable:
                     _drop(entries, service, [name])
                 else:
                     entries.set(
-                        Ref(service, name), found[name] if name in found else Secret(_ABSENT), None, max_versions=1
+                        Ref(service, name), values[name] if name in values else Secret(_ABSENT), None, max_versions=1
                     )
 
         return self._vault.write(write, terms)

@@ -90,19 +90,19 @@ def decrypt_value(
 
 
 def decrypt_several(
-    unlocker: Unlocker, store: Store, terms: Terms, service: str, found: PartialValues[Secret], names: Sequence[str]
+    unlocker: Unlocker, store: Store, terms: Terms, service: str, values: PartialValues[Secret], names: Sequence[str]
 ) -> Flow[None]:
     """Replace the stored forms of ``names`` with their values, or move them to ``unreadable``."""
-    stored = {name: found.pop(name) for name in names}
+    stored = {name: values.pop(name) for name in names}
     refs = [Ref(service, name) for name in names]
     try:
         for ref in refs:
             try:
-                found[ref.name] = yield from decrypt_value(unlocker, store, terms, ref, stored[ref.name], refs)
+                values[ref.name] = yield from decrypt_value(unlocker, store, terms, ref, stored[ref.name], refs)
             except (LockedError, CorruptError, UnavailableError) as error:
-                found.unreadable[ref.name] = error
+                values.unreadable[ref.name] = error
     except BaseException:
-        for value in found.values():
+        for value in values.values():
             value.wipe()
         raise
 

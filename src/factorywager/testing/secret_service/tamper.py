@@ -83,5 +83,5 @@ def _lie(raw: bytearray, start: int, reply: Message, length: int) -> None:
         _put(raw, offset, length)
 
 
-def _put(raw: bytearray, at: int, number: int) -> None:
-    struct.pack_into("<I", raw, at, number)
+def _put(raw: bytearray, offset: int, number: int) -> None:
+    struct.pack_into("<I", raw, offset, number)

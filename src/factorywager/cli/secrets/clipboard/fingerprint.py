@@ -17,9 +17,9 @@ class ValueFingerprint:
         with value.bytes as view:
             self._sum = self._hash(view)
 
-    def matches(self, found: bytes) -> bool:
-        """Whether ``found`` is the value; some programs print a newline behind it."""
-        return any(compare_digest(self._hash(candidate), self._sum) for candidate in (found, found.removesuffix(b"\n")))
+    def matches(self, text: bytes) -> bool:
+        """Whether ``text`` is the value; some programs print a newline behind it."""
+        return any(compare_digest(self._hash(candidate), self._sum) for candidate in (text, text.removesuffix(b"\n")))
 
     def _hash(self, data: bytes | memoryview) -> bytes:
         return blake2b(data, key=self._key, digest_size=32).digest()

@@ -128,9 +128,9 @@ def read_entry(session: Session, reference: Reference, version: int | None = Non
     return EntryValue(reference.ref, session.run(follow(operations, session.run(read(operations, reference)))))
 
 
-def output_value(session: Session, found: EntryValue, options: ValueOptions) -> Result[Value | ClipboardResult]:
+def output_value(session: Session, entry: EntryValue, options: ValueOptions) -> Result[Value | ClipboardResult]:
     """A value as the options want it: printed, or on the clipboard."""
-    ref, secret, source = found
+    ref, secret, source = entry
     if options.uses_clipboard:
         from .copying import copy_secret_to_clipboard
 

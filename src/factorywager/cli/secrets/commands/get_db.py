@@ -81,11 +81,11 @@ def _read_variable(session: Session, service: str, name: str) -> str | None:
     return reveal_and_wipe(outcomes).get(name)
 
 
-def _document(found: database.DatabaseCredentials) -> Database:
+def _document(credentials: database.DatabaseCredentials) -> Database:
     return {
-        "host": found.host,
-        "port": found.port,
-        "user": found.user,
-        "password": found.password.reveal(),
-        "database": found.database,
+        "host": credentials.host,
+        "port": credentials.port,
+        "user": credentials.user,
+        "password": credentials.password.reveal(),
+        "database": credentials.database,
     }

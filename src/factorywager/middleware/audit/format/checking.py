@@ -75,8 +75,8 @@ class SegmentLines(Sequence[bytes]):
     def __len__(self) -> int:
         return self._number
 
-    def __getitem__(self, at: Any) -> Any:
-        return self._lines[at]
+    def __getitem__(self, index: Any) -> Any:
+        return self._lines[index]
 
     def __iter__(self) -> Iterator[bytes]:
         return iter(self._lines)
