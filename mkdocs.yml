@@ -78,7 +78,10 @@ nav:  # docs/site.py adds the pages that are not named here
       - Features:
           - Import: reference/import.md
           - Run: reference/run.md
+          - Containers: reference/containers.md
           - Team files: reference/team.md
+          - Deploy and CI: reference/deploy.md
+          - Servers and SSH: reference/servers.md
           - Passwords and terminal UI: reference/passwords.md
           - Backups: reference/backup.md
           - Coding agents: reference/agents.md
