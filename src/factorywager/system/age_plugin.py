@@ -98,7 +98,7 @@ class AgePlugin:
         results, error = self._run("recipient-v1", requests, "recipient-stanza")
         if error is not None:
             raise _make_plugin_error(self.name, f"failed: {error}")
-        if not results or not all(each.arguments for each in results):
+        if not results or not all(stanza.arguments for stanza in results):
             raise _make_plugin_error(self.name, "did not encrypt the key")
         return results
 
@@ -109,7 +109,7 @@ class AgePlugin:
             AuthenticationError: the PIN was rejected three times, or the device is locked out.
         """
         requests = [Stanza(("add-identity", self._key.text), b"")]
-        requests += [Stanza(("recipient-stanza", "0", *each.arguments), each.body) for each in stanzas]
+        requests += [Stanza(("recipient-stanza", "0", *stanza.arguments), stanza.body) for stanza in stanzas]
         with self._dialog or nullcontext():  # one turn at the terminal for all attempts
             return self._try_pins(requests)
 
@@ -123,11 +123,13 @@ class AgePlugin:
                     raise _make_plugin_error(self.name, "sent an invalid key")
                 self._pins.update(self._typed)
                 return results[0].body
+
             self._pins.clear()
             if error is None:
                 return None
             if not self._typed or self._dialog is None:
                 raise _make_plugin_error(self.name, f"failed: {error}")
+
             attempts_left -= 1
             if not attempts_left or _LOCKED_OUT.search(error):
                 raise AuthenticationError(
@@ -141,6 +143,7 @@ class AgePlugin:
         environment["PATH"] = os.pathsep.join(list_trusted_directories())
         program = self.find_program()
         command = Command([program, f"--age-plugin={mode}"], environment, os.path.dirname(program))
+
         results, errors = [], []
         timeout = PLUGIN_TIMEOUT if self._dialog else UNATTENDED_TIMEOUT
         with self._dialog or nullcontext(), _Connection(self.name, command, timeout, self._sanitize_text) as connection:
@@ -154,11 +157,13 @@ class AgePlugin:
                     connection.send(_OK)
                 else:
                     connection.send(self._answer(kind, arguments, self._sanitize_text(body)))
+
         return results, next(iter(errors), None)
 
     def _answer(self, kind: str, arguments: Sequence[str], text: str) -> Stanza:
         if kind not in ("msg", "confirm", "request-public", "request-secret"):
             return Stanza(("unsupported",), b"")
+
         self.has_asked = True
         if self._dialog is None:
             if kind == "msg":
@@ -167,6 +172,7 @@ class AgePlugin:
                 f'{self.name} asks "{text}", but prompting is not possible',
                 hint="run `fw` in the foreground of a terminal, with prompts enabled",
             )
+
         if kind == "msg":
             self._dialog.show_notice(text)
             return _OK
@@ -176,8 +182,9 @@ class AgePlugin:
             known = None if text in self._typed else self._pins.get(text)
             self._typed[text] = known or self._dialog.ask_secret(text or "PIN")
             return Stanza(("ok",), bytes(self._typed[text].bytes))
+
         try:
-            yes, no, *_ = [*(self._sanitize_text(decode_base64(each)) for each in arguments), "Cancel"]
+            yes, no, *_ = [*(self._sanitize_text(decode_base64(label)) for label in arguments), "Cancel"]
         except ValueError:
             raise _make_plugin_error(self.name, "sent an invalid question") from None
         return Stanza(("ok", "yes" if self._dialog.confirm(text, yes, no) else "no"), b"")
@@ -188,7 +195,7 @@ class AgePlugin:
         for pin in self._typed.values():
             word = re.escape(bytes(pin.bytes).decode(errors="replace"))
             text = re.sub(rf"(?<!\w){word}(?!\w)", "***", text) if len(pin) > 3 else text
-        return "".join(each if each.isprintable() else "?" for each in " ".join(text.split()))[:300]
+        return "".join(character if character.isprintable() else "?" for character in " ".join(text.split()))[:300]
 
 
 class _Connection:

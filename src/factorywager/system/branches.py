@@ -22,7 +22,7 @@ _REMOTE: Final = "refs/remotes/origin"
 
 
 class Branch(NamedTuple):
-    """A branch of the repository whose worktree is ``top``; ``ref`` is its full name.
+    """A branch of the repository that is checked out in ``worktree``; ``ref`` is its full name.
 
     Attributes:
         is_main: whether it holds what the team has accepted; see `list_long_branches`.
@@ -112,8 +112,8 @@ def list_long_branches(top: str) -> list[Branch]:
     patterns = [f"refs/{place}*/{name}" for place in ("remotes/", "heads") for name in (*_TRUNKS, "trunk")]
     output = run_git(top, "for-each-ref", "--sort=-refname", "--format=%(refname) %(symref) %(upstream)", *patterns)
     rows = [row.split(" ") for row in os.fsdecode(output or b"").split("\n")[:-1]]
-    main = {each for row in rows if _MAIN_REF.fullmatch(row[0]) for each in row}
-    return [Branch(top, ref, ref in main) for ref in dict.fromkeys(target or ref for ref, target, _ in rows)]
+    main_refs = {ref for row in rows if _MAIN_REF.fullmatch(row[0]) for ref in row}
+    return [Branch(top, ref, ref in main_refs) for ref in dict.fromkeys(target or ref for ref, target, _ in rows)]
 
 
 def list_unmerged_branches(top: str) -> list[Branch]:

@@ -121,10 +121,10 @@ class ChildProcess:
     def error_line(self) -> str:
         """The first line of its standard error that is no warning, nor empty; complete once the program has ended."""
         lines = [line for line in self.errors.splitlines() if line.strip()]
-        return next((each for each in lines if not any(word in each.lower() for word in _WARNINGS)), "".join(lines[:1]))
+        return next((line for line in lines if not any(word in line.lower() for word in _WARNINGS)), "".join(lines[:1]))
 
     def read(self, into: memoryview, deadline: Deadline) -> int | None:
-        """Read from its standard output what is there, at most what fits.
+        """Read the available bytes of the child's standard output, up to the size of the buffer.
 
         Returns:
             The number of bytes; 0 at the end, also if the program has ended and something that it started still
@@ -163,7 +163,7 @@ class ChildProcess:
                 written += self._process.stdin.write(rest[written:]) or 0
 
     def lines(self, timeout: float) -> Iterator[bytes]:
-        """The lines of its standard output, without their ends.
+        """The lines of the child's standard output, without their newlines.
 
         Args:
             timeout: the most seconds to wait for the next bytes.
@@ -185,7 +185,7 @@ class ChildProcess:
             yield rest
 
     def enlarge_pipe(self, size: int) -> int:
-        """Ask for an output pipe of so many bytes; Linux gives 64 KiB otherwise (fcntl(2), F_SETPIPE_SZ).
+        """Request an output pipe of ``size`` bytes; Linux's default is 64 KiB (fcntl(2), F_SETPIPE_SZ).
 
         Returns:
             Its size, or 0 if it stays as it was.
@@ -209,9 +209,10 @@ class ChildProcess:
         return status
 
     def stop(self) -> None:
-        """End the program and whatever it has started, and free what they held.  Safe to call twice."""
+        """Stop the program and its descendants, and release their resources.  Safe to call twice."""
         if self._stopped:
             return
+
         self._stopped = True
         try:
             if self._process.stdin is not None and self._exit_timeout:
@@ -222,6 +223,7 @@ class ChildProcess:
             self.kill()
             self._wait_for_status(Deadline(_KILL_TIMEOUT))  # one in an uninterruptible wait is left to the system
             self._join()
+
             for pipe in self._pipes_to_close:
                 if pipe is not None:
                     with suppress(OSError):
@@ -238,7 +240,7 @@ class ChildProcess:
             self._kill()
 
     def _kill(self) -> None:
-        if self._process.returncode is None:  # else it was collected, and its number may be another process's by now
+        if self._process.returncode is None:  # otherwise it was reaped, and its PID may have been reused
             self._kill_group()
 
     def _kill_group(self) -> None:
@@ -260,7 +262,7 @@ class ChildProcess:
         def reap() -> None:
             try:
                 self._process.wait()
-                self._kill_group()  # at once, while no other process can have its number
+                self._kill_group()  # at once, before its PID can be reused
             finally:
                 if write_end is not None:
                     os.close(write_end)
@@ -282,7 +284,7 @@ class ChildProcess:
             if not wait_readable([self._watch], deadline):
                 return None
             with self._collecting:
-                self._kill()  # whatever it has started, while the number is still its own
+                self._kill()  # its descendants, before its PID can be reused
                 return self._process.wait()
         return self._process.returncode
 

@@ -71,8 +71,8 @@ def has_mark(pid: int, mark: int, limit: int = _RLIMIT_LOCKS) -> bool:
 
 def search_environments(text: str) -> list[int]:
     """Return this user's processes that have the text in their environment, on macOS."""
-    found = (line.split()[0] for line in _run_ps("-xEww", "-o", "pid=,command=") if text.encode() in line)
-    return [int(word) for word in found if word.isdigit()]
+    first_words = (line.split()[0] for line in _run_ps("-xEww", "-o", "pid=,command=") if text.encode() in line)
+    return [int(word) for word in first_words if word.isdigit()]
 
 
 def list_processes() -> Iterator[ProcessInfo]:

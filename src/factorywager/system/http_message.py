@@ -43,7 +43,7 @@ class Headers:
     __slots__ = ("_fields",)
 
     def __init__(self, fields: Mapping[str, str]) -> None:
-        self._fields = fields  # by name in small letters
+        self._fields = fields  # by lower-case name
 
     def __getitem__(self, name: str) -> str:
         return self._fields[name.lower()]
@@ -83,7 +83,7 @@ class ReceiveBuffer:
 
     @property
     def empty(self) -> bool:
-        """Whether everything that came was taken."""
+        """Whether all received bytes have been consumed."""
         return not self._data
 
     def _receive(self) -> bool:
@@ -94,11 +94,11 @@ class ReceiveBuffer:
         return size > 0
 
     def line(self) -> bytearray:
-        """The next line, without its end, which is CRLF or a bare LF (RFC 9112 §2.2)."""
+        """The next line, without its terminator, which is CRLF or a bare LF (RFC 9112 §2.2)."""
         return self.whole_line()[:-1].removesuffix(b"\r")
 
     def whole_line(self) -> bytearray:
-        """The next line, with its end."""
+        """The next line, with its terminator."""
         searched = 0
         while (end := self._data.find(b"\n", searched)) < 0:
             searched = len(self._data)
@@ -109,7 +109,7 @@ class ReceiveBuffer:
         return self.take(end + 1)
 
     def take(self, size: int) -> bytearray:
-        """Exactly so many bytes."""
+        """Read exactly ``size`` bytes."""
         while len(self._data) < size:
             if not self._receive():
                 raise EndedEarlyError
@@ -138,20 +138,20 @@ class ResponseHead:
 
     def __init__(self, incoming: ReceiveBuffer) -> None:
         while True:
-            found = _STATUS.fullmatch(incoming.line())
-            if found is None:
+            status_line = _STATUS.fullmatch(incoming.line())
+            if status_line is None:
                 raise NotHttpError
             fields = _fields(incoming)
-            self.status = int(found[2])
+            self.status = int(status_line[2])
             if self.status == 101:  # no request asks to switch protocols
                 raise NotHttpError
             if self.status >= 200:
                 break
         self.headers = Headers(fields)
-        self.closes_connection = found[1] != b"1.1" or "close" in fields.get("connection", "").lower()
+        self.closes_connection = status_line[1] != b"1.1" or "close" in fields.get("connection", "").lower()
 
     def body(self, incoming: ReceiveBuffer, max_size: int) -> bytearray:
-        """The bytes that follow (RFC 9112 §6.3).  Nobody asks with HEAD here."""
+        """Read the body (RFC 9112 §6.3).  This client never sends HEAD requests."""
         if self.status in _STATUSES_WITHOUT_BODY:
             return bytearray()
         coding, length = self.headers.get("transfer-encoding"), self.headers.get("content-length")
@@ -191,18 +191,19 @@ def encode_request_head(method: str, target: str, host: str, headers: Mapping[st
 
 
 def _fields(incoming: ReceiveBuffer) -> dict[str, str]:
-    """Header fields, or those after the last chunk, by name in small letters."""
+    """Read header or trailer fields, keyed by lower-case name."""
     fields: dict[str, str] = {}
     for line in _read_field_lines(incoming):
-        found = _FIELD.fullmatch(line)
-        if found is None:
+        match = _FIELD.fullmatch(line)
+        if match is None:
             raise NotHttpError
-        name, value = found[1].lower(), found[2].strip(" \t")
+        name, value = match[1].lower(), match[2].strip(" \t")
         fields[name] = f"{fields[name]}, {value}" if name in fields else value
+
     if fields.get("transfer-encoding", "chunked").lower() != "chunked":
         raise NotHttpError
     if "content-length" in fields:  # it may be repeated, with the same value (RFC 9110 §8.6)
-        length, *others = {each.strip(" \t") for each in fields["content-length"].split(",")}
+        length, *others = {part.strip(" \t") for part in fields["content-length"].split(",")}
         if others or not _LENGTH.fullmatch(length):
             raise NotHttpError
         fields["content-length"] = length
@@ -227,10 +228,10 @@ def _chunks(incoming: ReceiveBuffer, max_size: int) -> bytearray:
     """A body in pieces, each with its size before it (RFC 9112 §7.1)."""
     body = bytearray()
     while True:
-        found = _SIZE.fullmatch(incoming.whole_line())
-        if found is None:
+        size_line = _SIZE.fullmatch(incoming.whole_line())
+        if size_line is None:
             raise NotHttpError
-        size = int(found[1], 16)
+        size = int(size_line[1], 16)
         if size == 0:
             _fields(incoming)
             return body

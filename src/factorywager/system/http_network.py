@@ -77,7 +77,7 @@ def parse_proxy_url(url: str, variable: str) -> Proxy:
     """A proxy's URL: ``http://[USER:PASSWORD@]HOST[:PORT]``.
 
     Args:
-        variable: has it, for the error.
+        variable: the environment variable that holds the URL, for the error message.
 
     Raises:
         ArgumentValueError: it is another kind of proxy, or none.
@@ -92,6 +92,7 @@ def parse_proxy_url(url: str, variable: str) -> Proxy:
             f"invalid or unsupported proxy URL in {variable}",
             hint=f"set {variable} to a URL of the form http://HOST:PORT",
         )
+
     login = None
     if parts.username is not None:
         credentials = f"{unquote(parts.username)}:{unquote(parts.password or '')}"
@@ -155,8 +156,8 @@ def _load(context: ssl.SSLContext, path: str) -> None:
 
 def _get_all_proxy(variables: Mapping[str, str]) -> str | None:
     """``ALL_PROXY``, which is often one for SOCKS and then meant for other programs."""
-    found = variables.get("all_proxy")
-    return found if found is not None and found.startswith("http://") else None
+    url = variables.get("all_proxy")
+    return url if url is not None and url.startswith("http://") else None
 
 
 def is_localhost(host: str) -> bool:
@@ -166,24 +167,26 @@ def is_localhost(host: str) -> bool:
 
 
 def matches_no_proxy(host: str, port: int, no_proxy: str) -> bool:
-    """Whether ``NO_PROXY`` has a server: by its name, that of a domain above it, its address, or a network."""
+    """Whether ``NO_PROXY`` matches a server by its name, a parent domain, its address or its network."""
     host, address = host.lower().rstrip("."), _address(host)
-    for each in no_proxy.lower().replace(",", " ").split():
-        if each == "*":
+    for pattern in no_proxy.lower().replace(",", " ").split():
+        if pattern == "*":
             return True
-        if address is not None and "/" in each:
+        if address is not None and "/" in pattern:
             try:
-                if address in ip_network(each, strict=False):
+                if address in ip_network(pattern, strict=False):
                     return True
             except ValueError:
                 pass
             continue
-        name, colon, number = each.rpartition(":")
+
+        name, colon, number = pattern.rpartition(":")
         if colon and number.isdecimal() and (":" not in name or name.endswith("]")):
             if int(number) != port:
                 continue
         else:
-            name = each
+            name = pattern
+
         domain = name.strip("[]").removeprefix("*").lstrip(".")
         if domain and (host == domain or (address is None and host.endswith(f".{domain}"))):
             return True

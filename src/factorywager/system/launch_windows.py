@@ -44,12 +44,14 @@ def start_program(program: Program, streams: Mapping[int, int], *, flags: int = 
                 NOT_EXECUTABLE,
                 "pass large values as files: set `as` for the variable in factorywager.toml",
             )
+
     variables = {name.upper(): value for name, value in environment.items()}
     path = _find_command(argv[0], variables)
     try:
         line = build_command_line(path, argv)
     except PlatformError as error:
         raise NotStartedError(error.message, NOT_EXECUTABLE, error.hint) from None
+
     try:
         return subprocess.Popen(  # noqa: S603 - what the user asked for
             line,
@@ -70,7 +72,7 @@ def start_program(program: Program, streams: Mapping[int, int], *, flags: int = 
 
 
 def wait_for_exit(process: subprocess.Popen[bytes], seconds: float) -> int | None:
-    """The exit status; ``None`` if the process still runs after so long."""
+    """The exit status; ``None`` if the process is still running after ``seconds``."""
     try:
         return process.wait(seconds)
     except subprocess.TimeoutExpired:
@@ -88,6 +90,7 @@ def _find_command(name: str, environment: Mapping[str, str]) -> str:
         name, environment, [get_unresolved_directory()] if is_path else _split_path(environment)
     ):
         return os.path.normpath(path)  # cmd.exe takes a slash for an option
+
     hint = None if is_path else "check the spelling, and the PATH that is passed to the command"
     if re.match(r"\w+=", name):
         variable = name.partition("=")[0]

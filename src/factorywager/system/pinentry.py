@@ -39,10 +39,10 @@ def find_pinentry() -> str | None:
 
 def list_pinentries(recorded: str | None) -> list[str]:
     """Return the programs to try in turn: the one recorded at set-up, then those in system directories."""
-    found = [find_recorded(name, recorded) for name in _NAMES if recorded and os.path.basename(recorded) == name]
-    found += [find_recorded(name, None) for name in _NAMES]
+    candidates = [find_recorded(name, recorded) for name in _NAMES if recorded and os.path.basename(recorded) == name]
+    candidates += [find_recorded(name, None) for name in _NAMES]
     unique: dict[str, str] = {}
-    for path in filter(None, found):
+    for path in filter(None, candidates):
         unique.setdefault(identify_path(path), path)
     return list(unique.values())
 

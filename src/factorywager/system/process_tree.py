@@ -47,8 +47,8 @@ def _open_descendants(pid: int) -> list[int]:
             children.setdefault(process.parent, []).append(process.pid)
         pending = children.pop(pid, [])
         while pending:
-            each = pending.pop()
-            pending += children.pop(each, [])
+            descendant = pending.pop()
+            pending += children.pop(descendant, [])
             with suppress(AttributeError, OSError):
-                descriptors.append(os.pidfd_open(each))
+                descriptors.append(os.pidfd_open(descendant))
     return descriptors

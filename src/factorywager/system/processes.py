@@ -60,11 +60,11 @@ def find_program(name: str, environment: Mapping[str, str]) -> str:
     if os.name == "nt":
         from .windows_programs import find_executable
 
-        found = find_executable(
+        executable = find_executable(
             name, environment, [directory for directory in directories if os.path.isabs(directory.strip('"'))]
         )
-        if found is not None:
-            return found
+        if executable is not None:
+            return executable
     else:
         for path in (os.path.join(directory, name) for directory in directories if os.path.isabs(directory)):
             if os.path.isfile(path) and os.access(path, os.X_OK):

@@ -54,10 +54,10 @@ def list_search_path(directory: str) -> list[str]:
     """
     if not directory:
         return []
-    found, last = [directory], find_worktree_root(directory) or identify_path(user_home() or os.sep)
-    while found[-1] not in (last, os.path.dirname(found[-1])):
-        found.append(os.path.dirname(found[-1]))
-    return found
+    directories, last = [directory], find_worktree_root(directory) or identify_path(user_home() or os.sep)
+    while directories[-1] not in (last, os.path.dirname(directories[-1])):
+        directories.append(os.path.dirname(directories[-1]))
+    return directories
 
 
 def find_repository(top: str) -> str | None:

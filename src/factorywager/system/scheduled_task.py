@@ -70,6 +70,7 @@ def render_task(description: str, argv: Sequence[str], directory: str, *, hourly
                 f"cannot write a task-scheduler timer: {what} is longer than {_MAX_PATH} characters",
                 hint="use a shorter path",
             )
+
     texts = {
         "description": description,
         "program": f'"{program}"' if " " in program else program,

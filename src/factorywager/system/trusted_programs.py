@@ -41,8 +41,8 @@ def find_recorded(name: str, recorded: str | None) -> str | None:
 def list_trusted_directories() -> list[str]:
     """Return the directories of ``PATH`` that are outside the project, followed by the system's."""
     projects = _list_projects()
-    listed = [each.strip('"') for each in os.environ.get("PATH", "").split(os.pathsep)]
-    return list(dict.fromkeys([*(each for each in listed if _is_trusted(each, projects)), *_list_system_directories()]))
+    listed = [directory.strip('"') for directory in os.environ.get("PATH", "").split(os.pathsep)]
+    return list(dict.fromkeys([*(path for path in listed if _is_trusted(path, projects)), *_list_system_directories()]))
 
 
 def _list_system_directories() -> list[str]:

@@ -46,7 +46,8 @@ def build_command_line(path: str, argv: Sequence[str]) -> str:
         argv: its name, and its arguments.
 
     Raises:
-        PlatformError: no text does, or it is too long.  The error names an argument's place, and never its value.
+        PlatformError: an argument cannot be passed, or the line is too long.  The error names the argument's position,
+            and never its value.
     """
     name, is_batch = os.path.basename(path), _is_batch(path)
     for index, word in enumerate(argv):
@@ -54,11 +55,13 @@ def build_command_line(path: str, argv: Sequence[str]) -> str:
             raise _make_argument_error(name, index, "contains a null character")
         if is_batch and index and re.search("[\r\n]", word):
             raise _make_argument_error(name, index, "contains a newline, which cmd.exe cannot pass to a batch file")
+
     if is_batch:
         words = "".join(f" {_quote_for_cmd(word)}" for word in argv[1:])
         line = f'cmd.exe /e:ON /v:OFF /d /c "{_wrap_in_quotes(path)}{words}"'
     else:
         line = " ".join(map(_quote_for_c_runtime, argv))
+
     max_length = _MAX_CMD_LINE if is_batch else MAX_TEXT_LENGTH - 1
     if len(line) > max_length:
         raise PlatformError(f"cannot run {name}: the command line is longer than {max_length:,} characters")

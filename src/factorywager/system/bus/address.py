@@ -55,6 +55,7 @@ def session_bus_addresses() -> list[BusAddress]:
             "unsupported D-Bus session bus address",
             hint="set DBUS_SESSION_BUS_ADDRESS to an address that starts with unix:path= or unix:abstract=",
         )
+
     runtime = os.environ.get("XDG_RUNTIME_DIR") or find_user_runtime_dir()
     if runtime:
         path = os.path.join(runtime, "bus")
@@ -66,6 +67,7 @@ def session_bus_addresses() -> list[BusAddress]:
             raise make_unreachable_error(error if isinstance(error, OSError) else OSError(str(error))) from None
         else:
             return [BusAddress(path)]
+
     raise UnavailableError("no D-Bus session bus found", hint=NO_BUS_HINT)
 
 
@@ -111,8 +113,8 @@ def _has_own_home() -> bool:
 
 def _parse_addresses(address: str) -> Iterator[BusAddress]:
     """The sockets of an address list, without those of other transports and those that are malformed."""
-    for each in address.split(";"):
-        transport, _, rest = each.partition(":")
+    for server_address in address.split(";"):
+        transport, _, rest = server_address.partition(":")
         if transport != "unix":
             continue
         values = dict(pair.partition("=")[::2] for pair in rest.split(","))

@@ -61,6 +61,7 @@ class AsyncBus(Bus):
     ) -> list[IncomingMessage]:
         if not self.can_send(len(calls)):
             await self.wait_for_turn(len(calls), deadline)
+
         exchange = self.send(calls)
         try:
             if while_waiting is not None:
@@ -102,7 +103,7 @@ class AsyncBus(Bus):
         self._wake_waiters()
 
     async def wait_for_turn(self, calls: int, deadline: Deadline) -> None:
-        """Wait behind the tasks that came before, until the bus accepts so many more calls from us; then `send`."""
+        """Wait behind earlier tasks until the bus has room for this many more calls. Then call `send`."""
         wakeup = Wakeup(self._loop)
         self._queue.append((wakeup, calls))
         self._wake_waiters()  # the last reply may have come since the caller found no room

@@ -41,7 +41,7 @@ class BlockingBus(Bus):
     def __init__(self, sock: socket.socket) -> None:
         super().__init__(sock)
         self._socket = keep_socket(sock)
-        self._release = release_socket  # at the interpreter's exit the module may be gone before this is
+        self._release = release_socket  # at interpreter exit, the module may be torn down before this object
         self._writing = threading.Lock()
         self._lock = threading.RLock()  # entered by itself, because entering the condition takes twice as long
         self._state = threading.Condition(self._lock)
@@ -74,9 +74,10 @@ class BlockingBus(Bus):
             return exchange.result()
 
     def _send(self, calls: Sequence[MethodCall], deadline: Deadline) -> Exchange:
-        """Write the calls as soon as the bus accepts so many more from us."""
+        """Write the calls as soon as the bus has room for them."""
         if self.is_inherited:
             raise make_forked_error()
+
         while True:
             writing = self._writing
             if not writing.acquire(blocking=False) and not writing.acquire(timeout=_to_lock_timeout(deadline)):
@@ -167,6 +168,7 @@ class BlockingBus(Bus):
                 if self.closed:
                     self._reading = False
                     raise make_disconnected_error()
+
             try:
                 self._read(deadline)
             finally:

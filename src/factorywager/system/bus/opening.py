@@ -86,7 +86,7 @@ def batch_first_calls(calls: Sequence[MethodCall]) -> Sequence[Sequence[MethodCa
 
 
 def _authenticate(sock: socket.socket, address: BusAddress, deadline: Deadline) -> Flow[None]:
-    """Connect a socket and authenticate both sides; whatever goes wrong, the socket is closed.
+    """Connect a socket and authenticate both sides. On any error, the socket is closed.
 
     Raises:
         PermissionError: another user serves this address, perhaps one who has taken that of a session that ended.
@@ -94,22 +94,26 @@ def _authenticate(sock: socket.socket, address: BusAddress, deadline: Deadline) 
     """
     if sys.platform == "win32":
         raise NotImplementedError
+
     try:
         yield _Dial(sock, address.path, deadline)
         # root can read everything of ours in any case; no other user may be given anything
         if get_peer_uid(sock) not in (None, os.geteuid(), 0):
             raise PermissionError(errno.EACCES, "the bus is owned by another user")
+
         user = str(os.geteuid()).encode().hex().encode()
         answer = yield from _send_and_receive(sock, b"\0AUTH EXTERNAL " + user + b"\r\n", 1, deadline)
         if answer.startswith(b"REJECTED"):
             # In a rootless container this user has another number than outside, where the bus looks it up by itself.
             answer = yield from _send_and_receive(sock, b"AUTH EXTERNAL\r\nDATA\r\n", 2, deadline)
             answer = answer.removeprefix(b"DATA\r\n")
+
         accepted, _, rest = answer.partition(b"\r\n")
         if not accepted.startswith(b"OK ") or rest:  # REJECTED, and the mechanisms that the bus has instead
             raise make_wrong_user_error()
         if address.guid and accepted.split()[1:2] != [address.guid.encode()]:
             raise ConnectionRefusedError(errno.ECONNREFUSED, "a different bus is now listening at this address")
+
         sock.setblocking(False)
         sock.sendall(b"BEGIN\r\n")  # seven bytes, after the bus has read everything before them
     except BaseException:
@@ -118,7 +122,7 @@ def _authenticate(sock: socket.socket, address: BusAddress, deadline: Deadline) 
 
 
 def _send_and_receive(sock: socket.socket, text: bytes, lines: int, deadline: Deadline) -> Flow[bytes]:
-    """Send a text, and receive so many lines."""
+    """Send a text, and receive the given number of lines."""
     answer = b""
     while answer.count(b"\n") < lines and len(answer) <= _MAX_REPLY:
         received = yield _Exchange(sock, text, deadline)

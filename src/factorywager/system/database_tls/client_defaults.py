@@ -60,8 +60,10 @@ def read_libpq_defaults(service: str | None, environment: Mapping[str, str]) -> 
     sources += [
         (name, [(option, environment[name])]) for name, option in _LIBPQ_VARIABLES.items() if environment.get(name)
     ]
+
     if not (service := service or environment.get("PGSERVICE")):
         return sources
+
     user_file = f"{folder}/.pg_service.conf" if os.name == "nt" else f"{home}/.pg_service.conf"
     system_dir = environment.get("PGSYSCONFDIR") or "/etc/postgresql-common"  # Debian's; it is a build option of libpq
     for path in (environment.get("PGSERVICEFILE") or user_file, f"{system_dir}/pg_service.conf"):
@@ -100,13 +102,14 @@ def _read_groups(path: str, names: Collection[str]) -> Options | None:
         return None
     except OSError as error:
         raise ArgumentValueError(f"cannot read TLS settings from {path}: {error.strerror or 'not a file'}") from None
+
     options: Options = []
-    found = wanted = False
+    has_group = wanted = False
     for line in map(str.strip, text.splitlines()):
         if line.startswith("["):
             wanted = line[1:].partition("]")[0].strip() in names
-            found |= wanted
+            has_group |= wanted
         elif wanted and line and not line.startswith(("#", ";", "!")):
             name, equals, value = line.partition("=")
             options.append((name.strip(), value.strip() if equals else "true"))
-    return options if found else None
+    return options if has_group else None

@@ -27,15 +27,18 @@ def create_tls_context(policy: TlsPolicy) -> ssl.SSLContext:
         load_system_cas(context)
     else:
         context.verify_mode = ssl.CERT_NONE
+
     for crl in policy.crls:
         _load_trusted(context, "revocation list", crl)
         context.verify_flags |= ssl.VERIFY_CRL_CHECK_CHAIN
+
     if policy.cert is not None:
         with _explain_failure("client certificate", policy.cert):
             for path in filter(None, (policy.cert, policy.key)):
                 _require_file(path)
             # Without a password argument, OpenSSL would prompt on the terminal.
             context.load_cert_chain(policy.cert, policy.key, policy.key_password or "")
+
     if policy.min_version is not None:
         context.minimum_version = max(context.minimum_version, ssl.TLSVersion[policy.min_version])
     if policy.max_version is not None:

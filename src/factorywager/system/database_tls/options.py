@@ -109,16 +109,19 @@ def read_tls_policy(engine: Engine, url: SplitResult, environment: Mapping[str, 
         sources = read_libpq_defaults(dict(options).get("service"), environment)
     elif engine == "mysql":
         sources = read_mysql_defaults(environment)
+
     defaults: TlsSettings = {}
     for source, pairs in sources:
         defaults |= _parse_options(Dialect(engine, "url"), pairs, source)
-    syntax: Syntax = next((each for each in get_args(Syntax) if url.scheme.endswith(f"+{each}")), "url")
+
+    syntax: Syntax = next((name for name in get_args(Syntax) if url.scheme.endswith(f"+{name}")), "url")
     dialect = Dialect(engine, syntax, url.scheme.partition("+")[0])
     settings = _parse_options(dialect, options, "the connection string")
     if dialect.scheme in TLS_SCHEMES:
         settings["enable"] = True
     if {"sslaccept", "sslcert"} <= dict(options).keys() and "cert" in settings and not {"ca", "key"} & settings.keys():
         settings["ca"] = settings.pop("cert")  # that is what Prisma means by `sslcert`
+
     if "mode" not in settings and (settings.get("enable") or settings.get("verify") or "ca" in settings):
         # The URL asks for TLS, so a default mode may only make it stricter.
         settings["mode"] = max(_choose_mode(engine, settings), defaults.get("mode", TlsMode.DISABLE))
@@ -144,6 +147,7 @@ def _parse_options(dialect: Dialect, options: Iterable[tuple[str, str]], source:
     for name, text in options:
         if not is_tls_option(name):
             continue
+
         shown = name if re.fullmatch(r"[A-Za-z_. -]{1,40}", name) else "a TLS option"
         try:
             dialect.check_name(name, source)
@@ -157,6 +161,7 @@ def _parse_options(dialect: Dialect, options: Iterable[tuple[str, str]], source:
             ) from None
         except ValueError as error:
             raise ArgumentValueError(f"{shown} in {source} has an unsupported value; use {error}") from None
+
         if dialect.needs_ca_file(normalize_name(name), text):
             settings["needs_ca"] = True
         for setting, value in translated:
@@ -195,7 +200,7 @@ def _translate_option(dialect: Dialect, name: str, text: str) -> Iterator[tuple[
         if text:
             yield "auth_methods", _parse_auth_methods(text)
     elif name in ("tlsversion", "tlsversions", "enabledtlsprotocols"):
-        versions = [_choose(_VERSIONS, each.strip()) for each in text.split(",")]
+        versions = [_choose(_VERSIONS, version.strip()) for version in text.split(",")]
         yield from (("min_version", min(versions)), ("max_version", max(versions)))
     else:
         setting, choices = _CHOICE_OPTIONS[name]
@@ -296,9 +301,11 @@ def _build_policy(dialect: Dialect, settings: TlsSettings) -> TlsPolicy:
     mode = _choose_mode(engine, settings, ca_implies_tls=engine != "postgresql")
     if mode == TlsMode.PREFER and engine in ("redis", "amqp"):
         raise ArgumentValueError("this protocol cannot negotiate TLS, so `prefer` is not supported; remove that option")
+
     ca = _choose_ca(dialect, settings, mode)
     if engine != "postgresql" and (settings.get("channel_binding") == "require" or "auth_methods" in settings):
         raise ArgumentValueError("channel_binding and require_auth are PostgreSQL options; remove them")
+
     return TlsPolicy(
         mode,
         ca,

@@ -68,6 +68,7 @@ class FileErrors(NamedTuple):
             return self.make_error(AccessDeniedError, f"{path} is a symbolic link")
         if number == errno.ENOENT or (number == errno.ENOTDIR and action == "read"):
             return self.make_error(NotFoundError, f"file not found: {path}")
+
         text = _ERRNO_MESSAGES.get(number) or (error.strerror or "input/output error").lower()
         failure = self.make_error(PlatformError, f"{path}: {text}", native=number or None)
         if out_of_files(number):
@@ -83,12 +84,12 @@ class FileErrors(NamedTuple):
         if action != "use":
             return None
 
-        for each in (path, os.path.dirname(path)):  # the second, if it cannot be looked into
+        for candidate in (path, os.path.dirname(path)):  # the directory, in case we may not search it
             try:
-                found = os.lstat(each)
-                check_owner_and_mode(found, each, self)
+                status = os.lstat(candidate)
+                check_owner_and_mode(status, candidate, self)
             except AccessDeniedError as denied:
-                return None if found.st_uid == os.geteuid() else denied
+                return None if status.st_uid == os.geteuid() else denied
             except OSError:
                 continue
             return None
@@ -109,7 +110,7 @@ DEFAULT_FILE_ERRORS: Final = FileErrors()
 
 
 def describe_skip_reason(error: OSError) -> str:
-    """The reason why a file that a search came upon is not searched: a clause, without the path."""
+    """The reason why a scan skipped a file: a clause, without the path."""
     if error.errno in (errno.ENOENT, errno.ENOTDIR, errno.ESTALE):
         return "vanished during the scan"
     if sys.platform == "darwin" and error.errno == errno.EPERM:  # file modes give EACCES
@@ -287,7 +288,7 @@ def make_reader(descriptor: int) -> Callable[[memoryview, Deadline], int | None]
 
 
 def read_into(descriptor: int, into: memoryview, deadline: Deadline) -> int | None:
-    """Read what is there, at most what fits.
+    """Read the available bytes, up to the size of the buffer.
 
     On Windows, the first data after a timeout is lost.  To try again after one, use `make_reader`.
 
@@ -321,13 +322,13 @@ def make_poller(descriptors: list[int]) -> Callable[[float | None], list[int]]:
     poll = select.poll()
     for descriptor in descriptors:
         poll.register(descriptor, select.POLLIN)
-    return lambda seconds: [each for each, _ in poll.poll(None if seconds is None else seconds * 1000)]
+    return lambda seconds: [descriptor for descriptor, _ in poll.poll(None if seconds is None else seconds * 1000)]
 
 
 def fill_standard_descriptor(number: int, path: str = os.devnull) -> None:
     """Open a device as standard descriptor ``number``, which must be the lowest one that is free.
 
-    The wrong way round for input and output, so that using them still fails.
+    It is opened for the wrong direction, so that using the descriptor for input or output still fails.
     """
     os.open(path, os.O_RDONLY if number == 1 else os.O_WRONLY)
 

@@ -30,7 +30,7 @@ if sys.platform == "win32":
 _AT_FDCWD: Final = -100
 _RENAME_NOREPLACE, _RENAME_EXCHANGE = 1, 2
 
-# What a file system answers that lacks a call: FAT, a folder shared with VirtualBox, many that a program provides.
+# The errors of a file system that lacks a call: FAT, a VirtualBox shared folder, many user-space file systems.
 _UNSUPPORTED: Final = (errno.EINVAL, errno.ENOSYS, errno.ENOTSUP)
 
 _ACCESS_LIST: Final = "system.posix_acl_access"  # acl(5)
@@ -75,6 +75,7 @@ class FileDraft(NamedTuple):
             descriptor = os.open(self.draft_path, CREATE_FLAGS, 0o600)
         except OSError as error:
             raise self._translate_error(error) from None
+
         try:
             try:
                 write_all(descriptor, data)
@@ -82,6 +83,7 @@ class FileDraft(NamedTuple):
                 flush_file(descriptor)
             finally:
                 os.close(descriptor)
+
             if sys.platform == "win32":  # by name, and last: a read-only file cannot be opened for writing
                 if mode is None:
                     windows.copy_attributes(self.draft_path, self.path)
@@ -110,6 +112,7 @@ class FileDraft(NamedTuple):
         except OSError as error:
             self.remove()
             raise self._translate_error(error) from None
+
         # From here on the draft's name may hold the only copy of another program's work.
         try:
             # A link leads to a file that is not ours.
@@ -185,11 +188,13 @@ class FileDraft(NamedTuple):
         """
         if sys.platform == "win32":
             return
+
         directory = os.path.dirname(self.path)
         try:
             if not os.access(directory, os.W_OK | os.X_OK, effective_ids=os.access in os.supports_effective_ids):
                 denied = get_denial_errno(directory)
                 raise OSError(denied, os.strerror(denied), directory)
+
             try:
                 descriptor = os.open(directory, os.O_RDWR | os.O_CLOEXEC | getattr(os, "O_TMPFILE", 0), 0o600)
             except OSError as error:
@@ -257,10 +262,10 @@ def read_if_exists(path: str, kind: FileKind) -> bytes | None:
 
 
 def replace(source: str, path: str) -> None:
-    """Rename ``source`` to ``path``, over what is there, in one step.
+    """Rename ``source`` to ``path`` atomically, replacing any existing file.
 
     Raises:
-        OSError: it cannot be; both are as they were.
+        OSError: the rename failed; both files are unchanged.
     """
     if sys.platform == "win32":
         windows.replace(source, path)
@@ -272,8 +277,8 @@ def rename_no_replace(source: str, path: str) -> None:
     """Rename ``source`` to ``path`` unless there is such a file.
 
     Raises:
-        FileExistsError: there is one.
-        OSError: it cannot be; nothing was changed.
+        FileExistsError: ``path`` exists.
+        OSError: the rename failed; nothing was changed.
     """
     if sys.platform == "win32":
         os.rename(source, path)  # on Windows it replaces nothing
@@ -342,6 +347,7 @@ def _copy_attributes(descriptor: int, path: str, mode: int | None, within: Permi
         allowed = mode if within is None else mode & _restrict_ownership(descriptor, within)
         os.fchmod(descriptor, allowed)
         return
+
     original, draft_status = os.stat(path), os.fstat(descriptor)
     current_mode = stat.S_IMODE(original.st_mode)
     allowed = current_mode
@@ -350,6 +356,7 @@ def _copy_attributes(descriptor: int, path: str, mode: int | None, within: Permi
     else:
         allowed &= _restrict_ownership(descriptor, within, original)
     os.fchmod(descriptor, allowed)
+
     if sys.platform != "linux":
         return
     try:
@@ -358,6 +365,7 @@ def _copy_attributes(descriptor: int, path: str, mode: int | None, within: Permi
         if error.errno not in _UNSUPPORTED:
             raise
         return
+
     for name in names:
         if name == _ACCESS_LIST and allowed != current_mode:  # it would add to the mode again (acl(5))
             continue

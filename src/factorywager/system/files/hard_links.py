@@ -16,13 +16,14 @@ def copy_linked_files(directory: str) -> None:
     """Replace each file below a directory that has a second name with a copy.  No symbolic link is followed.
 
     Raises:
-        OSError: one cannot be copied.
+        OSError: a file cannot be copied.
     """
     for _, _, names, parent in os.fwalk(directory):
         for name in names:
             status = os.lstat(name, dir_fd=parent)
             if status.st_nlink == 1 or not stat.S_ISREG(status.st_mode):
                 continue
+
             temporary = f".{os.urandom(8).hex()}.tmp"
             flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL
             with open(os.open(name, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=parent), "rb") as source:

@@ -18,7 +18,7 @@ def ignores_modes(path: str) -> bool:
     while not os.path.ismount(root) and root != os.path.dirname(root):
         root = os.path.dirname(root)
     try:
-        return sys.platform != "win32" and all(stat.S_IMODE(os.stat(each).st_mode) == _ALL for each in (path, root))
+        return sys.platform != "win32" and all(stat.S_IMODE(os.stat(file).st_mode) == _ALL for file in (path, root))
     except OSError:
         return False
 

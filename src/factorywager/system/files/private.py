@@ -83,7 +83,7 @@ def check_can_make_directory(path: str, errors: FileErrors = DEFAULT_FILE_ERRORS
     """Raise what `make_private_directory`, and making a file in it, would raise, as far as can be known beforehand.
 
     Args:
-        exists: it must be there, and need not be private.
+        exists: whether the directory must exist already, in which case it need not be private.
     """
     try:
         try:
@@ -100,6 +100,7 @@ def check_can_make_directory(path: str, errors: FileErrors = DEFAULT_FILE_ERRORS
             raise NotADirectoryError(errno.ENOTDIR, os.strerror(errno.ENOTDIR))
     except OSError as error:
         raise errors.translate(error, path, "use") from None
+
     if not exists:
         check_owner_and_mode(status, path, errors)
     check_writable(path, errors)
@@ -109,7 +110,7 @@ def check_writable(path: str, errors: FileErrors = DEFAULT_FILE_ERRORS) -> None:
     """Raise what writing to a file, or making one in a directory, would raise for want of permission.
 
     Raises:
-        AccessDeniedError: this user may not, or no user may.
+        AccessDeniedError: this user lacks permission, or the file system is read-only.
         NotFoundError: there is no such file.
     """
     try:
@@ -169,6 +170,7 @@ def create_private(path: str, data: bytes | memoryview, errors: FileErrors = DEF
         raise
     except OSError as error:
         raise errors.translate(error, path, "use") from None
+
     try:
         write_all(descriptor, data)
         flush_file(descriptor)
@@ -208,10 +210,12 @@ def read_private(path: str, into: memoryview, errors: FileErrors = DEFAULT_FILE_
         return None
     except OSError as error:
         raise errors.translate(error, path, "use", follows_links=False) from None
+
     try:
         status = os.fstat(descriptor)
         _check_regular(status)  # first: no hint may be to change the mode of a device
         check_owner_and_mode(status, path, errors)
+
         size = 0
         while size < len(into) and (count := read_blocking(descriptor, into[size:])):
             size += count

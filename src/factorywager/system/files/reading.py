@@ -48,7 +48,7 @@ class FileKind(NamedTuple):
     hint: str | None = None  # for a directory or a device
 
     def check_size(self, path: str, size: int) -> None:
-        """Raise `TooLongError` if a file of this kind cannot have so many bytes."""
+        """Raise `TooLongError` if ``size`` bytes exceed the limit for this kind of file."""
         if size > self.max_size:
             raise TooLongError(f"{path} is too large: the limit for {self.noun} is {self.max_size:,} bytes")
 
@@ -76,6 +76,7 @@ def read_user_file(path: str, kind: FileKind, deadline: Deadline) -> FileContent
         descriptor = os.dup(0) if path == STDIN else os.open(path, READ_FLAGS)
     except OSError as error:
         raise kind.errors.translate(error, path, "read") from None
+
     path = describe_path(path)
     raw, chunk = bytearray(), memoryview(bytearray(1 << 16))
     try:
@@ -83,6 +84,7 @@ def read_user_file(path: str, kind: FileKind, deadline: Deadline) -> FileContent
         if not stat.S_ISREG(mode) and not stat.S_ISFIFO(mode) and not stat.S_ISSOCK(mode):  # sshd's standard input
             what = "a directory" if stat.S_ISDIR(mode) else "not a regular file"
             raise ArgumentValueError(f"{path} is {what}", hint=kind.hint)
+
         while (size := read_into(descriptor, chunk, deadline)) is not None:
             if not size:
                 return FileContents(bytes(raw), stat.S_ISREG(mode))
@@ -124,7 +126,7 @@ def open_user_file(path: str, kind: FileKind) -> int:
 
 
 def open_no_follow(path: str | Path) -> int:
-    """A descriptor of a file that a search came upon, for reading; the call follows no link and waits for no pipe.
+    """Open a file that a search found, for reading, without following a symlink or blocking on a pipe.
 
     Raises:
         OSError: it cannot be opened, or is a link.
@@ -146,7 +148,7 @@ def read_regular_file(path: str | Path, max_size: int) -> bytes:
         size = max(status.st_size, 1 << 12)  # /proc says 0
         raw = os.read(descriptor, min(size, max_size))
         while 0 < len(raw) < max_size and (more := os.read(descriptor, min(len(raw), max_size - len(raw)))):
-            raw += more  # as much again
+            raw += more  # each read at most doubles the data
         return raw
     finally:
         os.close(descriptor)
@@ -189,12 +191,14 @@ def read_trusted_file(
         if error.errno == errno.ENAMETOOLONG:  # no file can have such a name
             return None
         raise errors.translate(error, path, "read", follows_links=False) from None
+
     try:
         status = os.fstat(descriptor)
         if not stat.S_ISREG(status.st_mode):
             raise errors.make_error(PlatformError, f"{path} is not a regular file")
         if found_from is None or not _is_in_checkout(path, status.st_uid, found_from):
             _check_owner(path, status, errors)
+
         raw = bytearray(min(max_size, status.st_size + 1))
         size = 0
         with memoryview(raw) as view:

@@ -27,7 +27,7 @@ class ThreadedReader:
         self._start = self._end = 0  # of the data that is not returned yet
 
     def read_into(self, into: memoryview, deadline: Deadline) -> int | None:
-        """Read at most what fits.
+        """Read up to the size of the buffer.
 
         Returns:
             The number of bytes; 0 at the end; ``None`` if nothing came before the deadline.
@@ -45,6 +45,7 @@ class ThreadedReader:
                 self._buffer = None
                 raise result
             self._start, self._end = 0, result
+
         size = min(len(into), self._end - self._start)
         into[:size] = buffer.view[self._start : self._start + size]
         self._start += size

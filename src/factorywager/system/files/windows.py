@@ -41,7 +41,7 @@ def replace(source: str, path: str) -> None:
     Windows refuses while another program has ``path`` open, so this tries until that program has read it.
 
     Raises:
-        OSError: it cannot be; the file is as it was.
+        OSError: the file cannot be replaced; it is unchanged.
     """
     try:
         mode = os.stat(path).st_mode
@@ -49,6 +49,7 @@ def replace(source: str, path: str) -> None:
         mode = stat.S_IWRITE
     if not mode & stat.S_IWRITE:
         os.chmod(path, mode | stat.S_IWRITE)
+
     deadline = time.monotonic() + _REPLACE_TIMEOUT
     while True:
         try:

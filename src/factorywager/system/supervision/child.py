@@ -71,7 +71,7 @@ class ExecStatusPipe:
         os._exit(launch.NOT_EXECUTABLE)
 
     def exec_program(self, program: Program, streams: Mapping[int, int], mask: Iterable[int]) -> NoReturn:
-        """Become the program, in the child.
+        """In the child, replace this process with the program.
 
         Args:
             streams: for a standard descriptor, the descriptor that it becomes.
@@ -79,6 +79,7 @@ class ExecStatusPipe:
         """
         if sys.platform == "win32":
             raise NotImplementedError
+
         try:
             for number, descriptor in streams.items():
                 os.dup2(descriptor, number)
@@ -95,7 +96,7 @@ class ExecStatusPipe:
 
 
 def fork_child(child: Callable[[], NoReturn], *, dies_with_parent: bool = True) -> int:
-    """Fork; returns the number of the child.
+    """Fork, and return the child's PID.
 
     Args:
         child: what the child does.
@@ -158,10 +159,10 @@ def signal_own_group(number: int) -> None:
 
 
 def run_after_exit(cleanup: Callable[[], None]) -> int:
-    """Start a process that waits for our end, however that comes, and then calls a function.
+    """Start a process that calls a function after this process exits, for whatever reason.
 
     Returns:
-        A descriptor: closing it is an end, too.
+        A descriptor. Closing it also triggers the call.
     """
     read_end, write_end = os.pipe()
     fork_child(lambda: _watch(read_end, cleanup), dies_with_parent=False)
@@ -170,7 +171,7 @@ def run_after_exit(cleanup: Callable[[], None]) -> int:
 
 
 def _watch(read_end: int, cleanup: Callable[[], None]) -> NoReturn:
-    """Wait for the end, in a process of its own."""
+    """In the helper process, wait until the pipe is closed, and then clean up."""
     if sys.platform == "win32":
         raise NotImplementedError
     try:

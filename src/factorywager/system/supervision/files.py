@@ -63,7 +63,7 @@ class MemoryFiles:
             self.directory = self._holder.directory
 
     def put(self, name: str, value: bytes, mode: int) -> str:
-        """Make a file, or renew it; returns its path, which holds while this process does.
+        """Create or update a file. Return its path, which is valid until this process exits.
 
         Raises:
             PlatformError: the system does not support memory files.
@@ -77,6 +77,7 @@ class MemoryFiles:
                 f"cannot pass {name} as an anonymous in-memory file on this system",
                 hint="use files in a private directory instead (files=folder)",
             ) from None
+
         write_all(descriptor, value)
         os.fchmod(descriptor, mode)  # 0777 without that, which psql and ssh refuse
         fcntl.fcntl(
@@ -84,6 +85,7 @@ class MemoryFiles:
             fcntl.F_ADD_SEALS,
             fcntl.F_SEAL_SEAL | fcntl.F_SEAL_SHRINK | fcntl.F_SEAL_GROW | fcntl.F_SEAL_WRITE,
         )
+
         previous = self._descriptors.get(name)  # its path stays, and leads to the new value from now on
         try:
             if self._holder is not None:
@@ -199,7 +201,7 @@ class FolderFiles:
         os.mkdir(self._path, 0o700)
 
     def put(self, name: str, value: bytes, mode: int) -> str:
-        """Make a file, or renew it; returns its path."""
+        """Create or update a file, and return its path."""
         path = os.path.join(self._path, os.path.basename(name))
         write_atomically(path, value, mode)
         return path
@@ -235,10 +237,12 @@ def _find_memory_directory(environment: Mapping[str, str]) -> str:
             continue
         if space.f_blocks and not space.f_bavail:  # it is full
             continue
+
         is_private = status.st_uid == os.geteuid() and not status.st_mode & 0o077
         is_shared = directory == _SHARED and status.st_uid == 0 and status.st_mode & stat.S_ISVTX
         if (is_private or is_shared) and _get_filesystem_type(identify_path(directory), mounts) in _IN_MEMORY:
             return directory
+
     raise PlatformError(
         "no in-memory directory (tmpfs) is available, and secrets must not be written to disk",
         hint="use anonymous in-memory files instead (files=memory)",

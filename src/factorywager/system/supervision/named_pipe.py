@@ -42,6 +42,7 @@ class NamedPipe:
         self._path = os.path.abspath(path)
         directory, name = os.path.split(self._path)
         self._spare = os.path.join(directory, f".{name}.next")
+
         try:
             os.mkfifo(self._path, 0o600)
         except FileExistsError:
@@ -53,6 +54,7 @@ class NamedPipe:
                     hint="use `fw run` to pass the secrets as environment variables",
                 ) from None
             raise DEFAULT_FILE_ERRORS.translate(error, path, "use") from None
+
         self._held = run_after_exit(lambda: _remove(self._path, self._spare))
         self._readers, child_socket = socket.socketpair()
         parent_pid = os.getpid()
@@ -79,7 +81,7 @@ class NamedPipe:
         os.close(self._held)
 
     def _open(self, readers: socket.socket, parent: int) -> NoReturn:
-        """Hand over one reader after the other, in a process of its own."""
+        """In the helper process, open the pipe for each reader in turn, and send its descriptor to the parent."""
         os.close(self._held)
         while True:
             os.mkfifo(self._spare, 0o600)
@@ -92,7 +94,7 @@ class NamedPipe:
 
 
 def make_exists_error(path: str) -> ConflictError:
-    """The error for a path that something has already."""
+    """The error for a path that already exists."""
     if _is_pipe(path):
         return ConflictError(
             f"a named pipe already exists at {path}",

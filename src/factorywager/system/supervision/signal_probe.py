@@ -42,7 +42,7 @@ class GroupSignalProbe:
         child_socket.close()
 
     def kill_on_parent_exit(self, program: int) -> None:
-        """Have it end the program if we are killed."""
+        """Make the helper kill the program if we are killed."""
         self._socket.send(_MESSAGE.pack(0, program))
 
     def group_received(self, number: int, *, pass_to: int = 0) -> bool:
@@ -69,16 +69,18 @@ class GroupSignalProbe:
 
 
 def _run_probe(requests: socket.socket, signals: Iterable[int]) -> NoReturn:
-    """Answer until nobody can ask any more, in a process of its own."""
+    """In the helper process, answer requests until the socket is closed."""
     close_other_descriptors(requests.fileno())
     for number in signals:  # macOS forgets one that is ignored, which some are at first, even if it is blocked
         signal.signal(number, keep_pending)
+
     program = 0
     while message := requests.recv(_MESSAGE.size):
         number, target = _MESSAGE.unpack(message)
         if not number:
             program = target
             continue
+
         is_pending = _consume_pending(number)
         if not is_pending:
             time.sleep(_RECHECK_DELAY)
@@ -87,6 +89,7 @@ def _run_probe(requests: socket.socket, signals: Iterable[int]) -> NoReturn:
             with suppress(ProcessLookupError, PermissionError):
                 os.killpg(target, number)
         requests.send(b"y" if is_pending else b"n")
+
     if program:
         with suppress(ProcessLookupError):
             os.kill(program, signal.SIGKILL)

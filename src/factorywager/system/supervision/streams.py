@@ -16,7 +16,7 @@ from factorywager.system.files.descriptor import is_open_for_writing
 if sys.platform == "win32":
     raise ImportError("this module is for Unix")
 
-_PIPE_SIZE: Final = 1 << 20  # bytes; a user may have so much (/proc/sys/fs/pipe-max-size)
+_PIPE_SIZE: Final = 1 << 20  # bytes; the limit for unprivileged users (/proc/sys/fs/pipe-max-size)
 _SIZE_BYTES: Final = 8  # struct winsize
 
 
@@ -48,7 +48,7 @@ def open_program_streams(excluded_device: int | None = None) -> list[ProgramStre
 
 
 def _group_descriptors(excluded_device: int | None) -> Iterator[tuple[int, ...]]:
-    found: dict[tuple[int, int], list[int]] = {}
+    numbers_by_file: dict[tuple[int, int], list[int]] = {}
     for number in (1, 2):
         with suppress(OSError):
             if not is_open_for_writing(number):
@@ -56,8 +56,8 @@ def _group_descriptors(excluded_device: int | None) -> Iterator[tuple[int, ...]]
             status = os.fstat(number)
             if excluded_device is not None and status.st_rdev == excluded_device:
                 continue
-            found.setdefault((status.st_dev, status.st_ino), []).append(number)
-    yield from map(tuple, found.values())
+            numbers_by_file.setdefault((status.st_dev, status.st_ino), []).append(number)
+    yield from map(tuple, numbers_by_file.values())
 
 
 def _stream(numbers: tuple[int, ...]) -> ProgramStream:

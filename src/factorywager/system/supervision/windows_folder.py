@@ -62,7 +62,7 @@ class WindowsFolder:
             raise DEFAULT_FILE_ERRORS.translate(error, base, "write to") from None
 
     def put(self, name: str, value: bytes, mode: int) -> str:
-        """Make a file, or renew it; returns its path.  Windows has no modes.
+        """Create or update a file, and return its path.  Windows has no modes.
 
         Raises:
             ArgumentValueError: Windows does not allow this name.
@@ -79,7 +79,7 @@ class WindowsFolder:
                 f"{name!r} is not a valid file name on Windows",
                 hint='choose another name in factorywager.toml: `as = { file = "NAME" }`',
             )
-        path, draft = (os.path.join(self._path, each) for each in (name, os.urandom(8).hex()))
+        path, draft = (os.path.join(self._path, file_name) for file_name in (name, os.urandom(8).hex()))
         try:
             descriptor = create_private_file(draft)
             try:

@@ -112,11 +112,13 @@ class WindowsRelay:
                 size, _ = overlapped.GetOverlappedResult(True)
                 if size:
                     yield overlapped.getbuffer() or b""
+
             left = _winapi.PeekNamedPipe(self._source)[0]  # a slow reader of ours must lose nothing
             while isinstance(left, int) and left > 0:
                 overlapped, _ = _winapi.ReadFile(self._source, left, overlapped=True)
                 left -= overlapped.GetOverlappedResult(True)[0]
                 yield overlapped.getbuffer() or b""
+
             _winapi.PeekNamedPipe(self._source)  # fails if no writer is left
             self.is_truncated = True
         except OSError as error:
@@ -124,7 +126,7 @@ class WindowsRelay:
                 raise
 
     def _write(self, pieces: Sequence[bytes | memoryview], *, is_last: bool = False) -> bool:
-        """Write all of it; returns whether the target takes more."""
+        """Write all pieces, and return whether the target accepts more."""
         try:
             self._writer.write(b"".join(pieces), is_last=is_last)
         except OSError as error:

@@ -60,7 +60,7 @@ class WindowsSupervisor:
         self.should_restart = False
 
     def run(self) -> int:
-        """Run it; returns its exit status, all 32 bits of it, as `os._exit` takes them.
+        """Run the program, and return all 32 bits of its exit status, as `os._exit` takes them.
 
         Raises:
             NotStartedError: it cannot be started.
@@ -68,6 +68,7 @@ class WindowsSupervisor:
         # a handler, because the program would inherit SIG_IGN
         handlers = {number: signal.signal(number, self._note_interrupt) for number in (signal.SIGINT, signal.SIGBREAK)}
         job = Job(allows_breakaway=True)
+
         try:
             process = self._start()
             job.adopt(int(process._handle))  # type: ignore[attr-defined]
@@ -81,6 +82,7 @@ class WindowsSupervisor:
             job.close()
             for number, handler in handlers.items():
                 signal.signal(number, handler)
+
         for relay in self._relays:
             relay.stop()
         for relay in self._relays:

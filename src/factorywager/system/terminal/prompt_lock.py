@@ -67,6 +67,7 @@ def _acquire_lock(path: str, deadline: Deadline) -> tuple[FileLock | None, bool]
     """Return the lock, or ``None`` if no file of this user's can be there, and whether it was busy."""
     if sys.platform == "win32":
         raise NotImplementedError
+
     has_waited, stopped = False, 0
     while True:
         try:
@@ -83,6 +84,7 @@ def _acquire_lock(path: str, deadline: Deadline) -> tuple[FileLock | None, bool]
                 holder = os.pread(lock.fileno(), 10, 0).decode(errors="replace").strip()
         except (OSError, StoreError):
             return None, has_waited
+
         has_waited, stopped = True, stopped + 1 if _is_stopped(holder) else 0
         if stopped > _MAX_STOPPED_ATTEMPTS:
             raise CanceledError(

@@ -118,14 +118,16 @@ class Terminal:
                         raise deadline.error("the prompt was not answered")
                     if not size:  # what has been typed may be half of it
                         raise CanceledError("the terminal was closed before the input was complete")
-                    if no_echo.resumed:  # asked anew
+                    if no_echo.resumed:  # the prompt was shown again
                         no_echo.resumed = False
                         typed.clear()
-                    at = 0
-                    while at < size and not ended:
-                        ended = typed.add(chunk.view[at])
-                        at += 1
-                    more = size - at
+
+                    offset = 0
+                    while offset < size and not ended:
+                        ended = typed.add(chunk.view[offset])
+                        offset += 1
+                    more = size - offset
+
                 if not typed.pasted:
                     # Read to its end, or else the shell would run the rest as commands.
                     while more <= MAX_INPUT_SIZE and (size := self._read(chunk, Deadline(_PASTE_WINDOW))):
@@ -148,6 +150,7 @@ class Terminal:
             if not size or buffer.view[size - 1] != ord("\n"):  # Ctrl-D, also after a half of an answer
                 buffer.wipe()
                 return None
+
             size -= 1
             buffer.shrink(size)
             return buffer

@@ -16,10 +16,10 @@ _NO_CONTROLS: Final = dict.fromkeys((*range(0x20), *range(0x7F, 0xA0)))  # `wcsw
 def terminal_width(descriptor: int = 1) -> int:
     """The width of the terminal at a descriptor, or ``$COLUMNS``; between 40 and 200."""
     try:
-        found = int(os.environ.get("COLUMNS") or os.get_terminal_size(descriptor).columns or _DEFAULT_WIDTH)
+        width = int(os.environ.get("COLUMNS") or os.get_terminal_size(descriptor).columns or _DEFAULT_WIDTH)
     except (OSError, ValueError):
-        found = _DEFAULT_WIDTH
-    return max(_MIN_WIDTH, min(found, _MAX_WIDTH))
+        width = _DEFAULT_WIDTH
+    return max(_MIN_WIDTH, min(width, _MAX_WIDTH))
 
 
 def display_width(text: str) -> int:
@@ -107,7 +107,8 @@ def _shrink_columns(widths: list[int], columns: Sequence[Sequence[str]], availab
     ]
     if _overflow(min_widths, available) > 0:
         return False
-    widths[:] = [max(each, min(size, available)) for each, size in zip(min_widths, widths, strict=True)]
+
+    widths[:] = [max(minimum, min(size, available)) for minimum, size in zip(min_widths, widths, strict=True)]
     while _overflow(widths, available) > 0:
         widest = max(
             (number for number, size in enumerate(widths) if size > min_widths[number]), key=widths.__getitem__

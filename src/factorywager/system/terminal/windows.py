@@ -51,7 +51,7 @@ class Console:
         try:
             with enable_raw_input(self._input), InputBuffer() as typed:
                 self.write(question)
-                # Only by looking again and again can a key be waited for with a limit, which Wine does not notice.
+                # Waiting for a key with a timeout would need polling, and under Wine polling never reports a key.
                 ended = Abandonable(
                     lambda: self._read(typed, hidden), deadline, "the prompt was not answered"
                 ).perform()
@@ -84,11 +84,11 @@ class Console:
 
     def _drain(self) -> bool:
         """Drop what was typed already; returns whether there was anything.  Wine never reports any."""
-        found = False
+        had_input = False
         while self._keys.kbhit():
             self._keys.getwch()
-            found = True
-        return found
+            had_input = True
+        return had_input
 
     def _read(self, typed: InputBuffer, hidden: bool) -> bool:
         """Whether Enter ended the answer, and not Ctrl-Z."""

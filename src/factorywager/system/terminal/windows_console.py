@@ -101,7 +101,7 @@ def _find_chunk_end(data: memoryview, begin: int) -> int:
     end = begin + _CHUNK
     if end >= len(data):
         return len(data)
-    return next((at for at in range(end, end - 4, -1) if data[at] & 0xC0 != 0x80), end)
+    return next((offset for offset in range(end, end - 4, -1) if data[offset] & 0xC0 != 0x80), end)
 
 
 def _write_units(descriptor: int, address: int, units: int) -> None:

@@ -190,7 +190,7 @@ class Subscription:
         self.accepts = accepts
         self.closes_on_overflow = closes_on_overflow
         self.messages: deque[IncomingMessage] = deque()
-        self._size = 0  # bytes of all of them
+        self._size = 0  # total bytes of the queued messages
         self.error: StoreError | None = None
         self.on_message: Callable[[], None] | None = None
 
@@ -281,7 +281,7 @@ class Router:
         return len(self._pending) + calls <= MAX_PENDING_CALLS
 
     def forget(self, exchange: Exchange) -> None:
-        """No caller waits any more; replies that still arrive are dropped."""
+        """Stop waiting for an exchange's replies. Those that still arrive are dropped."""
         for serial in exchange.serials:
             self._pending.pop(serial, None)
 
@@ -352,6 +352,7 @@ class Router:
                 ):
                     self._held.append(message)
                 return
+
             serial = fields.get(REPLY_SERIAL)
             if serial == self._owner_query_serial and sender == BUS_NAME and signature(message) == "s":
                 self._owner_query_serial = 0
@@ -359,5 +360,6 @@ class Router:
                 held, self._held = self._held, []
                 for early in held:
                     self._dispatch(early)
+
             if isinstance(serial, int) and (exchange := self._pending.pop(serial, None)) is not None:
                 exchange._arrive(message, serial)

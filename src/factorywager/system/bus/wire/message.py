@@ -26,7 +26,7 @@ Type: TypeAlias = "str | tuple[str, tuple[Any, ...]]"  # a basic type or a varia
 
 _FIXED: Final = {"y": "B", "b": "I", "n": "h", "q": "H", "i": "i", "u": "I", "x": "q", "t": "Q", "d": "d"}
 LITTLE_ENDIAN: Final = {code: struct.Struct(f"<{form}") for code, form in _FIXED.items()}
-ALIGNMENT: Final = {code: one.size for code, one in LITTLE_ENDIAN.items()} | {
+ALIGNMENT: Final = {code: packer.size for code, packer in LITTLE_ENDIAN.items()} | {
     "s": 4, "o": 4, "g": 1, "v": 1, "a": 4, "(": 8, "{": 8,
 }  # fmt: skip
 
@@ -40,9 +40,9 @@ def parse_type_signature(signature: str) -> tuple[Type, ...]:
     """
     if len(signature) > MAX_SIGNATURE_LENGTH:
         raise ValueError("a signature is too long")
-    types, at = [], 0
-    while at < len(signature):
-        parsed, at = _type(signature, at, 0)
+    types, offset = [], 0
+    while offset < len(signature):
+        parsed, offset = _type(signature, offset, 0)
         types.append(parsed)
     return tuple(types)
 
@@ -53,6 +53,7 @@ def _type(signature: str, at: int, depth: int) -> tuple[Type, int]:
     at += 1
     if depth > MAX_DEPTH:
         raise ValueError("a signature is too deep")
+
     if code == "a":
         if signature[at] == "{":
             key, end = _type(signature, at + 1, depth + 1)
@@ -62,6 +63,7 @@ def _type(signature: str, at: int, depth: int) -> tuple[Type, int]:
             return ("a", (("{", (key, value)),)), end + 1
         element, at = _type(signature, at, depth + 1)
         return ("a", (element,)), at
+
     if code == "(":
         members = []
         while signature[at] != ")":
@@ -70,6 +72,7 @@ def _type(signature: str, at: int, depth: int) -> tuple[Type, int]:
         if not members:
             raise ValueError("a signature has an empty struct")
         return ("(", tuple(members)), at + 1
+
     if code not in ALIGNMENT or code == "{":
         raise ValueError("a signature has an unknown type")
     return code, at
@@ -112,9 +115,11 @@ class ValueReader:
         self._values_left -= 1
         if self._values_left < 0 or depth > MAX_DEPTH:
             raise ValueError("a message holds too many values")
+
         code = value_type if isinstance(value_type, str) else value_type[0]
         alignment = ALIGNMENT[code]
         at = (at + alignment - 1) & -alignment
+
         if code in ("s", "o"):
             return self._text(at + 4, self._uint32(self._raw, at)[0], end)
         if not isinstance(value_type, str):
@@ -124,6 +129,7 @@ class ValueReader:
         if code in ("g", "v"):
             text, at = self._text(at + 1, self._raw[at], end)
             return self._variant(text, at, end, depth) if code == "v" else (text, at)
+
         reader = self._readers[code]
         if at + reader.size > end:
             raise ValueError("a value is truncated")
@@ -150,8 +156,10 @@ class ValueReader:
         until = at + length
         if until > end:
             raise ValueError("an array is truncated")
+
         if element == "y":
             return self._raw[at:until], until
+
         values = []
         while at < until:
             value, at = self._value(element, at, until, depth + 1)
@@ -162,7 +170,7 @@ class ValueReader:
 
 
 def marshal_body(signature: str, values: Sequence[Any]) -> bytes:
-    """A body with these values, whose types the signature names; `ValueReader` describes how Python has them.
+    """Marshal values of the signature's types as a body. `ValueReader` describes their Python representation.
 
     Raises:
         PlatformError: one of them is an object path from the daemon, and invalid.
@@ -181,6 +189,7 @@ def append(data: bytearray, signature: str, values: Sequence[Any]) -> None:
 def _append(data: bytearray, value_type: Type, value: Any) -> None:
     code = value_type if isinstance(value_type, str) else value_type[0]
     data += bytes(-len(data) % ALIGNMENT[code])
+
     if code in ("s", "o"):
         if code == "o" and not _is_path(value):
             raise PlatformError("the keyring service sent an invalid object path")
@@ -202,7 +211,7 @@ def _append(data: bytearray, value_type: Type, value: Any) -> None:
 
 
 def _append_array(data: bytearray, element: Type, values: Any) -> None:
-    at = len(data)
+    length_offset = len(data)
     data += bytes(4)
     data += bytes(-len(data) % ALIGNMENT[element if isinstance(element, str) else element[0]])
     begin = len(data)
@@ -212,7 +221,7 @@ def _append_array(data: bytearray, element: Type, values: Any) -> None:
         members = values.items() if isinstance(values, dict) else values
         for value in members:
             _append(data, element, value)
-    data[at : at + 4] = (len(data) - begin).to_bytes(4, "little")
+    data[length_offset : length_offset + 4] = (len(data) - begin).to_bytes(4, "little")
 
 
 def _is_path(text: str) -> bool:

@@ -22,7 +22,7 @@ MAX_HEADER_SIZE: Final = 64 * 1024
 _PREFIX: Final = 16  # bytes that determine a message's length
 _LITTLE: Final = ord("l")
 UINT32: Final = struct.Struct("<I")
-# Of the body and of the array of header fields, which begins at 16, the lengths; by byte order.
+# By byte order: unpacks the lengths of the body and of the array of header fields, which begins at offset 16.
 _LENGTHS: Final = {_LITTLE: struct.Struct("<4xI4xI"), ord("B"): struct.Struct(">4xI4xI")}
 
 # The header fields by their codes, and the signature of each as a variant has it ("Header Fields").
@@ -146,12 +146,14 @@ def _fields(raw: bytes) -> tuple[dict[int, Any], int]:
     end = _PREFIX + unpack_uint32(raw, 12)[0]
     fields: dict[int, Any] = {}
     position = _PREFIX
+
     while position < end:
         position = (position + 7) & ~7
         code, kind = raw[position], raw[position + 1 : position + 4]
         position += 4
         if kind != _KINDS.get(code):  # not D-Bus, or a field of a later specification
             return _general_fields(raw)
+
         if kind == b"\x01u\0":
             value: Any = unpack_uint32(raw, position)[0]
             position += 4
@@ -164,6 +166,7 @@ def _fields(raw: bytes) -> tuple[dict[int, Any], int]:
             value = raw[position + 4 : position + 4 + length].decode()
             position += 5 + length
         fields[code] = value
+
     if position != end:
         raise ValueError("a header field ends outside the header")
     return fields, end
@@ -171,9 +174,9 @@ def _fields(raw: bytes) -> tuple[dict[int, Any], int]:
 
 def _general_fields(raw: bytes) -> tuple[dict[int, Any], int]:
     end = _PREFIX + _header_length(raw)
-    ((found,), position) = ValueReader(raw, little_endian=raw[0] == _LITTLE).read("a(yv)", 12, end)
+    ((raw_fields,), position) = ValueReader(raw, little_endian=raw[0] == _LITTLE).read("a(yv)", 12, end)
     fields: dict[int, Any] = {}
-    for code, (kind, value) in found:
+    for code, (kind, value) in raw_fields:
         if kind != _TYPES.get(code, kind):
             raise ValueError("a header field has the wrong type")
         fields[code] = value
