@@ -380,9 +380,9 @@ def find_command_passwords(text: str) -> Iterator[tuple[int, int]]:
 
     .. versionadded:: 1.4
     """
-    for at, value in _values_in_commands(mask_substitutions(text)):
+    for offset, value in _values_in_commands(mask_substitutions(text)):
         if not is_placeholder(value, example=True) and describe_indirect_value(value) is None:
-            yield at, at + len(value)
+            yield offset, offset + len(value)
 
 
 def _values_in_commands(text: str) -> Iterator[tuple[int, str]]:
@@ -395,8 +395,8 @@ def _values_in_commands(text: str) -> Iterator[tuple[int, str]]:
     data = text.encode("latin-1", "replace")
     for command in COMMAND_POSITIONS:
         for end in find_mark_ends(command.marks, data):
-            for at, value in command.iter_candidates(data, end):
-                yield at, value.decode("latin-1")
+            for offset, value in command.iter_candidates(data, end):
+                yield offset, value.decode("latin-1")
 
 
 def is_public_name(key: str) -> bool:
@@ -458,8 +458,8 @@ def _has_key_in_path(text: str) -> bool:
 def _iter_embedded_values(text: str) -> Iterator[tuple[str, str]]:
     """Yield each possible password embedded in a value, with the kind of text that surrounds it."""
     for what, pattern in _EMBEDDED_PATTERNS:
-        for found in pattern.finditer(text):
-            value = next((group for group in found.groups() if group), "")
+        for match in pattern.finditer(text):
+            value = next((group for group in match.groups() if group), "")
             if value:
                 yield what, value
 

@@ -25,7 +25,7 @@ def _words(text: str) -> frozenset[str]:
 
 
 def fold_name(text: str) -> str:
-    """A name without its accents, marks and spaces, in small letters: ``motdepasse`` for ``Mot de passe``."""
+    """A name in lower case, without accents, punctuation and spaces: ``motdepasse`` for ``Mot de passe``."""
     decomposed = unicodedata.normalize("NFKD", text.casefold())
     return "".join(character for character in decomposed if character.isalnum())
 
@@ -173,10 +173,10 @@ def parse_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> Column
 
     shown_names = []
     password_indexes = []
-    for at, name in enumerate(names):
-        is_chosen = name.casefold() in chosen or at in chosen_indexes
+    for index, name in enumerate(names):
+        is_chosen = name.casefold() in chosen or index in chosen_indexes
         if is_chosen or _is_password_column(name, is_header=True):
-            password_indexes.append(at)
+            password_indexes.append(index)
             shown_names.append(name)
         elif has_known_words(name) or looks_like_name(strip_decoration(name)):
             shown_names.append(name)
@@ -190,7 +190,9 @@ def parse_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> Column
         names=shown_names,
         passwords=passwords,
         # `password_element` has the name of a web form's field, and not a password.
-        password_metadata=frozenset(at for at, name in enumerate(lowered) if name.endswith(("_element", " element"))),
+        password_metadata=frozenset(
+            index for index, name in enumerate(lowered) if name.endswith(("_element", " element"))
+        ),
         title=_find_title_column(lowered),
         fallback_title=_find_first_plain_column(lowered, passwords),
     )
@@ -198,10 +200,10 @@ def parse_header_row(cells: Sequence[str], chosen: Sequence[str] = ()) -> Column
 
 def make_numbered_columns(chosen: Sequence[str]) -> Columns | None:
     """The columns of a table in which no row names them; ``None`` if the user has given none by its number."""
-    numbers = frozenset(int(each) - 1 for each in chosen if each.isdecimal() and int(each))
+    numbers = frozenset(int(column) - 1 for column in chosen if column.isdecimal() and int(column))
     if not numbers:
         return None
-    names = ["password" if at in numbers else "" for at in range(max(numbers) + 1)]
+    names = ["password" if index in numbers else "" for index in range(max(numbers) + 1)]
     return Columns(names, numbers, frozenset(), None, _find_first_plain_column(names, numbers))
 
 
@@ -209,9 +211,9 @@ def _find_title_column(names: Sequence[str]) -> int | None:
     words = (*_TITLES, *(_TITLES_BESIDE_VALUES if any(word in names for word in _VALUES) else ()))
     title = next((names.index(word) for word in words if names.count(word) == 1), None)
     if title is None or names[title] in _WEAK_TITLES:
-        title = next((at for at, name in enumerate(names) if fold_name(name) in _FOREIGN_TITLES), title)
+        title = next((index for index, name in enumerate(names) if fold_name(name) in _FOREIGN_TITLES), title)
     if title is None:
-        title = next((at for at, name in enumerate(names) if fold_name(name) in _LABELS), None)
+        title = next((index for index, name in enumerate(names) if fold_name(name) in _LABELS), None)
     return title
 
 
@@ -219,9 +221,9 @@ def _find_first_plain_column(names: Sequence[str], passwords: frozenset[int]) ->
     """The first column that has no secrets."""
     return next(
         (
-            at
-            for at, name in enumerate(names)
-            if at not in passwords
+            index
+            for index, name in enumerate(names)
+            if index not in passwords
             and not (name in _VALUES or fold_name(name) in _NON_TITLE_COLUMNS or says_secret(name, ""))
         ),
         None,
@@ -250,7 +252,7 @@ class LabelledValue(NamedTuple):
 
 def find_first_pair_row(rows: Sequence[Sequence[str]]) -> int | None:
     """The first row of values in a table of pairs; ``None`` for any other table.  A title may stand above it."""
-    begin = next((at for at, row in enumerate(rows) if sum(map(bool, row)) > 1), None)
+    begin = next((index for index, row in enumerate(rows) if sum(map(bool, row)) > 1), None)
     if begin is None:
         return None
     first_row, *other_rows = rows[begin:]
@@ -274,11 +276,11 @@ def find_first_pair_row(rows: Sequence[Sequence[str]]) -> int | None:
 def parse_pair_row(row: Sequence[str]) -> list[LabelledValue]:
     """The values of a row of pairs, which begin after its title."""
     values = []
-    for at, cell in enumerate(_labels(row)):
+    for index, cell in enumerate(_labels(row)):
         name = cell.strip().lstrip(_MARK).strip()
         is_secret = cell.strip().startswith(_MARK) or is_password_name(name)
         shown = name if is_secret or has_known_words(name) or looks_like_name(name) else ""
-        values.append(LabelledValue(shown, 2 * at + 2, 2 * at + 3, is_secret))
+        values.append(LabelledValue(shown, 2 * index + 2, 2 * index + 3, is_secret))
     if len(row) > 1 and len(row) % 2 == 0:
         values.append(LabelledValue("note", len(row) - 1, len(row), secret=False))
     return values
@@ -288,19 +290,19 @@ def parse_labelled_lines(text: str) -> list[LabelledValue]:
     """The values of a field that is a login in lines; none for any other text."""
     values: list[LabelledValue] = []
     for line in _LINE.finditer(text):
-        found = _LABELLED.fullmatch(line[0])
-        if found is not None:
-            begin, end = (line.start() + at for at in found.span("value"))
+        match = _LABELLED.fullmatch(line[0])
+        if match is not None:
+            begin, end = (line.start() + offset for offset in match.span("value"))
             # A program wrote this entry, so a space after the colon is part of the value.
             if values and values[0].label in _KIND:
-                begin = line.start() + found.end("label") + 1
-            is_secret = is_password_name(found["label"]) or says_secret(found["label"], found["value"]) is True
-            values.append(LabelledValue(found["label"], begin, end, is_secret))
+                begin = line.start() + match.end("label") + 1
+            is_secret = is_password_name(match["label"]) or says_secret(match["label"], match["value"]) is True
+            values.append(LabelledValue(match["label"], begin, end, is_secret))
         elif line[0].strip():
             if not values or values[0].label not in _KIND:
                 return []
             values[-1] = values[-1]._replace(end=line.end())
-    return values if any(each.secret for each in values) else []
+    return values if any(value.secret for value in values) else []
 
 
 def _labels(row: Sequence[str]) -> Sequence[str]:

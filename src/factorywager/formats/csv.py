@@ -61,7 +61,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
     """Every field except the names: ``GitHub.password``, or ``[2].password`` in the third row if nothing names it.
 
     Args:
-        chosen: columns that have passwords, by their names in small letters or their numbers from 1.
+        chosen: the password columns, by their lower-case names or their numbers from 1.
 
     Raises:
         CorruptError: `csv` cannot read it, or nothing names the columns.
@@ -79,13 +79,15 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
         )
         for value in values
     ]
+
     labels = [fold_label(next((part for part in value.path[:0:-1] if isinstance(part, str)), "")) for value in values]
     if any(value.secret for value in values) or not (SEED_LABELS | CARD_LABELS).isdisjoint(labels):
         secrets = list_secret_labels(labels)
         found_values = [
-            _mark_item_field(found, label) if label in secrets else found
-            for found, label in zip(found_values, labels, strict=True)
+            _mark_item_field(found_value, label) if label in secrets else found_value
+            for found_value, label in zip(found_values, labels, strict=True)
         ]
+
     rows: dict[KeyPath, dict[str, str]] = {}
     for value, label in zip(values, labels, strict=True):
         rows.setdefault(value.row, {}).setdefault(label, "" if value.secret else value.field.text)
@@ -141,15 +143,18 @@ def _values(document: Document, chosen: Sequence[str]) -> Iterator[_Value]:
     table = _detect_table(document, chosen)
     if table is None:
         return
+
     is_keepass = table.columns is not None and set(table.columns.names).issuperset(_KEEPASS_COLUMNS)
     is_escaped = is_keepass and f'"{_KEEPASS_COLUMNS[1]}"' in document.text  # a spreadsheet drops these quotes
     layout, rows = resolve_layout(document, table.layout._replace(is_escaped=is_escaped), max(table.first - 1, 0))
     backslash_remarks = (
         (_UNESCAPED_REMARK,) if layout.is_escaped else (_DOUBLED_BACKSLASH_REMARK,) if is_keepass else ()
     )
+
     rows = [row for row in rows[table.first :] if not _is_empty(document, row)]
     cells = _iter_pair_cells(rows, chosen) if table.columns is None else _iter_column_cells(rows, table.columns)
     is_encoded = table.columns is not None and _is_encoded(document.text, table.columns)
+
     count = 0
     for row, column, field, secret in cells:
         for part in _split_cell(document, layout, (*row, *column), field, secret):
@@ -177,10 +182,10 @@ def _detect_table(document: Document, chosen: Sequence[str]) -> _Table | None:
 
     # With the wrong separator, every row is a single cell, so a header of several cells shows the right one.
     for layout, rows in previews:
-        for at, row in enumerate(rows):
+        for index, row in enumerate(rows):
             if len(row) > 1 and is_header_row(row, chosen):
-                _reject_data_above_header(document, layout, rows[:at])
-                return _Table(layout, at + 1, _read_header(document, layout, row, chosen))
+                _reject_data_above_header(document, layout, rows[:index])
+                return _Table(layout, index + 1, _read_header(document, layout, row, chosen))
 
     # If no separator splits the first row, the table may have a single column, such as `password`.
     layout, rows = max(previews, key=lambda preview: len(preview.rows[0]))
@@ -238,8 +243,8 @@ def _iter_pair_cells(
 ) -> Iterator[tuple[KeyPath, KeyPath, Cell, bool | None]]:
     for title, row in zip(make_unique_paths(row[0].text for row in rows), rows, strict=True):
         pairs = parse_pair_row([field.text for field in row])
-        for path, each in zip(make_unique_paths(each.label for each in pairs), pairs, strict=True):
-            yield title, path, row[each.begin], each.secret or each.label.casefold() in chosen or None
+        for path, pair in zip(make_unique_paths(pair.label for pair in pairs), pairs, strict=True):
+            yield title, path, row[pair.begin], pair.secret or pair.label.casefold() in chosen or None
 
 
 def _split_cell(
@@ -254,17 +259,19 @@ def _split_cell(
         remarks = (_PADDED_REMARK,) if secret and field.text != field.text.strip(" ") else ()
         yield _Value(path, field, layout.writer(is_quoted=is_quoted), secret, remarks)
         return
-    for name, each in zip(make_unique_paths(each.label for each in labelled), labelled, strict=True):
-        part = inner[each.begin : each.end]
-        begin = field.begin + is_quoted + each.begin
+    for name, pair in zip(make_unique_paths(pair.label for pair in labelled), labelled, strict=True):
+        part = inner[pair.begin : pair.end]
+        begin = field.begin + is_quoted + pair.begin
         cell = Cell(layout.unescape(part) if is_quoted else part, begin, begin + len(part))
-        yield _Value((*path, *name), cell, layout.line_writer(is_quoted=is_quoted), each.secret or None)
+        yield _Value((*path, *name), cell, layout.line_writer(is_quoted=is_quoted), pair.secret or None)
 
 
 def _is_encoded(text: str, columns: Columns) -> bool:
     """Whether this is LastPass's export as a web page shows it: each ``&`` is written ``&amp;``."""
     rest, count = _ENTITY.subn("", text)
-    return count > 0 and {each.lower() for each in columns.names} >= _LASTPASS_COLUMNS and _MARKUP.search(rest) is None
+    return (
+        count > 0 and {column.lower() for column in columns.names} >= _LASTPASS_COLUMNS and _MARKUP.search(rest) is None
+    )
 
 
 def _unescape_html(value: _Value) -> _Value:

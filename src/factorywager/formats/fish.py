@@ -47,28 +47,30 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         CorruptError: the file is not UTF-8 text, or a quote is not closed.
     """
     document = Document(raw, file)
-    assignments = group_by_key(_find_assignments(document), lambda each: each.variable)
+    assignments = group_by_key(_find_assignments(document), lambda assignment: assignment.variable)
     found_values = [_make_found(document, occurrences) for occurrences in assignments.values()]
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
-    return {each.variable: each.value for each in _find_assignments(Document(raw, file))}
+    return {assignment.variable: assignment.value for assignment in _find_assignments(Document(raw, file))}
 
 
 def _make_found(document: Document, occurrences: list[_Assignment]) -> FoundValue:
     last = occurrences[-1]
-    same = [each for each in occurrences if each.value == last.value]
-    lines = (document.line_number_at(each.begin) for each in occurrences)
+    same = [assignment for assignment in occurrences if assignment.value == last.value]
+    lines = (document.line_number_at(assignment.begin) for assignment in occurrences)
     return FoundValue(
         last.variable,
         last.value,
         document.line_number_at(last.begin),
-        tuple(document.make_slot(each.begin, each.end, _write_value) for each in same if last.is_literal),
+        tuple(
+            document.make_slot(assignment.begin, assignment.end, _write_value) for assignment in same if last.is_literal
+        ),
         describe_duplicates(lines, "the last assignment that runs is used", same_value=len(same) == len(occurrences)),
         origin=None if last.is_literal else _EXPANDED,
-        overridden_values=tuple(each.value for each in occurrences if each.value != last.value),
+        overridden_values=tuple(assignment.value for assignment in occurrences if assignment.value != last.value),
     )
 
 
@@ -83,8 +85,8 @@ def _find_assignments(document: Document) -> Iterator[_Assignment]:
         if count > MAX_VALUES:
             document.reject(0, f"too many values (the limit is {MAX_VALUES:,})")
         # Keywords may precede the command, as in `and set TOKEN value`.
-        command_at = next((at for at, word in enumerate(words) if word[0] not in _BEFORE_COMMANDS), 0)
-        command, *arguments = words[command_at:]
+        command_index = next((index for index, word in enumerate(words) if word[0] not in _BEFORE_COMMANDS), 0)
+        command, *arguments = words[command_index:]
         if command[0] == "export":
             yield from _read_export_command(text, arguments)
         elif command[0] == "set":
@@ -101,27 +103,29 @@ def _read_export_command(text: str, arguments: list[re.Match[str]]) -> Iterator[
 
 def _read_set_command(text: str, arguments: list[re.Match[str]]) -> Iterator[_Assignment]:
     """The assignment of ``set -gx TOKEN value``; nothing for other uses, such as ``set --erase TOKEN``."""
-    variable_at = next((at for at, word in enumerate(arguments) if not _SCOPE.fullmatch(word[0])), 0)
-    value_words = arguments[variable_at + 1 :]
+    variable_index = next((index for index, word in enumerate(arguments) if not _SCOPE.fullmatch(word[0])), 0)
+    value_words = arguments[variable_index + 1 :]
     if not value_words:
         return
-    variable = arguments[variable_at][0]
+    variable = arguments[variable_index][0]
     if _VARIABLE.fullmatch(variable):
         yield _read_value(text, variable, value_words[0].start(), value_words[-1].end())
 
 
 def _split_commands(document: Document) -> Iterator[list[re.Match[str]]]:
-    at, words = 0, list[re.Match[str]]()
-    while at < len(document.text):
-        token = _TOKEN.match(document.text, at)
+    offset, words = 0, list[re.Match[str]]()
+    while offset < len(document.text):
+        token = _TOKEN.match(document.text, offset)
         if token is None:
-            document.reject(at, "unclosed quote or incomplete escape", "check the script with `fish --no-execute FILE`")
+            document.reject(
+                offset, "unclosed quote or incomplete escape", "check the script with `fish --no-execute FILE`"
+            )
         if token["word"]:
             words.append(token)
         elif token["end"] and words:
             yield words
             words = []
-        at = token.end()
+        offset = token.end()
     if words:
         yield words
 

@@ -126,14 +126,15 @@ def rewrite_values(raw: bytes, changes: Iterable[tuple[FoundValue, str]]) -> byt
         ArgumentValueError: the format cannot hold one of the values.
     """
     parts: list[bytes] = []
-    at = 0
+    offset = 0
     places = sorted(
-        ((place, text) for found, text in changes for place in found.slots), key=lambda change: change[0][:2]
+        ((place, text) for found_value, text in changes for place in found_value.slots),
+        key=lambda change: change[0][:2],
     )
     for place, text in places:
-        parts += [raw[at : place.begin], place.write(text)]
-        at = place.end
-    return b"".join([*parts, raw[at:]])
+        parts += [raw[offset : place.begin], place.write(text)]
+        offset = place.end
+    return b"".join([*parts, raw[offset:]])
 
 
 def path_ends_with(file: str, *paths: str) -> bool:

@@ -24,7 +24,10 @@ def recognizes(file: str) -> bool:
 def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
     """See `rawconfig.read`."""
     found_values = rawconfig.read(raw, file, environment)
-    return [found._replace(remarks=(*found.remarks, *_remarks(raw, found))) for found in found_values]
+    return [
+        found_value._replace(remarks=(*found_value.remarks, *_remarks(raw, found_value)))
+        for found_value in found_values
+    ]
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

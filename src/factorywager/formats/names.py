@@ -44,14 +44,15 @@ def redact_keys(found_values: list[FoundValue]) -> list[FoundValue]:
 
     .. versionadded:: 1.4
     """
-    keys = make_display_keys([found.key for found in found_values])
+    keys = make_display_keys([found_value.key for found_value in found_values])
     return [
-        found._replace(
-            key=keys[found.key], remarks=found.remarks if found.title else (*found.remarks, REDACTED_NAME_REMARK)
+        found_value._replace(
+            key=keys[found_value.key],
+            remarks=found_value.remarks if found_value.title else (*found_value.remarks, REDACTED_NAME_REMARK),
         )
-        if keys[found.key] != found.key
-        else found
-        for found in found_values
+        if keys[found_value.key] != found_value.key
+        else found_value
+        for found_value in found_values
     ]
 
 
@@ -108,12 +109,12 @@ def _extract_secret_parts(key: str) -> tuple[str, list[str]]:
         return f"{mark}{replaced}{mark}"
 
     key = key.replace("\0", "\ufffd")
-    template = _ACCOUNT.sub(lambda found: gap(found[0]), key)
+    template = _ACCOUNT.sub(lambda match: gap(match[0]), key)
     for token in find_candidate_kinds(template):
         if token.name == "private key":
             return "\x000\x00", [key]
         if token.marks != ("://",):  # its account is a gap already
-            template = compile_token_pattern(token).sub(lambda found: gap(found[0]), template)
+            template = compile_token_pattern(token).sub(lambda match: gap(match[0]), template)
     return _PART.sub(part, template), hidden
 
 

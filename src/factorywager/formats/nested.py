@@ -36,7 +36,7 @@ def flatten_values(root: Any, document: Document) -> dict[str, str]:
     """Every text and number in nested lists and dictionaries, by its path and in order; numbers as Python writes them.
 
     Raises:
-        CorruptError: they are nested deeper, more, or named longer than in any file of credentials.
+        CorruptError: the nesting depth, the number of values or the length of a key exceeds its limit.
     """
     values: dict[str, str] = {}
     stack: list[tuple[KeyPath, Any]] = [((), root)]
@@ -62,8 +62,8 @@ def flatten_values(root: Any, document: Document) -> dict[str, str]:
 
 def split_assignment(path: KeyPath, text: str) -> tuple[str, str] | None:
     """The name and the value of ``- NAME=value`` in a list, as docker has its environments; ``None`` if it is none."""
-    found = _ASSIGNMENT.fullmatch(text) if is_list_element(path) else None
-    return None if found is None else (found[1], found[2])
+    match = _ASSIGNMENT.fullmatch(text) if is_list_element(path) else None
+    return None if match is None else (match[1], match[2])
 
 
 def is_list_element(path: Sequence[str | int]) -> bool:
@@ -187,7 +187,7 @@ def equals_one(text: str) -> bool:
 
 def find_true_paths(root: Any) -> list[KeyPath]:
     """The paths of ``True`` in nested lists and dictionaries."""
-    found: list[KeyPath] = []
+    true_paths: list[KeyPath] = []
     stack: list[tuple[KeyPath, Any]] = [((), root)]
     while stack:
         path, node = stack.pop()
@@ -195,26 +195,26 @@ def find_true_paths(root: Any) -> list[KeyPath]:
             children: Iterable[tuple[Any, Any]] = node.items() if isinstance(node, dict) else enumerate(node)
             stack += [((*path, name), child) for name, child in children]
         elif node is True:
-            found.append(path)
-    return found
+            true_paths.append(path)
+    return true_paths
 
 
 def get_dict(node: Any, member: str) -> dict[str, Any]:
     """The member, or an empty dictionary if it is missing or something else."""
-    found = node.get(member) if isinstance(node, dict) else None
-    return found if isinstance(found, dict) else {}
+    child = node.get(member) if isinstance(node, dict) else None
+    return child if isinstance(child, dict) else {}
 
 
 def get_list(node: Any, member: str) -> list[Any]:
     """The member, or an empty list if it is missing or something else."""
-    found = node.get(member) if isinstance(node, dict) else None
-    return found if isinstance(found, list) else []
+    child = node.get(member) if isinstance(node, dict) else None
+    return child if isinstance(child, list) else []
 
 
 def get_str(node: Any, member: str) -> str:
     """The member, or an empty text if it is missing or something else."""
-    found = node.get(member) if isinstance(node, dict) else None
-    return found if isinstance(found, str) else ""
+    child = node.get(member) if isinstance(node, dict) else None
+    return child if isinstance(child, str) else ""
 
 
 def make_unique_paths(names: Iterable[str]) -> list[KeyPath]:
@@ -222,7 +222,7 @@ def make_unique_paths(names: Iterable[str]) -> list[KeyPath]:
     all_names = list(names)
     counts, seen = Counter(all_names), Counter[str]()
     paths: list[KeyPath] = []
-    for at, name in enumerate(all_names):
+    for index, name in enumerate(all_names):
         seen[name] += 1
-        paths.append((at,) if not name else (name,) if counts[name] == 1 else (name, seen[name] - 1))
+        paths.append((index,) if not name else (name,) if counts[name] == 1 else (name, seen[name] - 1))
     return paths

@@ -85,6 +85,7 @@ def detect_format(raw: bytes, file: str) -> Format:
         return registry.by_name(by_signature)
     if not raw.strip():
         return registry.by_name("dotenv")  # an empty file has no values in any format
+
     document = Document(raw, file)
     if (
         whole := next((what for pattern, what in _SINGLE_SECRET_FILES.items() if pattern.match(document.text)), None)
@@ -94,11 +95,13 @@ def detect_format(raw: bytes, file: str) -> Format:
         raise ArgumentValueError(f"{file}: {unsupported}", hint=_UNSUPPORTED_FILE_HINT)
     if _ONE_VALUE.fullmatch(_COMMENTS.sub("", document.text).strip()):
         raise ArgumentValueError(f"{file}: expected named values, found a single value", hint=_WHOLE_HINT)
+
     names = _guess_formats(document)
     if len(names) == 1:
         return registry.by_name(names[0])
     if not names:
         raise ArgumentValueError(f"{file}: cannot detect the file format", hint=_HINT)
+
     readings = [dict(_values(name, raw, file)) for name in names]
     which = " and ".join(names)
     raise ArgumentValueError(

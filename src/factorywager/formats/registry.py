@@ -62,7 +62,10 @@ class ToolFile:
     def read(self, raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundValue]:
         """See the general format's ``read``."""
         found_values = _module(self._general).read(raw, file, environment)
-        return [found._replace(secret=True) if self._is_secret(found.key) else found for found in found_values]
+        return [
+            found_value._replace(secret=True) if self._is_secret(found_value.key) else found_value
+            for found_value in found_values
+        ]
 
     def read_values(self, raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
         """See the general format's ``read_values``."""
@@ -91,18 +94,20 @@ class KeyRedactingFormat:
         """
         if not raw.strip():
             return []  # an empty file, in any format
+
         found_values = self._form.read(raw, file, environment)
-        if any(not found.key for found in found_values):
+        if any(not found_value.key for found_value in found_values):
             raise CorruptError(
                 f"{file}: expected named values, found a single value", hint="store the value with `fw set NAME`"
             )
+
         if sops.is_encrypted(raw):
             found_values = sops.mark_unmovable(found_values)
         return [
-            found._replace(remarks=(*found.remarks, _INVISIBLE_REMARK))
-            if _INVISIBLE_CHARACTER.search(found.value)
-            else found
-            for found in redact_keys(found_values)
+            found_value._replace(remarks=(*found_value.remarks, _INVISIBLE_REMARK))
+            if _INVISIBLE_CHARACTER.search(found_value.value)
+            else found_value
+            for found_value in redact_keys(found_values)
         ]
 
     def read_values(self, raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
@@ -138,7 +143,9 @@ class SelectedFieldsFormat:
             CorruptError: no value has one of these names.
         """
         found_values = self._form.read(raw, file, environment)
-        marked = [found._replace(secret=True) if self._has(found) else found for found in found_values]
+        marked = [
+            found_value._replace(secret=True) if self._has(found_value) else found_value for found_value in found_values
+        ]
         if found_values and marked == found_values:
             raise CorruptError(f"{file}: the specified column or field was not found", hint=_NO_FIELD)
         return marked

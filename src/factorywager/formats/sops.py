@@ -32,7 +32,10 @@ def is_encrypted(raw: bytes) -> bool:
 
 def mark_unmovable(found_values: Sequence[FoundValue]) -> list[FoundValue]:
     """Mark all values of an encrypted file as ones that must stay.  A secret in plaintext is still reported."""
-    return [found._replace(origin=ValueOrigin(ENCRYPTED, bool(_METADATA.search(found.key)))) for found in found_values]
+    return [
+        found_value._replace(origin=ValueOrigin(ENCRYPTED, bool(_METADATA.search(found_value.key))))
+        for found_value in found_values
+    ]
 
 
 def detect_type(raw: bytes) -> str | None:
@@ -83,10 +86,10 @@ def flag_ambiguous(raw: bytes, found_values: Sequence[FoundValue]) -> list[Found
     except CorruptError:
         return list(found_values)
     return [
-        found._replace(remarks=(*found.remarks, _PIPED))
-        if sops_values.get(found.key, found.value).removesuffix("\r") != found.value
-        else found
-        for found in found_values
+        found_value._replace(remarks=(*found_value.remarks, _PIPED))
+        if sops_values.get(found_value.key, found_value.value).removesuffix("\r") != found_value.value
+        else found_value
+        for found_value in found_values
     ]
 
 

@@ -126,15 +126,15 @@ class Layout(NamedTuple):
         quoted = r'"(?:[^"\\]|\\.)*"' if self.is_escaped else r'"(?:[^"]|"")*"'
         bare = rf"[^{re.escape(self.delimiter)}\r\n]*"
         field = re.compile(rf"({quoted}|{bare})" if not self.is_spaced else rf" *({quoted}|{bare})", re.DOTALL)
-        at = self.begin
-        while at < len(text):
+        offset = self.begin
+        while offset < len(text):
             spans: list[tuple[int, int]] = []
-            while not spans or text.startswith(self.delimiter, at):
-                found = field.match(text, at + bool(spans))
-                begin, at = found.span(1) if found else (at, at)
-                spans.append((begin, at))
-            line_end = _BREAK.search(text, at)
-            at = line_end.end() if line_end else len(text)
+            while not spans or text.startswith(self.delimiter, offset):
+                match = field.match(text, offset + bool(spans))
+                begin, offset = match.span(1) if match else (offset, offset)
+                spans.append((begin, offset))
+            line_end = _BREAK.search(text, offset)
+            offset = line_end.end() if line_end else len(text)
             yield spans
 
 
@@ -169,7 +169,7 @@ def preview_table(text: str, *, tabs: bool = False) -> list[TablePreview]:
     previews = [
         TablePreview(Layout(delimiter, begin), _first_rows(text, Layout(delimiter, begin))) for delimiter in delimiters
     ]
-    return [each for each in previews if each.rows]
+    return [preview for preview in previews if preview.rows]
 
 
 def _first_rows(text: str, layout: Layout) -> list[list[str]]:
@@ -195,6 +195,7 @@ def resolve_layout(document: Document, layout: Layout, head: int) -> tuple[Layou
         with suppress(CorruptError):
             return layout, layout.rows(document)
         layout = layout._replace(is_escaped=False)  # another program has saved the file again
+
     try:
         rows = layout.rows(document)
     except CorruptError:
@@ -205,6 +206,7 @@ def resolve_layout(document: Document, layout: Layout, head: int) -> tuple[Layou
             with suppress(CorruptError):
                 return candidate, candidate.rows(document)
         raise
+
     if _has_padding(document, rows, head):
         layout = layout._replace(is_spaced=True)
         rows = layout.rows(document)

@@ -43,15 +43,18 @@ def remove_armor(chunks: Iterable[bytes]) -> Iterator[bytes]:
     if not is_armored(first):
         yield from chain([first], rest)
         return
+
     lines = _split_lines(decode_text(chain([first], rest)))
     if next(filter(str.strip, lines)) != _BEGIN:
         raise _make_armor_error("its BEGIN line is damaged")
+
     is_last = False
     for line in lines:
         if line == _END:
             if any(map(str.strip, lines)):
                 raise _make_armor_error("there is text after its END line")
             return
+
         try:
             raw = b64decode(line, validate=True)
         except ValueError:

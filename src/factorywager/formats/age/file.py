@@ -28,7 +28,7 @@ class AgeEncryptor:
 
     Attributes:
         header: the beginning of the file.
-        key: the file's own, which opens it like any recipient's.
+        key: the file key, which decrypts the file without any recipient's private key.
     """
 
     def __init__(self, recipients: Sequence[Recipient]) -> None:
@@ -49,15 +49,15 @@ class AgeEncryptor:
 
     def update(self, data: bytes) -> Iterator[bytes]:
         """The next pieces of the file; they may lag behind by a chunk, because the last one is marked."""
-        view, at = memoryview(data), _CHUNK - len(self._pending)
-        if len(data) <= at:
+        view, offset = memoryview(data), _CHUNK - len(self._pending)
+        if len(data) <= offset:
             self._pending += data
             return
-        yield self._chunks.seal(self._pending + view[:at])
-        while len(data) - at > _CHUNK:
-            yield self._chunks.seal(view[at : at + _CHUNK])
-            at += _CHUNK
-        self._pending = bytearray(view[at:])
+        yield self._chunks.seal(self._pending + view[:offset])
+        while len(data) - offset > _CHUNK:
+            yield self._chunks.seal(view[offset : offset + _CHUNK])
+            offset += _CHUNK
+        self._pending = bytearray(view[offset:])
 
     def finalize(self) -> bytes:
         """The last chunk."""
@@ -71,11 +71,15 @@ def parse_header(data: bytes) -> tuple[list[Stanza], int]:
         CorruptError: it does not begin like a file of age, or its header is damaged.
     """
     lines = data.split(b"\n--- ", 1)[0].split(b"\n")
-    at = sum(len(line) + 1 for line in lines)
+    mac_line_start = sum(len(line) + 1 for line in lines)
     stanzas: list[Stanza] = []
     try:
-        mark, mac = data[at : at + 4], data[at + 4 : at + 47].decode()
-        if lines[0].decode() != VERSION_LINE or mark != b"--- " or data[at + 47 : at + 48] != b"\n":
+        mark, mac = data[mac_line_start : mac_line_start + 4], data[mac_line_start + 4 : mac_line_start + 47].decode()
+        if (
+            lines[0].decode() != VERSION_LINE
+            or mark != b"--- "
+            or data[mac_line_start + 47 : mac_line_start + 48] != b"\n"
+        ):
             raise ValueError("form")
         decode_base64(mac, 32)
         rest = iter([line.decode() for line in lines[1:]])
@@ -91,12 +95,13 @@ def parse_header(data: bytes) -> tuple[list[Stanza], int]:
             raise ValueError("recipients")
     except (ValueError, StopIteration):
         raise CorruptError("not an age-encrypted file") from None
+
     for kind, *others in (stanza.arguments for stanza in stanzas):
         if _ARGUMENTS.get(kind) not in (None, 1 + len(others)):
             raise CorruptError(f"the header is damaged: invalid {kind} recipient")
         if kind == "scrypt" and len(stanzas) > 1:
             raise CorruptError("the header is damaged: a passphrase must be the only recipient")
-    return stanzas, at + 48
+    return stanzas, mac_line_start + 48
 
 
 def unwrap_file_key(data: bytes, identities: Sequence[Identity | PluginUnwrapper]) -> bytes:
@@ -106,13 +111,14 @@ def unwrap_file_key(data: bytes, identities: Sequence[Identity | PluginUnwrapper
         data: the file's beginning, at most `MAX_HEADER_SIZE` bytes.
 
     Raises:
-        AuthenticationError: none of these opens the file.
+        AuthenticationError: none of the identities decrypts the file.
         CorruptError: the header is damaged.
-        UnavailableError, LockedError: none opens it, and a plugin could not be tried.
+        UnavailableError, LockedError: no identity decrypts it, and a plugin could not be tried.
     """
     stanzas, end = parse_header(data)
+
     failures: list[Exception] = []
-    for identity in sorted(identities, key=lambda each: isinstance(each, PluginUnwrapper)):
+    for identity in sorted(identities, key=lambda candidate: isinstance(candidate, PluginUnwrapper)):
         if isinstance(identity, PluginUnwrapper):
             try:
                 key = identity.unwrap_any(stanzas)
@@ -121,6 +127,7 @@ def unwrap_file_key(data: bytes, identities: Sequence[Identity | PluginUnwrapper
                 continue
         else:
             key = next(filter(None, map(identity.unwrap, stanzas)), None)
+
         if key is not None:
             if _encode_header(stanzas, key) != data[:end]:
                 raise CorruptError("the header is damaged")
@@ -144,7 +151,7 @@ def decrypt_chunks(read: Callable[[int], bytes], key: bytes) -> Iterator[bytes]:
 
     Args:
         read: returns the next bytes after the header, as many as asked for, or fewer at the file's end.
-        key: the file's own.
+        key: the file key.
 
     Raises:
         CorruptError: a piece is damaged, or the end is missing; what came before it was right.
@@ -193,7 +200,7 @@ class _ChunkCipher:
 def encode_stanza(stanza: Stanza) -> str:
     """Return the lines of a stanza, as in a header or a message to a plugin."""
     body = encode_base64(stanza.body)
-    lines = [body[at : at + _COLUMNS] for at in range(0, len(body) + 1, _COLUMNS)]
+    lines = [body[offset : offset + _COLUMNS] for offset in range(0, len(body) + 1, _COLUMNS)]
     return "\n".join([" ".join(("->", *stanza.arguments)), *lines, ""])
 
 

@@ -83,8 +83,8 @@ class SshIdentity:
             if not raw.startswith(_OPENSSH):
                 raise ValueError("magic")
             header = split_ssh_fields(raw[len(_OPENSSH) :], 3)  # cipher, KDF, KDF options
-            at = len(_OPENSSH) + sum(4 + len(field) for field in header) + 4  # the number of keys follows them
-            wire, _ = split_ssh_fields(raw[at:], 2)
+            offset = len(_OPENSSH) + sum(4 + len(field) for field in header) + 4  # the number of keys follows them
+            wire, _ = split_ssh_fields(raw[offset:], 2)
             (kind,) = split_ssh_fields(wire, 1)
         except ValueError:
             raise _make_damaged_error(self._where) from None
@@ -163,11 +163,13 @@ def read_identities(
     text = "".join(decode_text([raw]))
     lines = list_key_lines(text)
     trimmed = "\n".join(map(str.strip, text.splitlines()))
+
     ssh = [SshIdentity(block, where, ask) for block in _PEM.finditer(trimmed)]
     if ssh:  # PEM allows other text around its blocks (RFC 7468, section 2)
         lines = [(number, line) for number, line in lines if line.upper().startswith(SECRET_PREFIX)]
     elif any("PRIVATE KEY-----" in line for _, line in lines):
         raise _make_damaged_error(where)
+
     identities: list[PrivateKey | SshIdentity | PluginIdentity] = [*ssh]
     unsupported = []
     for number, line in lines:
@@ -180,6 +182,7 @@ def read_identities(
                 unsupported.append(f"{where}, line {number}: invalid age plugin identity")
         elif not line.startswith("Public key: age1"):  # what `age-keygen` prints to stderr
             identities.append(_parse_age_key(line, f"{where}, line {number}"))
+
     if not identities:
         raise ArgumentValueError(next(iter(unsupported), f"{where}: no private keys found"), hint=_KEY_FILE_HINT)
     for message in unsupported:
@@ -210,7 +213,7 @@ def _decrypt_file(raw: bytes, where: str, ask: Callable[[], Sequence[bytes]]) ->
         binary = b"".join(remove_armor([raw]))
         if parse_header(binary)[0][0].arguments[0] != "scrypt":
             raise ArgumentValueError(f"{where} is encrypted to a key, not with a passphrase", hint=_KEY_FILE_HINT)
-        passphrases = [Passphrase(each) for each in ask()]
+        passphrases = [Passphrase(spelling) for spelling in ask()]
         try:
             return decrypt(binary, passphrases)
         except AuthenticationError:

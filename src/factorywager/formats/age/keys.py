@@ -234,9 +234,9 @@ _GENERATOR: Final = (0x3B6A57B2, 0x26508E6D, 0x1EA119FA, 0x3D4233DD, 0x2A1462B3)
 def _bech32(kind: str, raw: bytes) -> str:
     padding = -8 * len(raw) % 5
     number, bits = int.from_bytes(raw) << padding, 8 * len(raw) + padding
-    data = [number >> at & 31 for at in range(bits - 5, -1, -5)]
+    data = [number >> shift & 31 for shift in range(bits - 5, -1, -5)]
     check = _polymod([*_expand_prefix(kind), *data, *[0] * 6]) ^ 1
-    return f"{kind}1{''.join(_ALPHABET[each] for each in (*data, *(check >> 5 * at & 31 for at in range(5, -1, -1))))}"
+    return f"{kind}1{''.join(_ALPHABET[code] for code in (*data, *(check >> 5 * n & 31 for n in range(5, -1, -1))))}"
 
 
 def decode_age_key(kind: str, text: str, size: int = 32) -> bytes:
@@ -271,8 +271,8 @@ def _polymod(values: list[int]) -> int:
     for value in values:
         top = check >> 25
         check = (check & 0x1FFFFFF) << 5 ^ value
-        for at, part in enumerate(_GENERATOR):
-            check ^= part if top >> at & 1 else 0
+        for bit, part in enumerate(_GENERATOR):
+            check ^= part if top >> bit & 1 else 0
     return check
 
 

@@ -43,8 +43,8 @@ class PluginIdentity:
 
 def parse_plugin_name(line: str) -> str | None:
     """Return the plugin's name if a line has the form of a plugin's public key, whatever its checksum."""
-    found = _RECIPIENT.fullmatch(line)
-    return found[1] if found else None
+    match = _RECIPIENT.fullmatch(line)
+    return match[1] if match else None
 
 
 def parse_plugin_identity(line: str, above: list[str]) -> PluginIdentity | None:
@@ -53,12 +53,12 @@ def parse_plugin_identity(line: str, above: list[str]) -> PluginIdentity | None:
     Args:
         above: the lines of the file before it.
     """
-    found = _IDENTITY.fullmatch(line.lower())
-    if found is None or line != line.upper() or not is_bech32(line.lower()):
+    match = _IDENTITY.fullmatch(line.lower())
+    if match is None or line != line.upper() or not is_bech32(line.lower()):
         return None
-    for each in map(str.strip, reversed(above)):
-        if comment := _COMMENT.fullmatch(each):
-            return PluginIdentity(found[1], line, comment[1])
-        if each and not each.startswith("#"):  # the previous key
+    for line_above in map(str.strip, reversed(above)):
+        if comment := _COMMENT.fullmatch(line_above):
+            return PluginIdentity(match[1], line, comment[1])
+        if line_above and not line_above.startswith("#"):  # the previous key
             break
-    return PluginIdentity(found[1], line)
+    return PluginIdentity(match[1], line)

@@ -89,11 +89,13 @@ def parse_recipient(line: str, max_rsa_bits: int = MAX_RSA_BITS) -> PublicKey | 
         raise ArgumentValueError(_EXPECTED, hint="convert the key with `ssh-keygen -i -f FILE` (PEM: add `-m PKCS8`)")
     if not line.lower().startswith("age1"):
         raise ArgumentValueError(_EXPECTED, hint=_CREATE_KEY_HINT)
+
     plugin = parse_plugin_name(line)
     if plugin in ("pq", "tagpq"):
         raise ArgumentValueError("post-quantum keys are not supported", hint=_CREATE_KEY_HINT)
     if plugin is not None and is_bech32(line):
         return PluginRecipient(plugin, line)
+
     try:
         key = PublicKey(decode_age_key("age", line.strip()))
         key.wrap(bytes(KEY_BYTES))  # fails for a point of low order
@@ -117,6 +119,7 @@ def _parse_ssh_key(kind: str, wire: bytes, max_rsa_bits: int) -> PublicKey | Rsa
     key: PublicKey | RsaPublicKey
     if kind not in ("ssh-ed25519", "ssh-rsa"):
         raise ArgumentValueError(f"age does not support {kind} keys", hint=_CREATE_KEY_HINT)
+
     bits = _MIN_RSA_BITS
     try:
         if kind == "ssh-rsa":
@@ -130,6 +133,7 @@ def _parse_ssh_key(kind: str, wire: bytes, max_rsa_bits: int) -> PublicKey | Rsa
             return key
     except ValueError:
         raise ArgumentValueError(f"invalid {kind} key", hint="check that the whole key was copied") from None
+
     limit = f"at least {_MIN_RSA_BITS} are required"
     if bits > max_rsa_bits:
         limit = f"at most {max_rsa_bits} are supported"

@@ -69,9 +69,11 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     """
     if _has_encrypted_name(file):
         raise _reject_encrypted(file)
+
     document = Document(raw, file, allow_utf16=True)
     is_json = document.text.lstrip().startswith(("{", "["))
     accounts = _read_json(document) if is_json else _read_urls(document)
+
     found_values: list[FoundValue] = []
     for path, account in zip(_name_accounts(accounts), accounts, strict=True):
         check_value_limits(path, len(found_values), document)
@@ -93,16 +95,18 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
-    return {found.key: found.value for found in read(raw, file, environment) if found.origin is None}
+    return {
+        found_value.key: found_value.value for found_value in read(raw, file, environment) if found_value.origin is None
+    }
 
 
 def _name_accounts(accounts: list[_Account]) -> list[KeyPath]:
     """A unique path for each account.  Those in the trash do not change the names of the others."""
-    issuers = Counter(each.issuer.casefold() for each in accounts if each.origin is None)
+    issuers = Counter(account.issuer.casefold() for account in accounts if account.origin is None)
     paths: list[KeyPath] = []
-    for each in accounts:
-        is_shared = not each.issuer or issuers[each.issuer.casefold()] > 1
-        parts = ("trash" if each.origin else "", each.issuer, each.account if is_shared else "")
+    for account in accounts:
+        is_shared = not account.issuer or issuers[account.issuer.casefold()] > 1
+        parts = ("trash" if account.origin else "", account.issuer, account.account if is_shared else "")
         paths.append(tuple(filter(None, parts)) or ("account",))
     return [
         (*path, *numbered[1:])
@@ -130,17 +134,18 @@ def _read_urls(document: Document) -> list[_Account]:
     for number, line in enumerate(map(str.strip, re.split(r"\r\n|\n|\r", document.text)), 1):
         if not line or line.startswith("#"):
             continue
-        found = _URL_LINE.fullmatch(line)
-        if found is None:
+        match = _URL_LINE.fullmatch(line)
+        if match is None:
             document.reject_line(number, "expected an otpauth:// URL", "put one URL on each line")
         try:
-            if found["transfer"]:
-                transfers[found["url"]] = read_transfer(found["url"])
+            if match["transfer"]:
+                transfers[match["url"]] = read_transfer(match["url"])
             else:
-                accounts += map(_read_url, _BETWEEN_URLS.split(found["url"]))
+                accounts += map(_read_url, _BETWEEN_URLS.split(match["url"]))
         except (ValueError, CorruptError):
             document.reject_line(number, "invalid or incomplete URL", "export the accounts or scan the QR code again")
-    seen = Counter(batch for batch, _ in {(each.batch, each.part) for each in transfers.values()})
+
+    seen = Counter(batch for batch, _ in {(transfer.batch, transfer.part) for transfer in transfers.values()})
     for transfer in transfers.values():
         missing = f"the file has only {seen[transfer.batch]} of this export's {transfer.part_count} QR codes"
         remarks = (missing,) if seen[transfer.batch] < transfer.part_count else ()
@@ -172,10 +177,10 @@ def _read_json(document: Document) -> list[_Account]:
     root, _ = parse_json(document)
     if _is_encrypted(root):
         raise _reject_encrypted(document.file)
-    found = _find_items(root)
-    if found is None:
+    reader_and_items = _find_items(root)
+    if reader_and_items is None:
         document.reject(0, "not an export of a supported authenticator app, or it has no accounts")
-    return list(map(*found))
+    return list(map(*reader_and_items))
 
 
 def _is_encrypted(root: Any) -> bool:

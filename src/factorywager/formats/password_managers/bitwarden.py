@@ -42,20 +42,23 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     document = Document(raw, file)
     leaves = json.read_leaves(document)
     names = _make_key_namer(document)
+
     # a hidden field has the type 1 (bitwarden/clients, FieldType)
     types = [leaf.key for leaf in leaves if _TYPE.search(leaf.key) and equals_one(leaf.value)]
     hidden = {key.removesuffix("type") + "value" for key in types}
     trashed = {leaf.key.rpartition(".")[0] for leaf in leaves if leaf.key.endswith("].deletedDate") and leaf.value}
+
     found_values = []
     for leaf in leaves:
         if key := names(leaf.key):
             secret = True if leaf.key in hidden or _SECRET.search(leaf.key) else None
-            found = leaf._replace(key=key, title=None, short_title=None, secret=secret)
+            found_value = leaf._replace(key=key, title=None, short_title=None, secret=secret)
             if leaf.key.partition(".")[0] in trashed:
-                found = found._replace(origin=_TRASHED)
+                found_value = found_value._replace(origin=_TRASHED)
             elif _ATTACHMENT.match(leaf.key):
-                found = found._replace(origin=MISSING_ATTACHMENT)
-            found_values.append(mark_seed(found) if leaf.key.endswith("].login.totp") else found)
+                found_value = found_value._replace(origin=MISSING_ATTACHMENT)
+            found_values.append(mark_seed(found_value) if leaf.key.endswith("].login.totp") else found_value)
+
     found_values = add_accounts_to_titles(found_values, names.accounts)
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
@@ -80,17 +83,17 @@ class _KeyNamer:
             path: get_str(get_dict(item, "login"), "username") for path, item in zip(self._items, items, strict=True)
         }
         self._fields = {
-            f"{at}": make_unique_paths(get_str(field, "name") for field in get_list(item, "fields"))
-            for at, item in enumerate(items)
+            f"{index}": make_unique_paths(get_str(field, "name") for field in get_list(item, "fields"))
+            for index, item in enumerate(items)
         }
 
     def __call__(self, key: str) -> str:
         """The key for a path; empty if the value is itself such a name."""
-        found = _ITEM.match(key)
-        if found is None:
+        match = _ITEM.match(key)
+        if match is None:
             return key
-        item, field = found.groups()
-        rest = key[found.end() :]
+        item, field = match.groups()
+        rest = key[match.end() :]
         title = self._items[int(item)]
         if re.fullmatch(r"\.name|\.fields\[[0-9]+\]\.name", rest):
             return ""

@@ -75,19 +75,19 @@ def _read_account(message: bytes) -> TransferredAccount:
 
 def _read_fields(message: bytes) -> Iterator[tuple[int, int | bytes]]:
     """Each field's number and value (protobuf.dev/programming-guides/encoding)."""
-    at = 0
-    while at < len(message):
-        tag, at = _read_varint(message, at)
+    offset = 0
+    while offset < len(message):
+        tag, offset = _read_varint(message, offset)
         number, wire = divmod(tag, 8)
         if wire == 0:
-            value, at = _read_varint(message, at)
+            value, offset = _read_varint(message, offset)
             yield number, value
             continue
-        size, at = _read_varint(message, at) if wire == 2 else (_FIXED_SIZES.get(wire, -1), at)
-        if not 0 <= size <= len(message) - at:
+        size, offset = _read_varint(message, offset) if wire == 2 else (_FIXED_SIZES.get(wire, -1), offset)
+        if not 0 <= size <= len(message) - offset:
             raise ValueError("truncated field")
-        yield number, message[at : at + size]
-        at += size
+        yield number, message[offset : offset + size]
+        offset += size
 
 
 def _read_varint(message: bytes, at: int) -> tuple[int, int]:

@@ -82,7 +82,7 @@ def add_accounts_to_titles(
     def retitle(found: FoundValue) -> FoundValue:
         short = found.title or found.key
         match = _ITEM.match(short, len(prefix))
-        item = next((each for each in match.groups() if each in titles), "") if match else ""
+        item = next((group for group in match.groups() if group in titles), "") if match else ""
         title = prefix + titles.get(item, "") + short[len(prefix + item) :]
         return found if title == short or may_be_secret(title) else found._replace(title=title, short_title=short)
 

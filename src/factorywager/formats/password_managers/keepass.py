@@ -65,7 +65,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
-    return {found.key: found.value for found in read(raw, file, environment)}
+    return {found_value.key: found_value.value for found_value in read(raw, file, environment)}
 
 
 def unlock(
@@ -280,7 +280,7 @@ def _is_secret(label: str) -> bool:
 
 
 def _read_fields(element: Any) -> EntryFields:
-    fields = {each.findtext("Key") or "": each.findtext("Value") or "" for each in element.iterfind("String")}
+    fields = {string.findtext("Key") or "": string.findtext("Value") or "" for string in element.iterfind("String")}
     return EntryFields(b64decode(element.findtext("UUID") or "").hex(), dict.fromkeys(_STANDARD, "") | fields)
 
 

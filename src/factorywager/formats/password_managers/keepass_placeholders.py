@@ -92,12 +92,14 @@ class KeePassPlaceholders:
             return self.resolve_field(entry, _OWN[found["own"].upper()], depth)
         if found["part"]:
             return _cut_url(self.resolve_field(entry, "URL", depth), found["part"].upper())
+
         if found["custom"] == "s" and found["label"] not in entry.fields:
             return found[0]  # text in every program
         if found["custom"] == "S":
             if found["label"] not in entry.fields:
                 raise UnresolvedError("refers to a KeePass field that does not exist")
             return self.resolve_field(entry, found["label"], depth)
+
         if found["ref"] == "REF":
             search_field, text = found["where"].upper(), self._resolve_text(entry, found["text"], depth)
             other = self._first.get((search_field, text.lower().replace("-", "") if search_field == "I" else text))
@@ -105,6 +107,7 @@ class KeePassPlaceholders:
                 raise UnresolvedError("refers to a KeePass entry that does not exist")
             wanted = found["wanted"].upper()
             return other.uuid if wanted == "I" else self.resolve_field(other, _FIELDS[wanted], depth)
+
         if found["changing"]:
             raise UnresolvedError("contains a KeePass placeholder whose value changes, such as {TOTP}")
         raise UnresolvedError(_UNSUPPORTED)
@@ -114,6 +117,7 @@ def _cut_url(url: str, part: str) -> str:
     """The part of a URL that ``{URL:PART}`` stands for."""
     if not url:
         return ""
+
     try:
         parts = urlsplit(url)
         port = parts.port
@@ -121,9 +125,10 @@ def _cut_url(url: str, part: str) -> str:
         raise UnresolvedError("refers to a part of an invalid URL") from None
     if "%" in url and part in ("RMVSCM", "WITHOUTSCHEME", "QUERY", "FRAGMENT", "USERINFO"):
         raise UnresolvedError(_UNSUPPORTED)  # Qt decodes only some of the escapes there
+
     rest = url[len(parts.scheme) + 1 :] if parts.scheme else url
-    user, at, host = parts.netloc.rpartition("@")
-    rest = rest.replace(parts.netloc, user + at + host.lower(), 1)
+    user, at_sign, host = parts.netloc.rpartition("@")
+    rest = rest.replace(parts.netloc, user + at_sign + host.lower(), 1)
     return {
         "RMVSCM": rest,
         "WITHOUTSCHEME": rest,

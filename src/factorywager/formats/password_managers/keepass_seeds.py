@@ -52,12 +52,14 @@ def _parse_totp(label: str, value: str, fields: Mapping[str, str]) -> Totp | Non
             period=fields.get("TimeOtp-Period", "").strip(),
             algorithm=fields.get("TimeOtp-Algorithm", "").strip(),
         )
+
     if value.lower().startswith("otpauth://"):
         url = split_url(value)
         secret = url.parameters.get("secret", "")
         if decode_seed(secret):
             return None
         return url._replace(parameters=url.parameters | {"secret": _repair(secret)}).to_totp()
+
     if label == "otp":
         parameters = split_query(value)
         if "key" not in parameters:
@@ -69,6 +71,7 @@ def _parse_totp(label: str, value: str, fields: Mapping[str, str]) -> Totp | Non
             period=parameters.get("step", ""),
             algorithm=parameters.get("otphashmode", ""),
         )
+
     period, _, rest = fields.get("TOTP Settings", "").partition(";")
     digits = rest.partition(";")[0].strip()  # a third part is the URL of a time server
     kind = "steam" if digits == "S" else "totp"

@@ -58,7 +58,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
     """See `Format.read_values`."""
-    return {found.key: found.value for found in read(raw, file, environment)}
+    return {found_value.key: found_value.value for found_value in read(raw, file, environment)}
 
 
 def _parse_items(document: Document) -> dict[str, list[Any]]:
@@ -211,8 +211,8 @@ def _fields(details: dict[str, Any]) -> Iterator[tuple[KeyPath, str, bool]]:
                     for part in value:
                         yield from _value((*path, str(kind), part), get_str(value, part), secret=part == "privateKey")
 
-    for at, previous in enumerate(get_list(details, "passwordHistory")):
-        yield from _value((_FORMER, at), get_str(previous, "value"), secret=True)
+    for index, previous in enumerate(get_list(details, "passwordHistory")):
+        yield from _value((_FORMER, index), get_str(previous, "value"), secret=True)
 
 
 def _value(path: KeyPath, value: str, *, secret: bool = False) -> Iterator[tuple[KeyPath, str, bool]]:

@@ -93,12 +93,15 @@ class Totp(NamedTuple):
             raise CorruptError("only TOTP and Steam codes are supported", hint="use an authenticator app")
         if not secret:
             raise CorruptError(_NO_SEED, hint=_NO_SEED_HINT)
+
         name = (algorithm or "SHA1").upper().replace("-", "").removeprefix("HMAC")
         if name not in _HASHES:
             raise CorruptError("unsupported algorithm for one-time codes: expected SHA1, SHA256 or SHA512")
+
         length = _STEAM_LENGTH if kind == "steam" else _read_number(digits or "6")
         if not 0 < length <= _MAX_DIGITS:
             raise CorruptError(f"invalid length of one-time codes: expected 1 to {_MAX_DIGITS} digits")
+
         seconds = _read_number(period or "30")
         if not seconds:
             raise CorruptError("invalid period of one-time codes: expected a number of seconds")
@@ -120,8 +123,8 @@ class Totp(NamedTuple):
     def code_at(self, seconds: float) -> str:
         """The code that is valid at a moment, in seconds since 1970."""
         digest = hmac.digest(self.secret, (int(seconds) // self.period).to_bytes(8, "big"), self.hash)
-        at = digest[-1] & 0x0F
-        number = int.from_bytes(digest[at : at + 4], "big") & 0x7FFF_FFFF
+        offset = digest[-1] & 0x0F
+        number = int.from_bytes(digest[offset : offset + 4], "big") & 0x7FFF_FFFF
         if not self.steam:
             return f"{number % 10**self.digits:0{self.digits}}"
         code = ""

@@ -69,6 +69,7 @@ def read_leaves(document: Document) -> list[FoundValue]:
     texts = {occurrences[-1].path: values.get(key, "") for key, occurrences in spans.items()}
     fields = find_field_labels(texts, find_true_paths(root))
     items = find_items(texts, fields)
+
     found_values = []
     for key, occurrences in spans.items():
         if key not in values:
@@ -79,6 +80,7 @@ def read_leaves(document: Document) -> list[FoundValue]:
             for leaf in occurrences
             if document.text[leaf.begin : leaf.end] == document.text[last.begin : last.end]
         )
+
         field = fields.get(last.path, UNLABELLED_FIELD)
         line, beside = document.line_number_at(last.begin), last.name or field.name
         others = tuple(text for leaf in occurrences[:-1] if (text := _text(document, leaf)) != values[key])

@@ -50,14 +50,15 @@ def set_value(text: str, path: Sequence[str | int], value: object) -> str:
     begin, end = len(plain) - len(plain.lstrip()), len(plain.rstrip())
     for depth, key in enumerate(path):
         members = _list_members(plain, begin, key)
-        found = [member for member in members if member.key == key]
-        if not found:
-            if not all(isinstance(each, str) for each in path[depth:]):
+        matching = [member for member in members if member.key == key]
+        if not matching:
+            if not all(isinstance(step, str) for step in path[depth:]):
                 raise LookupError(key)
             for inner in reversed(path[depth + 1 :]):
                 value = {inner: value}
             return _insert_member(text, plain, (begin, end), members, str(key), value)
-        begin, end = found[-1].begin, found[-1].end
+        begin, end = matching[-1].begin, matching[-1].end
+
     is_inline = "\n" not in text[begin:end]
     written = json.dumps(value, ensure_ascii=False) if is_inline else _format_value(text, plain, value, begin)
     return f"{text[:begin]}{written}{text[end:]}"
@@ -73,16 +74,18 @@ def delete_value(text: str, path: Sequence[str | int]) -> str:
     begin = len(plain) - len(plain.lstrip())
     for key in path:
         members = _list_members(plain, begin, key)
-        found = [member for member in members if member.key == key]
-        if not found:
+        matching = [member for member in members if member.key == key]
+        if not matching:
             raise LookupError(key)
-        begin = found[-1].begin
-    member = found[-1]
+        begin = matching[-1].begin
+
+    member = matching[-1]
     index, first, last = members.index(member), member.key_begin, member.end
     after = _find_comma(text, last, len(plain) - len(plain[last:].lstrip(", \t\r\n")))
     before = None if after is not None or not index else _find_comma(text, members[index - 1].end, first)
     if after is not None:
         text = text[:after] + text[after + 1 :]
+
     line = text.rfind("\n", 0, first) + 1
     rest = re.match(r"[ \t]*(\r?\n)?", text[last:])
     if rest and rest[1] and not text[line:first].strip():  # it has its lines to itself
@@ -92,7 +95,7 @@ def delete_value(text: str, path: Sequence[str | int]) -> str:
     text = text[:first] + text[last:]
     if before is not None:
         text = text[:before] + text[before + 1 :]
-    return delete_value(text, path) if len(found) > 1 else text
+    return delete_value(text, path) if len(matching) > 1 else text
 
 
 def edit_values(text: str, edits: Mapping[tuple[str | int, ...], Callable[[str], str]]) -> str:
@@ -113,12 +116,12 @@ def edit_values(text: str, edits: Mapping[tuple[str | int, ...], Callable[[str],
         for key in path:
             _, _, begin, end = index(begin)[key]
         spans.append((begin, end, path, edit))
-    newline, indent, parts, at = _find_newline(text), _find_indent(plain), [], 0
+    newline, indent, parts, offset = _find_newline(text), _find_indent(plain), [], 0
     for begin, end, path, edit in sorted(spans, key=lambda span: span[0]):
         head = f"{{{newline}{indent}{':{'.join(map(json.dumps, path))}:{newline}{_find_margin(text, begin)}"
-        parts += [text[at:begin], edit(head + text[begin:end] + "}" * len(path))[len(head) : -len(path)]]
-        at = end
-    return "".join([*parts, text[at:]])
+        parts += [text[offset:begin], edit(head + text[begin:end] + "}" * len(path))[len(head) : -len(path)]]
+        offset = end
+    return "".join([*parts, text[offset:]])
 
 
 def _blank_comments(text: str) -> str:
@@ -127,7 +130,7 @@ def _blank_comments(text: str) -> str:
 
 
 def _find_comma(text: str, begin: int, end: int) -> int | None:
-    return next((found.start() for found in _COMMENT_OR_COMMA.finditer(text, begin, end) if found[0] == ","), None)
+    return next((match.start() for match in _COMMENT_OR_COMMA.finditer(text, begin, end) if match[0] == ","), None)
 
 
 def _list_members(plain: str, begin: int, key: str | int) -> list[_Member]:
@@ -135,6 +138,7 @@ def _list_members(plain: str, begin: int, key: str | int) -> list[_Member]:
     is_object = isinstance(key, str)
     if plain[begin] != ("{" if is_object else "["):
         raise LookupError(key)
+
     spans, depth, start = [], 0, 0
     for token in _TOKEN.finditer(plain, begin + 1):
         if not depth:
@@ -144,6 +148,7 @@ def _list_members(plain: str, begin: int, key: str | int) -> list[_Member]:
             break
         if not depth:
             spans.append((start, token.end()))
+
     if not is_object:
         return [_Member(index, span[0], *span) for index, span in enumerate(spans)]
     pairs = zip(spans[::2], spans[1::2], strict=True)
@@ -154,16 +159,16 @@ def _insert_member(
     text: str, plain: str, span: tuple[int, int], members: Sequence[_Member], key: str, value: object
 ) -> str:
     begin, end = span
-    at, newline, outer = begin + 1, _find_newline(text), _find_margin(text, begin)
+    offset, newline, outer = begin + 1, _find_newline(text), _find_margin(text, begin)
     name = json.dumps(key, ensure_ascii=False)
-    if members and "\n" not in text[at : members[0].key_begin]:
-        return f"{text[:at]}{name}: {json.dumps(value, ensure_ascii=False)}, {text[at:]}"
-    if comment := _LINE_COMMENT.match(text, at):  # it stays on the line of the brace
-        at = comment.end()
+    if members and "\n" not in text[offset : members[0].key_begin]:
+        return f"{text[:offset]}{name}: {json.dumps(value, ensure_ascii=False)}, {text[offset:]}"
+    if comment := _LINE_COMMENT.match(text, offset):  # it stays on the line of the brace
+        offset = comment.end()
     margin = _find_margin(text, members[0].key_begin) if members else outer + _find_indent(plain)
     written = json.dumps(value, indent=_find_indent(plain), ensure_ascii=False).replace("\n", newline + margin)
-    ending = "," if members else "" if "\n" in text[at:end] else newline + outer
-    return f"{text[:at]}{newline}{margin}{name}: {written}{ending}{text[at:]}"
+    ending = "," if members else "" if "\n" in text[offset:end] else newline + outer
+    return f"{text[:offset]}{newline}{margin}{name}: {written}{ending}{text[offset:]}"
 
 
 def _format_value(text: str, plain: str, value: object, at: int) -> str:
@@ -177,11 +182,11 @@ def _find_newline(text: str) -> str:
 
 def _find_indent(plain: str) -> str:
     """One level of the document's indentation."""
-    found = re.search(r'\n([ \t]+)"', plain)
-    return found[1] if found else "  "
+    match = re.search(r'\n([ \t]+)"', plain)
+    return match[1] if match else "  "
 
 
 def _find_margin(text: str, at: int) -> str:
     """The indentation of the line that contains this position."""
-    found = _INDENT.match(text, text.rfind("\n", 0, at) + 1)
-    return found[0] if found else ""
+    match = _INDENT.match(text, text.rfind("\n", 0, at) + 1)
+    return match[0] if match else ""

@@ -23,7 +23,7 @@ def list_fields(variable: str, text: str) -> Iterator[tuple[str, str]]:
         if isinstance(item, str):
             yield name, item
         elif isinstance(item, list):
-            pending += [(name, each) for each in item]
+            pending += [(name, element) for element in item]
         elif isinstance(item, dict):
             pending += _label_members(name, item)
 

@@ -68,8 +68,8 @@ def blank_comments(text: str) -> str:
     """The text with spaces in the place of comments and last commas: every other character stays where it is."""
     if _STRICT_JSON.fullmatch(text):
         return text
-    plain = _COMMENT.sub(lambda found: found[0] if found[0][0] == '"' else _NO_BREAK.sub(" ", found[0]), text)
-    return _TRAILING_COMMA.sub(lambda found: found[0] if found[0][0] == '"' else " ", plain)
+    plain = _COMMENT.sub(lambda match: match[0] if match[0][0] == '"' else _NO_BREAK.sub(" ", match[0]), text)
+    return _TRAILING_COMMA.sub(lambda match: match[0] if match[0][0] == '"' else " ", plain)
 
 
 def _loads(text: str) -> Any:

@@ -56,13 +56,17 @@ def make_base64_writer(write: Callable[[str], bytes]) -> Callable[[str], bytes]:
 
 def read(found_values: list[FoundValue]) -> list[FoundValue]:
     """Decode the values that belong to manifests as Kubernetes does, and return all values."""
-    values = {found.key: found.value for found in found_values}
+    values = {found_value.key: found_value.value for found_value in found_values}
     found_values = [
         _with_decoded_data(item, _decode_any_base64(item.value)) if _is_encoded(item.key, values) else item
         for item in found_values
     ]
     objects = _objects(values)
-    return [_read(found, *_split(found.key, objects), values) for found in found_values] if objects else found_values
+    return (
+        [_read(found_value, *_split(found_value.key, objects), values) for found_value in found_values]
+        if objects
+        else found_values
+    )
 
 
 def read_values(values: Mapping[str, str]) -> Mapping[str, str]:
@@ -86,8 +90,8 @@ def _objects(values: Mapping[str, str]) -> dict[str, str]:
 
 def _split(key: str, objects: Mapping[str, str]) -> tuple[str, str, str]:
     """Split a key into its object's key prefix, that object's kind, and the rest of the key."""
-    found = _OBJECT.match(key)
-    prefixes = (found[0], found[1] or "", "") if found else ("",)
+    match = _OBJECT.match(key)
+    prefixes = (match[0], match[1] or "", "") if match else ("",)
     prefix = next((prefix for prefix in prefixes if prefix in objects), "")
     return prefix, objects.get(prefix, ""), key[len(prefix) :]
 
@@ -121,6 +125,7 @@ def _read(found: FoundValue, prefix: str, kind: str, rest: str, values: Mapping[
         return found._replace(secret=False)
     if kind != "Secret" or not rest.startswith(("data.", "stringData.")):
         return found
+
     if values.get(f"{prefix}type") in _JSON_TYPES:
         found = found._replace(origin=_JSON_ONLY)
     return (

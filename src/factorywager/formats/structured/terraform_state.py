@@ -30,12 +30,15 @@ def read(document: Document, found_values: list[FoundValue]) -> list[FoundValue]
     sensitive_keys = tuple({join_key_path(path) for path in _list_sensitive_paths(root)})
     prefixes = tuple(f"{begin}{sign}" for begin in sensitive_keys for sign in ".[")
     return [
-        found._replace(
+        found_value._replace(
             slots=(),
             remarks=(),
-            secret=found.secret or found.key in sensitive_keys or found.key.startswith(prefixes) or None,
+            secret=found_value.secret
+            or found_value.key in sensitive_keys
+            or found_value.key.startswith(prefixes)
+            or None,
         )
-        for found in found_values
+        for found_value in found_values
     ]
 
 
@@ -44,11 +47,11 @@ def _list_sensitive_paths(root: dict[str, Any]) -> Iterator[KeyPath]:
 
     An output has its mark beside it, as `nested.find_field_labels` knows it.
     """
-    for at, resource in enumerate(get_list(root, "resources")):
+    for index, resource in enumerate(get_list(root, "resources")):
         for number, instance in enumerate(get_list(resource, "instances")):
             for steps in get_list(instance, "sensitive_attributes"):
                 followed = _follow_steps(get_dict(instance, "attributes"), steps if isinstance(steps, list) else [])
-                yield ("resources", at, "instances", number, "attributes", *followed)
+                yield ("resources", index, "instances", number, "attributes", *followed)
 
 
 def _follow_steps(node: Any, steps: list[Any]) -> KeyPath:

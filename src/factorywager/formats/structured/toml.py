@@ -46,11 +46,13 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     document = Document(raw, file)
     root = parse_document(document)
     values = flatten_values(root, document)
+
     found_values = []
     leaves = [leaf for leaf in TomlWalk(document.text).leaves() if not is_key_too_long(leaf.path)]
     fields = find_field_labels(
         {leaf.path: values.get(join_key_path(leaf.path), "") for leaf in leaves}, find_true_paths(root)
     )
+
     for leaf in leaves:
         key = join_key_path(leaf.path)
         if key in values:
@@ -73,6 +75,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
                     label=label,
                 )
             )
+
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 

@@ -26,8 +26,8 @@ def insert_strings(text: str, path: TomlPath, index: int, values: Sequence[str],
     walk = TomlWalk(text)
     leaves = {leaf.path: leaf for leaf in walk.leaves()}
     written = ", ".join(map(format_toml_value, values))
-    if (at := walk.key_offsets.get((*path, index))) is not None:
-        return f"{text[:at]}{written}, {text[at:]}"
+    if (offset := walk.key_offsets.get((*path, index))) is not None:
+        return f"{text[:offset]}{written}, {text[offset:]}"
     if path in walk.key_offsets and (opening := _OPENING.search(text, walk.key_offsets[path])):
         return text[: opening.end()] + written + text[opening.end() :]
     key, end = walk.key_offsets[*path[:-1], sibling], leaves[*path[:-1], sibling].end

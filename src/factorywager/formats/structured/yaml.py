@@ -101,8 +101,8 @@ def make_found_values(
     fields = find_field_labels({leaf.path: leaf.value for leaf in leaves}, true_paths)
     found_values = []
     for key, occurrences in leaves_by_key.items():
-        found, field = _make_found(document, key, occurrences), fields.get(occurrences[-1].path, UNLABELLED_FIELD)
-        found_values.append(found._replace(label=found.label or field.name, secret=field.secret))
+        found_value, field = _make_found(document, key, occurrences), fields.get(occurrences[-1].path, UNLABELLED_FIELD)
+        found_values.append(found_value._replace(label=found_value.label or field.name, secret=field.secret))
     return found_values
 
 
@@ -113,8 +113,9 @@ def _make_found(document: Document, key: str, occurrences: list[YamlLeaf]) -> Fo
     remarks = [
         *describe_duplicates(lines, "the last one is used, and some tools reject duplicate keys", same_value=alike)
     ]
+
     origin = None if last.tag is None else ValueOrigin("has a YAML tag, so it is not a literal value", is_external=True)
-    found = FoundValue(
+    found_value = FoundValue(
         key,
         last.value,
         document.line_number_at(last.begin),
@@ -122,9 +123,11 @@ def _make_found(document: Document, key: str, occurrences: list[YamlLeaf]) -> Fo
         origin=origin,
         overridden_values=tuple(leaf.value for leaf in occurrences if leaf.value != last.value),
     )
+
     if last.alias_of is not None:
         remarks.append("the value is a YAML alias and changes with its anchor")
-        return found._replace(remarks=tuple(remarks))
+        return found_value._replace(remarks=tuple(remarks))
+
     if not last.is_text:
         remarks.append("the value is not a string, but a replacement will be written as one")
     places = tuple(
@@ -132,7 +135,7 @@ def _make_found(document: Document, key: str, occurrences: list[YamlLeaf]) -> Fo
         for leaf in occurrences
         if leaf.value == last.value and leaf.alias_of is None
     )
-    return found._replace(slots=places, remarks=tuple(remarks))
+    return found_value._replace(slots=places, remarks=tuple(remarks))
 
 
 def _write(text: str) -> bytes:
@@ -174,8 +177,8 @@ def parse_events(document: Document) -> Iterator[Any]:
         line = min(mark.line, len(document.text.rstrip().splitlines()) - 1) if mark is not None else 0
         document.reject_syntax(line + 1, _describe_error(document, line, error.problem or ""), _HINT)
     except yaml.YAMLError as error:  # ReaderError: a character that YAML does not allow
-        at = min(getattr(error, "position", 0), len(document.text))
-        document.reject(at, "invalid YAML: unexpected control character", "remove the character")
+        offset = min(getattr(error, "position", 0), len(document.text))
+        document.reject(offset, "invalid YAML: unexpected control character", "remove the character")
 
 
 def _describe_error(document: Document, line: int, problem: str) -> str:
@@ -258,11 +261,13 @@ class _LeafCollector:
             if event.value.lower() in _TRUE:
                 self.true_paths.append(path)
             return
+
         text = self._document.text
         begin, end = event.start_mark.index, event.end_mark.index
         properties = _PROPERTIES.match(text, begin, end)
         begin = properties.end() if properties else begin
         end = begin + len(text[begin:end].rstrip())  # a block's end mark is after the empty lines that follow it
+
         name, value = split_assignment(path, event.value) or (None, event.value)
         custom_tag = None if tag.startswith("tag:yaml.org,2002:") else tag
         leaf = YamlLeaf(
@@ -275,6 +280,7 @@ class _LeafCollector:
             name=name,
             tag=custom_tag or (self._open[-1].tag if self._open else None),
         )
+
         if event.anchor is not None:
             self._anchored[event.anchor] = leaf
         self._keep(leaf)

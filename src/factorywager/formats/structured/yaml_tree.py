@@ -55,7 +55,7 @@ def read_documents(text: str, file: str) -> list[Any]:
 
 def blank_yaml_comments(text: str) -> str:
     """The text with its comments replaced by spaces, for templates that are not valid YAML until they are rendered."""
-    return _COMMENT.sub(lambda found: found[0] if found[0][0] in "\"'" else " " * len(found[0]), text)
+    return _COMMENT.sub(lambda match: match[0] if match[0][0] in "\"'" else " " * len(match[0]), text)
 
 
 class _Builder:
@@ -82,18 +82,21 @@ class _Builder:
             return self._follow_alias(event)
         if depth > MAX_DEPTH:
             self._document.reject(event.start_mark.index, "values are nested too deeply")
+
         self._anchors.pop(event.anchor, None)
         before = self._size
         self._size += 1
+
         value: Any
         if isinstance(event, self._yaml.ScalarEvent):
             self._size += len(event.value) // _CHARACTERS_PER_VALUE
             value = self._build_scalar(event)
         elif isinstance(event, self._yaml.SequenceStartEvent):
-            items = (self._build_node(each, depth + 1) for each in self._take_children())
+            items = (self._build_node(child, depth + 1) for child in self._take_children())
             value = [item for item in items if item is not _RESET]
         else:
             value = self._build_mapping(depth + 1)
+
         value = _RESET if event.tag == "!reset" else value
         if event.anchor is not None:
             self._anchors[event.anchor] = value, self._size - before
@@ -105,13 +108,13 @@ class _Builder:
             yield event
 
     def _follow_alias(self, event: Any) -> Any:
-        at = event.start_mark.index
+        offset = event.start_mark.index
         if event.anchor not in self._anchors:
-            self._document.reject(at, "invalid YAML: undefined or recursive alias", "define its anchor above it")
+            self._document.reject(offset, "invalid YAML: undefined or recursive alias", "define its anchor above it")
         value, size = self._anchors[event.anchor]
         self._size += size
         if self._size > _MAX_EXPANDED:
-            self._document.reject(at, f"YAML aliases expand to more than {_MAX_EXPANDED:,} values")
+            self._document.reject(offset, f"YAML aliases expand to more than {_MAX_EXPANDED:,} values")
         return value
 
     def _build_scalar(self, event: Any) -> YamlText | None:
@@ -127,19 +130,21 @@ class _Builder:
         explicit: dict[str, Any] = {}
         merged: dict[str, Any] = {}
         for event in self._take_children():
-            at = event.start_mark.index
+            offset = event.start_mark.index
             key = self._build_node(event, depth)
             if not isinstance(key, str):
-                self._document.reject(at, "invalid YAML: keys must be strings")
+                self._document.reject(offset, "invalid YAML: keys must be strings")
             if key in explicit:
-                self._document.reject(at, "invalid YAML: duplicate key", "remove one of the two")
+                self._document.reject(offset, "invalid YAML: duplicate key", "remove one of the two")
+
             explicit[key] = value = self._build_node(next(self._events), depth)
             if key == "<<":
                 explicit[key] = _RESET
                 sources = value if isinstance(value, list) else [value]
                 for source in reversed(sources):  # the first one wins
                     if not isinstance(source, dict):
-                        self._document.reject(at, "invalid YAML: `<<` needs a mapping or a list of mappings")
+                        self._document.reject(offset, "invalid YAML: `<<` needs a mapping or a list of mappings")
                     merged |= source
+
         inherited = {key: value for key, value in merged.items() if key not in explicit}
         return inherited | {key: value for key, value in explicit.items() if value is not _RESET}

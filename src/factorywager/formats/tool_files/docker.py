@@ -32,7 +32,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     """
     document = Document(raw, file)
     auth = _auth(file)
-    found_values = [_decode_found(found, auth) for found in json.read_leaves(document)]
+    found_values = [_decode_found(found_value, auth) for found_value in json.read_leaves(document)]
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 

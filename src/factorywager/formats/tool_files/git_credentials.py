@@ -69,6 +69,7 @@ def _make_found(document: Document, lines: list[_Line]) -> FoundValue:
         same_value=len(places) == len(lines),
     )
     others = tuple(line.password for line in lines if line.password != first.password)
+
     return FoundValue(
         first.key,
         first.password,
@@ -93,6 +94,7 @@ def _lines(document: Document) -> Iterator[_Line]:
     for line in _LINE.finditer(document.text):
         if not line[0].strip() or line[0].startswith("#"):
             continue
+
         url = _URL.fullmatch(line[0])
         if url is None:
             document.reject(line.start(), "expected a URL with a user name and password", _IGNORED)
@@ -100,13 +102,15 @@ def _lines(document: Document) -> Iterator[_Line]:
             how = "with: sed -i 's/[[:space:]]*$//' FILE" if sys.platform == "linux" else "in an editor"
             hint = f"remove the trailing whitespace, for example {how}"
             document.reject(line.start(), "trailing whitespace, which git reads as part of the host name", hint)
+
         try:
             user, password, host = (unquote_to_bytes(url[part]).decode() for part in ("user", "password", "place"))
         except UnicodeDecodeError:
             document.reject(line.start(), "invalid UTF-8")
-        begin, end = (line.start() + at for at in url.span("password"))
+
+        begin, end = (line.start() + offset for offset in url.span("password"))
         if user and (password in _FILLERS or may_be_secret(user)):
-            first, last = (line.start() + at for at in url.span("user"))
+            first, last = (line.start() + offset for offset in url.span("user"))
             account = f"{url['scheme']}://{host} user"
             tokens[account] += 1
             number = "" if tokens[account] == 1 else f" {tokens[account]}"

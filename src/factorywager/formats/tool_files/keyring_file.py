@@ -38,7 +38,7 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     Raises:
         CorruptError: `configparser` cannot read the file, or it is encrypted.
     """
-    return [_decode_found(found, file) for found in rawconfig.read(raw, file, environment)]
+    return [_decode_found(found_value, file) for found_value in rawconfig.read(raw, file, environment)]
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:

@@ -31,8 +31,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     """
     document = Document(raw, file)
     found_values = [
-        _adapt_embedded_data(found)
-        for found in kube_manifests.read(yaml.make_found_values(document, _leaves(document)))
+        _adapt_embedded_data(found_value)
+        for found_value in kube_manifests.read(yaml.make_found_values(document, _leaves(document)))
     ]
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 

@@ -71,6 +71,7 @@ def _make_found(raw: bytes, options: list[_Option]) -> FoundValue:
     lines = [raw.count(b"\n", 0, option.begin) + 1 for option in options]
     remarks = describe_duplicates(lines, "the last one is used", same_value=len(same) == len(options))
     others = tuple(option.value for option in options if option.value != last.value)
+
     return FoundValue(
         last.key,
         last.value,
@@ -100,6 +101,7 @@ def _options(document: Document, raw: bytes) -> Iterator[_Option]:
     if document.has_bom:
         document.reject(0, "the file starts with a byte-order mark, which MySQL rejects", REMOVE_BOM_HINT)
     document.reject_cr_line_endings()
+
     group: str | None = None
     begin = 0
     for number, line in enumerate(raw.decode("latin-1").split("\n"), 1):  # a character for each byte
@@ -126,12 +128,12 @@ def _option(document: Document, number: int, group: str, line: str, begin: int) 
         if any(space in option for space in _SPACE):
             document.reject_line(number, "missing = between the option and its value")
         return
-    at = begin + uncommented[0].index("=") + 1 + len(value) - len(value.lstrip(_SPACE))
+    value_begin = begin + uncommented[0].index("=") + 1 + len(value) - len(value.lstrip(_SPACE))
     value = value.strip(_SPACE)
     unquoted = value[1:-1] if len(value) > 1 and value[0] in "'\"" and value[0] == value[-1] else value
     text = _ESCAPE.sub(lambda escape: _ESCAPED.get(escape[1], escape[0]), unquoted)
     key = join_key_path((group, _text(document, number, option)))
-    yield _Option(key, _text(document, number, text), at, at + len(value))
+    yield _Option(key, _text(document, number, text), value_begin, value_begin + len(value))
 
 
 def _text(document: Document, number: int, text: str) -> str:

@@ -79,6 +79,7 @@ def _make_found(document: Document, key: str, tokens: list[_Token]) -> FoundValu
     remarks = describe_duplicates(
         lines, "Python uses the last one and curl the first", same_value=len(same) == len(tokens)
     )
+
     places = tuple(document.make_slot(token.begin, token.end, _write) for token in same)
     all_remarks = (*remarks, *_describe_dialects(document, last))
     others, is_password = tuple(token.text for token in tokens if token.text != last.text), key.endswith("password")
@@ -102,6 +103,7 @@ def _describe_dialects(document: Document, token: _Token) -> Iterator[str]:
         yield "curl may ignore a value that is not on the same line as its keyword"
     if document.has_bom:
         yield "the file starts with a byte-order mark, so Python rejects it and curl skips the first entry"
+
     quoted = written.startswith('"')
     if ("\\" in written and not quoted) or _OTHER_ESCAPE.search(written):
         yield "curl handles the backslashes in this value differently"
@@ -182,16 +184,16 @@ class _Tokens:
 
     def next(self) -> _Token | None:
         text = self._document.text
-        found = _TOKEN.match(text, self._at)
-        if found is None:
+        match = _TOKEN.match(text, self._at)
+        if match is None:
             begin = self._at + len(text[self._at :]) - len(text[self._at :].lstrip(" \t\r\n"))
             if begin < len(text):
                 self._document.reject(begin, "unclosed quote")
             return None
-        group = "bare" if found["quoted"] is None else "quoted"
-        self._at = found.end()
-        begin = found.start(group) - (group == "quoted")
-        return _Token(_ESCAPE.sub(r"\1", _LINE_BREAK.sub("\n", found[group])), begin, found.end())
+        group = "bare" if match["quoted"] is None else "quoted"
+        self._at = match.end()
+        begin = match.start(group) - (group == "quoted")
+        return _Token(_ESCAPE.sub(r"\1", _LINE_BREAK.sub("\n", match[group])), begin, match.end())
 
     def after(self, keyword: _Token) -> _Token:
         """The token after a keyword.

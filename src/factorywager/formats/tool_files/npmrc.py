@@ -92,6 +92,7 @@ def _make_found(document: Document, key: str, lines: list[_Line], environment: M
             (document.line_number_at(line.begin) for line in lines), "the last one is used", same_value=alike
         )
     ]
+
     variables = [variable[2] for variable in _VARIABLE.finditer(last.raw) if len(variable[1]) % 2 == 0]
     for status, names in (
         ("from the environment", [name for name in variables if name in environment]),
@@ -104,6 +105,7 @@ def _make_found(document: Document, key: str, lines: list[_Line], environment: M
         if variables
         else None
     )
+
     places = tuple(
         document.make_slot(line.begin, line.end, _writer(line.tail, environment))
         for line in lines
@@ -129,21 +131,25 @@ def _lines(document: Document, environment: Mapping[str, str]) -> Iterator[_Line
         content = line[0].strip(_SPACE)
         if not content or content[0] in ";#":
             continue
+
         header = _HEADER.fullmatch(line[0])
         if header is not None:
             section = (_unquote(header[1]) or "",)
             continue
+
         pair = _PAIR.fullmatch(line[0])
         if pair is None:
             document.reject(line.start(), "expected name=value")
         option = _unquote(pair[1])
         if option is None or pair[2] is None:
             continue  # a bare name is `true`, which is not text
+
         option = _expand_variables(option, environment)
         path: KeyPath = (*section, option)
         if len(option) > 2 and option.endswith("[]"):
             path = (*section, option[:-2], counts.get(path, 0))
             counts[(*section, option)] = counts.get((*section, option), 0) + 1
+
         value = _unquote(pair[3])
         if value is None or value in _NO_TEXT:
             continue
@@ -151,6 +157,7 @@ def _lines(document: Document, environment: Mapping[str, str]) -> Iterator[_Line
         if has_surrogate(value):
             document.reject(line.start(), "the value is not valid Unicode (unpaired surrogate)")
         count += 1
+
         begin = line.start() + pair.start(3) + len(pair[3]) - len(pair[3].lstrip(_SPACE))
         end = begin + _written_length(pair[3].strip(_SPACE))
         yield _Line(path, value, begin, end, document.text[end : line.end()])
@@ -164,8 +171,8 @@ def _written_length(text: str) -> int:
     """The length of a line's value without the comment after it."""
     if _is_quoted(text):
         return len(text)
-    found = _UNESCAPED_COMMENT.match(text)
-    return len(found[0].rstrip(_SPACE)) if found else 0
+    match = _UNESCAPED_COMMENT.match(text)
+    return len(match[0].rstrip(_SPACE)) if match else 0
 
 
 def _unquote(text: str) -> str | None:
@@ -219,7 +226,7 @@ def _writer(tail: str, environment: Mapping[str, str]) -> Callable[[str], bytes]
 
 def _candidates(text: str) -> Iterator[str]:
     yield text
-    escaped = _VARIABLE.sub(lambda found: f"{found[1] * 2}\\{found[0][len(found[1]) :]}", text)
+    escaped = _VARIABLE.sub(lambda match: f"{match[1] * 2}\\{match[0][len(match[1]) :]}", text)
     yield re.sub(r"([\\;#])", r"\\\1", escaped)
     yield quote_json(escaped).replace("\u2028", "\\u2028").replace("\u2029", "\\u2029")
 

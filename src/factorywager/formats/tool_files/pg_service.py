@@ -61,8 +61,9 @@ def _make_found(document: Document, settings: list[_Setting]) -> FoundValue:
     places = tuple(document.make_slot(entry.begin, entry.begin + len(entry.value), _write) for entry in same)
     numbers = (document.line_number_at(entry.begin) for entry in settings)
     remarks = describe_duplicates(numbers, "the first one is used", same_value=len(same) == len(settings))
-    is_secret = first.key.endswith(tuple(f".{entry}" for entry in _SECRETS)) or None
+    is_secret = first.key.endswith(tuple(f".{secret_name}" for secret_name in _SECRETS)) or None
     others = tuple(entry.value for entry in settings if entry.value != first.value)
+
     return FoundValue(
         first.key,
         first.value,
@@ -78,6 +79,7 @@ def _settings(document: Document) -> Iterator[_Setting]:
     if document.has_bom:
         document.reject(0, "the file starts with a byte-order mark, which libpq rejects", REMOVE_BOM_HINT)
     document.reject_cr_line_endings()
+
     service: str | None = None
     seen: set[str] = set()
     for line in _LINE.finditer(document.text):
@@ -90,6 +92,7 @@ def _settings(document: Document) -> Iterator[_Setting]:
                 document.reject(line.start(), "duplicate service (libpq reads only the first one)")
             seen.add(service)
             continue
+
         setting, equals, value = text.partition("=")
         if service is None or not equals or setting != setting.strip(_SPACE):
             document.reject(

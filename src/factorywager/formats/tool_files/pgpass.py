@@ -64,6 +64,7 @@ def _make_found(document: Document, lines: list[_Line]) -> FoundValue:
     numbers = (document.line_number_at(line.begin) for line in lines)
     remarks = describe_duplicates(numbers, _FIRST, same_value=len(places) == len(lines))
     others = tuple(line.password for line in lines if line.password != first.password)
+
     return FoundValue(
         first.account,
         first.password,
@@ -83,6 +84,7 @@ def _lines(document: Document) -> Iterator[_Line]:
             REMOVE_BOM_HINT,
         )
     document.reject_cr_line_endings()
+
     for line in _LINE.finditer(document.text):
         text = line[0].rstrip("\r")  # as libpq does
         if not text.strip() or text.startswith("#"):
@@ -91,7 +93,7 @@ def _lines(document: Document) -> Iterator[_Line]:
         if fields is None:
             hint = "escape each colon or backslash inside a field with a backslash"
             document.reject(line.start(), "expected host:port:database:user:password", hint)
-        begin, end = (line.start() + at for at in fields.span("password"))
+        begin, end = (line.start() + offset for offset in fields.span("password"))
         yield _Line(fields["account"], _ESCAPE.sub(r"\1", fields["password"]), begin, end)
 
 

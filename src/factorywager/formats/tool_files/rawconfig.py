@@ -45,8 +45,8 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
         key = join_key_path((option.section, option.name))
         if key in values:
             place = document.make_slot(option.begin, option.end, _writer(option.indent))
-            found = FoundValue(key, values[key], document.line_number_at(option.begin), (place,))
-            found_values.append(mark_unrewritable(found) if option.commented else found)
+            found_value = FoundValue(key, values[key], document.line_number_at(option.begin), (place,))
+            found_values.append(mark_unrewritable(found_value) if option.commented else found_value)
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment))
 
 
@@ -100,6 +100,7 @@ def _options(text: str) -> Iterator[_Option]:
     indent = ""
     option: _Option | None = None
     comment_since = False
+
     for line in _LINE.finditer(text):
         content = line[0].strip()
         if not content:
@@ -107,12 +108,14 @@ def _options(text: str) -> Iterator[_Option]:
         if content.startswith(_COMMENT):
             comment_since = True
             continue
+
         begin = line.start() + len(line[0]) - len(line[0].lstrip())
         end = begin + len(content)
         before = text[line.start() : begin]
         if option is not None and len(before) > len(indent):
             option = option._replace(end=end, commented=option.commented or comment_since)
             continue
+
         if option is not None:
             yield option
             option = None
@@ -123,9 +126,14 @@ def _options(text: str) -> Iterator[_Option]:
         else:
             pair = _OPTION.fullmatch(content)
             if pair is not None:
-                at = begin + pair.start("value")
+                value_begin = begin + pair.start("value")
                 option = _Option(
-                    section=section, name=pair["option"].lower(), begin=at, end=end, indent=indent, commented=False
+                    section=section,
+                    name=pair["option"].lower(),
+                    begin=value_begin,
+                    end=end,
+                    indent=indent,
+                    commented=False,
                 )
     if option is not None:
         yield option

@@ -45,8 +45,11 @@ def read(raw: bytes, file: str, environment: Mapping[str, str]) -> list[FoundVal
     """
     _check(raw, file)
     found_values = rawconfig.read(raw, file, environment)
-    values = {found.key: found.value for found in found_values}
-    return [_reveal_found(found) if _is_obscured(found.key, values) else found for found in found_values]
+    values = {found_value.key: found_value.value for found_value in found_values}
+    return [
+        _reveal_found(found_value) if _is_obscured(found_value.key, values) else found_value
+        for found_value in found_values
+    ]
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mapping[str, str]:
