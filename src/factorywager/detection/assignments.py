@@ -26,7 +26,7 @@ SECRET_NAME_PATTERNS: Final = (
     f"(?i)(?:{_WORDS})[a-z0-9_.-]*[^a-z0-9_.-]",
     "(?:[_.-]p(?:at|w)|P(?:at|w|AT|W))(?:[0-9_.-][A-Za-z0-9_.-]*)?[^A-Za-z0-9_.-]",
 )
-_NAME_PATTERNS: Final = tuple(re.compile(each.encode()) for each in SECRET_NAME_PATTERNS)
+_NAME_PATTERNS: Final = tuple(re.compile(pattern.encode()) for pattern in SECRET_NAME_PATTERNS)
 _ANY_WORD: Final = re.compile(f"{_WORDS}|pat|pw".encode())
 _NAME_TAIL: Final = re.compile(rb"[A-Za-z0-9_.-]*+")
 _NAME_START: Final = re.compile(rb"(?<![A-Za-z0-9_])[A-Za-z_]")
@@ -100,8 +100,8 @@ class Assignment(NamedTuple):
 def find_name_ends(data: bytes) -> Iterator[int]:
     """Yield the end offset of each possible secret name: a superset of the matches of `SECRET_NAME_PATTERNS`."""
     end = 0
-    for found in _ANY_WORD.finditer(data.lower()):
-        if found.end() > end and (rest := _NAME_TAIL.match(data, found.end())) is not None:
+    for match in _ANY_WORD.finditer(data.lower()):
+        if match.end() > end and (rest := _NAME_TAIL.match(data, match.end())) is not None:
             end = rest.end()
             yield end
 
@@ -114,10 +114,10 @@ def get_word_before(data: bytes, end: int) -> bytes:
 
 def extract_secret_name(run: bytes) -> str | None:
     """The name at the end of such a run; ``None`` if it is not one of `SECRET_NAME_PATTERNS`."""
-    found = _NAME_START.search(run, len(run) > _MAX_NAME_LENGTH)
-    if found is None or not any(each.search(run + b" ", found.start()) for each in _NAME_PATTERNS):
+    name_start = _NAME_START.search(run, len(run) > _MAX_NAME_LENGTH)
+    if name_start is None or not any(pattern.search(run + b" ", name_start.start()) for pattern in _NAME_PATTERNS):
         return None
-    return run[found.start() :].decode()
+    return run[name_start.start() :].decode()
 
 
 def is_assigned(data: bytes, end: int) -> bool:
@@ -165,10 +165,12 @@ def _make_assignment(name: str, found: re.Match[bytes], group: str, *, is_explic
         value = value.partition(b"\0")[0]  # programs hold strings one after the other
     if group == "bare":
         value = _trim_bare_value(value)
+
     try:
         text = value.decode()
     except UnicodeDecodeError:
         return None
+
     begin = found.start(group)
     return Assignment(
         name=name,
@@ -285,14 +287,14 @@ def find_secret_after(name: str, data: bytes, end: int) -> tuple[int, int] | Non
         return None
     stop = data.find(b"\0", end, end + _MAX_LOOKAHEAD)  # programs hold strings one after the other
     stop = end + _MAX_LOOKAHEAD if stop < 0 else stop
-    found = _match_notation(name, before, data, end, stop)
-    if found is None:
-        found = _NEXT_LINE.match(data, end, stop)
-        if found is not None:
-            return found.span("bare") if classify_value(found["bare"].decode()) is Appearance.RANDOM else None
+    match = _match_notation(name, before, data, end, stop)
+    if match is None:
+        match = _NEXT_LINE.match(data, end, stop)
+        if match is not None:
+            return match.span("bare") if classify_value(match["bare"].decode()) is Appearance.RANDOM else None
         return _find_on_line(name, data, end, min(stop, end + _MAX_LINE_LENGTH))
-    group = found.lastgroup or ""
-    return found.span(group) if classify_value(found[group].decode("utf-8", "replace")) >= Appearance.PASSWORD else None
+    group = match.lastgroup or ""
+    return match.span(group) if classify_value(match[group].decode("utf-8", "replace")) >= Appearance.PASSWORD else None
 
 
 def _match_notation(name: str, before: bytes, data: bytes, end: int, stop: int) -> re.Match[bytes] | None:

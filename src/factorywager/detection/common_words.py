@@ -60,4 +60,4 @@ def is_common_word(text: str, names: Iterable[str]) -> bool:
         return False
     if _FORM.fullmatch(text) or _WORD.fullmatch(text):
         return True
-    return all(each is False for each in verdicts) and _SETTING.fullmatch(text) is not None
+    return all(verdict is False for verdict in verdicts) and _SETTING.fullmatch(text) is not None

@@ -184,5 +184,5 @@ def _has_random_case(text: str, digits: int) -> bool:
 def _is_camel_case(text: str) -> bool:
     """Whether this is an identifier such as ``getX509CertificateFromPem2``: words and few digits, and nothing else."""
     parts = _CAMEL_CASE_PARTS.findall(text)
-    word_letters = sum(len(each) for each in parts if len(each) > 3 and each.isalpha() and is_word(each))
+    word_letters = sum(len(part) for part in parts if len(part) > 3 and part.isalpha() and is_word(part))
     return word_letters * 10 > len(text) * 5

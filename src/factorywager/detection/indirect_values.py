@@ -178,7 +178,7 @@ def mask_substitutions(text: str) -> str:
     """
     if "$" not in text and "`" not in text and "<(" not in text:
         return text
-    return _SHELL_SUBSTITUTION.sub(lambda found: "$" + "_" * (len(found[0]) - 1), text)
+    return _SHELL_SUBSTITUTION.sub(lambda match: "$" + "_" * (len(match[0]) - 1), text)
 
 
 def describe_indirect_value(text: str) -> str | None:
@@ -204,10 +204,10 @@ def describe_indirect_value(text: str) -> str | None:
 def _describe_reference(text: str) -> str | None:
     scheme = text.partition(":")[0].lower()
     provider = _REFERENCE_SCHEMES.get(scheme)
-    if provider is None or (found := _SCHEME.fullmatch(text)) is None:
+    if provider is None or (match := _SCHEME.fullmatch(text)) is None:
         return None
-    slashes = found[2]
-    if (not slashes and scheme in _NEED_SLASHES) or _ACCOUNT.match(found[3]):
+    slashes = match[2]
+    if (not slashes and scheme in _NEED_SLASHES) or _ACCOUNT.match(match[3]):
         return None
     if provider.startswith(("a ", "the environment", "encrypted")):
         return f"{'encrypted text' if provider.startswith('encrypted') else 'a reference to ' + provider} ({scheme}:)"

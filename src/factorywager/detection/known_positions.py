@@ -94,7 +94,7 @@ _ARGUMENT: Final = r"[^,()\n]{0,160},\s{0,40}"
 
 def _marks(functions: str, *between: str) -> tuple[str, ...]:
     """Build the literal markers for calls: each function name suffix, up to the opening parenthesis."""
-    return tuple(f"{function}{each}(" for function in functions.split() for each in between or ("",))
+    return tuple(f"{function}{infix}(" for function in functions.split() for infix in between or ("",))
 
 
 _KEY: Final = r"[\"'`](?P<bare>[A-Za-z0-9+_=-]{20,200})[\"'`]"

@@ -35,10 +35,10 @@ def find_userinfo(text: str) -> tuple[int, int] | None:
         return None
     begin = scheme.end()
     if text.lower().startswith(_PROPERTY_SCHEMES):
-        found = _ACCOUNT.match(text, begin, text.find(";", begin) if ";" in text else len(text))
+        match = _ACCOUNT.match(text, begin, text.find(";", begin) if ";" in text else len(text))
     else:
-        found = _ACCOUNT.match(text, begin) or _UNENCODED.match(text, begin)
-    return None if found is None else found.span()
+        match = _ACCOUNT.match(text, begin) or _UNENCODED.match(text, begin)
+    return None if match is None else match.span()
 
 
 def parse_login(text: str) -> Login:

@@ -89,7 +89,7 @@ _PUBLISHED_EXAMPLES: Final = (
 
 def is_published_example(text: str) -> bool:
     """Whether this is, or holds, an example that an issuer or a standard prints."""
-    return "EXAMPLE" in text or any(each in text for each in _PUBLISHED_EXAMPLES)
+    return "EXAMPLE" in text or any(example in text for example in _PUBLISHED_EXAMPLES)
 
 
 _TEMPLATE: Final = LazyPattern(

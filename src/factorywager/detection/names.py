@@ -125,12 +125,12 @@ def classify_name(key: str, text: str) -> bool | None:
         return True
     alone = key.lower().rpartition(".")[2] in ("key", "keys")  # as in `{key: NAME, value: VALUE}`
     following: list[str] = []  # the words after the current one, all inconclusive
-    for at in range(len(words) - 1, -1, -1):
-        qualified = all(each.isdigit() or each in _QUALIFIERS for each in following)
-        verdict = _classify_last_word(words[: at + 1], text, last=qualified, alone=alone)
+    for index in range(len(words) - 1, -1, -1):
+        qualified = all(later.isdigit() or later in _QUALIFIERS for later in following)
+        verdict = _classify_last_word(words[: index + 1], text, last=qualified, alone=alone)
         if verdict is not None:
             return verdict
-        following.append(words[at])
+        following.append(words[index])
     return False if "public" in words[-2:] else None
 
 
@@ -138,7 +138,7 @@ def name_implies_random_value(key: str) -> bool:
     """Whether a setting's name leads one to expect a random value, as CLIENT_ID does and PRIMARY_KEY does not."""
     words = [part for word in _WORD.findall(key[-512:]) for part in _split_compound(word.lower())]
     kinds = (_RANDOM_BY_NATURE, _HARMLESS_WORDS, _NON_SECRET_KEY_KINDS, _NON_SECRET_TOKEN_KINDS)
-    significant = next((word for word in reversed(words) if any(word in each for each in kinds)), None)
+    significant = next((word for word in reversed(words) if any(word in kind for kind in kinds)), None)
     return significant is None or significant in _RANDOM_BY_NATURE
 
 

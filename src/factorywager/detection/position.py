@@ -63,38 +63,40 @@ class CredentialPosition:
 
     def find_secret_spans(self, data: bytes, end: int) -> Iterator[tuple[int, int]]:
         """The spans of the credentials that belong to the mark that ends at a position."""
-        for at, value in self.iter_candidates(data, end):
+        for offset, value in self.iter_candidates(data, end):
             if classify_value(value.decode("utf-8", "replace")) >= self._min_appearance:
-                yield at, at + len(value)
+                yield offset, offset + len(value)
                 return
 
     def iter_candidates(self, data: bytes, end: int) -> Iterator[tuple[int, bytes]]:
         """Each text that may be the credential, and its position."""
         rest, before = self._expressions
-        found = rest.match(data, end, end + _MAX_CONTEXT)
-        if found is None:
+        match = rest.match(data, end, end + _MAX_CONTEXT)
+        if match is None:
             return
+
         if before is not None:
             start = before.search(data, max(0, end - _MAX_CONTEXT), end)
             if start is None:
                 return
-            found = start if before.groupindex else found
-        if "arguments" in found.re.groupindex:
-            for each in _ARGUMENTS.finditer(found["arguments"]):
-                yield found.start("arguments") + each.start(1), each[1]
+            match = start if before.groupindex else match
+
+        if "arguments" in match.re.groupindex:
+            for argument in _ARGUMENTS.finditer(match["arguments"]):
+                yield match.start("arguments") + argument.start(1), argument[1]
             return
-        group = next(name for name in _GROUPS if name in found.re.groupindex and found[name] is not None)
-        yield found.start(group), found[group].rstrip(b".,:") if group == "bare" else found[group]
+        group = next(name for name in _GROUPS if name in match.re.groupindex and match[name] is not None)
+        yield match.start(group), match[group].rstrip(b".,:") if group == "bare" else match[group]
 
 
 def find_mark_ends(marks: Iterable[str], data: bytes) -> Iterator[int]:
     """The end of each occurrence of one of the texts."""
     for mark in marks:
         text = mark.encode()
-        at = data.find(text)
-        while at >= 0:
-            yield at + len(text)
-            at = data.find(text, at + 1)
+        offset = data.find(text)
+        while offset >= 0:
+            yield offset + len(text)
+            offset = data.find(text, offset + 1)
 
 
 _MAX_MANIFEST_CONTEXT: Final = 12_000  # bytes of a document on each side of its kind
@@ -112,7 +114,7 @@ class _KubernetesSecret(CredentialPosition):
         if data[end : end + 1].isalnum():
             return
         first, last = max(0, end - _MAX_MANIFEST_CONTEXT), min(len(data), end + _MAX_MANIFEST_CONTEXT)
-        boundaries = [first, last, *(each.start() for each in _DOCUMENTS.finditer(data, first, last))]
+        boundaries = [first, last, *(separator.start() for separator in _DOCUMENTS.finditer(data, first, last))]
         first = max(border for border in boundaries if border < end)
         last = min(border for border in boundaries if border >= end)
         for part in _DATA.finditer(data, first, last):
@@ -121,18 +123,18 @@ class _KubernetesSecret(CredentialPosition):
 
 def _values(data: bytes, part: re.Match[bytes], last: int) -> Iterator[tuple[int, int]]:
     """Yield the spans of the secret values below ``data:``."""
-    at = part.end() + 1
-    while at < last:
-        stop = data.find(b"\n", at, last) + 1 or last
-        line = data[at:stop]
+    offset = part.end() + 1
+    while offset < last:
+        stop = data.find(b"\n", offset, last) + 1 or last
+        line = data[offset:stop]
         if line.strip() and len(line) - len(line.lstrip()) <= len(part[1]):
             return
-        found = _MEMBER.match(data, at, last)
-        if found is not None:
-            stop = max(stop, found.end())
-            if _is_secret(found[1].decode("latin-1")):
-                yield found.span(1)
-        at = stop
+        member = _MEMBER.match(data, offset, last)
+        if member is not None:
+            stop = max(stop, member.end())
+            if _is_secret(member[1].decode("latin-1")):
+                yield member.span(1)
+        offset = stop
 
 
 def _is_secret(text: str) -> bool:

@@ -32,7 +32,7 @@ _COMMON_TRIGRAMS: Final = (
     "6ZIqFsU2T2bT95OMjfwf7iufPOP+EpdyCRN/MAVf8ZqvUFLCUQKYtY2BC+YIIoUisgUFi0Ywd9kqpEQZb/s/Lb4CYkOJIhK0TJ2EJb5CxZh57aUo"
     "42fA1FEqWfuYgPo/i2aAfw=="
 )
-_MIN_TRIGRAMS: Final = 5  # threes
+_MIN_TRIGRAMS: Final = 5  # trigrams of letters that `is_wordlike` needs for a verdict
 _MIN_TRIGRAM_RUN: Final = 5  # consecutive common trigrams; a longer text has that many by chance
 _SHORT: Final = 16  # characters
 
@@ -44,13 +44,13 @@ def _load_common_trigrams() -> frozenset[str]:
 
     bits = zlib.decompress(b64decode("".join(_COMMON_TRIGRAMS)))
     trigrams = enumerate(product(ascii_lowercase, repeat=3))
-    return frozenset("".join(trigram) for at, trigram in trigrams if bits[at >> 3] >> (at & 7) & 1)
+    return frozenset("".join(trigram) for index, trigram in trigrams if bits[index >> 3] >> (index & 7) & 1)
 
 
 def is_wordlike(text: str) -> bool | None:
     """Whether the letters of a text follow each other as in words; ``None`` if there are too few of them to tell."""
     common, lower = _load_common_trigrams(), text.lower()
-    trigrams = [lower[at : at + 3] for at in range(len(lower) - 2)]
+    trigrams = [lower[start : start + 3] for start in range(len(lower) - 2)]
     letters = [trigram for trigram in trigrams if trigram.isalpha() and trigram.isascii()]
     if len(letters) < _MIN_TRIGRAMS:
         return None
@@ -64,5 +64,5 @@ def is_wordlike(text: str) -> bool | None:
 def is_word(letters: str) -> bool:
     """Whether most trigrams of a few letters are common, as in a single word."""
     common, lower = _load_common_trigrams(), letters.lower()
-    trigrams = [lower[at : at + 3] for at in range(len(lower) - 2)]
+    trigrams = [lower[start : start + 3] for start in range(len(lower) - 2)]
     return 4 * sum(trigram in common for trigram in trigrams) >= 3 * len(trigrams) > 0

@@ -310,18 +310,18 @@ def find_candidate_kinds(text: str) -> list[TokenKind]:
 def identify_token(text: str) -> TokenKind | None:
     """The first kind of credential whose shape occurs in the text, or ``None``."""
     for token in find_candidate_kinds(text):
-        if any(token.is_plausible(found[0]) for found in compile_token_pattern(token).finditer(text)):
+        if any(token.is_plausible(match[0]) for match in compile_token_pattern(token).finditer(text)):
             return token
     return None
 
 
 def find_tokens(text: str) -> list[tuple[TokenKind, str]]:
     """Every credential of a known shape in the text, with its kind, in the text's order."""
-    found = [
+    matches = [
         (match, token) for token in find_candidate_kinds(text) for match in compile_token_pattern(token).finditer(text)
     ]
-    found.sort(key=lambda each: each[0].start())
-    return [(token, match[0]) for match, token in found if token.is_plausible(match[0])]
+    matches.sort(key=lambda pair: pair[0].start())
+    return [(token, match[0]) for match, token in matches if token.is_plausible(match[0])]
 
 
 def identify_token_in_buffer(value: memoryview) -> TokenKind | None:

@@ -75,8 +75,8 @@ def iter_anchor_prefixes(form: EncodedForm) -> Iterator[bytes]:
         units = split_characters(form.text)
         begin, end = _window(units)
         part = b"".join(units[begin:end])
-        at, size = _longest_run(part)
-        yield part[at : at + PREFIX_LENGTHS[1]].lower() if size >= PREFIX_LENGTHS[1] else b""
+        offset, size = _longest_run(part)
+        yield part[offset : offset + PREFIX_LENGTHS[1]].lower() if size >= PREFIX_LENGTHS[1] else b""
         return
     for anchor in _ANCHOR_BUILDERS[form.mode](form):
         text = anchor.pattern.text
@@ -116,8 +116,8 @@ def _anchor_wrapped(form: EncodedForm) -> Iterator[Anchor]:
         return
     half = min(_ANCHOR_BYTES, len(text) // 2)
     begin = _find_alphanumeric_run(text, 2 * half)
-    for at in (begin, begin + half):
-        yield Anchor(SearchPattern(text[at : at + half]), at + half)
+    for start in (begin, begin + half):
+        yield Anchor(SearchPattern(text[start : start + half]), start + half)
 
 
 def _anchor_encoded(form: EncodedForm) -> Iterator[Anchor]:
@@ -147,9 +147,9 @@ def _anchor_digits(form: EncodedForm) -> Iterator[Anchor]:
         begin |= 1  # the engine needs a tenth of a second more for several texts that end with the digits of a NUL
     # A line break can split only one of two adjacent anchors.
     anchor_begins = (begin, begin + count) if may_wrap else (begin,)
-    for at in anchor_begins:
-        written = value[at : at + count].hex("?").replace("?", form.separator.decode())
-        yield Anchor(SearchPattern(written.encode(), True), min(size, at + count))
+    for start in anchor_begins:
+        written = value[start : start + count].hex("?").replace("?", form.separator.decode())
+        yield Anchor(SearchPattern(written.encode(), True), min(size, start + count))
 
 
 def _anchor_numbers(form: EncodedForm) -> Iterator[Anchor]:
@@ -166,6 +166,7 @@ def _anchor_text(form: EncodedForm) -> Iterator[Anchor]:
     value = form.text
     begin, size = _longest_run(value)
     end = begin + size
+
     if size >= _MIN_SPLIT_RUN:
         begin = max(begin, (begin + end) // 2 - _ANCHOR_BYTES)
         middle = begin + min(_ANCHOR_BYTES, (end - begin) // 2)
@@ -180,6 +181,7 @@ def _anchor_text(form: EncodedForm) -> Iterator[Anchor]:
         if not (run.isdigit() or run[1:].islower() or run.isupper()):  # it is not a word
             yield Anchor(SearchPattern(run), end)
             return
+
         if begin:
             expression = _one_of(b"0123456789ABCDEFabcdefnrtv;'\" \t\n+#>|*;/-", value[begin - 1]) + expression
         if end < len(value):
@@ -196,7 +198,7 @@ def survives_line_breaks(form: EncodedForm) -> bool:
 
 def _one_of(text: bytes, byte: int) -> str:
     also = b"_" if byte == 0x20 else b""  # in a header (RFC 2047, 4.2)
-    return "[" + "".join(f"\\x{each:02x}" for each in {*text, *also, byte, byte ^ 0x20}) + "]"
+    return "[" + "".join(f"\\x{member:02x}" for member in {*text, *also, byte, byte ^ 0x20}) + "]"
 
 
 def _length(span: tuple[int, int]) -> int:
@@ -229,7 +231,7 @@ def _with_escapes(value: bytes) -> Iterator[Anchor]:
 
 def _window(units: list[bytes]) -> tuple[int, int]:
     """Begin and end of the longest part with the fewest characters that may be escaped."""
-    best, found = (0, 0), (0, 0)
+    best, longest = (0, 0), (0, 0)
     for max_escapes in range(1, _MAX_ESCAPES + 1):
         begin = escapes = 0
         for end, unit in enumerate(units, 1):
@@ -237,9 +239,9 @@ def _window(units: list[bytes]) -> tuple[int, int]:
             while escapes > max_escapes or end - begin > _ANCHOR_BYTES:
                 escapes -= not units[begin].isalnum()
                 begin += 1
-            if end - begin > found[1] - found[0]:
-                found = begin, end
-        best = found
+            if end - begin > longest[1] - longest[0]:
+                longest = begin, end
+        best = longest
         if best[1] - best[0] > _SHORT_RUN - (max_escapes > 1):
             break
     return best

@@ -76,7 +76,7 @@ class DigitMatcher:
         """See `TextMatcher.match_forward`; the notation is not known."""
         for number, byte in enumerate(self._value[index:], index):
             ends = (pair.match(data, at, at + _MAX_PAIR_BYTES) for pair in self._forward_patterns)
-            end = next((found.end() for found in ends if found and int(found[1], self._base) == byte), None)
+            end = next((match.end() for match in ends if match and int(match[1], self._base) == byte), None)
             if end is None:
                 if len(data) - at < _MAX_PAIR_BYTES and _CUT_OFF_DIGITS.fullmatch(data, at):
                     self.partial_length = number
@@ -90,7 +90,7 @@ class DigitMatcher:
         for left in range(index - 1, -1, -1):
             text = bytes(data[max(0, at - _MAX_PAIR_BYTES) : at])[::-1]
             begins = (pair.match(text) for pair in self._backward_patterns)
-            size = next((found.end() for found in begins if found and int(found[1][::-1], base) == value[left]), None)
+            size = next((match.end() for match in begins if match and int(match[1][::-1], base) == value[left]), None)
             if size is None:
                 return None
             at -= size
@@ -266,7 +266,7 @@ class TextMatcher:
 
     def _iter_decodings(self, data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
         """Like `iter_decodings`, but without line wraps for short values, which could match by chance."""
-        return (each for each in iter_decodings(data, at) if self._may_wrap or each[2] != WRAPPED)
+        return (decoding for decoding in iter_decodings(data, at) if self._may_wrap or decoding[2] != WRAPPED)
 
     def _is_cut_off(self, tail: bytes, index: int) -> bool:
         rest = bytes(self._value[index : index + 4])  # a character has up to four bytes
@@ -378,12 +378,12 @@ def _match_utf16(view: memoryview, text: Data, until: int, end: int) -> FormMatc
     low += (end - 1 - low) % 2
     data = view[low : end + spread].tobytes()
     narrow, others = data[::2], data[1::2]
-    at = (end - 1 - low) // 2 + 1
+    narrow_end = (end - 1 - low) // 2 + 1
     with memoryview(narrow) as around:
-        found = match_form(around, text, MatchMode.TEXT, until, at)
-    if found is None or any(others[found.begin : found.end - 1]):
+        match = match_form(around, text, MatchMode.TEXT, until, narrow_end)
+    if match is None or any(others[match.begin : match.end - 1]):
         return None
-    first = low + 2 * found.begin
+    first = low + 2 * match.begin
     # whether NULs precede the characters or follow them
-    is_big_endian = first > 0 and view[first - 1] == 0 and (len(others) < found.end or others[found.end - 1] != 0)
-    return FormMatch(first - is_big_endian, low + 2 * found.end - is_big_endian, found.notation)
+    is_big_endian = first > 0 and view[first - 1] == 0 and (len(others) < match.end or others[match.end - 1] != 0)
+    return FormMatch(first - is_big_endian, low + 2 * match.end - is_big_endian, match.notation)

@@ -184,12 +184,12 @@ def _parse_pairs(
     write: Callable[[str, str], str],
 ) -> Iterator[FoundValue]:
     """Yield every pair from ``begin`` on, or nothing unless the pairs make up all of the remaining text."""
-    found_values, at = [], begin
-    while (found := pattern.match(document.text, at)) is not None:
-        written = found["value"]
-        found_values.append(_make_member(document, found["name"], found.span("value"), read, partial(write, written)))
-        at = found.end()
-    if not document.text[at:].strip("; \t\r\n"):
+    found_values, offset = [], begin
+    while (pair := pattern.match(document.text, offset)) is not None:
+        written = pair["value"]
+        found_values.append(_make_member(document, pair["name"], pair.span("value"), read, partial(write, written)))
+        offset = pair.end()
+    if not document.text[offset:].strip("; \t\r\n"):
         yield from found_values
 
 
@@ -240,15 +240,15 @@ def _read_comma_list(document: Document) -> Iterator[FoundValue]:
     if "," in text and "=" in text:
         if "=" not in (first := text.partition(",")[0]):
             yield _make_member(document, "host", (0, len(first)), str, str, False)
-        for found in _COMMA_PAIR.finditer(text):
-            yield _make_member(document, found["name"], found.span("value"), str, _make_checked_writer(",", "a list"))
+        for pair in _COMMA_PAIR.finditer(text):
+            yield _make_member(document, pair["name"], pair.span("value"), str, _make_checked_writer(",", "a list"))
 
 
 def _query(document: Document) -> Iterator[FoundValue]:
     if re.fullmatch(r"\??[^=&\s]+=[^&\s]*(?:&[^=&\s]+=[^&\s]*)+", document.text):
-        for found in _PARAMETER.finditer(document.text):
+        for parameter in _PARAMETER.finditer(document.text):
             yield _make_member(
-                document, unquote(found[1].lstrip("?")), found.span(2), _decode_form_value, _percent_encode
+                document, unquote(parameter[1].lstrip("?")), parameter.span(2), _decode_form_value, _percent_encode
             )
 
 
@@ -256,8 +256,8 @@ def _query(document: Document) -> Iterator[FoundValue]:
 
 
 def _oracle(document: Document) -> Iterator[FoundValue]:
-    found = _ORACLE.fullmatch(document.text)
-    if found is not None:
+    match = _ORACLE.fullmatch(document.text)
+    if match is not None:
 
         def write(new: str) -> str:
             return (
@@ -266,16 +266,16 @@ def _oracle(document: Document) -> Iterator[FoundValue]:
                 else '"' + _make_checked_writer('"', "an Oracle connection string")(new) + '"'
             )
 
-        yield _make_member(document, "user", found.span("user"), str, str, False)
-        yield _make_member(document, "password", found.span("password"), unquote_value, write, True)
+        yield _make_member(document, "user", match.span("user"), str, str, False)
+        yield _make_member(document, "password", match.span("password"), unquote_value, write, True)
 
 
 def _header(document: Document) -> Iterator[FoundValue]:
-    found = _HEADER.fullmatch(document.text)
-    if found is None:
+    match = _HEADER.fullmatch(document.text)
+    if match is None:
         return
-    kind, span = found["kind"].lower(), found.span("value")
-    login = decode_base64_text(found["value"]) if kind == "basic" else None
+    kind, span = match["kind"].lower(), match.span("value")
+    login = decode_base64_text(match["value"]) if kind == "basic" else None
     if login is None or ":" not in login:
         yield _make_member(document, kind, span, str, _make_checked_writer(" ", "a header"), True)
         return
@@ -286,10 +286,10 @@ def _header(document: Document) -> Iterator[FoundValue]:
 
 
 def _parse_user_password(document: Document, pattern: re.Pattern[str]) -> Iterator[FoundValue]:
-    found = pattern.fullmatch(document.text)
-    if found is not None:
-        yield _make_member(document, "user", found.span("user"), str, str, False)
-        yield _make_member(document, "password", found.span("password"), str, str, True)
+    match = pattern.fullmatch(document.text)
+    if match is not None:
+        yield _make_member(document, "user", match.span("user"), str, str, False)
+        yield _make_member(document, "password", match.span("password"), str, str, True)
 
 
 def _make_checked_writer(mark: str, kind: str) -> Callable[[str], str]:
@@ -305,8 +305,8 @@ def _parse_go_dsn(document: Document) -> Iterator[FoundValue]:
     text = document.text
     yield from _parse_user_password(document, _GO)
     if _GO.fullmatch(text) and (query := text.find("?", text.rfind(")/"))) >= 0:
-        for found in _PARAMETER.finditer(text, query + 1):
-            yield _make_member(document, unquote(found[1]), found.span(2), _decode_form_value, _percent_encode)
+        for parameter in _PARAMETER.finditer(text, query + 1):
+            yield _make_member(document, unquote(parameter[1]), parameter.span(2), _decode_form_value, _percent_encode)
 
 
 def _address(document: Document) -> Iterator[FoundValue]:

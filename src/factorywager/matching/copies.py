@@ -98,6 +98,7 @@ def _classify_by_context(view: memoryview, kind: str, begin: int, end: int) -> t
         if before[:account].endswith(b"://"):
             return "url" if view[end : end + 1].tobytes() == b"@" else kind, low - 3, end + 1
         return (kind, low - 1, end) if account else (kind, low, len(view))
+
     if kind == "base64":
         before = view[max(0, begin - _CONTEXT_BYTES) : begin].tobytes()
         word = before.rstrip(_IN_BASE64)
@@ -105,6 +106,7 @@ def _classify_by_context(view: memoryview, kind: str, begin: int, end: int) -> t
             kind = "basic-auth"
         low = begin - len(before) + len(word) - 6
         return (kind, low, end) if len(word) >= 6 else (kind, begin, len(view))
+
     if kind == "quoted-printable":
         return kind, max(0, begin - _HEADER), end
     return kind, begin, end + (kind == "decimal")  # a further digit may follow the last number

@@ -75,8 +75,8 @@ _PEM: Final = re.compile(
 
 _REPEATED: Final = re.compile(r"\{(\d+),(\d+)\}")
 _ORDER: Final = {
-    name: at
-    for at, name in enumerate(
+    name: rank
+    for rank, name in enumerate(
         [*(token.name for token in TOKENS), *(position.description for position in POSITIONS), ASSIGNMENT_KIND]
     )
 }
@@ -167,11 +167,11 @@ def _find_by_position(data: bytes, ends: Iterable[tuple[int, int]] | None = None
 def _find_credentials(data: bytes, token: TokenKind, begin: int, end: int) -> Iterator[Hit]:
     """The credentials of one kind that begin in a part of the data."""
     is_bare = any(mark[0].isalnum() for mark in token.marks)  # so that encoded data may hold it by chance
-    for found in _matches(data, token, begin, end):
-        if is_bare and _ENCODED.match(data, max(0, found.start() - 32), found.start()):
+    for match in _matches(data, token, begin, end):
+        if is_bare and _ENCODED.match(data, max(0, match.start() - 32), match.start()):
             continue
-        if _is_credential(data, found, token) and not (is_bare and is_in_key(data, found.start())):
-            yield Hit(UNKNOWN, token.name, *found.span(), token.revoke_hint)
+        if _is_credential(data, match, token) and not (is_bare and is_in_key(data, match.start())):
+            yield Hit(UNKNOWN, token.name, *match.span(), token.revoke_hint)
 
 
 def _matches(data: bytes, token: TokenKind, begin: int, end: int) -> Iterator[re.Match[bytes]]:
@@ -180,14 +180,14 @@ def _matches(data: bytes, token: TokenKind, begin: int, end: int) -> Iterator[re
     if len(token.marks) > 1 or not token.pattern.replace("\\", "").startswith(token.marks[0]):
         is_whole = data[end : end + 1].isspace() and not _SPACES.search(token.pattern)
         stop = end if is_whole else end + _max_length(token)
-        yield from (found for found in expression.finditer(data, begin, stop) if found.start() < end)
+        yield from (candidate for candidate in expression.finditer(data, begin, stop) if candidate.start() < end)
         return
     while (begin := data.find(mark, begin, end + len(mark) - 1)) >= 0:  # which takes a hundredth of the time
-        found = expression.match(data, begin)
+        match = expression.match(data, begin)
         begin += 1
-        if found is not None:
-            yield found
-            begin = found.end()
+        if match is not None:
+            yield match
+            begin = match.end()
 
 
 @cache
@@ -198,11 +198,11 @@ def _expression_of(token: TokenKind) -> re.Pattern[bytes]:
 @cache
 def _max_length(token: TokenKind) -> int:
     """An upper bound for the length of a credential of this kind, in bytes."""
-    return _LENGTH_MARGIN + sum(int(found[1]) for found in _LIMIT.finditer(token.pattern))
+    return _LENGTH_MARGIN + sum(int(limit[1]) for limit in _LIMIT.finditer(token.pattern))
 
 
 def _find_assigned(data: bytes, ends: Iterable[int]) -> Iterator[Hit]:
-    """The secrets that are assigned to the names that end there."""
+    """The secrets that are assigned to the names that end at these offsets."""
     for end in ends:
         run = get_word_before(data, end)
         if run not in _names:
@@ -304,13 +304,13 @@ def _to_engine_pattern(token: TokenKind) -> str:
     if min(map(len, token.marks)) >= _MIN_RARE_MARK and _AMBIGUOUS_MARKS.isdisjoint(token.marks):
         return "|".join(map(re.escape, token.marks))
     pattern = token.pattern
-    for found in reversed(list(_REPEATED.finditer(pattern))):
-        low, high = int(found[1]), int(found[2])
-        if found.end() == len(pattern) and low:
+    for repetition in reversed(list(_REPEATED.finditer(pattern))):
+        low, high = int(repetition[1]), int(repetition[2])
+        if repetition.end() == len(pattern) and low:
             quantifier = f"{{{low}}}"  # the engine need not see the rest
         elif high >= 64:
             quantifier = f"{{{low},}}"  # upper limits of long repetitions make its tables large
         else:
             continue
-        pattern = pattern[: found.start()] + quantifier + pattern[found.end() :]
+        pattern = pattern[: repetition.start()] + quantifier + pattern[repetition.end() :]
     return pattern

@@ -59,6 +59,7 @@ def list_escapes(unit: bytes) -> list[bytes]:
         # zsh's history (Src/utils.c, metafy)
         b"".join(bytes((0x83, byte ^ 0x20)) if 0x83 <= byte <= 0xA2 else bytes((byte,)) for byte in unit),
     ]
+
     with suppress(UnicodeDecodeError):
         text_escapes += _list_text_escapes(unit.decode())
     written = [*byte_escapes, *(form.encode() for form in text_escapes)]

@@ -56,7 +56,7 @@ class IgnoreRule(NamedTuple):
     parts: tuple[re.Pattern[bytes] | None, ...] = ()
 
     def matches(self, parts: list[bytes]) -> bool:
-        """Whether it is about the path with these parts."""
+        """Whether the rule matches the path with these components."""
         if self.name is not None:
             return self.name.fullmatch(parts[-1]) is not None
         return _matches(self.parts, parts)
@@ -76,7 +76,7 @@ class IgnoreRules:
         """The rule that decides about a path, which is the last that matches; ``None`` if none does.
 
         Args:
-            parts: of the path from the directory of the file on.
+            parts: the path's components, relative to the ignore file's directory.
         """
         rules = self._paths_last_first if self._names.fullmatch(parts[-1]) is None else self._last_first
         for rule in rules:
@@ -90,6 +90,7 @@ def _parse_rules(text: bytes) -> Iterator[IgnoreRule]:
         entry = _strip_trailing_spaces(line.removesuffix(b"\r").partition(b"\0")[0])
         if not entry or entry.startswith(b"#"):
             continue
+
         pattern = entry.removeprefix(b"!")
         directories = pattern.endswith(_SLASH)
         pattern = pattern.removesuffix(_SLASH)
@@ -100,6 +101,7 @@ def _parse_rules(text: bytes) -> Iterator[IgnoreRule]:
             continue
         if not pattern:
             continue
+
         negated = entry.startswith(b"!")
         if anywhere:
             yield IgnoreRule(line, negated, directories, parts[0] or _ANY)
@@ -133,21 +135,21 @@ def _parts(pattern: bytes) -> Iterator[re.Pattern[bytes] | None]:
 
 def _tokens(pattern: bytes) -> Iterator[bytes]:
     """``*``, ``/``, ``\\/``, and expressions that match exactly one byte."""
-    at = 0
-    while at < len(pattern):
-        byte = pattern[at : at + 1]
-        at += 1
+    offset = 0
+    while offset < len(pattern):
+        byte = pattern[offset : offset + 1]
+        offset += 1
         if byte == b"?":
             yield b"[^/]"
         elif byte == b"[":
-            found, at = _parse_bracket(pattern, at)
-            yield found
+            expression, offset = _parse_bracket(pattern, offset)
+            yield expression
         elif byte in (_STAR, _SLASH):
             yield byte
         else:
             if byte == b"\\":
-                byte = pattern[at : at + 1]
-                at += 1
+                byte = pattern[offset : offset + 1]
+                offset += 1
                 if not byte:
                     raise _MalformedError
                 if byte == _SLASH:
@@ -160,22 +162,23 @@ def _parse_bracket(pattern: bytes, at: int) -> tuple[bytes, int]:
     """A bracket expression whose first byte within is at ``at``, and where it ends; as wildmatch.c reads it."""
     negated = pattern[at : at + 1] in (b"!", b"^")
     at += negated
-    found: set[int] = set()
+    members: set[int] = set()
     before: int | None = None  # the byte that may begin a range
     first = True
+
     while first or pattern[at : at + 1] != b"]":
         first = False
         byte = _byte(pattern, at)
         if byte == 0x5C:
             at += 1
             byte = _byte(pattern, at)
-            found.add(byte)
+            members.add(byte)
             before = byte
         elif byte == 0x2D and before is not None and pattern[at + 1 : at + 2] not in (b"", b"]"):
             at += 1
             if pattern[at] == 0x5C:
                 at += 1
-            found.update(range(before, _byte(pattern, at) + 1))
+            members.update(range(before, _byte(pattern, at) + 1))
             before = None
         elif pattern.startswith(b"[:", at) and pattern.find(b"]", at + 2) >= 0:
             end = pattern.find(b"]", at + 2)
@@ -183,19 +186,20 @@ def _parse_bracket(pattern: bytes, at: int) -> tuple[bytes, int]:
                 name = pattern[at + 2 : end - 1].decode("latin-1")
                 if name not in _CLASSES:
                     raise _MalformedError
-                found.update(_CLASSES[name].encode())
+                members.update(_CLASSES[name].encode())
                 before = None
                 at = end
             else:
-                found.add(byte)
+                members.add(byte)
                 before = byte
         elif pattern.startswith(b"[:", at):
             raise _MalformedError
         else:
-            found.add(byte)
+            members.add(byte)
             before = byte
         at += 1
-    chosen = (set(range(256)) - found if negated else found) - {0x2F}
+
+    chosen = (set(range(256)) - members if negated else members) - {0x2F}
     listed = b"".join(b"\\x%02x" % byte for byte in sorted(chosen))
     return (b"[" + listed + b"]" if listed else _NEVER), at + 1
 
@@ -223,23 +227,25 @@ def _compile_part(part: list[bytes]) -> re.Pattern[bytes]:
 
 def _matches(wanted: tuple[re.Pattern[bytes] | None, ...], parts: list[bytes]) -> bool:
     """Match greedily, backtracking only to the last ``**``, as in shell wildcard matching."""
-    at = part_index = 0
+    pattern_index = part_index = 0
     star = resume = -1
+
     while part_index < len(parts):
-        if at < len(wanted):
-            expression = wanted[at]
+        if pattern_index < len(wanted):
+            expression = wanted[pattern_index]
             if expression is None:
-                if at == len(wanted) - 1:
+                if pattern_index == len(wanted) - 1:
                     return True  # it stands for all that is left, which is at least one part
-                star, resume = at, part_index
-                at += 1
+                star, resume = pattern_index, part_index
+                pattern_index += 1
                 continue
             if expression.fullmatch(parts[part_index]) is not None:
-                at += 1
+                pattern_index += 1
                 part_index += 1
                 continue
+
         if star < 0:
             return False
         resume += 1
-        at, part_index = star + 1, resume
-    return at == len(wanted)
+        pattern_index, part_index = star + 1, resume
+    return pattern_index == len(wanted)

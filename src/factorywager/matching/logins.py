@@ -76,10 +76,10 @@ def find_logins(text: str) -> list[FoundLogin]:
 def list_contained_secrets(text: str) -> list[Login]:
     """List what other values may have copied from this one: the whole value, its logins, and its secret parts."""
     parts = find_secret_parts(text, include_public=True)
-    found = _group_logins(parts)
-    known = {found_login.login.password for found_login in found}
+    logins = _group_logins(parts)
+    known = {found_login.login.password for found_login in logins}
     others = [Login(None, part.text) for part in parts if part.is_secret and part.text not in known]
-    return [Login(None, _strip_newline(text)), *(found_login.login for found_login in found), *others]
+    return [Login(None, _strip_newline(text)), *(found_login.login for found_login in logins), *others]
 
 
 def contains_secret(text: str, secrets: Collection[Login]) -> bool:
@@ -92,10 +92,10 @@ def contains_secret(text: str, secrets: Collection[Login]) -> bool:
     if _strip_newline(text) in passwords:
         return True
     parts = find_secret_parts(text, include_public=True)
-    found = _group_logins(parts)
-    if any(found_login.matches(secret) for found_login in found for secret in secrets):
+    logins = _group_logins(parts)
+    if any(found_login.matches(secret) for found_login in logins for secret in secrets):
         return True
-    others = {found_login.name for found_login in found}  # of another user, with the same password
+    others = {found_login.name for found_login in logins}  # of another user, with the same password
     return any(part.is_secret and part.text in passwords and part.name not in others for part in parts)
 
 
@@ -161,7 +161,7 @@ def _pair_changes(old: str, new: str) -> list[tuple[Login, Login]]:
 
 
 def _strip_newline(text: str) -> str:
-    """A value without the line end that some programs leave behind it."""
+    """A value without the trailing newline that some programs add."""
     return text.rstrip("\r\n")
 
 
@@ -288,7 +288,7 @@ def _read_json_switches(text: str) -> Iterator[tuple[str, str]]:
         elif isinstance(value, dict):
             pending += [(f"{name}.{key}" if name else key, member) for key, member in value.items()]
         elif isinstance(value, list):
-            pending += [(f"{name}[{at}]", member) for at, member in enumerate(value)]
+            pending += [(f"{name}[{index}]", member) for index, member in enumerate(value)]
 
 
 def _make_login(fields: Mapping[str, SecretPart], tls_options: tuple[tuple[str, str], ...]) -> FoundLogin:
@@ -296,12 +296,13 @@ def _make_login(fields: Mapping[str, SecretPart], tls_options: tuple[tuple[str, 
     engine = texts.get("engine", "").lower()
     user = texts.get("user") or ("default" if engine.startswith("redis") else None)  # as its URLs mean it
     ports = texts.get("port", "").split(",")
-    hosts = [each for each in texts.get("host", "").split(",") if each]
+    hosts = [host for host in texts.get("host", "").split(",") if host]
+
     return FoundLogin(
         fields["password"].name,
         Login(user, texts["password"]),
         engine,
-        tuple(_with_port(host, ports[min(at, len(ports) - 1)]) for at, host in enumerate(hosts)),
+        tuple(_with_port(host, ports[min(index, len(ports) - 1)]) for index, host in enumerate(hosts)),
         f"/{quote(texts.get('database', ''), safe='')}",
         tls_options,
         fields["password"].is_certain,

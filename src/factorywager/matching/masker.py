@@ -65,36 +65,36 @@ class PurePythonFinder:
             if written:
                 self._expressions.append((number, text, re.compile(b"(?=(" + written.encode() + b"))", re.DOTALL)))
             else:
-                each = (number, text.lower() if ignores_case else text, ignores_case)
-                (self._long if len(text) >= _GRAM + _STEP - 1 else self._short).append(each)
+                literal = (number, text.lower() if ignores_case else text, ignores_case)
+                (self._long if len(text) >= _GRAM + _STEP - 1 else self._short).append(literal)
         self._grams: dict[bytes, list[_Literal]] | None = None
 
     def __call__(self, data: bytes, /) -> list[tuple[int, int]]:
         lower = data.lower()
-        found = []
+        matches = []
         for number, text, ignores_case in (*self._find_candidates(lower), *self._short):
             haystack = lower if ignores_case else data
-            at = haystack.find(text)
-            while at >= 0:
-                found.append((number, at + len(text)))
-                at = haystack.find(text, at + 1)
+            offset = haystack.find(text)
+            while offset >= 0:
+                matches.append((number, offset + len(text)))
+                offset = haystack.find(text, offset + 1)
         for number, text, expression in self._expressions:
             if text in data:
-                found += [(number, match.end(1)) for match in expression.finditer(data)]
-        return found
+                matches += [(number, match.end(1)) for match in expression.finditer(data)]
+        return matches
 
     def _find_candidates(self, lower: bytes) -> Iterable[_Literal]:
         """Return the long pieces that share an n-gram with the data at one of the sampled positions."""
         grams = self._grams
         if grams is None:
             grams = {}
-            for each in self._long:
-                text = each[1].lower()
-                for at in range(_STEP):
-                    grams.setdefault(text[at : at + _GRAM], []).append(each)
+            for literal in self._long:
+                text = literal[1].lower()
+                for offset in range(_STEP):
+                    grams.setdefault(text[offset : offset + _GRAM], []).append(literal)
             self._grams = grams
-        seen = {lower[at : at + _GRAM] for at in range(0, len(lower), _STEP)}
-        return {each[0]: each for gram in seen & grams.keys() for each in grams[gram]}.values()
+        seen = {lower[offset : offset + _GRAM] for offset in range(0, len(lower), _STEP)}
+        return {literal[0]: literal for gram in seen & grams.keys() for literal in grams[gram]}.values()
 
 
 # In this many bytes at the end of a piece, heads are looked up one by one: no engine is faster there.
@@ -201,6 +201,7 @@ class Masker:
         self._keeps_utf_16 = keeps_utf_16
         self.masked_counts: Counter[str] = Counter()
         self._mask = mask
+
         by_piece: dict[SearchPattern, list[tuple[MaskedForm, Anchor]]] = {}
         self._by_prefix: dict[bytes, list[MaskedForm]] = {}
         self._longest = 0
@@ -219,9 +220,11 @@ class Masker:
                 for size in range(1, PREFIX_BYTES):
                     if not form.is_word or head[:size] not in self._by_prefix:
                         self._by_prefix[head[:size]] = [form]
+
         self._anchors = list(by_piece.values())
         self._find = finder(list(by_piece))
         self._find_long_prefixes = finder([SearchPattern(head) for head in far])
+
         self._before = b""  # the byte before `_held`
         self._visible_before = b""  # the same without escape sequences
         self._held = b""  # from the first byte that may still be part of an occurrence
@@ -237,7 +240,7 @@ class Masker:
         """Take in the next bytes, and return everything that can be written now."""
         data = self._held + chunk if self._held else chunk
         visible = self._find_visible(data)
-        stop = next((at for at, _, _ in self._list_partial_matches(data, visible)), len(data))
+        stop = next((offset for offset, _, _ in self._list_partial_matches(data, visible)), len(data))
         last = data[stop - 1 : stop] if stop else b""
         if visible is not None:
             stop, last = visible.split_at(stop)
@@ -254,7 +257,7 @@ class Masker:
         data = self._held
         visible = self._find_visible(data)
         stop = next(
-            (at for at, secret, _ in self._list_partial_matches(data, visible) if secret >= MIN_MASKED_LENGTH),
+            (offset for offset, secret, _ in self._list_partial_matches(data, visible) if secret >= MIN_MASKED_LENGTH),
             len(data),
         )
         return self._write(data, self._spans(data, visible), stop)
@@ -265,7 +268,7 @@ class Masker:
         visible = self._find_visible(data)
         spans = self._spans(data, visible, ended=True)
         beginnings = self._list_partial_matches(data, visible)
-        spans += [_Span(at, -len(data), name) for at, secret, name in beginnings if secret >= MIN_MASKED_LENGTH]
+        spans += [_Span(offset, -len(data), name) for offset, secret, name in beginnings if secret >= MIN_MASKED_LENGTH]
         written = self._write(data, sorted(spans), len(data))
         self._held, self._written, self._masked = b"", 0, 0
         return written
@@ -281,26 +284,28 @@ class Masker:
         """Bytes and masks up to a position, from where the last call has stopped."""
         out: list[OutputChunk] = []
         view = memoryview(data)  # a copy of a megabyte takes a quarter as long as searching it
-        at, masked = self._written, self._masked
+        offset, masked = self._written, self._masked
+
         for span in spans:
             if span.begin >= stop:
                 break
             if span.begin >= masked:
-                if span.begin > at:
-                    out.append(view[at : span.begin])
+                if span.begin > offset:
+                    out.append(view[offset : span.begin])
                 mask = self._mask(span.name)
                 out.append(mask.decode(errors="replace").encode(span.codec) if span.codec else mask)
                 self.masked_counts[span.name] += 1
             elif span.codec and span.end > masked and (span.end - masked) % 2:
                 out.append(b"\0")  # the other byte order matches one byte later; the rest must stay aligned
             if span.keeps_styles:
-                out += _STYLE.findall(data, max(at, span.begin), span.end)
+                out += _STYLE.findall(data, max(offset, span.begin), span.end)
             masked = max(masked, span.end)
-            at = max(at, masked)
-        if at < stop:
-            out.append(view[at:stop])
-            at = stop
-        self._written, self._masked = at, masked
+            offset = max(offset, masked)
+
+        if offset < stop:
+            out.append(view[offset:stop])
+            offset = stop
+        self._written, self._masked = offset, masked
         return out
 
     def _find_visible(self, data: bytes) -> _VisibleText | None:
@@ -333,28 +338,33 @@ class Masker:
         plain = self._find_partial_matches(data, self._before)
         if visible is None:
             return plain
-        found = self._find_partial_matches(visible.text, self._visible_before)
-        styled = [(visible.locate_byte(at), secret, name) for at, secret, name in found]
+        in_text = self._find_partial_matches(visible.text, self._visible_before)
+        styled = [(visible.locate_byte(offset), secret, name) for offset, secret, name in in_text]
         if visible.cut_off < len(data):
             styled.append((visible.cut_off, 0, ""))
-        return sorted([*plain, *(each for each in styled if len(data) - each[0] <= self._longest + _MAX_ESCAPE_BYTES)])
+        return sorted(
+            [*plain, *(match for match in styled if len(data) - match[0] <= self._longest + _MAX_ESCAPE_BYTES)]
+        )
 
     def _find_partial_matches(self, data: bytes, before: bytes) -> Iterator[tuple[int, int, str]]:
         by_head, begin, near = self._by_prefix, max(0, len(data) - self._longest), max(0, len(data) - _TAIL_BYTES)
-        places = [at for at in range(max(begin, near), len(data)) if data[at : at + PREFIX_BYTES] in by_head]
+        places = [
+            start for start in range(max(begin, near), len(data)) if data[start : start + PREFIX_BYTES] in by_head
+        ]
         if begin < near:
             far = {
                 begin + end - PREFIX_BYTES for _, end in self._find_long_prefixes(data[begin : near + PREFIX_BYTES - 1])
             }
             places = sorted(far) + places
-        for at in places:
+
+        for offset in places:
             best: tuple[int, int, str] | None = None
-            for form in self._by_prefix.get(data[at : at + PREFIX_BYTES], ()):
-                size = len(data) - at
-                secret_bytes = form.match_partial(data, at) if size >= PREFIX_BYTES else size
-                if secret_bytes is None or (form.is_word and not _begins_word(data, before, at)):
+            for form in self._by_prefix.get(data[offset : offset + PREFIX_BYTES], ()):
+                size = len(data) - offset
+                secret_bytes = form.match_partial(data, offset) if size >= PREFIX_BYTES else size
+                if secret_bytes is None or (form.is_word and not _begins_word(data, before, offset)):
                     continue
                 if best is None or secret_bytes > best[1]:
-                    best = at, secret_bytes, form.name
+                    best = offset, secret_bytes, form.name
             if best is not None:
                 yield best

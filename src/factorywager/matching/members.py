@@ -94,7 +94,7 @@ def parse_members(text: str) -> ValueMembers | None:
             if found_values := read(document):
                 is_certain = certainty
                 if is_certain is None:
-                    is_certain = any(_is_known_field(found, body) for found in found_values)
+                    is_certain = any(_is_known_field(found_value, body) for found_value in found_values)
                 return ValueMembers(found_values, is_certain, partial(_replace_member, body, text[len(body) :], read))
     return None
 
@@ -134,7 +134,7 @@ def _replace_member(text: str, tail: str, read: MemberReader, found: FoundValue,
 
 
 def _values(read: MemberReader, raw: bytes) -> dict[str, str]:
-    return {found.key: found.value for found in read(Document(raw, "the value"))}
+    return {found_value.key: found_value.value for found_value in read(Document(raw, "the value"))}
 
 
 def _quote_like_original(raw: bytes, place: Slot, value: str) -> bytes:
@@ -224,10 +224,10 @@ def _make_numbering_reader(parser: Callable[[Document], Iterator[FoundValue]]) -
     def read(document: Document) -> list[FoundValue]:
         seen: Counter[str] = Counter()
         members = []
-        for found in parser(document):
-            seen[found.key] += 1
-            number = seen[found.key]
-            members.append(found if number == 1 else found._replace(key=f"{found.key}-{number}"))
+        for member in parser(document):
+            seen[member.key] += 1
+            number = seen[member.key]
+            members.append(member if number == 1 else member._replace(key=f"{member.key}-{number}"))
         return members
 
     return read
@@ -260,28 +260,28 @@ def _read_base64(document: Document) -> Iterator[FoundValue]:
 
 
 def _keys(document: Document) -> Iterator[FoundValue]:
-    for found in _KEY.finditer(document.text):
-        group = "body" if found["body"] else "lines"
-        indent = _INDENT.search(found[group])
+    for match in _KEY.finditer(document.text):
+        group = "body" if match["body"] else "lines"
+        indent = _INDENT.search(match[group])
         space = indent[0] if indent else "\n"
-        place = document.make_slot(*found.span(group), lambda new, space=space: new.replace("\n", space).encode())  # type: ignore[misc]
-        value = found[group].replace(space, "\n")
-        yield FoundValue((found["what"] or "private key").lower(), value, slots=(place,), secret=True)
+        place = document.make_slot(*match.span(group), lambda new, space=space: new.replace("\n", space).encode())  # type: ignore[misc]
+        value = match[group].replace(space, "\n")
+        yield FoundValue((match["what"] or "private key").lower(), value, slots=(place,), secret=True)
 
 
 def _read_pass_entry(document: Document) -> Iterator[FoundValue]:
-    found = _PASS_ENTRY.fullmatch(document.text)
-    if found is not None:
-        yield FoundValue("password", found["password"], slots=(_line(document, found, "password"),), secret=True)
-        for field in _FIELD.finditer(document.text, found.end("password")):
+    match = _PASS_ENTRY.fullmatch(document.text)
+    if match is not None:
+        yield FoundValue("password", match["password"], slots=(_line(document, match, "password"),), secret=True)
+        for field in _FIELD.finditer(document.text, match.end("password")):
             yield FoundValue(field["name"], field["value"], slots=(_line(document, field, "value"),))
 
 
 def _two_lines(document: Document) -> Iterator[FoundValue]:
-    found = _TWO_LINES.fullmatch(document.text)
-    if found is not None:
-        yield FoundValue("user", found["user"], slots=(_line(document, found, "user"),), secret=False)
-        yield FoundValue("password", found["password"], slots=(_line(document, found, "password"),), secret=True)
+    match = _TWO_LINES.fullmatch(document.text)
+    if match is not None:
+        yield FoundValue("user", match["user"], slots=(_line(document, match, "user"),), secret=False)
+        yield FoundValue("password", match["password"], slots=(_line(document, match, "password"),), secret=True)
 
 
 def _line(document: Document, found: re.Match[str], group: str) -> Slot:
@@ -290,19 +290,19 @@ def _line(document: Document, found: re.Match[str], group: str) -> Slot:
 
 
 def _read_assignments(document: Document) -> Iterator[FoundValue]:
-    for found in _ASSIGNMENT.finditer(document.text):
-        name, group = (found["name"], "value") if found["name"] else (found["element"], "content")
-        written = found[group]
+    for match in _ASSIGNMENT.finditer(document.text):
+        name, group = (match["name"], "value") if match["name"] else (match["element"], "content")
+        written = match[group]
         mark = written[0] if written[0] in "\"'" else ""
         value = _unquote(written, mark) if group == "value" else unescape(written)
         write = partial(_quote, mark) if group == "value" else escape
-        place = document.make_slot(*found.span(group), lambda new, write=write: write(new).encode())  # type: ignore[misc]
+        place = document.make_slot(*match.span(group), lambda new, write=write: write(new).encode())  # type: ignore[misc]
         yield FoundValue(name, value, slots=(place,), secret=None if classify_name(name, value) else False)
 
 
 def _unquote(written: str, mark: str) -> str:
     """A value without its quotes and backslashes."""
-    return re.sub(r"\\(.)", lambda found: _CONTROLS.get(found[1], found[1]), written[1:-1]) if mark else written
+    return re.sub(r"\\(.)", lambda match: _CONTROLS.get(match[1], match[1]), written[1:-1]) if mark else written
 
 
 def _quote(mark: str, value: str) -> str:

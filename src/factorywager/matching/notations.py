@@ -88,33 +88,33 @@ def iter_decodings(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
 
 
 def _read_percent(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if found := _PERCENT.match(data, at):
-        yield bytes((int(found[1], 16),)), found.end(), PERCENT
-        for end in range(at + 3, found.end(), 2):  # the value's own percent sign
+    if match := _PERCENT.match(data, at):
+        yield bytes((int(match[1], 16),)), match.end(), PERCENT
+        for end in range(at + 3, match.end(), 2):  # the value's own percent sign
             yield b"%", end, PERCENT
-        if found[1] >= b"8":
-            yield chr(int(found[1], 16)).encode(), found.end(), PERCENT
-    if found := _ESCAPE.match(data, at):
-        yield _decode_utf16_hex(found[3] or found[1] + found[2]), found.end(), PERCENT
+        if match[1] >= b"8":
+            yield chr(int(match[1], 16)).encode(), match.end(), PERCENT
+    if match := _ESCAPE.match(data, at):
+        yield _decode_utf16_hex(match[3] or match[1] + match[2]), match.end(), PERCENT
 
 
 def _read_entity(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if found := _SURROGATE_ENTITIES.match(data, at):
-        yield _decode_utf16_hex(found[1] + found[2]), found.end(), MARKUP
-    if found := _ENTITY.match(data, at):
-        yield _decode_entity(found), found.end(), MARKUP
+    if match := _SURROGATE_ENTITIES.match(data, at):
+        yield _decode_utf16_hex(match[1] + match[2]), match.end(), MARKUP
+    if match := _ENTITY.match(data, at):
+        yield _decode_entity(match), match.end(), MARKUP
 
 
 def _read_quoted_printable(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if found := _QUOTED_PRINTABLE.match(data, at):
-        yield bytes((int(found[1], 16),)), found.end(), QUOTED_PRINTABLE
-    if found := _SOFT_BREAK.match(data, at):
-        yield b"", found.end(), QUOTED_PRINTABLE
+    if match := _QUOTED_PRINTABLE.match(data, at):
+        yield bytes((int(match[1], 16),)), match.end(), QUOTED_PRINTABLE
+    if match := _SOFT_BREAK.match(data, at):
+        yield b"", match.end(), QUOTED_PRINTABLE
 
 
 def _read_next_word(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if found := _NEXT_WORD.match(data, at):
-        yield b"", found.end(), QUOTED_PRINTABLE
+    if match := _NEXT_WORD.match(data, at):
+        yield b"", match.end(), QUOTED_PRINTABLE
 
 
 def _read_underscore(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
@@ -123,24 +123,24 @@ def _read_underscore(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
 
 
 def _read_continuation(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if found := _SOFT_BREAK.match(data, at):
-        yield b"", found.end(), SHELL
+    if match := _SOFT_BREAK.match(data, at):
+        yield b"", match.end(), SHELL
 
 
 def _read_quotes(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if found := _APOSTROPHE.match(data, at):
-        yield b"'", found.end(), SHELL
+    if match := _APOSTROPHE.match(data, at):
+        yield b"'", match.end(), SHELL
 
 
 def _read_doubled(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if found := _DOUBLED.match(data, at):
-        yield found[1], at + 2, DOUBLED
-        yield found[1], found.end(), DOUBLED
+    if match := _DOUBLED.match(data, at):
+        yield match[1], at + 2, DOUBLED
+        yield match[1], match.end(), DOUBLED
 
 
 def _read_caret(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if found := _CARET.match(data, at):
-        yield found[1], found.end(), SHELL
+    if match := _CARET.match(data, at):
+        yield match[1], match.end(), SHELL
 
 
 def _read_metafied(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
@@ -149,15 +149,15 @@ def _read_metafied(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
 
 
 def _read_space(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if found := _SPACE.match(data, at):
-        yield b" ", found.end(), PERCENT if data[at] == 0x2B else PLAIN
-    if found := _NEW_LINE.match(data, at):
-        for end in {found.end(), *_line_begins(data, at, found.end())}:
+    if match := _SPACE.match(data, at):
+        yield b" ", match.end(), PERCENT if data[at] == 0x2B else PLAIN
+    if match := _NEW_LINE.match(data, at):
+        for end in {match.end(), *_line_begins(data, at, match.end())}:
             yield b"\n", end, PLAIN
         if wrapped := _WRAPPED.match(data, at):
             yield b"", wrapped.end(), WRAPPED
-    elif found := _SPACES.match(data, at):
-        yield b"\n", found.end(), PLAIN
+    elif match := _SPACES.match(data, at):
+        yield b"\n", match.end(), PLAIN
 
 
 def _line_begins(data: Data, at: int, end: int) -> Iterator[int]:
@@ -167,26 +167,26 @@ def _line_begins(data: Data, at: int, end: int) -> Iterator[int]:
 
 
 def _read_string_join(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if found := _STRING_JOIN.match(data, at):
-        yield b"", found.end(), PLAIN
+    if match := _STRING_JOIN.match(data, at):
+        yield b"", match.end(), PLAIN
 
 
 def _read_tags(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if found := _TAGS.match(data, at):
-        yield b"", found.end(), WRAPPED
+    if match := _TAGS.match(data, at):
+        yield b"", match.end(), WRAPPED
 
 
 def _read_color(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if found := _COLOR.match(data, at):
-        yield b"", found.end(), PLAIN
+    if match := _COLOR.match(data, at):
+        yield b"", match.end(), PLAIN
 
 
 def _read_escape(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if found := _NAMED.match(data, at):
-        for end in {found.end(1), found.end()}:  # the quote after it may not belong to it
-            yield bytes((_NAMES[found[1]],)), end, JSON if found[1] in b"bfnrt" else SHELL
-        if found[1] == b"n":
-            ends = (each.match(data, found.end(1)) for each in (_STRING_JOIN, _INDENTED))
+    if match := _NAMED.match(data, at):
+        for end in {match.end(1), match.end()}:  # the quote after it may not belong to it
+            yield bytes((_NAMES[match[1]],)), end, JSON if match[1] in b"bfnrt" else SHELL
+        if match[1] == b"n":
+            ends = (pattern.match(data, match.end(1)) for pattern in (_STRING_JOIN, _INDENTED))
             yield from ((b"\n", end.end(), JSON) for end in ends if end)
     if run := _BACKSLASH_RUN.match(data, at):
         yield from _read_after_backslashes(data, at, run)
@@ -260,9 +260,9 @@ ESCAPE_READERS: Final[dict[int, tuple[Callable[[Data, int], Iterator[tuple[bytes
 def find_gap_ends(data: Data, at: int) -> Iterator[int]:
     """The possible ends of the white space at a position within an encoding."""
     if data[at] in GAP_START_BYTES:
-        if found := _STRING_JOIN.match(data, at):
-            yield found.end()
-        if found := _GAP.match(data, at):
-            yield found.end()
-        if found := _GAP_MARKED.match(data, at):
-            yield found.end()
+        if match := _STRING_JOIN.match(data, at):
+            yield match.end()
+        if match := _GAP.match(data, at):
+            yield match.end()
+        if match := _GAP_MARKED.match(data, at):
+            yield match.end()

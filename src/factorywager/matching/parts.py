@@ -81,13 +81,13 @@ def find_secret_parts(text: str, *, include_public: bool = False) -> SecretParts
     Args:
         include_public: whether to return every other value, too, for a value that the user names.
     """
-    found = SecretParts()
+    secret_parts = SecretParts()
     if may_have_parts(text):
-        found.is_complete = is_within_size_limits(text)
+        secret_parts.is_complete = is_within_size_limits(text)
         parts, certain = _find_nested(text, _MAX_DEPTH, include_public)
-        found += parts
-        found.is_certain = certain
-    return found
+        secret_parts += parts
+        secret_parts.is_certain = certain
+    return secret_parts
 
 
 def may_have_parts(text: str) -> bool:
@@ -109,14 +109,14 @@ def _find_nested(text: str, depth: int, public: bool) -> tuple[list[SecretPart],
         return [], False
     # within a password that has a colon there is no other one
     depth = depth - 1 if members.is_certain or not members.values[0].key else 0
-    found = [
+    parts = [
         part
         for member in members.values
         for part in _find_in_member(member, partial(members.replace, member), depth, public)
     ]
     if not members.is_certain:
-        found = [part._replace(is_certain=False) for part in found]
-    return found, members.is_certain
+        parts = [part._replace(is_certain=False) for part in parts]
+    return parts, members.is_certain
 
 
 def _find_in_member(found: FoundValue, replace: Callable[[str], str], depth: int, public: bool) -> Iterator[SecretPart]:

@@ -70,7 +70,7 @@ def load_engine() -> Any:
 
 def _database(hyperscan: Any, expressions: Sequence[str], ignores_case: Sequence[bool]) -> Any:
     database = hyperscan.Database(mode=hyperscan.HS_MODE_BLOCK)
-    flags = [hyperscan.HS_FLAG_CASELESS if either else 0 for either in ignores_case]
+    flags = [hyperscan.HS_FLAG_CASELESS if is_caseless else 0 for is_caseless in ignores_case]
     try:
         database.compile(expressions=expressions, ids=list(range(len(expressions))), flags=flags)
     except hyperscan.error:  # its Windows build fails now and then with expressions that it usually accepts
@@ -134,13 +134,13 @@ def _check(hyperscan: Any, database: Any, examples: Mapping[int, bytes]) -> None
 
 def _find_matches(database: Any, text: bytes | bytearray) -> set[tuple[int, int]]:
     """The matches that the engine reports: the index of each expression, and the end."""
-    found: set[tuple[int, int]] = set()
+    matches: set[tuple[int, int]] = set()
 
     def note(number: int, _begin: int, end: int, _flags: int, _context: object) -> None:
-        found.add((number, end))
+        matches.add((number, end))
 
     database.scan(text, match_event_handler=note)
-    return found
+    return matches
 
 
 def _self_test_error(hyperscan: Any) -> UnavailableError:
