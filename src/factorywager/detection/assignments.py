@@ -159,8 +159,8 @@ def parse_assignment(data: bytes, name: str, end: int) -> Assignment | None:
     return _make_assignment(name, assigned, value_group, is_explicit=is_explicit)
 
 
-def _make_assignment(name: str, found: re.Match[bytes], group: str, *, is_explicit: bool) -> Assignment | None:
-    value = found[group]
+def _make_assignment(name: str, match: re.Match[bytes], group: str, *, is_explicit: bool) -> Assignment | None:
+    value = match[group]
     if group != "whole":
         value = value.partition(b"\0")[0]  # programs hold strings one after the other
     if group == "bare":
@@ -171,7 +171,7 @@ def _make_assignment(name: str, found: re.Match[bytes], group: str, *, is_explic
     except UnicodeDecodeError:
         return None
 
-    begin = found.start(group)
+    begin = match.start(group)
     return Assignment(
         name=name,
         value=text,
@@ -182,17 +182,17 @@ def _make_assignment(name: str, found: re.Match[bytes], group: str, *, is_explic
     )
 
 
-def _fits_context(found: re.Match[bytes], before: bytes) -> bool:
+def _fits_context(match: re.Match[bytes], before: bytes) -> bool:
     """Whether the surrounding text is consistent with the separator between name and value."""
     if before.endswith((b".svg?", b".png?")):
         return False  # a badge
-    if found["element"] is not None:
+    if match["element"] is not None:
         return before.endswith((b"<", b":"))
-    if found["comma"] is not None:
-        return bool(found["closed"]) and _BEFORE_A_PARAMETER.search(before) is not None
-    if found["sign"] == b":":
+    if match["comma"] is not None:
+        return bool(match["closed"]) and _BEFORE_A_PARAMETER.search(before) is not None
+    if match["sign"] == b":":
         return not before.endswith(b":")  # arn:aws:secretsmanager:…:secret:NAME
-    return found["sign"] is not None or found["stop"] != b")"
+    return match["sign"] is not None or match["stop"] != b")"
 
 
 def _trim_bare_value(value: bytes) -> bytes:

@@ -54,12 +54,12 @@ def list_keys(data: bytes) -> list[DetectedKey]:
     return [key for header in _HEADER.finditer(data) if (key := inspect_key(data, header.start())) is not None]
 
 
-def is_in_key(data: bytes, at: int) -> bool:
+def is_in_key(data: bytes, offset: int) -> bool:
     """Whether a position is in the base64 of a PEM or OpenSSH key."""
-    begin = data.rfind(b"-----BEGIN ", max(0, at - MAX_KEY_SIZE), at)
+    begin = data.rfind(b"-----BEGIN ", max(0, offset - MAX_KEY_SIZE), offset)
     header = None if begin < 0 else _HEADER.match(data, begin)
     body = None if header is None else _BODY.match(data, header.end(), begin + MAX_KEY_SIZE)
-    return body is not None and body.start(1) <= at < body.end(1)
+    return body is not None and body.start(1) <= offset < body.end(1)
 
 
 def _find_protection(label: bytes | None, text: bytes, body: bytes) -> KeyProtection:

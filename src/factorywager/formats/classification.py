@@ -215,7 +215,7 @@ class Judgement(NamedTuple):
     must_stay: bool = False
 
 
-def judge_found_value(found: FoundValue, *, example: bool = False) -> Judgement:
+def judge_found_value(found_value: FoundValue, *, example: bool = False) -> Judgement:
     """Judge a value of a file.
 
     Args:
@@ -223,11 +223,13 @@ def judge_found_value(found: FoundValue, *, example: bool = False) -> Judgement:
 
     .. versionadded:: 1.4
     """
-    judgement = judge_value(found.label or found.key, found.value, secret=found.secret, example=example)
-    if found.origin is None:
+    judgement = judge_value(
+        found_value.label or found_value.key, found_value.value, secret=found_value.secret, example=example
+    )
+    if found_value.origin is None:
         return judgement
     return Judgement(
-        None if found.origin.is_external else judgement.suspicion, found.origin.description, must_stay=True
+        None if found_value.origin.is_external else judgement.suspicion, found_value.origin.description, must_stay=True
     )
 
 

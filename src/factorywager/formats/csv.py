@@ -95,10 +95,10 @@ def read(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence
     return drop_unsafe_slots(raw, found_values, lambda changed: read_values(changed, file, environment, chosen))
 
 
-def _mark_item_field(found: FoundValue, label: str) -> FoundValue:
-    if found.value.lower() in ("yes", "no", "true", "false"):  # a list of who has 2FA
-        return found
-    return mark_seed(found) if label in SEED_LABELS else found._replace(secret=True)
+def _mark_item_field(found_value: FoundValue, label: str) -> FoundValue:
+    if found_value.value.lower() in ("yes", "no", "true", "false"):  # a list of who has 2FA
+        return found_value
+    return mark_seed(found_value) if label in SEED_LABELS else found_value._replace(secret=True)
 
 
 def read_values(raw: bytes, file: str, environment: Mapping[str, str], chosen: Sequence[str] = ()) -> Mapping[str, str]:

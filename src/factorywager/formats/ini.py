@@ -35,12 +35,12 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     return rawconfig.read_values(raw, file, environment)
 
 
-def _remarks(raw: bytes, found: FoundValue) -> Iterator[str]:
-    if _DISPUTED.search(found.value):
+def _remarks(raw: bytes, found_value: FoundValue) -> Iterator[str]:
+    if _DISPUTED.search(found_value.value):
         yield "git, MySQL and PHP handle quotes, backslashes, # and ; in a value differently"
-    if "\n" in found.value:
+    if "\n" in found_value.value:
         yield "git and MySQL read each line of this value as a separate option"
-    for place in found.slots:
+    for place in found_value.slots:
         lines = raw[raw.rfind(b"\n", 0, place.begin) + 1 : place.end] + raw[place.end :].partition(b"\n")[0]
         if _ODD_SPACE.search(lines.decode().strip("\t\r\n")):
             yield "git handles whitespace other than spaces in this value differently"

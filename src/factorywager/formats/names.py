@@ -100,9 +100,9 @@ def _extract_secret_parts(key: str) -> tuple[str, list[str]]:
         hidden.append(text)
         return f"\0{len(hidden) - 1}\0"
 
-    def part(found: re.Match[str]) -> str:
-        mark = '"' if found[0].startswith('"') else ""
-        text = found[0][len(mark) : len(found[0]) - len(mark)]
+    def part(match: re.Match[str]) -> str:
+        mark = '"' if match[0].startswith('"') else ""
+        text = match[0][len(mark) : len(match[0]) - len(mark)]
         if "\0" not in text and (_is_password(text) or _is_long_random(text)):
             return f"{mark}{gap(text)}{mark}"
         replaced = _RUN.sub(lambda run: gap(run[0]) if _is_random(run[0]) else run[0], text)

@@ -154,9 +154,9 @@ class SelectedFieldsFormat:
         """See `Format.read_values`."""
         return self._form.read_values(raw, file, environment)
 
-    def _has(self, found: FoundValue) -> bool:
-        last = _LAST_KEY_PART.search(found.key)
-        names = (found.key, found.label or "", last[0].strip('"') if last else "")
+    def _has(self, found_value: FoundValue) -> bool:
+        last = _LAST_KEY_PART.search(found_value.key)
+        names = (found_value.key, found_value.label or "", last[0].strip('"') if last else "")
         return not self._names.isdisjoint(map(str.casefold, names))
 
 

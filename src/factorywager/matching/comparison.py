@@ -72,29 +72,29 @@ class DigitMatcher:
         self.partial_length: int | None = None
         self._forward_patterns, self._backward_patterns = _EXPRESSIONS[base]
 
-    def match_forward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
+    def match_forward(self, data: Data, offset: int, index: int) -> tuple[int, str] | None:
         """See `TextMatcher.match_forward`; the notation is not known."""
         for number, byte in enumerate(self._value[index:], index):
-            ends = (pair.match(data, at, at + _MAX_PAIR_BYTES) for pair in self._forward_patterns)
+            ends = (pair.match(data, offset, offset + _MAX_PAIR_BYTES) for pair in self._forward_patterns)
             end = next((match.end() for match in ends if match and int(match[1], self._base) == byte), None)
             if end is None:
-                if len(data) - at < _MAX_PAIR_BYTES and _CUT_OFF_DIGITS.fullmatch(data, at):
+                if len(data) - offset < _MAX_PAIR_BYTES and _CUT_OFF_DIGITS.fullmatch(data, offset):
                     self.partial_length = number
                 return None
-            at = end
-        return at, PLAIN
+            offset = end
+        return offset, PLAIN
 
-    def match_backward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
+    def match_backward(self, data: Data, offset: int, index: int) -> tuple[int, str] | None:
         """See `TextMatcher.match_backward`; the notation is not known."""
         value, base = self._value, self._base
         for left in range(index - 1, -1, -1):
-            text = bytes(data[max(0, at - _MAX_PAIR_BYTES) : at])[::-1]
+            text = bytes(data[max(0, offset - _MAX_PAIR_BYTES) : offset])[::-1]
             begins = (pair.match(text) for pair in self._backward_patterns)
             size = next((match.end() for match in begins if match and int(match[1][::-1], base) == value[left]), None)
             if size is None:
                 return None
-            at -= size
-        return at, PLAIN
+            offset -= size
+        return offset, PLAIN
 
 
 _ENDS_GAP: Final = frozenset(b" \t\r\n\\nrt-+#>|*;/?mK\a\"'`")
@@ -131,20 +131,22 @@ class TextMatcher:
         """Computed only on demand: it reads the whole value, and most comparisons fail within a few bytes."""
         return _ONE_WORD.fullmatch(self._value) is not None
 
-    def match_forward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
-        """Match ``value[index:]`` in ``data`` from ``at`` on. Return the match's end and its notation.
+    def match_forward(self, data: Data, offset: int, index: int) -> tuple[int, str] | None:
+        """Match ``value[index:]`` in ``data`` from ``offset`` on. Return the match's end and its notation.
 
         This runs for each byte of each candidate, so its steps are not separate functions.
         """
         value, size = self._value, len(data)
 
         # Equal bytes that cannot start an escape have only one reading.
-        while index < len(value) and at < size and data[at] == value[index] and data[at] not in ESCAPE_READERS:
-            at, index = at + 1, index + 1
+        while (
+            index < len(value) and offset < size and data[offset] == value[index] and data[offset] not in ESCAPE_READERS
+        ):
+            offset, index = offset + 1, index + 1
 
         # `states` has each position in the data at which `value[index]` may stand, with the notations seen so far.
         # An escape such as `\u00e4` matches several bytes at once, so its end is `waiting` for a later index.
-        states: dict[int, frozenset[str]] = {at: frozenset()}
+        states: dict[int, frozenset[str]] = {offset: frozenset()}
         waiting: dict[int, dict[int, frozenset[str]]] = {}
         while index < len(value):
             reached = {**waiting.pop(index, {}), **states}
@@ -204,8 +206,8 @@ class TextMatcher:
         end = min(states)
         return end, _choose_notation(states[end])
 
-    def match_backward(self, data: Data, at: int, index: int) -> tuple[int, str] | None:
-        """Match ``value[:index]`` in ``data`` up to ``at``. Return the match's start and its notation.
+    def match_backward(self, data: Data, offset: int, index: int) -> tuple[int, str] | None:
+        """Match ``value[:index]`` in ``data`` up to ``offset``. Return the match's start and its notation.
 
         It mirrors `match_forward`, and is one function for the same reason.
         """
@@ -215,14 +217,14 @@ class TextMatcher:
         while (
             1 < index < len(value)
             and value[index] != 0x0A
-            and at
-            and data[at - 1] == value[index - 1] in _UNAMBIGUOUS_BYTES
+            and offset
+            and data[offset - 1] == value[index - 1] in _UNAMBIGUOUS_BYTES
         ):
-            at, index = at - 1, index - 1
+            offset, index = offset - 1, index - 1
 
         # `reached[left]` has each position in the data at which `value[:left]` may end, with the notations so far.
         reached: list[dict[int, frozenset[str]]] = [{} for _ in range(index + 1)]
-        reached[index][at] = frozenset()
+        reached[index][offset] = frozenset()
         for left in range(index, 0, -1):
             todo = list(reached[left])
             while todo:
@@ -264,23 +266,23 @@ class TextMatcher:
         begin = max(reached[0])
         return begin, _choose_notation(reached[0][begin])
 
-    def _iter_decodings(self, data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+    def _iter_decodings(self, data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
         """Like `iter_decodings`, but without line wraps for short values, which could match by chance."""
-        return (decoding for decoding in iter_decodings(data, at) if self._may_wrap or decoding[2] != WRAPPED)
+        return (decoding for decoding in iter_decodings(data, offset) if self._may_wrap or decoding[2] != WRAPPED)
 
     def _is_cut_off(self, tail: bytes, index: int) -> bool:
         rest = bytes(self._value[index : index + 4])  # a character has up to four bytes
         return (self._may_wrap and tail.isspace()) or _is_cut_off(tail, rest)
 
     def _iter_decodings_before(
-        self, data: Data, at: int, expects_alphanumeric: bool
+        self, data: Data, offset: int, expects_alphanumeric: bool
     ) -> Iterator[tuple[int, bytes, str]]:
         """Everything that ends at a position and may stand for something else.
 
         Args:
             expects_alphanumeric: whether the value has an ASCII letter or digit there.
         """
-        last = data[at - 1] if at else 0x41  # the start of the data counts as a letter
+        last = data[offset - 1] if offset else 0x41  # the start of the data counts as a letter
 
         # Encoders do not escape letters and digits, so only a gap, such as a line break, can end here.
         if expects_alphanumeric and last not in _ENDS_GAP:
@@ -288,14 +290,14 @@ class TextMatcher:
 
         # Escapes can only be read forward, so each possible start is tried. Tags, as in a Word file, are the longest.
         reach = MAX_TAGS_LENGTH if self._may_wrap and last == _ENDS_TAG else MAX_ESCAPE_LENGTH
-        for begin in range(at - 1, max(-1, at - 1 - reach), -1):
+        for begin in range(offset - 1, max(-1, offset - 1 - reach), -1):
             if data[begin] in ESCAPE_READERS:
                 for text, end, kind in self._iter_decodings(data, begin):
-                    if end == at and (not expects_alphanumeric or not text):
+                    if end == offset and (not expects_alphanumeric or not text):
                         yield begin, text, kind
 
                 # An encoding such as base64 may continue from the previous line.
-                if self._wrapped and at in find_gap_ends(data, begin):
+                if self._wrapped and offset in find_gap_ends(data, begin):
                     yield begin, b"", PLAIN
 
 

@@ -127,7 +127,7 @@ def _url(document: Document) -> Iterator[FoundValue]:
 
 def _find_delimiter(text: str, delimiters: str, begin: int) -> int:
     """The position of the first of these characters from ``begin`` on, or else the end of the text."""
-    return min((at for delimiter in delimiters if (at := text.find(delimiter, begin)) >= 0), default=len(text))
+    return min((offset for delimiter in delimiters if (offset := text.find(delimiter, begin)) >= 0), default=len(text))
 
 
 def _parse_userinfo(document: Document, begin: int, end: int, scheme: str) -> Iterator[FoundValue]:
@@ -142,16 +142,16 @@ def _parse_userinfo(document: Document, begin: int, end: int, scheme: str) -> It
         yield _make_member(document, "password", (colon + 1, end), unquote, _percent_encode, not is_token)
 
 
-def _read_path_and_query(document: Document, at: int, scheme: str, *, has_pairs: bool) -> Iterator[FoundValue]:
+def _read_path_and_query(document: Document, offset: int, scheme: str, *, has_pairs: bool) -> Iterator[FoundValue]:
     """The values after the host: the parts of a path, and parameters."""
     text = document.text
-    path_end = _find_delimiter(text, "?#;" if has_pairs else "?#", at)
+    path_end = _find_delimiter(text, "?#;" if has_pairs else "?#", offset)
     # Db2's pairs follow a colon: jdbc:db2://host/shop:user=app;password=…;
-    if has_pairs and (colon := re.compile(r":(?=[A-Za-z]+=)").search(text, at)) is not None:
+    if has_pairs and (colon := re.compile(r":(?=[A-Za-z]+=)").search(text, offset)) is not None:
         path_end = min(path_end, colon.start())
 
     # A webhook has its key in the path. A UUID counts as a key only if it is the last part.
-    for part in re.compile(r"[^/]+").finditer(text, at, path_end):
+    for part in re.compile(r"[^/]+").finditer(text, offset, path_end):
         is_last = text.find("/", part.end(), path_end - 1) < 0
         may_be_key = scheme in _WEB and looks_like_key(unquote(part[0]))
         is_secret = may_be_key and (is_last or not UUID.fullmatch(part[0]))

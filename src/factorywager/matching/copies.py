@@ -46,27 +46,27 @@ class IdenticalCopies:
     """A run of identically encoded copies of a value, in the order in which they occur.
 
     Args:
-        at: a reference position, which has the same offset in every copy.
+        position: a reference point, which has the same offset in every copy.
         begin, end: the span of the first copy.
         kind: its encoding; the context may refine it to ``url`` or ``basic-auth``.
     """
 
     __slots__ = ("_begins", "_kind", "_position_offset", "_size", "_stored", "_text", "_value_offset", "end")
 
-    def __init__(self, view: memoryview, stored: int, at: int, begin: int, end: int, kind: str) -> None:
+    def __init__(self, view: memoryview, stored: int, position: int, begin: int, end: int, kind: str) -> None:
         self._stored = stored
         self._kind, low, high = _classify_by_context(view, kind, begin, end)
         self._text = view[low:high]  # with the context that makes a copy one of the same kind
-        self._position_offset = at - low
+        self._position_offset = position - low
         self._value_offset = begin - low
         self._size = end - begin
         self._begins = [begin]
         self.end = end
 
-    def record_copy(self, view: memoryview, at: int) -> bool:
+    def record_copy(self, view: memoryview, position: int) -> bool:
         """Whether there is another identical copy around a position. If so, record it."""
         text = self._text
-        low = at - self._position_offset
+        low = position - self._position_offset
         if view[low : low + len(text)] != text:
             return False
         begin = low + self._value_offset

@@ -226,20 +226,20 @@ def _find_assigned(data: bytes, ends: Iterable[int]) -> Iterator[Hit]:
             yield Hit(UNKNOWN, ASSIGNMENT_KIND, *span)
 
 
-def _is_credential(data: bytearray | bytes | memoryview, found: re.Match[bytes], token: TokenKind) -> bool:
+def _is_credential(data: bytearray | bytes | memoryview, match: re.Match[bytes], token: TokenKind) -> bool:
     """Whether what has a credential's shape is one, and not an example of it."""
-    text = bytes(found[0]).decode("ascii", "replace")
+    text = bytes(match[0]).decode("ascii", "replace")
     if token.name == "private key":
-        return _PEM.match(bytes(data[found.end() : found.end() + 400])) is not None
+        return _PEM.match(bytes(data[match.end() : match.end() + 400])) is not None
     if token.name == "URL with a password":
         password = _URL_PASSWORD.search(text)
-        if password is None or _PORT.match(password[1]) or _EXAMPLE_URL.match(found[0]):
+        if password is None or _PORT.match(password[1]) or _EXAMPLE_URL.match(match[0]):
             return False
         return classify_value(password[1]) > Appearance.NOT_SECRET
-    if token.name == HEADERLESS_KEY_NAME and b"-----BEGIN" in data[max(0, found.start() - 200) : found.start()]:
+    if token.name == HEADERLESS_KEY_NAME and b"-----BEGIN" in data[max(0, match.start() - 200) : match.start()]:
         return False  # its header was found
-    after = bytes(data[found.end() : found.end() + 6])
-    if _NAME_OF_FILE.match(after) or _CUT_OFF.match(after) or _NAME.fullmatch(found[0]):
+    after = bytes(data[match.end() : match.end() + 6])
+    if _NAME_OF_FILE.match(after) or _CUT_OFF.match(after) or _NAME.fullmatch(match[0]):
         return False
     return token.is_plausible(text) and not is_sample_token(text)
 

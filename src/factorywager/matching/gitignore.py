@@ -158,56 +158,56 @@ def _tokens(pattern: bytes) -> Iterator[bytes]:
             yield re.escape(byte)
 
 
-def _parse_bracket(pattern: bytes, at: int) -> tuple[bytes, int]:
-    """A bracket expression whose first byte within is at ``at``, and where it ends; as wildmatch.c reads it."""
-    negated = pattern[at : at + 1] in (b"!", b"^")
-    at += negated
+def _parse_bracket(pattern: bytes, offset: int) -> tuple[bytes, int]:
+    """A bracket expression whose first byte within is at ``offset``, and where it ends; as wildmatch.c reads it."""
+    negated = pattern[offset : offset + 1] in (b"!", b"^")
+    offset += negated
     members: set[int] = set()
     before: int | None = None  # the byte that may begin a range
     first = True
 
-    while first or pattern[at : at + 1] != b"]":
+    while first or pattern[offset : offset + 1] != b"]":
         first = False
-        byte = _byte(pattern, at)
+        byte = _byte(pattern, offset)
         if byte == 0x5C:
-            at += 1
-            byte = _byte(pattern, at)
+            offset += 1
+            byte = _byte(pattern, offset)
             members.add(byte)
             before = byte
-        elif byte == 0x2D and before is not None and pattern[at + 1 : at + 2] not in (b"", b"]"):
-            at += 1
-            if pattern[at] == 0x5C:
-                at += 1
-            members.update(range(before, _byte(pattern, at) + 1))
+        elif byte == 0x2D and before is not None and pattern[offset + 1 : offset + 2] not in (b"", b"]"):
+            offset += 1
+            if pattern[offset] == 0x5C:
+                offset += 1
+            members.update(range(before, _byte(pattern, offset) + 1))
             before = None
-        elif pattern.startswith(b"[:", at) and pattern.find(b"]", at + 2) >= 0:
-            end = pattern.find(b"]", at + 2)
-            if end > at + 2 and pattern[end - 1] == 0x3A:
-                name = pattern[at + 2 : end - 1].decode("latin-1")
+        elif pattern.startswith(b"[:", offset) and pattern.find(b"]", offset + 2) >= 0:
+            end = pattern.find(b"]", offset + 2)
+            if end > offset + 2 and pattern[end - 1] == 0x3A:
+                name = pattern[offset + 2 : end - 1].decode("latin-1")
                 if name not in _CLASSES:
                     raise _MalformedError
                 members.update(_CLASSES[name].encode())
                 before = None
-                at = end
+                offset = end
             else:
                 members.add(byte)
                 before = byte
-        elif pattern.startswith(b"[:", at):
+        elif pattern.startswith(b"[:", offset):
             raise _MalformedError
         else:
             members.add(byte)
             before = byte
-        at += 1
+        offset += 1
 
     chosen = (set(range(256)) - members if negated else members) - {0x2F}
     listed = b"".join(b"\\x%02x" % byte for byte in sorted(chosen))
-    return (b"[" + listed + b"]" if listed else _NEVER), at + 1
+    return (b"[" + listed + b"]" if listed else _NEVER), offset + 1
 
 
-def _byte(pattern: bytes, at: int) -> int:
-    if at >= len(pattern):
+def _byte(pattern: bytes, offset: int) -> int:
+    if offset >= len(pattern):
         raise _MalformedError
-    return pattern[at]
+    return pattern[offset]
 
 
 def _compile_part(part: list[bytes]) -> re.Pattern[bytes]:

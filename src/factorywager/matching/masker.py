@@ -137,17 +137,17 @@ class _VisibleText:
         self._in_data = list(accumulate(map(len, parts), initial=0))
         self._in_text = list(accumulate(map(len, parts[::2]), initial=0))
 
-    def locate_byte(self, at: int) -> int:
+    def locate_byte(self, offset: int) -> int:
         """The position in the data of a byte of `text`."""
-        part = bisect_right(self._in_text, at) - 1
-        return self._in_data[2 * part] + at - self._in_text[part]
+        part = bisect_right(self._in_text, offset) - 1
+        return self._in_data[2 * part] + offset - self._in_text[part]
 
-    def split_at(self, at: int) -> tuple[int, bytes]:
+    def split_at(self, offset: int) -> tuple[int, bytes]:
         """The last position up to this one that is not inside a sequence, and the visible byte before it, if any."""
-        part = min(bisect_right(self._in_data, at), len(self._parts)) - 1
-        at = self._in_data[part] if part % 2 else at
-        count = self._in_text[(part + 1) // 2] + at - self._in_data[part]
-        return at, self.text[count - 1 : count] if count else b""
+        part = min(bisect_right(self._in_data, offset), len(self._parts)) - 1
+        offset = self._in_data[part] if part % 2 else offset
+        count = self._in_text[(part + 1) // 2] + offset - self._in_data[part]
+        return offset, self.text[count - 1 : count] if count else b""
 
 
 class _Span(NamedTuple):

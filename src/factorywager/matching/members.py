@@ -99,38 +99,38 @@ def parse_members(text: str) -> ValueMembers | None:
     return None
 
 
-def _is_known_field(found: FoundValue, text: str) -> bool:
+def _is_known_field(member: FoundValue, text: str) -> bool:
     """Whether somebody wrote this pair on purpose. A random key with ``=``, ``:`` or ``,`` has pairs by chance."""
-    if _URL_START.match(found.value):
+    if _URL_START.match(member.value):
         return True
-    if not _FIELD_NAME.fullmatch(found.key) or _PW_BY_CHANCE.search(found.key):
+    if not _FIELD_NAME.fullmatch(member.key) or _PW_BY_CHANCE.search(member.key):
         return False
-    if not re.search(rf"(?:\A|{_BEFORE_FIELD}){re.escape(found.key)}", text):
+    if not re.search(rf"(?:\A|{_BEFORE_FIELD}){re.escape(member.key)}", text):
         return False
     return (
-        connections.is_connection_field(found.key)
-        or is_tls_option(found.key)
-        or classify_name(found.key, found.value) is True
+        connections.is_connection_field(member.key)
+        or is_tls_option(member.key)
+        or classify_name(member.key, member.value) is True
     )
 
 
-def _replace_member(text: str, tail: str, read: MemberReader, found: FoundValue, value: str) -> str:
+def _replace_member(text: str, tail: str, read: MemberReader, member: FoundValue, value: str) -> str:
     """The text with a new value for one member, read again to prove that nothing else has changed.
 
     Raises:
         ArgumentValueError: the place cannot hold the value.
     """
     raw = text.encode()
-    expected = {**_values(read, raw), found.key: value}
-    same_quotes = found._replace(
-        slots=tuple(place._replace(write=partial(_quote_like_original, raw, place)) for place in found.slots)
+    expected = {**_values(read, raw), member.key: value}
+    same_quotes = member._replace(
+        slots=tuple(place._replace(write=partial(_quote_like_original, raw, place)) for place in member.slots)
     )
-    for candidate in (same_quotes, found):
+    for candidate in (same_quotes, member):
         changed = rewrite_values(raw, [(candidate, value)])
         with suppress(CorruptError):
             if _values(read, changed) == expected:
                 return changed.decode() + tail
-    raise ArgumentValueError(f"the new value cannot be written into the field {make_display_key(found.key)}")
+    raise ArgumentValueError(f"the new value cannot be written into the field {make_display_key(member.key)}")
 
 
 def _values(read: MemberReader, raw: bytes) -> dict[str, str]:
@@ -284,9 +284,9 @@ def _two_lines(document: Document) -> Iterator[FoundValue]:
         yield FoundValue("password", match["password"], slots=(_line(document, match, "password"),), secret=True)
 
 
-def _line(document: Document, found: re.Match[str], group: str) -> Slot:
+def _line(document: Document, match: re.Match[str], group: str) -> Slot:
     """The place of a text that ends with its line."""
-    return document.make_slot(*found.span(group), str.encode)
+    return document.make_slot(*match.span(group), str.encode)
 
 
 def _read_assignments(document: Document) -> Iterator[FoundValue]:

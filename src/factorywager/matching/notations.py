@@ -77,134 +77,134 @@ WRAPPED: Final = "wrapped"  # a line that ends within a word, or tags in it
 NOTATIONS: Final = (SHELL, PERCENT, MARKUP, QUOTED_PRINTABLE, JSON, DOUBLED)
 
 
-def iter_decodings(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
+def iter_decodings(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
     """Everything that the bytes at a position may stand for, besides themselves.
 
     Returns:
         the text that is meant (empty, if the line was broken there), the position after it, and the notation.
     """
-    for read in ESCAPE_READERS.get(data[at], ()):
-        yield from read(data, at)
+    for read in ESCAPE_READERS.get(data[offset], ()):
+        yield from read(data, offset)
 
 
-def _read_percent(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if match := _PERCENT.match(data, at):
+def _read_percent(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
+    if match := _PERCENT.match(data, offset):
         yield bytes((int(match[1], 16),)), match.end(), PERCENT
-        for end in range(at + 3, match.end(), 2):  # the value's own percent sign
+        for end in range(offset + 3, match.end(), 2):  # the value's own percent sign
             yield b"%", end, PERCENT
         if match[1] >= b"8":
             yield chr(int(match[1], 16)).encode(), match.end(), PERCENT
-    if match := _ESCAPE.match(data, at):
+    if match := _ESCAPE.match(data, offset):
         yield _decode_utf16_hex(match[3] or match[1] + match[2]), match.end(), PERCENT
 
 
-def _read_entity(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if match := _SURROGATE_ENTITIES.match(data, at):
+def _read_entity(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
+    if match := _SURROGATE_ENTITIES.match(data, offset):
         yield _decode_utf16_hex(match[1] + match[2]), match.end(), MARKUP
-    if match := _ENTITY.match(data, at):
+    if match := _ENTITY.match(data, offset):
         yield _decode_entity(match), match.end(), MARKUP
 
 
-def _read_quoted_printable(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if match := _QUOTED_PRINTABLE.match(data, at):
+def _read_quoted_printable(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
+    if match := _QUOTED_PRINTABLE.match(data, offset):
         yield bytes((int(match[1], 16),)), match.end(), QUOTED_PRINTABLE
-    if match := _SOFT_BREAK.match(data, at):
+    if match := _SOFT_BREAK.match(data, offset):
         yield b"", match.end(), QUOTED_PRINTABLE
 
 
-def _read_next_word(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if match := _NEXT_WORD.match(data, at):
+def _read_next_word(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
+    if match := _NEXT_WORD.match(data, offset):
         yield b"", match.end(), QUOTED_PRINTABLE
 
 
-def _read_underscore(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if b"=?" in bytes(data[max(0, at - _MAX_ENCODED_WORD) : at]):
-        yield b" ", at + 1, QUOTED_PRINTABLE  # RFC 2047, 4.2
+def _read_underscore(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
+    if b"=?" in bytes(data[max(0, offset - _MAX_ENCODED_WORD) : offset]):
+        yield b" ", offset + 1, QUOTED_PRINTABLE  # RFC 2047, 4.2
 
 
-def _read_continuation(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if match := _SOFT_BREAK.match(data, at):
+def _read_continuation(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
+    if match := _SOFT_BREAK.match(data, offset):
         yield b"", match.end(), SHELL
 
 
-def _read_quotes(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if match := _APOSTROPHE.match(data, at):
+def _read_quotes(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
+    if match := _APOSTROPHE.match(data, offset):
         yield b"'", match.end(), SHELL
 
 
-def _read_doubled(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if match := _DOUBLED.match(data, at):
-        yield match[1], at + 2, DOUBLED
+def _read_doubled(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
+    if match := _DOUBLED.match(data, offset):
+        yield match[1], offset + 2, DOUBLED
         yield match[1], match.end(), DOUBLED
 
 
-def _read_caret(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if match := _CARET.match(data, at):
+def _read_caret(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
+    if match := _CARET.match(data, offset):
         yield match[1], match.end(), SHELL
 
 
-def _read_metafied(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if at + 1 < len(data):
-        yield bytes((data[at + 1] ^ 0x20,)), at + 2, SHELL  # zsh's history (Src/utils.c, metafy)
+def _read_metafied(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
+    if offset + 1 < len(data):
+        yield bytes((data[offset + 1] ^ 0x20,)), offset + 2, SHELL  # zsh's history (Src/utils.c, metafy)
 
 
-def _read_space(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if match := _SPACE.match(data, at):
-        yield b" ", match.end(), PERCENT if data[at] == 0x2B else PLAIN
-    if match := _NEW_LINE.match(data, at):
-        for end in {match.end(), *_line_begins(data, at, match.end())}:
+def _read_space(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
+    if match := _SPACE.match(data, offset):
+        yield b" ", match.end(), PERCENT if data[offset] == 0x2B else PLAIN
+    if match := _NEW_LINE.match(data, offset):
+        for end in {match.end(), *_line_begins(data, offset, match.end())}:
             yield b"\n", end, PLAIN
-        if wrapped := _WRAPPED.match(data, at):
+        if wrapped := _WRAPPED.match(data, offset):
             yield b"", wrapped.end(), WRAPPED
-    elif match := _SPACES.match(data, at):
+    elif match := _SPACES.match(data, offset):
         yield b"\n", match.end(), PLAIN
 
 
-def _line_begins(data: Data, at: int, end: int) -> Iterator[int]:
+def _line_begins(data: Data, offset: int, end: int) -> Iterator[int]:
     """The possible ends of the white space and the mark that begin a line: they may be the value's own."""
-    new_line = bytes(data[at:end]).rfind(b"\n")
-    yield from range(at + new_line + 1, min(end, at + new_line + 1 + MAX_DECODINGS))
+    new_line = bytes(data[offset:end]).rfind(b"\n")
+    yield from range(offset + new_line + 1, min(end, offset + new_line + 1 + MAX_DECODINGS))
 
 
-def _read_string_join(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if match := _STRING_JOIN.match(data, at):
+def _read_string_join(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
+    if match := _STRING_JOIN.match(data, offset):
         yield b"", match.end(), PLAIN
 
 
-def _read_tags(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if match := _TAGS.match(data, at):
+def _read_tags(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
+    if match := _TAGS.match(data, offset):
         yield b"", match.end(), WRAPPED
 
 
-def _read_color(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if match := _COLOR.match(data, at):
+def _read_color(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
+    if match := _COLOR.match(data, offset):
         yield b"", match.end(), PLAIN
 
 
-def _read_escape(data: Data, at: int) -> Iterator[tuple[bytes, int, str]]:
-    if match := _NAMED.match(data, at):
+def _read_escape(data: Data, offset: int) -> Iterator[tuple[bytes, int, str]]:
+    if match := _NAMED.match(data, offset):
         for end in {match.end(1), match.end()}:  # the quote after it may not belong to it
             yield bytes((_NAMES[match[1]],)), end, JSON if match[1] in b"bfnrt" else SHELL
         if match[1] == b"n":
             ends = (pattern.match(data, match.end(1)) for pattern in (_STRING_JOIN, _INDENTED))
             yield from ((b"\n", end.end(), JSON) for end in ends if end)
-    if run := _BACKSLASH_RUN.match(data, at):
-        yield from _read_after_backslashes(data, at, run)
+    if run := _BACKSLASH_RUN.match(data, offset):
+        yield from _read_after_backslashes(data, offset, run)
 
 
-def _read_after_backslashes(data: Data, at: int, run: re.Match[bytes]) -> Iterator[tuple[bytes, int, str]]:
+def _read_after_backslashes(data: Data, offset: int, run: re.Match[bytes]) -> Iterator[tuple[bytes, int, str]]:
     # Each layer of quoting doubles a backslash, so any number of them may stand for one.
     for backslash in re.finditer(rb"\\|%(?:25)*5[cC]", bytes(run[0])):
-        yield b"\\", at + backslash.end(), JSON
+        yield b"\\", offset + backslash.end(), JSON
 
     if entity := _ENTITY.match(data, run.end()):  # JSON in HTML: \&quot;
         yield _decode_entity(entity), entity.end(), MARKUP
     if doubled := _DOUBLED.match(data, run.end()):  # JSON in CSV: \""
         yield doubled[1], run.end() + 2, DOUBLED
-    if pair := _SURROGATES.match(data, at):  # an emoji in JSON: \ud83d\ude00
+    if pair := _SURROGATES.match(data, offset):  # an emoji in JSON: \ud83d\ude00
         yield _decode_utf16_hex(pair[1] + pair[2]), pair.end(), JSON
 
-    if code := _UNICODE.match(data, at) or _CSS.match(data, at):
+    if code := _UNICODE.match(data, offset) or _CSS.match(data, offset):
         number = int(next(filter(None, code.groups())), 16)
         # UTF-8 cannot encode a number beyond Unicode, or half of a surrogate pair.
         if number < 0x110000 and not 0xD800 <= number < 0xE000:
@@ -214,13 +214,13 @@ def _read_after_backslashes(data: Data, at: int, run: re.Match[bytes]) -> Iterat
         if code.re is _UNICODE and code[4]:
             yield bytes((number,)), code.end(), SHELL
 
-    if control := _CONTROL.match(data, at):  # \C-A is the byte 1
+    if control := _CONTROL.match(data, offset):  # \C-A is the byte 1
         yield bytes((control[1][0] - 64,)), control.end(), SHELL
-    if octal := _OCTAL.match(data, at):  # \303
+    if octal := _OCTAL.match(data, offset):  # \303
         yield bytes((int(octal[1], 8),)), octal.end(), SHELL
-    if percent := _ESCAPED_PERCENT.match(data, at):  # JSON in a URL: %5C%22
+    if percent := _ESCAPED_PERCENT.match(data, offset):  # JSON in a URL: %5C%22
         yield bytes((int(percent[1], 16),)), percent.end(), PERCENT
-    if symbol := _ESCAPED_SYMBOL.match(data, at):  # \" in JSON, \$ in a shell
+    if symbol := _ESCAPED_SYMBOL.match(data, offset):  # \" in JSON, \$ in a shell
         yield symbol[1], symbol.end(), JSON if symbol[1][0] in _IN_JSON else SHELL
 
 
@@ -228,12 +228,12 @@ def _decode_utf16_hex(digits: bytes) -> bytes:
     return bytes.fromhex(digits.decode()).decode("utf-16-be", "replace").encode()
 
 
-def _decode_entity(found: re.Match[bytes]) -> bytes:
-    if found[3] is not None:
+def _decode_entity(match: re.Match[bytes]) -> bytes:
+    if match[3] is not None:
         from html.entities import html5
 
-        return html5.get(f"{found[3].decode()};", "").encode()
-    number = int(found[1]) if found[1] else int(found[2], 16)
+        return html5.get(f"{match[3].decode()};", "").encode()
+    number = int(match[1]) if match[1] else int(match[2], 16)
     return chr(number).encode() if number < 0x110000 and not 0xD800 <= number < 0xE000 else b""
 
 
@@ -257,12 +257,12 @@ ESCAPE_READERS: Final[dict[int, tuple[Callable[[Data, int], Iterator[tuple[bytes
 }
 
 
-def find_gap_ends(data: Data, at: int) -> Iterator[int]:
+def find_gap_ends(data: Data, offset: int) -> Iterator[int]:
     """The possible ends of the white space at a position within an encoding."""
-    if data[at] in GAP_START_BYTES:
-        if match := _STRING_JOIN.match(data, at):
+    if data[offset] in GAP_START_BYTES:
+        if match := _STRING_JOIN.match(data, offset):
             yield match.end()
-        if match := _GAP.match(data, at):
+        if match := _GAP.match(data, offset):
             yield match.end()
-        if match := _GAP_MARKED.match(data, at):
+        if match := _GAP_MARKED.match(data, offset):
             yield match.end()

@@ -119,20 +119,22 @@ def _find_nested(text: str, depth: int, public: bool) -> tuple[list[SecretPart],
     return parts, members.is_certain
 
 
-def _find_in_member(found: FoundValue, replace: Callable[[str], str], depth: int, public: bool) -> Iterator[SecretPart]:
+def _find_in_member(
+    member: FoundValue, replace: Callable[[str], str], depth: int, public: bool
+) -> Iterator[SecretPart]:
     """The secrets within one value of a text, or that value itself."""
-    if not found.slots or (found.origin is not None and found.origin.is_external):
+    if not member.slots or (member.origin is not None and member.origin.is_external):
         return
-    begin, end, _ = found.slots[0]
-    is_secret = _is_secret(found)
-    is_nested = depth and may_have_parts(found.value) and not _is_address(found)
-    inner, is_certain = _find_nested(found.value, depth, public) if is_nested else ([], False)
+    begin, end, _ = member.slots[0]
+    is_secret = _is_secret(member)
+    is_nested = depth and may_have_parts(member.value) and not _is_address(member)
+    inner, is_certain = _find_nested(member.value, depth, public) if is_nested else ([], False)
     is_fully_parsed = bool(inner) and is_certain
     if not (is_secret or is_fully_parsed or public):
         return
     from factorywager.formats.names import make_display_key
 
-    name = make_display_key(found.key)
+    name = make_display_key(member.key)
     for part in inner:
         full_name = ".".join(filter(None, (name, part.name)))
         is_part_secret = part.is_secret and (is_secret or is_fully_parsed)
@@ -146,28 +148,28 @@ def _find_in_member(found: FoundValue, replace: Callable[[str], str], depth: int
             is_certain=part.is_certain,
         )
     if not is_fully_parsed:
-        yield SecretPart(name=name, text=found.value, begin=begin, end=end, replace=replace, is_secret=is_secret)
-    elif public and is_tls_option(found.key.rpartition(".")[2]):  # needed whole: `C:\ca.pem` looks like an assignment
-        yield SecretPart(name=name, text=found.value, begin=begin, end=end, replace=replace, is_secret=False)
+        yield SecretPart(name=name, text=member.value, begin=begin, end=end, replace=replace, is_secret=is_secret)
+    elif public and is_tls_option(member.key.rpartition(".")[2]):  # needed whole: `C:\ca.pem` looks like an assignment
+        yield SecretPart(name=name, text=member.value, begin=begin, end=end, replace=replace, is_secret=False)
 
 
-def _is_address(found: FoundValue) -> bool:
-    return _HOST_NAME.search(found.key) is not None and _HOSTS.fullmatch(found.value) is not None
+def _is_address(member: FoundValue) -> bool:
+    return _HOST_NAME.search(member.key) is not None and _HOSTS.fullmatch(member.value) is not None
 
 
 def _replace_within(replace: Callable[[str], str], part: SecretPart, new: str) -> str:
     return replace(part.replace(new))
 
 
-def _is_secret(found: FoundValue) -> bool:
-    text = found.value.strip()
+def _is_secret(member: FoundValue) -> bool:
+    text = member.value.strip()
     if text.lower() in _KEYWORD_VALUES:
         return False
-    name_verdict = classify_name(found.label or found.key, text)
-    if found.secret is not None and not (
-        found.secret and name_verdict is False and _IN_KUBERNETES.fullmatch(found.key)
+    name_verdict = classify_name(member.label or member.key, text)
+    if member.secret is not None and not (
+        member.secret and name_verdict is False and _IN_KUBERNETES.fullmatch(member.key)
     ):
-        return found.secret
+        return member.secret
     if name_verdict:
         from factorywager.detection.indirect_values import describe_indirect_value
 

@@ -316,7 +316,7 @@ class _CompiledValues:
                     copies = IdenticalCopies(
                         view=view,
                         stored=stored,
-                        at=at,
+                        position=at,
                         begin=place.begin,
                         end=place.end,
                         kind=place.notation if escaped else form.kind,

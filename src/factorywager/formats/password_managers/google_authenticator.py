@@ -90,11 +90,11 @@ def _read_fields(message: bytes) -> Iterator[tuple[int, int | bytes]]:
         offset += size
 
 
-def _read_varint(message: bytes, at: int) -> tuple[int, int]:
+def _read_varint(message: bytes, offset: int) -> tuple[int, int]:
     """A number, and the position after it."""
     value = 0
-    for count, byte in enumerate(message[at : at + 10]):
+    for count, byte in enumerate(message[offset : offset + 10]):
         value |= (byte & 0x7F) << (7 * count)
         if byte < 0x80:
-            return value, at + count + 1
+            return value, offset + count + 1
     raise ValueError("truncated number")

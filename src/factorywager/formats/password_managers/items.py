@@ -79,12 +79,16 @@ def add_accounts_to_titles(
         item: path + join_key_path(number[1:]) for (item, path), number in zip(paths.items(), numbers, strict=True)
     }
 
-    def retitle(found: FoundValue) -> FoundValue:
-        short = found.title or found.key
+    def retitle(found_value: FoundValue) -> FoundValue:
+        short = found_value.title or found_value.key
         match = _ITEM.match(short, len(prefix))
         item = next((group for group in match.groups() if group in titles), "") if match else ""
         title = prefix + titles.get(item, "") + short[len(prefix + item) :]
-        return found if title == short or may_be_secret(title) else found._replace(title=title, short_title=short)
+        return (
+            found_value
+            if title == short or may_be_secret(title)
+            else found_value._replace(title=title, short_title=short)
+        )
 
     return list(map(retitle, found_values)) if titles else found_values
 
@@ -110,18 +114,18 @@ def read_attachment(key: str, content: bytes | None, origin: ValueOrigin | None 
     return FoundValue(key, text, secret=True, origin=origin)
 
 
-def mark_seed(found: FoundValue) -> FoundValue:
+def mark_seed(found_value: FoundValue) -> FoundValue:
     """The value of an item's TOTP field as a secret, with a remark if `fw secret otp` cannot use it."""
     try:
-        if found.value and not found.value.startswith("fw://"):
-            Totp.parse(found.value)
+        if found_value.value and not found_value.value.startswith("fw://"):
+            Totp.parse(found_value.value)
     except CorruptError as error:
-        return flag_unusable(found, error)
-    return found._replace(secret=True)
+        return flag_unusable(found_value, error)
+    return found_value._replace(secret=True)
 
 
-def flag_unusable(found: FoundValue, error: CorruptError) -> FoundValue:
+def flag_unusable(found_value: FoundValue, error: CorruptError) -> FoundValue:
     """A seed that is stored as it is written, with the reason why it gives no codes."""
-    return found._replace(
-        secret=True, remarks=(*found.remarks, f"`fw secret otp` cannot use this seed: {error.message}")
+    return found_value._replace(
+        secret=True, remarks=(*found_value.remarks, f"`fw secret otp` cannot use this seed: {error.message}")
     )

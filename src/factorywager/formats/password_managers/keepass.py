@@ -262,17 +262,17 @@ def _list_filled_fields(entry: EntryFields) -> list[tuple[str, str]]:
     return [(label, value) for label, value in entry.fields.items() if value and label != "Title"]
 
 
-def _resolve(found: FoundValue, label: str, entry: EntryFields, placeholders: KeePassPlaceholders) -> FoundValue:
+def _resolve(found_value: FoundValue, label: str, entry: EntryFields, placeholders: KeePassPlaceholders) -> FoundValue:
     """A field as KeePassXC shows it, and a seed with its settings."""
     try:
-        resolved = found._replace(value=placeholders.resolve_field(entry, label))
+        resolved = found_value._replace(value=placeholders.resolve_field(entry, label))
     except UnresolvedError as error:
-        return found._replace(origin=ValueOrigin(str(error), is_external=False))
+        return found_value._replace(origin=ValueOrigin(str(error), is_external=False))
     if not resolved.value:
-        return found._replace(origin=_EMPTY)
+        return found_value._replace(origin=_EMPTY)
     if is_seed(label):
         return convert_seed(resolved, label, entry.fields, (entry.fields["Title"], entry.fields["UserName"]))
-    return resolved if resolved.value == found.value else resolved._replace(remarks=(_RESOLVED,))
+    return resolved if resolved.value == found_value.value else resolved._replace(remarks=(_RESOLVED,))
 
 
 def _is_secret(label: str) -> bool:

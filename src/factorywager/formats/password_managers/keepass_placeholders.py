@@ -75,11 +75,11 @@ class KeePassPlaceholders:
     def _resolve_text(self, entry: EntryFields, text: str, depth: int) -> str:
         size = 0
 
-        def replace(found: re.Match[str]) -> str:
+        def replace(match: re.Match[str]) -> str:
             nonlocal size
             if depth >= _MAX_DEPTH:
                 raise UnresolvedError("its KeePass references are circular or nested too deeply")
-            result = self._resolve_one(entry, found, depth + 1)
+            result = self._resolve_one(entry, match, depth + 1)
             size += len(result)
             if size > _MAX_LENGTH:
                 raise UnresolvedError("its KeePass references expand to too much text")
@@ -87,28 +87,28 @@ class KeePassPlaceholders:
 
         return _PLACEHOLDER.sub(replace, text)
 
-    def _resolve_one(self, entry: EntryFields, found: re.Match[str], depth: int) -> str:
-        if found["own"]:
-            return self.resolve_field(entry, _OWN[found["own"].upper()], depth)
-        if found["part"]:
-            return _cut_url(self.resolve_field(entry, "URL", depth), found["part"].upper())
+    def _resolve_one(self, entry: EntryFields, match: re.Match[str], depth: int) -> str:
+        if match["own"]:
+            return self.resolve_field(entry, _OWN[match["own"].upper()], depth)
+        if match["part"]:
+            return _cut_url(self.resolve_field(entry, "URL", depth), match["part"].upper())
 
-        if found["custom"] == "s" and found["label"] not in entry.fields:
-            return found[0]  # text in every program
-        if found["custom"] == "S":
-            if found["label"] not in entry.fields:
+        if match["custom"] == "s" and match["label"] not in entry.fields:
+            return match[0]  # text in every program
+        if match["custom"] == "S":
+            if match["label"] not in entry.fields:
                 raise UnresolvedError("refers to a KeePass field that does not exist")
-            return self.resolve_field(entry, found["label"], depth)
+            return self.resolve_field(entry, match["label"], depth)
 
-        if found["ref"] == "REF":
-            search_field, text = found["where"].upper(), self._resolve_text(entry, found["text"], depth)
+        if match["ref"] == "REF":
+            search_field, text = match["where"].upper(), self._resolve_text(entry, match["text"], depth)
             other = self._first.get((search_field, text.lower().replace("-", "") if search_field == "I" else text))
             if other is None:
                 raise UnresolvedError("refers to a KeePass entry that does not exist")
-            wanted = found["wanted"].upper()
+            wanted = match["wanted"].upper()
             return other.uuid if wanted == "I" else self.resolve_field(other, _FIELDS[wanted], depth)
 
-        if found["changing"]:
+        if match["changing"]:
             raise UnresolvedError("contains a KeePass placeholder whose value changes, such as {TOTP}")
         raise UnresolvedError(_UNSUPPORTED)
 

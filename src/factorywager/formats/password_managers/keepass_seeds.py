@@ -29,17 +29,19 @@ def is_seed(label: str) -> bool:
     return label in ("otp", "TOTP Seed") or _NATIVE.fullmatch(label) is not None
 
 
-def convert_seed(found: FoundValue, label: str, fields: Mapping[str, str], account: tuple[str, str]) -> FoundValue:
+def convert_seed(
+    found_value: FoundValue, label: str, fields: Mapping[str, str], account: tuple[str, str]
+) -> FoundValue:
     """A seed field's value as a URL with the entry's settings.
 
     Args:
         account: the entry's title and user name.
     """
     try:
-        codes = _parse_totp(label, found.value, fields)
+        codes = _parse_totp(label, found_value.value, fields)
     except CorruptError as error:
-        return flag_unusable(found, error)
-    return mark_seed(found if codes is None else found._replace(value=codes.to_url(*account)))
+        return flag_unusable(found_value, error)
+    return mark_seed(found_value if codes is None else found_value._replace(value=codes.to_url(*account)))
 
 
 def _parse_totp(label: str, value: str, fields: Mapping[str, str]) -> Totp | None:

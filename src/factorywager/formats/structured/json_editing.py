@@ -171,9 +171,9 @@ def _insert_member(
     return f"{text[:offset]}{newline}{margin}{name}: {written}{ending}{text[offset:]}"
 
 
-def _format_value(text: str, plain: str, value: object, at: int) -> str:
+def _format_value(text: str, plain: str, value: object, offset: int) -> str:
     written = json.dumps(value, indent=_find_indent(plain), ensure_ascii=False)
-    return written.replace("\n", _find_newline(text) + _find_margin(text, at))
+    return written.replace("\n", _find_newline(text) + _find_margin(text, offset))
 
 
 def _find_newline(text: str) -> str:
@@ -186,7 +186,7 @@ def _find_indent(plain: str) -> str:
     return match[1] if match else "  "
 
 
-def _find_margin(text: str, at: int) -> str:
+def _find_margin(text: str, offset: int) -> str:
     """The indentation of the line that contains this position."""
-    match = _INDENT.match(text, text.rfind("\n", 0, at) + 1)
+    match = _INDENT.match(text, text.rfind("\n", 0, offset) + 1)
     return match[0] if match else ""

@@ -116,28 +116,28 @@ def _value(value: str, prefix: str, kind: str, rest: str) -> str:
     return value if text is None else text
 
 
-def _read(found: FoundValue, prefix: str, kind: str, rest: str, values: Mapping[str, str]) -> FoundValue:
+def _read(found_value: FoundValue, prefix: str, kind: str, rest: str, values: Mapping[str, str]) -> FoundValue:
     if kind and rest in ("apiVersion", "kind"):
-        return found._replace(origin=_OBJECT_KIND)
+        return found_value._replace(origin=_OBJECT_KIND)
     if kind == "SealedSecret" and rest.startswith("spec.encryptedData."):
-        return found._replace(origin=_SEALED)
+        return found_value._replace(origin=_SEALED)
     if kind in _REFERENCE_KINDS:
-        return found._replace(secret=False)
+        return found_value._replace(secret=False)
     if kind != "Secret" or not rest.startswith(("data.", "stringData.")):
-        return found
+        return found_value
 
     if values.get(f"{prefix}type") in _JSON_TYPES:
-        found = found._replace(origin=_JSON_ONLY)
+        found_value = found_value._replace(origin=_JSON_ONLY)
     return (
-        _with_decoded_data(found, decode_base64_text(found.value))
+        _with_decoded_data(found_value, decode_base64_text(found_value.value))
         if rest.startswith("data.")
-        else found._replace(secret=True)
+        else found_value._replace(secret=True)
     )
 
 
-def _with_decoded_data(found: FoundValue, text: str | None) -> FoundValue:
+def _with_decoded_data(found_value: FoundValue, text: str | None) -> FoundValue:
     """A value in base64 that stands for this text."""
     if text is None:
-        return found._replace(secret=True, slots=(), origin=_NO_TEXT)
-    places = tuple(Slot(place.begin, place.end, make_base64_writer(place.write)) for place in found.slots)
-    return found._replace(value=text, slots=places, remarks=(*found.remarks, _REMARK), secret=True)
+        return found_value._replace(secret=True, slots=(), origin=_NO_TEXT)
+    places = tuple(Slot(place.begin, place.end, make_base64_writer(place.write)) for place in found_value.slots)
+    return found_value._replace(value=text, slots=places, remarks=(*found_value.remarks, _REMARK), secret=True)

@@ -51,16 +51,16 @@ def _values(document: Document, auth: re.Pattern[str]) -> Iterator[tuple[str, st
         yield key, value if account is None else account[1]
 
 
-def _decode_found(found: FoundValue, auth: re.Pattern[str]) -> FoundValue:
-    if not auth.fullmatch(found.key):
-        return found._replace(secret=True) if found.key.endswith(_SECRETS) else found
-    account = decode_auth(found.value)
+def _decode_found(found_value: FoundValue, auth: re.Pattern[str]) -> FoundValue:
+    if not auth.fullmatch(found_value.key):
+        return found_value._replace(secret=True) if found_value.key.endswith(_SECRETS) else found_value
+    account = decode_auth(found_value.value)
     if account is None:  # docker would reject the whole file for any other text there
-        return mark_unrewritable(found) if found.value else found
+        return mark_unrewritable(found_value) if found_value.value else found_value
     user, password = account
-    places = tuple(Slot(place.begin, place.end, _writer(user, place.write)) for place in found.slots)
+    places = tuple(Slot(place.begin, place.end, _writer(user, place.write)) for place in found_value.slots)
     remark = "decoded from the base64 user:password pair in the file"
-    return found._replace(value=password, slots=places, remarks=(*found.remarks, remark), secret=True)
+    return found_value._replace(value=password, slots=places, remarks=(*found_value.remarks, remark), secret=True)
 
 
 def _writer(user: str, write: Callable[[str], bytes]) -> Callable[[str], bytes]:

@@ -49,11 +49,11 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str]) -> Mappin
     }
 
 
-def _decode_found(found: FoundValue, file: str) -> FoundValue:
-    owner = _owner(found.key)
-    places = tuple(Slot(place.begin, place.end, make_base64_writer(place.write)) for place in found.slots)
-    value = _password(found.value, file)
-    return found._replace(key=join_key_path(owner), value=value, slots=places, secret=True, owner=owner)
+def _decode_found(found_value: FoundValue, file: str) -> FoundValue:
+    owner = _owner(found_value.key)
+    places = tuple(Slot(place.begin, place.end, make_base64_writer(place.write)) for place in found_value.slots)
+    value = _password(found_value.value, file)
+    return found_value._replace(key=join_key_path(owner), value=value, slots=places, secret=True, owner=owner)
 
 
 def _owner(key: str) -> ValueOwner:

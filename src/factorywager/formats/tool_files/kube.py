@@ -46,12 +46,12 @@ def _values(document: Document) -> dict[str, str]:
     return {key: _decode_reference(key, value) for key, value in yaml.index_values(_leaves(document)).items()}
 
 
-def _adapt_embedded_data(found: FoundValue) -> FoundValue:
-    found = found._replace(secret=_is_secret(found.key))
-    if not found.key.endswith("-data"):
-        return found
-    places = tuple(Slot(place.begin, place.end, _writer(place.write)) for place in found.slots)
-    return found._replace(value=_decode_reference(found.key, found.value), slots=places)
+def _adapt_embedded_data(found_value: FoundValue) -> FoundValue:
+    found_value = found_value._replace(secret=_is_secret(found_value.key))
+    if not found_value.key.endswith("-data"):
+        return found_value
+    places = tuple(Slot(place.begin, place.end, _writer(place.write)) for place in found_value.slots)
+    return found_value._replace(value=_decode_reference(found_value.key, found_value.value), slots=places)
 
 
 def _is_secret(key: str) -> bool | None:

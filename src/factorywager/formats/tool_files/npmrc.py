@@ -199,10 +199,10 @@ def _reject_constant(constant: str) -> NoReturn:
 def _expand_variables(text: str, environment: Mapping[str, str]) -> str:
     """npm's `env-replace`, after its `parse-field` has stripped white space."""
 
-    def value(found: re.Match[str]) -> str:
-        escapes, variable, optional = found.groups()
+    def value(match: re.Match[str]) -> str:
+        escapes, variable, optional = match.groups()
         if len(escapes) % 2:
-            return found[0][(len(escapes) + 1) // 2 :]
+            return match[0][(len(escapes) + 1) // 2 :]
         return escapes[len(escapes) // 2 :] + environment.get(variable, "" if optional else f"${{{variable}}}")
 
     return _VARIABLE.sub(value, text.strip(_SPACE))

@@ -72,9 +72,9 @@ def _is_obscured(key: str, values: Mapping[str, str]) -> bool:
     )
 
 
-def _reveal_found(found: FoundValue) -> FoundValue:
-    places = tuple(Slot(place.begin, place.end, _make_obscuring_writer(place.write)) for place in found.slots)
-    return found._replace(value=_reveal(found.value), slots=places, secret=True)
+def _reveal_found(found_value: FoundValue) -> FoundValue:
+    places = tuple(Slot(place.begin, place.end, _make_obscuring_writer(place.write)) for place in found_value.slots)
+    return found_value._replace(value=_reveal(found_value.value), slots=places, secret=True)
 
 
 def _reveal(written: str) -> str:

@@ -201,8 +201,10 @@ def find_value_span(text: bytes | bytearray | memoryview, size: int) -> tuple[in
     .. versionadded:: 1.4
     """
 
-    def has(at: int, marker: bytes) -> bool:  # compared in place: a copy would stay in memory
-        return 0 <= at <= size - len(marker) and all(text[at + number] == byte for number, byte in enumerate(marker))
+    def has(offset: int, marker: bytes) -> bool:  # compared in place: a copy would stay in memory
+        return 0 <= offset <= size - len(marker) and all(
+            text[offset + number] == byte for number, byte in enumerate(marker)
+        )
 
     begin = len(BYTE_ORDER_MARK) if has(0, BYTE_ORDER_MARK) else 0
     ending = next((marker for marker in (b"\r\n", b"\n") if has(size - len(marker), marker)), b"")
@@ -370,7 +372,7 @@ def is_open_for_writing(descriptor: int) -> bool:
     return fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDONLY
 
 
-def check_owner_and_mode(found: os.stat_result, path: str, failures: FileErrors = DEFAULT_FILE_ERRORS) -> None:
+def check_owner_and_mode(status: os.stat_result, path: str, failures: FileErrors = DEFAULT_FILE_ERRORS) -> None:
     """Refuse a file or directory of this status if others may use it.
 
     Raises:
@@ -378,23 +380,23 @@ def check_owner_and_mode(found: os.stat_result, path: str, failures: FileErrors 
     """
     if sys.platform == "win32":
         return  # st_mode means nothing there; the access list of the user's profile keeps others out
-    if found.st_uid != os.geteuid():
+    if status.st_uid != os.geteuid():
         raise AccessDeniedError(
-            f"{path} is owned by user {found.st_uid}, but you are user {os.geteuid()}",
-            hint=_format_owner_hint(found.st_uid, os.geteuid(), path, failures.owner_hint),
+            f"{path} is owned by user {status.st_uid}, but you are user {os.geteuid()}",
+            hint=_format_owner_hint(status.st_uid, os.geteuid(), path, failures.owner_hint),
             store=failures.store,
         )
-    if found.st_mode & 0o077:
+    if status.st_mode & 0o077:
         from .modes import advise_chmod
 
         raise AccessDeniedError(
-            f"{path} is accessible to other users (mode {stat.S_IMODE(found.st_mode):04o})",
-            hint=advise_chmod(path, _format_chmod_hint(found, path)),
+            f"{path} is accessible to other users (mode {stat.S_IMODE(status.st_mode):04o})",
+            hint=advise_chmod(path, _format_chmod_hint(status, path)),
             store=failures.store,
         )
 
 
-def _format_chmod_hint(found: os.stat_result, path: str) -> str:
+def _format_chmod_hint(status: os.stat_result, path: str) -> str:
     """The command that keeps other users out of a file.  All that is in this program's home must be private."""
     from shlex import quote
 
@@ -404,7 +406,7 @@ def _format_chmod_hint(found: os.stat_result, path: str) -> str:
         home = default_vault_directory()
         if f"{path}{os.sep}".startswith(f"{home}{os.sep}"):
             return f"chmod -R go= {quote(home)}"
-    return f"chmod {'700' if stat.S_ISDIR(found.st_mode) else '600'} {quote(path)}"
+    return f"chmod {'700' if stat.S_ISDIR(status.st_mode) else '600'} {quote(path)}"
 
 
 def _format_owner_hint(owner: int, user: int, path: str, alternative: str) -> str:

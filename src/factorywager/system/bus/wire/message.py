@@ -47,35 +47,35 @@ def parse_type_signature(signature: str) -> tuple[Type, ...]:
     return tuple(types)
 
 
-def _type(signature: str, at: int, depth: int) -> tuple[Type, int]:
-    """The type that begins at ``at``, and where it ends."""
-    code = signature[at]
-    at += 1
+def _type(signature: str, offset: int, depth: int) -> tuple[Type, int]:
+    """The type that begins at ``offset``, and where it ends."""
+    code = signature[offset]
+    offset += 1
     if depth > MAX_DEPTH:
         raise ValueError("a signature is too deep")
 
     if code == "a":
-        if signature[at] == "{":
-            key, end = _type(signature, at + 1, depth + 1)
+        if signature[offset] == "{":
+            key, end = _type(signature, offset + 1, depth + 1)
             value, end = _type(signature, end, depth + 1)
             if not isinstance(key, str) or key == "v" or signature[end] != "}":
                 raise ValueError("a signature has an invalid dict entry")
             return ("a", (("{", (key, value)),)), end + 1
-        element, at = _type(signature, at, depth + 1)
-        return ("a", (element,)), at
+        element, offset = _type(signature, offset, depth + 1)
+        return ("a", (element,)), offset
 
     if code == "(":
         members = []
-        while signature[at] != ")":
-            member, at = _type(signature, at, depth + 1)
+        while signature[offset] != ")":
+            member, offset = _type(signature, offset, depth + 1)
             members.append(member)
         if not members:
             raise ValueError("a signature has an empty struct")
-        return ("(", tuple(members)), at + 1
+        return ("(", tuple(members)), offset + 1
 
     if code not in ALIGNMENT or code == "{":
         raise ValueError("a signature has an unknown type")
-    return code, at
+    return code, offset
 
 
 @cache
@@ -96,45 +96,45 @@ class ValueReader:
         self._uint32 = self._readers["u"].unpack_from
         self._values_left = MAX_VALUES
 
-    def read(self, signature: str, at: int, end: int) -> tuple[tuple[Any, ...], int]:
-        """The values of these types from ``at`` on, and where they end, at most at ``end``.
+    def read(self, signature: str, offset: int, end: int) -> tuple[tuple[Any, ...], int]:
+        """The values of these types from ``offset`` on, and where they end, at most at ``end``.
 
         Raises:
             ValueError, LookupError, struct.error: the bytes do not match the signature, or exceed a limit.
         """
-        return self._members(parse_type_signature(signature), at, end, 0)
+        return self._members(parse_type_signature(signature), offset, end, 0)
 
-    def _members(self, types: tuple[Type, ...], at: int, end: int, depth: int) -> tuple[tuple[Any, ...], int]:
+    def _members(self, types: tuple[Type, ...], offset: int, end: int, depth: int) -> tuple[tuple[Any, ...], int]:
         values = []
         for member_type in types:
-            value, at = self._value(member_type, at, end, depth)
+            value, offset = self._value(member_type, offset, end, depth)
             values.append(value)
-        return tuple(values), at
+        return tuple(values), offset
 
-    def _value(self, value_type: Type, at: int, end: int, depth: int) -> tuple[Any, int]:
+    def _value(self, value_type: Type, offset: int, end: int, depth: int) -> tuple[Any, int]:
         self._values_left -= 1
         if self._values_left < 0 or depth > MAX_DEPTH:
             raise ValueError("a message holds too many values")
 
         code = value_type if isinstance(value_type, str) else value_type[0]
         alignment = ALIGNMENT[code]
-        at = (at + alignment - 1) & -alignment
+        offset = (offset + alignment - 1) & -alignment
 
         if code in ("s", "o"):
-            return self._text(at + 4, self._uint32(self._raw, at)[0], end)
+            return self._text(offset + 4, self._uint32(self._raw, offset)[0], end)
         if not isinstance(value_type, str):
             if code == "a":
-                return self._array(value_type[1][0], at, end, depth)
-            return self._members(value_type[1], at, end, depth + 1)
+                return self._array(value_type[1][0], offset, end, depth)
+            return self._members(value_type[1], offset, end, depth + 1)
         if code in ("g", "v"):
-            text, at = self._text(at + 1, self._raw[at], end)
-            return self._variant(text, at, end, depth) if code == "v" else (text, at)
+            text, offset = self._text(offset + 1, self._raw[offset], end)
+            return self._variant(text, offset, end, depth) if code == "v" else (text, offset)
 
         reader = self._readers[code]
-        if at + reader.size > end:
+        if offset + reader.size > end:
             raise ValueError("a value is truncated")
-        (value,) = reader.unpack_from(self._raw, at)
-        return (bool(value) if code == "b" else value), at + reader.size
+        (value,) = reader.unpack_from(self._raw, offset)
+        return (bool(value) if code == "b" else value), offset + reader.size
 
     def _text(self, begin: int, length: int, end: int) -> tuple[str, int]:
         until = begin + length
@@ -142,31 +142,31 @@ class ValueReader:
             raise ValueError("a string is not NUL-terminated")
         return self._raw[begin:until].decode(), until + 1
 
-    def _variant(self, signature: str, at: int, end: int, depth: int) -> tuple[tuple[str, Any], int]:
+    def _variant(self, signature: str, offset: int, end: int, depth: int) -> tuple[tuple[str, Any], int]:
         types = parse_type_signature(signature)
         if len(types) != 1:
             raise ValueError("a variant does not have exactly one type")
-        value, at = self._value(types[0], at, end, depth + 1)
-        return (signature, value), at
+        value, offset = self._value(types[0], offset, end, depth + 1)
+        return (signature, value), offset
 
-    def _array(self, element: Type, at: int, end: int, depth: int) -> tuple[Any, int]:
-        length = self._uint32(self._raw, at)[0]
+    def _array(self, element: Type, offset: int, end: int, depth: int) -> tuple[Any, int]:
+        length = self._uint32(self._raw, offset)[0]
         alignment = ALIGNMENT[element if isinstance(element, str) else element[0]]
-        at = (at + 4 + alignment - 1) & -alignment
-        until = at + length
+        offset = (offset + 4 + alignment - 1) & -alignment
+        until = offset + length
         if until > end:
             raise ValueError("an array is truncated")
 
         if element == "y":
-            return self._raw[at:until], until
+            return self._raw[offset:until], until
 
         values = []
-        while at < until:
-            value, at = self._value(element, at, until, depth + 1)
+        while offset < until:
+            value, offset = self._value(element, offset, until, depth + 1)
             values.append(value)
         if not isinstance(element, str) and element[0] == "{":
-            return dict(values), at
-        return values, at
+            return dict(values), offset
+        return values, offset
 
 
 def marshal_body(signature: str, values: Sequence[Any]) -> bytes:
