@@ -31,7 +31,8 @@ _CAPABILITIES: Final = f"version 0\ncapability {_BEARERS}\ncapability {_STATE}\n
 _ANSWERED_STATE: Final = "factorywager:answered"
 _ATTRIBUTES: Final = ("authtype", "password_expiry_utc", "oauth_refresh_token")
 # What stands beside a token in the user's place, as GitHub and Gitea take it.
-_FILLERS: Final = ("", "x-oauth-basic")
+TOKEN_FILLER: Final = "x-oauth-basic"  # noqa: S105
+_FILLERS: Final = ("", TOKEN_FILLER, "x", "X")
 _MIN_TOKEN_LENGTH: Final = 20  # characters of such a token; GitHub's and Gitea's have 40 and more
 _MAX_LINE_LENGTH: Final = 65_535  # bytes of a line, with its key (git's credential.c reads into LARGE_PACKET_MAX)
 
@@ -69,7 +70,7 @@ class _Credential(NamedTuple):
 
 def is_token(user: str | None) -> bool:
     """Whether a token stands in the user's place: lists, errors and the audit log would show it in an entry's name."""
-    if user is None or len(user) < _MIN_TOKEN_LENGTH or "@" in user:
+    if user is None or not _has_token_shape(user):
         return False
     from factorywager.formats.names import may_be_secret
 
@@ -81,7 +82,14 @@ def normalize_account(user: str, password: str) -> tuple[str, str]:
 
     A token beside a filler becomes the password for any user: servers that take it as the one take it as the other.
     """
+    # These two passwords are no secret, so the user is one, however it looks.
+    if user and (password == TOKEN_FILLER or (not password and _has_token_shape(user))):
+        return "", user
     return ("", user) if password in (*_FILLERS, user) and is_token(user) else (user, password)
+
+
+def _has_token_shape(user: str) -> bool:
+    return len(user) >= _MIN_TOKEN_LENGTH and "@" not in user
 
 
 def reads(words: Sequence[str]) -> bool:
@@ -137,7 +145,8 @@ def _places(attributes: Mapping[str, str]) -> tuple[str, ...]:
 def _build_store_request(
     places: tuple[str, ...], user: str | None, attributes: Mapping[str, str]
 ) -> CredentialRequest | ToolReply:
-    user, password = normalize_account(user or "", attributes.get("credential") or attributes.get("password", ""))
+    user = user or ""
+    account, password = normalize_account(user, attributes.get("credential") or attributes.get("password", ""))
     if not password or attributes.get("ephemeral") == "1":
         return ToolReply()
     if "answered" in attributes:
@@ -151,15 +160,18 @@ def _build_store_request(
         places=places,
         user=user,
         value=value,
-        matches_value=lambda stored: new.is_covered_by(_Credential.read(stored)),
+        matches_value=lambda stored: new.is_covered_by(_read_login(stored, user)),
     )
-    return question._replace(is_user_secret=is_token(user))
+    return question._replace(is_user_secret=account != user or is_token(user))
 
 
 def _build_erase_request(places: tuple[str, ...], user: str | None, attributes: Mapping[str, str]) -> CredentialRequest:
     password = attributes.get("credential") or attributes.get("password", "")
-    if user:
-        user, password = normalize_account(user, password)
+    is_user_secret = is_token(user)
+    # A request without a password erases the user's login, and is not a token beside an empty one.
+    if user and (is_user_secret or "password" in attributes):
+        account, password = normalize_account(user, password)
+        is_user_secret = is_user_secret or not account
     if not password:
         return CredentialRequest("git", "erase", places[:1], user)
     rejected = Secret(password.encode("utf-8", "surrogateescape"))
@@ -170,9 +182,16 @@ def _build_erase_request(places: tuple[str, ...], user: str | None, attributes: 
         places=places,
         user=user,
         value=rejected,
-        matches_value=lambda stored: _Credential.read(stored).password == wanted,
+        matches_value=lambda stored: _read_login(stored, user or "").password == wanted,
     )
-    return question._replace(is_user_secret=is_token(user))
+    return question._replace(is_user_secret=is_user_secret)
+
+
+def _read_login(stored: Secret, user: str) -> _Credential:
+    """Read an entry for a comparison. Up to 1.8.2, a token could be an entry's user, with the filler as its value."""
+    credential = _Credential.read(stored)
+    _, password = normalize_account(user, credential.password.decode("utf-8", "surrogateescape"))
+    return credential._replace(password=password.encode("utf-8", "surrogateescape"))
 
 
 def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:

@@ -59,6 +59,8 @@ def look_up(operations: Operations, service: str, question: CredentialRequest) -
         entries = rank_entries(question.tool, (yield from operations.list(service)))
         return FoundCredential(users={entry.place: entry.user for entry in entries})
     entries = yield from find_candidates(operations, service, question)
+    if question.is_user_secret:  # as for any other user, its own entry comes before that for all
+        entries.sort(key=lambda entry: (question.places.index(entry.place), not entry.user))
     if question.action == "get":
         return (yield from _get(operations, service, question, entries))
     if question.action == "store":
@@ -113,13 +115,23 @@ def _store(
     if found is not None and _is_same(question, *found):
         return FoundCredential()
     place = question.places[0]
-    name = format_credential_name(question.tool, place, question.user or "")
+    name = format_credential_name(question.tool, place, _choose_user(question, question.value))
     replaced = [entry for entry in entries if question.single_user and entry.place == place and entry.name != name]
     if (yield from operations.find_protected(service, [entry.name for entry in replaced])):
         operations = operations.protecting()
     yield from operations.set(Ref(service, name), question.value)
     yield from _delete(operations, service, replaced)
     return FoundCredential()
+
+
+def _choose_user(question: CredentialRequest, value: Secret) -> str:
+    """Return the user for a new entry's name. A token in the user's place is stored as the password for any user."""
+    user = question.user or ""
+    if not question.is_user_secret:
+        return user
+    with value.bytes as view:
+        password = bytes(view).partition(b"\n")[0]
+    return "" if password == user.encode("utf-8", "surrogateescape") else user
 
 
 def _erase(

@@ -56,9 +56,10 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     kept, values = _without_tokens(texts[1], paths[1], before)
     providers = before.get("registry", {}).get(_KEY)
     warnings = _describe_exceptions(before, paths)
+    unmoved = _describe_unmoved(_read(kept or "", paths[1]), before, paths)
     if providers is not None and providers != ["cargo:token"]:  # Cargo's manual has people write the default
         if any(PROGRAM in str(each) for each in providers):
-            return ToolChange((texts[0], kept), values, warnings=warnings)
+            return ToolChange((texts[0], kept), values, warnings=warnings, unmoved=unmoved)
         raise setting_conflict_error(paths[0], f"{_KEY} is already set")
     # by its path, as an editor that the desktop has started has a PATH without it
     provider = program if _PATH.fullmatch(program) else PROGRAM
@@ -75,7 +76,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     wanted = before | {"registry": before.get("registry", {}) | {_KEY: ["cargo:token", provider]}}
     if _read(after, paths[0]) != wanted:
         raise setting_conflict_error(paths[0], "`registry` is not defined as a [registry] table")
-    return ToolChange((after, kept), values, warnings=warnings)
+    return ToolChange((after, kept), values, warnings=warnings, unmoved=unmoved)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
@@ -126,9 +127,7 @@ def reads_token_variable(registry: str | None, environment: Mapping[str, str]) -
 def _describe_exceptions(config: dict[str, Any], paths: Sequence[str]) -> list[str]:
     """Return a warning for each registry that has its own provider, or a token in the configuration itself."""
     warnings = []
-    for name, table in {"crates.io": config.get("registry", {}), **config.get("registries", {})}.items():
-        if not isinstance(table, dict):
-            continue
+    for name, table in _list_tables(config).items():
         if _PROVIDER in table and PROGRAM not in str(table[_PROVIDER]):
             warnings.append(
                 f"cargo will not use the store for {name}; to change that, remove its {_PROVIDER} from {paths[0]}"
@@ -138,6 +137,29 @@ def _describe_exceptions(config: dict[str, Any], paths: Sequence[str]) -> list[s
                 f"{paths[0]}: the token for {name} stays in plaintext; move it to {paths[1]}, and repeat this command"
             )
     return warnings
+
+
+def _describe_unmoved(tokens: dict[str, Any], config: dict[str, Any], paths: Sequence[str]) -> list[str]:
+    """Return a warning for each token that is left in the file of tokens."""
+    warnings = []
+    for name, table in _list_tables(tokens).items():
+        if "token" not in table:
+            continue
+        settings = _list_tables(config).get(name, {})
+        if _PROVIDER in settings:
+            reason = f"that registry has its own {_PROVIDER}"
+        elif name != "crates.io" and "index" not in settings:
+            reason = f"{paths[0]} has no index for that registry"
+        else:
+            reason = "it is not on a `token = …` line of its own, as `cargo login` writes it"
+        warnings.append(f"{paths[1]}: the token for {name} stays in plaintext, because {reason}")
+    return warnings
+
+
+def _list_tables(document: dict[str, Any]) -> dict[str, dict[str, Any]]:
+    """Return the table of each registry in one of cargo's files, by the registry's name."""
+    tables = {"crates.io": document.get("registry", {}), **document.get("registries", {})}
+    return {name: table for name, table in tables.items() if isinstance(table, dict)}
 
 
 def _find_registries(config: dict[str, Any]) -> dict[tuple[str, ...], str]:

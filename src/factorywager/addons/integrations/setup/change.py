@@ -52,6 +52,7 @@ class ToolChange(NamedTuple):
         warnings: settings that override ours; shown even if no file changes.
         removed: entries and values that leave the files, which can have several values for one entry. Those that are
             not in ``values`` go to the entry's history.
+        unmoved: a warning for each credential that stays in plaintext.
     """
 
     texts: Sequence[str | None]
@@ -61,6 +62,7 @@ class ToolChange(NamedTuple):
     advice: str | None = None
     warnings: Sequence[str] = ()
     removed: Sequence[tuple[str, str]] = ()
+    unmoved: Sequence[str] = ()
 
     @property
     def passwords(self) -> dict[tuple[str, str], str]:
@@ -126,6 +128,20 @@ def build_launcher(path: str, text: str | None, program: str, beginning: str = S
 def is_executable(content: bytes | None) -> bool:
     """Whether it is a program for Windows, and not a text."""
     return content is not None and content.startswith(b"MZ") and b"\0" in content
+
+
+def strip_windows_marks(text: str | None) -> str | None:
+    """Return a text without a BOM, and with LF in place of CRLF."""
+    return text and text.removeprefix("\ufeff").replace("\r\n", "\n")
+
+
+def restore_windows_marks(edited: str | None, original: str | None) -> str | None:
+    """Return an edited result of `strip_windows_marks` with the BOM and the line endings of the original."""
+    if edited == strip_windows_marks(original):
+        return original
+    original = original or ""
+    mark, newline = "\ufeff" * original.startswith("\ufeff"), "\r\n" if "\r\n" in original else "\n"
+    return edited and mark + edited.replace("\n", newline)
 
 
 def append_block(text: str | None, block: str) -> str:

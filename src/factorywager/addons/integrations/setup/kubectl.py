@@ -11,7 +11,7 @@ import os
 import re
 from base64 import b64decode, b64encode
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final
+from typing import Any, Final
 
 from factorywager.addons.integrations.helpers import kubectl as helper
 from factorywager.errors import CorruptError, NotFoundError
@@ -19,7 +19,16 @@ from factorywager.flow import Flow
 from factorywager.model import Secret
 from factorywager.model.credential_request import CredentialRequest, FoundCredential, format_credential_name
 
-from .change import Exists, LoginCall, ToolChange, ToolLogin, setting_conflict_error, split_path_list
+from .change import (
+    Exists,
+    LoginCall,
+    ToolChange,
+    ToolLogin,
+    restore_windows_marks,
+    setting_conflict_error,
+    split_path_list,
+    strip_windows_marks,
+)
 from .logins import StoredLogins
 
 PROGRAM: Final = "factorywager"
@@ -39,6 +48,9 @@ _COMMENT_LINE: Final = re.compile(r"^ *#.*", re.MULTILINE)
 _NO_SCALAR: Final = re.compile(r"^ *[\w-]+: +[&*!|>]", re.MULTILINE)  # an anchor, an alias, a tag or a block
 _EMBEDDED_FIELDS: Final = ("token", "client-certificate-data", "client-key-data")
 _CREDENTIALS: Final = (*_EMBEDDED_FIELDS, "tokenFile", "client-certificate", "client-key", "username", "auth-provider")
+_SECRET_FIELDS: Final = ("token", "client-key-data", "password", "id-token", "refresh-token", "access-token")
+_LAYOUT: Final = "kubectl's standard layout (YAML in UTF-8 with sorted keys, not JSON)"
+_LAYOUT_FIX: Final = "replace the file with the output of `kubectl config view --raw --kubeconfig FILE`"
 _EXEC: Final = re.compile(r"^( *)exec:\n(?:\1 .*(?:\n|\Z))*", re.MULTILINE)
 _PEM: Final = re.compile(r"-----BEGIN .*?-----END [^-]*-----\s*", re.DOTALL)
 _OWN_COMMAND: Final = "command: factorywager"
@@ -70,15 +82,26 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
 
 
 def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str], program: str) -> ToolChange:
+    plain = [*map(strip_windows_marks, texts)]
+    planned = _move_credentials(paths, plain, places)
+    unmoved = [] if places else _describe_unmoved(paths, planned.texts)
+    if planned.texts == plain and not any(_OWN_COMMAND in (text or "") for text in plain):
+        error = setting_conflict_error(paths[0], "no user has an embedded token or key without other settings")
+        error.hint = "; ".join(unmoved) or "run `fw integrate kubectl USER` to set up a user without credentials"
+        raise error
+    return planned._replace(texts=[*map(restore_windows_marks, planned.texts, texts)], unmoved=unmoved)
+
+
+def _move_credentials(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[str]) -> ToolChange:
     users = _index_users(paths, texts)
     written = list(texts)
     values: dict[str, str] = {}
     needed_entry = None
-    warnings = []
     for name in places or users:
         if name not in users:
             raise NotFoundError(
-                f"no user named {name} in {paths[0]}", hint="run `kubectl config get-users` to list the users"
+                f"no user named {name} in {paths[0]}",
+                hint=f"run `kubectl config get-users` to list the users; if it is among them, {_LAYOUT_FIX}",
             )
         file_number, user = users[name]
         text = written[file_number] or ""
@@ -100,8 +123,6 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             if places:
                 problem = f"user {name} uses an unsupported kind of credentials"
                 raise setting_conflict_error(paths[file_number], problem)
-            if _is_complete(fields):
-                warnings.append(f"the credentials of user {name} stay in plaintext, because it has other settings too")
             continue
 
         if fields:
@@ -110,9 +131,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             needed_entry = format_credential_name("kubectl", name)
         written[file_number] = _replace_with_plugin(text, user, name)
 
-    if written == list(texts) and not any(_OWN_COMMAND in (text or "") for text in texts):
-        raise setting_conflict_error(paths[0], "no user has an embedded token or key without other settings")
-    return ToolChange(written, values, needed_entry, warnings=warnings)
+    return ToolChange(written, values, needed_entry)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
@@ -135,7 +154,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
 
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
     name = login.entry.removeprefix("kubectl:")
-    users = (user for text in texts for user in _users(text or ""))
+    users = (user for text in texts for user in _users(strip_windows_marks(text) or ""))
     block = next(user[3] for user in users if user[2].strip("\"'") == name)
     match = _ARGUMENTS.search(block)
     words = [json.loads(word) if word[0] == '"' else word for word in _WORD.findall(match[1] if match else "")]
@@ -174,6 +193,59 @@ def accepts_renewal(texts: Sequence[str], sources: Sequence[str], name: str, val
         return False
     servers = {address for key, address in first if key == "server"}
     return len(servers) == 1 and all(fields == first for fields in others)
+
+
+def _describe_unmoved(paths: Sequence[str], texts: Sequence[str | None]) -> list[str]:
+    """Return a warning for each user whose secret is left. It parses the files, so it sees users in any layout."""
+    warnings = []
+    earlier_names = set()
+    for path in dict.fromkeys(paths):  # `KUBECONFIG` may list a file twice
+        text = texts[paths.index(path)]
+        try:
+            users = _parse_users(text or "", path)
+        except CorruptError:
+            warnings.append(f"{path} is not valid YAML, so credentials in it may stay in plaintext")
+            continue
+
+        editable_names = {user[2].strip("\"'") for user in _users(text or "")}
+        for name, fields in users:
+            if name in earlier_names:
+                reason = "kubectl takes an earlier user of that name"
+            elif name in editable_names:
+                reason = "it has other settings too"
+            else:
+                reason = f"it is not in {_LAYOUT}; {_LAYOUT_FIX}, and repeat this command"
+            earlier_names.add(name)
+            if _has_secret(fields):
+                warnings.append(f"{path}: the credentials of user {name} stay in plaintext, because {reason}")
+    return warnings
+
+
+def _parse_users(text: str, path: str) -> list[tuple[str, object]]:
+    """Return the name and the fields of each user of a kubeconfig.
+
+    Raises:
+        CorruptError: it is neither JSON nor YAML.
+    """
+    from factorywager.formats.structured.yaml_tree import decode_yaml, read_documents
+
+    text = decode_yaml(text.encode("utf-8", "surrogateescape"))
+    document: Any
+    try:
+        document = json.loads(text)  # PyYAML rejects JSON that is indented with tabs
+    except ValueError:
+        document = next(iter(read_documents(text, path)), None)
+    users = document.get("users") if isinstance(document, dict) else None
+    if not isinstance(users, list):
+        return []
+    return [(str(user.get("name")), user.get("user")) for user in users if isinstance(user, dict)]
+
+
+def _has_secret(fields: object) -> bool:
+    """Whether a user's fields hold a secret, also in a nested one such as ``auth-provider``."""
+    if not isinstance(fields, dict):
+        return False
+    return any(map(fields.get, _SECRET_FIELDS)) or any(map(_has_secret, fields.values()))
 
 
 def _parse_user_fields(block: str) -> dict[str, str]:
@@ -251,8 +323,8 @@ def _index_users(paths: Sequence[str], texts: Sequence[str | None]) -> dict[str,
             # If two files have a user of the same name, kubectl takes the first.
             users.setdefault(user[2].strip("\"'"), (file_number, user))
     if not users:
-        error = setting_conflict_error(paths[0], "no users found in kubectl's standard layout")
-        error.hint = "replace the file with the output of `kubectl config view --raw`, then try again"
+        error = setting_conflict_error(paths[0], f"no users found in {_LAYOUT}")
+        error.hint = f"{_LAYOUT_FIX}, then try again"
         raise error
     return users
 

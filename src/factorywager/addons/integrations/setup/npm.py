@@ -30,6 +30,7 @@ SETTING: Final = re.compile(rf"^//\S+={SCHEME}|^[^;#\n]*\$\{{{SCHEME}", re.MULTI
 
 DEFAULT_REGISTRY: Final = "registry.npmjs.org"
 
+_UNSCOPED_LOGIN: Final = re.compile(r"\s*(?:_authToken|_auth|_password)\s*=(?!.*\$\{)\s*\S")
 _PRINTENV: Final = "import os, sys; sys.stdout.buffer.write(os.fsencode(os.environ[sys.argv[1]]))"
 
 paths = list_npm_files
@@ -71,8 +72,9 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         "and Bun read the same file and no longer have a token; the same goes for pnpm before 11, except on Linux. "
         "To undo this, run `fw integrate npm --undo`."
     )
+    unmoved = _describe_unmoved(paths[1], text or "")
     entry = _entry(missing[-1], "_authToken") if missing else None
-    return ToolChange((listed, text), dict(removed), entry, advice=advice, removed=removed)
+    return ToolChange((listed, text), dict(removed), entry, advice=advice, removed=removed, unmoved=unmoved)
 
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
@@ -138,6 +140,16 @@ def normalize_registry(place: str) -> str:
 def list_moved_registries(listed: str) -> list[str]:
     """The registries whose logins `run` has."""
     return [place for _, place, _, value, _ in LOGIN_LINE.findall(listed) if value.startswith(SCHEME)]
+
+
+def _describe_unmoved(path: str, text: str) -> list[str]:
+    """Return a warning for each credential that does not name its registry, as npm before 9 accepted it."""
+    return [
+        f"{path}:{number}: this credential stays in plaintext, because it names no registry; "
+        "put //HOST/: before it, and repeat this command"
+        for number, line in enumerate(text.splitlines(), 1)
+        if _UNSCOPED_LOGIN.match(line)
+    ]
 
 
 def _replace_placeholder(npmrc: str, reference: re.Match[str], line: str) -> str:

@@ -20,6 +20,7 @@ from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.operations import Operations
 from factorywager.records.reader import JournalReader
 
+from .change import strip_windows_marks
 from .files import ChangedFile, find_setting, read_text
 from .logins import Entry, read_stored_value
 from .runs import IntegrationRecord, IntegrationRun, read_run
@@ -170,10 +171,10 @@ def _loses_lines(change: ChangedFile) -> bool:
 
 
 def _read_other_file(path: str) -> str:
-    """Return a file's text without CRLF. One that the tool cannot read either is empty."""
+    """Return a file's text without CRLF or a BOM. One that the tool cannot read either is empty."""
     if not (os.path.isfile(path) and os.access(path, os.R_OK)):
         return ""
-    return (read_text(path) or "").replace("\r\n", "\n")
+    return strip_windows_marks(read_text(path)) or ""
 
 
 def _make_takeover_error(owner: _Owner, entry: Entry) -> ConflictError:

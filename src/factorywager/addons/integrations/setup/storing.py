@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from copy import copy
 
 from factorywager.addons.integrations.passwords import Passwords, encode_password, locate_password
 from factorywager.errors import ConflictError
@@ -28,7 +29,9 @@ class LoginWriter:
     """
 
     def __init__(self, operations: Operations) -> None:
-        self._operations = operations
+        # The tool dictates the names and the form of the values, so advice about them would be of no use.
+        self._operations = copy(operations)
+        self._operations.strict = None
         self._earlier: dict[Ref, bytes | None] = {}
         self._superseded: list[tuple[Ref, bytes]] = []
         self.replaced: list[Entry] = []
