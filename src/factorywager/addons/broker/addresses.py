@@ -13,8 +13,8 @@ from .sandbox_network.netlink import list_device_addresses
 
 # `ipaddress.is_global` differs between Python versions, and accepts multicast.
 _LOCAL: Final = tuple(
-    ip_network(each)
-    for each in (
+    ip_network(cidr)
+    for cidr in (
         "0.0.0.0/8",
         "10.0.0.0/8",
         "100.64.0.0/10",  # carrier-grade NAT, Tailscale
@@ -63,11 +63,11 @@ async def resolve_public(host: str, port: int, *, has_proxy: bool) -> list[str] 
         OSError: the name does not resolve.
     """
     try:
-        found = await asyncio.get_running_loop().getaddrinfo(host, port, type=socket.SOCK_STREAM)
+        address_infos = await asyncio.get_running_loop().getaddrinfo(host, port, type=socket.SOCK_STREAM)
     except socket.gaierror:
         if not has_proxy:
             raise
         return [] if _PUBLIC_NAME.fullmatch(host.rstrip(".")) else None
-    addresses = [*dict.fromkeys(str(each[4][0]) for each in found)]
+    addresses = [*dict.fromkeys(str(info[4][0]) for info in address_infos)]
     local_addresses = list_device_addresses()
-    return addresses if all(is_public(each, local_addresses) for each in addresses) else None
+    return addresses if all(is_public(address, local_addresses) for address in addresses) else None

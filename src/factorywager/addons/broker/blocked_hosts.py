@@ -58,7 +58,7 @@ class BlockedHosts:
 
     def forget_allowed(self) -> None:
         with self._lock:
-            self._servers = {name: each for name, each in self._servers.items() if not self._is_allowed(*each)}
+            self._servers = {name: server for name, server in self._servers.items() if not self._is_allowed(*server)}
             self._write_report()
 
     def report_closed_ports(self, ports: Sequence[int]) -> None:

@@ -45,8 +45,8 @@ class BrokeredRun:
     The broker starts on construction, so that it is ready when the values are.
 
     Raises:
-        ArgumentValueError: the command's caller is behind a broker already.
-        PlatformError: the broker cannot be started here, or the command not be contained.
+        ArgumentValueError: the command's caller is already behind a broker.
+        PlatformError: the broker cannot be started here, or the command cannot be sandboxed.
     """
 
     def __init__(self, session: Session, options: Options) -> None:
@@ -89,8 +89,8 @@ class BrokeredRun:
 
         Raises:
             AccessDeniedError: the project has rules, and its user has not allowed it as it is now.
-            ArgumentValueError: a value that only requests may have is to be given to the command; or a contained one
-                would see too much.
+            ArgumentValueError: a broker-only value is to be given to the command, or a sandboxed command would see
+                too much.
         """
         self._project = project
         declarations = project.manifest.declarations
@@ -147,16 +147,16 @@ class BrokeredRun:
             NotFoundError, CorruptError, StoreError: see `declared.resolve_declared`; a value for requests may be
                 missing.
         """
-        found = yield from resolve_declared(
+        declared = yield from resolve_declared(
             resolver, names, ask=ask, imported=imported, shown=self._substitute_placeholder
         )
         hidden = {*map(encode_name, self._placeholders)}
-        return found._replace(
-            secret_values={name: value for name, value in found.secret_values.items() if name not in hidden}
+        return declared._replace(
+            secret_values={name: value for name, value in declared.secret_values.items() if name not in hidden}
         )
 
     def _substitute_placeholder(self, outcome: ValueOutcome) -> ValueOutcome:
-        """An outcome with the placeholder in the value's place."""
+        """Return the outcome with its value replaced by a placeholder."""
         name, value = outcome.name, None
         if name not in self._placeholders or (outcome.value is None and outcome.status not in _NOT_STORED):
             return outcome
@@ -287,7 +287,7 @@ class BrokeredRun:
         declared = self._project.manifest.declarations
         marks = [placeholder.encode() for placeholder in self._placeholders.values()]
         settings = {
-            encode_name(name) for name, each in declared.items() if not each.secret
+            encode_name(name) for name, declaration in declared.items() if not declaration.secret
         } - prepared.secret_values.keys()
         public = {
             name: value
@@ -302,10 +302,10 @@ class BrokeredRun:
         """Return the program wrapped in the sandbox, if there is one; its only way out is the broker.
 
         Args:
-            files: the paths of its values.
+            files: the paths of the files that hold the program's values.
 
         Raises:
-            NotStartedError: it would not see itself there.
+            NotStartedError: the program would not be visible inside the sandbox.
         """
         if self._sandbox is None:
             return program
@@ -374,15 +374,18 @@ class BrokeredRun:
                 f"{program} does not get {_join_names(left)}, which {verb} no rule; "
                 f"{added}use `{options}` to pass the real {value}"
             )
+
         for text in notes:
             if is_started_at_terminal() or is_new_notice(f"{get_current_directory()}: {text}", mark_seen=True):
                 output.note(text)
+
         if inherited:
             hidden, it = " ".join(f"--except {name}" for name in inherited), "it" if len(inherited) == 1 else "them"
             text = f"{program} inherits {_join_names(inherited)} from this shell; add `{hidden}` to hide {it}"
             warnings = [text, *warnings]
         for text in warnings:
             warn_once(output, text)
+
         if self._sandbox is None and is_new_notice("a program behind the broker can ask the store", mark_seen=True):
             remedy = "; use `fw agent run --sandbox` to prevent that" if sys.platform == "linux" else ""
             output.note(f"{program} is not sandboxed and can still read the store directly{remedy}")

@@ -28,9 +28,9 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 from factorywager.system.libc import create_memory_file
 
 _PEM: Final = serialization.Encoding.PEM
-_DAY: Final = datetime.timedelta(days=1)  # a client's clock may be late
+_DAY: Final = datetime.timedelta(days=1)  # a client's clock may be behind
 _VALIDITY: Final = datetime.timedelta(days=397)  # no program runs longer
-_MAX_HOSTS: Final = 200  # a rule may stand for any number of them
+_MAX_HOSTS: Final = 200  # a wildcard rule can match any number of hosts
 
 
 class CertificateAuthority:
@@ -58,12 +58,12 @@ class CertificateAuthority:
 
     def context(self, host: str) -> ssl.SSLContext:
         """Return the server-side TLS context for a host name."""
-        found = self._contexts.get(host)
-        if found is None:
+        context = self._contexts.get(host)
+        if context is None:
             if len(self._contexts) == _MAX_HOSTS:
                 self._contexts.clear()
-            found = self._contexts[host] = self._create_context(host)
-        return found
+            context = self._contexts[host] = self._create_context(host)
+        return context
 
     def _create_context(self, host: str) -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -80,7 +80,7 @@ class CertificateAuthority:
         key, password = ec.generate_private_key(ec.SECP256R1()), secrets.token_hex(32).encode()
         encrypted_key = key.private_bytes(
             _PEM,
-            # derives the key in no time; a random password of 256 bits needs no more
+            # This format derives the key quickly, which is enough for a random 256-bit password.
             serialization.PrivateFormat.TraditionalOpenSSL,
             serialization.BestAvailableEncryption(password),
         )
@@ -93,6 +93,7 @@ class CertificateAuthority:
             if host == "127.0.0.1"
             else [_build_general_name(host)]
         )
+
         certificate = (
             self._start_certificate(x509.Name([]), key)
             .add_extension(x509.SubjectAlternativeName(names), critical=True)  # RFC 5280, 4.2.1.6: no subject
@@ -148,7 +149,7 @@ def _temporary_file(data: bytes) -> Iterator[str]:
     else:
         import tempfile
 
-        # Windows opens no file twice that is removed at its closing, and removes none that a virus scanner has open
+        # Windows cannot reopen a delete-on-close file, or delete a file that a virus scanner has open.
         with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
             path = os.path.join(folder, "certificate")
             with open(path, "wb") as file:

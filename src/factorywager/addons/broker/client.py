@@ -33,7 +33,7 @@ def main() -> None:
     marks = {name: os.environ[name] for name in spec["names"] if name in os.environ}
 
     def filled(text: str) -> str:
-        return VARIABLE_PATTERN.sub(lambda found: marks.get(found[1] or found[2], found[0]), text)
+        return VARIABLE_PATTERN.sub(lambda match: marks.get(match[1] or match[2], match[0]), text)
 
     try:
         headers = {name: filled(text) for name, text in spec["headers"].items()}

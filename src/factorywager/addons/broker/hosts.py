@@ -104,13 +104,13 @@ def is_allowed(hosts: Iterable[str], rules: Iterable[AllowedRequest], host: str,
 
 def list_loopback_ports(hosts: Iterable[str]) -> list[tuple[str, int]]:
     """Return the addresses and ports that clients use for the local servers among these."""
-    found = []
+    endpoints = []
     for text in hosts:
         entry = parse_host(text)
         if entry.host in LOOPBACK_NAMES or _LOOPBACK_ADDRESS.fullmatch(entry.host):
             addresses = LOOPBACK_NAMES[1:] if entry.host in LOOPBACK_NAMES else (entry.host,)
-            found += [(address, port) for address in addresses for port in _list_ports(text, entry.port)]
-    return found
+            endpoints += [(address, port) for address in addresses for port in _list_ports(text, entry.port)]
+    return endpoints
 
 
 def _list_ports(text: str, port: int) -> tuple[int, ...]:

@@ -33,9 +33,11 @@ async def _wait_for_exit(pid: int) -> None:
             return
         except OSError:  # the kernel is older than 5.3
             pass
+
     if descriptor is None:
         await asyncio.sleep(_POLL_INTERVAL)
         return
+
     try:
         await _wait_readable(descriptor)
     finally:

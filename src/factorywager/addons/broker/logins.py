@@ -55,10 +55,10 @@ class HelperLogins:
     def allow_token_realm(self, host: str, port: int, headers: Headers) -> None:
         """Allow a container registry's credentials to be sent to its token endpoint."""
         for name, value in headers:
-            if name.lower() != b"www-authenticate" or not (found := _REALM.match(value)):
+            if name.lower() != b"www-authenticate" or not (realm := _REALM.match(value)):
                 continue
             try:
-                rule = parse_host(found[1].decode("latin-1"))
+                rule = parse_host(realm[1].decode("latin-1"))
             except InvalidValueError:
                 continue
             for key, login in self._known.items():

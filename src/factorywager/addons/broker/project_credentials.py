@@ -44,10 +44,12 @@ class ProjectCredentials(HostPolicy):
         self._report = report
         self._blocked: BlockedHosts | None = None
         self._blocked_lock = threading.Lock()
+
         self._watched: Sequence[str] = ()
         self._stamp: Sequence[int] = ()
         self._record_inode = 0
         self._first_manifest_time = 0
+
         self._lock = threading.Lock()
         self._store_lock = threading.Lock()  # separate, so that a store that hangs cannot keep a removed rule in effect
         self._read_at = float("-inf")
@@ -166,8 +168,10 @@ class ProjectCredentials(HostPolicy):
         self.reload(only_if_changed=True)
 
     def record_blocked(self, host: str, port: int) -> str:
-        values = [each.value.decode("latin-1") for each in self._cached if each.value]
-        return self._open_blocked().record(host, port, [*values, *(each.placeholder for each in self._cached)])
+        values = [credential.value.decode("latin-1") for credential in self._cached if credential.value]
+        return self._open_blocked().record(
+            host, port, [*values, *(credential.placeholder for credential in self._cached)]
+        )
 
     def report_closed_ports(self, ports: Sequence[int]) -> None:
         if ports:
@@ -181,7 +185,9 @@ class ProjectCredentials(HostPolicy):
             return self._blocked
 
     def _is_allowed(self, host: str, port: int) -> bool:
-        return is_allowed(self.list_hosts(), [rule for each in self._cached for rule in each.requests], host, port)
+        return is_allowed(
+            self.list_hosts(), [rule for credential in self._cached for rule in credential.requests], host, port
+        )
 
     def flush_records(self) -> None:
         """Write the pending records."""

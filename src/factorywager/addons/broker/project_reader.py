@@ -46,6 +46,7 @@ class ProjectReader:
         # As of the start of the run. This object is made later, perhaps because the user has just allowed a change.
         self._allowed_at, self._known_digests = handover["history"]
         self._checked_at: int = self._allowed_at  # the latest `fw allow` after which the manifest could be read
+
         self._settings = Settings.current(**handover["flags"])
         seconds = self._settings.offline
         self.operations = Operations(
@@ -54,6 +55,7 @@ class ProjectReader:
             offline=None if seconds is None else make_offline_middleware(seconds, is_enabled=True),
             caller=Caller("factorywager", "run", self._settings.reason, handover["purpose"]),
         )
+
         self._uses = RuleUsageLog(self._project.root)
         self._lock = threading.Lock()
         self._unwritten: Counter[tuple[str, str]] = Counter()  # uses, by name and request
@@ -79,11 +81,13 @@ class ProjectReader:
                 return False
             raise
         self._checked_at = allowed_at
+
         if project.digest == self._project.digest or not Trust().is_allowed(project):
             return False
         # A sandboxed command can edit the manifest, and so bring back rules that the user allowed and then removed.
         if self._is_sandboxed and not self._is_newly_allowed(project, allowed_at, digests):
             return False
+
         self._allowed_at, self._known_digests = allowed_at, digests
         self._project = project
         return True
@@ -107,17 +111,18 @@ class ProjectReader:
             allowed=lambda: Trust().is_allowed(self._project),
             settings=self._settings,
         )
+
         known = [name for name in names if name in declared]
         outcomes = run(resolver.resolve_all(known, callers_first=self._callers_first, files_first=True))
         try:
-            found: dict[str, bytes | None] = {}
+            values: dict[str, bytes | None] = {}
             for name, outcome in outcomes.items():
                 if outcome.value is not None:
                     with outcome.value.lease() as view:
-                        found[name] = bytes(view)
+                        values[name] = bytes(view)
                 elif outcome.status in _MISSING:
-                    found[name] = None
-            return found
+                    values[name] = None
+            return values
         finally:
             wipe_outcomes(outcomes)
             resolver.close()

@@ -26,9 +26,9 @@ class Rejection(Exception):  # noqa: N818 - no fault of this program
     """Raised to answer a request with an error response instead of forwarding it.
 
     Args:
-        status: of the answer.
+        status: the response's HTTP status.
         words: a clause that says why.
-        command: what allows the request.
+        command: the command that would allow the request.
         name, request: the variable whose value is not given, and the request as a rule has it, for the record.
     """
 
@@ -48,7 +48,7 @@ class Rejection(Exception):  # noqa: N818 - no fault of this program
         """The headers and the body.
 
         Args:
-            accept: the types that the client takes.
+            accept: the request's Accept header.
         """
         if b"json" in accept.lower():
             kind = b"application/json"
@@ -81,6 +81,7 @@ def no_rule_error(
             name=credential.variable,
             request=request,
         )
+
     if path.endswith("/info/refs"):  # git's first request; the next ones are for other paths of the repository
         repository = describe_as_rule(method, host, port, path.removesuffix("/info/refs"))
         missing = f"{repository.partition(' ')[2]}/**"
@@ -91,6 +92,7 @@ def no_rule_error(
         command = format_rule_command(credential.name, missing)
     except InvalidValueError:
         command = ""
+
     words = f"no rule allows {credential.name} in this request: {request}"
     return Rejection(403, words, command, name=credential.variable, request=request)
 

@@ -43,8 +43,8 @@ class ReportingBroker(Broker):
     def _build_status(self) -> dict[str, Any]:
         from .project_reader import ProjectReader
 
-        credentials = {each.name: each for each in self._credentials.reload()}
-        stored = {name: True for name, each in credentials.items() if each.value is not None}
+        credentials = {credential.name: credential for credential in self._credentials.reload()}
+        stored = {name: True for name, credential in credentials.items() if credential.value is not None}
         with closing(ProjectReader(self.handover)) as reader:
             with suppress(FactoryWagerError, OSError):  # the manifest that was allowed last stays in effect
                 reader.reload()
@@ -53,13 +53,15 @@ class ReportingBroker(Broker):
             **{key: self.handover[key] for key in ("root", "profiles", "flags", "store", "contained")},
             "manifest": reader.manifest.document,
             "stored": stored,
-            "placeholders": {name: each.placeholder for name, each in credentials.items()},
+            "placeholders": {name: credential.placeholder for name, credential in credentials.items()},
         }
 
 
 def _check_stored(reader: ProjectReader, skipped: Mapping[str, bool]) -> dict[str, bool]:
     """Whether each secret has a value; without those that cannot be read."""
-    names = [name for name, each in reader.manifest.declarations.items() if each.secret and name not in skipped]
+    names = [
+        name for name, declaration in reader.manifest.declarations.items() if declaration.secret and name not in skipped
+    ]
     try:
         return {name: value is not None for name, value in reader.read_values(names).items()}
     except (FactoryWagerError, OSError):

@@ -198,7 +198,7 @@ class Stream(asyncio.Protocol):
 
     def _shut_down_tls(self) -> None:
         if self._tls is not None and not self._has_finished:
-            with suppress(ssl.SSLError):  # the peer has not said it yet, or has already
+            with suppress(ssl.SSLError):  # the peer has not sent its close_notify yet, or has already closed
                 self._tls.unwrap()
             self._flush()
 
@@ -225,14 +225,15 @@ class Stream(asyncio.Protocol):
                 piece = self._tls.read(CHUNK_SIZE)
             except ssl.SSLWantReadError:
                 break
-            except ssl.SSLError as error:  # ended, or broken, which is an end without the words for it
+            except ssl.SSLError as error:  # closed or broken; both count as end of stream
                 piece = b""
                 if "_ALERT_" in (error.reason or ""):
                     self.alert = error.reason.partition("_ALERT_")[2].lower().replace("_", " ")
             if not piece:
                 return b"".join(pieces) or None
             pieces.append(piece)
-        self._flush()  # an answer to a change of keys
+
+        self._flush()  # sends the reply to a key update
         return b"".join(pieces)
 
     def _flush(self) -> None:
@@ -273,8 +274,8 @@ async def tunnel(one: Stream, other: Stream) -> None:
             before = one.bytes_received + other.bytes_received
             _, left = await asyncio.wait(left, timeout=_HALF_OPEN_TIMEOUT)
     finally:
-        for each in left:
-            each.cancel()
+        for task in left:
+            task.cancel()
         one.close()
         other.close()
 

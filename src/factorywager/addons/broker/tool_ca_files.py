@@ -19,12 +19,14 @@ def list_configured_ca_files(environment: Mapping[str, str]) -> Iterator[str]:
     home = environment.get("HOME") or environment.get("USERPROFILE")
     if not home:
         return
+
     config = environment.get("XDG_CONFIG_HOME") or f"{home}/.config"
     files = {
         environment.get("NPM_CONFIG_USERCONFIG") or f"{home}/.npmrc": "cafile",
         **dict.fromkeys(("/etc/pip.conf", f"{home}/.pip/pip.conf", f"{config}/pip/pip.conf"), "cert"),
         f"{environment.get('CARGO_HOME') or f'{home}/.cargo'}/config.toml": r"(?:http\.)?cainfo",
     }
+
     for file, key in files.items():
         with suppress(OSError):
             text = os.fsdecode(read_regular_file(identify_path(file), 1 << 20))

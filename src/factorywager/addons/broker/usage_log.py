@@ -76,11 +76,13 @@ class RuleUsageLog:
         """
         if self._path is None:
             return
+
         if outcome == "used" and (rule := find_matching_rule(outcome, request, rules)) is not None:
             request = str(rule)
         if identify_token(request) is not None:
             request = request.partition("/")[0]
         use = RuleUse(name, request[:_MAX_REQUEST_LENGTH], outcome, times, int(time.time()))
+
         with suppress(FactoryWagerError):
             make_private_directory(os.path.dirname(self._path))
             with closing(FileLock(f"{self._path}.lock")) as lock:
@@ -98,8 +100,8 @@ class RuleUsageLog:
             return
         kept: list[bytes] = []
         remaining = _MAX_LOG_BYTES // 2
-        for each in sorted(_merge_uses([*_parse_uses(raw), use]), key=lambda each: each.last)[::-1]:
-            kept.insert(0, _encode_use(each))
+        for merged in sorted(_merge_uses([*_parse_uses(raw), use]), key=lambda merged: merged.last)[::-1]:
+            kept.insert(0, _encode_use(merged))
             remaining -= len(kept[0])
             if remaining < 0:
                 break
@@ -136,20 +138,20 @@ def _encode_use(use: RuleUse) -> bytes:
 
 
 def _parse_uses(raw: bytes) -> list[RuleUse]:
-    found = []
+    uses = []
     for line in raw.splitlines():
         with suppress(ValueError, TypeError):  # a line that was cut off
             name, request, outcome, count, last = json.loads(line)
             if outcome in ("used", "refused", "blocked", "untrusted"):
-                found.append(RuleUse(str(name), str(request), outcome, int(count), int(last)))
-    return found
+                uses.append(RuleUse(str(name), str(request), outcome, int(count), int(last)))
+    return uses
 
 
 def _merge_uses(uses: Iterable[RuleUse]) -> list[RuleUse]:
-    found: dict[tuple[str, str, str], RuleUse] = {}
+    merged: dict[tuple[str, str, str], RuleUse] = {}
     for use in uses:
-        before = found.get(use[:3])
-        found[use[:3]] = (
+        before = merged.get(use[:3])
+        merged[use[:3]] = (
             use if before is None else use._replace(times=before.times + use.times, last=max(before.last, use.last))
         )
-    return list(found.values())
+    return list(merged.values())

@@ -78,6 +78,7 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
             "missing argument NAME" if options.name is None else "--host cannot be used with NAME",
             hint="for example: `fw agent rule add API_TOKEN api.example.com` or `fw agent rule add --host example.org`",
         )
+
     project = current.project(session)
     check_declared(project.manifest, [options.name])
     declaration = project.manifest.declarations[options.name]
@@ -86,6 +87,7 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
             f"{options.name} cannot be used through the broker because it has deliver = {declaration.delivery!r}",
             hint=f'to allow it in requests, set `deliver = "broker"` for {options.name} in factorywager.toml',
         )
+
     rule = options.request or _propose_rule(session, declaration)
     summary = f"{options.name} can be used in {'these requests:' if rule.methods else 'requests to'} {rule}"
     if rule in declaration.requests:
@@ -94,6 +96,7 @@ def run(session: Session, options: Options) -> Result[RuleAdded]:
         return _build_result(
             options, str(rule), place.rsplit(":", 2)[0], allowed, [f"This rule already exists in {place}."], added=False
         )
+
     change = plan_rule(project, options.name, str(rule))
     return _apply_change(session, options, project, change, [summary, *list_sdk_settings(rule.host)])
 
@@ -117,15 +120,18 @@ def _apply_change(
         change.change.write(dry_run=True)
         notes = [*change.difference, "Would add the rule."]
         return _build_result(options, rule, path, Trust().is_allowed(project), notes, added=False)
+
     if not session.can_prompt_at_terminal:
         raise InteractionNotAllowedError(
             "adding a rule requires your confirmation, but there is no terminal",
             hint=f"run this in a terminal: fw agent rule add {change.name or '--host'} {quote_argument(rule)}",
         )
+
     for line in change.difference:  # a part of the question, so `--quiet` does not hide it
         write_stderr(escape_text(line))
     if not session.prompts.confirm("Add this rule?"):
         raise CanceledError("nothing was changed")
+
     allowed = change.write(session.settings.profiles)
     later = "" if allowed else " after you review factorywager.toml and run `fw allow`"
     return _build_result(options, rule, path, allowed, [f"{outcome[0]}{later}.", *outcome[1:]], added=True)
@@ -178,6 +184,6 @@ def _suggest_for_value(session: Session, variable: str) -> AllowedRequest | None
     if outcome.value is None:
         return None
     with outcome.value.bytes as view:
-        found = suggest_rule(bytes(view))
+        rule = suggest_rule(bytes(view))
     outcome.value.wipe()
-    return found
+    return rule

@@ -95,33 +95,33 @@ def _explain_failures(rules: Sequence[RuleShown], hosts: Sequence[HostShown], un
 
 def _count_rule_uses(rules: Mapping[str, Sequence[AllowedRequest]], uses: Iterable[RuleUse]) -> list[RuleShown]:
     """Each rule with its uses, and the requests that no rule allows."""
-    found = {(name, str(rule)): _new_row(name, str(rule), is_rule=True) for name in rules for rule in rules[name]}
+    rows = {(name, str(rule)): _new_row(name, str(rule), is_rule=True) for name in rules for rule in rules[name]}
     for use in uses:
         rule = find_matching_rule(use.outcome, use.request, rules.get(use.name, ()))
         if rule is not None and use.outcome == "refused":
             continue  # there was no such rule yet
         request = use.request if rule is None else str(rule)
-        row = found.setdefault((use.name, request), _new_row(use.name, request, is_rule=False))
+        row = rows.setdefault((use.name, request), _new_row(use.name, request, is_rule=False))
         row["used" if use.outcome == "used" else "refused"] += use.times
         row["last"] = max(row["last"] or "", format_iso_seconds(use.last))
-    return sorted(found.values(), key=lambda each: each["name"])
+    return sorted(rows.values(), key=lambda row: row["name"])
 
 
 def _list_hosts(listed: Sequence[str], rules: Sequence[AllowedRequest], uses: Iterable[RuleUse]) -> list[HostShown]:
     """The entries of `hosts`, then the hosts that were blocked and still are, the most recent last."""
-    found: list[HostShown] = [
-        {"host": each, "listed": True, "blocked": 0, "last": None, "command": None} for each in listed
+    hosts: list[HostShown] = [
+        {"host": host, "listed": True, "blocked": 0, "last": None, "command": None} for host in listed
     ]
-    for use in sorted((each for each in uses if each.outcome == "blocked"), key=lambda each: each.last):
+    for use in sorted((use for use in uses if use.outcome == "blocked"), key=lambda use: use.last):
         if command := format_host_command(use.request):
             server = parse_host(use.request)
             if is_allowed(listed, rules, server.host, server.port):
                 continue
         last = format_iso_seconds(use.last)
-        found.append(
+        hosts.append(
             {"host": use.request, "listed": False, "blocked": use.times, "last": last, "command": command or None}
         )
-    return found
+    return hosts
 
 
 def _list_unused(rows: Sequence[RuleShown]) -> list[str]:

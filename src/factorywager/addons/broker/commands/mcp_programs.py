@@ -32,10 +32,10 @@ _NOT_PLAIN_ASCII: Final = re.compile(r"[^\n\t -~]")
 class AgentOutput:
     """The beginning and the end of a program's output, without values and control characters.
 
-    Values are hidden before control characters are taken out, and again after that, which may put one together.
+    Values are masked both before and after control characters are removed, because removing them can join a value.
 
     Args:
-        values: by the names that stand in their place.
+        values: the values to mask, by the names that replace them.
     """
 
     def __init__(self, values: Mapping[str, bytes]) -> None:
@@ -64,7 +64,7 @@ class AgentOutput:
         partial_escape = None if last else _PARTIAL_ESCAPE.search(text)
         self._partial_escape = "" if partial_escape is None else partial_escape[0]
         text = _ESCAPE_SEQUENCE.sub("", text[: len(text) - len(self._partial_escape)])
-        return _NOT_PLAIN_ASCII.sub(lambda found: found[0] if found[0].isprintable() else "", text).encode()
+        return _NOT_PLAIN_ASCII.sub(lambda match: match[0] if match[0].isprintable() else "", text).encode()
 
     def _keep(self, data: bytes) -> None:
         remaining = _HALF - len(self._head)

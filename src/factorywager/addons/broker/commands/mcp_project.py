@@ -90,6 +90,7 @@ class SecretsSnapshot(NamedTuple):
             ArgumentValueError: the secret is not declared, or no request may carry it.
         """
         check_declared(self.manifest, [name])
+
         if name in self.protected:
             raise ArgumentValueError(
                 f"{name} is protected, so only the user can unlock it",
@@ -138,7 +139,7 @@ class AgentProject:
         session = CommandSession("mcp", options, self._output)
         try:
             project = current.load_project(session, session.settings.profiles)
-            names = [name for name, each in project.manifest.declarations.items() if each.secret]
+            names = [name for name, declaration in project.manifest.declarations.items() if declaration.secret]
             resolver = current.create_resolver(session, project)
             try:
                 outcomes = blocking.run(resolver.resolve_all(names))
@@ -146,25 +147,27 @@ class AgentProject:
                 resolver.close()
         finally:
             session.close()
+
         values = _list_inherited_secrets()
         for name, outcome in outcomes.items():
             if outcome.value is not None:
                 with outcome.value.bytes as view:
                     values[name] = bytes(view)
         wipe_outcomes(outcomes)
+
         failures = {
-            name: each.problem or "its source returned an error"
-            for name, each in outcomes.items()
-            if each.status is ValueStatus.FAILED and not each.is_protected
+            name: outcome.problem or "its source returned an error"
+            for name, outcome in outcomes.items()
+            if outcome.status is ValueStatus.FAILED and not outcome.is_protected
         }
         return SecretsSnapshot(
             project.manifest,
-            {name: None if name in failures else each.status not in _MISSING for name, each in outcomes.items()},
+            {name: None if name in failures else outcome.status not in _MISSING for name, outcome in outcomes.items()},
             failures,
             values,
             _format_set_command(session.settings.profiles, options.store, options.service),
-            any(each.status is ValueStatus.WOULD_LEASE for each in outcomes.values()),
-            [name for name, each in outcomes.items() if each.is_protected],
+            any(outcome.status is ValueStatus.WOULD_LEASE for outcome in outcomes.values()),
+            [name for name, outcome in outcomes.items() if outcome.is_protected],
         )
 
     def _ask_broker(self) -> SecretsSnapshot:
@@ -172,7 +175,8 @@ class AgentProject:
         status = fetch_status(os.environ[BROKER])
         self._check_options(status)
         manifest, flags = Manifest(status["manifest"]), status["flags"]
-        names = [name for name, each in manifest.declarations.items() if each.secret]
+        names = [name for name, declaration in manifest.declarations.items() if declaration.secret]
+
         values = _list_inherited_secrets() | {
             name: os.fsencode(os.environ[name]) for name in names if name in os.environ
         }
@@ -182,6 +186,7 @@ class AgentProject:
             vars(options).update(flags, profile=",".join(status["profiles"]))
             with suppress(FactoryWagerError):
                 values |= self._read_store(options).values
+
         marks = [os.fsencode(mark) for mark in status["placeholders"].values()]
         return SecretsSnapshot(
             manifest,
@@ -210,8 +215,8 @@ class AgentProject:
 
 
 def _list_inherited_secrets() -> dict[str, bytes]:
-    found = read_own_environment().items()
-    return {name.decode(errors="backslashreplace"): value for name, value in found if looks_secret(name, value)}
+    variables = read_own_environment().items()
+    return {name.decode(errors="backslashreplace"): value for name, value in variables if looks_secret(name, value)}
 
 
 def _format_set_command(profiles: Sequence[str], store: str | None, service: str | None) -> str:

@@ -132,6 +132,7 @@ class McpServer:
             return self._send(id=None, error={"code": _PARSE_ERROR, "message": "invalid JSON"})
         if not isinstance(message, dict) or not isinstance(message.get("id", 0), str | int):
             return self._send(id=None, error={"code": _INVALID_REQUEST, "message": "expected one JSON-RPC message"})
+
         params = _get_object(message, "params")
         if "id" not in message:
             number = params.get("requestId") if message.get("method") == "notifications/cancelled" else None
@@ -157,6 +158,7 @@ class McpServer:
                 "clientInfo": meta.get(f"{_META}clientInfo"),
                 "capabilities": meta.get(f"{_META}clientCapabilities"),
             }
+
         match method:
             case "initialize":
                 self._client, version = params, params.get("protocolVersion")
@@ -189,6 +191,7 @@ class McpServer:
             result = {"resultType": "input_required", "inputRequests": {_QUESTION: needed.args[0]}}
         except Exception as error:  # noqa: BLE001 - the agent must get a response
             result = {"content": [{"type": "text", "text": self._describe_error(error)}], "isError": True}
+
         if "content" in result:
             result["content"] += [{"type": "text", "text": text} for text in call.warnings]
         self._calls.pop(number, None)
@@ -211,5 +214,5 @@ def _is_stateless(params: Mapping[str, Any]) -> bool:
 
 
 def _get_object(document: Mapping[str, Any], key: str) -> Mapping[str, Any]:
-    found = document.get(key)
-    return found if isinstance(found, dict) else {}
+    member = document.get(key)
+    return member if isinstance(member, dict) else {}

@@ -70,13 +70,16 @@ class AgentTools:
     ) -> dict[str, Any]:
         if not url.lower().startswith("https://"):
             raise ArgumentValueError("invalid URL: it must start with https://")
+
         deadline, now = Deadline(timeout), self._project.take_snapshot()
         for text in (headers or {}).values():
-            for found in VARIABLE_PATTERN.finditer(text):
-                now.check_sendable(found[1] or found[2])
+            for reference in VARIABLE_PATTERN.finditer(text):
+                now.check_sendable(reference[1] or reference[2])
+
         spec = {"method": method, "url": url, "headers": headers or {}, "body": body, "names": now.sendable}
         argv = self._project.build_run_argv(now, python_argv("-c", _CLIENT, IMPORT_PATH))
         status, output = run_program(argv, now.values, deadline, self._call.canceled, json.dumps(spec).encode())
+
         head, _, text = output.partition("\n")
         try:
             answer = json.loads(head)
@@ -87,6 +90,7 @@ class AgentTools:
                     hint=_MORE_TIME,
                 ) from None
             raise PlatformError(output or f"the request failed: its process exited with status {status}") from None
+
         if "error" in answer:
             raise PlatformError(answer["error"])
         if status:

@@ -45,6 +45,7 @@ def run(session: Session, options: Options) -> Result[RuleRemoved]:
             "missing argument NAME" if options.name is None else "--host cannot be used with NAME",
             hint="for example: `fw agent rule remove API_TOKEN` or `fw agent rule remove --host example.org`",
         )
+
     project = current.project(session)
     if options.name is None:
         change = _plan_host(project, str(options.host))
@@ -52,12 +53,14 @@ def run(session: Session, options: Options) -> Result[RuleRemoved]:
     else:
         change = _plan_rule(project, options.name, options.request)
         what = f"the rule {change.request} for {options.name}"
+
     if options.dry_run:
         change.change.write(dry_run=True)
     allowed = Trust().is_allowed(project) if options.dry_run else change.write(session.settings.profiles)
     # Without a record, no broker can be running with this project's rules.
     if not allowed and not options.dry_run and Trust().has_record(project):
         session.output.warning(f"a running agent keeps {what} until you review the manifest and run `fw allow`")
+
     path = change.file.display_path
     return Result(
         lambda: {
@@ -73,7 +76,7 @@ def run(session: Session, options: Options) -> Result[RuleRemoved]:
 
 
 def _plan_host(project: Project, host: str) -> RuleChange:
-    listed = [each for each in project.manifest.agents.get("hosts", ()) if each.lower() == host]
+    listed = [spelling for spelling in project.manifest.agents.get("hosts", ()) if spelling.lower() == host]
     if not listed:
         raise NotFoundError(f"{host} is not an allowed host", hint=_LIST_HINT)
     return plan_host_removal(project, listed)
@@ -85,7 +88,7 @@ def _plan_rule(project: Project, name: str, rule: AllowedRequest | None) -> Rule
     rules = list(dict.fromkeys(declaration.requests))
     if not rules:
         raise NotFoundError(f"{name} has no rules", hint=_LIST_HINT)
-    hint = f"specify one of: {', '.join(f'`{each}`' for each in rules)}"
+    hint = f"specify one of: {', '.join(f'`{candidate}`' for candidate in rules)}"
     if rule is None and len(rules) > 1:
         raise ArgumentValueError(f"{name} has {len(rules)} rules", hint=hint)
     if rule is not None and rule not in rules:

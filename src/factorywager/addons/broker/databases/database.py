@@ -72,7 +72,7 @@ def authorize_database(
     Raises:
         Rejection: no credential has this placeholder, its value is no usable URL, or no rule allows the database.
     """
-    known = (each for each in credentials if compare_digest(each.placeholder.encode(), placeholder))
+    known = (credential for credential in credentials if compare_digest(credential.placeholder.encode(), placeholder))
     credential = next(known, None)
     if credential is None:
         raise Rejection(403, "the password is not a placeholder from this broker")

@@ -36,7 +36,7 @@ def rewrite_database_url(
     if database is None:
         return None
     url, user = database.url, quote(database.login.user or "", safe="")
-    kept = [each for each in url.query.split("&") if each and not is_tls_option(unquote(each.partition("=")[0]))]
+    kept = [pair for pair in url.query.split("&") if pair and not is_tls_option(unquote(pair.partition("=")[0]))]
     if database.engine == POSTGRESQL:
         kept += _override_defaults(url, environment, bundle)
     options = f"?{'&'.join(kept)}" if kept else ""

@@ -39,7 +39,7 @@ class _Peer:
         self.rest = b""
 
     async def read_startup(self) -> bytes:
-        """A client's first message, which has no kind; its length is left out."""
+        """Read a client's first message, which has no type byte, and return it without its length."""
         (size,) = unpack("!I", await self._read_exactly(4))
         if not 8 <= size <= _MAX_STARTUP_BYTES:
             raise ConnectionResetError
@@ -56,8 +56,8 @@ class _Peer:
             if not (data := await self.stream.read()):
                 raise ConnectionResetError
             self.rest += data
-        found, self.rest = self.rest[:size], self.rest[size:]
-        return found
+        chunk, self.rest = self.rest[:size], self.rest[size:]
+        return chunk
 
 
 class PostgreSqlProxy:
@@ -77,7 +77,7 @@ class PostgreSqlProxy:
         """Serve a client until it disconnects.
 
         Raises:
-            ConnectionResetError: it has gone.
+            ConnectionResetError: the client has disconnected.
         """
         client = _Peer(stream)
         while (start := await client.read_startup()) in messages.ENCRYPTIONS:
@@ -87,10 +87,12 @@ class PostgreSqlProxy:
                 await stream.start_tls(self._tls())
             else:
                 await stream.write(b"N")
+
         if start.startswith(messages.CANCEL):
             with suppress(Rejection, FactoryWagerError, OSError):  # the protocol has no answer for it
                 await self._cancel(start)
             return
+
         await stream.write(messages.auth_request(messages.AUTH_PASSWORD))
         _, password = await client.read_message()
         try:
@@ -103,6 +105,7 @@ class PostgreSqlProxy:
             server.close()
             await values.reload_if_due()
             return
+
         values.record_use(credential, database.request)
         self._cancelable[key] = database
         try:
@@ -160,7 +163,7 @@ class PostgreSqlProxy:
         server = await self._connect(database, read_tls_policy("postgresql", database.url, self._environment))
         try:
             await server.write(messages.add_length(start))
-            await server.read()  # it ends the connection when it has done that
+            await server.read()  # the server closes the connection once it has handled the request
         finally:
             server.close()
 
@@ -190,17 +193,20 @@ async def _log_in(
     """
     proof = PasswordProof(database.login, database.request, policy, server.stream.tls, in_clear=True)
     await server.stream.write(messages.add_length(messages.replace_user(start, database.login.user or "")))
+
     key = held = b""
     while True:
         kind, body = await server.read_message()
         if kind == messages.AUTHENTICATION and (answer := proof.answer(body)) is not None:
             await server.stream.write(answer)
             continue
+
         if not proof.is_accepted and kind not in messages.BEFORE_LOGIN:
             raise PlatformError(f"{database.request} started a session without completing authentication")
         if kind == messages.VERSION:  # the client must get it only once, even if the login starts again
             held = messages.message(kind, body)
             continue
+
         await client.write(held + messages.message(kind, body))
         held = b""
         if kind == messages.KEY:

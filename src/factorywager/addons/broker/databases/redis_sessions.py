@@ -40,22 +40,25 @@ class RedisProxy:
         """Serve a client until it disconnects.
 
         Raises:
-            ConnectionResetError: it has gone, or sends no command.
+            ConnectionResetError: the client has disconnected, or sent an invalid command.
         """
         stream.unread(first_bytes := await stream.read())
         if not first_bytes.startswith(b"*"):
             await stream.start_tls(self._tls())
+
         client = _CommandReader(stream)
-        while (at := _find_password(command := await client.next())) is None:
+        while (password_index := _find_password(command := await client.next())) is None:
             await stream.write(b"-NOAUTH Authentication required.\r\n")
+
         try:
-            credential, database = await values.admit_database(command[at], REDIS)
+            credential, database = await values.admit_database(command[password_index], REDIS)
             server = await self._connect(database)
         except Rejection as rejection:
             await stream.write(b"-ERR %s\r\n" % rejection.reason)
             return
+
         try:
-            command[at] = database.login.password.encode()
+            command[password_index] = database.login.password.encode()
             await server.write(_encode_command(command) + client.rest)
             answer = await server.read()
             if answer.startswith(b"-"):  # the password is wrong, or was replaced
@@ -86,10 +89,10 @@ class RedisProxy:
 
 
 class _CommandReader:
-    """What a client sends: lists of words (redis.io, "Redis serialization protocol specification").
+    """Reads a client's commands, each a list of words (redis.io, "Redis serialization protocol specification").
 
     Attributes:
-        rest: what has come after the last command.
+        rest: the bytes received after the last command.
     """
 
     def __init__(self, stream: Stream) -> None:
@@ -123,13 +126,13 @@ class _CommandReader:
 
 
 def _find_password(command: Sequence[bytes]) -> int | None:
-    """The place of the password in a command that has one."""
+    """Return the index of the password in a command, if it has one."""
     words = [word.upper() for word in command[:-1]]
     if words[:1] == [b"AUTH"]:
         return len(command) - 1
     if words[:1] == [b"HELLO"] and b"AUTH" in words:
-        at = words.index(b"AUTH") + 2
-        return at if at < len(command) else None
+        index = words.index(b"AUTH") + 2
+        return index if index < len(command) else None
     return None
 
 

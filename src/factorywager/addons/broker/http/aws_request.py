@@ -42,11 +42,11 @@ class AwsRequest:
 
     def __init__(self, request: ClientRequest) -> None:
         headers = _canonicalize_headers(request.headers)
-        found = _AUTHORIZATION.fullmatch(headers.get("authorization", ""))
+        authorization = _AUTHORIZATION.fullmatch(headers.get("authorization", ""))
         self._timestamp = headers.get("x-amz-date", "")
-        self._scope, names, self._signature = found.groups() if found is not None else ("", "", "")
+        self._scope, names, self._signature = authorization.groups() if authorization is not None else ("", "", "")
         self._names = names.split(";")
-        self._can_resign = found is not None and not headers.get(_HASH_HEADER, "").startswith(_STREAMING_PREFIX)
+        self._can_resign = authorization is not None and not headers.get(_HASH_HEADER, "").startswith(_STREAMING_PREFIX)
         self._escapes = True
         self._request = request
 
@@ -59,9 +59,9 @@ class AwsRequest:
         known = [*credentials]
         for self._escapes in (True, False):
             text = self._build_signed_text(self._request, self._names)
-            for each in known:
-                if compute_signature(each.placeholder, self._scope, self._timestamp, text) == self._signature:
-                    return each
+            for credential in known:
+                if compute_signature(credential.placeholder, self._scope, self._timestamp, text) == self._signature:
+                    return credential
         return None
 
     def sign_headers(self, target: str, headers: Headers, secret: bytes) -> Headers:
@@ -96,7 +96,7 @@ def needs_digest(request: ClientRequest) -> bool:
 
 def _canonicalize_headers(headers: Headers) -> dict[str, str]:
     """Return the canonical header values for signing, by lowercase name."""
-    found: dict[str, list[str]] = {}
+    by_name: dict[str, list[str]] = {}
     for name, value in headers:
-        found.setdefault(name.decode().lower(), []).append(" ".join(value.decode("latin-1").split()))
-    return {name: ",".join(values) for name, values in found.items()}
+        by_name.setdefault(name.decode().lower(), []).append(" ".join(value.decode("latin-1").split()))
+    return {name: ",".join(values) for name, values in by_name.items()}

@@ -53,9 +53,9 @@ def parse_body_fields(headers: Headers, body: bytes) -> Iterator[BodyField]:
     if _get_content_type(headers) != _FORM:
         yield from _parse_json_members(body)
         return
-    for found in _PAIR.finditer(body):
-        value = unquote_to_bytes(found[2].replace(b"+", b" "))
-        yield BodyField(found[1].decode("latin-1"), *found.span(2), value, _encode_form_value)
+    for pair in _PAIR.finditer(body):
+        value = unquote_to_bytes(pair[2].replace(b"+", b" "))
+        yield BodyField(pair[1].decode("latin-1"), *pair.span(2), value, _encode_form_value)
 
 
 def _get_content_type(headers: Headers) -> bytes:
@@ -65,12 +65,13 @@ def _get_content_type(headers: Headers) -> bytes:
 
 def _parse_json_members(body: bytes) -> Iterator[BodyField]:
     """The members of the outermost object; not those within, whose names say less about their use."""
-    text = body.decode("latin-1")  # a place in it is the same in the body
-    at = _skip_space(text, 0)
+    text = body.decode("latin-1")  # keeps the offsets of the body
+    offset = _skip_space(text, 0)
+
     try:
-        while text[at] in "{,":
-            name, at = _DECODER.raw_decode(text, _skip_space(text, at + 1))
-            begin = _skip_space(text, _skip_space(text, at) + 1)  # after the colon
+        while text[offset] in "{,":
+            name, offset = _DECODER.raw_decode(text, _skip_space(text, offset + 1))
+            begin = _skip_space(text, _skip_space(text, offset) + 1)  # after the colon
             value, end = _DECODER.raw_decode(text, begin)
             if isinstance(name, str) and isinstance(value, str):
                 yield BodyField(
@@ -80,15 +81,15 @@ def _parse_json_members(body: bytes) -> Iterator[BodyField]:
                     value.encode(errors="replace"),
                     _encode_json_value,
                 )
-            at = _skip_space(text, end)
+            offset = _skip_space(text, end)
     except (ValueError, IndexError, RecursionError):
         return
 
 
 def _skip_space(text: str, at: int) -> int:
-    found = _SPACE.match(text, at)
-    assert found is not None
-    return found.end()
+    space = _SPACE.match(text, at)
+    assert space is not None
+    return space.end()
 
 
 def _encode_form_value(value: bytes) -> bytes:

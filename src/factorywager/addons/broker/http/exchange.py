@@ -27,7 +27,7 @@ from .body_fields import parse_body_fields
 
 Headers: TypeAlias = Sequence[tuple[bytes, bytes]]
 
-# Headers that tell who asks and from where.  They end in logs, and no server looks for a credential in them.
+# Headers that identify the client or its origin.  They end up in logs, and no server reads a credential from them.
 _NO_SECRET_HEADERS: Final = frozenset({b"host", b"cookie", b"referer", b"origin", b"user-agent", b"via", b"forwarded"})
 _PROXY_HEADERS: Final = frozenset({b"proxy-authorization", b"proxy-connection"})
 _BASIC: Final = re.compile(rb"(basic +)((?:[a-z0-9+/]{4})*(?:[a-z0-9+/]{2,3})?)=*", re.IGNORECASE)
@@ -69,9 +69,9 @@ class AdmittedRequest(NamedTuple):
 
     Attributes:
         used: the credentials whose values are in it.
-        encoded: encoded forms of such a value, as in a login, with what the client has sent in their place.
-        signer: the one of them that is not in it, but has signed it.
-        body: in place of the request's.
+        encoded: encoded forms of such a value, as in Basic auth, each with the text that the client sent instead.
+        signer: the credential that signed the request, and whose value is not in it.
+        body: replaces the request's body.
         rules: if a value is in the path, the rule that allowed each credential, to be recorded instead of the path.
     """
 
@@ -84,7 +84,7 @@ class AdmittedRequest(NamedTuple):
     rules: Mapping[str, str] = {}
 
     def __repr__(self) -> str:
-        return f"AdmittedRequest({', '.join(each.name for each in self.used)})"
+        return f"AdmittedRequest({', '.join(credential.name for credential in self.used)})"
 
 
 def admit_request(request: ClientRequest, credentials: Iterable[BrokerCredential]) -> AdmittedRequest:
@@ -96,15 +96,17 @@ def admit_request(request: ClientRequest, credentials: Iterable[BrokerCredential
     names = {name.lower() for name, _ in request.headers}
     # A body in chunks has no other length, and servers could choose the wrong one (RFC 9112, 6.1).
     excluded = _PROXY_HEADERS | {b"content-length"} if b"transfer-encoding" in names else _PROXY_HEADERS
-    headers = [each for each in request.headers if each[0].lower() not in excluded]
+    headers = [header for header in request.headers if header[0].lower() not in excluded]
+
     host_headers = [value.decode("latin-1").lower() for name, value in headers if name.lower() == b"host"]
     if not host_headers:  # HTTP/1.0
         headers.insert(0, (b"Host", request.server.encode()))
     elif host_headers not in ([request.host], [f"{request.host}:{request.port}"]):
         raise Rejection(421, f"the request's host does not match this connection, which is to {request.server}")
+
     filler = _RequestFiller(request, credentials)
     target = filler.fill_target()
-    filled: Headers = [filler.fill_header(*each) for each in headers]
+    filled: Headers = [filler.fill_header(*header) for header in headers]
     body = filler.fill_body()
     if filler.signer is not None:
         filled = filler.sign_headers(target, filled)
@@ -125,31 +127,36 @@ class _RequestFiller:
         self.rules: dict[str, str] = {}
         self._request = request
         self._path, _, self._query = request.target.partition("?")
-        self._known = [(each, known) for known in credentials for each in list_substitutions(known.placeholder)]
+        self._known = [
+            (substitution, credential)
+            for credential in credentials
+            for substitution in list_substitutions(credential.placeholder)
+        ]
         self._in_path: tuple[Substitution, BrokerCredential] | None = None
-        self._marked = self._path  # with `SECRET_MARKER` in place of that
+        self._marked = self._path  # with `SECRET_MARKER` in place of the placeholder
         self._is_for_aws = _AWS_QUERY in self._query or any(
             name.lower() == b"authorization" and value.startswith(_AWS) for name, value in request.headers
         )
         self._aws = AwsRequest(request) if self._is_for_aws else None
-        self.signer = None if self._aws is None else self._aws.find_signer(each for _, each in self._known)
+        self.signer = None if self._aws is None else self._aws.find_signer(credential for _, credential in self._known)
 
     def fill_target(self) -> str:
         path = self._fill_path()
         pairs = self._query.split("&")
-        for at, pair in enumerate(pairs):
+        for index, pair in enumerate(pairs):
             key, _, text = pair.partition("=")
             self._fill_text(unquote_to_bytes(key), place="a query parameter name")
             plain = unquote_to_bytes(text.replace("+", " "))
             filled = self._fill_text(plain, parameter=key)
             if filled is not plain:
-                pairs[at] = f"{key}={quote(filled, safe='')}"
+                pairs[index] = f"{key}={quote(filled, safe='')}"
         return f"{path}?{'&'.join(pairs)}" if "?" in self._request.target else path
 
     def fill_header(self, name: bytes, value: bytes) -> tuple[bytes, bytes]:
         lower = name.lower()
         if lower == b"baggage":  # Sentry's SDKs send the key of their DSN to every server, for tracing
             return name, value
+
         if lower in _NO_SECRET_HEADERS:
             self._fill_text(value, place=f"the {lower.decode()} header")
         elif lower == b"authorization" and (login := _BASIC.fullmatch(value)):
@@ -173,19 +180,20 @@ class _RequestFiller:
         Elsewhere it may have placeholders: an agent's requests to its model quote what programs have printed.
         """
         body = self._request.body
-        if self._is_for_aws or not any(each.text in body for each, _ in self._known):
+        if self._is_for_aws or not any(substitution.text in body for substitution, _ in self._known):
             return body
-        known = {each.text: (each, credential) for each, credential in self._known}
+
+        known = {substitution.text: (substitution, credential) for substitution, credential in self._known}
         pieces: list[bytes] = []
-        at = 0
+        offset = 0
         for field in parse_body_fields(self._request.headers, body):
             if field.value in known:
-                each, credential = known[field.value]
+                substitution, credential = known[field.value]
                 # a tool's login has no rule, and servers take one from a form, too (docker's OAuth2 token requests)
-                value = self._use_value(each, credential, "" if credential.is_login else field.name)
-                pieces += body[at : field.begin], field.written(value)
-                at = field.end
-        return b"".join((*pieces, body[at:]))
+                value = self._use_value(substitution, credential, "" if credential.is_login else field.name)
+                pieces += body[offset : field.begin], field.written(value)
+                offset = field.end
+        return b"".join((*pieces, body[offset:]))
 
     def sign_headers(self, target: str, headers: Headers) -> Headers:
         """The headers with the signature of the signer's value."""
@@ -197,42 +205,49 @@ class _RequestFiller:
     def _fill_path(self) -> str:
         """The path with the value of the one placeholder in it, if there is one."""
         plain = unquote_to_bytes(self._path)
-        found = [(each, credential) for each, credential in self._known if each.text in plain]
-        if not found:
+        present = [(substitution, credential) for substitution, credential in self._known if substitution.text in plain]
+        if not present:
             return self._path
+
         marked = self._path
-        for each, credential in found:
+        for substitution, credential in present:
             before = marked
-            for spelling in (each.text.decode(), quote(each.text), quote(each.text, safe="")):
+            for spelling in (substitution.text.decode(), quote(substitution.text), quote(substitution.text, safe="")):
                 marked = marked.replace(spelling, SECRET_MARKER)
             if marked != before:
-                self._in_path = each, credential
+                self._in_path = substitution, credential
+
         rest = unquote_to_bytes(marked)
-        if self._in_path is None or marked.count(SECRET_MARKER) > 1 or any(each.text in rest for each, _ in found):
+        if (
+            self._in_path is None
+            or marked.count(SECRET_MARKER) > 1
+            or any(substitution.text in rest for substitution, _ in present)
+        ):
             where = "the URL path more than once or with unusual escapes"
-            raise misplaced_error(found[0][1], where, str(self._request._replace(target="/")))
-        each, credential = self._in_path
+            raise misplaced_error(present[0][1], where, str(self._request._replace(target="/")))
+        substitution, credential = self._in_path
         if credential.is_login:
             raise misplaced_error(credential, "the URL path", str(self._request._replace(target="/")))
+
         self._marked = marked
-        value = self._use_value(each, credential, "", is_in_path=True)
-        escaped = quote(value, safe=_PATH_SAFE + "%" if each.place == PATH else _PATH_SAFE)
+        value = self._use_value(substitution, credential, "", is_in_path=True)
+        escaped = quote(value, safe=_PATH_SAFE + "%" if substitution.place == PATH else _PATH_SAFE)
         if escaped.encode() != value:
-            self.encoded[escaped.encode()] = each.text
+            self.encoded[escaped.encode()] = substitution.text
         return marked.replace(SECRET_MARKER, escaped)
 
     def _fill_text(self, text: bytes, *, parameter: str = "", place: str = "") -> bytes:
         """Replace the placeholders in a text. Returns the same object if there are none.
 
         Args:
-            parameter: the one of the query that it is the value of, as the URL has it.
-            place: what it is, if no value may be there.
+            parameter: the query parameter whose value the text is, spelled as in the URL.
+            place: a description of the text's location, if no value is allowed there.
         """
-        for each, credential in self._known:
-            if each.text in text:
+        for substitution, credential in self._known:
+            if substitution.text in text:
                 if place:
                     raise misplaced_error(credential, place, str(self._request._replace(target="/")))
-                text = text.replace(each.text, self._use_value(each, credential, parameter))
+                text = text.replace(substitution.text, self._use_value(substitution, credential, parameter))
         return text
 
     def _use_value(
@@ -276,9 +291,11 @@ class _RequestFiller:
                 paths = [self._marked]
             else:
                 paths.append(self._marked)
+
         names = [parameter]
         if parameter and each.is_own_parameter(host, port, self._path, parameter) and not is_ambiguous_path(self._path):
             names.append("")
+
         for rule in credential.requests:
             if any(rule.allows(method, host, port, path, name) for path in paths for name in names):
                 return rule

@@ -30,7 +30,7 @@ _PARSE_ERROR_MESSAGES: Final = {
     431: "the request headers are too large",
     501: "unsupported transfer encoding: only `chunked` is supported",
 }
-_NON_ASCII: Final = re.compile(rb"[\x80-\xff]")  # curl sends a URL as it was typed, which h11 does not take
+_NON_ASCII: Final = re.compile(rb"[\x80-\xff]")  # curl sends a URL as it was typed, which h11 rejects
 _DRAIN_TIMEOUT: Final = 5  # seconds in which a client that has its answer sends nothing more of its body
 
 Event: TypeAlias = "h11.Event | type[h11.NEED_DATA] | type[h11.PAUSED]"
@@ -40,7 +40,7 @@ class HttpPeer:
     """An HTTP/1.1 connection to a client or a server.
 
     Args:
-        role: the broker's: ``h11.SERVER`` for a client.
+        role: the broker's role: ``h11.SERVER`` if the peer is a client.
     """
 
     def __init__(self, stream: Stream, role: type[h11.CLIENT | h11.SERVER]) -> None:
@@ -53,7 +53,7 @@ class HttpPeer:
             data = await self.stream.read()
             if self.http.their_state is h11.IDLE and not data.isascii() and b"\n" not in self.http.trailing_data[0]:
                 line, end, rest = data.partition(b"\n")
-                data = _NON_ASCII.sub(lambda found: b"%%%02X" % ord(found[0]), line) + end + rest
+                data = _NON_ASCII.sub(lambda match: b"%%%02X" % ord(match[0]), line) + end + rest
             self.http.receive_data(data)
         return event
 
@@ -70,7 +70,7 @@ class HttpPeer:
         return events
 
     async def send(self, *events: h11.Event) -> None:
-        await self.stream.write(b"".join(self.http.send(each) or b"" for each in events))
+        await self.stream.write(b"".join(self.http.send(event) or b"" for event in events))
 
     def start_next_request(self) -> bool:
         """Whether another request can follow, after the last one and its answer."""
@@ -83,7 +83,7 @@ class Forwarder:
     """Forwards the HTTP/1.1 requests of one client connection.
 
     Args:
-        values: what may be put into requests; ``None``: they are passed on as they are.
+        values: inserts credentials into requests; with ``None``, requests are forwarded unchanged.
     """
 
     def __init__(self, client: HttpPeer, routes: Connector, values: CredentialInjector | None = None) -> None:
@@ -115,7 +115,7 @@ class Forwarder:
                 status = error.error_status_hint
                 await self.reject(Rejection(status, _PARSE_ERROR_MESSAGES.get(status, "invalid HTTP/1.1 request")))
                 self._client.stream.end()
-                with suppress(TimeoutError):  # a connection that ends with unread bytes takes the answer with it
+                with suppress(TimeoutError):  # closing a connection with unread bytes discards the response
                     async with asyncio.timeout(_DRAIN_TIMEOUT):
                         while await self._client.stream.read():
                             pass
@@ -131,25 +131,29 @@ class Forwarder:
             server, is_new = await self._get_connection(request.host, request.port)
         except Rejection as rejection:
             return await self.reject(rejection, request)
+
         if head.body != request.body:
             buffered = [h11.Data(data=head.body), h11.EndOfMessage()]
         repeatable = {} if values is None else values.get_replacements(request, head)
         restorer = ResponseMasker(repeatable) if repeatable else None
         headers = [*_disable_compression(head.headers)] if restorer else [*head.headers]
+
         buffered = buffered or [client.http.next_event()]
         body = buffered[0]
         begin = server.http.send(h11.Request(method=request.method, target=head.target, headers=headers))
         send_task = None
         if isinstance(body, h11.EndOfMessage):
             begin += server.http.send(body)
-        with suppress(ConnectionResetError):  # its answer, or its end, is read below
+        with suppress(ConnectionResetError):  # the server's response, or its disconnect, is read below
             await server.stream.write(begin)
         if values is not None:
             values.record_request(request, head)
+
         if isinstance(body, h11.EndOfMessage):
             client.stream.set_eof_callback(server.stream.close)
         else:
             send_task = asyncio.create_task(self._forward_body(buffered, server))
+
         try:
             try:
                 await self._forward_response(server, request, head, restorer)
@@ -190,7 +194,7 @@ class Forwarder:
             return request, [*buffered]
         if has_fields(request.headers):
             buffered = await self._client.read_body(_MAX_SIGNED_BODY)
-            body = b"".join(each.data for each in buffered if isinstance(each, h11.Data))
+            body = b"".join(event.data for event in buffered if isinstance(event, h11.Data))
             return request._replace(body=body), [*buffered]
         return request, []
 
@@ -206,21 +210,24 @@ class Forwarder:
 
         Args:
             request: ``None`` if it could not be read.
-            send_task: the work on its body, if that has begun.
+            send_task: the task that reads the request's body, if it has started.
             is_last: whether to close the connection after it.
         """
         client = self._client
         request_headers = {name.lower(): value for name, value in request.headers} if request else {}
         headers, text = rejection.build_response(request_headers.get(b"accept", b""))
+
         if client.http.their_state is h11.SEND_BODY and send_task is None:
             body = client.http.next_event()
             if not isinstance(body, h11.EndOfMessage):
                 send_task = asyncio.create_task(self._forward_body([body], None))
         if send_task is not None or is_last:
             headers.append((b"Connection", b"close"))
+
         answer: list[h11.Event] = [h11.Response(status_code=rejection.status, headers=headers, reason=rejection.reason)]
         if request is None or request.method != "HEAD":
             answer.append(h11.Data(data=text))
+
         try:
             await client.send(*answer, h11.EndOfMessage())
             return await self._finish_request(send_task)
@@ -293,7 +300,7 @@ class Forwarder:
                 if event.status_code == 401 and self._values is not None:
                     await self._values.handle_unauthorized(request, head, event.headers.raw_items())
                 if event.status_code in (100, 102, 103) and client.http.their_http_version == b"1.0":
-                    continue  # which does not know them
+                    continue  # HTTP/1.0 has no informational responses
                 ready.append(client.http.send(self._mask_response_head(event, request, restorer)) or b"")
                 if client.http.our_state is h11.SWITCHED_PROTOCOL:
                     await client.stream.write(b"".join(ready))
@@ -310,13 +317,13 @@ class Forwarder:
             headers = [(name, restorer.mask(value)) for name, value in headers]
             reason = restorer.mask(reason)
             if not restorer.keeps_length and request.method != "HEAD":  # which h11 replaces by chunks
-                headers = [each for each in headers if each[0].lower() != b"content-length"]
+                headers = [header for header in headers if header[0].lower() != b"content-length"]
         if event.status_code >= 200 and self._client.http.they_are_waiting_for_100_continue:
             headers.append((b"Connection", b"close"))  # the body may come or not
         return type(event)(status_code=event.status_code, headers=headers, reason=reason)
 
     def _mask_trailers(self, event: h11.EndOfMessage, restorer: ResponseMasker | None) -> list[tuple[bytes, bytes]]:
-        if self._client.http.their_http_version == b"1.0":  # which has none
+        if self._client.http.their_http_version == b"1.0":  # HTTP/1.0 has no trailers
             return []
         return [(name, restorer.mask(value) if restorer else value) for name, value in event.headers.raw_items()]
 
@@ -330,7 +337,7 @@ class Forwarder:
             self._client.stream.abort()  # a kept connection may end at any time: clients try again
             return False
         fault = "closed the connection without a response" if has_ended else "sent an invalid HTTP response"
-        if server.stream.alert:  # such as a client certificate, which the broker has not
+        if server.stream.alert:  # for example, the server requires a client certificate, which the broker lacks
             fault = f"closed the connection: {server.stream.alert}"
         return await self.reject(Rejection(502, f"{request.host} {fault}"), request, send_task)
 
@@ -355,4 +362,7 @@ def _hash_body(events: Iterable[Event]) -> str:
 
 def _disable_compression(headers: Headers) -> Headers:
     """Return request headers that ask for an uncompressed response, so that values can be masked."""
-    return [*(each for each in headers if each[0].lower() != b"accept-encoding"), (b"Accept-Encoding", b"identity")]
+    return [
+        *(header for header in headers if header[0].lower() != b"accept-encoding"),
+        (b"Accept-Encoding", b"identity"),
+    ]

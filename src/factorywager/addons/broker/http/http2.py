@@ -37,7 +37,7 @@ from .response_masker import GrpcResponseMasker, ResponseMasker
 
 _PREFACE: Final = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"  # RFC 9113, 3.4
 _TARGET: Final = re.compile(rb"[!-~]+")
-_DRAIN_TIMEOUT: Final = 5  # seconds in which one of the two may say something after the other has ended
+_DRAIN_TIMEOUT: Final = 5  # seconds in which one peer may still send after the other has closed
 _MAX_DATA_BYTES: Final = MAX_FRAME_BYTES - 256  # for the data of a frame with padding
 
 _GRPC: Final = b"application/grpc"  # `+proto` or the like may follow
@@ -50,7 +50,7 @@ class _Exchange(NamedTuple):
     """A request that was passed on.
 
     Attributes:
-        restorer: for the answer, if that can repeat a value.
+        restorer: masks the response, if it could repeat a value.
     """
 
     request: ClientRequest
@@ -73,24 +73,27 @@ class Http2Forwarder:
         self._values = values
         self._exchanges: dict[int, _Exchange] = {}
         self._rejected: set[int] = set()
-        self._greeted = asyncio.Event()  # the client has the server's settings, before which it takes nothing else
-        self._last = 0  # the number of the latest request
-        self._uncounted = 0  # bytes of rejections, for which the client will give room to the server
+        self._greeted = asyncio.Event()  # the client has the server's settings, which must be the first frame it gets
+        self._last = 0  # the stream ID of the latest request
+        self._uncounted = 0  # bytes of rejections, which the client will add to the server's flow-control window
 
     async def serve(self, routes: Connector) -> None:
         """Forward frames until either side closes the connection."""
         if not await self._client.read_preface(_PREFACE):
             return
+
         try:
             self._server = Http2Peer(await routes.connect(self._host, self._port, protocol="h2"))
         except Rejection as rejection:
             await self._reject_first(rejection)
             return
+
         self._server.put(_PREFACE)
         tasks = {
             asyncio.create_task(self._relay(self._client, self._server, self._from_client)),
             asyncio.create_task(self._relay(self._server, self._client, self._from_server)),
         }
+
         try:
             ended, left = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
             if left:
@@ -124,7 +127,7 @@ class Http2Forwarder:
         target.stream.end()
 
     async def _flush(self) -> None:
-        """Send what is ready, before something that may take long."""
+        """Send the queued frames, before a step that may take long."""
         await self._server.flush()
         await self._client.flush()
 
@@ -132,6 +135,7 @@ class Http2Forwarder:
         client, server = self._client, self._server
         frame, data = received
         stream = frame.stream_id
+
         if isinstance(frame, HeadersFrame):
             fields = client.decode_headers(frame)
             ends = "END_STREAM" in frame.flags
@@ -142,7 +146,7 @@ class Http2Forwarder:
                 server.put_headers(stream, fields, ends=ends)
         elif isinstance(frame, SettingsFrame) and "ACK" not in frame.flags:
             frame.parse_body(received.body)
-            frame.settings[frame.ENABLE_PUSH] = 0  # answers without a request, which no rule could be about
+            frame.settings[frame.ENABLE_PUSH] = 0  # a pushed response has no request that a rule could match
             client.forward_settings(frame, server)
         elif stream in self._rejected:
             if isinstance(frame, DataFrame) and (size := len(received.body)):
@@ -169,11 +173,13 @@ class Http2Forwarder:
             self._rejected.add(stream)
             self._reject(stream, rejection, fields)
             return
+
         repeatable = self._values.get_replacements(request, head)
         restorer = None
         if repeatable:
             fitting = {text: other[: len(text)].ljust(len(text), b"x") for text, other in repeatable.items()}
             restorer = (GrpcResponseMasker if _is_grpc(fields) else ResponseMasker)(fitting)
+
         self._server.put_headers(
             stream, _build_request_fields(fields, request, head, uncompressed=restorer is not None), ends=ends
         )
@@ -185,6 +191,7 @@ class Http2Forwarder:
         frame, data = received
         stream = frame.stream_id
         exchange = self._exchanges.get(stream)
+
         if isinstance(frame, SettingsFrame) and "ACK" not in frame.flags:
             frame.parse_body(received.body)
             server.forward_settings(frame, client)
@@ -193,13 +200,14 @@ class Http2Forwarder:
             raise InvalidFrameError("unexpected server push")
         elif isinstance(frame, HeadersFrame):
             fields: Headers = server.decode_headers(frame)
-            if exchange is not None:  # else the client has given the request up
+            if exchange is not None:  # otherwise the client has canceled the request
                 await self._forward_response(stream, exchange, fields, ends="END_STREAM" in frame.flags)
         elif isinstance(frame, DataFrame) and (exchange is None or exchange.restorer is not None):
             frame.parse_body(received.body)
             self._put_data(frame, None if exchange is None else exchange.restorer)
         else:
             client.put(data)
+
         if "END_STREAM" in frame.flags or isinstance(frame, RstStreamFrame):
             self._exchanges.pop(stream, None)
 
@@ -217,7 +225,7 @@ class Http2Forwarder:
     def _put_data(self, frame: DataFrame, restorer: ResponseMasker | None) -> None:
         """Forward response data with its values masked. If no client waits for it, send zeros instead.
 
-        All its bytes count: the client gives the server room for as many as it gets.
+        Every byte counts for flow control: the client extends the server's window by as many bytes as it receives.
         """
         ends = "END_STREAM" in frame.flags
         data = (
@@ -226,7 +234,7 @@ class Http2Forwarder:
             else restorer.feed(frame.data) + (restorer.end() if ends else b"")
         )
         frame.flags.discard("END_STREAM")
-        parts = [data[at : at + _MAX_DATA_BYTES] for at in range(0, len(data), _MAX_DATA_BYTES)] or [b""]
+        parts = [data[start : start + _MAX_DATA_BYTES] for start in range(0, len(data), _MAX_DATA_BYTES)] or [b""]
         frame.data = parts[0]
         frames = [frame, *(DataFrame(frame.stream_id, part) for part in parts[1:])]
         if ends:
@@ -249,6 +257,7 @@ class Http2Forwarder:
             ]
             self._client.put_headers(stream, answer, ends=True)
             return
+
         headers, text = rejection.build_response(dict(fields).get(b"accept", b""))
         has_body = (b":method", b"HEAD") not in fields
         answer = [(b":status", str(rejection.status).encode()), *((name.lower(), value) for name, value in headers)]
@@ -261,6 +270,7 @@ class Http2Forwarder:
         """Reject one request because the server is unreachable. The next request opens a new connection."""
         client = self._client
         client.put(SettingsFrame(0))
+
         with suppress(TimeoutError, ConnectionResetError, HyperframeError, HPACKError):
             async with asyncio.timeout(None) as timeout:
                 await client.flush()
@@ -287,14 +297,14 @@ def _parse_request(fields: Headers, host: str, port: int) -> ClientRequest:
     Raises:
         Rejection: the request has no method, or no valid path.
     """
-    pseudo_headers = dict(each for each in fields if each[0].startswith(b":"))
+    pseudo_headers = dict(field for field in fields if field[0].startswith(b":"))
     target = pseudo_headers.get(b":path", b"")
     if b":method" not in pseudo_headers or not _TARGET.fullmatch(target):
         raise Rejection(400, "invalid HTTP/2 request")
-    headers = [each for each in fields if not each[0].startswith(b":")]
-    if b":authority" in pseudo_headers:  # a header of the same name has to say the same
+    headers = [field for field in fields if not field[0].startswith(b":")]
+    if b":authority" in pseudo_headers:  # a Host header must agree with it
         of_server = (b"host", pseudo_headers[b":authority"])
-        headers = [of_server, *(each for each in headers if each != of_server)]
+        headers = [of_server, *(header for header in headers if header != of_server)]
     return ClientRequest(pseudo_headers[b":method"].decode("latin-1"), target.decode(), headers, host, port)
 
 
@@ -304,7 +314,7 @@ def _build_request_fields(
     """Return the request's header fields with real values, marked never-indexed (RFC 7541, 7.1.3).
 
     Args:
-        uncompressed: whether the answer must be one in which a value can be seen.
+        uncompressed: whether to ask for an uncompressed response, so that values can be masked.
     """
     # HTTP/2 requires the pseudo-headers first. A path that the broker has changed holds a real value.
     for field in fields:

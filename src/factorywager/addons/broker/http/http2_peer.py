@@ -11,16 +11,16 @@ from hyperframe.frame import ContinuationFrame, Frame, HeadersFrame, SettingsFra
 
 from factorywager.addons.broker.streams import CHUNK_SIZE, MAX_HEAD_BYTES, Stream
 
-MAX_FRAME_BYTES: Final = 1 << 14  # bytes of a frame that everybody takes (RFC 9113, 4.2)
-_FRAME_HEADER_BYTES: Final = 9  # bytes in front of a frame's own
-_HEADER_TABLE_BYTES: Final = 4096  # bytes of fields that everybody keeps at first (RFC 9113, 6.5.2)
+MAX_FRAME_BYTES: Final = 1 << 14  # the frame size that every peer accepts (RFC 9113, 4.2)
+_FRAME_HEADER_BYTES: Final = 9  # bytes before a frame's payload
+_HEADER_TABLE_BYTES: Final = 4096  # the initial size of the HPACK table (RFC 9113, 6.5.2)
 
 
 class ReceivedFrame(NamedTuple):
     """A received frame. HEADERS and its CONTINUATION frames are merged into one.
 
     Attributes:
-        data: its bytes as they have come; none for a head.
+        data: the raw bytes as received; empty for a header block.
     """
 
     frame: Frame
@@ -45,7 +45,7 @@ class Http2Peer:
         self._ready = bytearray()
 
     async def read_preface(self, preface: bytes) -> bool:
-        """Whether it begins with these bytes."""
+        """Consume the connection preface, and return whether it matches these bytes."""
         while len(self._received) < len(preface) and (data := await self.stream.read()):
             self._received += data
         begins, self._received = self._received.startswith(preface), self._received[len(preface) :]
@@ -55,29 +55,34 @@ class Http2Peer:
         """Read the peer's frames, in batches of as many as have arrived.
 
         Raises:
-            HyperframeError: it does not speak HTTP/2.
+            HyperframeError: the peer does not speak HTTP/2.
         """
         head = None
         while True:
-            found, at = [], 0
-            while len(self._received) >= at + _FRAME_HEADER_BYTES:
-                frame, length = Frame.parse_frame_header(memoryview(self._received)[at : at + _FRAME_HEADER_BYTES])
+            frames, offset = [], 0
+            while len(self._received) >= offset + _FRAME_HEADER_BYTES:
+                frame, length = Frame.parse_frame_header(
+                    memoryview(self._received)[offset : offset + _FRAME_HEADER_BYTES]
+                )
                 if length > CHUNK_SIZE:
                     raise InvalidFrameError("frame exceeds the maximum size")
-                received = ReceivedFrame(frame, self._received[at : at + _FRAME_HEADER_BYTES + length])
+                received = ReceivedFrame(frame, self._received[offset : offset + _FRAME_HEADER_BYTES + length])
                 if len(received.body) < length:
                     break
-                at += _FRAME_HEADER_BYTES + length
+                offset += _FRAME_HEADER_BYTES + length
+
                 if head is None and not isinstance(frame, HeadersFrame | ContinuationFrame):
-                    found.append(received)
+                    frames.append(received)
                     continue
+
                 frame.parse_body(received.body)
                 head = _append_header_frame(head, frame)
                 if "END_HEADERS" in frame.flags:
-                    found.append(ReceivedFrame(head, b""))
+                    frames.append(ReceivedFrame(head, b""))
                     head = None
-            self._received = self._received[at:]
-            yield found
+
+            self._received = self._received[offset:]
+            yield frames
             if not (data := await self.stream.read()):
                 return
             self._received += data
@@ -86,7 +91,7 @@ class Http2Peer:
         """Decode a header block from the peer. Every block must be decoded, in order.
 
         Raises:
-            HPACKError: that cannot be done.
+            HPACKError: the block is invalid.
         """
         return [*self._decoder.decode(head.data, raw=True)]
 
@@ -95,7 +100,7 @@ class Http2Peer:
         settings = frame.settings
         if (size := settings.get(frame.HEADER_TABLE_SIZE)) is not None:
             self._encoder.header_table_size = min(size, _HEADER_TABLE_BYTES)
-            # never less than before: some heads were written when the other one had not heard of this
+            # Never lower the limit: the other peer may have encoded headers before it received this setting.
             other._decoder.max_allowed_table_size = max(size, other._decoder.max_allowed_table_size)
         if frame.MAX_FRAME_SIZE in settings:
             settings[frame.MAX_FRAME_SIZE] = min(settings[frame.MAX_FRAME_SIZE], CHUNK_SIZE)
@@ -119,8 +124,8 @@ class Http2Peer:
             HeadersFrame(stream, block[:MAX_FRAME_BYTES], flags=["END_STREAM"] if ends else [])
         ]
         frames += [
-            ContinuationFrame(stream, block[at : at + MAX_FRAME_BYTES])
-            for at in range(MAX_FRAME_BYTES, len(block), MAX_FRAME_BYTES)
+            ContinuationFrame(stream, block[start : start + MAX_FRAME_BYTES])
+            for start in range(MAX_FRAME_BYTES, len(block), MAX_FRAME_BYTES)
         ]
         frames[-1].flags.add("END_HEADERS")
         self.put(*frames)

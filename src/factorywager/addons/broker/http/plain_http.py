@@ -17,13 +17,18 @@ class PlainHttpForwarder(Forwarder):
     def _admit_unchanged(self, request: ClientRequest) -> AdmittedRequest:
         if not request.target.startswith("/"):  # in a URL for a proxy, it could change the host
             raise Rejection(400, "invalid HTTP/1.1 request")
+
         name = f"[{request.host}]" if ":" in request.host else request.host
         server = name if request.port == HTTP else f"{name}:{request.port}"
         names = {name.lower() for name, _ in request.headers}
         dropped = {b"host", b"proxy-authorization", b"proxy-connection"}
         if b"transfer-encoding" in names:  # RFC 9112, 6.1
             dropped.add(b"content-length")
-        headers = [(b"Host", server.encode()), *(each for each in request.headers if each[0].lower() not in dropped)]
+        headers = [
+            (b"Host", server.encode()),
+            *(header for header in request.headers if header[0].lower() not in dropped),
+        ]
+
         proxy = self._routes.find_proxy(request.host, request.port, plain=True)
         if proxy is None:
             return AdmittedRequest(request.target, headers, (), {})

@@ -12,22 +12,22 @@ from factorywager.addons.broker.credential import BrokerCredential
 from factorywager.addons.broker.placeholders.parts import PATH, USER
 from factorywager.addons.broker.placeholders.substitution import list_substitutions
 
-_MIN_SECRET_BYTES: Final = 8  # bytes; a shorter value stands in many answers by chance
+_MIN_SECRET_BYTES: Final = 8  # a shorter value appears in many responses by chance
 _MIN_ID_BYTES: Final = 16  # bytes; a shorter user name or path segment is likely an ordinary word
 
 
 def build_replacements(credential: BrokerCredential) -> dict[bytes, bytes]:
     """Map the forms in which a server may echo a value (raw, URL-encoded, JSON) to the placeholder."""
-    found: dict[bytes, bytes] = {}
-    for each in list_substitutions(credential.placeholder):
-        value = each.read_value(credential) or b""
-        if each.place != USER or len(value) >= _MIN_ID_BYTES:
-            found |= _list_encodings(value, each.text)
-        if each.place == PATH:  # Discord's answers have a webhook's token as a field of its own
-            pairs = [*zip(value.split(b"/"), each.text.split(b"/"), strict=False)]
+    replacements: dict[bytes, bytes] = {}
+    for substitution in list_substitutions(credential.placeholder):
+        value = substitution.read_value(credential) or b""
+        if substitution.place != USER or len(value) >= _MIN_ID_BYTES:
+            replacements |= _list_encodings(value, substitution.text)
+        if substitution.place == PATH:  # Discord's answers have a webhook's token as a field of its own
+            pairs = [*zip(value.split(b"/"), substitution.text.split(b"/"), strict=False)]
             for segment, other in [pair for pair in pairs if len(pair[0]) >= _MIN_ID_BYTES] or pairs[-1:]:
-                found |= _list_encodings(segment, other)
-    return found
+                replacements |= _list_encodings(segment, other)
+    return replacements
 
 
 def _list_encodings(value: bytes, placeholder: bytes) -> dict[bytes, bytes]:
@@ -42,8 +42,8 @@ def _list_encodings(value: bytes, placeholder: bytes) -> dict[bytes, bytes]:
 
 def _escape_url(text: bytes, length: int) -> bytes:
     """URL-encode a text, escaping extra characters if that reaches the required length."""
-    at = len(text) - max(length - len(quote(text, safe="")), 0) // 2
-    return quote(text[:at], safe="").encode() + b"".join(b"%%%02X" % each for each in text[at:])
+    split = len(text) - max(length - len(quote(text, safe="")), 0) // 2
+    return quote(text[:split], safe="").encode() + b"".join(b"%%%02X" % byte for byte in text[split:])
 
 
 def _escape_json(text: bytes) -> bytes:
@@ -73,23 +73,24 @@ class ResponseMasker:
 
     def mask(self, text: bytes) -> bytes:
         """Mask a complete text."""
-        return self._any.sub(lambda found: self._replacements[found[0]], text)
+        return self._any.sub(lambda match: self._replacements[match[0]], text)
 
     def feed(self, data: bytes) -> bytes:
         """Take the next bytes of the response body, and return those that are safe to forward."""
         data = self._held + data
         pieces: list[bytes] = []
-        at = 0
+        offset = 0
         while True:
-            partial_start = self._find_partial_match(data, at)
-            found = self._any.search(data, at) if any(text in data for text in self._texts) else None
-            if found is None or found.start() >= partial_start:
+            partial_start = self._find_partial_match(data, offset)
+            match = self._any.search(data, offset) if any(text in data for text in self._texts) else None
+            if match is None or match.start() >= partial_start:
                 break
-            pieces += data[at : found.start()], self._replacements[found[0]]
-            at = found.end()
+            pieces += data[offset : match.start()], self._replacements[match[0]]
+            offset = match.end()
+
         self._held = data[partial_start:]
         certain = self._count_safe_bytes()
-        passed = b"".join((*pieces, data[at:partial_start], self._held[:certain]))[self._written :]
+        passed = b"".join((*pieces, data[offset:partial_start], self._held[:certain]))[self._written :]
         self._written = certain
         return passed
 
@@ -103,27 +104,27 @@ class ResponseMasker:
         """Return the first position from which the rest of the data is a proper prefix of a masked text."""
         first = len(data)
         for text in self._texts:
-            at = max(since, len(data) - len(text) + 1)
-            while (at := data.find(text[:1], at, first)) >= 0:
-                if text.startswith(data[at:]):
-                    first = at
+            start = max(since, len(data) - len(text) + 1)
+            while (start := data.find(text[:1], start, first)) >= 0:
+                if text.startswith(data[start:]):
+                    first = start
                     break
-                at += 1
+                start += 1
         return first
 
     def _count_safe_bytes(self) -> int:
         """Return how many buffered bytes can be forwarded, whatever follows."""
-        buffered, certain, at = self._held, len(self._held), 0
-        while at < certain:
+        buffered, certain, offset = self._held, len(self._held), 0
+        while offset < certain:
             for text in self._texts:
-                if text.startswith(buffered[at:]) or buffered.startswith(text, at):
-                    certain = min(certain, at + _count_common_prefix(text, self._replacements[text]))
-            at += 1
+                if text.startswith(buffered[offset:]) or buffered.startswith(text, offset):
+                    certain = min(certain, offset + _count_common_prefix(text, self._replacements[text]))
+            offset += 1
         return certain
 
 
 class GrpcResponseMasker(ResponseMasker):
-    """The same for gRPC, whose messages have their length before them: the end of one does not wait for the next."""
+    """A masker for gRPC, whose messages are length-prefixed, so the end of one is not held back for the next."""
 
     _BEFORE: Final = 5  # bytes: whether it is compressed, and its length
 
@@ -134,25 +135,27 @@ class GrpcResponseMasker(ResponseMasker):
 
     def feed(self, data: bytes) -> bytes:
         pieces: list[bytes] = []
-        at = 0
-        while at < len(data):
+        offset = 0
+        while offset < len(data):
             if self._left:
-                part = data[at : at + self._left]
+                part = data[offset : offset + self._left]
                 self._left -= len(part)
                 pieces.append(super().feed(part))
                 if not self._left:
                     pieces.append(super().end())
             else:
-                part = data[at : at + self._BEFORE - len(self._before)]
+                part = data[offset : offset + self._BEFORE - len(self._before)]
                 self._before += part
                 pieces.append(part)
                 if len(self._before) == self._BEFORE:
                     self._left = int.from_bytes(self._before[1:])
                     self._before = b""
-            at += len(part)
+            offset += len(part)
         return b"".join(pieces)
 
 
 def _count_common_prefix(one: bytes, other: bytes) -> int:
     """Return the length of the common prefix."""
-    return next((at for at, (a, b) in enumerate(zip(one, other, strict=False)) if a != b), min(len(one), len(other)))
+    return next(
+        (index for index, (a, b) in enumerate(zip(one, other, strict=False)) if a != b), min(len(one), len(other))
+    )

@@ -57,9 +57,9 @@ def find_parts(text: str) -> list[SecretSpan]:
         return []
     fields = [*re.finditer(r"([^=;]+)=([^;]+)", text)]
     secret = [
-        each for each in fields if not (_PUBLIC_FIELD.fullmatch(each[1]) and _PUBLIC_FIELD_VALUE.fullmatch(each[2]))
+        field for field in fields if not (_PUBLIC_FIELD.fullmatch(field[1]) and _PUBLIC_FIELD_VALUE.fullmatch(field[2]))
     ]
-    return [SecretSpan(f";{each[1]}", *each.span(2)) for each in secret] if len(secret) < len(fields) else []
+    return [SecretSpan(f";{field[1]}", *field.span(2)) for field in secret] if len(secret) < len(fields) else []
 
 
 def is_public_segment(segment: str) -> bool:

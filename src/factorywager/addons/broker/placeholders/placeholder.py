@@ -17,9 +17,9 @@ from factorywager.project.kinds.encoded import parse_issuer
 
 from .shapes import imitate_key, imitate_structure
 
-_RANDOM_LENGTH: Final = 24  # characters, of which nobody guesses one
+_RANDOM_LENGTH: Final = 24  # random characters, enough to be unguessable
 _EXAMPLE: Final = re.compile(rf"[A-Za-z0-9._-]{{5,200}}[A-Za-z0-9]{{{_RANDOM_LENGTH}}}")
-_MAX_TRIES: Final = 100  # to draw the same of an issuer's marks, of which there are few
+_MAX_TRIES: Final = 100  # attempts to draw the sample's prefix; an issuer has only a few
 
 # The notation of `detection.tokens`: groups without a name, sets, and fixed numbers of repetitions.
 _QUANTIFIER: Final = r"(?:\{(?P<least>[0-9]+)(?:,(?P<most>[0-9]+))?\}|(?P<maybe>\?))?"
@@ -65,19 +65,19 @@ def make_placeholder(
 
 def _imitate_token(pattern: str, sample: str) -> str:
     """Return a text that matches an issuer's pattern and has the sample's prefix: ``xoxb-``, not ``xoxp-``."""
-    found = ""
+    fallback = ""
     for _ in range(_MAX_TRIES):
         text, mark = _generate_match(pattern)
         if sample.startswith(text[:mark]):
-            found = text
+            fallback = text
             longer = _pad_to_length(text, sample)
             if len(longer) == len(sample) and re.fullmatch(pattern, longer):
                 return longer
-    return found or text
+    return fallback or text
 
 
 def _pad_to_length(text: str, sample: str) -> str:
-    """The text, but not shorter than the sample; what is added looks like its end."""
+    """Pad a text to the sample's length, with characters drawn from the text's end."""
     return text + "".join(choice(text[-_RANDOM_LENGTH:]) for _ in range(len(sample) - len(text)))
 
 

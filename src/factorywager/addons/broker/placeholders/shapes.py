@@ -32,15 +32,17 @@ def imitate_structure(value: str) -> str | None:
         return f"{_random_digits(len(token['id']))}:{token['mark'] or ''}{_random_text(len(token['secret']))}"
     if (key := _HEX.fullmatch(value)) and key["end"]:
         return imitate_key(value)
+
     parts = find_parts(value)
     if not parts:
         return None
+
     for _ in range(_MAX_TRIES):  # random text rarely passes for a public word
         imitation = value
         for place, begin, end in reversed(parts):
             imitate = _imitate_path if place == PATH else _imitate_part
             imitation = imitation[:begin] + imitate(value[begin:end]) + imitation[end:]
-        if [each.place for each in find_parts(imitation)] == [each.place for each in parts]:
+        if [part.place for part in find_parts(imitation)] == [part.place for part in parts]:
             return imitation
     return None
 
@@ -49,16 +51,18 @@ def imitate_key(value: str) -> str | None:
     """A random JWT, UUID or hex key like the value; ``None`` if the value is none of these."""
     if _UUID.fullmatch(value):
         return str(uuid4()).upper() if value.isupper() else str(uuid4())
-    if found := _HEX.fullmatch(value):
-        old = found["digits"]
+    if key := _HEX.fullmatch(value):
+        old = key["digits"]
         new = _random_digits(len(old)) if old.isdigit() else token_hex(len(old))[: len(old)]
-        return f"{found['start'] or ''}{new.upper() if old.isupper() else new}{found['end'] or ''}"
+        return f"{key['start'] or ''}{new.upper() if old.isupper() else new}{key['end'] or ''}"
     return _imitate_jwt(value)
 
 
 def _imitate_path(path: str) -> str:
     *first, last = path.split("/")
-    imitation = [each if is_public_segment(each) else "@".join(map(_imitate_id, each.split("@"))) for each in first]
+    imitation = [
+        segment if is_public_segment(segment) else "@".join(map(_imitate_id, segment.split("@"))) for segment in first
+    ]
     return "/".join([*imitation, _imitate_part(last)])
 
 
@@ -78,19 +82,21 @@ def _imitate_part(text: str) -> str:
 
 def _imitate_jwt(value: str) -> str | None:
     """A JWT with the real one's algorithm and Supabase role, fake claims, and a random signature."""
-    found = _JWT.fullmatch(value)
-    if found is None:
+    jwt = _JWT.fullmatch(value)
+    if jwt is None:
         return None
     try:
-        header, claims = (json.loads(urlsafe_b64decode(f"{each}==")) for each in found.groups())
+        header, claims = (json.loads(urlsafe_b64decode(f"{segment}==")) for segment in jwt.groups())
     except (ValueError, RecursionError):
         return None
+
     algorithm, now = str(header.get("alg")), int(time.time())
     head = _encode_json({"alg": algorithm if _ALGORITHM.fullmatch(algorithm) else "HS256", "typ": "JWT"})
     known = {"iss": "fw", "sub": "fw", "aud": "fw", "iat": now, "exp": now + _YEAR}
     imitation = {name: text for name, text in known.items() if name in claims}
     if claims.get("role") in _ROLES:
         imitation["role"] = claims["role"]
+
     start = f"{head}.{_encode_json({'jti': '', **imitation})}."
     if (len(value) - len(start)) % 4 == 1:  # no base64 text has such a length
         start = f"{head}.{_encode_json({'jti': '0', **imitation})}."

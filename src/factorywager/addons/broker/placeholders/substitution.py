@@ -33,11 +33,15 @@ class Substitution(NamedTuple):
         if not self.place or credential.value is None:
             return credential.value
         value = credential.value.decode("latin-1").strip()
-        placeholders = [each.text for each in list_substitutions(credential.placeholder) if each.place == self.place]
-        found = [value[begin:end].encode("latin-1") for place, begin, end in find_parts(value) if place == self.place]
-        if len(found) != len(placeholders):
+        placeholders = [
+            substitution.text
+            for substitution in list_substitutions(credential.placeholder)
+            if substitution.place == self.place
+        ]
+        parts = [value[begin:end].encode("latin-1") for place, begin, end in find_parts(value) if place == self.place]
+        if len(parts) != len(placeholders):
             return None
-        part = found[placeholders.index(self.text)]  # a query can repeat a parameter
+        part = parts[placeholders.index(self.text)]  # a query can repeat a parameter
         if self.server is None or self.place == PATH:
             return part
         return unquote_to_bytes(part.replace(b"+", b" ") if self.place.startswith("?") else part)
@@ -54,7 +58,7 @@ class Substitution(NamedTuple):
 @lru_cache(maxsize=1024)
 def list_substitutions(placeholder: str) -> tuple[Substitution, ...]:
     """The whole placeholder first, then its parts."""
-    found = [Substitution(placeholder.encode())]
+    substitutions = [Substitution(placeholder.encode())]
     url = URL.fullmatch(placeholder)
     for place, begin, end in find_parts(placeholder):
         if end - begin < _MIN_PART_LENGTH:
@@ -63,5 +67,5 @@ def list_substitutions(placeholder: str) -> tuple[Substitution, ...]:
         if url is not None:
             prefix = placeholder[url.start("path") : begin] if place == PATH else url["path"] or ""
             substitution = substitution._replace(server=(url["host"].lower(), int(url["port"] or 443)), prefix=prefix)
-        found.append(substitution)
-    return tuple(found)
+        substitutions.append(substitution)
+    return tuple(substitutions)

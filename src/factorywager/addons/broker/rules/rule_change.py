@@ -79,16 +79,18 @@ class RuleChange(NamedTuple):
 
     def _is_only_change(self, before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
         """Whether this rule is the only difference between two effective manifests."""
-        (had, rest), (has, other) = (_split_list({**each, "origins": None}, self._place) for each in (before, after))
-        wanted = [each for each in had if each not in self.removed] if self.removed else [*had, self.request]
+        (had, rest), (has, other) = (
+            _split_list({**document, "origins": None}, self._place) for document in (before, after)
+        )
+        wanted = [rule for rule in had if rule not in self.removed] if self.removed else [*had, self.request]
         return has in (had, wanted) and rest == other
 
 
 def _split_list(table: Mapping[str, Any], path: Sequence[str]) -> tuple[list[str], Mapping[str, Any]]:
     """The list at a path, and the table without it."""
     key, *inner = path
-    found, rest = _split_list(table.get(key, {}), inner) if inner else (table.get(key, []), None)
-    return found, {**table, key: rest}
+    rules, rest = _split_list(table.get(key, {}), inner) if inner else (table.get(key, []), None)
+    return rules, {**table, key: rest}
 
 
 def plan_host(project: Project, host: str) -> RuleChange:
@@ -162,7 +164,7 @@ def _plan_removal(name: str, place: str, spellings: Sequence[str]) -> RuleChange
     file = _read_file_at(place)
     tree = parse_manifest(file.raw, file.path)
     assert isinstance(tree, ManifestTree)  # it is part of a project that was compiled
-    path = next(key for key, at in tree.places.items() if place.endswith(f":{at.line}:{at.column}"))
+    path = next(key for key, position in tree.places.items() if place.endswith(f":{position.line}:{position.column}"))
     try:
         text = remove_from_list(file.text, cast("tuple[str, ...]", path), spellings)
     except UneditableManifestError as error:
@@ -174,7 +176,7 @@ def _plan_removal(name: str, place: str, spellings: Sequence[str]) -> RuleChange
 def _find_host_lists(project: Project) -> list[str]:
     """Return the locations of ``hosts`` in the project's manifests; the last one takes effect."""
     layers = ManifestSearch(resolve_start_directory(None), os.environ).find_all(project.manifest.profiles).layers
-    trees = [each.tree for each in layers if each.role != "user" and "hosts" in each.tree.values.get("agents", {})]
+    trees = [layer.tree for layer in layers if layer.role != "user" and "hosts" in layer.tree.values.get("agents", {})]
     return [str(tree.place(("agents", "hosts"))) for tree in trees]
 
 
@@ -185,10 +187,10 @@ def _read_file_at(place: str) -> ManifestFile:
 def _list_allowed_profiles(selected: Sequence[str]) -> list[tuple[Sequence[str], Project]]:
     """The project for each selection of profiles that is allowed: the user's, and each profile alone."""
     known = profiles.collect_profiles(ManifestSearch(resolve_start_directory(None), os.environ).list_base_layers())
-    found: list[tuple[Sequence[str], Project]] = []
+    allowed: list[tuple[Sequence[str], Project]] = []
     for names in (selected, *([profile] for profile in known)):
         with suppress(ArgumentValueError):  # a profile may have mistakes of its own
             project = load_project(None, names, os.environ, __version__)
             if Trust().is_allowed(project):
-                found.append((names, project))
-    return found
+                allowed.append((names, project))
+    return allowed

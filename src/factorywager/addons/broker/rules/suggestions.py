@@ -26,14 +26,17 @@ def suggest_rule(value: bytes) -> AllowedRequest | None:
     """The rule for a value that shows where it goes.  It has no secret part of the value."""
     if database := parse_database_url(value):
         return parse_request_rule(database.request)
+
     text = value.decode("latin-1").strip()
     if TELEGRAM_TOKEN.fullmatch(text) and ":AA" in text:
         return parse_request_rule(f"api.telegram.org/bot{SECRET_MARKER}/*")
     if _TWILIO_ACCOUNT.fullmatch(text):
         return parse_request_rule(f"api.twilio.com/2010-04-01/Accounts/{SECRET_MARKER}/**")
+
     url, parts = URL.fullmatch(text), find_parts(text)
     if url is None or not parts:  # without parts, the host itself may be the secret
         return None
+
     host, path = url["host"].lower(), ""
     if parts[0].place == PATH:
         # Discord's libraries insert an API version.

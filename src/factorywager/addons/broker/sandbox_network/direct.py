@@ -39,12 +39,14 @@ class DirectConnections:
         sockets, loop = self._sockets, asyncio.get_running_loop()
         served: set[socket.socket] = set()
         hosts: Sequence[str] | None = None
+
         try:
             async with asyncio.TaskGroup() as group:
                 if sockets.is_redirected:
                     sockets.names.setblocking(False)
                     loop.add_reader(sockets.names, self._names.answer_next, sockets.names)
                     group.create_task(accept_clients(sockets.direct, partial(self._accept, is_redirected=True)))
+
                 while True:
                     if hosts != policy.list_hosts():
                         hosts = policy.list_hosts()

@@ -50,6 +50,7 @@ class NameServer:
             end += 1 + length
         if len(query) < end + 5 or query[2] & 0xF8 or query[4:6] != b"\0\1":
             return b""
+
         question, record, code = query[_HEADER : end + 5], b"", 0
         if not labels or end - _HEADER >= _MAX_NAME_BYTES or not all(map(_LABEL.fullmatch, labels)):
             code = _NO_SUCH_NAME
@@ -58,6 +59,7 @@ class NameServer:
                 record = b"\xc0\x0c" + _A_RECORD + struct.pack(">IH", _TTL, 4) + address.packed
             else:
                 code = _SERVER_FAILURE
+
         flags = 0x8480 | (query[2] & 1) << 8 | code  # an authoritative response, with recursion available
         return query[:2] + struct.pack(">5H", flags, 1, bool(record), 0, 0) + question + record
 

@@ -34,12 +34,14 @@ def send_messages(protocol: int, messages: Sequence[tuple[int, int, bytes]]) -> 
     """
     if sys.platform != "linux":
         raise NotImplementedError
+
     replies = []
     with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, protocol) as connection:
         connection.settimeout(_TIMEOUT)
         connection.send(
             b"".join(_HEADER.pack(16 + len(data), kind, flags, 0, 0) + data for kind, flags, data in messages)
         )
+
         pending = sum(flags != REQUEST for _, flags, _ in messages)
         while pending > 0:
             for kind, data in _split_records(connection.recv(1 << 16), _HEADER):
@@ -54,13 +56,13 @@ def send_messages(protocol: int, messages: Sequence[tuple[int, int, bytes]]) -> 
 
 def list_device_addresses() -> list[bytes]:
     """Return the binary IP addresses of this machine's network devices, except loopback."""
-    found = []
+    addresses = []
     for reply in send_messages(ROUTE, [(_GET_ADDRESS, _DUMP, bytes(8))]):
         attributes = dict(_split_records(reply[8:], struct.Struct("HH")))
         address = attributes.get(_LOCAL) or attributes.get(_ADDRESS)
         if address and struct.unpack_from("4xI", reply)[0] != LOOPBACK:
-            found.append(address)
-    return found
+            addresses.append(address)
+    return addresses
 
 
 def _split_records(data: bytes, header: struct.Struct) -> Iterator[tuple[int, bytes]]:

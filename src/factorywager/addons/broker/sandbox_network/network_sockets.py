@@ -28,10 +28,10 @@ class NetworkSockets:
     """
 
     def __init__(self, descriptors: Sequence[int]) -> None:
-        for each in descriptors:
-            os.set_inheritable(each, False)
+        for descriptor in descriptors:
+            os.set_inheritable(descriptor, False)
         self.report = descriptors[0]
-        self._all = [socket.socket(fileno=each) for each in descriptors[1:]]
+        self._all = [socket.socket(fileno=descriptor) for descriptor in descriptors[1:]]
         self.proxy, self.direct, self.names, *self._spare = self._all
 
     @classmethod
@@ -50,7 +50,7 @@ class NetworkSockets:
         spare = [socket.socket() for _ in range(MAX_PORTS)]
         with suppress(OSError):  # a kernel without IPv6
             spare += [socket.socket(socket.AF_INET6) for _ in range(MAX_PORTS)]
-        return cls([create_memory_file("report"), *(each.detach() for each in (proxy, direct, names, *spare))])
+        return cls([create_memory_file("report"), *(sock.detach() for sock in (proxy, direct, names, *spare))])
 
     @classmethod
     def receive(cls, channel: socket.socket) -> NetworkSockets:
@@ -66,17 +66,17 @@ class NetworkSockets:
         return bool(self.direct.getsockname()[1])
 
     def list_descriptors(self) -> list[int]:
-        return [self.report, *(each.fileno() for each in self._all)]
+        return [self.report, *(sock.fileno() for sock in self._all)]
 
     def open_ports(self, wanted: Iterable[tuple[str, int]]) -> list[int]:
         """Listen on these loopback addresses and ports too.  Returns the ports for which that failed."""
         failed = []
         for address, port in wanted:
-            if any(each.getsockname()[:2] == (address, port) for each in self._spare):
+            if any(spare.getsockname()[:2] == (address, port) for spare in self._spare):
                 continue
             family = socket.AF_INET6 if ":" in address else socket.AF_INET
             try:
-                free = next(each for each in self._spare if each.family == family and not each.getsockname()[1])
+                free = next(spare for spare in self._spare if spare.family == family and not spare.getsockname()[1])
                 free.bind((address, port))
                 free.listen(socket.SOMAXCONN)
             except (StopIteration, OSError):
@@ -86,7 +86,7 @@ class NetworkSockets:
 
     def list_open(self) -> list[socket.socket]:
         """The listeners of `open_ports`, whichever process called it."""
-        return [each for each in self._spare if each.fileno() >= 0 and each.getsockname()[1]]
+        return [spare for spare in self._spare if spare.fileno() >= 0 and spare.getsockname()[1]]
 
     def close(self) -> None:
         if self._all:

@@ -33,10 +33,12 @@ def redirect_traffic(tcp_port: int, dns_port: int) -> None:
     batch, family = struct.pack(">BBH", 0, 0, _NEW_TABLE >> 8), struct.pack(">BBH", socket.AF_INET, 0, 0)
     table = family + pack_attribute(1, _NAME)
     hook = _nest(4, _pack_numbers(_OUTPUT_HOOK, _NAT_PRIORITY))
+
     not_loopback = _match_bytes(_IP_HEADER, 16, b"\x7f", negated=True)
     tcp = _match_bytes(_IP_HEADER, 9, b"\x06")
     dns = _match_bytes(_IP_HEADER, 9, b"\x11") + _match_bytes(_TRANSPORT_HEADER, 2, struct.pack(">H", 53))
     rules = [not_loopback + tcp + _redirect_to(tcp_port), not_loopback + dns + _redirect_to(dns_port)]
+
     send_messages(
         _NETFILTER,
         [
@@ -47,6 +49,7 @@ def redirect_traffic(tcp_port: int, dns_port: int) -> None:
             (_END, REQUEST, batch),
         ],
     )
+
     default = struct.pack("8BI", socket.AF_INET, 0, 0, 0, 254, 3, 253, 1, 0)  # main table, link scope, unicast
     device, source = pack_attribute(4, struct.pack("I", LOOPBACK)), pack_attribute(7, socket.inet_aton("127.0.0.1"))
     send_messages(ROUTE, [(_NEW_ROUTE, CREATE, default + device + source)])
