@@ -48,7 +48,7 @@ _ISOLATION_OPTIONS: Final = (
     "--cap-drop",
     "ALL",
 )
-# They lead to what the command does not have.
+# These point to sockets, directories and proxies that the sandbox does not have.
 _REMOVED_VARIABLES: Final = frozenset(
     b"ALL_PROXY DBUS_SESSION_BUS_ADDRESS DISPLAY GPG_AGENT_INFO HTTP_PROXY SSH_AUTH_SOCK TEMP TMP TMPDIR "
     b"GIT_CONFIG_GLOBAL WAYLAND_DISPLAY XAUTHORITY XDG_RUNTIME_DIR all_proxy http_proxy".split()
@@ -59,8 +59,8 @@ class Sandbox:
     """A bubblewrap sandbox for one command.
 
     Attributes:
-        bubblewrap: the path of the program.
-        network: the command's.  The caller must call its `wait_for_trial`.
+        bubblewrap: the path of the `bwrap` executable.
+        network: the command's private network.  The caller must call its `wait_for_trial`.
     """
 
     _suggests_rules = True  # see `HostPolicy`
@@ -83,6 +83,7 @@ class Sandbox:
                 hint="use `fw agent run` without --sandbox: the command gets placeholders, but is not sandboxed; "
                 f"for a sandbox, run it in {'WSL 2' if sys.platform == 'win32' else 'a Linux virtual machine'}",
             )
+
         try:
             bubblewrap = find_program("bwrap", {"PATH": _SYSTEM_PATH})
         except PlatformError:
@@ -90,6 +91,7 @@ class Sandbox:
                 "the sandbox requires bubblewrap, which is not installed",
                 hint="install it (for example, `apt install bubblewrap`), or run without the sandbox",
             ) from None
+
         trial = [bubblewrap, *_ISOLATION_OPTIONS, *list_system_mounts(), "--", "true"]
         return cls(bubblewrap, PrivateNetwork(trial))
 
@@ -97,7 +99,7 @@ class Sandbox:
         """Find what the command will see, and return warnings for the user.
 
         Raises:
-            ArgumentValueError: it would see too much, or could replace what it must not change.
+            ArgumentValueError: the command would see too much, or could replace a file that it must not change.
         """
         from .git.config import format_paths
         from .project import Workspace  # a run without a sandbox imports this package for `manifests`
@@ -130,11 +132,11 @@ class Sandbox:
         """Return the launcher that starts a command with the sandbox's file system and network.
 
         Args:
-            files: the paths of its other files, each in a folder that has no others.  The first is the
+            files: the paths of the command's other files, each in a folder that has no others.  The first is the
                 broker's CA bundle, in a temporary folder.
 
         Raises:
-            NotStartedError: there is no such command, or it would not see itself.
+            NotStartedError: there is no such command, or it is not visible inside the sandbox.
         """
         self._tools.check_program(program)
         environment = {name: value for name, value in program.environment.items() if name not in _REMOVED_VARIABLES}

@@ -81,7 +81,7 @@ def hide_agent_servers(mounts: Mounts) -> None:
     """Hide the agents' sockets and saved environments wherever they are shared, even through `files`."""
     for agent, names in _HIDDEN.items():
         variable, default = _FILES[agent][0]
-        for directory in {os.path.realpath(each) for each in (expand_path(default, variable), expand_path(default))}:
+        for directory in {os.path.realpath(path) for path in (expand_path(default, variable), expand_path(default))}:
             if mounts.find_mount(directory) is not None and os.path.isdir(directory):
                 for path in (f"{directory}/{name}" for name in names):
                     if ensure_directory(path):

@@ -105,8 +105,8 @@ def match_paths(root: str, patterns: str) -> Iterator[str]:
 
 def list_companions(commands: Iterable[str]) -> list[tuple[str, str]]:
     """Return the directories from which these commands load toolchains, each with the patterns of its parts."""
-    found = set(commands)
-    return [(expand_path(path, variable), parts) for name, variable, path, parts in _COMPANIONS if name in found]
+    available = set(commands)
+    return [(expand_path(path, variable), parts) for name, variable, path, parts in _COMPANIONS if name in available]
 
 
 def list_settings_below(directory: str) -> list[str]:
@@ -157,11 +157,11 @@ class InstallationFinder:
             if f"{directory}/".startswith(f"{root}/") and not self._is_general(root):
                 return [*match_paths(root, parts)]
         for mark in ("/Cellar/", "/lib/node_modules/"):
-            root, found, _ = f"{directory}/".partition(mark)
-            if found:
+            root, separator, _ = f"{directory}/".partition(mark)
+            if separator:
                 return self._match_layout(root)
-        root, found, _ = f"{directory}/".partition("/node_modules/")
-        if found:
+        root, separator, _ = f"{directory}/".partition("/node_modules/")
+        if separator:
             return [f"{root}/node_modules"]
         return self._search_upward(directory)
 

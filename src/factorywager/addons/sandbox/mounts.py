@@ -37,8 +37,8 @@ class Mounts:
                 return
             parent = parent.rpartition("/")[0]
         below = f"{path}/"
-        for each in [each for each in self._mounts if each.startswith(below) and self._mounts[each][0] == "--symlink"]:
-            del self._mounts[each]
+        for link in [old for old in self._mounts if old.startswith(below) and self._mounts[old][0] == "--symlink"]:
+            del self._mounts[link]
         self._mounts[path] = mount
 
     def share(self, named: Sequence[str], home: str) -> None:
@@ -47,26 +47,29 @@ class Mounts:
         Each is mounted at its real path, and symbolic links lead there.
         """
         near = user_home() or "/"  # as the command has it, while `home` may be behind a link
-        paths = [os.path.normpath(os.path.join(near, each[2:]) if each.startswith("~/") else each) for each in named]
+        paths = [os.path.normpath(os.path.join(near, path[2:]) if path.startswith("~/") else path) for path in named]
         places = {path.removesuffix(":ro"): path.endswith(":ro") for path in paths}
-        for path, is_fixed in sorted(places.items(), key=lambda each: os.path.realpath(each[0])):
+
+        for path, is_fixed in sorted(places.items(), key=lambda place: os.path.realpath(place[0])):
             real = os.path.realpath(path)
             if (
                 not os.path.isabs(path)
                 or is_within(home, real)
-                or any(is_within(real, each) for each in list_private_directories())
+                or any(is_within(real, private) for private in list_private_directories())
             ):
                 raise ArgumentValueError(
                     f"cannot share {path} with the sandbox: it is a relative path, or would expose your whole home "
                     "directory, your secrets or your session's sockets",
                     hint="in `files` under [agents], list only what the command needs, for example ~/.cache",
                 )
+
             if not os.path.exists(real):
                 continue
             if is_fixed:
                 self.cover(real, ("--ro-bind", real, real))
             if self.find_mount(real) is None:
                 self._mounts[real] = ("--ro-bind" if is_fixed else "--bind", real, real)
+
         for path in places:
             if (real := os.path.realpath(path)) != path and self.find_mount(real) and self.find_mount(path) is None:
                 self._mounts[path] = ("--symlink", real, path)
@@ -112,9 +115,11 @@ class Mounts:
         self._mounts[path] = mount
 
     def find_mount(self, path: str) -> str | None:
-        """The nearest mount that has a path."""
-        found = [each for each, mount in self._mounts.items() if mount[0] != "--symlink" and is_within(path, each)]
-        return max(found, key=len, default=None)
+        """Return the nearest mount that contains a path."""
+        candidates = [
+            point for point, mount in self._mounts.items() if mount[0] != "--symlink" and is_within(path, point)
+        ]
+        return max(candidates, key=len, default=None)
 
     def hide_private_directories(self) -> None:
         """Cover our own data, the keyrings and the session's sockets wherever a shared directory contains them."""
@@ -128,19 +133,19 @@ class Mounts:
 
     def list_arguments(self) -> list[str]:
         """Return bubblewrap's arguments, parent directories first."""
-        return [word for path in sorted(self._mounts, key=lambda each: each.split("/")) for word in self._mounts[path]]
+        return [word for path in sorted(self._mounts, key=lambda path: path.split("/")) for word in self._mounts[path]]
 
 
 def list_private_directories() -> list[str]:
-    """The places of this program, of the keyrings, and of the session's sockets."""
+    """Return the directories of this program, of the keyrings, and of the session's sockets."""
     data = data_home()
     places = [default_vault_directory(), state_directory(), cache_directory(), config_directory()]
     places += [f"{data}/keyrings", f"{data}/kwalletd", os.environ.get("XDG_RUNTIME_DIR"), "/run"]
-    return [os.path.realpath(each) for each in places if each]
+    return [os.path.realpath(place) for place in places if place]
 
 
 def ensure_directory(path: str) -> bool:
     """Create a directory so that the command cannot create it. Returns whether it exists."""
-    with suppress(OSError):  # what its user cannot make, the command cannot either
+    with suppress(OSError):  # if the user cannot create it, neither can the command
         os.makedirs(path, 0o700, exist_ok=True)
     return os.path.isdir(path)

@@ -36,6 +36,7 @@ def mount_network_files(ca_bundle_path: str, environment: Mapping[bytes, bytes],
         "/etc/resolv.conf": f"nameserver {NAME_SERVER}\nsearch .\n".encode(),
         "/etc/nsswitch.conf": b"hosts: files dns\n" + switch,
     }
+
     bundle = _read_file(ca_bundle_path)
     stores = (list_distribution_bundles(), _merge_bundles), (list_keystores(environment), add_certificates)
     for paths, extend in stores:
@@ -43,6 +44,7 @@ def mount_network_files(ca_bundle_path: str, environment: Mapping[bytes, bytes],
             is_visible = path.startswith(("/etc/", "/usr/")) or mounts.find_mount(path) is not None
             if is_visible and (before := _read_file(path)):
                 files[path] = extend(before, bundle)
+
     words = []
     for number, (path, data) in enumerate(files.items()):
         source = os.path.join(os.path.dirname(ca_bundle_path), f"system-{number}")
@@ -56,19 +58,23 @@ def summarize_network(sockets: NetworkSockets, *, suggests_rules: bool = True) -
     """Warnings about the servers that the command could not reach."""
     if sys.platform == "win32":
         raise NotImplementedError
+
     warnings = []
     if not sockets.is_redirected:
         warnings.append("only clients that use HTTPS_PROXY could reach the network: nftables is not available here")
+
     try:
         report = json.loads(os.pread(sockets.report, _MAX_REPORT_BYTES, 0).partition(b"\n")[0])
     except ValueError:  # nothing was reported
         return warnings
+
     for server in report["blocked"][:_MAX_SHOWN]:
         command = format_host_command(server) if suggests_rules else ""
         warnings.append(f"the sandbox blocked {server}" + (f"; to allow it, run: {command}" if command else ""))
     if (count := len(report["blocked"]) - _MAX_SHOWN) > 0:
         more = f"{'over ' if report['more'] else ''}{format_count(count, 'more host')}"
         warnings.append(f"the sandbox blocked {more}; run `fw agent rule list` to see them")
+
     warnings += [
         f"localhost:{port} was not forwarded: the port was in use in the sandbox, or `hosts` has more than "
         f"{MAX_PORTS} local ports"
@@ -81,7 +87,7 @@ def _merge_bundles(system: bytes, ours: bytes, /) -> bytes:
     """The system's bundle with those of our certificates that it lacks; clients parse all of it at each start."""
     pattern = re.compile(b"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
     present = {*pattern.findall(system)}
-    return b"\n".join([system, *(each for each in pattern.findall(ours) if each not in present), b""])
+    return b"\n".join([system, *(pem for pem in pattern.findall(ours) if pem not in present), b""])
 
 
 def _read_file(path: str) -> bytes:

@@ -80,7 +80,7 @@ class PrivateNetwork:
             self._fail(status)
 
     def _end_trial(self) -> int:
-        """Collect its output, and return its status; 0 if that was done before."""
+        """Collect the trial's output, and return its status; 0 if that was done before."""
         if self._channel.fileno() < 0:
             return 0
         with self._channel:
@@ -100,8 +100,8 @@ class PrivateNetwork:
 
         The program gets an empty session keyring, and only the standard descriptors. It cannot replace `links`.
         """
-        for each in self._namespaces:
-            os.set_inheritable(each, True)
+        for namespace in self._namespaces:
+            os.set_inheritable(namespace, True)
         words = [*python_argv("-S", "-c", CODE), *map(str, [*self._namespaces, os.getpid(), len(links)])]
         words += [*links, *bubblewrap, "--"]
         return Program([*map(os.fsencode, words), *program.argv, os.fsencode(IMPORT_PATH)], program.environment)

@@ -49,11 +49,12 @@ def block_terminal_injection() -> bool:
     numbers = _IOCTL.get(os.uname().machine)
     if numbers is None or sys.maxsize < 1 << 32:
         return False
+
     code: list[tuple[int, int, int, int]] = [(_LOAD, 0, 0, _ARCHITECTURE)]
     for architecture, ioctls in numbers.items():
         block: list[tuple[int, int, int, int]] = [
             (_LOAD, 0, 0, _NUMBER),
-            *((_JUMP_IF_EQUAL, len(ioctls) - at, 0, number) for at, number in enumerate(ioctls)),
+            *((_JUMP_IF_EQUAL, len(ioctls) - index, 0, number) for index, number in enumerate(ioctls)),
             (_RETURN, 0, 0, _ALLOW),
             (_LOAD, 0, 0, _SECOND_ARGUMENT),
             (_JUMP_IF_EQUAL, 2, 0, _TIOCSTI),
@@ -63,6 +64,7 @@ def block_terminal_injection() -> bool:
         ]
         code += [(_JUMP_IF_EQUAL, 0, len(block), architecture), *block]
     code.append((_RETURN, 0, 0, _FAIL | errno.ENOSYS))
-    instructions = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *each) for each in code))
+
+    instructions = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in code))
     program = struct.pack("HP", len(code), ctypes.addressof(instructions))
     return bool(ctypes.CDLL(None).prctl(_SET_SECCOMP, ctypes.c_ulong(_FILTER_MODE), program, None, None) == 0)

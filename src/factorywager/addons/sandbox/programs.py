@@ -90,8 +90,8 @@ class ProgramSearch:
         self.commands: set[str] = set()
         self.withheld: dict[str, str] = {}
         self.installations = InstallationFinder()
-        self._writable = tuple(f"{each}/" for each in writable)
-        self._private = tuple(f"{each}/" for each in list_private_directories())
+        self._writable = tuple(f"{path}/" for path in writable)
+        self._private = tuple(f"{path}/" for path in list_private_directories())
         self._home = os.path.realpath(user_home() or "/")
         self._seen: set[str] = set()
         self._projects: dict[str, bool] = {}
@@ -105,7 +105,7 @@ class ProgramSearch:
         for directory in dict.fromkeys([*os.environ.get("PATH", "").split(":"), *toolchains, "/etc/alternatives"]):
             if directory.startswith("/") and not _WINDOWS_DRIVE.match(directory):
                 self.add_directory(directory)
-        for directory in dict.fromkeys([root, get_current_directory(), *(each[:-1] for each in self._writable)]):
+        for directory in dict.fromkeys([root, get_current_directory(), *(prefix[:-1] for prefix in self._writable)]):
             for name in (".venv", "venv", "env"):
                 self._add_base_python(f"{directory}/{name}")
         self.add_companions()
@@ -113,21 +113,23 @@ class ProgramSearch:
     def add_companions(self) -> None:
         """Add the toolchains that the programs found so far manage, such as rustup's."""
         for directory, parts in list_companions(self.commands):
-            found = resolve_path(directory)
-            if self.is_trusted(found):
-                self._share(found, match_paths(found.real, parts))
+            resolved = resolve_path(directory)
+            if self.is_trusted(resolved):
+                self._share(resolved, match_paths(resolved.real, parts))
 
     def add_directory(self, path: str) -> None:
         """Add the programs in a directory on PATH."""
-        found = resolve_path(path)
-        directory = found.real
-        if not self.is_trusted(found) or not os.path.isdir(directory):
+        resolved = resolve_path(path)
+        directory = resolved.real
+        if not self.is_trusted(resolved) or not os.path.isdir(directory):
             return
-        self.links |= found.links
+
+        self.links |= resolved.links
         if directory in self._seen:
             return
         self._seen.add(directory)
-        self._add_installation(found, directory)
+
+        self._add_installation(resolved, directory)
         is_shared = self.is_shared(directory)
         with suppress(OSError), os.scandir(directory) as entries:
             for entry in entries:
@@ -138,6 +140,7 @@ class ProgramSearch:
                         self.add_program(entry.path)
                 elif not is_shared or directory == "/usr/local/bin":
                     self.add_program(entry.path)
+
         if directory.endswith("/shims"):  # all of them start the version manager, which may be installed elsewhere
             for name in list_names(directory)[-1:]:
                 self.add_program(f"{directory}/{name}")
@@ -218,9 +221,11 @@ class ProgramSearch:
         if os.path.isabs(sys.argv[0]):
             self.add_program(sys.argv[0])
         for directory in (f"{IMPORT_PATH}/factorywager", sys.prefix):
-            found = resolve_path(directory)
+            resolved = resolve_path(directory)
             is_prefix = directory == sys.prefix
-            self._share(found, self.installations.find_parts(f"{found.real}/bin") if is_prefix else [found.real])
+            self._share(
+                resolved, self.installations.find_parts(f"{resolved.real}/bin") if is_prefix else [resolved.real]
+            )
 
     def _add_installation(self, found: ResolvedPath, directory: str) -> None:
         if not f"{directory}/".startswith((*SYSTEM_PREFIXES, *self._writable)):
@@ -263,7 +268,7 @@ class ProgramSearch:
         if directory not in self._projects:
             # ~/.nvm, ~/.pyenv and Homebrew are git repositories too
             is_tool = directory.startswith((f"{self._home}/.", *SYSTEM_PREFIXES)) or "linuxbrew/" in directory
-            above = [each for each in _list_upward(directory) if not is_within(self._home, each)]
+            above = [parent for parent in _list_upward(directory) if not is_within(self._home, parent)]
             self._projects[directory] = not is_tool and any(map(is_project, above))
         return self._projects[directory]
 

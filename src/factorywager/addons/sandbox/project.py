@@ -50,6 +50,7 @@ class Workspace:
         self._repository = self._git and find_repository(self._git, root, os.path.realpath(self._home))
         if self._repository and self._repository.top != root and self._is_ignored(root):
             self._repository = None
+
         self._root, self._top = root, self._repository.top if self._repository else root
         self._storage = SandboxStorage(self._top, "contain")
         self._state = SharedState(self._top, manifests.STATE_KIND)
@@ -59,6 +60,7 @@ class Workspace:
         self._warnings: list[str] = []
         self.hidden: list[str] = []
         self._is_started = False
+
         mounts.bind(self._top)
         if self._repository and not is_within(self._repository.common, self._top):
             mounts.bind(self._repository.common)
@@ -124,7 +126,7 @@ class Workspace:
         if self._is_started:
             self._is_started = False
             steps += [self._end, *(copy.finish for copy in self._copies)]
-            steps += [partial(keep, each) for each in sorted(self._find_common_directories())]
+            steps += [partial(keep, common) for common in sorted(self._find_common_directories())]
         steps.append(partial(self._storage.finish, worktrees))
         for step in steps:
             try:
@@ -135,21 +137,23 @@ class Workspace:
         return warnings
 
     def _find_common_directories(self) -> set[str]:
-        found = {f"{self._top}/.git", *self._roots[1:]}  # the command may have run `git init`
-        return {each for path in found for each in list_git_directories(path)}
+        tops = {f"{self._top}/.git", *self._roots[1:]}  # the command may have run `git init`
+        return {directory for path in tops for directory in list_git_directories(path)}
 
     def _start(self, repositories: Sequence[str]) -> None:
         record, git = self._state.record, self._git
         tree = scan_tree(self._roots)
         self._warnings += self._check_changes(tree)  # of a run that was killed, or that is still running
         watched = [*tree.manifests, *self._files]
+
         git_directories: list[str] = []
         if git is not None:
             settings = read_settings(git, self._top)
             remotes = [self._policy.locate_remote(entry.partition("url\n")[2]) for _, _, entry in settings]
-            tops = [*repositories, *(each for each in remotes if each in tree.git_directories)]
-            found = [each for path in tops if path for each in list_git_directories(path)]
-            git_directories = [each for each in dict.fromkeys(found) if self._mounts.is_writable(each)]
+            tops = [*repositories, *(remote for remote in remotes if remote in tree.git_directories)]
+            candidates = [nested for path in tops if path for nested in list_git_directories(path)]
+            git_directories = [path for path in dict.fromkeys(candidates) if self._mounts.is_writable(path)]
+
             for directory in git_directories:
                 self._copies.append(PrivateGitCopy(git, self._policy, directory))
                 self._warnings += self._copies[-1].attach(self._mounts)
@@ -157,13 +161,16 @@ class Workspace:
                 show_worktrees(self._mounts, directory)
             if self._repository and self._repository.own != self._repository.common:
                 self._mounts.protect(f"{self._repository.own}/commondir")
+
             self._user_settings = select_user_settings(settings)
             show_user_files(self._mounts, self._user_settings, self._home)
             self._warnings += self._sync_user_config()
+
             record["hook directories"], included = self._find_git_files(settings, git_directories)
             watched += included
             if self._root != self._top:
                 self._hide_dotenv_files(git)
+
         record["git"] = GitSweeper(git, self._policy).take_snapshot(tree, git_directories)
         record["unreadable"] = tree.unreadable
         record[manifests.START_HASHES] = self._hash_files([*record.get(manifests.START_HASHES, ()), *watched])
@@ -220,12 +227,14 @@ class Workspace:
             warnings.append(
                 f"{format_paths(config_files)} changed while the sandbox ran; review the change, then run `fw allow`"
             )
+
         team_files = [path for path in changed if is_team_file(path)]
         if team_files:
             warnings.append(
                 f"{format_paths(team_files)} changed while the sandbox ran; "
                 "review the change with git before you use or share the team's secrets"
             )
+
         if others := [path for path in changed if path not in (*config_files, *team_files)]:
             warnings.append(
                 f"{format_paths(others)} changed while the sandbox ran; review the change before git or direnv runs it"
@@ -234,7 +243,7 @@ class Workspace:
 
     def _hash_files(self, paths: Iterable[str]) -> dict[str, str | None]:
         folders = self._state.record.get("hook directories", ())
-        hooks = [f"{each}/{name}" for each in folders for name in list_names(os.path.realpath(each))]
+        hooks = [f"{folder}/{name}" for folder in folders for name in list_names(os.path.realpath(folder))]
         return {path: manifests.hash_file(path) for path in [*paths, *hooks] if is_within(path, self._top)}
 
     def _find_git_files(
@@ -249,6 +258,7 @@ class Workspace:
             if os.path.islink(hooks := f"{directory}/hooks"):
                 folders.append(hooks)
             files += [os.path.realpath(path) for name in list_names(hooks) if os.path.islink(path := f"{hooks}/{name}")]
+
         for _, origin, entry in settings:
             key, _, value = entry.partition("\n")
             if key == "core.hookspath":
@@ -257,7 +267,7 @@ class Workspace:
                     folders.append(os.path.dirname(path))
             elif key.startswith(("include.", "includeif.")):
                 files.append(path := os.path.realpath(os.path.join(os.path.dirname(origin), os.path.expanduser(value))))
-                if any(is_within(path, each) for each in git_directories):
+                if any(is_within(path, directory) for directory in git_directories):
                     self._mounts.protect(path)
         return folders, files
 

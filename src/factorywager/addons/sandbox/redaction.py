@@ -102,9 +102,9 @@ def _redact_lines(text: str) -> str:
 
 def _redact_value(key: str, value: Any) -> Any:
     if isinstance(value, dict):
-        return {name: kept for name, each in value.items() if (kept := _redact_value(name, each)) is not None}
+        return {name: kept for name, member in value.items() if (kept := _redact_value(name, member)) is not None}
     if isinstance(value, list):
-        return [kept for each in value if (kept := _redact_value(key, each)) is not None]
+        return [kept for element in value if (kept := _redact_value(key, element)) is not None]
     if isinstance(value, str):
         return _redact_text(key, value)
     return None if _SECRET_KEY.search(key) else value

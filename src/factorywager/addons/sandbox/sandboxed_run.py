@@ -69,8 +69,8 @@ class SandboxedRun(BrokeredRun):
                 raise
             message, descriptors, _, _ = socket.recv_fds(self._sandbox.network.link, 1, MAX_DESCRIPTORS)
             socket.send_fds(sender, [message], descriptors)
-            for each in descriptors:
-                os.close(each)
+            for descriptor in descriptors:
+                os.close(descriptor)
 
     def build_plan(self, resources: RunResources) -> RunPlan:
         """Prepare the sandbox and the broker."""
@@ -160,25 +160,25 @@ class _RegistryCredentials:
 
     def read_reference(self, text: str) -> str | None:
         name = b"a registry's credentials"
-        found = self._read(
+        values = self._read(
             lambda: resolve_references(
                 self._session.operations, find_references({name: os.fsencode(text)}, "your configuration")
             )
         )
-        return os.fsdecode(found[name]) if found else None
+        return os.fsdecode(values[name]) if values else None
 
     def read_login(self, tool: str, places: tuple[str, ...]) -> tuple[str, str] | None:
         from factorywager.addons.integrations.helpers.lookup import look_up
         from factorywager.model.credential_request import CredentialRequest
 
         question = CredentialRequest(tool, "get", places, None if tool == "git" else "")
-        found = self._read(lambda: look_up(self._session.operations, HELPERS_SERVICE, question))
-        if found is None or found.value is None:
+        login = self._read(lambda: look_up(self._session.operations, HELPERS_SERVICE, question))
+        if login is None or login.value is None:
             return None
-        with found.value.bytes as view:
+        with login.value.bytes as view:
             password = os.fsdecode(bytes(view).partition(b"\n")[0])  # git's attributes follow it
-        found.value.wipe()
-        return found.user, password
+        login.value.wipe()
+        return login.user, password
 
     def read_password(self, service: str, user: str) -> str | None:
         from factorywager.addons.integrations.passwords import Passwords

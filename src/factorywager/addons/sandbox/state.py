@@ -78,6 +78,7 @@ class SharedState:
                         f"another sandbox has locked {self.directory}", hint="wait until it has started or ended"
                     )
                 time.sleep(0.02)
+
             self.record = read_record(self.directory)
             if self._running is None:
                 self._running = self._open("running")

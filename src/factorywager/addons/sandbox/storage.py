@@ -54,7 +54,7 @@ class SandboxStorage:
         self._home = os.path.normpath(user_home() or "/")
         self._persistent = {self._home, os.path.dirname(root)} - {"/", *_TEMPORARY}
         every = {*self._persistent, *_TEMPORARY}
-        self._places = sorted(each for each in every if not any(is_within(each, top) for top in every - {each}))
+        self._places = sorted(path for path in every if not any(is_within(path, top) for top in every - {path}))
         self._is_attached = False
         self._offers_move = kind != "install"  # what an install script writes there may be an attack
 
@@ -71,18 +71,20 @@ class SandboxStorage:
                 self._return_copies(is_last=True)
                 self._remove_mount_points()
             self._is_attached = True
+
             words = []
             for path in sorted({*self._places, *self._persistent}):
                 self._make_mount_point(path, "directory")
             for path in self._places:
                 words += ["--bind", self.locate(path), path]
+
             mounted: list[str] = []
             for mount in _split_mounts(arguments):
                 path = mount[-1]
                 if mount[0] == "--tmpfs" and path in _TEMPORARY:
                     continue
-                is_ours = any(is_within(path, each) for each in self._places)
-                if not is_ours or any(is_within(path, each) for each in mounted) or self._prepare_mount(mount):
+                is_ours = any(is_within(path, place) for place in self._places)
+                if not is_ours or any(is_within(path, earlier) for earlier in mounted) or self._prepare_mount(mount):
                     words += mount
                 if mount[0] != "--dir":
                     mounted.append(path)
@@ -97,17 +99,20 @@ class SandboxStorage:
         if not self._is_attached:
             return []
         self._is_attached = False
+
         with self._state.update(running=False) as is_last:
             record = self._state.record
             self._return_copies(is_last=is_last)
             temporary = self._list_temporary_worktrees()
-            found = sorted({*self._list_written(worktrees), *temporary} - {*worktrees})
-            new = [path for path in found if path not in record.get("reported", ())]
-            record["reported"] = found
+            written = sorted({*self._list_written(worktrees), *temporary} - {*worktrees})
+            new = [path for path in written if path not in record.get("reported", ())]
+            record["reported"] = written
+
             if is_last:
                 self._remove_mount_points()
                 for path in _TEMPORARY:
                     self._empty_directory(path, {*self._persistent, *worktrees, *temporary})
+
         if not new:
             return []
         notes = [
@@ -149,6 +154,7 @@ class SandboxStorage:
             parent in points and stat.S_ISDIR(untrusted.read_mode(self.locate(parent)))
         ):
             self._make_mount_point(parent, "directory")
+
         stored = self.locate(path)
         mode = untrusted.read_mode(stored)
         points[path] = kind
@@ -158,6 +164,7 @@ class SandboxStorage:
                     return
             elif (stat.S_ISDIR if kind == "directory" else stat.S_ISREG)(mode):
                 return
+
             if mode:
                 untrusted.move_aside(stored)
             if kind == "link":
@@ -221,7 +228,8 @@ class SandboxStorage:
         record = self._state.record
         skipped = {*(f"{self._home}/{name}" for name in _UNREPORTED), *record["copies"]}
         below = {*skipped, *record["mount points"], *worktrees}
-        found, pending = set(), [*self._persistent]
+
+        written, pending = set(), [*self._persistent]
         while pending:
             directory = pending.pop()
             for name in untrusted.list_names(self.locate(directory)):
@@ -231,29 +239,29 @@ class SandboxStorage:
                 if (
                     path not in worktrees
                     and stat.S_ISDIR(untrusted.read_mode(self.locate(path)))
-                    and (os.path.isdir(path) or any(is_within(each, path) for each in below))
+                    and (os.path.isdir(path) or any(is_within(inner, path) for inner in below))
                 ):
                     pending.append(path)
                 else:
-                    found.add(path)
-        return sorted(found)
+                    written.add(path)
+        return sorted(written)
 
     def _list_temporary_worktrees(self) -> list[str]:
         """Return the worktrees of real repositories, even if git outside has pruned its record of them."""
-        found = []
+        worktrees = []
         for entry in scan_tree(map(self.locate, _TEMPORARY)).pointers:
             path = os.path.dirname(entry).removeprefix(self.locate(""))
             common, is_linked, _ = (
                 (untrusted.read_file(entry) or b"").removeprefix(b"gitdir: ").partition(b"/worktrees/")
             )
             if is_linked and os.path.isdir(os.path.join(path, os.fsdecode(common))):
-                found.append(path)
-        return found
+                worktrees.append(path)
+        return worktrees
 
     def _empty_directory(self, directory: str, kept: Collection[str]) -> None:
         for name in untrusted.list_names(self.locate(directory)):
             path = f"{directory}/{name}"
-            if not any(is_within(each, path) for each in kept):
+            if not any(is_within(inner, path) for inner in kept):
                 untrusted.remove_tree(self.locate(path))
             elif path not in kept:
                 self._empty_directory(path, kept)

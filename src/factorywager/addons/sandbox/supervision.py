@@ -52,6 +52,7 @@ def run_sandboxed(bubblewrap: Sequence[str], program: Program, supervisor: int) 
         signal.SIGCHLD
     }
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+
     sandbox, job = _Sandbox(bubblewrap), _Job()
     try:
         mask = signal.pthread_sigmask(signal.SIG_BLOCK, signals | _TERMINAL_STOPS)
@@ -60,6 +61,7 @@ def run_sandboxed(bubblewrap: Sequence[str], program: Program, supervisor: int) 
     finally:
         sandbox.close()
         had_terminal = job.restore_terminal()
+
     if had_terminal and os.WIFSIGNALED(status) and os.WTERMSIG(status) == signal.SIGINT:
         signal_own_group(signal.SIGINT)  # Ctrl-C is meant for the rest of the caller's job too
     return exit_like_child(status)
@@ -71,7 +73,7 @@ class _Sandbox:
     def __init__(self, bubblewrap: Sequence[str]) -> None:
         import _socket  # `socket` takes 5 ms to import
 
-        self._keeper, theirs = (each.detach() for each in _socket.socketpair())
+        self._keeper, theirs = (end.detach() for end in _socket.socketpair())
         info, their_info = os.pipe()
         os.set_inheritable(their_info, True)
         self._bubblewrap = os.posix_spawn(

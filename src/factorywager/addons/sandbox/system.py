@@ -10,7 +10,7 @@ from factorywager.model.settings import SANDBOX_MARK
 from .installations import match_paths
 
 SYSTEM_DIRECTORIES: Final = ("/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/libx32")
-SYSTEM_PREFIXES: Final = (*(f"{each}/" for each in SYSTEM_DIRECTORIES), "/etc/alternatives/")
+SYSTEM_PREFIXES: Final = (*(f"{path}/" for path in SYSTEM_DIRECTORIES), "/etc/alternatives/")
 _PRIVATE_MOUNTS: Final = ("--proc", "/proc", "--dev", "/dev", "--tmpfs", "/tmp")  # noqa: S108 - the command's own
 # Programs need these to find libraries, users, the time zone and CAs. None holds a key.
 _CONFIGURATION: Final = (

@@ -55,14 +55,14 @@ def copy_settings(mounts: Mounts, search: ProgramSearch, root: str, *, with_inpu
 
     def copy_file(path: str, redact: Callable[[str], str]) -> str:
         """Copy a file unless the sandbox must not get it or has it, and return the original text of a copy."""
-        found = resolve_path(path)
+        resolved = resolve_path(path)
         place = os.path.join(os.path.realpath(os.path.dirname(path)), os.path.basename(path))
-        if place in copies or not search.is_trusted(found) or not os.path.isfile(found.real):
+        if place in copies or not search.is_trusted(resolved) or not os.path.isfile(resolved.real):
             return ""
-        if (mount := mounts.find_mount(place)) is not None and (mount not in search.paths or place != found.real):
+        if (mount := mounts.find_mount(place)) is not None and (mount not in search.paths or place != resolved.real):
             return ""  # the user shares the file itself
         try:
-            text = os.fsdecode(read_regular_file(found.real, _MAX_FILE_BYTES))
+            text = os.fsdecode(read_regular_file(resolved.real, _MAX_FILE_BYTES))
         except OSError:
             return ""  # the tool cannot read it either
         copies[place] = os.fsencode(redact(text))
@@ -88,9 +88,9 @@ def _list_outside_paths(values: Sequence[str], search: ProgramSearch) -> Iterato
     for word in " ".join(values).split():
         if not (path := word.removeprefix("file://")).startswith("/"):
             continue
-        found = resolve_path(path)
-        is_private = is_within(home, found.real) or any(is_within(found.real, each) for each in private)
-        if search.is_trusted(found) and not (is_private or is_system_path(path) or search.is_shared(found.real)):
+        resolved = resolve_path(path)
+        is_private = is_within(home, resolved.real) or any(is_within(resolved.real, folder) for folder in private)
+        if search.is_trusted(resolved) and not (is_private or is_system_path(path) or search.is_shared(resolved.real)):
             yield path
 
 

@@ -39,6 +39,7 @@ def scan_tree(roots: Iterable[str]) -> ScannedTree:
     """Search directories without following links."""
     if sys.platform != "linux":
         raise NotImplementedError
+
     tree, pending = ScannedTree(set(), [], [], []), [*roots]
     while pending:
         directory = pending.pop()
@@ -52,6 +53,7 @@ def scan_tree(roots: Iterable[str]) -> ScannedTree:
             continue
         except OSError:
             continue
+
         if "HEAD" in entries and ("objects" in entries or "commondir" in entries):
             tree.git_directories.add(directory)
         for name, is_directory in entries.items():

@@ -22,18 +22,20 @@ def open_parent(path: str, *, create: bool = False) -> Iterator[tuple[int, str]]
     """Yield a descriptor of the path's directory, and the last component."""
     if sys.platform != "linux":
         raise NotImplementedError
+
     *parents, name = path.split("/")
     directory = _open_real_directory("/".join(parents))
     if directory is None:
         directory = os.open("/", O_PATH)
     else:
         parents = []
+
     try:
-        for each in filter(None, parents):
+        for component in filter(None, parents):
             if create:
                 with suppress(FileExistsError):
-                    os.mkdir(each, dir_fd=directory)
-            above, directory = directory, os.open(each, O_PATH | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=directory)
+                    os.mkdir(component, dir_fd=directory)
+            above, directory = directory, os.open(component, O_PATH | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=directory)
             os.close(above)
         yield directory, name
     finally:
@@ -71,9 +73,9 @@ def read_file(path: str) -> bytes | None:
     with suppress(OSError), open_parent(path) as (directory, name):
         descriptor = os.open(name, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=directory)
         try:
-            found = os.fstat(descriptor)
-            if stat.S_ISREG(found.st_mode) and found.st_size <= MAX_FILE_BYTES:
-                return os.read(descriptor, found.st_size)
+            status = os.fstat(descriptor)
+            if stat.S_ISREG(status.st_mode) and status.st_size <= MAX_FILE_BYTES:
+                return os.read(descriptor, status.st_size)
         finally:
             os.close(descriptor)
     return None
@@ -120,12 +122,12 @@ def remove_file(path: str) -> None:
 
 def remove_tree(path: str) -> None:
     """Remove as much as possible of a tree that no running sandbox can change."""
-    pending, found = [path], []
+    pending, visited = [path], []
     while pending:
-        found.append(each := pending.pop())
-        if stat.S_ISDIR(read_mode(each)):
+        visited.append(current := pending.pop())
+        if stat.S_ISDIR(read_mode(current)):
             with suppress(OSError):
-                os.chmod(each, 0o700)  # Go and Nix leave read-only directories
-            pending += [f"{each}/{name}" for name in list_names(each)]
-    for each in reversed(found):
-        remove_file(each)
+                os.chmod(current, 0o700)  # Go and Nix leave read-only directories
+            pending += [f"{current}/{name}" for name in list_names(current)]
+    for current in reversed(visited):
+        remove_file(current)

@@ -37,7 +37,9 @@ class ToolView:
             mounts.add(path, ("--ro-bind", path, path))
         for path in list_tool_files():
             mounts.add(path, ("--ro-bind-try", path, path))
+
         self._copies = copy_settings(mounts, search, root, with_inputs=self._with_inputs)
+
         home = os.path.normpath(user_home() or "/")
         links = {path: target for path, target in search.links.items() if not is_within(home, path)}
         if (real_home := os.path.realpath(home)) != home:  # in the sandbox, these are two directories
@@ -46,6 +48,7 @@ class ToolView:
         for path, target in sorted(links.items()):
             if not is_system_path(path) and not path.startswith(("/proc/", "/dev/")):
                 mounts.add(path, ("--symlink", target, path))
+
         self.warnings = [
             f"{path} is not available in the sandbox, because it {reason}; {self._suggest_sharing(path)}"
             for path, reason in search.withheld.items()
@@ -86,8 +89,8 @@ class ToolView:
 
     def _is_replaced(self, path: str) -> bool:
         """Whether the sandbox would run another program of the same name."""
-        found = [find_command(os.path.basename(path), each) for each in os.environ.get("PATH", "").split(":")]
-        first, *others = [*filter(None, found)] or [""]
+        candidates = [find_command(os.path.basename(path), folder) for folder in os.environ.get("PATH", "").split(":")]
+        first, *others = [*filter(None, candidates)] or [""]
         return first == path and not self._is_visible(path) and any(map(self._is_visible, others))
 
     def _suggest_sharing(self, path: str) -> str:

@@ -29,14 +29,14 @@ def compare_with_head(paths: Iterable[str], root: str, home: str) -> dict[str, b
             by_top.setdefault(top, []).append(path)
     if not by_top or (program := find_git(root)) is None:
         return {}
-    git, found = GitRunner(program), {}
+    git, is_unchanged = GitRunner(program), {}
     for top, files in by_top.items():
         with suppress(FactoryWagerError):  # then nothing counts as committed
             if repository := find_repository(git, top, home):
                 for path, blob in _read_blobs(git, repository, files):
                     data = read_file(path)
-                    found[path] = data is not None and blob in (data, data.replace(b"\r\n", b"\n"))
-    return found
+                    is_unchanged[path] = data is not None and blob in (data, data.replace(b"\r\n", b"\n"))
+    return is_unchanged
 
 
 def _read_blobs(git: GitRunner, repository: RepositoryLayout, paths: Sequence[str]) -> Iterator[tuple[str, bytes]]:

@@ -25,7 +25,7 @@ _TIMEOUT: Final = 30.0
 @cache
 def find_git(root: str) -> str | None:
     """Return a git executable that a command which can write to `root` has not planted, if there is one."""
-    places = [each for each in os.get_exec_path() if not f"{os.path.realpath(each)}/".startswith(f"{root}/")]
+    places = [folder for folder in os.get_exec_path() if not f"{os.path.realpath(folder)}/".startswith(f"{root}/")]
     try:
         return os.path.realpath(find_program("git", {"PATH": ":".join([_SYSTEM_PATH, *places])}))
     except PlatformError:
@@ -68,8 +68,8 @@ class GitRunner:
                     self.run("config", "--file", path, *words, directory="/", environment=_ISOLATED)
             with open(path, "rb") as file:
                 data = file.read()
-        found = self.parse_config(data)
-        if found is None or any(found.get(key, []) != values for key, values in changes.items()):
+        edited = self.parse_config(data)
+        if edited is None or any(edited.get(key, []) != values for key, values in changes.items()):
             raise PlatformError("git could not edit its configuration")
         return data
 

@@ -34,22 +34,25 @@ def find_repository(git: GitRunner, root: str, home: str) -> RepositoryLayout | 
     top = find_worktree_root(root)
     if top is None or is_within(home, top):  # such as a repository of dotfiles
         return None
+
     entry = f"{top}/.git"
     git_directory = read_pointer(entry) or entry
     if not os.path.isfile(f"{git_directory}/HEAD"):
         return None
     if git_directory == entry:
         return RepositoryLayout(top, git_directory, git_directory)
+
     common = read_pointer(f"{git_directory}/commondir")
     if common is not None:
         is_linked = (
             os.path.dirname(git_directory) == f"{common}/worktrees" and read_pointer(f"{git_directory}/gitdir") == entry
         )
         return RepositoryLayout(top, git_directory, common) if is_linked else None
+
     trees = (git.parse_config(read_file(os.path.realpath(f"{git_directory}/config"))) or {}).get("core.worktree", ())
     return (
         RepositoryLayout(top, git_directory, git_directory)
-        if top in (os.path.realpath(os.path.join(git_directory, each)) for each in trees)
+        if top in (os.path.realpath(os.path.join(git_directory, tree)) for tree in trees)
         else None
     )
 
@@ -69,19 +72,19 @@ def read_pointer(path: str) -> str | None:
 
 def list_worktrees(common: str) -> dict[str, str]:
     """Return the path of each linked worktree, by its git directory."""
-    found = {}
+    worktrees = {}
     for name in list_names(f"{common}/worktrees"):
         directory = f"{common}/worktrees/{name}"
         if data := read_file(f"{directory}/gitdir"):
             entry = os.path.normpath(os.path.join(directory, os.fsdecode(data.rstrip(b"\r\n"))))
             if entry.endswith("/.git") and "\0" not in entry:
-                found[directory] = os.path.dirname(entry)
-    return found
+                worktrees[directory] = os.path.dirname(entry)
+    return worktrees
 
 
 def list_git_directories(common: str) -> list[str]:
     """Return a git directory and those of its submodules: each has its own configuration and hooks."""
-    found, pending = [], [common]
+    directories, pending = [], [common]
     while pending:
         directory = pending.pop()
         names = list_names(directory)
@@ -89,6 +92,6 @@ def list_git_directories(common: str) -> list[str]:
             pending += [f"{directory}/{name}" for name in names]
             continue
         if "config" in names:
-            found.append(directory)
+            directories.append(directory)
         pending += [f"{directory}/modules", f"{directory}/worktrees"]
-    return found
+    return directories

@@ -57,18 +57,19 @@ class GitConfigPolicy:
         for key, values in changes.items():
             # git takes the name of an unknown remote for a URL or a path
             if _generalize_key(key) in _REMOTES and all(
-                each == "." or after.get(f"remote.{each}.url") or _NETWORK_URL.fullmatch(each) for each in values
+                remote == "." or after.get(f"remote.{remote}.url") or _NETWORK_URL.fullmatch(remote)
+                for remote in values
             ):
                 harmless[key] = values
         return harmless
 
     def locate_remote(self, url: str) -> str | None:
         """Return the absolute path in a remote's URL, or ``None`` unless it is a plain local path."""
-        found = re.fullmatch(r"(?:file://(?=/))?([\w./][\w./+@ -]*)", url)
-        if found is None:
+        match = re.fullmatch(r"(?:file://(?=/))?([\w./][\w./+@ -]*)", url)
+        if match is None:
             return None
         path = "/"
-        for name in os.path.join(self._searched[0], found[1]).split("/"):
+        for name in os.path.join(self._searched[0], match[1]).split("/"):
             is_replaceable = any(is_within(os.path.dirname(path), top) for top in self._writable)
             if name == ".." and (is_replaceable or os.path.realpath(path) != path):
                 return None  # after a link, it leads elsewhere
@@ -78,12 +79,12 @@ class GitConfigPolicy:
     def _is_harmless(self, git_directory: str, key: str, values: list[str]) -> bool:
         kind = _generalize_key(key)
         if kind in _URLS:
-            return all(_NETWORK_URL.fullmatch(each) or self._is_fixed_path(git_directory, each) for each in values)
+            return all(_NETWORK_URL.fullmatch(url) or self._is_fixed_path(git_directory, url) for url in values)
         if kind == "submodule.*.update":
             return {*values} <= {"checkout", "rebase", "merge", "none"}
         if kind == "core.worktree":
-            paths = [os.path.realpath(os.path.join(git_directory, each)) for each in values]
-            return "/modules/" in git_directory and all(is_within(each, self._searched[0]) for each in paths)
+            paths = [os.path.realpath(os.path.join(git_directory, value)) for value in values]
+            return "/modules/" in git_directory and all(is_within(path, self._searched[0]) for path in paths)
         return _ANY_VALUE.fullmatch(kind) is not None
 
     def _is_fixed_path(self, git_directory: str, url: str) -> bool:
@@ -95,7 +96,7 @@ class GitConfigPolicy:
         if os.path.realpath(path) == path and any(is_within(path, top) for top in self._searched):
             return os.path.isfile(f"{path}/HEAD")  # `sweep` checks it, and later sandboxes cannot replace it
         paths = {path, *(os.path.realpath(path + suffix) for suffix in ("", ".git", "/.git"))}  # git tries each
-        return not any(is_within(each, top) for top in (*self._writable, "/proc", "/dev") for each in paths)
+        return not any(is_within(candidate, top) for top in (*self._writable, "/proc", "/dev") for candidate in paths)
 
 
 def _generalize_key(key: str) -> str:

@@ -55,12 +55,14 @@ class PrivateGitCopy:
         with self._state.update(running=True) as is_alone:
             if is_alone:
                 untrusted.remove_file(f"{self._config}.lock")
+
             if self._create_link():
                 mounts.pin_link(config)
                 folder = f"{self._directory}/{FOLDER}"
                 mounts.cover(folder, ("--bind", os.path.dirname(self._config), folder))
             else:
                 mounts.protect(config)
+
             if os.path.islink(hooks):
                 mounts.pin_link(hooks)
             else:
@@ -69,6 +71,7 @@ class PrivateGitCopy:
                 if os.path.isdir(hooks):
                     os.makedirs(self._hooks, exist_ok=True)
                     mounts.cover(hooks, ("--bind", self._hooks, hooks))
+
             return [*self._sync_config(), *self._sync_hooks()]
 
     def finish(self) -> list[str]:
@@ -83,12 +86,13 @@ class PrivateGitCopy:
             return warnings
 
     def _create_link(self) -> bool:
-        """Return whether the link is there. A read-only file system, or one without links, cannot have it."""
+        """Create the link, and return whether it exists. A read-only file system, or one without links, cannot."""
         path, moved = f"{self._directory}/config", f"{self._directory}/{_LINK_TARGET}"
         if locate_config(self._directory) == moved:
             return stat.S_ISREG(untrusted.read_mode(moved))
         if not stat.S_ISREG(untrusted.read_mode(path)):
             return False
+
         try:
             with _lock_file(path), untrusted.open_parent(path) as (top, name):
                 with untrusted.open_parent(moved, create=True) as (folder, _):
@@ -118,6 +122,7 @@ class PrivateGitCopy:
         git, record, path = self._git, self._state.record, locate_config(self._directory)
         if not stat.S_ISREG(mode := untrusted.read_mode(path)):
             return []
+
         base: GitSettings = record.get("config", {})
         copied = untrusted.read_file(self._config)
         copy, warnings = git.parse_config(copied), []
@@ -126,23 +131,28 @@ class PrivateGitCopy:
             warnings.append(f"the sandbox's copy of {format_path(path)} is invalid; it was saved as {saved_path}")
             copied = None
         changes = {} if copy is None else list_changes(base, copy)
+
         data = untrusted.read_file(path) or b""
         real = git.parse_config(data)
         if real is None:
             raise PlatformError(f"cannot read {path}", hint="fix the error that `git config --list` reports")
+
         changes = {key: values for key, values in changes.items() if values != real.get(key, [])}
         conflicts = {key: changes.pop(key) for key in list_changes(base, real) if key in changes}
         harmless = self._policy.select_harmless(self._directory, real, changes)
         withheld = {key: values for key, values in changes.items() if key not in harmless}
+
         if harmless:
             with _lock_file(path):
                 data = git.edit_config(untrusted.read_file(path) or b"", harmless)
                 untrusted.write_file(path, data, stat.S_IMODE(mode))
+
         merged = git.edit_config(data, withheld)
         if untrusted.read_file(self._config) == copied:  # or another sandbox has just changed it
             if merged != copied:
                 untrusted.write_file(self._config, merged)
             record["config"] = git.parse_config(data) if harmless else real
+
         new = {key: values for key, values in withheld.items() if record.get("held", {}).get(key) != values}
         record["held"] = withheld
         return [*warnings, *self._describe_changes(real, harmless, new, conflicts)]
@@ -178,10 +188,12 @@ class PrivateGitCopy:
                 with suppress(OSError):  # the command has put something else in the place of a directory
                     _copy_entry(f"{hooks}/{name}", f"{self._hooks}/{name}")
             base[name] = real.get(name)
+
         new = [name for name in withheld if record.get("held hooks", {}).get(name, "") != withheld[name]]
         record["held hooks"] = withheld
         if not new:
             return []
+
         commands = []
         for name in new:
             target = format_path(f"{hooks}/{name}")
@@ -208,14 +220,14 @@ def hash_entry(path: str) -> str | None:
 
 def hash_tree(top: str) -> dict[str, str | None]:
     """Return `hash_entry` for everything below a directory, by relative path."""
-    found, pending = {}, untrusted.list_names(top)
+    hashes, pending = {}, untrusted.list_names(top)
     while pending:
         path = f"{top}/{(name := pending.pop())}"
         if stat.S_ISDIR(untrusted.read_mode(path)):
-            pending += [f"{name}/{each}" for each in untrusted.list_names(path)]
+            pending += [f"{name}/{child}" for child in untrusted.list_names(path)]
         else:
-            found[name] = hash_entry(path)
-    return found
+            hashes[name] = hash_entry(path)
+    return hashes
 
 
 def _copy_entry(source: str, target: str) -> None:
@@ -243,6 +255,7 @@ def _lock_file(path: str) -> Iterator[None]:
                         f"git has locked {path}", hint=f"if no git command is running, remove {path}.lock"
                     ) from None
                 time.sleep(0.02)
+
         try:
             yield
         finally:

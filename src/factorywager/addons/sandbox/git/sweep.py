@@ -78,11 +78,13 @@ class GitSweeper:
         if self._git is None or data is None or config is None:
             yield _disable_file(path)
             return
+
         changes = list_changes(before, config)
         harmless = self._policy.select_harmless(directory, before, changes)
         undone = {key: before.get(key, []) for key in changes if key not in harmless}
         if not undone:
             return
+
         try:
             filtered = self._git.edit_config(data, undone)
             saved_path = untrusted.move_aside(path)

@@ -72,12 +72,13 @@ def show_user_files(mounts: Mounts, config: GitSettings, home: str) -> None:
         "core.attributesfile": [f"{folder}/attributes"],
         **config,
     }
+
     for key in _PATH_KEYS:
         for value in paths_by_key.get(key, [])[-1:]:
             path = os.path.normpath(home + value[1:] if value.startswith("~/") else value)
             real = os.path.realpath(path)
             is_private = is_within(os.path.realpath(home), real) or any(
-                is_within(each, real) or is_within(real, each) for each in list_private_directories()
+                is_within(private, real) or is_within(real, private) for private in list_private_directories()
             )
             if os.path.isabs(path) and (os.path.isfile(real) or os.path.isdir(real)) and not is_private:
                 mounts.add(path, ("--ro-bind", real, path))
@@ -86,15 +87,17 @@ def show_user_files(mounts: Mounts, config: GitSettings, home: str) -> None:
 def sync_user_config(git: GitRunner, path: str, record: dict[str, Any], config: GitSettings) -> list[str]:
     """Write the sandbox's file, keeping what ``git config --global`` changed there. Return a note about new changes."""
     data = untrusted.read_file(path)
-    found = git.parse_config(data)
-    if found is None and untrusted.read_mode(path):
+    current = git.parse_config(data)
+    if current is None and untrusted.read_mode(path):
         return []  # the command has put something else there, which only affects the sandbox
-    changes = list_changes(record.get("user settings", {}), found) if found else {}
+
+    changes = list_changes(record.get("user settings", {}), current) if current else {}
     changes = {key: values for key, values in changes.items() if values != config.get(key, [])}
     merged = format_config({**config, **changes})
     if merged != (data or b""):
         with suppress(OSError):
             untrusted.write_file(path, merged)
+
     new = {key: values for key, values in changes.items() if record.get("user changes", {}).get(key) != values}
     record |= {"user settings": config, "user changes": changes}
     if not new:

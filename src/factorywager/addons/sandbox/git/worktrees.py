@@ -30,6 +30,7 @@ def keep_worktrees(storage: SandboxStorage, common: str) -> tuple[list[str], lis
         data = untrusted.read_file(f"{storage.locate(path)}/.git") or b""
         if os.path.normpath(os.path.join(path, os.fsdecode(data).removeprefix("gitdir: ").rstrip())) != directory:
             continue
+
         paths.append(path)
         if not untrusted.read_mode(f"{directory}/locked"):
             with suppress(OSError):

@@ -47,6 +47,7 @@ class DownloadPolicy(HostPolicy):
         self._hosts, self._report = handover["hosts"], report
         self._blocked: list[str] = []
         self._trusted = {(_normalize_host(host), port) for host, port in handover["servers"]}
+
         self._credentials = [
             BrokerCredential(
                 f"the credentials for {servers[0][0]}",
@@ -62,6 +63,7 @@ class DownloadPolicy(HostPolicy):
             for placeholder, value, servers in handover["logins"]
             if servers
         ]
+
         with_login = {(host, port) for _, _, servers in handover["logins"] for host, port in servers}
         self.plain = {(host, port) for host, port in handover["plain"]} & with_login
 

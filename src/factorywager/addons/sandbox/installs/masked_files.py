@@ -166,7 +166,7 @@ def _mask_file(root: str, entry: os.DirEntry[str], covers: MaskedFiles, registri
 def _mask_hard_links(entries: Sequence[os.DirEntry[str]], covers: MaskedFiles) -> None:
     linked = {found.st_ino: text for path, text in covers.replaced.items() if (found := os.lstat(path)).st_nlink > 1}
     if linked:
-        covers.replaced.update({each.path: linked[each.inode()] for each in entries if each.inode() in linked})
+        covers.replaced.update({entry.path: linked[entry.inode()] for entry in entries if entry.inode() in linked})
 
 
 def _walk(root: str) -> Iterator[os.DirEntry[str]]:
@@ -189,6 +189,7 @@ def _walk(root: str) -> Iterator[os.DirEntry[str]]:
             ) from None
         except (FileNotFoundError, NotADirectoryError):
             continue
+
         if directory.endswith("/target") and any(entry.name == "CACHEDIR.TAG" for entry in entries):
             continue
         yield from entries
@@ -236,8 +237,8 @@ def _conceal(path: str, text: str, registries: Registries) -> str:
 def find_hooks_directory(root: str) -> str | None:
     """Return the directory in the project from which git runs hooks, if ``core.hooksPath`` names one."""
     with suppress(ValueError):
-        if found := re.search(r'(?im)^\s*hookspath\s*=\s*"?([^"\n]+)', read_text(f"{root}/.git/config")):
-            return _resolve(root, os.path.join(root, found[1].strip()))
+        if setting := re.search(r'(?im)^\s*hookspath\s*=\s*"?([^"\n]+)', read_text(f"{root}/.git/config")):
+            return _resolve(root, os.path.join(root, setting[1].strip()))
     return None
 
 

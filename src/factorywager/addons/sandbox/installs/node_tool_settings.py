@@ -25,6 +25,7 @@ def load_node_tool_settings(registries: Registries, root: str) -> None:
     """Give the command the user's settings."""
     _load_yarn_file(registries)
     _load_bun_file(registries)
+
     environment = registries.environment
     for address, token, default in (
         ("COREPACK_NPM_REGISTRY", "COREPACK_NPM_TOKEN", _NPM_REGISTRY),
@@ -34,6 +35,7 @@ def load_node_tool_settings(registries: Registries, root: str) -> None:
             registries.variables[address] = registries.trust_and_conceal(url)
         if value := environment.get(token):
             registries.variables[token] = registries.add_login(value, parse_server(url or default))
+
     linkers = f"{read_text(f'{root}/.yarnrc.yml')}\n{registries.home_files.get('.yarnrc.yml', '')}"
     linker = re.search(r"""(?m)^nodeLinker: *["']?([\w-]+)""", linkers)
     if linker is None or linker[1] == "pnp":  # packages are loaded from the cache, so it must exist outside too
@@ -101,9 +103,9 @@ def _parse_yaml_lines(text: str) -> list[tuple[str, tuple[str, ...], str]]:
     above: list[tuple[int, str]] = []
     lines = []
     for line in filter(str.strip, text.splitlines()):
-        if found := _YAML_PAIR.fullmatch(line):
-            above = [*(each for each in above if each[0] < len(found[1])), (len(found[1]), found[2])]
-        lines.append((line, tuple(key for _, key in above), found[3] or "" if found else line.strip()))
+        if pair := _YAML_PAIR.fullmatch(line):
+            above = [*(parent for parent in above if parent[0] < len(pair[1])), (len(pair[1]), pair[2])]
+        lines.append((line, tuple(key for _, key in above), pair[3] or "" if pair else line.strip()))
     return lines
 
 
@@ -123,11 +125,13 @@ def _load_bun_file(registries: Registries) -> None:
     install = next(filter(None, (get_nested(read_user_toml(registries, path), "install") for path in paths)), None)
     if not isinstance(install, dict):
         return
+
     if ca_file := install.get("cafile"):
         registries.add_ca_file(str(ca_file), registries.home, is_for_npm=True)
     handled_keys = ("registry", "scopes", "cafile", "cache", "globalDir", "globalBinDir")
     settings = {key: value for key, value in install.items() if key not in handled_keys}
     lines = ["[install]\n", write_toml(settings, lambda _, text: remove_logins(text))]
+
     if "registry" in install:
         lines.append(f"registry = {_conceal_bun_registry(registries, install['registry'])}\n")
     if isinstance(scopes := install.get("scopes"), dict):
@@ -140,7 +144,7 @@ def _conceal_bun_registry(registries: Registries, registry: Any) -> str:
     """Return a registry, which is a URL or a table, as TOML."""
 
     def expand(value: object) -> str:
-        return re.sub(r"\A\$(\w+)\Z", lambda found: registries.environment.get(found[1], ""), str(value))
+        return re.sub(r"\A\$(\w+)\Z", lambda match: registries.environment.get(match[1], ""), str(value))
 
     if not isinstance(registry, dict):
         return json.dumps(registries.trust_and_conceal(expand(registry)))

@@ -41,6 +41,7 @@ def load_npm_settings(registries: Registries) -> str | None:
     variables = {re.sub(r"(?i)^p?npm_config_", "", name): name for name in environment if _is_setting(name)}
     of_variables = {_normalize_setting(key): environment[name] for key, name in variables.items()}
     pnpm = f"{registries.config_home}/pnpm"
+
     settings: dict[str, str] = {}
     for path in (*_list_global_files(registries), f"{pnpm}/rc", listed, user_file, f"{pnpm}/auth.ini"):
         for key, value in _parse_lines(registries.read_user_file(path)):
@@ -48,11 +49,13 @@ def load_npm_settings(registries: Registries) -> str | None:
                 registries.inline_cas.append(value)
             else:
                 settings[expand_variables(key, registries)] = value
+
     raw = settings | of_variables
     settings = {key: expand_variables(value, registries) for key, value in raw.items()}
     for key, value in settings.items():
         if key.endswith("registry"):
             registries.trust(value)
+
     lines = []
     _ask_token_helpers(registries, settings)
     for key, value in settings.items():
@@ -60,12 +63,13 @@ def load_npm_settings(registries: Registries) -> str | None:
             continue
         if key in of_variables and not key.startswith("//"):
             registries.variables |= {
-                name: concealed for each, name in variables.items() if _normalize_setting(each) == key
+                name: concealed for spelling, name in variables.items() if _normalize_setting(spelling) == key
             }
         else:
             lines.append(_format_line(key, concealed))
         if key.endswith("_authToken") and (variable := _VARIABLE.fullmatch(raw.get(key, ""))):
             registries.variables[variable[1]] = concealed
+
     registries.home_files[".npmrc"] = "".join(lines)
     store = _load_pnpm_file(registries, f"{pnpm}/config.yaml")
     return settings.get("store-dir") or store
@@ -76,8 +80,8 @@ def _ask_token_helpers(registries: Registries, settings: dict[str, str]) -> None
     for key, value in [*settings.items()]:
         if key.endswith(":tokenHelper") and " helper pnpm " in value:  # written by `fw integrate pnpm`
             del settings[key]
-            if found := registries.stored.helper("npm", (value.rpartition(" ")[2],)):
-                settings[key.replace(":tokenHelper", ":_authToken")] = found[1]
+            if login := registries.stored.helper("npm", (value.rpartition(" ")[2],)):
+                settings[key.replace(":tokenHelper", ":_authToken")] = login[1]
 
 
 def _is_setting(variable: str) -> bool:
@@ -120,7 +124,7 @@ def _unquote(text: str) -> str:
 
 
 def expand_variables(text: str, registries: Registries) -> str:
-    return _VARIABLE.sub(lambda found: registries.environment.get(found[1], ""), text)
+    return _VARIABLE.sub(lambda match: registries.environment.get(match[1], ""), text)
 
 
 def _conceal_setting(registries: Registries, key: str, value: str, settings: dict[str, str]) -> str | None:
@@ -133,6 +137,7 @@ def _conceal_setting(registries: Registries, key: str, value: str, settings: dic
             value = registries.stored.reference(value) or ""
         registries.servers.update(servers)
         return conceal_login(registries, login[2], value, servers) or None
+
     if name == "cafile":
         registries.add_ca_file(value, is_for_npm=True)
     elif name == "ca":
@@ -210,15 +215,18 @@ def _conceal_project_login(registries: Registries, place: str, kind: str, value:
     servers = _list_servers(registries, place)
     if "${" not in value:
         return conceal_login(registries, kind, value, servers)
+
     # Only a whole variable counts: text around it could make a part of its value pass for a user name.
-    if not (found := _VARIABLE.fullmatch(value)) or not (secret := registries.environment.get(name := found[1])):
+    if not (match := _VARIABLE.fullmatch(value)) or not (secret := registries.environment.get(name := match[1])):
         return ""
     if known := registries.variables.get(name) or registries.find_placeholder(secret):
         return known  # it stays with the server that it has already
+
     is_customary = any(name in _STANDARD_TOKEN_VARIABLES.get(server, ()) for server in servers)
     if name.startswith(_OTHER_TOOL_PREFIXES) or not (is_customary or registries.servers.intersection(servers)):
         registries.warn_untrusted(name, place.strip("/"), ".npmrc")
         return ""
+
     if secret.startswith("fw://"):
         secret = registries.stored.reference(secret) or ""
     return conceal_login(registries, kind, secret, servers, hides_user=True)

@@ -30,12 +30,14 @@ def load_python_settings(registries: Registries, root: str) -> None:
         "PIP": pip_keyring,
         "UV": environment.get("UV_KEYRING_PROVIDER", uv_table.get("keyring-provider")) == "subprocess",
     }
+
     for name, value in environment.items():
         tool, _, key = name.partition("_")
         if tool in uses_keyring and not _UV_LOGIN.fullmatch(name) and not key.startswith("PUBLISH"):
             concealed = _conceal_setting(registries, key.lower().replace("_", "-"), value, uses_keyring[tool])
             if concealed is not None:
                 registries.variables[name] = concealed
+
     if uv_table:
         for table in (uv_table, uv_table.get("pip", {})):
             for key in _EXCLUDED_SETTINGS:
@@ -43,6 +45,7 @@ def load_python_settings(registries: Registries, root: str) -> None:
         registries.home_files[".config/uv/uv.toml"] = write_toml(
             uv_table, lambda key, text: _conceal_setting(registries, key, text, uses_keyring["UV"]) or ""
         )
+
     _load_uv_logins(registries, uv_table, root)
 
 
@@ -108,19 +111,21 @@ def _load_uv_files(registries: Registries) -> dict[str, Any]:
 def _load_uv_logins(registries: Registries, user_table: dict[str, Any], root: str) -> None:
     """Pass ``UV_INDEX_NAME_PASSWORD`` as a placeholder for the index of that name."""
     environment = registries.environment
-    logins = [found for name in environment if (found := _UV_LOGIN.fullmatch(name))]
+    logins = [login for name in environment if (login := _UV_LOGIN.fullmatch(name))]
     if not logins:
         return
+
     tables = [get_nested(read_toml(f"{root}/pyproject.toml"), "tool", "uv"), read_toml(f"{root}/uv.toml"), user_table]
-    indexes = [each for table in tables if isinstance(listed := get_nested(table, "index"), list) for each in listed]
-    pairs = [(str(get_nested(each, "name")), str(get_nested(each, "url"))) for each in indexes]
+    indexes = [index for table in tables if isinstance(listed := get_nested(table, "index"), list) for index in listed]
+    pairs = [(str(get_nested(index, "name")), str(get_nested(index, "url"))) for index in indexes]
     index_settings = f"{environment.get('UV_INDEX', '')} {environment.get('UV_DEFAULT_INDEX', '')}"
     pairs += re.findall(r"(?<!\S)([\w.-]+)=(\S+)", index_settings)
     urls = {re.sub(r"\W", "_", name.upper()): url for name, url in pairs}  # the user's own come last, and win
-    for found in logins:
-        if (url := urls.get(found[1])) is None:
+
+    for login in logins:
+        if (url := urls.get(login[1])) is None:
             continue
         if (server := parse_server(url)) in registries.servers:
-            registries.variables[found[0]] = registries.add_login(environment[found[0]], server)
-        elif found[2] == "PASSWORD":
-            registries.warn_untrusted(found[0], url, "configuration")
+            registries.variables[login[0]] = registries.add_login(environment[login[0]], server)
+        elif login[2] == "PASSWORD":
+            registries.warn_untrusted(login[0], url, "configuration")

@@ -46,11 +46,11 @@ def has_secret_name(name: str) -> bool:
 
 def parse_server(url: str) -> RegistryServer | None:
     """Return the server of the first HTTP or HTTPS URL in a text."""
-    if (found := _URL.search(url)) is None:
+    if (match := _URL.search(url)) is None:
         return None
     try:
-        parts = urlsplit(f"//{found['rest']}")
-        port = parts.port or (443 if found["scheme"].lower() == "https" else 80)
+        parts = urlsplit(f"//{match['rest']}")
+        port = parts.port or (443 if match["scheme"].lower() == "https" else 80)
     except ValueError:
         return None
     return RegistryServer(parts.hostname, port) if parts.hostname else None
@@ -81,6 +81,7 @@ class Registries:
         self.home = home
         self.config_home = environment.get("XDG_CONFIG_HOME") or f"{home}/.config"
         self.stored = stored
+
         self.servers: set[RegistryServer] = set()
         self.plain: set[RegistryServer] = set()
         self.variables: dict[str, str] = {}
@@ -102,10 +103,10 @@ class Registries:
 
     def trust(self, text: str) -> None:
         """Make the servers of all URLs in a text reachable."""
-        for found in _URL.finditer(text):
-            if server := parse_server(found[0]):
+        for url in _URL.finditer(text):
+            if server := parse_server(url[0]):
                 self.servers.add(server)
-                if found["scheme"].lower() == "http":
+                if url["scheme"].lower() == "http":
                     self.plain.add(server)
 
     def add_login(self, value: str, *servers: RegistryServer | None) -> str:
@@ -139,7 +140,9 @@ class Registries:
             user, _, password = map(unquote, found["login"].partition(":"))
             if uses_keyring and not password:
                 services = (url, f"{url.rstrip('/')}/", found["rest"].partition("/")[0])
-                password = next(filter(None, (self.stored.keyring(each, user) for each in dict.fromkeys(services))), "")
+                password = next(
+                    filter(None, (self.stored.keyring(service, user) for service in dict.fromkeys(services))), ""
+                )
             user = self.add_literal(user, server) if len(user) >= TOKEN_LENGTH else quote(user, safe="")
             login = f"{user}:{self.add_literal(password, server)}" if password or ":" in found["login"] else user
             return f"{found['scheme']}://{login}@{found['rest']}"
@@ -160,7 +163,7 @@ class Registries:
             self.npm_ca_files.append(self.ca_files[-1])
 
     def warn_untrusted(self, variable: str, url: str, file: str) -> None:
-        """It does not say how to trust the registry, because an earlier install's script may have added it."""
+        """Warn without saying how to trust the registry, because an earlier install's script may have added it."""
         where = remove_logins(url).encode("unicode_escape").decode()
         self.warnings.append(
             f"not sending {variable} to {where}: only the project's {file} names this registry; "

@@ -53,11 +53,11 @@ class _InstallMounts(Mounts):
         self._own, self._endings = own, endings
 
     def find_mount(self, path: str) -> str | None:
-        found = super().find_mount(path)
-        if found is None and (path in self._own or path.endswith(self._endings)) and not is_system_path(path):
+        mount = super().find_mount(path)
+        if mount is None and (path in self._own or path.endswith(self._endings)) and not is_system_path(path):
             self.claimed.append(path)
             return path
-        return found
+        return mount
 
     def protect(self, path: str) -> None:
         """Also keep a symbolic link in place.  `find_masked_files` has dealt with its target."""
@@ -115,11 +115,13 @@ class InstallSandbox(Sandbox):
         root, home = installation.root, registries.home
         self._registries, self._hosts = registries, [*hosts]
         store = _load_settings(installation, registries, hosts)
+
         repository = find_outer_repository(root, os.path.realpath(home))
         covers = find_masked_files(root, [*installation.environments, *repository], registries)
         registries.warnings += check_differences(installation, covers.packages, registries.environment)
         self.notes = [*covers.list_notes(), *(list_skipped_hooks(root) if NODE in installation.ecosystems else ())]
         registries.inputs += installation.inputs
+
         home_files = {f"{home}/{name}" for name in registries.home_files}
         mounts = self._mounts = _InstallMounts(
             home_files, _CLAIMED_SETTINGS if installation.is_generic else _CLAIMED_SETTINGS + _OTHER_TOOL_SETTINGS
@@ -127,16 +129,19 @@ class InstallSandbox(Sandbox):
         mounts.bind(root)
         self._workspaces.append(SandboxStorage(root, "install"))  # with .git read-only, no `Workspace` is needed
         mounts.share([*installation.environments, *(f"{path}:ro" for path in repository)], os.path.realpath(home))
+
         view = self._tools = _InstallView(mounts, root, installation.command)
         inputs = _share_inputs(mounts, registries, root)
         if not is_within(rustup := expand_path("~/.rustup", "RUSTUP_HOME"), home) and not is_system_path(rustup):
             mounts.add(rustup, ("--tmpfs", rustup))  # it creates directories beside its toolchains
         mounts.hide_private_directories()
+
         for path in covers.read_only:
             mounts.protect(path)
-        for path in covers.replaced:  # in a directory that it had moved, the next run might not find them
+        for path in covers.replaced:  # if the command moved their directory, the next run might not find them
             mounts.cover(path, ("--ro-bind", path, path))
         visible = [path for path in registries.originals if is_system_path(path) or Mounts.find_mount(mounts, path)]
+
         variables = select_variables(registries.environment, registries)
         state = locate_state(root, "install-extras")
         view.binds = []
@@ -150,6 +155,7 @@ class InstallSandbox(Sandbox):
         variables["UV_PYTHON_INSTALL_DIR"] = expand_path("$XDG_DATA_HOME/uv/python", "UV_PYTHON_INSTALL_DIR")
         if not any(map(mounts.find_mount, match_paths(home, ".local/lib/python*"))):  # else that is read-only
             variables["PYTHONUSERBASE"] = NOWHERE
+
         view.texts = {
             **dict.fromkeys([*visible, *mounts.claimed], ""),
             **inputs,
@@ -157,6 +163,7 @@ class InstallSandbox(Sandbox):
             **{f"{home}/{name}": text for name, text in registries.home_files.items()},
         }
         registries.warnings += view.warnings
+
         installed = InstalledFiles(covers.installed, f"{state}/installed.json")
         installed.separate()
         self._installed = installed
@@ -190,12 +197,14 @@ class InstallSandbox(Sandbox):
             outer = super().wrap_program(program, files)
         except OSError as error:
             raise PlatformError(f"cannot prepare the sandbox's files: {error}") from None
+
         is_local = any(server.host in LOOPBACK_NAMES for server in self._registries.servers)
         environment = {
             **outer.environment,
             **dict.fromkeys(map(str.encode, _PROXY_VARIABLES), program.environment[b"HTTPS_PROXY"]),
             **dict.fromkeys((b"NO_PROXY", b"no_proxy"), b"" if is_local else LOOPBACK_NO_PROXY.encode()),
         }
+
         # Node has the public CAs built in.  It would parse a whole bundle at each start, and npm for each connection.
         environment[b"NODE_EXTRA_CA_CERTS"] = os.fsencode(self._node_authorities)
         if not (self._registries.npm_ca_files or self._registries.inline_cas):  # else it overrides `cafile`
@@ -216,8 +225,8 @@ class InstallSandbox(Sandbox):
 
 def _read_certificates(paths: Sequence[str], texts: Sequence[str]) -> str:
     """Return the certificates in files and texts as PEM, each once."""
-    found = _CERTIFICATE.findall("".join([*texts, *map(read_text, paths)]).replace("\\n", "\n"))
-    return "".join(f"{each}\n" for each in dict.fromkeys(found))
+    certificates = _CERTIFICATE.findall("".join([*texts, *map(read_text, paths)]).replace("\\n", "\n"))
+    return "".join(f"{certificate}\n" for certificate in dict.fromkeys(certificates))
 
 
 def _load_settings(installation: InstallTarget, registries: Registries, hosts: Collection[str]) -> str | None:
@@ -269,12 +278,14 @@ def _find_pnpm_store(configured: str | None, root: str, home: str) -> str:
             if configured.startswith("~/")
             else os.path.join(get_current_directory(), configured)
         )
+
     default = f"{os.environ.get('PNPM_HOME') or f'{data_home()}/pnpm'}/store"
     existing, device = default, os.stat(root).st_dev
     while not os.path.exists(existing):
         existing = os.path.dirname(existing) or "/"
     if os.stat(existing).st_dev == device:
         return os.path.normpath(default)
+
     top = root  # pnpm takes the topmost directory from which it can link into the project
     while top != "/" and os.stat(parent := os.path.dirname(top)).st_dev == device and os.access(parent, os.W_OK):
         top = parent

@@ -37,12 +37,12 @@ def write_toml(table: Mapping[str, Any], conceal: Callable[[str, str], str]) -> 
     def redact(key: str, value: Any) -> Any:
         if isinstance(value, dict):
             return {
-                name: redact(name, each)
-                for name, each in value.items()
-                if not (has_secret_name(name) and (not isinstance(each, dict) or "value" in each))
+                name: redact(name, member)
+                for name, member in value.items()
+                if not (has_secret_name(name) and (not isinstance(member, dict) or "value" in member))
             }
         if isinstance(value, list):
-            return [redact(key, each) for each in value]
+            return [redact(key, element) for element in value]
         return conceal(key, value) if isinstance(value, str) else value
 
     return write_document(redact("", dict(table)))

@@ -75,10 +75,10 @@ def find_root(directory: str, home: str, ecosystems: Collection[str]) -> str:
     above = [*_list_parents(directory, home)]
     roots = [directory]
     for ecosystem in ecosystems:
-        packages = [each for each in (directory, *above) if os.path.isfile(f"{each}/{_MARKERS[ecosystem]}")]
+        packages = [path for path in (directory, *above) if os.path.isfile(f"{path}/{_MARKERS[ecosystem]}")]
         if packages:
-            workspaces = (each for each in above if len(each) < len(packages[0]))
-            roots.append(next((each for each in workspaces if has_member(each, packages[0], ecosystem)), packages[0]))
+            workspaces = (parent for parent in above if len(parent) < len(packages[0]))
+            roots.append(next((path for path in workspaces if has_member(path, packages[0], ecosystem)), packages[0]))
     return min(roots, key=len)
 
 
@@ -86,7 +86,7 @@ def _is_too_wide(directory: str, home: str) -> bool:
     return (
         is_within(home, directory)
         or directory in (*_SHARED, *SYSTEM_DIRECTORIES)
-        or any(is_within(directory, each) for each in list_private_directories() if each != "/run")
+        or any(is_within(directory, private) for private in list_private_directories() if private != "/run")
         or directory in ("/run", f"{home}/.config", f"{home}/.local", f"{home}/.local/share", f"{home}/.ssh")
     )
 
@@ -106,37 +106,38 @@ def has_member(workspace: str, package: str, ecosystem: str) -> bool:
     if ecosystem == CARGO:  # path dependencies are members without being listed
         table = get_nested(read_toml(f"{workspace}/Cargo.toml"), "workspace")
         patterns = (
-            ["**", *(f"!{each}/**" for each in _list_texts(get_nested(table, "exclude")))] if table is not None else []
+            ["**", *(f"!{path}/**" for path in _list_texts(get_nested(table, "exclude")))] if table is not None else []
         )
     elif ecosystem == PYTHON:
         table = get_nested(read_toml(f"{workspace}/pyproject.toml"), "tool", "uv", "workspace")
         patterns = [
             *_list_texts(get_nested(table, "members")),
-            *(f"!{each}" for each in _list_texts(get_nested(table, "exclude"))),
+            *(f"!{pattern}" for pattern in _list_texts(get_nested(table, "exclude"))),
         ]
     else:
         patterns = _list_node_members(workspace)
+
     parts = os.path.relpath(package, workspace).split("/")
-    matching = [each for each in patterns if _matches(os.path.normpath(each.removeprefix("!")).split("/"), parts)]
-    return bool(matching) and not any(each.startswith("!") for each in matching)
+    matching = [glob for glob in patterns if _matches(os.path.normpath(glob.removeprefix("!")).split("/"), parts)]
+    return bool(matching) and not any(glob.startswith("!") for glob in matching)
 
 
 def _list_node_members(workspace: str) -> list[str]:
-    if found := re.search(r"(?ms)^packages:(.*?)(?=^\w|\Z)", read_text(f"{workspace}/pnpm-workspace.yaml")):
-        return re.findall(r"""(?:^\s*-|[\[,])\s*["']?([^\s"',\]]+)""", re.sub("#.*", "", found[1]), re.MULTILINE)
+    if packages := re.search(r"(?ms)^packages:(.*?)(?=^\w|\Z)", read_text(f"{workspace}/pnpm-workspace.yaml")):
+        return re.findall(r"""(?:^\s*-|[\[,])\s*["']?([^\s"',\]]+)""", re.sub("#.*", "", packages[1]), re.MULTILINE)
     members = get_nested(read_json(f"{workspace}/package.json"), "workspaces")
     return _list_texts(get_nested(members, "packages") or members)
 
 
 def _list_texts(value: object) -> list[str]:
-    return [each for each in value if isinstance(each, str)] if isinstance(value, list) else []
+    return [element for element in value if isinstance(element, str)] if isinstance(value, list) else []
 
 
 def _matches(pattern: Sequence[str], parts: Sequence[str]) -> bool:
     if not pattern:
         return not parts
     if pattern[0] == "**":
-        return any(_matches(pattern[1:], parts[at:]) for at in range(len(parts) + 1))
+        return any(_matches(pattern[1:], parts[start:]) for start in range(len(parts) + 1))
     return bool(parts) and fnmatchcase(parts[0], pattern[0]) and _matches(pattern[1:], parts[1:])
 
 
@@ -147,22 +148,22 @@ def find_environments(command: Sequence[str], environment: Mapping[str, str], ro
     programs = [which(command[0], path=environment.get("PATH")) or ""]
     if identify_installer(command)[0] != "pip":  # only pip installs into the environment that it is in
         programs = []
-    programs += [command[at + 1] for at, word in enumerate(command[:-1]) if word in ("--python", "-p")]
+    programs += [command[index + 1] for index, word in enumerate(command[:-1]) if word in ("--python", "-p")]
     configured = [environment.get("VIRTUAL_ENV", ""), environment.get("UV_PROJECT_ENVIRONMENT", "")]
-    configured += [each if os.path.isdir(each) else os.path.dirname(os.path.dirname(each)) for each in programs]
-    found = []
+    configured += [path if os.path.isdir(path) else os.path.dirname(os.path.dirname(path)) for path in programs]
+    environments = []
     for path in map(os.path.abspath, filter(None, configured)):
         real = os.path.realpath(path)
         if passes_through(root, path) or _is_too_wide(real, home) or is_within(root, real):
             continue
         if os.path.isfile(f"{real}/pyvenv.cfg"):
-            found.append(path)
+            environments.append(path)
         elif path == environment.get("UV_PROJECT_ENVIRONMENT"):
             raise ArgumentValueError(
                 f"--sandbox cannot create a virtual environment outside the project: {path}",
                 hint='create it first with `uv venv "$UV_PROJECT_ENVIRONMENT"`',
             )
-    return [*dict.fromkeys(found)]
+    return [*dict.fromkeys(environments)]
 
 
 def find_outer_repository(root: str, home: str) -> list[str]:
