@@ -70,6 +70,7 @@ class Baseline(NamedTuple):
                     "or run `fw scan --write-baseline FILE` to create a new baseline",
                 )
             return
+
         if not all(map(is_keyless, self.identities)) and self.key_id is None:
             raise ArgumentValueError(
                 f"{self.path}: this report cannot be used as a baseline because its IDs were valid for one run only",
@@ -122,8 +123,8 @@ def write(path: str, report: ScanReport) -> Flow[None]:
     from json import dumps
 
     findings = [finding._replace(exposure=None) for finding in report.findings]
-    found = sorted(map(finding_document, findings), key=lambda finding: (finding["id"], finding["offset"]))
-    text = dumps({"format": FORMAT.number, "fingerprint_key": report.key_id, "found": found}, indent=2) + "\n"
+    accepted = sorted(map(finding_document, findings), key=lambda finding: (finding["id"], finding["offset"]))
+    text = dumps({"format": FORMAT.number, "fingerprint_key": report.key_id, "found": accepted}, indent=2) + "\n"
     yield Work(lambda: write_atomically(str(Path(path).absolute()), text.encode(), 0o644), Deadline(_TIMEOUT))
 
 

@@ -21,11 +21,11 @@ if TYPE_CHECKING:
 
 def build_document(report: ScanReport) -> dict[str, Any]:
     """Everything in a report, which holds no value."""
-    found = [finding_document(finding) for finding in report.findings]
-    for entry in (entry for finding in found for entry in finding["entries"]):
+    findings = [finding_document(finding) for finding in report.findings]
+    for entry in (entry for finding in findings for entry in finding["entries"]):
         if (variable := report.variables.get(Ref(entry["service"], entry["name"]))) is not None:
             entry["variable"] = variable
-    return {"found": found, **coverage(report)}
+    return {"found": findings, **coverage(report)}
 
 
 def coverage(report: ScanReport) -> dict[str, Any]:
@@ -38,9 +38,9 @@ def coverage(report: ScanReport) -> dict[str, Any]:
         "left_out": [
             {**_entry(left.ref, left.member), "why": left.why, "replaced": left.is_replaced} for left in report.left_out
         ],
-        "passed_over": [{"path": each.path, "why": each.why} for each in report.skipped],
-        "unsearched": [each._asdict() for each in report.unsearched],
-        "excluded": [each._asdict() for each in report.excluded],
+        "passed_over": [{"path": skipped.path, "why": skipped.why} for skipped in report.skipped],
+        "unsearched": [unsearched._asdict() for unsearched in report.unsearched],
+        "excluded": [count._asdict() for count in report.excluded],
         "locked": report.locked,
         "seconds": round(report.seconds, 3),
         "fingerprint_key": report.key_id,
@@ -135,7 +135,10 @@ def describe_places(searched: Mapping[str, int]) -> str:
     """
     nouns = {**_PLACES, **{place: (place, place) for place in searched if place not in _PLACES}}
     counts = [(searched[place], *noun) for place, noun in nouns.items() if searched.get(place)]
-    return ", ".join(f"{number:,} {one if number == 1 else more}" for number, one, more in counts) or "nothing"
+    return (
+        ", ".join(f"{number:,} {singular if number == 1 else plural}" for number, singular, plural in counts)
+        or "nothing"
+    )
 
 
 def describe_gaps(scanned: Mapping[str, Any]) -> list[str]:
@@ -149,9 +152,9 @@ def describe_gaps(scanned: Mapping[str, Any]) -> list[str]:
 def _describe_value_gaps(scanned: Mapping[str, Any]) -> Iterator[str]:
     """The gaps among values; the reports of earlier versions lack some members."""
     entries = scanned["left_out"]
-    yield from _count_by_reason("secret", "secrets", [each for each in entries if not each.get("replaced")])
+    yield from _count_by_reason("secret", "secrets", [entry for entry in entries if not entry.get("replaced")])
     yield from _count_by_reason(
-        "previous version", "previous versions", [each for each in entries if each.get("replaced")]
+        "previous version", "previous versions", [entry for entry in entries if entry.get("replaced")]
     )
     if earlier := scanned.get("earlier"):
         yield f"previous versions of {format_count(earlier, 'secret')}"
@@ -160,17 +163,17 @@ def _describe_value_gaps(scanned: Mapping[str, Any]) -> Iterator[str]:
 def _describe_path_gaps(scanned: Mapping[str, Any]) -> Iterator[str]:
     yield from _count_by_reason("path", "paths", scanned["passed_over"])
     excluded = scanned.get("excluded", ())
-    files, folders = (sum(each[kind] for each in excluded) for kind in ("files", "directories"))
+    files, folders = (sum(exclusion[kind] for exclusion in excluded) for kind in ("files", "directories"))
     counts = ((files, "file", "files"), (folders, "directory", "directories"))
-    chosen = [f"{number:,} {one if number == 1 else more}" for number, one, more in counts if number]
+    chosen = [f"{number:,} {singular if number == 1 else plural}" for number, singular, plural in counts if number]
     if chosen:
         yield f"{' and '.join(chosen)} (excluded)"
-    if any(each["by"].startswith("--since") for each in excluded):
+    if any(exclusion["by"].startswith("--since") for exclusion in excluded):
         yield "everything older than --since"
 
 
 def _count_by_reason(one: str, more: str, items: Sequence[Mapping[str, Any]]) -> Iterator[str]:
-    reasons = Counter(_reason(each["why"]) for each in items)
+    reasons = Counter(_reason(gap["why"]) for gap in items)
     others = sum(number for _, number in reasons.most_common()[_MAX_REASONS:])
     for reason, number in reasons.most_common(_MAX_REASONS):
         yield f"{number:,} {one if number == 1 else more} ({reason})"

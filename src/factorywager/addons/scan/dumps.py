@@ -19,7 +19,7 @@ _MARK: Final = b"\xc3"
 _SIZE: Final = rb"([\x00-\x3f]|[\x40-\x7f].|\x80.{4})"
 _STRING: Final = re.compile(_MARK + _SIZE + _SIZE, re.DOTALL)
 _MAX_HEADER_SIZE: Final = 11  # bytes of these
-_MAX_WASTED_BYTES: Final = 1 << 28  # bytes of what only begins like a string
+_MAX_WASTED_BYTES: Final = 1 << 28  # bytes decompressed from data that only starts like a string
 _DISCARD_AFTER: Final = 1 << 16  # bytes that were looked at, and are dropped together
 _MAX_STRING_SIZE: Final = 16 << 20  # bytes of a string; most have a few KB
 
@@ -49,10 +49,10 @@ def iter_postgresql_streams(raw: IO[bytes]) -> Iterator[tuple[str, PgDumpChunks]
     reader = LookaheadReader(raw)
     number = 0
     while True:
-        found = _PIECE.search(reader.rest)
-        if found is not None:
+        header = _PIECE.search(reader.rest)
+        if header is not None:
             number += 1
-            reader.rest = reader.rest[found.start() :]
+            reader.rest = reader.rest[header.start() :]
             yield f"data {number}", PgDumpChunks(reader)
             continue
         reader.rest = reader.rest[-_WIDTH - 4 :]
@@ -64,35 +64,37 @@ def iter_redis_strings(raw: IO[bytes]) -> Iterator[tuple[str, io.BytesIO]]:
     """The compressed strings in a dump of Redis or Valkey.
 
     Raises:
-        ValueError: too much only begins like one.
+        ValueError: too much data only starts like a compressed string.
     """
     reader = LookaheadReader(raw)
-    number = at = wasted_bytes = 0
+    number = offset = wasted_bytes = 0
     while True:
-        at = reader.rest.find(_MARK, at)
-        if at < 0 or at > _DISCARD_AFTER:
-            reader.rest = reader.rest[at:] if at > 0 else b""
-            at = 0
+        offset = reader.rest.find(_MARK, offset)
+        if offset < 0 or offset > _DISCARD_AFTER:
+            reader.rest = reader.rest[offset:] if offset > 0 else b""
+            offset = 0
             if not reader.rest and not reader.more():
                 return
             continue
-        reader.has(at + _MAX_HEADER_SIZE)
-        found = _STRING.match(reader.rest, at)
-        at += 1
+
+        reader.has(offset + _MAX_HEADER_SIZE)
+        header = _STRING.match(reader.rest, offset)
+        offset += 1
         if (
-            found is None
-            or not 0 < (compressed_size := _size(found[1])) < (size := _size(found[2])) <= _MAX_STRING_SIZE
+            header is None
+            or not 0 < (compressed_size := _size(header[1])) < (size := _size(header[2])) <= _MAX_STRING_SIZE
         ):
             continue
-        end = found.end() + compressed_size
+
+        end = header.end() + compressed_size
         if not reader.has(end):
             continue
-        with memoryview(reader.rest)[found.end() : end] as data:
+        with memoryview(reader.rest)[header.end() : end] as data:
             text = decompress_lzf(data, size)
         if len(text) == size:
             number += 1
             reader.rest = reader.rest[end:]
-            at = 0
+            offset = 0
             yield f"string {number}", io.BytesIO(text)
         else:
             wasted_bytes += len(text)
@@ -107,25 +109,27 @@ def _size(written: bytes) -> int:
 def decompress_lzf(data: memoryview, size: int) -> bytearray:
     """Decompress LZF (lzf_d.c). For other data, the result may be too short or too long."""
     out = bytearray()
-    at = 0
+    offset = 0
     with suppress(IndexError):
-        while at < len(data) and len(out) <= size:
-            control = data[at]
-            at += 1
+        while offset < len(data) and len(out) <= size:
+            control = data[offset]
+            offset += 1
             if control < 32:
-                out += data[at : at + control + 1]
-                at += control + 1
+                out += data[offset : offset + control + 1]
+                offset += control + 1
                 continue
+
             length = 2 + (control >> 5)
             if length == 9:
-                length += data[at]
-                at += 1
-            begin = len(out) - ((control & 31) << 8) - data[at] - 1
-            at += 1
+                length += data[offset]
+                offset += 1
+            begin = len(out) - ((control & 31) << 8) - data[offset] - 1
+            offset += 1
             if begin < 0:
                 break
+
             copied = out[begin : begin + length]
-            out += (copied * (1 + length // len(copied)))[:length]  # it may reach into itself
+            out += (copied * (1 + length // len(copied)))[:length]  # a back-reference may overlap its own output
         else:
             return out
     return out[: size - 1]

@@ -103,12 +103,12 @@ class HexDumpStream(ChunkedDecoder):
             while len(self._ahead.rest) < _LONGEST_LINE and self._ahead.more():
                 pass
             line, _, rest = self._ahead.rest.partition(b"\n")
-            found = _LINE.match(line, self._column)
-            if found is None and line[self._column :].rstrip() != b"*":  # in place of lines like the one before
+            match = _LINE.match(line, self._column)
+            if match is None and line[self._column :].rstrip() != b"*":  # in place of lines like the one before
                 return b""
             self._ahead.rest = rest
-            if found is not None:
-                return bytes.fromhex(found[1].decode())
+            if match is not None:
+                return bytes.fromhex(match[1].decode())
 
 
 class PatchHunk(ChunkedDecoder):
@@ -116,15 +116,15 @@ class PatchHunk(ChunkedDecoder):
 
     def _piece(self) -> bytes:
         has_more = self._ahead.has(2 * _LONGEST_LINE)
-        text, at, lines = self._ahead.rest, 0, []
+        text, offset, lines = self._ahead.rest, 0, []
         end = len(text) - _LONGEST_LINE if has_more else len(text)  # a line that begins later may not be whole
-        while at < end and (line := _HUNK_LINE.match(text, at)) is not None:
+        while offset < end and (line := _HUNK_LINE.match(text, offset)) is not None:
             try:
                 lines.append(b85decode(line[2])[: _LENGTHS.index(line[1]) + 1])
             except ValueError:  # a number of more than 32 bits: the stream ends too early, and is reported as damaged
                 break
-            at = line.end()
-        self._ahead.rest = text[at:]
+            offset = line.end()
+        self._ahead.rest = text[offset:]
         return b"".join(lines)
 
 
@@ -135,11 +135,11 @@ class DeltaHunk(PatchHunk):
 def _hunks(reader: LookaheadReader) -> Iterator[tuple[str, PatchHunk]]:
     while True:
         reader.has(_LONGEST_LINE)
-        found = _HUNK.match(reader.rest)
-        if found is None:
+        header = _HUNK.match(reader.rest)
+        if header is None:
             return
-        reader.rest = reader.rest[found.end() :]
-        yield ("delta", DeltaHunk(reader)) if found[1] == b"delta" else ("patch", PatchHunk(reader))
+        reader.rest = reader.rest[header.end() :]
+        yield ("delta", DeltaHunk(reader)) if header[1] == b"delta" else ("patch", PatchHunk(reader))
 
 
 def iter_embedded_streams(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase]]:
@@ -147,33 +147,36 @@ def iter_embedded_streams(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase]]:
     reader = LookaheadReader(raw)
     number = 0
     while True:
-        found = EMBEDDED_START.search(reader.rest)
-        if found is None:
+        marker = EMBEDDED_START.search(reader.rest)
+        if marker is None:
             reader.rest = reader.rest[-_OVERLAP:]
             if not reader.more():
                 return
             continue
-        at = found.start()
-        if found["patch"] is not None:
-            reader.rest = reader.rest[found.end() :]
+
+        start = marker.start()
+        if marker["patch"] is not None:
+            reader.rest = reader.rest[marker.end() :]
             for kind, hunk in _hunks(reader):
                 number += 1
                 yield f"{kind} {number}", hunk
             continue
+
         stream: ChunkedDecoder
-        if found["line"] is not None:
-            reader.has(at + _LONGEST_LINE)
-            zeros = reader.rest[max(0, at - _LONGEST_OFFSET) : at]
-            at -= len(zeros) - len(zeros.rstrip(b"0xX"))
-            if _LINE.match(reader.rest, at) is None:
-                reader.rest = reader.rest[found.end() :]
+        if marker["line"] is not None:
+            reader.has(start + _LONGEST_LINE)
+            zeros = reader.rest[max(0, start - _LONGEST_OFFSET) : start]
+            start -= len(zeros) - len(zeros.rstrip(b"0xX"))
+            if _LINE.match(reader.rest, start) is None:
+                reader.rest = reader.rest[marker.end() :]
                 continue
-            begin = reader.rest.rfind(b"\n", 0, at) + 1
+            begin = reader.rest.rfind(b"\n", 0, start) + 1
             reader.rest = reader.rest[begin:]
-            kind, stream = "dump", HexDumpStream(reader, at - begin)
+            kind, stream = "dump", HexDumpStream(reader, start - begin)
         else:
-            reader.rest = reader.rest[at:]
-            kind = "hex" if found["digits"] is not None else "base64"
+            reader.rest = reader.rest[start:]
+            kind = "hex" if marker["digits"] is not None else "base64"
             stream = EncodedTextStream(reader, in_digits=kind == "hex")
+
         number += 1
         yield f"{kind} {number}", stream

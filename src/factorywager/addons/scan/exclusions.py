@@ -62,10 +62,10 @@ class CommittedRules:
         """Those of these files that are left out, each with the rules file or option."""
         if self._fwignore:
             yield from self._read(paths)
-        found = {path: [rules.find_excluder(f"./{path}") for rules in self._rules.values()] for path in paths}
+        by_path = {path: [rules.find_excluder(f"./{path}") for rules in self._rules.values()] for path in paths}
         return {
             path: excluders[0]
-            for path, excluders in found.items()
+            for path, excluders in by_path.items()
             if excluders and excluders[0] is not None and None not in excluders
         }
 

@@ -57,7 +57,10 @@ def add_git_exposure(directory: str, found: Sequence[Finding]) -> Steps[list[Fin
     except PlatformError:
         return list(found)
     here = _PermissionCache().of(directory)
-    return [each._replace(exposure=here if unpushed.issuperset(each.commits) else Exposure.PUSHED) for each in found]
+    return [
+        finding._replace(exposure=here if unpushed.issuperset(finding.commits) else Exposure.PUSHED)
+        for finding in found
+    ]
 
 
 class _PermissionCache:

@@ -119,15 +119,16 @@ class FileSearch:
                 yield from self._standard_input(place)
                 continue
             try:
-                found = Path(path).stat()
+                status = Path(path).stat()
             except (OSError, ValueError) as error:  # a NUL in a path is a ValueError
                 self._skip(path, _explain_missing(path, error))
                 continue
-            if found.st_dev in self._virtual:
+
+            if status.st_dev in self._virtual:
                 self._skip(path, "a virtual file system")
-            elif stat.S_ISDIR(found.st_mode):
+            elif stat.S_ISDIR(status.st_mode):
                 directories.append(path)
-            elif not stat.S_ISREG(found.st_mode):
+            elif not stat.S_ISREG(status.st_mode):
                 self._skip(path, "not a regular file")
             elif asked or not self._was_walked(Path(path).parent):
                 real_path = Path(identify_path(path))
@@ -136,6 +137,7 @@ class FileSearch:
                     shown = str(real_path) if Path(path).is_symlink() else path
                     self._roots |= {shown} if asked else set()
                     yield from self._file(shown, place) or ()
+
         for directory in directories:
             self._rules.set_root(directory)
             yield from self._walk(directory, place)
@@ -154,8 +156,8 @@ class FileSearch:
         return name in self._named and identify_path(path) in self._named[name]
 
     def _was_walked(self, directory: Path) -> bool:
-        found = directory.stat()
-        return (found.st_dev, found.st_ino) in self._seen
+        status = directory.stat()
+        return (status.st_dev, status.st_ino) in self._seen
 
     def _walk(self, top: str, place: str) -> Steps[None]:
         check_excluded = self._rules.check_excluded
@@ -187,6 +189,7 @@ class FileSearch:
                         yield
                 except OSError as error:
                     self._findings.skip(path, describe_skip_reason(error))
+
             waiting.extend(reversed(below))
             locator = FileNameLocator(names, place, f"{directory}{os.sep}")
             yield from self._scanner.stream(locator, io.BytesIO(locator.text).readinto)
@@ -201,18 +204,19 @@ class FileSearch:
     def _entries(self, directory: str) -> Iterator[os.DirEntry[str]]:
         """The entries of a directory, sorted by name; none if it was walked before."""
         try:
-            found = Path(directory).stat()
-            if found.st_dev in self._virtual:
+            status = Path(directory).stat()
+            if status.st_dev in self._virtual:
                 self._skip(directory, "a virtual file system")
                 return
-            if (found.st_dev, found.st_ino) in self._seen:
+            if (status.st_dev, status.st_ino) in self._seen:
                 return
-            self._seen.add((found.st_dev, found.st_ino))
+            self._seen.add((status.st_dev, status.st_ino))
             with os.scandir(directory) as listing:
                 entries = sorted(listing, key=_name)
         except OSError as error:
             self._skip(directory, describe_skip_reason(error))
             return
+
         names = {entry.name for entry in entries}
         self._rules.enter_directory(directory, names)
         if "store" in names and os.path.basename(directory) == ".hg":
@@ -233,10 +237,12 @@ class FileSearch:
                     return None
                 size = read_blocking(descriptor, window.buffer)
                 self._findings.searched[place] += 1
+
                 kind = None
                 if self._archives is not None:
                     full = size == len(window.buffer)
                     kind = detect_archive(window.buffer, size, _read_tail(descriptor, window.buffer) if full else b"")
+
                 if kind is None and size < len(window.buffer) and ends_at(descriptor, size):
                     self._scanner.search(ScanTarget(place, path), size)
                     if self._scanner.with_embedded_data and self._archives is not None:
@@ -321,11 +327,11 @@ class FileSearch:
 
     def _is_within_limits(self, path: str, descriptor: int) -> bool:
         since, largest = self._limits
-        found = os.fstat(descriptor)
-        if largest is not None and found.st_size > largest:
+        status = os.fstat(descriptor)
+        if largest is not None and status.st_size > largest:
             self._findings.skip(path, f"larger than {largest:,} bytes", is_wanted=False)
             return False
-        if since is not None and found.st_mtime < since:
+        if since is not None and status.st_mtime < since:
             self._findings.record_excluded(self._since, False)
             return False
         return True
@@ -342,21 +348,23 @@ def _explain_missing(path: str, error: Exception) -> str:
 
 def list_virtual_devices() -> frozenset[int]:
     """The devices of virtual file systems, wherever they are mounted (proc(5), mountinfo)."""
-    found: set[int] = set()
+    devices: set[int] = set()
     if sys.platform == "win32":  # it has none, and Wine shows those of the system below, with other numbers
         return frozenset()
+
     for path in _VIRTUAL:
         with suppress(OSError):
-            found.add(os.stat(path).st_dev)
+            devices.add(os.stat(path).st_dev)
     with suppress(OSError):
-        found.discard(os.stat("/").st_dev)  # a container without one of its own
+        devices.discard(os.stat("/").st_dev)  # a container without one of its own
+
     with suppress(OSError, ValueError):
         for line in Path("/proc/self/mountinfo").read_text("utf-8", "surrogateescape").splitlines():
             before, _, after = line.partition(" - ")
             if after.partition(" ")[0] in _VIRTUAL_KINDS:
                 major, minor = before.split(" ")[2].split(":")
-                found.add(os.makedev(int(major), int(minor)))
-    return frozenset(found)
+                devices.add(os.makedev(int(major), int(minor)))
+    return frozenset(devices)
 
 
 def _read_tail(descriptor: int, buffer: bytearray) -> bytes:

@@ -169,6 +169,7 @@ class Findings:
         self.keys_in_examples: dict[str, list[str]] = {}
         self.is_named = True
         self.locations: dict[str, str] = {}
+
         self._known = set(known)
         self._times: Counter[str] = Counter()
         self._excluded: dict[str, list[int]] = {}  # by what: how many files, and how many directories
@@ -235,19 +236,21 @@ class Findings:
 
     def paths(self) -> set[str]:
         """Every path that a report shows."""
-        skipped, unsearched = {each.path for each in self.skipped}, {each.path for each in self.unsearched}
-        return {each.target.path for each in self.found} | skipped | unsearched | self._excluded.keys()
+        skipped, unsearched = {skip.path for skip in self.skipped}, {gap.path for gap in self.unsearched}
+        return {finding.target.path for finding in self.found} | skipped | unsearched | self._excluded.keys()
 
     def rename(self, shown: Callable[[str], str]) -> None:
         """Apply a function to each path that the report shows."""
-        self.found = [each._replace(target=each.target._replace(path=shown(each.target.path))) for each in self.found]
-        self.skipped = [each._replace(path=shown(each.path)) for each in self.skipped]
-        self.unsearched = [each._replace(path=shown(each.path)) for each in self.unsearched]
+        self.found = [
+            finding._replace(target=finding.target._replace(path=shown(finding.target.path))) for finding in self.found
+        ]
+        self.skipped = [skip._replace(path=shown(skip.path)) for skip in self.skipped]
+        self.unsearched = [gap._replace(path=shown(gap.path)) for gap in self.unsearched]
         self._excluded = {shown(excluder): numbers for excluder, numbers in self._excluded.items()}
 
     def list_findings(self) -> list[Finding]:
         """The findings.  The last one of each place has the number of the others."""
-        more = {each: times - MAX_LISTED for each, times in self._times.items() if times > MAX_LISTED}
+        more = {identity: times - MAX_LISTED for identity, times in self._times.items() if times > MAX_LISTED}
         listed = [finding._replace(more=more.pop(finding.id, 0)) for finding in reversed(self.found)]
         return listed[::-1]
 
@@ -257,12 +260,12 @@ def find_leaked_entries(findings: Iterable[Finding]) -> dict[Ref, str]:
 
     The environment of a running program does not count: other users cannot read it (proc(5)).
     """
-    found: dict[Ref, str] = {}
+    leaked: dict[Ref, str] = {}
     for finding in findings:
         place, path, _ = finding.target
         if finding.is_replaced or place not in SEEN_BY_OTHERS:
             continue
         if not (place == "process" and path.endswith("/environ")):
             for ref in (ref for ref, _, source in finding.list_entries() if not source):
-                found.setdefault(ref, path if finding.line is None else f"{path}:{finding.line}")
-    return found
+                leaked.setdefault(ref, path if finding.line is None else f"{path}:{finding.line}")
+    return leaked

@@ -71,13 +71,13 @@ class CatFileParser:
         if base == 0 and not self._may_begin(buffer[: min(filled, _LONGEST_HEADER)]):
             raise CorruptError("unexpected output from `git cat-file`")
         self.count += buffer.count(self._mark, self._uncounted(base, self._mark), filled)
-        at = self._uncounted(base, _MISSING)
-        while (at := buffer.find(_MISSING, at, filled)) >= 0:
-            last = self._last(window, at)
-            if last is None or base + at >= last.end:
-                line = buffer[max(0, at - _LONGEST_NAME) : at].rpartition(b"\n")[2]
+        offset = self._uncounted(base, _MISSING)
+        while (offset := buffer.find(_MISSING, offset, filled)) >= 0:
+            last = self._last(window, offset)
+            if last is None or base + offset >= last.end:
+                line = buffer[max(0, offset - _LONGEST_NAME) : offset].rpartition(b"\n")[2]
                 self.missing.append(line.decode("ascii", "replace"))
-            at += len(_MISSING)
+            offset += len(_MISSING)
         self._counted = base + filled
 
     def _may_begin(self, head: bytearray) -> bool:
@@ -109,14 +109,14 @@ class CatFileParser:
 
     def _last(self, window: Window, before: int) -> GitObject | None:
         """The last object whose header begins before a position."""
-        at = window.buffer.rfind(self._mark, 0, before + len(self._mark) - 1)
-        if at < 0:
+        offset = window.buffer.rfind(self._mark, 0, before + len(self._mark) - 1)
+        if offset < 0:
             return self._before
-        found = _HEADER.match(window.buffer, at + len(self._mark))
-        if found is None:
+        header = _HEADER.match(window.buffer, offset + len(self._mark))
+        if header is None:
             raise CorruptError("unexpected output from `git cat-file`")
-        begin = window.base + found.end()
-        return GitObject(found[1].decode(), found[2].decode(), begin, begin + int(found[3]))
+        begin = window.base + header.end()
+        return GitObject(header[1].decode(), header[2].decode(), begin, begin + int(header[3]))
 
 
 class AddedObject(NamedTuple):
@@ -135,13 +135,13 @@ class AddedObject(NamedTuple):
 
 def parse_staged(raw: bytes) -> dict[str, str]:
     """The object of each path in the output of ``git diff --cached --raw -z --no-abbrev``, without submodules."""
-    found: dict[str, str] = {}
+    objects: dict[str, str] = {}
     fields = iter(raw.decode("utf-8", "surrogateescape").split("\0"))
     for state, path in zip(fields, fields, strict=False):
         _, mode, _, name, _ = state.split(" ")
         if mode not in ("160000", "000000"):
-            found[path] = name
-    return found
+            objects[path] = name
+    return objects
 
 
 def parse_additions(lines: Iterable[str]) -> Iterator[AddedObject]:
@@ -151,9 +151,9 @@ def parse_additions(lines: Iterable[str]) -> Iterator[AddedObject]:
         if not line.startswith(":"):
             commit = line or commit
             continue
-        found = _CHANGE.fullmatch(line)
-        if found is not None and found[1] not in ("160000", "000000"):
-            yield AddedObject(commit, found[3], found[4])
+        change = _CHANGE.fullmatch(line)
+        if change is not None and change[1] not in ("160000", "000000"):
+            yield AddedObject(commit, change[3], change[4])
 
 
 COMMIT_MESSAGE_SUFFIX: Final = ":commit message"  # follows the repository in the path of a commit
@@ -192,37 +192,37 @@ class ObjectLocator:
         self.batch.read(window)
         begin = max(0, self._looked - window.base - _BEGINNING)
         for text, before, kind in ARCHIVE_SIGNATURES:
-            at = begin
-            while (at := window.buffer.find(text, at, window.filled)) >= 0:
-                self._note_archive(window, at - before, kind)
-                at += 1
+            offset = begin
+            while (offset := window.buffer.find(text, offset, window.filled)) >= 0:
+                self._note_archive(window, offset - before, kind)
+                offset += 1
         self._looked = window.base + window.filled
 
     def _note_archive(self, window: Window, at: int, kind: str) -> None:
         """Take note of an object that begins at a position, if there is one."""
         if at > 0 and window.buffer[at - 1] == 0x0A:
-            found = self.batch.at(window, at, at)
-            if found is not None and found.kind == "blob" and found.begin == window.base + at:
-                self.archives.setdefault(found.name, (kind, self._target(found)))
+            git_object = self.batch.at(window, at, at)
+            if git_object is not None and git_object.kind == "blob" and git_object.begin == window.base + at:
+                self.archives.setdefault(git_object.name, (kind, self._target(git_object)))
 
     def locate(self, window: Window, hit: Hit) -> HitLocation | None:
-        found = self._found(window, hit)
-        if found is None:
+        git_object = self._found(window, hit)
+        if git_object is None:
             return None  # across two objects: by chance
-        if hit.is_unknown and (self._binary or found.kind == "tree"):
+        if hit.is_unknown and (self._binary or git_object.kind == "tree"):
             return None  # random bytes may look like any credential
         line = None if self._binary else self._lines.at(window, hit.begin)
-        return HitLocation(self._target(found), line, window.base + hit.begin - found.begin)
+        return HitLocation(self._target(git_object), line, window.base + hit.begin - git_object.begin)
 
     def _found(self, window: Window, hit: Hit) -> GitObject | None:
         """The object that a hit is in; looking for its header takes long, so the last one is remembered."""
         begin, end = window.base + hit.begin, window.base + hit.end
         if self._last is not None and self._last.begin <= begin and end <= self._last.end:
             return self._last
-        found = self.batch.at(window, hit.begin, hit.end)
-        if found is not None:
-            self._enter(window, found)
-        return found
+        git_object = self.batch.at(window, hit.begin, hit.end)
+        if git_object is not None:
+            self._enter(window, git_object)
+        return git_object
 
     def _enter(self, window: Window, found: GitObject) -> None:
         if found != self._last:
@@ -265,8 +265,8 @@ def trace_commits(
     """
     wanted = sorted({finding.target.blob for finding in found if finding.target.blob})
     history: dict[str, list[AddedObject]] = {}
-    for at in range(0, len(wanted), _OBJECTS_PER_LOG):
-        finds = [f"--find-object={name}" for name in wanted[at : at + _OBJECTS_PER_LOG]]
+    for start in range(0, len(wanted), _OBJECTS_PER_LOG):
+        finds = [f"--find-object={name}" for name in wanted[start : start + _OBJECTS_PER_LOG]]
         printed = yield from output("log", *commits, *_LOG, *finds, stdin=stdin)
         for change in parse_additions(printed.decode("utf-8", "surrogateescape").split("\n")):
             history.setdefault(change.name, []).append(change)

@@ -45,8 +45,8 @@ class InstalledFiles:
         if target.place != "file":
             return False
         if target.path not in self._answers:
-            self._answers[target.path] = found = self._has(Path(os.path.abspath(target.path)))  # links stay
-            if found:
+            self._answers[target.path] = is_installed = self._has(Path(os.path.abspath(target.path)))  # links stay
+            if is_installed:
                 self._findings.record_excluded(_NAME, is_directory=False)
         return self._answers[target.path]
 
@@ -61,31 +61,29 @@ class InstalledFiles:
 
     def _of(self, directory: Path) -> dict[str, _Digest]:
         if directory not in self._digests:
-            self._digests[directory] = found = _read_debian_digests() if directory == _DEBIAN_PACKAGES else {}
+            self._digests[directory] = digests = _read_debian_digests() if directory == _DEBIAN_PACKAGES else {}
             for record in directory.glob("*.dist-info/RECORD"):
                 # PEP 610: it came from a directory or a repository, which may be the user's own
                 if not (record.parent / "direct_url.json").exists():
-                    found.update(_read(record))
+                    digests.update(_read(record))
         return self._digests[directory]
 
 
 def _read_debian_digests() -> dict[str, _Digest]:
     """The digests of files in Debian's own packages (deb-md5sums(5))."""
-    found: dict[str, _Digest] = {}
+    digests: dict[str, _Digest] = {}
     for listed in Path("/var/lib/dpkg/info").glob("python3*.md5sums"):
         for line in _lines(listed):
             digest, _, path = line.partition("  ")
-            found[path.removeprefix(f"{str(_DEBIAN_PACKAGES)[1:]}/")] = "md5", digest
-    return found
+            digests[path.removeprefix(f"{str(_DEBIAN_PACKAGES)[1:]}/")] = "md5", digest
+    return digests
 
 
 def _read(record: Path) -> dict[str, _Digest]:
     """The digest of each file (the binary distribution format, "The .dist-info directory")."""
     fields = (line.rsplit(",", 2) for line in _lines(record))
     return {
-        each[0].strip('"'): ("sha256", each[1][7:])
-        for each in fields
-        if len(each) == 3 and each[1].startswith("sha256=")
+        row[0].strip('"'): ("sha256", row[1][7:]) for row in fields if len(row) == 3 and row[1].startswith("sha256=")
     }
 
 

@@ -36,13 +36,13 @@ class LegacyFindings:
         self._made: list[tuple[str, tuple[str, str, str]]] = []  # each identity, and the parts that it is made of
         self._accepted: set[tuple[str, str, str]] = set()
         identities = CanonicalPaths()
-        for each in found:
-            place, path, blob = each["place"], each["path"], each["object"]
-            fingerprint, kind = each["fingerprint"], each["kind"]
+        for finding in found:
+            place, path, blob = finding["place"], finding["path"], finding["object"]
+            fingerprint, kind = finding["fingerprint"], finding["kind"]
             in_git = place == "git" and blob
-            self._made.append((each["id"], (fingerprint, kind, blob if in_git else path)))
+            self._made.append((finding["id"], (fingerprint, kind, blob if in_git else path)))
             where = blob if in_git else identities.of(ScanTarget(place, path))
-            self._accepted.add((fingerprint, kind if each["entries"] else _ANY, where))
+            self._accepted.add((fingerprint, kind if finding["entries"] else _ANY, where))
 
     def match_key(self, fingerprints: Fingerprints) -> bool:
         """Whether this key made them."""
@@ -61,7 +61,7 @@ class LegacyFindings:
         """
         kinds = (_ANY,) if kind is None else _FORMER_KINDS.get(kind, (kind,))
         fingerprint = _fingerprint(_make_hmac(fingerprints), value)
-        return any((fingerprint, each, where) in self._accepted for each in kinds)
+        return any((fingerprint, name, where) in self._accepted for name in kinds)
 
 
 def _make_hmac(fingerprints: Fingerprints) -> hmac.HMAC:

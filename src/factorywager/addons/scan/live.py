@@ -50,6 +50,7 @@ def search_processes(scanner: Scanner, findings: Findings, proc: Path = _PROC) -
     except OSError:
         findings.skip(str(proc), "not mounted")
         return
+
     for number in numbers:
         for part in _PARTS:
             path = f"{proc}/{number}/{part}"
@@ -71,11 +72,13 @@ def search_journal(
     arguments = ["--quiet", "--no-pager", "--all", "--output=export", *more]
     if since is not None:
         arguments.append(f"--since=@{since:.0f}")
+
     try:
         program = find_program("journalctl", os.environ)
     except PlatformError:
         findings.skip("journal", "journalctl is not installed")
         return
+
     try:
         with ChildProcess(Command([program, *arguments], os.environ)) as child:
             yield from scanner.stream(JournalLocator(), cancelable_read(child, _TIMEOUT))
@@ -83,6 +86,7 @@ def search_journal(
     except (PlatformError, DeadlineError) as error:
         findings.skip("journal", error.message)
         return
+
     if status:
         findings.skip("journal", "not readable by this user")
     else:

@@ -34,7 +34,7 @@ class Window:
         self.filled = 0
 
     def begin(self, filled: int) -> None:
-        """Begin another stream, whose first ``filled`` bytes are in the buffer already."""
+        """Start a new stream, whose first ``filled`` bytes are already in the buffer."""
         self.base = 0
         self.filled = filled
 

@@ -42,10 +42,10 @@ class FileNameLocator:
         self._bytes = [path.encode("utf-8", "surrogateescape") for path in paths]
         self.text = b"\n".join(self._bytes)
         self._ends: list[int] = []  # where each name ends
-        at = 0
+        end = 0
         for name in self._bytes:
-            at += len(name) + 1
-            self._ends.append(at)
+            end += len(name) + 1
+            self._ends.append(end)
         self._masked: dict[str, bytearray] = {}
 
     def mask(self, path: str) -> str:
@@ -56,7 +56,7 @@ class FileNameLocator:
         return re.sub("\0+", _MASK, masked.decode("utf-8", "surrogateescape"))
 
     def advance(self, window: Window) -> None:
-        """Nothing to take in: the names are here."""
+        """Do nothing: the names are already in memory."""
 
     def locate(self, window: Window, hit: Hit) -> HitLocation | None:
         begin, end = window.base + hit.begin, window.base + hit.end
@@ -87,4 +87,4 @@ def mask_names(scanner: Scanner, findings: Findings, texts: Sequence[str]) -> St
     yield from scanner.stream(names, io.BytesIO(names.text).readinto)
     findings.bytes = searched
     findings.rename(names.mask)
-    return [names.mask(each) for each in texts]
+    return [names.mask(text) for text in texts]

@@ -88,18 +88,21 @@ def lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
     yield _line("title", f"{verdict(proof)} - ", ForeignText(project(proof)), f", {proof['made']}")
     yield from _scope_lines(proof)
     yield from _finding_lines(proof["scan"]["found"])
+
     yield _line("head", "Next steps")
     for step in proof["remains"]:
         yield from _step_lines(step)
     if not proof["remains"]:
         yield _line("line", "None")
+
     if proof.get("replaced"):
         yield _line("head", "Leaked secrets that have been replaced")
-    for each in proof.get("replaced", ()):
-        since = "" if each["changed"] is None else f", last changed on {each['changed'][:10]}"
-        revoked = " and has been revoked" if each.get("revoked") else ""
-        seen = f" has a new value{since}. The old value leaked on {each['found'][:10]}{revoked}. Source: "
-        yield _line("item", _entry(each), seen, ForeignText(each["where"]))
+    for leak in proof.get("replaced", ()):
+        since = "" if leak["changed"] is None else f", last changed on {leak['changed'][:10]}"
+        revoked = " and has been revoked" if leak.get("revoked") else ""
+        seen = f" has a new value{since}. The old value leaked on {leak['found'][:10]}{revoked}. Source: "
+        yield _line("item", _entry(leak), seen, ForeignText(leak["where"]))
+
     if "signature" in proof:
         yield _line("seal", f"Seal {proof['seal']}, signed with key {proof['signer']}")
         yield _line(
@@ -120,22 +123,24 @@ def _scope_lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
             "line", "Host: ", ForeignText(proof["host"]), f" ({proof['system']}), FactoryWager {proof['version']}"
         )
     yield from _option_lines(proof.get("plan", {}))
-    for each in scanned.get("excluded", ()):
-        yield _line("item", "EXCLUDED by ", ForeignText(each["by"]), f": {_files(each)}")
+    for omission in scanned.get("excluded", ()):
+        yield _line("item", "EXCLUDED by ", ForeignText(omission["by"]), f": {_files(omission)}")
+
     values = format_count(searched["values"], "value")
     store = describe_store(proof["store"])
     yield _line("line", f"Searched for {values} from {store}, in all supported encodings, in:")
     for path in proof["paths"]:
         yield _line("item", ForeignText(path))
-    for each in scanned.get("unsearched", ()):
-        yield _line("item", "NOT searched: ", ForeignText(each["path"]), f" ({describe_reason(each['why'])})")
+    for omission in scanned.get("unsearched", ()):
+        yield _line("item", "NOT searched: ", ForeignText(omission["path"]), f" ({describe_reason(omission['why'])})")
+
     places = describe_places(searched["places"])
     yield _line("line", f"Searched {places} ({searched['bytes'] / 1e6:,.1f} MB in {scanned['seconds']:.1f} s)")
     yield from _entry_lines(proof)
-    for why, number in Counter(each["why"] for each in scanned["passed_over"]).most_common():
+    for why, number in Counter(skipped["why"] for skipped in scanned["passed_over"]).most_common():
         yield _line("line", f"Skipped {format_count(number, 'path')} (", ForeignText(describe_reason(why)), ")")
-        for each in _truncate([each for each in scanned["passed_over"] if each["why"] == why]):
-            yield _line("item", each if isinstance(each, str) else ForeignText(each["path"]))
+        for omission in _truncate([skipped for skipped in scanned["passed_over"] if skipped["why"] == why]):
+            yield _line("item", omission if isinstance(omission, str) else ForeignText(omission["path"]))
 
 
 def _entry_lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
@@ -169,21 +174,22 @@ def _entry_lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
 
 def _finding_lines(found: Sequence[Mapping[str, Any]]) -> Iterator[PageLine]:
     yield _line("head", "Findings")
-    kinds = Counter((each["place"], each["kind"]) for each in found)
+    kinds = Counter((finding["place"], finding["kind"]) for finding in found)
     for (place, kind), number in sorted(kinds.items()):
         yield _line("line", f"{number:,} in {place} ({kind})")
     if not kinds:
         yield _line("line", "None")
-    for each in _truncate(found):
-        if isinstance(each, str):
-            yield _line("item", each)
+
+    for finding in _truncate(found):
+        if isinstance(finding, str):
+            yield _line("item", finding)
             continue
-        where = f", byte {each['offset']:,}" if each["line"] is None else f", line {each['line']:,}"
-        where += f" (and {each['more']:,} more)" if each["more"] else ""
-        where += f", commit {each['commits'][0][:12]}" if each["commits"] else ""
-        where += _READERS.get(str(each.get("exposure")), "")
-        names = [part for entry in each["entries"] for part in (" ", _entry(entry))]
-        yield _line("item", ForeignText(each["path"]), f"{where}: {each['kind']}", *names)
+        where = f", byte {finding['offset']:,}" if finding["line"] is None else f", line {finding['line']:,}"
+        where += f" (and {finding['more']:,} more)" if finding["more"] else ""
+        where += f", commit {finding['commits'][0][:12]}" if finding["commits"] else ""
+        where += _READERS.get(str(finding.get("exposure")), "")
+        names = [part for entry in finding["entries"] for part in (" ", _entry(entry))]
+        yield _line("item", ForeignText(finding["path"]), f"{where}: {finding['kind']}", *names)
 
 
 def _truncate(found: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any] | str]:
@@ -211,7 +217,7 @@ def _option_lines(plan: Mapping[str, Any]) -> Iterator[PageLine]:
 def _files(excluded: Mapping[str, Any]) -> str:
     """The numbers of files and directories that were left out, in words."""
     counts = ((excluded["files"], "file", "files"), (excluded["directories"], "directory", "directories"))
-    words = [f"{number:,} {one if number == 1 else more}" for number, one, more in counts if number]
+    words = [f"{number:,} {singular if number == 1 else plural}" for number, singular, plural in counts if number]
     return " and ".join(words) or "older commits only"
 
 
@@ -232,10 +238,12 @@ def _step_lines(step: Mapping[str, Any]) -> Iterator[PageLine]:
         yield _line("line", "Remove the old value of ", entry, " (already replaced) from:")
     else:
         yield _line("line", "Remove ", entry, " from:")
+
     for path in step["places"][:_MAX_PLACES]:
         yield _line("item", ForeignText(path))
     if len(step["places"]) > _MAX_PLACES:
         yield _line("item", f"and {len(step['places']) - _MAX_PLACES:,} more places")
+
     if step["rotate"] or step.get("replaced") or not step["name"]:
         for sentence in step["revoke"]:
             yield _line("line", f"To revoke it: {sentence}")

@@ -34,7 +34,7 @@ _FIRST: Final = re.compile(rb"/First\s+(\d{1,10})")
 _REFERENCE: Final = re.compile(rb"/([^\s/<>()\[\]{}%]{1,127})\s+(\d{1,10})\s+\d{1,5}\s+R\b")
 _TABLE: Final = re.compile(rb"/ToUnicode\s+(\d{1,10})\s")
 _CHARACTER: Final = re.compile(rb"<([0-9A-Fa-f]{1,8})>()\s*<([0-9A-Fa-f\s]*)>()")  # a code, and its letters
-# The first and the last code, and the letters of the first, or of each.
+# The first and the last code, then the letters of the first code, or an array with those of each code.
 _RANGE: Final = re.compile(
     rb"<([0-9A-Fa-f]{1,8})>\s*<([0-9A-Fa-f]{1,8})>\s*(?:<([0-9A-Fa-f\s]*)>|\[([0-9A-Fa-f\s<>]*)\])"
 )
@@ -106,22 +106,24 @@ def iter_pdf_streams(raw: IO[bytes]) -> Iterator[tuple[str, io.RawIOBase | io.By
     text = _TextExtractor()
     number = 0
     while True:
-        found = _STREAM.search(reader.rest)
-        if found is None:
+        marker = _STREAM.search(reader.rest)
+        if marker is None:
             text.add_non_stream(reader.rest[:-_OVERLAP])
             reader.rest = reader.rest[-_OVERLAP:]
             if not reader.more():
                 break
             continue
+
         number += 1
-        text.add_non_stream(reader.rest[: found.start()])
-        reader.rest = reader.rest[found.end() :]
+        text.add_non_stream(reader.rest[: marker.start()])
+        reader.rest = reader.rest[marker.end() :]
         stream: io.RawIOBase = ZlibStream(reader)
-        if found["digits"] is not None:
+        if marker["digits"] is not None:
             stream = DecompressingReader(_Base85Stream(reader), lambda: ZlibDecompressor(15), several=False)  # type: ignore[arg-type]
         first = _read(stream)
         if not text.add_stream(f"stream {number}", first, bytes(text.between[-_LONGEST_HEAD:])):
             yield f"stream {number}", _PrefixedStream(first, stream)
+
     yield from text.pages()
     if b"/Encrypt" in text.between:
         raise OSError(errno.EACCES, "encrypted")
@@ -181,26 +183,26 @@ class _TextExtractor:
         self._take_unpacked(bytes(self.between))
         fonts = self._fonts()
         for name, page in self._pages:
-            chosen = {found[1] for found in _FONT_OR_STRING.finditer(page) if found[1]}
+            chosen = {match[1] for match in _FONT_OR_STRING.finditer(page) if match[1]}
             variants = max((len(fonts[font]) for font in chosen), default=1)
             self.is_cut = self.is_cut or variants > _MAX_FONTS
             written = {_extract_page_text(page, fonts, variant) for variant in range(min(max(variants, 1), _MAX_FONTS))}
             yield name, io.BytesIO("\n".join(sorted(written)).encode("utf-8", "replace"))
 
     def _take_unpacked(self, between: bytes) -> None:
-        number = at = 0
-        while (found := _RAW_STREAM.search(between, at)) is not None:
+        number = offset = 0
+        while (marker := _RAW_STREAM.search(between, offset)) is not None:
             number += 1
-            end = between.find(b"endstream", found.end(), found.end() + _MAX_STREAM_SIZE)
-            at = end if end >= 0 else found.end() + _MAX_STREAM_SIZE
+            end = between.find(b"endstream", marker.end(), marker.end() + _MAX_STREAM_SIZE)
+            offset = end if end >= 0 else marker.end() + _MAX_STREAM_SIZE
             if end >= 0:
-                before = between[max(0, found.start() - _LONGEST_HEAD) : found.start()]
-                self.add_stream(f"text {number}", between[found.end() : end], before)
+                before = between[max(0, marker.start() - _LONGEST_HEAD) : marker.start()]
+                self.add_stream(f"text {number}", between[marker.end() : end], before)
 
     def _fonts(self) -> Mapping[bytes, list[_CharacterMap]]:
         """Return the fonts' character maps, by the names that pages use for them."""
         between = bytes(self.between)
-        tables = {_find_object_number(between, found.start()): int(found[1]) for found in _TABLE.finditer(between)}
+        tables = {_find_object_number(between, match.start()): int(match[1]) for match in _TABLE.finditer(between)}
         for number, written in self._objects:
             if table := _TABLE.search(written):
                 tables[number] = int(table[1])
@@ -216,8 +218,8 @@ class _TextExtractor:
 def _find_object_number(data: bytes, at: int) -> int:
     """The number of the object that a position is in; -1 if it is not known."""
     begin = data.rfind(b" obj", max(0, at - _LONGEST_HEAD), at)
-    found = _OBJECT.search(data, max(0, begin - 16), max(0, begin))
-    return int(found[1]) if found else -1
+    number = _OBJECT.search(data, max(0, begin - 16), max(0, begin))
+    return int(number[1]) if number else -1
 
 
 def _parse_object_stream(data: bytes, firsts: list[bytes]) -> Iterator[tuple[int, bytes]]:
@@ -236,11 +238,11 @@ def _parse_character_map(table: bytes) -> _CharacterMap:
     width = 1
     for part in table.split(b"beginbf")[1:]:
         entry = _RANGE if part.startswith(b"range") else _CHARACTER
-        for first, last, letters, each in entry.findall(part.partition(b"endbf")[0]):
+        for first, last, letters, array in entry.findall(part.partition(b"endbf")[0]):
             code = int(first, 16)
             width = max(width, len(first) // 2)
-            if each:
-                by_code.update(enumerate(map(_decode_utf16_hex, re.findall(rb"<([^>]*)>", each)), code))
+            if array:
+                by_code.update(enumerate(map(_decode_utf16_hex, re.findall(rb"<([^>]*)>", array)), code))
             elif text := _decode_utf16_hex(letters):
                 for more in range(min(int(last or first, 16) - code, _MAX_CODES - len(by_code)) + 1):
                     by_code[code + more] = text[:-1] + chr(min(ord(text[-1]) + more, 0x10FFFF))

@@ -165,7 +165,7 @@ def known_places(home: Path, environment: Mapping[str, str]) -> dict[str, list[s
     """
     folders = [(home, "")]
     folders += [(Path(environment[name]), default) for name, default in _FOLDERS.items() if environment.get(name)]
-    found = {
+    by_place = {
         place: {
             path
             for (folder, default), pattern in product(folders, patterns)
@@ -174,12 +174,15 @@ def known_places(home: Path, environment: Mapping[str, str]) -> dict[str, list[s
         }
         for place, patterns in _PATTERNS.items()
     }
-    found["history"].update(filter(_may_exist, (environment.get(name, "") for name in _VARIABLES)))
+
+    by_place["history"].update(filter(_may_exist, (environment.get(name, "") for name in _VARIABLES)))
     if sys.platform == "win32":
-        found["trash"].update(_find_recycle_bins(home))
+        by_place["trash"].update(_find_recycle_bins(home))
     else:
-        found["log"].update(filter(os.path.lexists, ("/var/log", *(_MACOS_LOGS if sys.platform == "darwin" else ()))))
-    return {place: sorted(paths) for place, paths in found.items()}
+        by_place["log"].update(
+            filter(os.path.lexists, ("/var/log", *(_MACOS_LOGS if sys.platform == "darwin" else ())))
+        )
+    return {place: sorted(paths) for place, paths in by_place.items()}
 
 
 def _find_matches(folder: str, parts: Sequence[str]) -> Iterator[str]:
@@ -187,6 +190,7 @@ def _find_matches(folder: str, parts: Sequence[str]) -> Iterator[str]:
     if not parts:
         yield folder
         return
+
     try:
         names = fnmatch.filter(os.listdir(folder), parts[0]) if "*" in parts[0] else parts[:1]
     except PermissionError:
@@ -194,6 +198,7 @@ def _find_matches(folder: str, parts: Sequence[str]) -> Iterator[str]:
         return
     except OSError:
         return
+
     for path in (os.path.join(folder, name) for name in names):
         if os.path.lexists(path):
             yield from _find_matches(path, parts[1:])

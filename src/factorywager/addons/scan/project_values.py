@@ -42,6 +42,7 @@ def find_projects(paths: Iterable[str], exclude: Sequence[str], rule_files: Sequ
     for path in filter(os.path.exists, paths):
         if (nearest := _find_above(identify_path(path), MANIFEST_NAME, LOCAL_MANIFEST_NAME, PYPROJECT)) is not None:
             yield os.path.dirname(nearest)  # many paths share it, and each directory's manifest is compiled again
+
         rules.set_root(path)
         for directory, subdirectories, files in walk_directory(path):
             rules.enter_directory(directory, set(files))
@@ -82,9 +83,11 @@ def add_projects(
         except FactoryWagerError as error:
             found.failures.append((None, UnsearchedPath(f"the project in {directory}", describe_failure(error))))
             continue
+
         team = team_place.format_store_name(project.directory)
         if (project.directory, team) in seen:
             continue
+
         resolver = Resolver(
             project,
             operations,
@@ -94,8 +97,9 @@ def add_projects(
             settings=settings,
         )
         opened.callback(resolver.close)
+
         inventory = opened.enter_context(closing((yield from take_inventory(resolver))))
-        seen.update((each.project.directory, team) for each in inventory.resolvers)
+        seen.update((member.project.directory, team) for member in inventory.resolvers)
         pending.append(project.root)
         for place in inventory.places:
             yield from _add_place(found, inventory, place, team)
@@ -169,6 +173,7 @@ def _add_value(found: OtherValues, inventory: Inventory, place: ValueLocation, r
             name = place.description if place.source is None else f"the source {place.source.name}"
             found.failures.append((ref, UnsearchedPath(name, reason)))
         return
+
     if value is not None:
         file = None if place.source is None else place.resolver.project.locate_source_file(place.source.name)
         source = "remote" if place.kind == "store" else place.kind

@@ -70,11 +70,11 @@ def check_sealing(operations: Operations) -> Flow[bool]:
     """
     has_key = True
     for module in (keys, signing):
-        found = yield from module.find(operations)
-        if found is None:
+        key = yield from module.find(operations)
+        if key is None:
             has_key = False
-            found = yield from module.get_or_create(operations)  # `operations` are those of a dry run
-        found.wipe()
+            key = yield from module.get_or_create(operations)  # `operations` are those of a dry run
+        key.wipe()
     return has_key
 
 

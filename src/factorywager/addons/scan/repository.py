@@ -34,8 +34,8 @@ _MAX_DELTA_SIZE: Final = 128 << 20  # bytes of an object that git makes of delta
 # 300 bytes of deltas may be 4 GiB.  The largest ratio of well-known repositories is some 100 (linux.git).
 _BASE_SIZE_LIMIT: Final = 1 << 30  # bytes of objects, and this many for each byte that the repository has on disk
 _RATIO: Final = 500
-_MAX_FATAL_OBJECTS: Final = 100  # objects at which git ends; it is started again behind each
-_FATAL: Final = 128  # git's exit status when it ends at an object (usage.c)
+_MAX_FATAL_OBJECTS: Final = 100  # objects on which git dies; it is restarted after each
+_FATAL: Final = 128  # git's exit status when it dies on an object (usage.c)
 _UNREADABLE: Final = "git cannot read this object"
 _ABSENT: Final = ("rev-list", "--objects", *ALL_COMMITS, "--missing=print", "--quiet")  # those that are absent
 _STREAMED: Final = ("-c", "core.bigFileThreshold=16m")  # larger files are not held by git, unless they are deltas
@@ -137,6 +137,7 @@ class RepositorySearch:
                         self.directory or ".", "a damaged history: all objects were searched, regardless of date"
                     )
                     objects = yield from self._search_wanted(every, None, around_damage=True)
+
             self._count("git", objects.batch)
             yield from self._search_archives(objects)
             yield from self._trace(first, ALL_COMMITS)
@@ -188,7 +189,7 @@ class RepositorySearch:
         """Search objects in one pass. If they exceed the size limit, search only the small ones.
 
         Args:
-            around_damage: whether to search the others, too, if git ends at an object; a hook fails there.
+            around_damage: whether to search the other objects if git dies on one; a hook fails instead.
 
         Raises:
             PlatformError: git failed.
@@ -196,6 +197,7 @@ class RepositorySearch:
         first = len(self._findings.found)
         objects = ObjectLocator(self.directory or ".", paths)
         budget = _Budget(self._size_limit)
+
         try:
             if wanted.listing:
                 with self._git(*wanted.listing, stdin=wanted.stdin) as listed:
@@ -209,6 +211,7 @@ class RepositorySearch:
                 raise
         else:
             return objects
+
         del self._findings.found[first:]
         return (yield from self._search_around_failures((yield from self._names(wanted)), paths))
 
@@ -235,6 +238,7 @@ class RepositorySearch:
                 failed.add(size.name)
                 self._skip_object(size.name, f"git object is too large to unpack: {size.unpacked:,} bytes")
         names = [name for name in names if name not in failed]
+
         for _ in range(_MAX_FATAL_OBJECTS):
             objects = ObjectLocator(self.directory or ".", paths)
             try:
@@ -250,6 +254,7 @@ class RepositorySearch:
                 if done < len(names):
                     self._skip_object(names[done], _UNREADABLE)
                 names = names[done + 1 :]
+
             every.batch.count += objects.batch.count
             every.batch.missing += objects.batch.missing
             every.archives |= objects.archives
@@ -277,6 +282,7 @@ class RepositorySearch:
             with suppress(PlatformError), self._git(*command, stdin=_as_lines(names)) as child:
                 yield from collect_output(child, printed)
             lines = printed.decode().splitlines()
+
             for line in lines:
                 words = line.split(" ")
                 if len(words) == 4:
@@ -367,6 +373,7 @@ def search_packs(repository: str, scanner: Scanner, findings: Findings) -> Steps
     for path in sorted(place.iterdir()):
         if not path.name.startswith(_TEMPORARY) and (path.suffix != ".pack" or path.with_suffix(".idx").exists()):
             continue
+
         try:
             descriptor = open_no_follow(str(path))
         except OSError as error:

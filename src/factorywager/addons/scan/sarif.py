@@ -21,8 +21,8 @@ def build_sarif(version: str, home: str, scanned: Mapping[str, Any], status: int
         status: the exit status.
         result: its meaning, with everything that was left out.
     """
-    found: Sequence[Mapping[str, Any]] = scanned["found"]
-    rules = {_rule_id(finding): _rule(finding) for finding in found}
+    findings: Sequence[Mapping[str, Any]] = scanned["found"]
+    rules = {_rule_id(finding): _rule(finding) for finding in findings}
     return {
         "$schema": _SCHEMA,
         "version": "2.1.0",
@@ -36,7 +36,7 @@ def build_sarif(version: str, home: str, scanned: Mapping[str, Any], status: int
                         "rules": [rules[name] for name in sorted(rules)],
                     }
                 },
-                "results": [_result(finding) for finding in found],
+                "results": [_result(finding) for finding in findings],
                 "invocations": [
                     {
                         "executionSuccessful": True,
@@ -46,17 +46,17 @@ def build_sarif(version: str, home: str, scanned: Mapping[str, Any], status: int
                             *(
                                 {
                                     "level": "warning",
-                                    "message": {"text": f"not searched for: {_describe_skipped(each)}"},
+                                    "message": {"text": f"not searched for: {_describe_skipped(entry)}"},
                                 }
-                                for each in scanned["left_out"]
+                                for entry in scanned["left_out"]
                             ),
                             *(
                                 {
                                     "level": "note",
-                                    "message": {"text": f"skipped: {describe_reason(each['why'])}"},
-                                    "locations": [_location(each["path"], None)],
+                                    "message": {"text": f"skipped: {describe_reason(skipped['why'])}"},
+                                    "locations": [_location(skipped["path"], None)],
                                 }
-                                for each in scanned["passed_over"]
+                                for skipped in scanned["passed_over"]
                             ),
                         ],
                     }

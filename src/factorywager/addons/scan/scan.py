@@ -151,7 +151,7 @@ class ScanReport(NamedTuple):
 
         Targets that the user has left out, and values that are no secrets, do not count.
         """
-        gaps = any(each.is_gap for each in self.skipped) or any(left.is_secret for left in self.left_out)
+        gaps = any(skip.is_gap for skip in self.skipped) or any(left.is_secret for left in self.left_out)
         return gaps or bool(self.unsearched)
 
     @property
@@ -217,6 +217,7 @@ def scan_with_key(
         fingerprints = None  # the baseline is from before there was a key
     key_id = None if fingerprints is None else fingerprints.compute("key", b"")[:SHOWN_DIGITS]
     fingerprints = fingerprints or Fingerprints()
+
     try:
         if scope.baseline is not None:
             scope.baseline.check(fingerprints, key_id)
@@ -224,6 +225,7 @@ def scan_with_key(
             scope = scope._replace(stage=(yield from run_in_slices(read_staged(), lambda: None)))
         if scope.stage == StagedFiles({}):
             return _empty_report(key_id, perf_counter() - began)
+
         others = OtherValues()
         if scope.add_others is not None:
             yield from scope.add_others(scope, others)
@@ -231,12 +233,14 @@ def scan_with_key(
         findings = Findings(frozenset() if scope.baseline is None else scope.baseline.identities)
         for source in gathered.unsearched:
             findings.fail(*source)
+
         locked = yield from run_in_slices(
             _search(scope, gathered, fingerprints, findings, others.variables, has_key=key_id is not None),
             lambda: on_progress(Progress(f"searching {findings.searching}", findings.searched.total())),
         )
     finally:
         fingerprints.wipe()
+
     listed = findings.list_findings() if key_id else (yield from list_with_keyless_ids(findings, gathered.undated))
     return ScanReport(
         findings=listed,
@@ -311,6 +315,7 @@ def _search(
                     yield from search_stage(scope.stage, scanner, findings, scope.exclude, fwignore=scope.fwignore)
                 else:
                     repositories = yield from _search_places(scope, scanner, findings)
+
                 if scope.allow_samples:
                     gathered.left_out.extend((yield from _check_examples(scope, scanner, repositories, project_refs)))
                 findings.found = add_exposure(findings.found)
@@ -352,14 +357,17 @@ def _search_places(scope: Scope, scanner: Scanner, findings: Findings) -> Steps[
     files = FileSearch(scanner, findings, scope.limits, ExclusionRules(scope.exclude, rule_files, findings), archives)
     if scope.limits.since is not None:
         findings.limit(scope.limits.option)
+
     findings.searching = "files"
     yield from files.search(scope.paths)
     named_repositories = set(files.repositories)
+
     findings.is_named = False
     for place, paths in _known_places().items():
         if place in scope.places:
             findings.searching = _PLACE_LABELS[place]
             yield from files.search(paths, place, asked=False)
+
     findings.is_named = True
     if "git" in scope.demanded and not files.repositories:
         findings.fail("git", "no git repository found in these paths")
@@ -372,6 +380,7 @@ def _search_places(scope: Scope, scanner: Scanner, findings: Findings) -> Steps[
             rules = CommittedRules(("HEAD",), output, findings, fwignore=scope.fwignore)
             yield from RepositorySearch(directory, scanner, findings, archives, rules).search(scope.limits.since)
             findings.found[first:] = yield from add_git_exposure(directory, findings.found[first:])
+
     findings.is_named = False
     if _is_available("process", scope, findings):
         findings.searching = "processes"

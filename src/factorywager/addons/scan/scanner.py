@@ -73,6 +73,7 @@ class Scanner:
         self.window = Window(_BUFFER_SIZE + 2 * self._reach)
         self._view = memoryview(self.window.buffer)
         self.with_embedded_data: list[ScanTarget] = []
+
         self._searcher = searcher
         self._values = values
         first: dict[tuple[Ref, ...], int] = {}
@@ -83,6 +84,7 @@ class Scanner:
         self._has_key = has_key
         self._installed = InstalledFiles(findings)
         self._identities = CanonicalPaths()
+
         self._remembered: dict[tuple[str, str, str], str] = {}  # the identities of what was found last
         # Each value's fingerprint and how it is revoked, by `Hit.value_index`.
         self._known: dict[int, tuple[str, str | None]] = {}
@@ -110,6 +112,7 @@ class Scanner:
         ended = False
         self.findings.bytes += filled
         self.with_embedded_data = []
+
         while not ended:
             while window.filled < len(window.buffer):
                 with self._view[window.filled :] as rest:
@@ -122,6 +125,7 @@ class Scanner:
                     break
                 window.filled += count
                 self.findings.bytes += count
+
             upto = window.filled if ended else window.filled - reach
             keep = 0 if ended else max(0, upto - reach)
             locator.advance(window)
@@ -129,6 +133,7 @@ class Scanner:
                 hits = self._hits(data, done, upto, is_one=locator.is_one)
             self._report(locator, hits, ends)
             self._note_embedded(locator)
+
             locator.forget(window, keep)
             window.forget(keep)
             done = upto - keep
@@ -170,6 +175,7 @@ class Scanner:
                     more[finding.id] += hit.omitted_copies
                     continue
             more[identity] += 1 + hit.omitted_copies
+
         for identity, times in more.items():
             if times:
                 self.findings.count(identity, times)
@@ -192,6 +198,7 @@ class Scanner:
                 continue
             if begin < last:
                 continue
+
             if has_unknown and hit.is_unknown:
                 if _overlaps(spans, begin, end):
                     continue
@@ -204,6 +211,7 @@ class Scanner:
         target = location.target
         if target.place == "file":
             target = target._replace(place=place_of(target.path))
+
         key = self._inspect_key(hit)
         if hit.is_unknown:
             with self._view[hit.begin : hit.end] as value:
@@ -213,10 +221,12 @@ class Scanner:
         else:
             fingerprint, revoke = self._known_value(hit.value_index)
             refs, is_replaced = self._values[hit.value_index].refs, self._values[hit.value_index].is_replaced
+
         where = target.blob if target.place == "git" and target.blob else self._identities.of(target)
         identity = self._identity(fingerprint, hit.kind, where, None if hit.is_unknown else hit.value_index)
         if refs:
             self.findings.locations[identity] = where
+
         kind = hit.kind
         if key is not None:  # the hit is only its header, which is all that older baselines know of it
             is_accepted = self.findings.is_accepted(identity)
@@ -225,6 +235,7 @@ class Scanner:
             identity = self._identity(fingerprint, kind, where, None)
             if is_accepted:
                 self.findings.accept(identity)
+
         if self._earlier is not None and self._was_accepted(self._earlier, hit, where):
             self.findings.accept(identity)
         return Finding(
@@ -258,7 +269,7 @@ class Scanner:
         stored = None
         if finding.refs and not self._has_key:  # an entry may have several values: old ones, and members
             numbers = range(len(self._values))
-            stored = next(each for each in numbers if self._known_value(each)[0] == finding.fingerprint)
+            stored = next(number for number in numbers if self._known_value(number)[0] == finding.fingerprint)
         _, mark, member = finding.target.path.partition("!")
         identity = self._identity(finding.fingerprint, finding.kind, f"{path}{mark}{member}", stored)
         return self.findings.is_accepted(identity)

@@ -146,8 +146,8 @@ def verify_with(key: VerifyingKey, sealed: SealedReport) -> None:
             hint="reports from before version 1.4 have only a seal; "
             "verify it without --key, using the store that sealed it",
         )
-    for each in sealed.signatures:
-        if each.signer != key.id or not key.verifies(each.of, each.value):
+    for signature in sealed.signatures:
+        if signature.signer != key.id or not key.verifies(signature.of, signature.value):
             raise AuthenticationError(
                 "the signature does not match", hint="the report was modified, or was signed with a different key"
             )
@@ -181,17 +181,19 @@ def _verify_seals(operations: Operations, sealed: SealedReport, report: Mapping[
     added = ("seal", "signature") if report["format"] >= _FIRST_SIGNED_FORMAT else ("seal",)
     text = _canonical({name: value for name, value in report.items() if name not in added})
     expected = (yield from _compute_legacy_seals(operations, text)) if report["format"] == 1 else []
+
     page_seal = None
     sealer = yield from keys.find(operations)
     if sealer is not None:
         expected.append(sealer.compute("seal", text))
         page_seal = None if sealed.page is None else sealer.compute("page", sealed.page)
         sealer.wipe()
+
     if not expected:
         raise AuthenticationError(
             "this store has never sealed a report", hint="verify the report with the store that sealed it"
         )
-    if not any(_equal(each, str(report.get("seal"))) for each in expected):
+    if not any(_equal(candidate, str(report.get("seal"))) for candidate in expected):
         raise AuthenticationError(
             "the seal does not match", hint="the report was modified, or was sealed by a different store"
         )

@@ -58,8 +58,8 @@ class CandidateFilter:
         self._by_head: dict[bytes, int] = {}
         self._others: dict[bytes, list[int]] = {}  # with the same heads
         first = self._by_head.setdefault
-        for number, each in enumerate(heads):
-            for head in each:
+        for number, value_heads in enumerate(heads):
+            for head in value_heads:
                 if not head:
                     self._always.append(number)
                 elif first(head, number) != number:
@@ -67,16 +67,16 @@ class CandidateFilter:
 
     def within(self, data: bytearray | bytes | memoryview) -> Sequence[int]:
         """The values that the data may hold, in order."""
-        found = set(self._always)
+        candidates = set(self._always)
         text = bytes(data).lower()
-        for each in {text, _SOFT_BREAK.sub(b"", text)}:
-            for begin in range(0, len(each), _CHUNK_SIZE):
-                end = min(len(each), begin + _CHUNK_SIZE)
+        for variant in {text, _SOFT_BREAK.sub(b"", text)}:
+            for begin in range(0, len(variant), _CHUNK_SIZE):
+                end = min(len(variant), begin + _CHUNK_SIZE)
                 for size in PREFIX_LENGTHS:
-                    for head in {each[at : at + size] for at in range(begin, end)} & self._by_head.keys():
-                        found.add(self._by_head[head])
-                        found.update(self._others.get(head, ()))
-        return sorted(found)
+                    for head in {variant[start : start + size] for start in range(begin, end)} & self._by_head.keys():
+                        candidates.add(self._by_head[head])
+                        candidates.update(self._others.get(head, ()))
+        return sorted(candidates)
 
 
 _MAX_FORM_SIZE: Final = 8192  # bytes of a form that are compared: those around its middle, if it is longer
@@ -89,7 +89,7 @@ _MAX_FILTER_BYTES: Final = 2 << 20  # bytes for all values
 _BATCH_SIZE: Final = 350
 _MAX_BATCHES: Final = 3
 
-# The same for the engine.
+# `_SOFT_BREAK` as an expression for the engine.
 _BREAK: Final = r"=[ \t]?\r?\n"
 _SHORTEST_LINE: Final = 40  # bytes; code has lines that end with =, but mostly shorter ones
 
@@ -131,7 +131,7 @@ class Searcher:
     Attributes:
         reach: the number of bytes before and after an anchor that can matter.
         locked: whether the kernel agreed to keep the forms out of swap.
-        packed: where the beginnings of packed data end that the last search has met (`embedded`).
+        packed: the end offsets of the markers of compressed data that the last search found (`embedded`).
 
     Raises:
         UnavailableError: the engine is not installed, or finds nothing on this processor.
@@ -165,11 +165,13 @@ class Searcher:
             if self._left >= 0:
                 return self._search_filtered(data, after, upto, most)
             self._compile_all()
+
         first = self._whole[0][1]
         if len(self._whole) == 1:
             hits = first.search(data, after, upto, most)
             self.packed = first.packed
             return hits
+
         hits = [
             hit._replace(value_index=first + hit.value_index)
             for first, prepared in self._whole
@@ -193,7 +195,7 @@ class Searcher:
             self._candidates = CandidateFilter(
                 (head for form in _forms(stored) for head in iter_anchor_prefixes(form)) for stored in self._values
             )
-        self.packed = [found.end() for found in EMBEDDED_START.finditer(data)]
+        self.packed = [marker.end() for marker in EMBEDDED_START.finditer(data)]
         chosen = self._candidates.within(data)
         if not chosen:
             return []
@@ -220,38 +222,42 @@ class _CompiledValues:
     """A batch of values with all their encoded forms, and the compiled engine that finds them."""
 
     def __init__(self, values: Sequence[StoredValue], longest: int) -> None:
-        found = [list(_forms(stored)) for stored in values]
+        value_forms = [list(_forms(stored)) for stored in values]
         self._longest = longest
         # the bytes of a value serve several forms
-        self._memory = LockedBuffer(sum(len(text) for known in found for text in {form.text for form in known}))
+        self._memory = LockedBuffer(sum(len(text) for known in value_forms for text in {form.text for form in known}))
         self.locked = self._memory.locked
+
         by_piece: dict[SearchPattern, list[_Anchor]] = {}
-        at = 0
-        for number, known in enumerate(found):
+        offset = 0
+        for number, known in enumerate(value_forms):
             spans: dict[bytes, slice] = {}
-            for each in known:
-                span = spans.get(each.text)
+            for encoded in known:
+                span = spans.get(encoded.text)
                 if span is None:
-                    span = spans[each.text] = slice(at, at + len(each.text))
-                    at = span.stop
-                    self._memory.view[span] = each.text
-                form = _Form(each.kind, span, each.mode)
-                for piece, end_offset, overhang in iter_anchors(each):
+                    span = spans[encoded.text] = slice(offset, offset + len(encoded.text))
+                    offset = span.stop
+                    self._memory.view[span] = encoded.text
+                form = _Form(encoded.kind, span, encoded.mode)
+                for piece, end_offset, overhang in iter_anchors(encoded):
                     by_piece.setdefault(piece, []).append(_Anchor(number, overhang, form, end_offset))
+
         self._first_packed = len(by_piece)
         self._anchors = [*by_piece.values(), *([] for _ in EMBEDDED_MARKERS)]
         self.packed: list[int] = []
         self._database: Any = None
         self._breaks: Any = None
+
         expressions = [*(piece.expression for piece in by_piece), *map(escape_literal, EMBEDDED_MARKERS)]
         in_either_case = [*(piece.ignores_case for piece in by_piece), *(False for _ in EMBEDDED_MARKERS)]
-        if not all(survives_line_breaks(form) for known in found for form in known):
+        if not all(survives_line_breaks(form) for known in value_forms for form in known):
             if len(expressions) < _MANY_PIECES:
                 self._breaks = compile_patterns([_BREAK])
             else:
                 expressions.append(_BREAK)
                 in_either_case.append(False)
-        del found, by_piece  # before the engine needs its memory
+
+        del value_forms, by_piece  # before the engine needs its memory
         self._database = compile_patterns(expressions, in_either_case)
         self._numbers: list[int] = []  # of the anchors that the engine reported last
         self._ends: list[int] = []  # where each of them ends
@@ -287,10 +293,11 @@ class _CompiledValues:
 
     def _confirm_hits(self, view: memoryview, after: int, upto: int, breaks: list[int], limit: int | None) -> list[Hit]:
         """The hits around the anchors that end after ``after`` and at ``upto`` at the latest."""
-        found: list[IdenticalCopies] = []
+        groups: list[IdenticalCopies] = []
         by_anchor: dict[int, list[IdenticalCopies]] = defaultdict(list)
         ends: dict[int, int] = {}  # of the last copy of each value
         anchors, end_of_line = self._anchors, len(self._anchors)
+
         for number, end in zip(self._numbers, self._ends, strict=True):
             if not after < end <= upto:
                 continue
@@ -299,47 +306,48 @@ class _CompiledValues:
                 continue
             for anchor in anchors[number]:
                 stored, overhang, _, _ = anchor
-                at = end - overhang
-                if stored in ends and at <= ends[stored]:
+                position = end - overhang
+                if stored in ends and position <= ends[stored]:
                     continue  # another piece of it
+
                 variants = by_anchor[id(anchor)]
                 for copies in variants:
-                    if copies.record_copy(view, at):
+                    if copies.record_copy(view, position):
                         break
                 else:
                     form = anchor.form
                     with self._memory.view[form.span] as text:
-                        place = match_form(view, text, form.mode, anchor.end_offset, at)
+                        place = match_form(view, text, form.mode, anchor.end_offset, position)
                     if place is None:
                         continue
                     escaped = place.notation != PLAIN and form.mode in (MatchMode.TEXT, MatchMode.UTF16)
                     copies = IdenticalCopies(
                         view=view,
                         stored=stored,
-                        position=at,
+                        position=position,
                         begin=place.begin,
                         end=place.end,
                         kind=place.notation if escaped else form.kind,
                     )
-                    found.append(copies)
+                    groups.append(copies)
                     if len(variants) < _MAX_ENCODINGS:
                         variants.append(copies)
                 ends[stored] = copies.end
-        return [hit for copies in found for hit in copies.hits(limit)]
+        return [hit for copies in groups for hit in copies.hits(limit)]
 
     def _find_wrapped_regions(self, view: memoryview, breaks: list[int]) -> Iterator[tuple[int, int]]:
         """Return the regions where a value may span a line break in quoted-printable text."""
         reach = 2 * self._longest + CONTEXT_BYTES
         begin = end = -1
-        for at in breaks:
-            if b"\n" in view[max(0, at - 2 - _SHORTEST_LINE) : at - 2].tobytes():
+        for position in breaks:
+            if b"\n" in view[max(0, position - 2 - _SHORTEST_LINE) : position - 2].tobytes():
                 continue
-            if begin >= 0 and at - reach <= end:
-                end = min(len(view), at + reach)
+            if begin >= 0 and position - reach <= end:
+                end = min(len(view), position + reach)
                 continue
             if begin >= 0:
                 yield begin, end
-            begin, end = max(0, at - reach), min(len(view), at + reach)
+            begin, end = max(0, position - reach), min(len(view), position + reach)
         if begin >= 0:
             yield begin, end
 
@@ -347,9 +355,9 @@ class _CompiledValues:
         """Return the values that span line breaks, with their positions in the data."""
         cuts = []  # positions in the joined text
         sizes = [0]  # the bytes that were cut out before the first one, and up to each
-        for found in _SOFT_BREAK.finditer(text):
-            sizes.append(sizes[-1] + len(found[0]))
-            cuts.append(found.end() - sizes[-1])
+        for soft_break in _SOFT_BREAK.finditer(text):
+            sizes.append(sizes[-1] + len(soft_break[0]))
+            cuts.append(soft_break.end() - sizes[-1])
         with memoryview(_SOFT_BREAK.sub(b"", text)) as view:
             self._scan(view)
             hits = self._confirm_hits(view, 0, len(view), [], None)

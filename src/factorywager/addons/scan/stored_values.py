@@ -158,10 +158,12 @@ class _ValueGatherer:
             with self._note_failure(store):
                 infos = store.infos or (yield from self._list_entries(store, needs_dates=needs_dates))
                 listed.append((store, infos))
+
         self._check_patterns({*others.variables, *(ref for _, infos in listed for ref in infos)})
         self._operations.unlocker.expect_refs(
             lambda: sorted(ref for _, infos in listed for ref in infos if self._explain_exclusion(ref) is None)
         )
+
         for store, infos in listed:
             with self._note_failure(store):
                 yield from self._read_current(store, infos)
@@ -170,12 +172,14 @@ class _ValueGatherer:
                 _add(stored, self.values, self._left_out)
             else:
                 stored.value.wipe()
-        self._left_out += [each for each in others.left_out if self._select_entry(each.ref)]
+        self._left_out += [skipped for skipped in others.left_out if self._select_entry(skipped.ref)]
         self._unsearched += [failure for ref, failure in others.failures if ref is None or self._select_entry(ref)]
+
         unasked: set[Ref] = set()
         for store, infos in listed:  # last, because a value that is still in use anywhere is not an earlier one
             with self._note_failure(store):
                 unasked |= yield from self._read_previous(store, infos)
+
         values = list(_drop_unsearchable(self.values, self._left_out, is_required=bool(scope.only)))
         unsearched = [*dict.fromkeys(self._unsearched)]
         return SearchValues(values, [*dict.fromkeys(self._left_out)], len(unasked), unsearched, self._undated)
@@ -203,9 +207,11 @@ class _ValueGatherer:
     def _read_current(self, store: OtherStore, infos: dict[Ref, Info]) -> Flow[None]:
         operations, wanted = store.operations, [ref for ref in sorted(infos) if self._select_entry(ref)]
         for service in dict.fromkeys(ref.service for ref in wanted):
-            found = yield from operations.get_readable(service, [ref.name for ref in wanted if ref.service == service])
-            errors: dict[str, FactoryWagerError] = {**found.unreadable}
-            for name, value in found.items():
+            readable = yield from operations.get_readable(
+                service, [ref.name for ref in wanted if ref.service == service]
+            )
+            errors: dict[str, FactoryWagerError] = {**readable.unreadable}
+            for name, value in readable.items():
                 ref = Ref(service, name)
                 try:
                     resolved = (yield from follow(self._operations, value)) if ref in self._others.variables else value
@@ -214,6 +220,7 @@ class _ValueGatherer:
                     continue
                 stored = StoredValue((ref,), resolved, infos[ref].modified, sources=(store.name,))
                 _add(stored, self.values, self._left_out)
+
             for name, problem in errors.items():
                 if problem.is_protected and operations.unlocker.ask is not None:
                     raise problem  # the user asked for protected secrets
@@ -263,6 +270,7 @@ class _ValueGatherer:
         for pattern in (*scope.only, *scope.excepted):
             if any(self._match_name(pattern, ref) for ref in refs):
                 continue
+
             near = suggest_name(pattern, {self._others.variables.get(ref, ref.name) for ref in refs})
             if pattern in scope.only:
                 raise self._operations.error(
@@ -290,10 +298,12 @@ def _add(
         text = view.tobytes().decode("utf-8", "replace")
     within = find_secret_parts(text)
     values.add(stored)
+
     inner = [(part.name, part.text) for part in within]
     if not within.is_certain:  # a list of tokens, with commas or spaces between them
-        tokens = dict.fromkeys(found for _, found in find_tokens(text))
-        inner += [(f"token {number}", found) for number, found in enumerate(tokens, 1) if len(tokens) > 1]
+        tokens = dict.fromkeys(token for _, token in find_tokens(text))
+        inner += [(f"token {number}", token) for number, token in enumerate(tokens, 1) if len(tokens) > 1]
+
     for name, part in inner:
         secret = Secret(part)
         if is_over is not None and is_over(secret):
@@ -313,24 +323,25 @@ def _unlock_previous(
     revoked: bool,
 ) -> Flow[list[PreviousVersion]]:
     """Return the previous versions, with the protected ones decrypted or moved to ``skipped_entries``."""
-    found = []
-    for each in kept:
-        value = each.value
-        if value is None and each.version is not None:
+    unlocked = []
+    for previous in kept:
+        value = previous.value
+        if value is None and previous.version is not None:
             try:
-                value = yield from operations.get_version(each.ref, each.version.number)
+                value = yield from operations.get_version(previous.ref, previous.version.number)
             except StoreError as error:  # unless it is protected, it is reported as damaged
                 if error.is_protected:
-                    skipped = SkippedEntry(each.ref, PROTECTED, is_replaced=True, is_secret=True)
+                    skipped = SkippedEntry(previous.ref, PROTECTED, is_replaced=True, is_secret=True)
                     skipped_entries += [] if skipped in skipped_entries else [skipped]
                     continue
-        if value is None or value is each.value:
-            found.append(each)
+
+        if value is None or value is previous.value:
+            unlocked.append(previous)
         elif (is_revoked := known.is_revoked(value)) and not revoked:
             value.wipe()
         else:
-            found.append(each._replace(value=value, is_revoked=is_revoked))
-    return found
+            unlocked.append(previous._replace(value=value, is_revoked=is_revoked))
+    return unlocked
 
 
 def _add_previous(
@@ -343,17 +354,19 @@ def _add_previous(
 ) -> set[Ref]:
     """Add previous versions, those that have leaked first, then the latest; returns the entries that have more."""
     left: set[Ref] = set()
-    for number, each in enumerate(sorted(kept, key=_urgency)):
-        written = None if each.version is None else each.version.written
-        if each.value is None:
-            why = FORGOTTEN if each.version is None else f"{UNREADABLE}: a previous version is damaged"
-            skipped_entries.append(SkippedEntry(each.ref, why, is_replaced=True, is_secret=True, source=source))
-        elif limit is None or number < limit or each.leak is not None:
-            earlier = StoredValue((each.ref,), each.value, written, is_replaced=True, is_revoked=each.is_revoked)
+    for number, previous in enumerate(sorted(kept, key=_urgency)):
+        written = None if previous.version is None else previous.version.written
+        if previous.value is None:
+            why = FORGOTTEN if previous.version is None else f"{UNREADABLE}: a previous version is damaged"
+            skipped_entries.append(SkippedEntry(previous.ref, why, is_replaced=True, is_secret=True, source=source))
+        elif limit is None or number < limit or previous.leak is not None:
+            earlier = StoredValue(
+                (previous.ref,), previous.value, written, is_replaced=True, is_revoked=previous.is_revoked
+            )
             _add(earlier._replace(sources=(source,)), values, skipped_entries, is_over)
         else:
-            each.value.wipe()
-            left.add(each.ref)
+            previous.value.wipe()
+            left.add(previous.ref)
     return left
 
 

@@ -152,8 +152,8 @@ def _inflate_until_damage(decompressor: Any, data: bytes) -> bytes:
     """The data before the damage, byte for byte, because a call that fails returns nothing."""
     out = bytearray()
     try:
-        for at in range(len(data)):
-            out += decompressor.decompress(data[at : at + 1])
+        for offset in range(len(data)):
+            out += decompressor.decompress(data[offset : offset + 1])
     except zlib.error:
         pass
     return bytes(out)
@@ -183,11 +183,13 @@ class DecompressingReader(io.RawIOBase):
                     return 0
                 self._made = self._make()
                 self._is_first = False
+
             data, self._rest = self._rest, b""
             if self._made.needs_input and not data:
                 data = self._raw.read(_CHUNK_SIZE)
                 if not data:
                     raise EOFError
+
             try:
                 out = self._made.decompress(data, max_length=len(into))
             except (OSError, zlib.error, lzma.LZMAError):
@@ -270,6 +272,7 @@ def open_zip_member(method: int, raw: IO[bytes]) -> Any:
         return DecompressingReader(raw, lambda: ZlibDecompressor(-15), several=False)
     if method == 12:
         return DecompressingReader(raw, bz2.BZ2Decompressor, several=False)
+
     if method == 14:
         head = raw.read(9)  # two bytes of a version, two of a size, and that many of properties (APPNOTE.TXT, 5.8.8)
         if len(head) < 9 or head[2:4] != b"\5\0" or head[4] >= 225:
@@ -362,6 +365,7 @@ class ZlibStream(io.RawIOBase):
                 if not self._ahead.rest and not self._ahead.more():
                     raise EOFError
                 data, self._ahead.rest = self._ahead.rest, b""
+
             out = self._made.decompress(data, len(into))
             if self._made.is_damaged:
                 self._ahead.rest = data + self._ahead.rest
@@ -388,12 +392,14 @@ def iter_pack_objects(raw: IO[bytes]) -> Iterator[tuple[str, ZlibStream]]:
                 raise ValueError
         reader.rest = reader.rest.partition(b"\n\n")[2]
         begin = reader.take(12)
+
     count = int.from_bytes(begin[8:], "big")
     for number in range(count):
         byte = reader.take(1)[0]
         kind = byte >> 4 & 7
         while byte & 0x80:
             byte = reader.take(1)[0]
+
         if kind == 6:  # an offset is before the data
             while reader.take(1)[0] & 0x80:
                 pass

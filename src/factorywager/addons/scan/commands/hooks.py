@@ -101,6 +101,7 @@ def _read_push(paths: Sequence[str], deadline: Deadline) -> git_changes.PushedOb
         remote_ref, wanted = (os.environ.get(f"PRE_COMMIT_{name}_REF", "") for name in ("FROM", "TO"))
         remote = os.environ.get("PRE_COMMIT_REMOTE_NAME", "")
         return git_changes.PushedObjects(remote, [wanted or "HEAD"], [remote_ref] if remote_ref else [])
+
     raw, chunk = bytearray(), memoryview(bytearray(1 << 16))
     while not sys.stdin.isatty() and (size := read_into(0, chunk, deadline)) != 0:
         if size is None or len(raw) > _MAX_INPUT_SIZE:
@@ -109,6 +110,7 @@ def _read_push(paths: Sequence[str], deadline: Deadline) -> git_changes.PushedOb
                 hint="pass the list of pushed refs on standard input, as git does (see githooks(5))",
             )
         raw += chunk[:size]
+
     if not raw.strip():  # nothing new is pushed, or another command of the hook has read the list
         return git_changes.PushedObjects(paths[0] if paths else "", ["HEAD"])
     return git_changes.parse_pre_push(paths[0] if paths else "", raw.decode("utf-8", "surrogateescape"))
@@ -140,16 +142,18 @@ def summarize(session: Session, report: ScanReport) -> str | None:
         return None
     if report.searched.keys() == {"message"} and not report.findings and not report.skipped:
         return None  # the line about what is staged has just been printed
+
     details = [f"searched {describe_places(report.searched)}"]
     if report.skipped:
         details.append(f"{format_count(len(report.skipped), 'path')} skipped")
-    details += [f"{format_count(each.files, 'file')} excluded by {each.by}" for each in report.excluded]
+    details += [f"{format_count(count.files, 'file')} excluded by {count.by}" for count in report.excluded]
     chosen = ("configuration", "not asked for", "excepted")
     unsearched = len(
         {left.ref for left in report.left_out if left.why not in chosen and (left.is_secret or not left.is_replaced)}
     )
     if unsearched:
         details.append(f"{format_count(unsearched, 'secret')} skipped, see `fw scan --staged`")
+
     if report.unsearched and not report.findings:
         return "fw scan: Rejected, because the scan is incomplete. Fix the problem, or skip the hook with --no-verify."
     return f"fw scan: {state_outcome(report)} ({'; '.join(details)})."

@@ -78,6 +78,7 @@ def run(session: Session, options: Options) -> Result[Proof]:
         return _verify(session, options, options.verify)
     if options.key is not None:
         raise ArgumentValueError("--key requires --verify")
+
     should_seal = options.html or options.json
     notes = [_check_dry_run(session)] if options.dry_run and should_seal else []
     report = proof.prove if should_seal and not options.dry_run else proof.build_unsealed_report
@@ -85,11 +86,13 @@ def run(session: Session, options: Options) -> Result[Proof]:
         wanted = build_scope(session, options)._replace(fwignore=options.fwignore)
         report_data = session.run(report(session.get_cached(open_main_store), wanted, __version__, on_progress))
     notes += session.run(describe_skipped_history(wanted, report_data["paths"]))
+
     text: str | None = None
     if options.html and not options.dry_run:
         text = session.run(sealing.seal_page(session.get_cached(open_main_store), report_data, escape_text))
     elif not options.json:
         text = _render_text(session, report_data)
+
     document = {**report_data, **{name: report_data.get(name) for name in ("signer", "seal", "signature")}}
     return Result(lambda: cast("Proof", document), text=text, note=notes, status=_exit_status(report_data))
 
@@ -121,6 +124,7 @@ def _public_key(session: Session, options: Options) -> Result[Proof]:
 def _verify(session: Session, options: Options, path: str) -> Result[Proof]:
     options.reject_other_options("--verify", allowed=["key"])
     sealed = session.run(sealing.read(path))
+
     if options.key is None:
         session.run(sealing.verify(session.get_cached(open_main_store), sealed))
         matches = "Valid signature" if sealed.report is None else "Valid seal"
@@ -128,6 +132,7 @@ def _verify(session: Session, options: Options, path: str) -> Result[Proof]:
         key = session.run(signing.read_public_key(options.key))
         sealing.verify_with(key, sealed)
         matches = f"Valid signature from key {key.id}"
+
     note = f"{matches}: {sealed.title[:1].lower()}{sealed.title[1:]}"
     report = sealed.report
     if sealed.is_page_unsealed:
@@ -140,7 +145,7 @@ def _verify(session: Session, options: Options, path: str) -> Result[Proof]:
 
 def _render_text(session: Session, report_data: dict[str, Any]) -> str:
     """The page as text, signed if the store has a key for it."""
-    lines = [PageLine(each.kind, (escape_text("".join(each.parts)),)) for each in page.lines(report_data)]
+    lines = [PageLine(line.kind, (escape_text("".join(line.parts)),)) for line in page.lines(report_data)]
     signed = session.run(sealing.sign_text(session.get_cached(open_main_store), "\n".join(map(_indent_line, lines))))
     if signed is None:
         lines.append(
@@ -152,11 +157,12 @@ def _render_text(session: Session, report_data: dict[str, Any]) -> str:
                 ),
             )
         )
+
     if signed is None or os.isatty(1):  # in a file, colours would be bytes that were not signed
-        written = ((each.kind, _indent_line(each)) for each in lines)
+        written = ((line.kind, _indent_line(line)) for line in lines)
         if signed is None:  # the lines of a signed text stay whole, so that it can be copied
-            written = ((kind, fit_line(each, 4, STDOUT)) for kind, each in written)
-        text = (colorize(each, BOLD) if kind in _HEADING_KINDS else each for kind, each in written)
+            written = ((kind, fit_line(row, 4, STDOUT)) for kind, row in written)
+        text = (colorize(row, BOLD) if kind in _HEADING_KINDS else row for kind, row in written)
         return "\n".join([*text, *([] if signed is None else [signed.rpartition("\n")[2]])])
     return signed
 

@@ -124,9 +124,9 @@ def count_gaps(report: ScanReport) -> Iterator[str]:
     """The numbers of paths and secrets that were not searched, whatever the reason."""
     if report.skipped:
         yield f"{format_count(len(report.skipped), 'path')} skipped"
-    if excluded := sum(each.files + each.directories for each in report.excluded):
+    if excluded := sum(count.files + count.directories for count in report.excluded):
         yield f"{format_count(excluded, 'path')} excluded"
-    if any(each.by.startswith("--since") for each in report.excluded):
+    if any(count.by.startswith("--since") for count in report.excluded):
         yield "older files and commits excluded"
     if secrets := {left.ref for left in report.left_out if not left.is_replaced}:
         yield f"{format_count(len(secrets), 'secret')} skipped"
@@ -183,7 +183,11 @@ def warn_of_keys_in_examples(session: Session, report: ScanReport) -> None:
             "where, and rotate it if it is real"
         )
     manifest = find_manifest(session)
-    settings = set() if manifest is None else {name for name, each in manifest.declarations.items() if not each.secret}
+    settings = (
+        set()
+        if manifest is None
+        else {name for name, declaration in manifest.declarations.items() if not declaration.secret}
+    )
     for path, variables in report.keys_in_examples.items():
         if keys := [name for name in variables if name not in settings]:
             session.output.warning(
@@ -198,8 +202,8 @@ def _list_skipped(session: Session, report: ScanReport, *why: str) -> str:
 
 
 def warn_of_unsearched(session: Session, report: ScanReport) -> None:
-    for each in report.unsearched:
-        session.output.warning(f"cannot search {each.path}: {describe_reason(each.why)}")
+    for unsearched in report.unsearched:
+        session.output.warning(f"cannot search {unsearched.path}: {describe_reason(unsearched.why)}")
 
 
 def _advise(session: Session, report: ScanReport) -> Iterator[str]:
@@ -215,6 +219,7 @@ def _advise(session: Session, report: ScanReport) -> Iterator[str]:
         seen.update(entries if finding.target.place in SEEN_BY_OTHERS else ())
         if finding.revoke is not None:
             ends.add((_label_entries(session, report, finding) or f"the {finding.kind}", finding.revoke))
+
     for ref, source in sorted(seen)[:_MAX_NAMED]:
         step = _advise_step(session, ref, source, "replace", "rotate", "--leaked")
         yield f"{_label_entry(session, report, ref)} may have leaked; {step}."
@@ -250,6 +255,7 @@ def _list_details(session: Session, report: ScanReport, skipped: Sequence[Skippe
             left.why == CONFIGURATION_ONLY
         )
         yield f"Did not search for {what}: {describe_reason(left.why)}{advice}"
+
     if report.earlier:
         secrets = format_count(report.earlier, "secret")
         yield f"Did not search for previous versions of {secrets}; use --earlier to include them."
@@ -277,6 +283,7 @@ def _warn_of_secrets(session: Session, report: ScanReport) -> None:
     for left in report.left_out:
         if left.is_secret or not left.is_replaced:
             by_reason.setdefault(left.why, []).append(left)
+
     for why, entries in by_reason.items():
         names = list(dict.fromkeys(_label_entry(session, report, left.ref, left.member) for left in entries))
         listing = join_first(names, _MAX_NAMED)
@@ -307,5 +314,6 @@ def _warn_of_secrets(session: Session, report: ScanReport) -> None:
                 f"did not search for the leaked value of {listing} because it is no longer stored; once it is revoked, "
                 f"run `{revoke}` to record that"
             )
+
     if report.needs_values and report.has_no_secrets:
         session.output.warning("there are no secrets to search for; run `fw list --all` to see what is stored")

@@ -38,7 +38,7 @@ def add_sources(session: Session, scope: Scope, found: OtherValues) -> Flow[None
             found.stores[name] = OtherStore(name, opened.enter_context(closing(session.open_store(name))))
     is_git = scope.stage is not None
     current = [get_current_directory()] if get_current_directory() else []
-    paths = [top for each in current if (top := find_worktree_root(each))] if is_git else scope.paths
+    paths = [top for folder in current if (top := find_worktree_root(folder))] if is_git else scope.paths
     rule_files = [
         name for name, applies in ((FWIGNORE, scope.fwignore), (GITIGNORE, scope.gitignore or is_git)) if applies
     ]
