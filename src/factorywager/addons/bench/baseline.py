@@ -71,10 +71,10 @@ class DBusBaseline:
 
     def _find_paths(self, service: str, wanted: Sequence[str]) -> list[str]:
         searches = [api.search(api.attributes(Ref(service, name))) for name in wanted]
-        found = [api.parse_search_result(self._call(search))[0] for search in searches]
-        if not all(found):
+        matches = [api.parse_search_result(self._call(search))[0] for search in searches]
+        if not all(matches):
             raise CaseError("the Secret Service item is missing or locked")
-        return [paths[0] for paths in found]
+        return [paths[0] for paths in matches]
 
     def _call(self, call: MethodCall) -> IncomingMessage:
         """The reply to a call."""

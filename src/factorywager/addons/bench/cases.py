@@ -44,14 +44,14 @@ class CaseSet:
 
     def add(self, *found: Worker | Case | SkippedCase, rename: Callable[[Case], Case] = lambda case: case) -> None:
         """Add cases, passing each through ``rename``. A worker adds all its cases, and is stopped on close."""
-        for each in found:
-            if isinstance(each, Worker):
-                self.stack.callback(each.stop)
-                self.add(*each.cases, *each.absent, rename=rename)
-            elif isinstance(each, SkippedCase):
-                if each not in self.absent:
-                    self.absent.append(each)
-            elif self.accepts((case := rename(each)).group):
+        for source in found:
+            if isinstance(source, Worker):
+                self.stack.callback(source.stop)
+                self.add(*source.cases, *source.absent, rename=rename)
+            elif isinstance(source, SkippedCase):
+                if source not in self.absent:
+                    self.absent.append(source)
+            elif self.accepts((case := rename(source)).group):
                 self.cases.append(case)
 
     def accepts(self, group: str) -> bool:
@@ -113,7 +113,7 @@ class Bench(CaseSet):
             PlatformError: entries vanished meanwhile.
         """
         measurements, failed = yield from measure(self.cases, Rounds(rounds, _TURN_SECONDS), on_progress)
-        if failed and not {each.case.key for each in measurements} >= _REQUIRED_CASES:
+        if failed and not {measured.case.key for measured in measurements} >= _REQUIRED_CASES:
             hint = "check whether another process is deleting them"
             raise PlatformError("the test secrets disappeared during the benchmark", hint=hint, store=self.store)
         return BenchOutcome(measurements, [*self.absent, *failed])
@@ -140,12 +140,14 @@ class Bench(CaseSet):
             "caller": self._operations.caller,
         }
         store = self._operations.store
+
         blocking = BlockingCases(Secrets(store, **settings), service, names)
         asynchronous = AsyncCases(AsyncSecrets(store, **settings), service, names)
         self.stack.callback(asynchronous.close)
         blocking.warm_up()
         asynchronous.warm_up()
         self.add(blocking.get(), asynchronous.get(), blocking.get_many(), asynchronous.gather(), blocking.set())
+
         cached = Secrets(store, **settings, cache=_CACHE_TTL)
         self.stack.callback(cached.clear)
         self.add(*BlockingCases(cached, service, names).cached())

@@ -55,6 +55,7 @@ def render_svg(title: str, note: str, results: Sequence[Measurement]) -> str:
     plot_width = _WIDTH - _LEFT - _RIGHT
     top = 74
     bottom = top + sum(_HEAD + _ROW * len(members) for members in groups.values()) + 8
+
     parts = [
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {_WIDTH} {bottom + 26}" role="img">',
         f"<title>{escape(title)}</title>",
@@ -63,6 +64,7 @@ def render_svg(title: str, note: str, results: Sequence[Measurement]) -> str:
         f'<text class="title" x="12" y="26">{escape(title)}</text>',
         f'<text class="small" x="12" y="46">{escape(note)}</text>',
     ]
+
     for tick in scale.ticks:
         x = _LEFT + plot_width * scale.position(tick)
         parts.append(f'<line class="grid" x1="{x:.1f}" y1="{top}" x2="{x:.1f}" y2="{bottom}"/>')
@@ -70,6 +72,7 @@ def render_svg(title: str, note: str, results: Sequence[Measurement]) -> str:
             f'<text class="small" x="{x:.1f}" y="{y}" text-anchor="middle">{_format_tick(tick)}</text>'
             for y in (top - 6, bottom + 16)
         ]
+
     y = top
     for group, members in groups.items():
         parts.append(f'<text class="group" x="12" y="{y + 22}">{escape(group)}</text>')
@@ -84,7 +87,7 @@ def _render_bar(result: Measurement, y: int, scale: _Scale, plot_width: int) -> 
     kind = "ours" if is_ours(result) else "peer"
     length, *spread = (plot_width * scale.position(value) for value in (result.median, *result.spread))
     middle = y + _BAR / 2
-    low, high = (_LEFT + at for at in spread)
+    low, high = (_LEFT + offset for offset in spread)
     return [
         f'<text x="{_LEFT - 8}" y="{y + 11}" text-anchor="end">{escape(result.case.who)}</text>',
         f'<rect class="{kind}" x="{_LEFT}" y="{y}" width="{length:.1f}" height="{_BAR}" rx="2"/>',

@@ -121,8 +121,8 @@ class AsyncCases(_Cases):
         wanted = self.names[:count]
 
         async def gather() -> None:
-            found = await asyncio.gather(*[self._secrets.get(self.service, name) for name in wanted])
-            self.check_complete(len([value for value in found if value is not None]), wanted)
+            values = await asyncio.gather(*[self._secrets.get(self.service, name) for name in wanted])
+            self.check_complete(len([value for value in values if value is not None]), wanted)
 
         group = GROUP_FIFTY if count == 50 else f"{count:,} secrets asked for at once"
         return Case(

@@ -147,6 +147,7 @@ def measure(
             schedules.append((yield _as_work(lambda case=case: _Schedule(case, rounds))))  # type: ignore[misc]
         except CaseError as error:
             failed.append(_skip_failed_case(case, error))
+
     order = list(schedules)
     for number in range(rounds.number):
         on_progress(Progress("measuring in rounds", number, rounds.number))

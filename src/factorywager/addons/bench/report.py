@@ -38,7 +38,7 @@ def build_document(
         "store": store,
         "rounds": rounds,
         "results": [_serialize_result(result) for result in results],
-        "absent": [each._asdict() for each in absent],
+        "absent": [skipped._asdict() for skipped in absent],
         "goals": list(goals),
         "analysis": list(analysis),
     }

@@ -29,7 +29,7 @@ _GRACE = 30.0  # seconds in which a child deletes what it wrote, after its stand
 def serve(cases: Sequence[Case], absent: Sequence[SkippedCase] = ()) -> None:
     """Run as a worker for these cases until standard input ends."""
     described = [{**case._asdict(), "measure": None} for case in cases]
-    _write({"cases": described, "absent": [each._asdict() for each in absent]})
+    _write({"cases": described, "absent": [skipped._asdict() for skipped in absent]})
     by_key = {case.key: case for case in cases}
     for line in sys.stdin:
         key, count = line.split()
@@ -115,7 +115,7 @@ class Worker(JsonLineProcess):
             self.stop()
             raise
         self.cases = [Case(**{**case, "measure": partial(self._measure, case["key"])}) for case in described["cases"]]
-        self.absent = [SkippedCase(**each) for each in described["absent"]]
+        self.absent = [SkippedCase(**skipped) for skipped in described["absent"]]
 
     def _measure(self, key: str, count: int) -> Sequence[float]:
         samples: Sequence[float] = self.ask(f"{key} {count}")["samples"]

@@ -42,10 +42,10 @@ class AmqpSession(ServerSession):
         self._expect(_TUNE)
 
     def _expect(self, method: tuple[int, int]) -> None:
-        found, rest = self._frame()
-        if found == _CLOSE and struct.unpack_from(">H", rest)[0] == _REFUSED:
+        received, rest = self._frame()
+        if received == _CLOSE and struct.unpack_from(">H", rest)[0] == _REFUSED:
             raise AuthenticationError(f"{self._stream.address} rejected the credentials")
-        if found != method:
+        if received != method:
             raise PlatformError(f"{self._stream.address} sent an unexpected response during authentication")
 
     def _frame(self) -> tuple[tuple[int, int], bytes]:

@@ -29,7 +29,7 @@ class Greeting(NamedTuple):
     """The server's first message.
 
     Attributes:
-        speaks_tls: whether the server can.
+        speaks_tls: whether the server supports TLS.
         challenge: random bytes that the login answers.
     """
 
@@ -75,18 +75,18 @@ def parse_error(body: bytes) -> tuple[int, str]:
 
 def parse_row(body: bytes) -> Iterator[str | None]:
     """A row's columns, each shorter than 64 KiB."""
-    at = 0
-    while at < len(body):
-        size = body[at]
-        at += 1
+    offset = 0
+    while offset < len(body):
+        size = body[offset]
+        offset += 1
         if size == _NULL:
             yield None
             continue
         if size > _NULL:
-            (size,) = unpack_from("<H", body, at)
-            at += 2
-        yield body[at : at + size].decode()
-        at += size
+            (size,) = unpack_from("<H", body, offset)
+            offset += 2
+        yield body[offset : offset + size].decode()
+        offset += size
 
 
 def quote_string(text: str) -> str:

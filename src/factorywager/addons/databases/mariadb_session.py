@@ -14,8 +14,8 @@ from factorywager.system.sockets import ServerSession
 from . import mariadb as wire
 from .mariadb_plugins import PLUGINS, AuthPlugin, LoginChallenge, native_answer
 
-_DENIED: Final = frozenset({1045, 1862})  # it is wrong, or has expired; MariaDB's list of error codes has the numbers
-_TRANSIENT_ERRORS: Final = frozenset({1040, 1203, 1226, 1053})  # too many connections, of all or of one; it is stopping
+_DENIED: Final = frozenset({1045, 1862})  # wrong or expired password; see MariaDB's list of error codes
+_TRANSIENT_ERRORS: Final = frozenset({1040, 1203, 1226, 1053})  # a server or user connection limit; shutdown
 
 
 class MariaDbSession(ServerSession):
@@ -63,8 +63,10 @@ class MariaDbSession(ServerSession):
             self._stream.start_tls(policy)
         else:
             policy.check_unencrypted(self._stream.address)
+
         proof = native_answer(login.password, greeting.challenge)
         self._send(wire.encode_login(login.user or "", proof, encrypted=encrypted))
+
         plugin: AuthPlugin | None = None
         while (body := self._packet())[0] != wire.DONE:
             if body[0] == wire.AUTH_SWITCH_OR_EOF:  # once for each password that it accepts

@@ -55,12 +55,14 @@ class RedisSession(ServerSession):
             return rest
         if kind == b"-":
             raise self._refused(rest.decode("utf-8", "replace").partition(_ECHOED_ARGUMENTS)[0])
+
         try:
             number = int(rest)
         except ValueError:
             number = _MAX_REPLY_SIZE + 1
         if number > _MAX_REPLY_SIZE or kind not in (b":", b"$", b"*"):
             raise PlatformError(f"{self._stream.address} does not appear to be a Redis server")
+
         if kind == b":":
             return number
         if number < 0:

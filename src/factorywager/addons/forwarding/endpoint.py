@@ -49,11 +49,13 @@ class SocketEndpoint:
     def __init__(self, directory: str | None) -> None:
         temporary = "" if directory is not None else _make_temporary()
         self.path = os.path.join(os.path.abspath(directory or temporary), SOCKET_NAME)
+
         with ExitStack() as stack:
             if temporary:
                 stack.callback(_remove_directory, temporary)
             else:
                 _prepare_directory(self.path)
+
             self._listener = stack.enter_context(socket.socket(socket.AF_UNIX))
             try:
                 self._listener.bind(self.path)

@@ -39,6 +39,7 @@ class ForwardingServer:
         self._listener.setblocking(False)
         self._selector.register(self._listener, selectors.EVENT_READ)
         self._selector.register(stop, selectors.EVENT_READ)
+
         try:
             while True:
                 oldest = next(iter(self._clients.values()), None)
@@ -46,6 +47,7 @@ class ForwardingServer:
                 ready = {key.fileobj for key, _ in self._selector.select(timeout)}
                 if stop in ready:
                     return
+
                 for connection, client in list(self._clients.items()):
                     if client.deadline.passed or (connection in ready and not self._advance(connection, client)):
                         self._drop(connection)
@@ -78,6 +80,7 @@ class ForwardingServer:
             return True
         except OSError:
             return False
+
         part, newline, _ = data.partition(b"\n")
         client.request += part
         if len(client.request) >= MAX_REQUEST:
@@ -86,6 +89,7 @@ class ForwardingServer:
             client.response = memoryview(self._answer(bytes(client.request)))
         else:
             return bool(data)
+
         self._selector.modify(connection, selectors.EVENT_WRITE)
         return True
 

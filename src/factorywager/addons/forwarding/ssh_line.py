@@ -70,6 +70,7 @@ def split_ssh_arguments(words: Sequence[str], with_value: Collection[str] = ()) 
     own_arguments: list[str] = []
     options: list[str] = []
     flags, host, rest = "", None, list(words)
+
     while rest:
         word = rest[0]
         if word == "--" and host is not None:
@@ -79,10 +80,10 @@ def split_ssh_arguments(words: Sequence[str], with_value: Collection[str] = ()) 
             count = 2 if word in with_value else 1
             own_arguments += [] if word == "--" else rest[:count]
         elif word.startswith("-") and word != "-":
-            at = next((at for at, letter in enumerate(word) if letter in _WITH_VALUE), len(word))
-            count = 2 if at == len(word) - 1 else 1
+            value_flag = next((index for index, letter in enumerate(word) if letter in _WITH_VALUE), len(word))
+            count = 2 if value_flag == len(word) - 1 else 1
             options += rest[:count]
-            flags += word[1 : at + 1]
+            flags += word[1 : value_flag + 1]
         elif host is None:
             host, count = word, 1
         else:
@@ -103,6 +104,7 @@ def read_config(ssh: str, line: SshArguments, deadline: Deadline) -> SshConfig |
                 f"ssh's option -{letter} cannot be used: `fw project ssh` needs a shell or a command in the foreground",
                 hint="remove the option, or use plain `ssh`",
             )
+
     try:
         done = subprocess.run(  # noqa: S603
             [ssh, "-G", *line.options, "--", line.host or "", *line.command],
@@ -116,6 +118,7 @@ def read_config(ssh: str, line: SshArguments, deadline: Deadline) -> SshConfig |
     if done.returncode != 0:
         os.write(2, done.stderr)
         return None
+
     settings = os.fsdecode(done.stdout).split("\n")
     for setting, name in _UNUSABLE.items():
         if setting in settings:
@@ -123,7 +126,8 @@ def read_config(ssh: str, line: SshArguments, deadline: Deadline) -> SshConfig |
                 f"secrets cannot be forwarded with ssh's setting {name}",
                 hint=f"override it with `-o {name}={'default' if name == 'SessionType' else 'no'}`",
             )
-    configured = next((each.partition(" ")[2] for each in settings if each.startswith("remotecommand ")), None)
+
+    configured = next((row.partition(" ")[2] for row in settings if row.startswith("remotecommand ")), None)
     command = " ".join(line.command) or configured
     return SshConfig(command, command is None and "requesttty auto" in settings and os.isatty(0))
 
@@ -146,4 +150,4 @@ def build_argv(ssh: str, line: SshArguments, config: SshConfig, local: str, vari
 
 def _quote_word(word: str) -> str:
     """Quote for any login shell: fish interprets backslashes inside single quotes, and csh interprets ``!``."""
-    return "'" + "".join(f"'\\{each}'" if each in "'\\!" else each for each in word) + "'"
+    return "'" + "".join(f"'\\{char}'" if char in "'\\!" else char for char in word) + "'"

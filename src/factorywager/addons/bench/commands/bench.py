@@ -63,7 +63,7 @@ def run(session: Session, options: Options) -> Result[Benchmark]:
         lambda: cast("Benchmark", document),
         table=Table(report.TABLE_HEADERS, report.build_rows(results)),
         text="\n".join(["", *chart.render_text_bars(results), "", *explanation]),
-        note=[f"Skipped {each.name} ({each.reason})" for each in absent],
+        note=[f"Skipped {skipped.name} ({skipped.reason})" for skipped in absent],
     )
 
 

@@ -97,12 +97,12 @@ def parse_error_fields(body: bytes) -> Mapping[str, str]:
 def parse_row(body: bytes) -> Iterator[str | None]:
     """A row's columns."""
     (count,) = unpack_from("!H", body)
-    at = 2
+    offset = 2
     for _ in range(count):
-        (size,) = unpack_from("!i", body, at)
-        at += 4
-        yield None if size < 0 else body[at : at + size].decode()
-        at += max(size, 0)
+        (size,) = unpack_from("!i", body, offset)
+        offset += 4
+        yield None if size < 0 else body[offset : offset + size].decode()
+        offset += max(size, 0)
 
 
 def quote_identifier(text: str) -> str:

@@ -69,6 +69,7 @@ class PasswordProof:
             raise PlatformError(f"{self._place} unexpectedly requested authentication a second time")
         if not self.is_given:
             self._check_method(wanted)
+
         match wanted:
             case messages.AUTH_OK:
                 self.is_accepted = True

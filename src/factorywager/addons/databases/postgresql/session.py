@@ -98,6 +98,7 @@ class PostgreSQLSession(ServerSession):
                 continue
             except UnavailableError as error:
                 raise failure or error from None
+
             if kind == messages.ROW:
                 rows.append(list(messages.parse_row(body)))
             elif kind == messages.KEY:
@@ -114,6 +115,7 @@ class PostgreSQLSession(ServerSession):
         body = self._stream.read(size - 4)
         if kind != messages.ERROR:
             return kind, body
+
         fields = messages.parse_error_fields(body)
         message, code = f"{self._stream.address}: {fields.get('M', 'no reason')}", fields.get("C", "")
         if code in rejection_codes:

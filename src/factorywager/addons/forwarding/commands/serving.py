@@ -89,6 +89,7 @@ def _read_secrets(
     operations = session.operations
     entries = [_find_entry(session, name) for name in options.secret]
     session.allow_protected(entries, program=program)
+
     forwarded: list[str] = []
     held_back: list[str] = []
     if (inventory := current.find_inventory(session)) is not None:
@@ -98,9 +99,11 @@ def _read_secrets(
             "there is no factorywager.toml here, so there is no project to forward",
             hint="run this in a project's directory, or specify only single secrets with `--secret NAME`",
         )
+
     for ref in entries:
         session.run(add_entry(snapshot, operations, ref))
     session.run(list_stored(snapshot, operations, HELPERS_SERVICE))  # git must be able to go on to other helpers
+
     session.output.note(f"Forwarding {_join_names([*forwarded, *options.secret]) or 'no secrets'}.")
     if held_back:
         session.output.note(f"Not forwarded: {_join_names(held_back)}.")
@@ -114,16 +117,19 @@ def _read_project(
     only = options.only
     excluded = options.besides
     warn = session.output.warning
+
     _require_known_names(inventory, [*only, *excluded])
     for place in inventory.failures:
         if place.kind == "manifest":
             warn(f"cannot forward the secrets of {place.description}: {place.error}")
+
     names = choose_variables(first, options.scope, only, excluded, warn)
     is_allowed = make_name_filter(first.manifest, names, only, excluded, is_scoped=options.scope is not None)
     selected = select_folders(inventory, names, is_allowed, warn)
     session.allow_protected(
         ref for resolver, selected_names in selected.items() for ref in resolver.list_entries(selected_names)
     )
+
     forwarded = []
     for resolver, selected_names in selected.items():
         added = session.run(add_variables(snapshot, resolver, selected_names, None if resolver is first else warn))

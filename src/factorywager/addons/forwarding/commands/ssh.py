@@ -42,10 +42,12 @@ def run(session: Session, options: Options) -> Result[None]:
     line = split_ssh_arguments(options.words)
     if not line.host:
         raise ArgumentValueError("the host is empty (is a shell variable unset?)")
+
     ssh = find_program("ssh", os.environ)
     config = read_config(ssh, line, session.start_deadline())
     if config is None:
         return Result(status=_SSH_FAILED)
+
     session.purpose = f"ssh {line.host}"
     settings = {PROFILE.variable: ",".join(session.settings.profiles), REASON.variable: session.settings.reason}
     variables = {name: value for name, value in settings.items() if value}
