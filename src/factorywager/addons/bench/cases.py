@@ -42,9 +42,9 @@ class CaseSet:
         self.stack = ExitStack()
         self._only = only
 
-    def add(self, *found: Worker | Case | SkippedCase, rename: Callable[[Case], Case] = lambda case: case) -> None:
+    def add(self, *sources: Worker | Case | SkippedCase, rename: Callable[[Case], Case] = lambda case: case) -> None:
         """Add cases, passing each through ``rename``. A worker adds all its cases, and is stopped on close."""
-        for source in found:
+        for source in sources:
             if isinstance(source, Worker):
                 self.stack.callback(source.stop)
                 self.add(*source.cases, *source.absent, rename=rename)

@@ -32,10 +32,10 @@ class _Cases:
         """The next of fifty entries, so that no reader is faster because it read the same entry before."""
         return next(self._turn)
 
-    def check_complete(self, found: int, wanted: Sequence[str]) -> None:
+    def check_complete(self, count: int, wanted: Sequence[str]) -> None:
         """Raise `CaseError` if fewer entries were found than were asked for."""
-        if found != len(wanted):
-            raise CaseError(f"found only {found} of {len(wanted)} test secrets")
+        if count != len(wanted):
+            raise CaseError(f"found only {count} of {len(wanted)} test secrets")
 
 
 class BlockingCases(_Cases):

@@ -212,9 +212,9 @@ class ProgramSearch:
             return None
         return next(filter(is_project, _list_upward(os.path.dirname(real))))
 
-    def is_trusted(self, found: ResolvedPath) -> bool:
+    def is_trusted(self, resolved: ResolvedPath) -> bool:
         """Whether no sandboxed command can have chosen where a path leads."""
-        return not any(map(self.is_in_project, found.links))
+        return not any(map(self.is_in_project, resolved.links))
 
     def _add_self(self) -> None:
         """Add this package, which an editable installation keeps outside its environment."""
@@ -227,9 +227,9 @@ class ProgramSearch:
                 resolved, self.installations.find_parts(f"{resolved.real}/bin") if is_prefix else [resolved.real]
             )
 
-    def _add_installation(self, found: ResolvedPath, directory: str) -> None:
+    def _add_installation(self, resolved: ResolvedPath, directory: str) -> None:
         if not f"{directory}/".startswith((*SYSTEM_PREFIXES, *self._writable)):
-            self._share(found, self.installations.find_parts(directory))
+            self._share(resolved, self.installations.find_parts(directory))
         if directory.endswith("/bin"):
             self._add_base_python(directory.removesuffix("/bin"))
 
@@ -244,9 +244,9 @@ class ProgramSearch:
             for path in (f"{environment}/bin/python", *(f"{home}/python3" for home in homes)):
                 self.add_program(path, is_trusted=False)
 
-    def _share(self, found: ResolvedPath, parts: Iterable[str]) -> None:
+    def _share(self, resolved: ResolvedPath, parts: Iterable[str]) -> None:
         for part in parts:
-            self.links |= found.links
+            self.links |= resolved.links
             if part in self.paths or f"{part}/".startswith((*SYSTEM_PREFIXES, *self._writable, *self._private)):
                 continue
             if os.path.islink(part):

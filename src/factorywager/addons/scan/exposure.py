@@ -26,7 +26,7 @@ class Exposure(StrEnum):
     OWN = "own"  # its owner, and at most a group
 
 
-def add_exposure(found: Sequence[Finding]) -> list[Finding]:
+def add_exposure(findings: Sequence[Finding]) -> list[Finding]:
     """Findings with their exposure, unless it is known already, or cannot be known."""
     modes = _PermissionCache()
 
@@ -36,16 +36,16 @@ def add_exposure(found: Sequence[Finding]) -> list[Finding]:
             return Exposure.USERS if path.endswith("/cmdline") else Exposure.OWN
         return modes.of(path.partition("!")[0]) if place in _ON_A_DISK else finding.exposure
 
-    return [finding._replace(exposure=exposure_of(finding)) for finding in found]
+    return [finding._replace(exposure=exposure_of(finding)) for finding in findings]
 
 
-def add_git_exposure(directory: str, found: Sequence[Finding]) -> Steps[list[Finding]]:
+def add_git_exposure(directory: str, findings: Sequence[Finding]) -> Steps[list[Finding]]:
     """Findings in a repository's objects with their exposure: whether a remote has one of their commits.
 
     Args:
         directory: the folder of the repository's objects.
     """
-    commits = {commit for finding in found for commit in finding.commits}
+    commits = {commit for finding in findings for commit in finding.commits}
     unpushed = commits
     try:
         if commits and (yield from read_git_output("for-each-ref", "--count=1", "refs/remotes", repository=directory)):
@@ -55,11 +55,11 @@ def add_git_exposure(directory: str, found: Sequence[Finding]) -> Steps[list[Fin
             )
             unpushed = commits.intersection(left.decode().split())
     except PlatformError:
-        return list(found)
+        return list(findings)
     here = _PermissionCache().of(directory)
     return [
         finding._replace(exposure=here if unpushed.issuperset(finding.commits) else Exposure.PUSHED)
-        for finding in found
+        for finding in findings
     ]
 
 

@@ -198,11 +198,11 @@ class ObjectLocator:
                 offset += 1
         self._looked = window.base + window.filled
 
-    def _note_archive(self, window: Window, at: int, kind: str) -> None:
+    def _note_archive(self, window: Window, offset: int, kind: str) -> None:
         """Take note of an object that begins at a position, if there is one."""
-        if at > 0 and window.buffer[at - 1] == 0x0A:
-            git_object = self.batch.at(window, at, at)
-            if git_object is not None and git_object.kind == "blob" and git_object.begin == window.base + at:
+        if offset > 0 and window.buffer[offset - 1] == 0x0A:
+            git_object = self.batch.at(window, offset, offset)
+            if git_object is not None and git_object.kind == "blob" and git_object.begin == window.base + offset:
                 self.archives.setdefault(git_object.name, (kind, self._target(git_object)))
 
     def locate(self, window: Window, hit: Hit) -> HitLocation | None:
@@ -224,19 +224,19 @@ class ObjectLocator:
             self._enter(window, git_object)
         return git_object
 
-    def _enter(self, window: Window, found: GitObject) -> None:
-        if found != self._last:
-            self._last = found
-            self._lines.begin(found.begin)
-            begin = max(0, found.begin - window.base)
-            self._binary = window.has_zero(begin, min(window.filled, found.end - window.base, begin + _HEAD))
+    def _enter(self, window: Window, git_object: GitObject) -> None:
+        if git_object != self._last:
+            self._last = git_object
+            self._lines.begin(git_object.begin)
+            begin = max(0, git_object.begin - window.base)
+            self._binary = window.has_zero(begin, min(window.filled, git_object.end - window.base, begin + _HEAD))
 
-    def _target(self, found: GitObject) -> ScanTarget:
-        if found.kind == "commit":
-            return ScanTarget("git", f"{self._directory}{COMMIT_MESSAGE_SUFFIX}", found.name)
+    def _target(self, git_object: GitObject) -> ScanTarget:
+        if git_object.kind == "commit":
+            return ScanTarget("git", f"{self._directory}{COMMIT_MESSAGE_SUFFIX}", git_object.name)
         if self._paths is not None:
-            return ScanTarget("staged", self._paths[found.name], found.name)
-        return ScanTarget("git", self._directory, found.name)
+            return ScanTarget("staged", self._paths[git_object.name], git_object.name)
+        return ScanTarget("git", self._directory, git_object.name)
 
     def forget(self, window: Window, size: int) -> None:
         continuation = self.batch.forget(window, size)
@@ -255,7 +255,7 @@ TracedFinding = tuple[Finding, list[str]]
 
 
 def trace_commits(
-    found: Sequence[Finding], output: Callable[..., Steps[bytes]], commits: Sequence[str], stdin: bytes | None = None
+    findings: Sequence[Finding], output: Callable[..., Steps[bytes]], commits: Sequence[str], stdin: bytes | None = None
 ) -> Steps[list[TracedFinding]]:
     """The same findings with their commits, each with every path of its file in them; a message has none.
 
@@ -263,14 +263,14 @@ def trace_commits(
         output: runs git, and returns what it prints.
         commits: arguments for ``git log``, whose standard input is ``stdin``.
     """
-    wanted = sorted({finding.target.blob for finding in found if finding.target.blob})
+    wanted = sorted({finding.target.blob for finding in findings if finding.target.blob})
     history: dict[str, list[AddedObject]] = {}
     for start in range(0, len(wanted), _OBJECTS_PER_LOG):
         finds = [f"--find-object={name}" for name in wanted[start : start + _OBJECTS_PER_LOG]]
         printed = yield from output("log", *commits, *_LOG, *finds, stdin=stdin)
         for change in parse_additions(printed.decode("utf-8", "surrogateescape").split("\n")):
             history.setdefault(change.name, []).append(change)
-    return [_attach_history(finding, history.get(finding.target.blob or "", [])) for finding in found]
+    return [_attach_history(finding, history.get(finding.target.blob or "", [])) for finding in findings]
 
 
 def _attach_history(finding: Finding, history: Sequence[AddedObject]) -> TracedFinding:

@@ -32,11 +32,11 @@ class LegacyFindings:
         KeyError, TypeError, AttributeError: that is something else.
     """
 
-    def __init__(self, found: Iterable[Mapping[str, Any]]) -> None:
+    def __init__(self, findings: Iterable[Mapping[str, Any]]) -> None:
         self._made: list[tuple[str, tuple[str, str, str]]] = []  # each identity, and the parts that it is made of
         self._accepted: set[tuple[str, str, str]] = set()
         identities = CanonicalPaths()
-        for finding in found:
+        for finding in findings:
             place, path, blob = finding["place"], finding["path"], finding["object"]
             fingerprint, kind = finding["fingerprint"], finding["kind"]
             in_git = place == "git" and blob

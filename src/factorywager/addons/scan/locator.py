@@ -92,9 +92,9 @@ class LineCounter:
         self._at = 0  # a position in the stream, and the line it is in
         self._line = 1
 
-    def begin(self, at: int) -> None:
+    def begin(self, position: int) -> None:
         """Line 1 begins at a position in the stream."""
-        self._at = at
+        self._at = position
         self._line = 1
 
     def at(self, window: Window, position: int) -> int:

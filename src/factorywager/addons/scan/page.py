@@ -172,15 +172,15 @@ def _entry_lines(proof: Mapping[str, Any]) -> Iterator[PageLine]:
         yield _line("item", entry if isinstance(entry, str) else _entry(entry))
 
 
-def _finding_lines(found: Sequence[Mapping[str, Any]]) -> Iterator[PageLine]:
+def _finding_lines(findings: Sequence[Mapping[str, Any]]) -> Iterator[PageLine]:
     yield _line("head", "Findings")
-    kinds = Counter((finding["place"], finding["kind"]) for finding in found)
+    kinds = Counter((finding["place"], finding["kind"]) for finding in findings)
     for (place, kind), number in sorted(kinds.items()):
         yield _line("line", f"{number:,} in {place} ({kind})")
     if not kinds:
         yield _line("line", "None")
 
-    for finding in _truncate(found):
+    for finding in _truncate(findings):
         if isinstance(finding, str):
             yield _line("item", finding)
             continue
@@ -192,11 +192,11 @@ def _finding_lines(found: Sequence[Mapping[str, Any]]) -> Iterator[PageLine]:
         yield _line("item", ForeignText(finding["path"]), f"{where}: {finding['kind']}", *names)
 
 
-def _truncate(found: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any] | str]:
+def _truncate(entries: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any] | str]:
     """Return the first items, and a count of the rest."""
-    yield from found[:_MAX_LISTED]
-    if len(found) > _MAX_LISTED:
-        yield f"and {len(found) - _MAX_LISTED:,} more (see the JSON report)"
+    yield from entries[:_MAX_LISTED]
+    if len(entries) > _MAX_LISTED:
+        yield f"and {len(entries) - _MAX_LISTED:,} more (see the JSON report)"
 
 
 def _entry(entry: Mapping[str, Any]) -> ForeignText:

@@ -215,9 +215,9 @@ class _TextExtractor:
         return fonts
 
 
-def _find_object_number(data: bytes, at: int) -> int:
+def _find_object_number(data: bytes, position: int) -> int:
     """The number of the object that a position is in; -1 if it is not known."""
-    begin = data.rfind(b" obj", max(0, at - _LONGEST_HEAD), at)
+    begin = data.rfind(b" obj", max(0, position - _LONGEST_HEAD), position)
     number = _OBJECT.search(data, max(0, begin - 16), max(0, begin))
     return int(number[1]) if number else -1
 
@@ -278,6 +278,6 @@ def _extract_page_text(page: bytes, fonts: Mapping[bytes, list[_CharacterMap]], 
     return "".join(parts).translate(_LIGATURES)
 
 
-def _unescape(found: re.Match[bytes]) -> bytes:
-    escape = found[1]
+def _unescape(match: re.Match[bytes]) -> bytes:
+    escape = match[1]
     return bytes((int(escape, 8) & 0xFF,)) if escape[0] in b"01234567" else _ESCAPED.get(escape[0], escape)

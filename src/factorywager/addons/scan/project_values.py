@@ -66,12 +66,12 @@ def _find_above(path: str, *names: str) -> str | None:
 
 
 def add_projects(
-    found: OtherValues, directories: Iterable[str], operations: Operations, settings: Settings, opened: ExitStack
+    others: OtherValues, directories: Iterable[str], operations: Operations, settings: Settings, opened: ExitStack
 ) -> Flow[None]:
     """Add the values of these directories' projects, and of the monorepos that they belong to.
 
     Args:
-        opened: closes the projects' stores, which ``found`` refers to.
+        opened: closes the projects' stores, which ``others`` refers to.
     """
     pending = list(dict.fromkeys(filter(may_have_project, directories)))
     seen: set[tuple[str, str]] = set()
@@ -81,7 +81,7 @@ def add_projects(
         except NotFoundError:
             continue
         except FactoryWagerError as error:
-            found.failures.append((None, UnsearchedPath(f"the project in {directory}", describe_failure(error))))
+            others.failures.append((None, UnsearchedPath(f"the project in {directory}", describe_failure(error))))
             continue
 
         team = team_place.format_store_name(project.directory)
@@ -102,7 +102,7 @@ def add_projects(
         seen.update((member.project.directory, team) for member in inventory.resolvers)
         pending.append(project.root)
         for place in inventory.places:
-            yield from _add_place(found, inventory, place, team)
+            yield from _add_place(others, inventory, place, team)
 
 
 def _load_project(directory: str, profiles: Sequence[str]) -> Project:
@@ -112,15 +112,15 @@ def _load_project(directory: str, profiles: Sequence[str]) -> Project:
         return load_project(directory, (), os.environ, __version__)
 
 
-def _add_place(found: OtherValues, inventory: Inventory, place: ValueLocation, team: str) -> Flow[None]:
+def _add_place(others: OtherValues, inventory: Inventory, place: ValueLocation, team: str) -> Flow[None]:
     """Add a place's store entry or value to the search, or the reason why it is not searched for."""
     if place.kind == "manifest" and place.error is not None:
-        found.failures.append((None, UnsearchedPath(place.description, describe_failure(place.error))))
+        others.failures.append((None, UnsearchedPath(place.description, describe_failure(place.error))))
         return
 
     manifest, operations = place.resolver.manifest, place.operations
     ref = place.ref or Ref(manifest.find_home_service(place.variable), place.declaration.entry)
-    found.variables.setdefault(ref, place.variable)
+    others.variables.setdefault(ref, place.variable)
 
     if not place.declaration.secret:
         return
@@ -144,19 +144,19 @@ def _add_place(found: OtherValues, inventory: Inventory, place: ValueLocation, t
         else:
             name = operations.name
         key = operations.store if has_address else name
-        found.stores.setdefault(key, OtherStore(name, operations, {})).add_entry(ref, place.info)
+        others.stores.setdefault(key, OtherStore(name, operations, {})).add_entry(ref, place.info)
         return
 
     # A scan does not run a command, prompt or take a lease to get a value.
     if place.kind in _SKIP_REASONS:
         if place.is_used:
-            found.left_out.append(SkippedEntry(ref, _SKIP_REASONS[place.kind], is_secret=place.kind == "command"))
+            others.left_out.append(SkippedEntry(ref, _SKIP_REASONS[place.kind], is_secret=place.kind == "command"))
         return
 
-    yield from _add_value(found, inventory, place, ref)
+    yield from _add_value(others, inventory, place, ref)
 
 
-def _add_value(found: OtherValues, inventory: Inventory, place: ValueLocation, ref: Ref) -> Flow[None]:
+def _add_value(others: OtherValues, inventory: Inventory, place: ValueLocation, ref: Ref) -> Flow[None]:
     """Add a value that is not an entry of a store, or the reason why it cannot be read."""
     try:
         value = yield from _read_secret(inventory, place)
@@ -168,16 +168,16 @@ def _add_value(found: OtherValues, inventory: Inventory, place: ValueLocation, r
             reason = PROTECTED if error.is_protected else f"{UNREADABLE}: {reason}"
             # such as a CI job that gets its values from the environment: it has no other ones that it could leak
             is_unneeded = _is_outsider(error) and not (place.is_used and place.is_selected and _is_required(place))
-            found.left_out.append(SkippedEntry(ref, reason, is_secret=not is_unneeded))
+            others.left_out.append(SkippedEntry(ref, reason, is_secret=not is_unneeded))
         else:
             name = place.description if place.source is None else f"the source {place.source.name}"
-            found.failures.append((ref, UnsearchedPath(name, reason)))
+            others.failures.append((ref, UnsearchedPath(name, reason)))
         return
 
     if value is not None:
         file = None if place.source is None else place.resolver.project.locate_source_file(place.source.name)
         source = "remote" if place.kind == "store" else place.kind
-        found.values.append(StoredValue((ref,), value, sources=(source,), file=file))
+        others.values.append(StoredValue((ref,), value, sources=(source,), file=file))
 
 
 def _read_secret(inventory: Inventory, place: ValueLocation) -> Flow[Secret | None]:

@@ -145,10 +145,10 @@ def _is_complete(report: ScanReport) -> bool:
     return bool(report.values) and not (report.skipped or report.excluded or left_out or report.earlier)
 
 
-def list_remaining_steps(found: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+def list_remaining_steps(findings: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
     """The remaining steps for each entry: rotate what others may have seen, revoke old values, and remove the rest."""
     steps: dict[tuple[str, str, str, bool, bool], dict[str, Any]] = {}
-    for finding in found:
+    for finding in findings:
         replaced, revoked = finding["replaced"], finding["revoked"]
         # A possible secret that is in no store gets a step without a name.
         entries = finding["entries"] or ({"service": "", "name": ""},)

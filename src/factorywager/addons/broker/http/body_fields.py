@@ -86,8 +86,8 @@ def _parse_json_members(body: bytes) -> Iterator[BodyField]:
         return
 
 
-def _skip_space(text: str, at: int) -> int:
-    space = _SPACE.match(text, at)
+def _skip_space(text: str, offset: int) -> int:
+    space = _SPACE.match(text, offset)
     assert space is not None
     return space.end()
 

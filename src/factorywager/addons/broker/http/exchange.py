@@ -251,14 +251,14 @@ class _RequestFiller:
         return text
 
     def _use_value(
-        self, each: Substitution, credential: BrokerCredential, parameter: str, *, is_in_path: bool = False
+        self, substitution: Substitution, credential: BrokerCredential, parameter: str, *, is_in_path: bool = False
     ) -> bytes:
         if self._is_for_aws and self.signer is None:
             raise aws_signature_error(credential, str(self._request))
-        rule = self._find_rule(each, credential, parameter, is_in_path=is_in_path)
+        rule = self._find_rule(substitution, credential, parameter, is_in_path=is_in_path)
         if credential.value is None:
             raise not_stored_error(credential, str(rule) if self._in_path else str(self._request))
-        value = each.read_value(credential)
+        value = substitution.read_value(credential)
         if value is None:
             raise changed_format_error(credential, str(self._request))
         self.used[credential.name] = credential
@@ -267,7 +267,7 @@ class _RequestFiller:
         return value
 
     def _find_rule(
-        self, each: Substitution, credential: BrokerCredential, parameter: str, *, is_in_path: bool
+        self, substitution: Substitution, credential: BrokerCredential, parameter: str, *, is_in_path: bool
     ) -> AllowedRequest:
         """The rule that allows the text here.
 
@@ -293,7 +293,11 @@ class _RequestFiller:
                 paths.append(self._marked)
 
         names = [parameter]
-        if parameter and each.is_own_parameter(host, port, self._path, parameter) and not is_ambiguous_path(self._path):
+        if (
+            parameter
+            and substitution.is_own_parameter(host, port, self._path, parameter)
+            and not is_ambiguous_path(self._path)
+        ):
             names.append("")
 
         for rule in credential.requests:

@@ -164,7 +164,7 @@ def _mask_file(root: str, entry: os.DirEntry[str], covers: MaskedFiles, registri
 
 
 def _mask_hard_links(entries: Sequence[os.DirEntry[str]], covers: MaskedFiles) -> None:
-    linked = {found.st_ino: text for path, text in covers.replaced.items() if (found := os.lstat(path)).st_nlink > 1}
+    linked = {status.st_ino: text for path, text in covers.replaced.items() if (status := os.lstat(path)).st_nlink > 1}
     if linked:
         covers.replaced.update({entry.path: linked[entry.inode()] for entry in entries if entry.inode() in linked})
 

@@ -58,7 +58,7 @@ def _conceal_setting(registries: Registries, key: str, value: str, uses_keyring:
     elif key not in _EXCLUDED_SETTINGS and not has_secret_name(key):
         if _INPUT.search(key):
             words = (re.sub(r"\A~(?=/)", lambda _: registries.home, word) for word in value.split())
-            registries.inputs += [each for word in words if (each := word.removeprefix("file://"))[:1] == "/"]
+            registries.inputs += [path for word in words if (path := word.removeprefix("file://"))[:1] == "/"]
         return (
             registries.trust_and_conceal(value, uses_keyring=uses_keyring)
             if _INDEX.search(key)

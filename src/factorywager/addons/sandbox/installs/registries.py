@@ -133,19 +133,19 @@ class Registries:
             uses_keyring: whether a URL that has only a user has its password in the store.
         """
 
-        def conceal(found: re.Match[str]) -> str:
-            if not found["login"] or "${" in found["login"]:
-                return found[0]
-            server, url = parse_server(found[0]), f"{found['scheme']}://{found['rest']}"
-            user, _, password = map(unquote, found["login"].partition(":"))
+        def conceal(match: re.Match[str]) -> str:
+            if not match["login"] or "${" in match["login"]:
+                return match[0]
+            server, url = parse_server(match[0]), f"{match['scheme']}://{match['rest']}"
+            user, _, password = map(unquote, match["login"].partition(":"))
             if uses_keyring and not password:
-                services = (url, f"{url.rstrip('/')}/", found["rest"].partition("/")[0])
+                services = (url, f"{url.rstrip('/')}/", match["rest"].partition("/")[0])
                 password = next(
                     filter(None, (self.stored.keyring(service, user) for service in dict.fromkeys(services))), ""
                 )
             user = self.add_literal(user, server) if len(user) >= TOKEN_LENGTH else quote(user, safe="")
-            login = f"{user}:{self.add_literal(password, server)}" if password or ":" in found["login"] else user
-            return f"{found['scheme']}://{login}@{found['rest']}"
+            login = f"{user}:{self.add_literal(password, server)}" if password or ":" in match["login"] else user
+            return f"{match['scheme']}://{login}@{match['rest']}"
 
         return _URL.sub(conceal, text)
 

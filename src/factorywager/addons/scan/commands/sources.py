@@ -28,14 +28,14 @@ def open_main_store(session: Session) -> Operations:
     return session.operations if own_store is None else session.open_store(own_store)
 
 
-def add_sources(session: Session, scope: Scope, found: OtherValues) -> Flow[None]:
+def add_sources(session: Session, scope: Scope, others: OtherValues) -> Flow[None]:
     """Add this user's other stores, and the projects of the current directory and of what is scanned."""
     opened, main = session.get_cached(lambda _: ExitStack()), session.get_cached(open_main_store)
     if main is not session.operations:
-        found.stores[FORWARDED_STORE] = OtherStore(FORWARDED_STORE, session.operations)
+        others.stores[FORWARDED_STORE] = OtherStore(FORWARDED_STORE, session.operations)
     if session.settings.named_store in (None, FORWARDED_STORE):
         for name in list_other_local_stores((yield from main.serving(main.terms())).name):
-            found.stores[name] = OtherStore(name, opened.enter_context(closing(session.open_store(name))))
+            others.stores[name] = OtherStore(name, opened.enter_context(closing(session.open_store(name))))
     is_git = scope.stage is not None
     current = [get_current_directory()] if get_current_directory() else []
     paths = [top for folder in current if (top := find_worktree_root(folder))] if is_git else scope.paths
@@ -43,4 +43,4 @@ def add_sources(session: Session, scope: Scope, found: OtherValues) -> Flow[None
         name for name, applies in ((FWIGNORE, scope.fwignore), (GITIGNORE, scope.gitignore or is_git)) if applies
     ]
     directories = [*current, *find_projects(paths, scope.exclude, rule_files)]
-    yield from add_projects(found, directories, session.operations, session.settings, opened)
+    yield from add_projects(others, directories, session.operations, session.settings, opened)
