@@ -30,6 +30,7 @@ def set_up_helper(session: Session, tool: str) -> None:
         accept=make_unverified_prompt(session, tool),
     )
     outcome = session.run(integrations.integrate(tool, ()))
+
     for changed in outcome.files:
         for line in (changed.path, *changed.difference(punctuate=True)):
             session.output.note(escape_text(line))

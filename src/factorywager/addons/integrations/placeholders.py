@@ -30,6 +30,7 @@ def should_answer(question: CredentialRequest, program: str) -> bool:
         if question.tool != "git":
             reject_changes()
         return False
+
     if question.tool not in _PLACEHOLDER_TOOLS:
         raise AccessDeniedError(
             f"{question.tool} needs the real credentials, which are not available under the broker",
@@ -71,5 +72,5 @@ def swap_for_placeholder(
         format_credential_name(question.tool, place, found.user), value, place, deadline
     )
     # Git sends the refresh token in none of its requests.
-    kept = [each for each in attributes if not each.startswith(b"oauth_refresh_token=")]
+    kept = [attribute for attribute in attributes if not attribute.startswith(b"oauth_refresh_token=")]
     return found._replace(value=Secret(b"\n".join([mark.encode(), *kept])))

@@ -35,7 +35,7 @@ def find_placeholder(places: Sequence[str], source: str = "") -> str:
     path = urlsplit(places[0]).path if "://" in places[0] else ""
     status = fetch_status(os.environ[BROKER])
     declarations = Manifest(status["manifest"]).declarations
-    found = [
+    candidates = [
         (
             path.startswith(rule.path.partition("*")[0].rstrip("/")),
             ".git" in rule.path or not rule.path,
@@ -46,11 +46,11 @@ def find_placeholder(places: Sequence[str], source: str = "") -> str:
         for rule in declarations[name].requests
         if rule.matches_server(host, int(port) if port.isdigit() else 443) and not rule.parameter
     ]
-    if not found:
+    if not candidates:
         origin = f'from = "{strip_login(source)}" and ' if source else ""
         raise AccessDeniedError(
             f"the sandbox has no credentials for {server}: none of the project's secrets has a rule for it",
             hint=f'outside the sandbox, declare a secret with {origin}requests = ["{server}/**"], run `fw allow`, '
             "and restart the sandbox",
         )
-    return max(found, key=lambda each: each[:2])[2]
+    return max(candidates, key=lambda candidate: candidate[:2])[2]

@@ -29,8 +29,8 @@ def make_unverified_prompt(session: Session, tool: str) -> Callable[[str], bool]
 def describe_verifications(tool: str, outcome: IntegrationOutcome, dry_run: bool = False) -> list[str]:
     """The logins that the tool has got from the store, a line for each way in which it asks."""
     ways: dict[tuple[str, bool], list[str]] = {}
-    for each in outcome.asked:
-        ways.setdefault((escape_text(each.command), each.answered), []).append(escape_text(each.login))
+    for check in outcome.asked:
+        ways.setdefault((escape_text(check.command), check.answered), []).append(escape_text(check.login))
     lines = []
     for (command, answered), names in ways.items():
         logins = ", ".join(names)

@@ -58,6 +58,7 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
     if options.list:
         options.reject_other_options("--list")
         return _list_tools(session)
+
     tool = options.tool
     if tool not in _TOOLS:
         near = suggest_name(tool or "", _TOOLS)
@@ -73,6 +74,7 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
         )
     if tool in RUNTIMES:
         return change_start_hook(session, options, tool, mentions_tests=True)
+
     root = None
     if tool in AGENTS:
         root = (_find_project(session) or _find_checkout()) if options.undo else current.project(session).root
@@ -88,8 +90,10 @@ def run(session: Session, options: Options) -> Result[Integrated | list[Integrab
         for name, reason in outcome.omitted:
             session.output.warning(escape_text(f"cannot write {name} back: {reason}"))
         return _report_outcome(session, tool, options, outcome)
+
     outcome = session.run(integrations.integrate(tool, options.places))
     result = _report_outcome(session, tool, options, outcome)
+
     default_choice = session.providers.select_store(Settings.current())
     if session.store_override is not None and session.store_override != default_choice.find_name(
         session.operations.terms()
@@ -113,6 +117,7 @@ def change_start_hook(
         if change.files:
             notes += _describe_shell_readers(session)
             notes += [TESTS_NOTICE] if mentions_tests else []
+
     shown = () if os.isatty(STDOUT) and not options.dry_run else change.files  # the user never edits them
     return Result(
         lambda: {
@@ -184,14 +189,16 @@ def _report_outcome(
 ) -> Result[Integrated | list[Integrable]]:
     for warning in outcome.warnings:
         session.output.warning(escape_text(warning))
+
     files: list[IntegratedFile] = [
-        {"path": each.path, "difference": each.difference(back=options.undo)} for each in outcome.files
+        {"path": file.path, "difference": file.difference(back=options.undo)} for file in outcome.files
     ]
     lines = [
         escape_text(line)
-        for each in outcome.files
-        for line in (each.path, *each.difference(back=options.undo, punctuate=True))
+        for file in outcome.files
+        for line in (file.path, *file.difference(back=options.undo, punctuate=True))
     ]
+
     if not files:
         notes = [f"{tool} is already set up."]
     elif options.undo:
@@ -204,6 +211,7 @@ def _report_outcome(
         notes = [f"Would configure {tool} to get its credentials from the store."]
     else:
         notes = [f"{tool} now gets its credentials from the store."]
+
     moved, wrote = (
         options.past_or_would("moved", "move").capitalize(),
         options.past_or_would("wrote", "write").capitalize(),
@@ -218,6 +226,7 @@ def _report_outcome(
         notes.append(f"No credentials are stored for it yet; run `{line}`.")
     if outcome.advice:
         notes.append(escape_text(outcome.advice))
+
     return Result(
         lambda: {
             "tool": tool,
@@ -226,7 +235,7 @@ def _report_outcome(
             "restored": [*outcome.restored],
             "omitted": [name for name, _ in outcome.omitted],
             "asked": [
-                {"login": each.login, "command": each.command, "answered": each.answered} for each in outcome.asked
+                {"login": check.login, "command": check.command, "answered": check.answered} for check in outcome.asked
             ],
             "undone": options.undo,
             "dry_run": options.dry_run,

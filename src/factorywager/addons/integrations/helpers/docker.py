@@ -38,6 +38,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
         return ToolReply(f"docker-credential-factorywager (factorywager) {__version__}\n".encode())
     if action not in ("get", "erase"):
         raise ArgumentValueError("invalid Docker request: expected get, store, erase, list or version")
+
     server = data.decode("utf-8", "surrogateescape").strip()
     if not server:
         return _error_reply(_NO_SERVER)

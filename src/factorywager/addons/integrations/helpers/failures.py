@@ -53,6 +53,7 @@ def record_failure(tool: str, place: str, error: FactoryWagerError) -> None:
     path = _path()
     if path is None or Settings.current().reason == VERIFICATION_REASON:
         return
+
     place = strip_login(place).partition("?")[0][:_MAX_PLACE_LENGTH]
     line = json.dumps(HelperFailure(int(time.time()), tool, place, error.code)).encode() + b"\n"
     try:
@@ -69,17 +70,17 @@ def record_failure(tool: str, place: str, error: FactoryWagerError) -> None:
 
 
 def read_recent_failures(number: int) -> Sequence[HelperFailure]:
-    """The last ones, the latest first."""
+    """Return the most recent failures, the latest first."""
     path = _path()
     try:
         lines = ((path and read_trusted_file(path, 2 * _MAX_LOG_SIZE)) or b"").splitlines()
     except FactoryWagerError:
         return []
-    found = []
-    for each in reversed(lines[-number:]):
+    failures = []
+    for line in reversed(lines[-number:]):
         try:
-            when, tool, place, code = json.loads(each)
-            found.append(HelperFailure(int(when), str(tool), str(place), str(code)))
+            when, tool, place, code = json.loads(line)
+            failures.append(HelperFailure(int(when), str(tool), str(place), str(code)))
         except (ValueError, TypeError):
             continue  # a line that was cut off
-    return found
+    return failures

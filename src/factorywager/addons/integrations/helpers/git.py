@@ -38,7 +38,7 @@ _MAX_LINE_LENGTH: Final = 65_535  # bytes of a line, with its key (git's credent
 
 
 class _Credential(NamedTuple):
-    """A value, read."""
+    """A stored value, parsed into its password and attributes."""
 
     password: bytes
     attributes: Mapping[str, bytes]
@@ -47,9 +47,10 @@ class _Credential(NamedTuple):
     def read(cls, secret: Secret) -> _Credential:
         with secret.bytes as view:
             password, *rest = bytes(view).split(b"\n")
+
         attributes = {}
-        for each in rest:
-            key, mark, value = each.partition(b"=")
+        for line in rest:
+            key, mark, value = line.partition(b"=")
             name = key.decode("ascii", "replace")
             if not mark or name not in _ATTRIBUTES:
                 raise CorruptError(
@@ -57,6 +58,7 @@ class _Credential(NamedTuple):
                     hint="store a single-line value under this name",
                 )
             attributes[name] = value
+
         if secret.expires is not None and "password_expiry_utc" not in attributes:
             attributes["password_expiry_utc"] = str(int(secret.expires.timestamp())).encode()
         return cls(password, attributes)
@@ -82,7 +84,7 @@ def normalize_account(user: str, password: str) -> tuple[str, str]:
 
     A token beside a filler becomes the password for any user: servers that take it as the one take it as the other.
     """
-    # These two passwords are no secret, so the user is one, however it looks.
+    # `x-oauth-basic` and an empty password are no secrets, so the username must be the secret, however it looks.
     if user and (password == TOKEN_FILLER or (not password and _has_token_shape(user))):
         return "", user
     return ("", user) if password in (*_FILLERS, user) and is_token(user) else (user, password)
@@ -102,6 +104,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
         return ToolReply(_CAPABILITIES)
     if action not in ("get", "store", "erase"):
         return ToolReply()  # gitcredentials(7): a helper ignores operations that it does not know
+
     attributes = _parse_attributes(data)
     places, user = _places(attributes), attributes.get("username")
     if action == "get":
@@ -118,8 +121,8 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
 def _parse_attributes(data: bytes) -> dict[str, str]:
     """Parse the attributes. If one is repeated, the last wins."""
     attributes: dict[str, str] = {}
-    for each in data.decode("utf-8", "surrogateescape").split("\n"):
-        key, mark, value = each.removesuffix("\r").partition("=")  # as git's own helpers read it
+    for line in data.decode("utf-8", "surrogateescape").split("\n"):
+        key, mark, value = line.removesuffix("\r").partition("=")  # as git's own helpers read it
         if not mark:
             continue
         attributes[key] = value
@@ -151,6 +154,7 @@ def _build_store_request(
         return ToolReply()
     if "answered" in attributes:
         return ToolReply()  # it came from the store, which need not be opened to see that
+
     lines = [password, *(f"{name}={attributes[name]}" for name in _ATTRIBUTES if attributes.get(name))]
     value = Secret("\n".join(lines).encode("utf-8", "surrogateescape"))
     new = _Credential.read(value)
@@ -174,6 +178,7 @@ def _build_erase_request(places: tuple[str, ...], user: str | None, attributes: 
         is_user_secret = is_user_secret or not account
     if not password:
         return CredentialRequest("git", "erase", places[:1], user)
+
     rejected = Secret(password.encode("utf-8", "surrogateescape"))
     wanted = _Credential.read(rejected).password
     question = CredentialRequest(
@@ -197,6 +202,7 @@ def _read_login(stored: Secret, user: str) -> _Credential:
 def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
     if found is None or found.value is None:
         return ToolReply()
+
     password, attributes = _Credential.read(found.value)
     known = question.reply_format.split()
     lines: list[tuple[str, bytes]] = []
@@ -215,6 +221,7 @@ def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolRe
             lines.append(("username", (found.user or _TOKEN_USER).encode()))
         lines.append(("password", password))
     lines += [(name, attributes[name]) for name in _ATTRIBUTES[1:] if name in attributes]
+
     encoded = [key.encode() + b"=" + require_single_line(value, "git") for key, value in lines]
     if max(map(len, encoded)) > _MAX_LINE_LENGTH:
         raise CorruptError(f"the value exceeds git's limit of {_MAX_LINE_LENGTH:,} bytes")
@@ -222,5 +229,5 @@ def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolRe
 
 
 def failed(error: FactoryWagerError) -> ToolReply:
-    # Without it git would ask the next helper, then the user; it ignores the status.
+    # Without `quit=1`, git would ask the next helper and then the user. It ignores the exit status.
     return ToolReply(b"quit=1\n", error.exit_status)

@@ -31,6 +31,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
         raise ArgumentValueError(
             f"unsupported apiVersion: {version}", hint=f"set `apiVersion: {_VERSIONS[0]}` in your kubeconfig"
         )
+
     name = words[0] if words else server
     if not name:
         raise ArgumentValueError(

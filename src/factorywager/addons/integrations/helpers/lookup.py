@@ -34,16 +34,16 @@ def respond(operations: Operations, service: str, tool: Tool, question: Credenti
 
         placeholder = find_placeholder(question.places, format_credential_name(question.tool, question.places[-1]))
         return tool.answer(question, FoundCredential(question.user or "", Secret(placeholder)))
-    found = yield from look_up(operations, service, question)
-    if found is not None and has_broker_address():
+    credential = yield from look_up(operations, service, question)
+    if credential is not None and has_broker_address():
         from factorywager.addons.integrations.placeholders import swap_for_placeholder
 
-        found = yield from swap_for_placeholder(question, found, Deadline(operations.timeout))
+        credential = yield from swap_for_placeholder(question, credential, Deadline(operations.timeout))
     try:
-        return tool.answer(question, found)
+        return tool.answer(question, credential)
     except StoreError as error:
         if error.name is None:
-            user = found.user if found else ""
+            user = credential.user if credential else ""
             error.store, error.service = operations.name, service
             error.name = format_credential_name(question.tool, question.places[0], user)
         raise
@@ -76,7 +76,7 @@ def has_credentials(operations: Operations, service: str, question: CredentialRe
 
 
 def _is_same(question: CredentialRequest, entry: ToolEntry, stored: Secret) -> bool:
-    """Whether the store has this already.  A credential for any user is valid for all."""
+    """Whether the entry already has the request's value. A credential for any user is valid for all."""
     try:
         if question.single_user and question.user is not None and entry.user != question.user:
             return False
@@ -88,9 +88,9 @@ def _is_same(question: CredentialRequest, entry: ToolEntry, stored: Secret) -> b
 def _get(
     operations: Operations, service: str, question: CredentialRequest, entries: Sequence[ToolEntry]
 ) -> Flow[FoundCredential | None]:
-    found = yield from read_first(operations, service, entries)
-    if found is not None:
-        entry, value = found
+    stored = yield from read_first(operations, service, entries)
+    if stored is not None:
+        entry, value = stored
         return FoundCredential(entry.user, value)
     if question.required:
         user = "" if question.is_user_secret else question.user or ""
@@ -104,16 +104,18 @@ def _store(
     """Write only what the store does not have already: git asks for it after every success."""
     if question.value is None:
         raise ArgumentValueError("there is no value to store")
+
     try:
-        found = yield from read_first(operations.locked(), service, entries)
+        stored = yield from read_first(operations.locked(), service, entries)
     except LockedError as error:
         if not error.is_protected:
             raise
         if question.tool == "git":  # it hands back what `get` has just given it
             return FoundCredential()
-        found, operations = None, operations.protecting()  # also under another user's name
-    if found is not None and _is_same(question, *found):
+        stored, operations = None, operations.protecting()  # also under another user's name
+    if stored is not None and _is_same(question, *stored):
         return FoundCredential()
+
     place = question.places[0]
     name = format_credential_name(question.tool, place, _choose_user(question, question.value))
     replaced = [entry for entry in entries if question.single_user and entry.place == place and entry.name != name]
@@ -142,12 +144,12 @@ def _erase(
         matching = [entry for entry in entries if question.user is None or entry.user == question.user]
         for entry in matching:
             with suppress(CorruptError, NotFoundError):  # a damaged value, or a reference to nothing
-                if found := (yield from _read_erasable(operations, service, [entry])):
-                    found[1].wipe()
+                if stored := (yield from _read_erasable(operations, service, [entry])):
+                    stored[1].wipe()
         return (yield from _delete(operations, service, matching))
-    found = yield from _read_erasable(operations, service, entries)
-    if found is not None and _is_same(question, *found):
-        return (yield from _delete(operations, service, [found[0]]))
+    stored = yield from _read_erasable(operations, service, entries)
+    if stored is not None and _is_same(question, *stored):
+        return (yield from _delete(operations, service, [stored[0]]))
     return None
 
 
@@ -170,7 +172,7 @@ def _read_erasable(
 
 
 def _delete(operations: Operations, service: str, entries: Sequence[ToolEntry]) -> Flow[FoundCredential | None]:
-    """Returns ``None`` if none of them was there."""
+    """Delete the entries. Return ``None`` if none of them existed."""
     erased = None
     for entry in entries:
         if (yield from operations.delete(Ref(service, entry.name))):

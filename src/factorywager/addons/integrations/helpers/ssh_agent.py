@@ -40,6 +40,7 @@ def add_key(encoded: str, environment: Mapping[str, str]) -> Flow[None]:
     tested = yield RunProcess(Command([ssh_add, "-qT", "--", f"{key}.pub"], environment), deadline)
     if tested.status != _NOT_IN_AGENT:
         return
+
     askpass = find_program(
         PROGRAM, {"PATH": os.pathsep.join([os.path.dirname(sys.argv[0]), environment.get("PATH", "")])}
     )

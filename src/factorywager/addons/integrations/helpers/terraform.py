@@ -23,6 +23,7 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
         return CredentialRequest("terraform", "erase", (host,))
     if action != "store":
         raise ArgumentValueError("invalid Terraform request: expected get, store or forget, followed by a host")
+
     try:
         request: Any = json.loads(data)
         token = request["token"]

@@ -92,10 +92,12 @@ class AgentIntegration:
                 f"{self._name} is set up for the whole project, not for individual hosts",
                 hint=f"run `fw integrate {self._name}` without further arguments",
             )
-        found = {path: self._read_servers(text, path) for path, text in zip(paths, texts, strict=True)}
-        entries = {path: servers[_NAME] for path, servers in found.items() if _NAME in servers}
+
+        servers_by_path = {path: self._read_servers(text, path) for path, text in zip(paths, texts, strict=True)}
+        entries = {path: servers[_NAME] for path, servers in servers_by_path.items() if _NAME in servers}
         for path, entry in entries.items():
             _check_entry(entry, path)
+
         path, text = paths[0], texts[0] or ""
         if entries:
             return codex.update_entry(text, entries[path], path) if self._name == "codex" else ToolChange(texts)
@@ -168,6 +170,7 @@ def check_server(environment: Mapping[str, str]) -> Flow[None]:
     )
     if finished.status == 0:
         return
+
     hint = re.search(r"^hint: (run: [^\r\n]+|install [^\r\n]+)", finished.errors, re.MULTILINE)
     if finished.status == UnavailableError.exit_status and hint:
         raise UnavailableError(

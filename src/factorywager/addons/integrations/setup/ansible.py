@@ -51,8 +51,10 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         raise setting_conflict_error(paths[0], _CONFLICT)
 
     line = f"vault_identity_list = {', '.join(wanted.values())}"
-    at = find_section(text, "defaults")
-    after = append_block(text, f"[defaults]\n{line}\n") if at is None else insert_below(text, at, line)
+    line_number = find_section(text, "defaults")
+    after = (
+        append_block(text, f"[defaults]\n{line}\n") if line_number is None else insert_below(text, line_number, line)
+    )
     return ToolChange((after,), entry=entry)
 
 
@@ -61,7 +63,7 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
     text = texts[0] or ""
     if not (match := _LIST.search(text)):
         return texts
-    if others := [each.strip() for each in match[1].split(",") if each.strip() and PROGRAM not in each]:
+    if others := [identity.strip() for identity in match[1].split(",") if identity.strip() and PROGRAM not in identity]:
         return (f"{text[: match.start(1)]} {', '.join(others)}{text[match.end(1) :]}",)
     return (drop_lines(text, lambda line: line.rstrip("\n") == match[0]),)
 
@@ -69,7 +71,9 @@ def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogi
 def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -> Sequence[LoginCall]:
     label = login.entry.removeprefix("ansible:")
     match = _LIST.search(texts[0] or "")
-    clients = dict(each.strip().split("@", 1) for each in match[1].split(",") if "@" in each) if match else {}
+    clients = (
+        dict(identity.strip().split("@", 1) for identity in match[1].split(",") if "@" in identity) if match else {}
+    )
     return (LoginCall((clients[label], "--vault-id", label), expect_output(login.value)),)
 
 

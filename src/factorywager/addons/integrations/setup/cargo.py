@@ -51,6 +51,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         raise ArgumentValueError(
             "cargo is set up for all registries at once", hint="run `fw integrate cargo` without further arguments"
         )
+
     text = texts[0] or ""
     before = _read(text, paths[0])
     kept, values = _without_tokens(texts[1], paths[1], before)
@@ -58,10 +59,11 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     warnings = _describe_exceptions(before, paths)
     unmoved = _describe_unmoved(_read(kept or "", paths[1]), before, paths)
     if providers is not None and providers != ["cargo:token"]:  # Cargo's manual has people write the default
-        if any(PROGRAM in str(each) for each in providers):
+        if any(PROGRAM in str(configured) for configured in providers):
             return ToolChange((texts[0], kept), values, warnings=warnings, unmoved=unmoved)
         raise setting_conflict_error(paths[0], f"{_KEY} is already set")
-    # by its path, as an editor that the desktop has started has a PATH without it
+
+    # The provider is named by its path, because an editor that the desktop has started may not have it in PATH.
     provider = program if _PATH.fullmatch(program) else PROGRAM
     line = f'{_KEY} = ["cargo:token", "{provider}"]'
     after = append_block(text, f"[registry]\n{line}\n")
@@ -69,10 +71,11 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         after = _DEFAULT.sub(lambda _: line, text)
     elif "registry" in before:
         lines = text.splitlines()
-        start = next((at for at, line in enumerate(lines) if line.split("#")[0].strip() == "[registry]"), None)
+        start = next((number for number, line in enumerate(lines) if line.split("#")[0].strip() == "[registry]"), None)
         if start is None:
             raise setting_conflict_error(paths[0], "`registry` is not defined as a [registry] table")
         after = insert_below(text, start, line)
+
     wanted = before | {"registry": before.get("registry", {}) | {_KEY: ["cargo:token", provider]}}
     if _read(after, paths[0]) != wanted:
         raise setting_conflict_error(paths[0], "`registry` is not defined as a [registry] table")
@@ -207,7 +210,7 @@ def _without_provider(text: str) -> str:
 
 def _without_tokens(text: str | None, path: str, config: dict[str, Any]) -> tuple[str | None, dict[str, str]]:
     """The file of tokens without those of registries whose index is known, and these tokens."""
-    known = {each: index for table, index in _find_registries(config).items() for each in _spell_table(table)}
+    known = {spelling: index for table, index in _find_registries(config).items() for spelling in _spell_table(table)}
     values: dict[str, str] = {}
     left, place = [], None
     for line in (text or "").splitlines(keepends=True):

@@ -17,7 +17,7 @@ from factorywager.model.paths import identify_path
 
 Exists: TypeAlias = Callable[[str], bool]
 
-# How a program begins that several tools may share: it goes with the last of them.
+# The first lines of a script that several tools may share. The undo of the last such tool removes it.
 SHARED_SCRIPT_HEADER: Final = "#!/bin/sh\n# made by `factorywager integrate`\n"
 SCRIPT_HEADER: Final = "#!/bin/sh\n"
 
@@ -174,7 +174,7 @@ def drop_lines(text: str, unwanted: Callable[[str], object]) -> str:
 def find_section(text: str, section: str) -> int | None:
     """The number of a section's first line in an INI file; a comment may stand behind it."""
     form = re.compile(rf"\s*\[{re.escape(section)}\]")
-    return next((at for at, line in enumerate(text.splitlines()) if form.match(line)), None)
+    return next((number for number, line in enumerate(text.splitlines()) if form.match(line)), None)
 
 
 def parse_json_object(text: str | None, path: str) -> dict[str, Any]:

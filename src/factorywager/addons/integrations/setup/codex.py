@@ -69,30 +69,33 @@ def update_entry(text: str, entry: Mapping[str, Any], path: str) -> ToolChange:
     listed = entry.get("env_vars", [])
     if not isinstance(listed, list):
         raise setting_conflict_error(path, "`env_vars` is not an array")
-    known = [each.get("name") if isinstance(each, dict) else each for each in listed]
+    known = [variable.get("name") if isinstance(variable, dict) else variable for variable in listed]
     names = [name for name in FORWARDED_VARIABLES if name not in known]
     keys = {*entry, *(["startup_timeout_sec"] if "startup_timeout_ms" in entry else [])}
     lines = _format_settings({key: value for key, value in _SETTINGS.items() if key not in keys})
     if not names and not lines:
         return ToolChange((text,))
+
     walk = TomlWalk(text.replace("\ufeff", " ", 1))
     for _ in walk.leaves():
         pass
     places = {key: walk.key_offsets[*_TABLE, key] for key in ("command", "env_vars") if key in entry}
-    if any(text[text.rfind("\n", 0, at) + 1 : at].strip() for at in places.values()):
+    if any(text[text.rfind("\n", 0, offset) + 1 : offset].strip() for offset in places.values()):
         raise setting_conflict_error(
             path, f"the server factorywager is outdated, and is not defined as a [{'.'.join(_TABLE)}] table"
         )
+
     insertions = {}
     if "env_vars" not in places:
         lines += f"env_vars = [{_format_names(names)}]\n"
     elif names:
-        at = text.index("[", places["env_vars"]) + 1
-        insertions[at] = _format_names(names).removesuffix("\n" if text[at] in "\r\n" else "")
+        offset = text.index("[", places["env_vars"]) + 1
+        insertions[offset] = _format_names(names).removesuffix("\n" if text[offset] in "\r\n" else "")
     insertions[text.rfind("\n", 0, places["command"]) + 1] = lines
+
     new = text
-    for at in sorted(insertions, reverse=True):
-        new = new[:at] + _match_newlines(insertions[at], text) + new[at:]
+    for offset in sorted(insertions, reverse=True):
+        new = new[:offset] + _match_newlines(insertions[offset], text) + new[offset:]
     return ToolChange((new,), advice="The existing entry was out of date; restart codex in this project.")
 
 

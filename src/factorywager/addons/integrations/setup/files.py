@@ -82,8 +82,10 @@ def find_setting(tool: str, paths: Sequence[str], texts: Sequence[str | None]) -
     if hasattr(module, "find_setting"):
         return cast("FindsSetting", module).find_setting(paths, texts)
     setting = cast("HasSetting", module).SETTING
-    found = (path for path, text in zip(paths, texts, strict=True) if setting.search((text or "").lstrip("\ufeff")))
-    return next(found, None)
+    matching_paths = (
+        path for path, text in zip(paths, texts, strict=True) if setting.search((text or "").lstrip("\ufeff"))
+    )
+    return next(matching_paths, None)
 
 
 def make_draft(path: str) -> FileDraft:
@@ -93,11 +95,11 @@ def make_draft(path: str) -> FileDraft:
 
 def check_writable(files: Sequence[ChangedFile]) -> None:
     """Raise the errors that `write_change` would raise, as far as that can be known."""
-    for each in files:
-        if each.before is not None:
-            make_draft(each.path).check_writable(each.after or b"")
-        elif each.after is not None:
-            check_can_write(each.path, CONFIGURATION_FILE.errors, makes_directories=True)
+    for file in files:
+        if file.before is not None:
+            make_draft(file.path).check_writable(file.after or b"")
+        elif file.after is not None:
+            check_can_write(file.path, CONFIGURATION_FILE.errors, makes_directories=True)
 
 
 def write_change(change: ChangedFile, *, is_private: bool = False) -> None:

@@ -65,21 +65,24 @@ def read_config(environment: Mapping[str, str]) -> Flow[GitConfig | None]:
         git = find_program("git", environment)
     except PlatformError:
         return None
+
     here = {name: text for name, text in environment.items() if name != "GIT_CONFIG"}  # only `git config` reads it
     if is_behind_broker():  # its read-only helper is not one of the user's settings
         here.pop("GIT_CONFIG_PARAMETERS", None)
     outside = {name: text for name, text in here.items() if name not in _COMMAND_LINE_VARIABLES}
     outside["GIT_DIR"] = os.devnull
     general = yield from _list_settings(git, outside)
+
     conditional: list[GitSetting] = []
     pending, seen = _find_includes(general, environment), set()
     while pending:
         path = pending.pop()
         if identify_path(path) not in seen and os.path.isfile(path):
             seen.add(identify_path(path))
-            found = yield from _list_settings(git, outside, "--file", path)
-            conditional += found
-            pending += _find_includes(found, environment)
+            included = yield from _list_settings(git, outside, "--file", path)
+            conditional += included
+            pending += _find_includes(included, environment)
+
     local = yield from _list_settings(git, here)
     return GitConfig(*([*map(_resolve_origin, settings)] for settings in (general, conditional, local)))
 
@@ -91,6 +94,7 @@ def _list_settings(git: str, environment: Mapping[str, str], *options: str) -> F
             f"cannot read git's configuration: {done.error_line or f'exit status {done.status}'}",
             hint="fix the error that `git config --list` reports, then try again",
         )
+
     fields = done.output.decode("utf-8", "surrogateescape").split("\0")
     settings = []
     for origin, line in zip(fields[:-1:2], fields[1::2], strict=True):
@@ -106,9 +110,11 @@ def _list_settings(git: str, environment: Mapping[str, str], *options: str) -> F
 def _find_includes(settings: Iterable[GitSetting], environment: Mapping[str, str]) -> list[str]:
     home = environment.get("HOME") or os.path.expanduser("~")
     return [
-        os.path.join(os.path.dirname(each.origin), home + each.value[1:] if each.value[:2] == "~/" else each.value)
-        for each in settings
-        if each.key == "includeif.path"
+        os.path.join(
+            os.path.dirname(setting.origin), home + setting.value[1:] if setting.value[:2] == "~/" else setting.value
+        )
+        for setting in settings
+        if setting.key == "includeif.path"
     ]
 
 
@@ -120,9 +126,9 @@ def _resolve_origin(setting: GitSetting) -> GitSetting:
 def list_helpers(settings: Iterable[GitSetting], url: str) -> list[GitSetting]:
     """The helpers that git asks for a URL, in order: an empty value resets the list."""
     helpers: list[GitSetting] = []
-    for each in settings:
-        if each.key == "credential.helper" and covers_url(each.url, url):
-            helpers = [*helpers, each] if each.value else []
+    for setting in settings:
+        if setting.key == "credential.helper" and covers_url(setting.url, url):
+            helpers = [*helpers, setting] if setting.value else []
     return helpers
 
 
@@ -141,7 +147,7 @@ def covers_url(pattern: str, url: str) -> bool:
 
 
 def _split_url(url: str) -> tuple[str, str, str, str]:
-    found = _URL.fullmatch(url)
-    assert found is not None  # every part is optional
-    scheme, user, host, path = found.groups("")
+    match = _URL.fullmatch(url)
+    assert match is not None  # every part is optional
+    scheme, user, host, path = match.groups("")
     return scheme.lower(), user, host.lower().removesuffix(_DEFAULT_PORTS.get(scheme.lower(), "")), path

@@ -49,6 +49,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         raise NotFoundError(
             f"file not found: {paths[0]}", hint="create it with `gcloud iam workload-identity-pools create-cred-config`"
         )
+
     document = parse_json_object(texts[0], paths[0])
     if document.get("type") != "external_account":
         error = setting_conflict_error(
@@ -56,6 +57,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         )
         error.hint = "declare the file with `as` in factorywager.toml, so that `fw run` passes it as an in-memory file"
         raise error
+
     name = places[0] if places else "default"
     command = f"{shlex.quote(use_slashes(program))} helper google {shlex.quote(name)}"
     source = {"executable": {"command": command, "timeout_millis": _TIMEOUT_MS}}

@@ -77,7 +77,7 @@ def paths(environment: Mapping[str, str], home: str, exists: Exists) -> Sequence
     """The files of ``KUBECONFIG``, all of which kubectl reads."""
     if environment.get("APPDATA"):  # on Windows, the first home that has the file (client-go, util/homedir)
         homes = (environment.get("HOME"), environment.get("HOMEDRIVE", "") + environment.get("HOMEPATH", ""))
-        home = next((each for each in homes if each and exists(f"{each}/.kube/config")), home)
+        home = next((folder for folder in homes if folder and exists(f"{folder}/.kube/config")), home)
     return split_path_list(environment.get("KUBECONFIG", ""), environment) or [f"{home}/.kube/config"]
 
 
@@ -136,19 +136,22 @@ def _move_credentials(paths: Sequence[str], texts: Sequence[str | None], places:
 
 def revert(paths: Sequence[str], texts: Sequence[str | None], logins: StoredLogins) -> Flow[Sequence[str | None]]:
     written = list(texts)
-    for at, text in enumerate(texts):
+    for file_number, text in enumerate(texts):
         for user in _users(text or ""):
             plugin, name = _find_plugin(user[3])
             if not plugin:
                 continue
+
             block = user[3].replace(plugin, "")
             if not _parse_user_fields(block).keys() & {*_CREDENTIALS}:
                 fields = yield from _read_fields(format_credential_name("kubectl", name), logins)
                 block = user[3].replace(
-                    plugin, "".join(f"{user[1]}    {key}: {each}\n" for key, each in fields.items())
+                    plugin, "".join(f"{user[1]}    {key}: {value}\n" for key, value in fields.items())
                 )
             head = user[0].removesuffix(user[3])
-            written[at] = (written[at] or "").replace(user[0], head + block if block else f"{head.rstrip()} {{}}\n", 1)
+            written[file_number] = (written[file_number] or "").replace(
+                user[0], head + block if block else f"{head.rstrip()} {{}}\n", 1
+            )
     return written
 
 
@@ -167,7 +170,7 @@ def calls(login: ToolLogin, paths: Sequence[str], texts: Sequence[str | None]) -
         return sum(map(len, parts)) == len(compact) > 0 and all(part in compact for part in parts)
 
     return (
-        LoginCall(("kubectl", *_CHECK, f"--user={name}"), lambda match: match.startswith("configmap/"), checks=True),
+        LoginCall(("kubectl", *_CHECK, f"--user={name}"), lambda output: output.startswith("configmap/"), checks=True),
         LoginCall((program, *words), check_output, environment={"KUBERNETES_EXEC_INFO": json.dumps(_INFO)}),
     )
 
@@ -270,12 +273,12 @@ def _find_plugin(block: str) -> tuple[str, str]:
     """The lines of our plug-in in a user's block, which kubectl reformats, and the name that it asks for."""
     from factorywager.formats.structured.yaml_tree import read_documents
 
-    found = _EXEC.search(block)
-    if found and _OWN_COMMAND in found[0]:
-        plugin = read_documents(found[0], "the kubeconfig")[0]["exec"]
+    match = _EXEC.search(block)
+    if match and _OWN_COMMAND in match[0]:
+        plugin = read_documents(match[0], "the kubeconfig")[0]["exec"]
         words = [str(word) for word in plugin.get("args") or ()]
         if words[:-1] == ["helper", "kubectl"] and not plugin.get("env"):
-            return found[0], words[-1]
+            return match[0], words[-1]
     return "", ""
 
 
@@ -290,6 +293,7 @@ def _read_fields(name: str, logins: StoredLogins) -> Flow[dict[str, str]]:
     except CorruptError as error:
         logins.omit(name, error.message)
         return {}
+
     fields = {}
     if "clientKeyData" in status:
         fields["client-certificate-data"] = b64encode(status["clientCertificateData"].encode()).decode()

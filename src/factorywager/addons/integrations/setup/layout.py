@@ -31,7 +31,7 @@ def record_layout(text: str, sources: Sequence[str | None]) -> list[int] | None:
 def apply_layout(layout: Sequence[int], sources: Sequence[str | None]) -> str:
     """Rebuild the text that `record_layout` was given with the same sources."""
     vocabulary = _list_vocabulary(sources)
-    return "".join(vocabulary[at] for at in layout)
+    return "".join(vocabulary[position] for position in layout)
 
 
 def find_words(text: str | None) -> set[str]:
@@ -42,5 +42,5 @@ def find_words(text: str | None) -> set[str]:
 def _list_vocabulary(sources: Sequence[str | None]) -> list[str]:
     """The order is part of the journal's format.  In a URL, git writes ``%3a``, and people ``%3A`` or ``:``."""
     text = "\n".join(filter(None, sources))
-    spellings = "\n".join((text, unquote(text), _ESCAPE.sub(lambda found: found[0].lower(), text)))
+    spellings = "\n".join((text, unquote(text), _ESCAPE.sub(lambda escape: escape[0].lower(), text)))
     return list(dict.fromkeys([*_SEPARATORS, *text.splitlines(keepends=True), *_TOKEN.findall(spellings)]))

@@ -56,7 +56,8 @@ class StoredLogins:
             if service == HELPERS_SERVICE and not self.values and not self.omitted:
                 # One prompt unlocks all of the tool's entries, and lists them.
                 names = yield from self.list_names(name.partition(":")[0])
-                self.operations.unlocker.expected_refs += [Ref(HELPERS_SERVICE, each) for each in names]
+                self.operations.unlocker.expected_refs += [Ref(HELPERS_SERVICE, tool_name) for tool_name in names]
+
             try:
                 value = yield from read_stored_value(self.operations, entry)
             except CorruptError:
@@ -71,6 +72,7 @@ class StoredLogins:
                 elif service == HELPERS_SERVICE or entry in (self.moved or ()):
                     # Other missing entries are not reported, because most URLs with a user have no password.
                     self.omit(name, f"it is not in {describe_store(self.operations.name)}", service)
+
         if not multiline and {*self.values.get(entry, "")} & {"\r", "\n"}:
             self.omit(name, "its value has multiple lines", service)
         return self.values.get(entry)

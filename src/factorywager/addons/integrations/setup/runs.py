@@ -36,8 +36,8 @@ FORMAT: Final = StoredFormat("an integration record", 1)
 INTEGRATIONS: Final = JournalKind(
     "integrations",
     "integration",
-    Codec(FORMAT, IntegrationRecord._asdict, lambda each: IntegrationRecord(**each)),
-    relocate=lambda each, way: each._replace(path=way(each.path)),
+    Codec(FORMAT, IntegrationRecord._asdict, lambda fields: IntegrationRecord(**fields)),
+    relocate=lambda record, way: record._replace(path=way(record.path)),
 )
 
 _RUN: Final = "run"  # kept beside the items, because 1.4.0 fails on an item with another key; see `records.undo_copies`
@@ -81,7 +81,7 @@ class IntegrationRun(NamedTuple):
 
     @property
     def changed(self) -> Sequence[str]:
-        return self.paths if self.layouts is None else [self.paths[each.number] for each in self.layouts]
+        return self.paths if self.layouts is None else [self.paths[layout.number] for layout in self.layouts]
 
 
 def encode_run(entries: Sequence[Entry], layouts: Sequence[FileLayout]) -> dict[str, Secret]:
@@ -92,7 +92,7 @@ def encode_run(entries: Sequence[Entry], layouts: Sequence[FileLayout]) -> dict[
 def read_run(records: JournalReader[IntegrationRecord], journal: Journal[IntegrationRecord]) -> Flow[IntegrationRun]:
     items = [item._replace(path=identify_path(item.path)) for item in journal.items]  # a file may have become a link
     journal = journal._replace(items=tuple(items))
-    copies = {f"{at}/before": item.path for at, item in enumerate(journal.items)}
+    copies = {f"{number}/before": item.path for number, item in enumerate(journal.items)}
     kept = {}
     for name, value in (yield from records.read_saved_many(journal, [_RUN, *copies])).items():
         with value.lease() as view:
@@ -100,4 +100,6 @@ def read_run(records: JournalReader[IntegrationRecord], journal: Journal[Integra
     if _RUN not in kept:
         return IntegrationRun(journal, (), None, {copies[name]: text for name, text in kept.items()})
     run = json.loads(kept[_RUN])
-    return IntegrationRun(journal, [*map(tuple, run["entries"])], [FileLayout(*each) for each in run["layouts"]], {})
+    return IntegrationRun(
+        journal, [*map(tuple, run["entries"])], [FileLayout(*fields) for fields in run["layouts"]], {}
+    )

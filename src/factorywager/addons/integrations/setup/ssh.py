@@ -50,6 +50,7 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
         keys = [path.removesuffix(".pub") for path, key in zip(paths[1:], public, strict=True) if key is not None]
     if not keys:
         raise NotFoundError("no default ssh key found in ~/.ssh", hint="specify the key file: `fw integrate ssh PATH`")
+
     if is_windows_path(program):
         for key in keys:
             text = append_block(text, _build_windows_line(program, key))
@@ -58,10 +59,11 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
             entry=format_credential_name("ssh-key", normalize_key_path(keys[0])),
             advice=_WINDOWS_ADVICE,
         )
-    for each in (program, *keys):
-        if not _PLAIN.fullmatch(each):
+
+    for file_path in (program, *keys):
+        if not _PLAIN.fullmatch(file_path):
             raise ArgumentValueError(
-                f"cannot use {each} in the ssh configuration: expected an absolute path without spaces or quotes"
+                f"cannot use {file_path} in the ssh configuration: expected an absolute path without spaces or quotes"
             )
     for key in keys:
         text = append_block(text, _BLOCK.format(key=key, program=program))

@@ -66,8 +66,9 @@ def find_integration_problems(
     module = registry.integration(tool)
     paths = tool_paths(tool, environment)
     texts = [*map(read_text, paths)]
-    found = []
+    problems = []
     program = require_in_path(module.PROGRAM, environment)
+
     try:
         change = yield from plan_change(module, paths, texts, (), program, environment)
     except FactoryWagerError:  # it has another arrangement for some places, which `integrate` names
@@ -76,20 +77,22 @@ def find_integration_problems(
         with_plaintext = [path for path, old, new in zip(paths, texts, change.texts, strict=True) if old and old != new]
         verb = "still contains" if len(with_plaintext) == 1 else "still contain"
         hint = f"run `fw integrate {tool}` to move {'it' if number == 1 else 'them'} to the store"
-        found.append((f"{', '.join(with_plaintext)} {verb} {format_count(number, 'plaintext secret')}", hint))
+        problems.append((f"{', '.join(with_plaintext)} {verb} {format_count(number, 'plaintext secret')}", hint))
+
     for path, text in zip(paths, texts, strict=True):
         started = _LEGACY_LAUNCHER.search(text or "")
         if started and not os.path.exists(started[1]):
-            found.append(
+            problems.append(
                 (f"{path} runs {started[1]}, which no longer exists", f"run `fw integrate {tool}` to update it")
             )
         helper_paths = re.findall(
             rf"(?<![^\s'\"=@])/[^\s'\"=@]*/{module.PROGRAM}(?![\w./-])", "" if started else text or ""
         )
-        for each in dict.fromkeys(helper_paths):
-            if not os.path.exists(each):
+        for helper_path in dict.fromkeys(helper_paths):
+            if not os.path.exists(helper_path):
                 hint = f"run `fw integrate {tool} --undo`, then `fw integrate {tool}`"
-                found.append((f"{path} runs {each}, which no longer exists", hint))
+                problems.append((f"{path} runs {helper_path}, which no longer exists", hint))
+
     if tool == "git" and (config := (yield from read_config(environment))):
-        found += find_overrides(config)
-    return found
+        problems += find_overrides(config)
+    return problems

@@ -61,7 +61,9 @@ class LoginVerifier:
 
     def plan(self, login: ToolLogin, calls: Sequence[LoginCall]) -> Verification:
         """Plan the first of these calls whose program is installed."""
-        call = next((each for each in calls if not each.checks and self._find_program(each)), calls[-1])
+        call = next(
+            (candidate for candidate in calls if not candidate.checks and self._find_program(candidate)), calls[-1]
+        )
         return Verification(describe_login(login), _describe_call(call), False)
 
     def verify(self, login: ToolLogin, calls: Sequence[LoginCall]) -> Flow[Verification]:
@@ -72,13 +74,14 @@ class LoginVerifier:
             PlatformError: the tool did not get the login.
         """
         call, why = calls[-1], f"cannot start {_describe_call(calls[-1])}"
-        for each in calls:
-            if program := self._find_program(each):
-                call = each
+        for candidate in calls:
+            if program := self._find_program(candidate):
+                call = candidate
                 argv = [program, *call.argv[1:]]
                 variables = {**self._environment, **call.environment}
                 environment = {name: value for name, value in variables.items() if value is not None}
                 stdin = call.given.encode("utf-8", "surrogateescape") or None
+
                 try:
                     done = yield RunProcess(
                         Command(argv, environment, _NO_PROJECT), Deadline(self._timeout), stdin_data=stdin
@@ -96,6 +99,7 @@ class LoginVerifier:
                         return Verification(describe_login(login), _describe_call(call), True)
                     why = _explain_failure(done, login, call)
                     break
+
         if (yield from self._is_locked(login)):
             step = "fw store unlock" if sys.platform == "linux" else "fw store rekey --mode sealed"
             raise LockedError(
@@ -109,7 +113,7 @@ class LoginVerifier:
         )
 
     def _find_program(self, call: LoginCall) -> str | None:
-        """The path of its program."""
+        """Return the path of the call's program, or ``None`` if it is not installed."""
         program = call.argv[0]
         if os.path.isabs(program):
             return program
@@ -162,8 +166,8 @@ def _shows_login(done: ProcessResult, call: LoginCall) -> bool:
 def _explain_failure(done: ProcessResult, login: ToolLogin, call: LoginCall) -> str:
     """The tool's own reason for a missing or wrong login."""
     message = done.error_line.removeprefix("error: ")
-    if not message and (found := _MESSAGE.search(done.output.decode("utf-8", "replace"))):
-        message = found[1]
+    if not message and (match := _MESSAGE.search(done.output.decode("utf-8", "replace"))):
+        message = match[1]
     if not message or login.value in message:
         if call.checks:
             return f"`{_describe_call(call)}` does not show the updated configuration"

@@ -71,6 +71,7 @@ def install_hook(session: Session, places: Sequence[str]) -> HookChange:
             f"the files in {format_path(environment)} are hidden, as iCloud does, so Python would ignore the hook",
             hint="name the environment `venv`, or move the project out of iCloud",
         )
+
     before = None
     with suppress(CorruptError):  # it is written again
         before = read_record(locate_record(environment))
@@ -79,6 +80,7 @@ def install_hook(session: Session, places: Sequence[str]) -> HookChange:
     contents = {path: raw for path, raw in _build_files(hook, version).items() if not _has_contents(path, raw)}
     for path in contents:
         check_can_write(path)
+
     is_recorded = _record_checkout(project, dry_run=session.dry_run)
     changed = [(path, "+ the start hook") for path in contents]
     if hook != before and not changed:
@@ -88,6 +90,7 @@ def install_hook(session: Session, places: Sequence[str]) -> HookChange:
         return HookChange(changed, [f"Would give this project's secrets to the programs that {shown} runs in it."])
     if not session.dry_run:
         _write_hook(hook, contents, is_new=not (before and before.has_files))
+
     if not (changed or is_recorded):
         return HookChange([], [f"The hook is already set up in {shown}."])
     result = f"Programs that {shown} runs in this project now get its secrets."
@@ -184,6 +187,7 @@ def _list_unrecorded_hooks(environment: str) -> list[tuple[PythonHook, str]]:
 def _choose_environment(project: Project, places: Sequence[str]) -> str:
     if len(places) > 1:
         raise ArgumentValueError("specify only one virtual environment", hint="run the command once for each")
+
     environment = identify_path(places[0]) if places else find_environment(project.directory)
     if environment is None:
         raise ArgumentValueError(
@@ -209,6 +213,7 @@ def _describe_environment(environment: str) -> tuple[list[int], str]:
     assert isinstance(answer, list)
     version = answer[0]
     site_packages = identify_path(answer[1])
+
     if version < _OLDEST:
         raise PlatformError(
             f"the hook needs Python 3.10 or later, but {format_path(environment)} has {version[0]}.{version[1]}",
@@ -247,6 +252,7 @@ def _record_checkout(project: Project, *, dry_run: bool) -> bool:
         return False
     if is_behind_broker():
         raise AccessDeniedError("this checkout is not set up", hint="ask the user to review it and run `fw setup`")
+
     if find_folder_service(project.directory, above=False, own=True) is None:
         change = plan_service_record(project.directory, project.manifest.service)
         if dry_run:
@@ -277,6 +283,7 @@ def _build_files(hook: PythonHook, version: list[int]) -> dict[str, bytes]:
         "MANAGER_PATTERN": MANAGER_PATTERN,
         "QUOTING_PATTERN": QUOTING_PATTERN,
     }
+
     template = files(__package__).joinpath(f"{MODULE}.py").read_text("utf-8")
     texts = {
         "py": re.sub(r"(?m)^([A-Z_]+): .*", lambda line: f"{line[1]} = {settings[line[1]]!a}", template),
