@@ -36,7 +36,7 @@ class Tool(Protocol):
             ArgumentValueError: the request is not in the tool's protocol.
         """
 
-    def answer(self, question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
+    def answer(self, question: CredentialRequest, credential: FoundCredential | None) -> ToolReply:
         """Format the store's answer for the tool. ``None`` means that the store has no such entry.
 
         Raises:

@@ -55,22 +55,22 @@ def reject_changes() -> None:
 
 
 def swap_for_placeholder(
-    question: CredentialRequest, found: FoundCredential, deadline: Deadline
+    question: CredentialRequest, credential: FoundCredential, deadline: Deadline
 ) -> Flow[FoundCredential]:
     """The store's answer, with a placeholder in the place of the value.
 
     Raises:
         AccessDeniedError, StoreError: see `request_placeholder`.
     """
-    if found.value is None:
-        return found
-    with found.value.bytes as view:
+    if credential.value is None:
+        return credential
+    with credential.value.bytes as view:
         value, *attributes = bytes(view).split(b"\n") if question.tool == "git" else [bytes(view)]
-    found.value.wipe()
+    credential.value.wipe()
     place = question.places[0]
     mark = yield from request_placeholder(
-        format_credential_name(question.tool, place, found.user), value, place, deadline
+        format_credential_name(question.tool, place, credential.user), value, place, deadline
     )
     # Git sends the refresh token in none of its requests.
     kept = [attribute for attribute in attributes if not attribute.startswith(b"oauth_refresh_token=")]
-    return found._replace(value=Secret(b"\n".join([mark.encode(), *kept])))
+    return credential._replace(value=Secret(b"\n".join([mark.encode(), *kept])))

@@ -20,10 +20,10 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     return CredentialRequest("ansible", "get", (words[-1] if words else "default",))
 
 
-def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
-    if found is None or found.value is None:
+def answer(question: CredentialRequest, credential: FoundCredential | None) -> ToolReply:
+    if credential is None or credential.value is None:
         return ToolReply(b"", _UNKNOWN)
-    with found.value.bytes as view:
+    with credential.value.bytes as view:
         return ToolReply(require_single_line(bytes(view), "ansible") + b"\n")
 
 

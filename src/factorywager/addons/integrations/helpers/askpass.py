@@ -112,12 +112,12 @@ def is_own(question: CredentialRequest, program: str) -> bool:
     return question.tool.startswith("ssh") or not program.startswith("ssh")
 
 
-def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
-    if found is None or found.value is None:
+def answer(question: CredentialRequest, credential: FoundCredential | None) -> ToolReply:
+    if credential is None or credential.value is None:
         return ToolReply(b"", 1)
     if question.reply_format == "Username":
-        return ToolReply((found.user or "x-access-token").encode() + b"\n")
-    with found.value.bytes as view:
+        return ToolReply((credential.user or "x-access-token").encode() + b"\n")
+    with credential.value.bytes as view:
         value = bytes(view)
     if question.tool == "git":
         value = value.partition(b"\n")[0]  # the lines below are attributes (`git.py`)

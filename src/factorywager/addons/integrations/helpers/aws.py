@@ -26,8 +26,8 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     return CredentialRequest("aws", "get", (profile,), required=True)
 
 
-def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
-    text = found.value.reveal() if found and found.value else ""
+def answer(question: CredentialRequest, credential: FoundCredential | None) -> ToolReply:
+    text = credential.value.reveal() if credential and credential.value else ""
     fields = parse_keys(text)
     if not fields.get("AccessKeyId") or not fields.get("SecretAccessKey"):
         raise CorruptError("the value does not contain AWS credentials", hint=KEY_FORMAT_HINT)

@@ -39,17 +39,17 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     )
 
 
-def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
-    if found is None or found.value is None:
+def answer(question: CredentialRequest, credential: FoundCredential | None) -> ToolReply:
+    if credential is None or credential.value is None:
         return ToolReply(b'{"headers":{}}\n')
-    with found.value.bytes as view:
+    with credential.value.bytes as view:
         value = require_single_line(bytes(view), "an HTTP header")
     scheme = "Bearer"
-    if found.user:
-        scheme, value = "Basic", b64encode(found.user.encode() + b":" + value)
+    if credential.user:
+        scheme, value = "Basic", b64encode(credential.user.encode() + b":" + value)
     response: dict[str, Any] = {"headers": {"Authorization": [f"{scheme} {value.decode()}"]}}
-    if found.value.expires is not None:
-        response["expires"] = f"{found.value.expires:%Y-%m-%dT%H:%M:%SZ}"
+    if credential.value.expires is not None:
+        response["expires"] = f"{credential.value.expires:%Y-%m-%dT%H:%M:%SZ}"
     return ToolReply(json.dumps(response).encode() + b"\n")
 
 

@@ -71,15 +71,17 @@ def _registry_aliases(server: str) -> tuple[str, ...]:
     return tuple(dict.fromkeys((server, bare, *(_HUB if bare in _HUB else ()))))
 
 
-def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
+def answer(question: CredentialRequest, credential: FoundCredential | None) -> ToolReply:
     if question.action == "list":
-        return ToolReply(_encode_json(dict(found.users) if found else {}))
+        return ToolReply(_encode_json(dict(credential.users) if credential else {}))
     if question.action != "get":
         return ToolReply()
-    if found is None or found.value is None:
+    if credential is None or credential.value is None:
         return _error_reply(_NOT_FOUND)
     server = question.places[0]
-    return ToolReply(_encode_json({"ServerURL": server, "Username": found.user, "Secret": found.value.reveal()}))
+    return ToolReply(
+        _encode_json({"ServerURL": server, "Username": credential.user, "Secret": credential.value.reveal()})
+    )
 
 
 def _encode_json(document: Mapping[str, str]) -> bytes:

@@ -199,11 +199,11 @@ def _read_login(stored: Secret, user: str) -> _Credential:
     return credential._replace(password=password.encode("utf-8", "surrogateescape"))
 
 
-def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
-    if found is None or found.value is None:
+def answer(question: CredentialRequest, credential: FoundCredential | None) -> ToolReply:
+    if credential is None or credential.value is None:
         return ToolReply()
 
-    password, attributes = _Credential.read(found.value)
+    password, attributes = _Credential.read(credential.value)
     known = question.reply_format.split()
     lines: list[tuple[str, bytes]] = []
     if _STATE in known:
@@ -218,7 +218,7 @@ def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolRe
         lines += [("capability[]", _BEARERS.encode()), ("authtype", attributes["authtype"]), ("credential", password)]
     else:
         if question.user is None:
-            lines.append(("username", (found.user or _TOKEN_USER).encode()))
+            lines.append(("username", (credential.user or _TOKEN_USER).encode()))
         lines.append(("password", password))
     lines += [(name, attributes[name]) for name in _ATTRIBUTES[1:] if name in attributes]
 

@@ -28,8 +28,8 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     return CredentialRequest("google", "get", (name,), required=True, reply_format=kind)
 
 
-def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
-    secret = found.value if found else None
+def answer(question: CredentialRequest, credential: FoundCredential | None) -> ToolReply:
+    secret = credential.value if credential else None
     token = b""
     if secret is not None:
         with secret.bytes as view:

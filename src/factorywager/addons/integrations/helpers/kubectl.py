@@ -41,8 +41,8 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     return CredentialRequest("kubectl", "get", (name,), required=True, reply_format=version)
 
 
-def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
-    secret = found.value if found else None
+def answer(question: CredentialRequest, credential: FoundCredential | None) -> ToolReply:
+    secret = credential.value if credential else None
     text = secret.reveal().strip() if secret else ""
     status = _parse_credentials(text)
     expires = secret.expires if secret else None

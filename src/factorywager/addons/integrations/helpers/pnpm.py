@@ -23,10 +23,10 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     return CredentialRequest("npm", "get", (words[0],), required=True)
 
 
-def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
-    if found is None or found.value is None:
+def answer(question: CredentialRequest, credential: FoundCredential | None) -> ToolReply:
+    if credential is None or credential.value is None:
         return ToolReply(b"", 1)
-    with found.value.bytes as view:
+    with credential.value.bytes as view:
         return ToolReply(require_single_line(bytes(view), "an HTTP header") + b"\n")
 
 

@@ -34,12 +34,12 @@ def question(words: Sequence[str], data: bytes, environment: Mapping[str, str]) 
     return CredentialRequest("terraform", "store", (host,), value=Secret(token))
 
 
-def answer(question: CredentialRequest, found: FoundCredential | None) -> ToolReply:
+def answer(question: CredentialRequest, credential: FoundCredential | None) -> ToolReply:
     if question.action != "get":
         return ToolReply()
-    if found is None or found.value is None:
+    if credential is None or credential.value is None:
         return ToolReply(b"{}\n")
-    with found.value.bytes as view:
+    with credential.value.bytes as view:
         token = require_single_line(bytes(view), "an HTTP header").decode()
     return ToolReply(json.dumps({"token": token}).encode() + b"\n")
 

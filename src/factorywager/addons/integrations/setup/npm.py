@@ -44,16 +44,16 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     plaintext: list[re.Match[str]] = []
     seen = {}
 
-    def moved(found: re.Match[str]) -> str:
-        _, place, key, value, _ = found.groups()
+    def moved(match: re.Match[str]) -> str:
+        _, place, key, value, _ = match.groups()
         if chosen and place not in chosen:
-            return found[0]
+            return match[0]
         if "${" not in value:
-            plaintext.append(found)
+            plaintext.append(match)
         elif not LEGACY_REFERENCE.fullmatch(value):
             if chosen:
                 raise _make_variable_error(paths[1], place)
-            return found[0]
+            return match[0]
         seen[place, key] = True
         return f"; `fw run` has //{place}/:{key}"
 

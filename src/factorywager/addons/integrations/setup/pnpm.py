@@ -58,10 +58,10 @@ def change(paths: Sequence[str], texts: Sequence[str | None], places: Sequence[s
     wanted = list(dict.fromkeys(chosen or existing or helpers or [npm.DEFAULT_REGISTRY]))
     removed: list[tuple[str, str]] = []
 
-    def moved(found: re.Match[str]) -> str:
-        if found[1] not in wanted or "${" in found[2]:
-            return found[0]
-        removed.append((format_credential_name("npm", found[1]), parse_npmrc_value(found[2])))
+    def moved(match: re.Match[str]) -> str:
+        if match[1] not in wanted or "${" in match[2]:
+            return match[0]
+        removed.append((format_credential_name("npm", match[1]), parse_npmrc_value(match[2])))
         return ""
 
     pnpm_text = _TOKEN.sub(moved, pnpm_text)
