@@ -85,14 +85,14 @@ def _exists_error(path: str) -> ConflictError:
 
 
 def _verify_written(descriptor: int, encryptor: AgeEncryptor, digest: bytes, path: str) -> None:
-    found = blake2b()
+    read_back = blake2b()
     try:
         is_same = read_at(descriptor, len(encryptor.header), 0) == encryptor.header
         for chunk in decrypt_chunks(_make_reader(descriptor, parse_header(encryptor.header)[1]), encryptor.key):
-            found.update(chunk)
+            read_back.update(chunk)
     except CorruptError:
         is_same = False
-    if not is_same or found.digest() != digest:
+    if not is_same or read_back.digest() != digest:
         raise _FAILURES.make_error(
             PlatformError, f"{path}: verification failed: the data read back differs from what was written"
         )
@@ -141,26 +141,27 @@ def open_backup(
         identities: returns those to try, given the stanzas of the header.
 
     Raises:
-        NotFoundError, AccessDeniedError, PlatformError: it cannot be read.
-        AuthenticationError: none of these opens it.
-        CorruptError: it is no backup, or is damaged.
+        NotFoundError, AccessDeniedError, PlatformError: the file cannot be read.
+        AuthenticationError: none of the identities decrypts it.
+        CorruptError: the file is not a backup, or is damaged.
     """
     descriptor = open_user_file(path, _BACKUP_FILE)
     try:
         try:
             header = _make_reader(descriptor, 0)(MAX_HEADER_SIZE)
-            found, begin = parse_header(header)
-            key = unwrap_file_key(header, identities(found))
+            stanzas, begin = parse_header(header)
+            key = unwrap_file_key(header, identities(stanzas))
         except CorruptError as error:
             raise _corrupt_backup_error(path, error) from None
         except AuthenticationError as error:
             if error.hint is not None:  # of the recovery sheets, or of the file with the key
                 raise
-            what = "passphrase" if found[0].arguments[0] == "scrypt" else "key"
+            what = "passphrase" if stanzas[0].arguments[0] == "scrypt" else "key"
             raise AuthenticationError(
                 f"cannot decrypt {path} with this {what}",
                 hint=f"use the {what} that the backup was made with; if this is it, {_OTHER_COPY_HINT}",
             ) from None
+
         yield Backup(path, descriptor, key, begin)
     finally:
         os.close(descriptor)
@@ -177,9 +178,9 @@ def _make_reader(descriptor: int, offset: int) -> Callable[[int], bytes]:
     def read(size: int) -> bytes:
         while len(buffer) < size and (more := next(chunks, b"")):
             buffer.extend(more)
-        found = bytes(buffer[:size])
+        data = bytes(buffer[:size])
         del buffer[:size]
-        return found
+        return data
 
     read(offset)
     return read

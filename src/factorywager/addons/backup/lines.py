@@ -85,8 +85,8 @@ def _serialize_item(item: BackupItem) -> Iterator[dict[str, Any]]:
     entry, record_kind = item
     names = {"room": record_kind} if record_kind else {}
     names |= entry.ref._asdict()
-    for each in entry.former:
-        yield names | _encode_dates(written=each.written) | _encode_value(each.value)
+    for version in entry.former:
+        yield names | _encode_dates(written=version.written) | _encode_value(version.value)
     if entry.current is not None:
         dates = _encode_dates(written=entry.current.written, created=entry.created, expires=entry.expires)
         yield names | {"current": True} | dates | _encode_value(entry.current.value)
@@ -112,7 +112,7 @@ def decode_backup(lines: Iterable[bytes]) -> Iterator[BackupHeader | BackupItem]
     """Yield the backup's header, then its items.
 
     Raises:
-        CorruptError: it is no backup, or some of it is missing.
+        CorruptError: the lines are not a backup, or some are missing.
         UnavailableError: a later version wrote it.
     """
     number, former, is_complete = 0, list[Former](), False
@@ -138,6 +138,7 @@ def decode_backup(lines: Iterable[bytes]) -> Iterator[BackupHeader | BackupItem]
                     yield BackupEntry(entry, str(record.get("room", "")))
         except (ValueError, KeyError, TypeError, AttributeError, RecursionError, ArgumentTypeError, ArgumentValueError):
             raise CorruptError("not a FactoryWager backup" if not number else "the file is damaged") from None
+
     if not is_complete:
         raise CorruptError("the file is truncated")
 

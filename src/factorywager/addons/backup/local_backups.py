@@ -39,10 +39,10 @@ def ensure_identity() -> None:
 
 def read_identity() -> bytes:
     """Return the random ID that tells this home's backups from others; see `ensure_identity`."""
-    found = bytearray(_IDENTITY_BYTES)
+    identity = bytearray(_IDENTITY_BYTES)
     with suppress(StoreError):
-        read_private(records_directory(RECORDS_DIRECTORY, _IDENTITY), memoryview(found))
-    return bytes(found)
+        read_private(records_directory(RECORDS_DIRECTORY, _IDENTITY), memoryview(identity))
+    return bytes(identity)
 
 
 def _ensure_file(name: str, content: bytes) -> str:
@@ -61,10 +61,10 @@ _DATED_NAME: Final = re.compile(r"(?P<origin>.+)-(?P<date>\d{4}-\d\d-\d\d-\d{6}-
 
 def find_newest_of_each(names: Iterable[str]) -> list[str]:
     """Of the names that `new_name` made on any computer, the latest of each computer and store; the newest first."""
-    dated = sorted(filter(None, map(_DATED_NAME.fullmatch, names)), key=lambda found: found["date"], reverse=True)
+    dated = sorted(filter(None, map(_DATED_NAME.fullmatch, names)), key=lambda match: match["date"], reverse=True)
     newest: dict[str, str] = {}
-    for found in dated:
-        newest.setdefault(found["origin"], found[0])
+    for match in dated:
+        newest.setdefault(match["origin"], match[0])
     return list(newest.values())
 
 
@@ -91,8 +91,8 @@ def list_newest_first(folder: str, store: str, newest: str) -> list[str]:
         newest: the name of the one that was just made.  Those with a later date are older: a clock was wrong.
     """
     ours = re.compile(re.escape(_build_name_prefix(store)) + r"\d{4}-\d\d-\d\d-\d{6}-\d{3}\.age")
-    found = [name for name in os.listdir(folder) if ours.fullmatch(name)]
-    return sorted(found, key=lambda name: (name <= newest, name), reverse=True)
+    names = [name for name in os.listdir(folder) if ours.fullmatch(name)]
+    return sorted(names, key=lambda name: (name <= newest, name), reverse=True)
 
 
 def record_spared(store: str, folder: str, name: str | None) -> None:

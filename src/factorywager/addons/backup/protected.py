@@ -67,7 +67,9 @@ def find_exposing_runs(items: Iterable[BackupItem], protected: Collection[Ref]) 
             runs.setdefault((item.room, get_run_id(name)), {})[key] = bytes(present.value.bytes)
         elif not item.room and item.whole.ref in protected:
             values += [
-                bytes(each.value.bytes) for each in (*item.whole.former, present) if not is_protected(each.value)
+                bytes(version.value.bytes)
+                for version in (*item.whole.former, present)
+                if not is_protected(version.value)
             ]
     search = ValueSearch(values)
 

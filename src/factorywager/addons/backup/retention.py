@@ -69,6 +69,7 @@ def prune(folder: str, store: str, keep: int, newest: str) -> PruneResult:
         AccessDeniedError, PlatformError: one cannot be removed.
     """
     local_backups.remove_unfinished(folder, store)
+
     covered: set[str] = set()
     largest = 0
     removed, spared = [], []
@@ -78,6 +79,7 @@ def prune(folder: str, store: str, keep: int, newest: str) -> PruneResult:
             size = os.path.getsize(path)
         except FileNotFoundError:  # another run has just removed it
             continue
+
         index = _read_index(name)
         if number >= keep:
             is_needed = size > largest * _SIZE_MARGIN if index is None else _has_lost_entries(name, index, covered)
@@ -91,6 +93,7 @@ def prune(folder: str, store: str, keep: int, newest: str) -> PruneResult:
             spared.append(name)
         covered |= index or set()
         largest = max(largest, size)
+
     with suppress(StoreError, OSError):
         local_backups.record_spared(store, identify_path(folder), spared[0] if spared else None)
     return PruneResult(removed[::-1], spared)

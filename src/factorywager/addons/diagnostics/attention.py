@@ -88,24 +88,26 @@ def find_attention_items(
 
     .. versionadded:: 1.4
     """
-    found = [AttentionItem(AttentionReason.LEAKED, ref, detail) for ref, detail in replaced]
-    found += [AttentionItem(AttentionReason.REFUSED, ref, detail) for ref, detail in rejected]
-    found += [AttentionItem(AttentionReason.DIFFERS, ref, detail) for ref, detail in differing]
+    items = [AttentionItem(AttentionReason.LEAKED, ref, detail) for ref, detail in replaced]
+    items += [AttentionItem(AttentionReason.REFUSED, ref, detail) for ref, detail in rejected]
+    items += [AttentionItem(AttentionReason.DIFFERS, ref, detail) for ref, detail in differing]
+
     for info in infos:
         ref = Ref(info.service, info.name)
         if info.expires is not None and info.expires <= now + _EXPIRY_WARNING:
             ends = "expired on" if info.expires <= now else "expires on"
-            found.append(AttentionItem(AttentionReason.DUE, ref, f"{ends} {info.expires.astimezone():%Y-%m-%d}"))
+            items.append(AttentionItem(AttentionReason.DUE, ref, f"{ends} {info.expires.astimezone():%Y-%m-%d}"))
         elif ref in due:
-            found.append(AttentionItem(AttentionReason.DUE, ref, due[ref]))
+            items.append(AttentionItem(AttentionReason.DUE, ref, due[ref]))
         if ref in leaked:
-            found.append(AttentionItem(AttentionReason.LEAKED, ref, leaked[ref]))
+            items.append(AttentionItem(AttentionReason.LEAKED, ref, leaked[ref]))
         if ref in unused:
-            found.append(AttentionItem(AttentionReason.UNUSED, ref, unused[ref]))
+            items.append(AttentionItem(AttentionReason.UNUSED, ref, unused[ref]))
         if info.expires is None and ref not in governed:
-            found.append(AttentionItem(AttentionReason.FREE, ref, "no expiry or rotation date is set"))
+            items.append(AttentionItem(AttentionReason.FREE, ref, "no expiry or rotation date is set"))
+
     order = list(AttentionReason)
-    return sorted(found, key=lambda each: (order.index(each.why), each.ref))
+    return sorted(items, key=lambda item: (order.index(item.why), item.ref))
 
 
 def is_use(op: str, command: str) -> bool:

@@ -60,13 +60,13 @@ class DoctorReport(NamedTuple):
     @property
     def damaged(self) -> bool:
         """Whether something that was stored cannot be read."""
-        return any(each.damaged for found in self.sections.values() for each in found)
+        return any(finding.damaged for findings in self.sections.values() for finding in findings)
 
 
 def examine(
     operations: Operations, settings: Settings | None = None, registry: Registry = PROVIDERS
 ) -> Flow[DoctorReport]:
-    """Look at everything.  Writes nothing but the throw-away entry of the round trip, which it deletes again; a
+    """Run every check. Writes nothing but the temporary entry of the round trip, which it deletes again; a
     `DryRunOperations` checks only whether the store would take it."""
     settings = Settings.current() if settings is None else settings
     sections = {
@@ -74,10 +74,12 @@ def examine(
         "surroundings": _check_environment(),
         "settings": _check_settings(settings),
     }
+
     sections["providers"] = _check_providers(registry)
     for name in registry.names():
         sections.update((yield from _examine_store(name, settings, registry, operations)))
     sections["auto"] = [(yield from _check_auto_selection(settings, registry, operations.terms()))]
+
     began = time.perf_counter()
     failure = yield from _check_round_trip(operations)
     summary = f"wrote, read and deleted a test secret in {1000 * (time.perf_counter() - began):.0f} ms"
@@ -89,6 +91,7 @@ def examine(
     sections[ROUND_TRIP] = [
         Diagnosis("ok", name, summary) if failure is None else Diagnosis("problem", name, failure.message, failure.hint)
     ]
+
     if failure is None:
         sections["auto"] += yield from _check_other_stores(operations, settings, registry)
     if operations.offline is not None:
@@ -110,10 +113,10 @@ def select_concerns(found: DoctorReport) -> dict[str, list[Diagnosis]]:
     by_title: dict[str, list[Diagnosis]] = {}
     seen = set()
     for title in sorted(found.sections, key=lambda title: title != ROUND_TRIP):
-        for each in found.sections[title]:
-            if each.state != "ok" and (each.detail, each.hint) not in seen:
-                seen.add((each.detail, each.hint))
-                by_title.setdefault(title, []).append(each)
+        for finding in found.sections[title]:
+            if finding.state != "ok" and (finding.detail, finding.hint) not in seen:
+                seen.add((finding.detail, finding.hint))
+                by_title.setdefault(title, []).append(finding)
     return by_title
 
 
@@ -141,7 +144,7 @@ def _check_offline_cache(operations: Operations, offline: OfflineMiddleware) -> 
 
 
 def _check_migrations(operations: Operations) -> Flow[list[Diagnosis]]:
-    """The migrations; an interrupted one may have left values in the clear beside its files."""
+    """Check the migrations; an interrupted one may have left plaintext values beside its files."""
     from factorywager.migration.leftover_drafts import list_remaining_drafts
     from factorywager.migration.migrations import Migrator
 
@@ -152,7 +155,8 @@ def _check_migrations(operations: Operations) -> Flow[list[Diagnosis]]:
         return [Diagnosis("problem", "records", error.message, error.hint)]
     finally:
         migrations.close()
-    found: list[Diagnosis] = []
+
+    problems: list[Diagnosis] = []
     for journal in journals:
         if not journal.is_unfinished:
             continue
@@ -164,9 +168,10 @@ def _check_migrations(operations: Operations) -> Flow[list[Diagnosis]]:
             f"run `fw secret migrate --resume --run {short_id}` to finish it, "
             f"or `fw secret migrate --undo --run {short_id}` to undo it"
         )
-        found.append(Diagnosis("problem", short_id, f"a migration of {files} was interrupted{leftovers_note}", hint))
-    done = len(journals) - len(found)
-    return [*found, Diagnosis("ok", "records", f"{done} can be undone" if done else "none")]
+        problems.append(Diagnosis("problem", short_id, f"a migration of {files} was interrupted{leftovers_note}", hint))
+
+    done = len(journals) - len(problems)
+    return [*problems, Diagnosis("ok", "records", f"{done} can be undone" if done else "none")]
 
 
 def _check_integrations() -> Flow[list[Diagnosis]]:
@@ -174,12 +179,12 @@ def _check_integrations() -> Flow[list[Diagnosis]]:
     from factorywager.addons.integrations.setup.states import list_integration_states
 
     try:
-        found = [each for each in list_integration_states() if each.integrated]
+        integrations = [state for state in list_integration_states() if state.integrated]
     except FactoryWagerError as error:
         return [Diagnosis("problem", "integrations", error.message, error.hint)]
     diagnoses = []
-    for each in found:
-        diagnoses += yield from _check_integration(each.tool, each.path, startable=each.startable)
+    for integration in integrations:
+        diagnoses += yield from _check_integration(integration.tool, integration.path, startable=integration.startable)
     return diagnoses
 
 
@@ -190,10 +195,10 @@ def _check_integration(tool: str, path: str, *, startable: bool) -> Flow[list[Di
         hint = f"install factorywager for this user, or run `fw integrate {tool} --undo` to remove the integration"
         return [Diagnosis("problem", tool, f"{path} refers to a credential helper that is not on PATH", hint)]
     try:
-        found = yield from find_integration_problems(tool)
+        problems = yield from find_integration_problems(tool)
     except FactoryWagerError as error:
         return [Diagnosis("problem", tool, error.message, error.hint)]
-    return [Diagnosis("note", tool, *each) for each in found] or [
+    return [Diagnosis("note", tool, *problem) for problem in problems] or [
         Diagnosis("ok", tool, "gets its credentials from the store")
     ]
 
@@ -207,34 +212,39 @@ def _check_helpers() -> list[Diagnosis]:
     return [
         Diagnosis(
             "note",
-            f"{each.tool} {each.place}".strip(),
-            f"the credential helper failed on {datetime.fromtimestamp(each.time, UTC):%Y-%m-%d %H:%M} UTC "
-            f"with {each.code}",
+            f"{failure.tool} {failure.place}".strip(),
+            f"the credential helper failed on {datetime.fromtimestamp(failure.time, UTC):%Y-%m-%d %H:%M} UTC "
+            f"with {failure.code}",
             "look up the error code in docs/reference/errors.md",
         )
-        for each in read_recent_failures(5)
+        for failure in read_recent_failures(5)
     ] or [Diagnosis("ok", "helpers", "no recent failures")]
 
 
 def _check_providers(registry: Registry) -> list[Diagnosis]:
     """The stores that can be chosen here, and where each comes from."""
-    found = [
-        Diagnosis("ok", each.name, f"{each.summary} (built in)") for each in registry.built_in() if is_supported(each)
+    diagnoses = [
+        Diagnosis("ok", provider.name, f"{provider.summary} (built in)")
+        for provider in registry.built_in()
+        if is_supported(provider)
     ]
-    found += [
-        Diagnosis("ok", name, f"{each.summary} (stores.toml)")
-        for name, each in registry.list_command_providers().items()
+    diagnoses += [
+        Diagnosis("ok", name, f"{provider.summary} (stores.toml)")
+        for name, provider in registry.list_command_providers().items()
     ]
-    for each in registry.list_installed():
-        if each.shadowed:
-            text = f"ignored: the provider from {each.package} has the same name as a built-in store"
-            found.append(Diagnosis("note", each.name, text, f"update or uninstall {each.package}"))
+
+    for plugin in registry.list_installed():
+        if plugin.shadowed:
+            text = f"ignored: the provider from {plugin.package} has the same name as a built-in store"
+            diagnoses.append(Diagnosis("note", plugin.name, text, f"update or uninstall {plugin.package}"))
             continue
         try:
-            found.append(Diagnosis("ok", each.name, f"{registry.provider(each.name).summary} ({each.package})"))
+            diagnoses.append(
+                Diagnosis("ok", plugin.name, f"{registry.provider(plugin.name).summary} ({plugin.package})")
+            )
         except FactoryWagerError as error:
-            found.append(Diagnosis("problem", each.name, error.message, error.hint))
-    return found
+            diagnoses.append(Diagnosis("problem", plugin.name, error.message, error.hint))
+    return diagnoses
 
 
 def _examine_store(
@@ -262,7 +272,7 @@ def _examine_store(
             return {}
         findings = yield from operations.on(store).administer(Verb.EXAMINE, examined)
         if is_system_keyring(name) and name != operations.name and not _has_desktop():
-            findings = [_mark_unneeded(each) if each.state == "problem" else each for each in findings]
+            findings = [_mark_unneeded(finding) if finding.state == "problem" else finding for finding in findings]
         return {name: findings} if findings else {}
     finally:
         store.close()
@@ -337,15 +347,15 @@ def _check_environment() -> list[Diagnosis]:
 
 
 def _check_settings(settings: Settings) -> list[Diagnosis]:
-    found = []
+    diagnoses = []
     for setting, row in zip(SETTINGS, list_setting_origins(settings), strict=True):
         origin = describe_origin(setting, row.origin)
-        found.append(Diagnosis("ok", setting.name, f"{row.value or 'not set'} ({origin})"))
-    return found + [_diagnose_unknown(name) for name in settings.unknown()]
+        diagnoses.append(Diagnosis("ok", setting.name, f"{row.value or 'not set'} ({origin})"))
+    return diagnoses + [_diagnose_unknown(name) for name in settings.unknown()]
 
 
 def _diagnose_unknown(variable: str) -> Diagnosis:
-    near = suggest_name(variable.removeprefix(PREFIX), (each.variable.removeprefix(PREFIX) for each in SETTINGS))
+    near = suggest_name(variable.removeprefix(PREFIX), (setting.variable.removeprefix(PREFIX) for setting in SETTINGS))
     hint = f"did you mean {PREFIX}{near}?" if near else "check the spelling against docs/reference/environment.md"
     return Diagnosis("note", variable, "unknown environment variable; it is ignored", hint)
 
@@ -413,6 +423,7 @@ def _check_round_trip(operations: Operations) -> Flow[FactoryWagerError | None]:
     ref = Ref(DOCTOR_SERVICE, f"round-trip-{secrets.token_hex(8)}")
     value = Secret(secrets.token_hex(32))
     operations = operations.internally("round trip")
+
     try:
         if operations.name == FORWARDED_STORE:
             yield from operations.list(DOCTOR_SERVICE)
@@ -428,6 +439,7 @@ def _check_round_trip(operations: Operations) -> Flow[FactoryWagerError | None]:
             deleted = yield from operations.delete(ref)
     except FactoryWagerError as error:
         return error
+
     if not same:
         return PlatformError("the test secret was read back with a different value")
     return None if deleted else PlatformError("the test secret was reported as missing when it was deleted")

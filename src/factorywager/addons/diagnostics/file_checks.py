@@ -27,7 +27,7 @@ T = TypeVar("T")
 
 
 def examine(operations: Operations, settings: Settings, registry: Registry = PROVIDERS) -> Flow[list[Diagnosis]]:
-    """Find the files that cannot be read, or not whole."""
+    """Find the files that cannot be read, in whole or in part."""
 
     def with_store(name: str, action: Callable[[Operations], Flow[T]]) -> Flow[T]:
         other = operations.on(open_provider(registry.provider(name), settings))
@@ -36,7 +36,7 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
         finally:
             other.close()
 
-    found = []
+    diagnoses = []
     for what, examined in (
         ("audit log", _check_audit_log(with_store)),
         ("team", _check_team_file(with_store)),
@@ -44,12 +44,13 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
         ("stores.toml", _check_stores_file()),
     ):
         try:
-            found += yield from examined
+            diagnoses += yield from examined
         except (CorruptError, ArgumentValueError) as error:
-            found.append(Diagnosis("problem", what, " ".join(error.message.split()), error.hint, True))
+            diagnoses.append(Diagnosis("problem", what, " ".join(error.message.split()), error.hint, True))
         except FactoryWagerError as error:
-            found.append(Diagnosis("note", what, f"could not be checked: {error.message}", error.hint))
-    found += [
+            diagnoses.append(Diagnosis("note", what, f"could not be checked: {error.message}", error.hint))
+
+    diagnoses += [
         Diagnosis("problem", "projects", f"{path} is damaged", f"move {path} elsewhere, {remedy}", True)
         for damaged, remedy in (
             (trust.list_damaged_records(), "then run `fw allow` in the project directory to recreate it"),
@@ -61,7 +62,7 @@ def examine(operations: Operations, settings: Settings, registry: Registry = PRO
         )
         for path in damaged
     ]
-    return found
+    return diagnoses
 
 
 def _check_audit_log(with_store: Callable[..., Flow[Any]]) -> Flow[list[Diagnosis]]:
@@ -82,12 +83,12 @@ def _check_team_file(with_store: Callable[..., Flow[Any]]) -> Flow[list[Diagnosi
         return []
     team = yield from with_store("team", lambda operations: TeamOperations(operations).status())
     hint = "run `fw team repair` to restore it from the last git commit"
-    problems = [Diagnosis("problem", "team", each, hint, True) for each in team.damaged]
+    problems = [Diagnosis("problem", "team", damage, hint, True) for damage in team.damaged]
     for profile in team.profiles:
         if profile.problem is not None:
             problems.append(Diagnosis("problem", "team", profile.problem.message, profile.problem.hint, True))
     paths = [path, *(profile.path for profile in team.profiles if profile.is_member)]
-    return problems or [Diagnosis("ok", "team", f"{each} is intact") for each in paths]
+    return problems or [Diagnosis("ok", "team", f"{team_file} is intact") for team_file in paths]
 
 
 def _check_manifest() -> Flow[list[Diagnosis]]:
@@ -99,7 +100,7 @@ def _check_manifest() -> Flow[list[Diagnosis]]:
     except NotFoundError:
         return []
     files.list_base_layers()
-    return [Diagnosis("problem", "project", str(each), "fix that line", True) for each in files.problems]
+    return [Diagnosis("problem", "project", str(problem), "fix that line", True) for problem in files.problems]
 
 
 def _check_stores_file() -> Flow[list[Diagnosis]]:
@@ -107,5 +108,7 @@ def _check_stores_file() -> Flow[list[Diagnosis]]:
 
     yield from ()
     return (
-        [Diagnosis("ok", "stores.toml", f"defines {', '.join(found)}")] if (found := load_command_providers()) else []
+        [Diagnosis("ok", "stores.toml", f"defines {', '.join(providers)}")]
+        if (providers := load_command_providers())
+        else []
     )

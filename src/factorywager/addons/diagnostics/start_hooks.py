@@ -22,14 +22,14 @@ def check_start_hooks() -> list[Diagnosis]:
     """Return nothing for a user who has no hooks."""
     if is_behind_broker():
         return []
-    found = [Diagnosis("problem", "node", *problem) for problem in node.check_hook()]
-    if is_node_hook_on() and not found:
-        found.append(Diagnosis("ok", "node", "the hook is on"))
+    diagnoses = [Diagnosis("problem", "node", *problem) for problem in node.check_hook()]
+    if is_node_hook_on() and not diagnoses:
+        diagnoses.append(Diagnosis("ok", "node", "the hook is on"))
     try:
-        found += _check_project()
+        diagnoses += _check_project()
     except FactoryWagerError as error:
-        found.append(Diagnosis("problem", "project", error.message, error.hint))
-    return found
+        diagnoses.append(Diagnosis("problem", "project", error.message, error.hint))
+    return diagnoses
 
 
 def _check_project() -> Iterator[Diagnosis]:

@@ -44,7 +44,7 @@ _NAMES: Final = {
     "aws_session_token": "SessionToken",
 }
 
-# What AWS answers, by its code and text; the error; and what helps.  Botocore's description of STS has the codes.  AWS
+# AWS's response, by its code and text; the error; and the hint.  Botocore's description of STS has the codes.  AWS
 # documents no texts: these are what its clients report, and they are only compared, because they may quote what was
 # sent.
 _STS_ERRORS: Final[tuple[tuple[str, type[FactoryWagerError], str, str], ...]] = (
@@ -166,6 +166,7 @@ class AwsLeaseIssuer(ExpiringLeaseIssuer):
             answer = yield from self._ask((yield from self._get_access(terms)), request, terms)
         if answer.kind:
             raise self._translate_error(answer)
+
         text = answer.body["text"]
         values = {name: find_xml_text(text, member) for name, member in _NAMES.items()}
         if not all(values.values()):
@@ -211,14 +212,14 @@ class AwsLeaseIssuer(ExpiringLeaseIssuer):
 
     def _get_access(self, terms: Terms) -> Flow[AwsAccess]:
         """Return the credentials that request the session."""
-        found = None if self._auth is None else (yield from self._auth("key", terms.deadline))
-        self._is_stored = found is not None
-        if found is None:
+        stored_key = None if self._auth is None else (yield from self._auth("key", terms.deadline))
+        self._is_stored = stored_key is not None
+        if stored_key is None:
             return (yield from self._identity.access(terms))
         try:
-            return self._identity.build_access_for_key(parse_stored_key(found))
+            return self._identity.build_access_for_key(parse_stored_key(stored_key))
         finally:
-            found.wipe()
+            stored_key.wipe()
 
     def _build_request(self) -> dict[str, str]:
         duration = {"DurationSeconds": str(int(self._seconds))}
@@ -229,12 +230,13 @@ class AwsLeaseIssuer(ExpiringLeaseIssuer):
                     "`external_id` and `policies` require `role`", hint="add `role` to the lease, or remove those keys"
                 )
             return {"Action": "GetSessionToken", **duration}
+
         return {
             "Action": "AssumeRole",
             "RoleArn": self._role,
             "RoleSessionName": _get_session_name(self._environment),
             **({"ExternalId": external} if external else {}),
-            **{f"PolicyArns.member.{at}.arn": policy for at, policy in enumerate(policies, 1)},
+            **{f"PolicyArns.member.{number}.arn": policy for number, policy in enumerate(policies, 1)},
             **duration,
         }
 
@@ -249,6 +251,7 @@ class AwsLeaseIssuer(ExpiringLeaseIssuer):
         }
         if self._is_stored:
             words["key"] = words["again"] = "store a valid access key in the secret that `auth.key` refers to"
+
         for pattern, kind, message, hint in _STS_ERRORS:
             if re.search(pattern, error_text):
                 return kind(message.format_map(words), hint=hint.format_map(words))
@@ -277,7 +280,7 @@ def _seconds_until(moment: str) -> float:
     """Seconds until a moment as AWS writes it.
 
     Raises:
-        CorruptError: it is none.
+        CorruptError: the text is not a valid time.
     """
     try:
         return (datetime.fromisoformat(moment) - datetime.now(UTC)).total_seconds()

@@ -40,8 +40,8 @@ class AzureLeaseIssuer(ExpiringLeaseIssuer):
         self._client.close()
 
     def obtain(self, key: Secret, terms: Terms) -> Flow[LeaseGrant]:
-        found = yield from self._login.token(self._resource, terms)
-        return self._build_grant({"token": found.token}, found.seconds)
+        access = yield from self._login.token(self._resource, terms)
+        return self._build_grant({"token": access.token}, access.seconds)
 
     def revoke(self, key: Secret, terms: Terms) -> Flow[None]:
         try:

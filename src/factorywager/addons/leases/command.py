@@ -58,7 +58,7 @@ class CommandLeaseIssuer:
             raise self._exit_error("obtain", finished.status)
         output = self._parse_output("obtain", finished)
         values = output.get("values")
-        if not isinstance(values, dict) or not all(isinstance(each, str) for each in values.values()):
+        if not isinstance(values, dict) or not all(isinstance(text, str) for text in values.values()):
             raise CorruptError(
                 f"{self._argv[0]} did not print credentials: expected a `values` object of strings", hint=_PROTOCOL_HINT
             )
@@ -80,7 +80,7 @@ class CommandLeaseIssuer:
         return self._programs.run([*self._argv, verb], terms.deadline, stdin_data=key.reveal().encode())
 
     def _parse_output(self, verb: str, finished: ProcessResult) -> Mapping[str, Any]:
-        """The document that it printed."""
+        """Return the JSON document that the program printed."""
         try:
             output = loads(finished.output or b"{}")
         except (ValueError, RecursionError):
@@ -90,15 +90,15 @@ class CommandLeaseIssuer:
         return output
 
     def _parse_seconds(self, output: Mapping[str, Any]) -> float | None:
-        found = output.get("seconds")
-        if found is None:
+        seconds = output.get("seconds")
+        if seconds is None:
             return None
-        if isinstance(found, bool) or not isinstance(found, int | float) or not found > 0:
+        if isinstance(seconds, bool) or not isinstance(seconds, int | float) or not seconds > 0:
             raise CorruptError(
                 f"{self._argv[0]} printed an invalid duration: expected `seconds` to be a positive number",
                 hint=_PROTOCOL_HINT,
             )
-        return float(found)
+        return float(seconds)
 
     def _exit_error(self, verb: str, status: int) -> PlatformError:
         return PlatformError(

@@ -118,16 +118,18 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
         return (yield from super().begin(terms))
 
     def obtain(self, key: Secret, terms: Terms) -> Flow[LeaseGrant]:
-        found = None if self._auth is None else (yield from self._auth("key", terms.deadline))
-        if found is None:
+        private_key = None if self._auth is None else (yield from self._auth("key", terms.deadline))
+        if private_key is None:
             raise ArgumentValueError(
                 "the GitHub lease needs the app's private key",
                 hint='add it in factorywager.toml, for example: auth = { key = "store:github-app" }',
             )
+
         try:
-            signed = create_app_jwt(self._config["app"], load_private_key(found), time.time())
+            signed = create_app_jwt(self._config["app"], load_private_key(private_key), time.time())
         finally:
-            found.wipe()
+            private_key.wipe()
+
         installation = yield from self._find_installation(signed, terms)
         request = {name: self._config[name] for name in ("repositories", "permissions") if name in self._config}
         url = f"/app/installations/{installation['id']}/access_tokens"
@@ -136,6 +138,7 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
             raise self._permission_error(answer, installation.get("permissions") or {})
         if answer.status != 201:
             raise self._translate_error(answer)
+
         try:
             token, until = answer.body["token"], datetime.fromisoformat(answer.body["expires_at"]).timestamp()
         except (KeyError, TypeError, ValueError):
@@ -168,6 +171,7 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
                     hint="to revoke the token now, suspend the app's installation on GitHub",
                 )
             return
+
         while time.time() < key_data["at"] + _TOKEN_LIFETIME:
             answer = yield from self._ask("DELETE", "/installation/token", key_data["token"], terms)
             if answer.status == 204:
@@ -175,7 +179,7 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
             if answer.status != 401:
                 raise self._translate_error(answer)
             if time.time() >= key_data["at"] + _PROPAGATION_DELAY:
-                return  # it has ended
+                return  # the token is no longer valid
             yield Pause(1)
 
     def _ask(
@@ -209,6 +213,7 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
     def _translate_error(self, answer: GitHubAnswer) -> StoreError:
         if answer.failure is not None:
             return answer.failure
+
         app, account = self._config.get("app"), self._config.get("account")
         if answer.retry_after is not None:
             return UnavailableError.for_now(
@@ -259,6 +264,7 @@ class GitHubLeaseIssuer(ExpiringLeaseIssuer):
                 hint=f"add the repositories to the app's installation on {account}, "
                 "and list them without the owner prefix",
             )
+
         wanted = self._config.get("permissions", {})
         beyond = {
             name: level
@@ -288,33 +294,33 @@ def get_api_url(server: str) -> str:
     """The base URL of the REST API of a server; that of github.com if it is empty.
 
     Raises:
-        ArgumentValueError: it is no address of a server.
+        ArgumentValueError: the text is not a server's address.
     """
     if not server:
         return _PUBLIC_API
-    found = parse_origin(
+    origin = parse_origin(
         server, 443, "the address of the GitHub server", 'use the form server = "https://github.example.com"'
     )
-    host = urlsplit(found).hostname or ""
+    host = urlsplit(origin).hostname or ""
     if host == "github.com":
         return _PUBLIC_API
-    return f"https://api.{host}" if host.endswith(".ghe.com") else f"{found}/api/v3"
+    return f"https://api.{host}" if host.endswith(".ghe.com") else f"{origin}/api/v3"
 
 
 def load_private_key(saved: Secret) -> RSAPrivateKey:
     """The private key in a PEM file, however its lines have been broken since.
 
     Raises:
-        ArgumentValueError: it is something else.
+        ArgumentValueError: the value is not an RSA private key in PEM format.
     """
     from cryptography.exceptions import UnsupportedAlgorithm
     from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey
     from cryptography.hazmat.primitives.serialization import load_der_private_key
 
     with saved.bytes as view:
-        found = _KEY.search(bytes(view).decode("utf-8", "replace"))
+        match = _KEY.search(bytes(view).decode("utf-8", "replace"))
     try:
-        key = None if found is None else load_der_private_key(b64decode(_BREAKS.sub("", found[1]), validate=True), None)
+        key = None if match is None else load_der_private_key(b64decode(_BREAKS.sub("", match[1]), validate=True), None)
     except (ValueError, TypeError, UnsupportedAlgorithm):
         key = None
     if not isinstance(key, RSAPrivateKey):
@@ -335,7 +341,7 @@ def create_app_jwt(app: str, key: RSAPrivateKey, now: float) -> str:
     from cryptography.hazmat.primitives.hashes import SHA256
 
     claims = {"iat": int(now) - 60, "exp": int(now) + 540, "iss": app}
-    text = b".".join(_encode_base64url(dumps(each).encode()) for each in ({"alg": "RS256", "typ": "JWT"}, claims))
+    text = b".".join(_encode_base64url(dumps(part).encode()) for part in ({"alg": "RS256", "typ": "JWT"}, claims))
     return b".".join((text, _encode_base64url(key.sign(text, PKCS1v15(), SHA256())))).decode()
 
 

@@ -70,7 +70,9 @@ class GoogleLeaseIssuer(ExpiringLeaseIssuer):
             hint = "fix `duration` in factorywager.toml"
             raise ArgumentValueError("Google Cloud tokens are valid for at most 12 hours", hint=hint)
         super().__init__("Google Cloud", self._lifetime)
-        self._scopes = [each if "://" in each else _SCOPES + each for each in means.get("scopes") or [CLOUD_PLATFORM]]
+        self._scopes = [
+            scope if "://" in scope else _SCOPES + scope for scope in means.get("scopes") or [CLOUD_PLATFORM]
+        ]
         self._api = RestClient(_Identity(environment), _parse_response, self._error)
 
     def close(self) -> None:
@@ -84,6 +86,7 @@ class GoogleLeaseIssuer(ExpiringLeaseIssuer):
             raise self._invalid_request_error()
         if not answer.ok:
             raise self._error(answer)
+
         token, ends = answer.body.get("accessToken"), answer.body.get("expireTime")
         if not isinstance(token, str) or not isinstance(ends, str):
             raise CorruptError("the response from Google Cloud does not contain a token", store=STORE)
@@ -113,6 +116,7 @@ class GoogleLeaseIssuer(ExpiringLeaseIssuer):
             f"cannot create a token for {self._account}: permission denied, or the service account does not exist",
             "ask for the role roles/iam.serviceAccountTokenCreator on that service account",
         )
+
         translate = ServiceErrors(
             STORE,
             "the IAM Credentials API",

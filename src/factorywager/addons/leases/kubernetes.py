@@ -59,6 +59,7 @@ class KubernetesLeaseIssuer(ExpiringLeaseIssuer):
                 f"Kubernetes tokens must be valid for at least {_MIN_LIFETIME // 60} minutes",
                 hint='set `duration` to "10m" or more',
             )
+
         try:
             place = yield from Kubectl(self._config.get("context", "")).resolve_context(terms)
         except ArgumentValueError as error:
@@ -72,19 +73,21 @@ class KubernetesLeaseIssuer(ExpiringLeaseIssuer):
         cluster = Kubectl(key_data["context"])
         metadata = {"name": key_data["name"], "labels": {"app.kubernetes.io/managed-by": "factorywager"}}
         manifest = {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "type": "Opaque"}
-        found, reason = yield from cluster.call("create", _get_secrets_path(key_data), terms, manifest)
+        secret_object, reason = yield from cluster.call("create", _get_secrets_path(key_data), terms, manifest)
         self._is_unbound = reason == "Forbidden"
         if reason is not None and not self._is_unbound:
             raise self._translate_error(reason, key_data["namespace"])
+
         spec: dict[str, Any] = {"audiences": self._config.get("audiences", []), "expirationSeconds": self._lifetime}
-        if found is not None:
-            uid = found["metadata"]["uid"]
+        if secret_object is not None:
+            uid = secret_object["metadata"]["uid"]
             spec["boundObjectRef"] = {"kind": "Secret", "apiVersion": "v1", "name": key_data["name"], "uid": uid}
         request = {"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "spec": spec}
         url = f"{_get_namespace_path(key_data)}/serviceaccounts/{quote(self._config['account'], safe='')}/token"
         answer, reason = yield from cluster.call("create", url, terms, request)
         if answer is None:
             raise self._translate_error(reason or "", key_data["namespace"])
+
         try:
             # the time that the cluster has granted; the end is by its clock, which may differ from this one
             token, seconds = answer["status"]["token"], float(answer["spec"]["expirationSeconds"])
@@ -93,6 +96,7 @@ class KubernetesLeaseIssuer(ExpiringLeaseIssuer):
                 "the response from the cluster does not contain a token",
                 hint="check the cluster's version with `kubectl version`",
             ) from None
+
         granted = self._build_grant({"token": token}, seconds)
         return granted if self._is_unbound else granted._replace(key=self._key(key_data, seconds))
 

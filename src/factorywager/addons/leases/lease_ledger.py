@@ -57,7 +57,7 @@ class LeaseLedger:
             try_remove(name)
             lock.close()
 
-    # --- looking: nothing is written --------------------------------------------------------------
+    # --- read-only methods ------------------------------------------------------------------------
 
     def list_open(self) -> Flow[list[LeaseJournal]]:
         """The open leases, the earliest first."""
@@ -72,11 +72,11 @@ class LeaseLedger:
 
     def list_orphaned(self) -> Flow[list[LeaseJournal]]:
         """The leases of runs that have ended."""
-        found = []
+        orphaned = []
         for journal in (yield from self.list_open()):
             if (yield from self.is_orphaned(journal)):
-                found.append(journal)
-        return found
+                orphaned.append(journal)
+        return orphaned
 
     # --- changing -----------------------------------------------------------------------------------
 
@@ -128,19 +128,19 @@ class LeaseLedger:
 
     def revoke_orphaned(self, terms: Terms) -> Flow[list[tuple[LeaseJournal, StoreError | None]]]:
         """Revoke the orphaned leases. Returns each with its error, if any."""
-        found: list[tuple[LeaseJournal, StoreError | None]] = []
+        outcomes: list[tuple[LeaseJournal, StoreError | None]] = []
         for journal in (yield from self.list_orphaned()):
             try:
                 yield from self.revoke(journal, terms)
             except StoreError as error:
-                found.append((journal, error))
+                outcomes.append((journal, error))
                 if not isinstance(error, UnrevokedError):
                     continue
-                yield from self.forget(journal)  # nothing that anybody could do is left
+                yield from self.forget(journal)  # the lease cannot be revoked, so there is nothing left to do
             else:
-                found.append((journal, None))
+                outcomes.append((journal, None))
             try_remove(_get_lock_path((yield from self._open_reader()), journal.items[0].holder))
-        return found
+        return outcomes
 
     def _open_reader(self) -> Flow[JournalReader[LeaseRecord]]:
         if self._records is None:
@@ -150,7 +150,7 @@ class LeaseLedger:
 
 def find_leases(journals: Sequence[LeaseJournal], name: str) -> list[LeaseJournal]:
     """The leases with this number or source."""
-    return [each for each in journals if name in (get_lease_id(each), each.items[0].source)]
+    return [journal for journal in journals if name in (get_lease_id(journal), journal.items[0].source)]
 
 
 def get_lease_id(journal: LeaseJournal) -> str:

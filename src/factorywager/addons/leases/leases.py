@@ -91,11 +91,13 @@ class LeaseManager:
     def _obtain_new(self, lease: LeaseRecord, deadline: Deadline, auth: AuthLookup | None) -> Flow[_ActiveLease]:
         if not self._held:
             yield from self._clean()
+
         terms = Terms(deadline, self._operations.interactive)
         issuer = create_lease_issuer(lease, self._environment, auth)
         key = yield from issuer.begin(terms)
         active = _ActiveLease((yield from self._ledger.add(lease, key)), issuer, key)
-        self._held[lease.source] = active  # from here on it is given back, whatever happens
+        self._held[lease.source] = active  # from here on the lease is revoked, even after a failure
+
         try:
             granted = yield from issuer.obtain(key, terms)
             if granted.key is not key:
@@ -104,6 +106,7 @@ class LeaseManager:
         except FactoryWagerError:
             yield from self._revoke(lease.source, self._held.pop(lease.source))
             raise
+
         active.values = granted.values
         active.set_lifetime(granted.seconds)
         return active
@@ -129,6 +132,7 @@ class LeaseManager:
             now = read_uptime()
             if active.due is None or active.ends is None or now < active.due:
                 continue
+
             before, why = active.ends, "the issuer cannot renew it"
             try:
                 seconds = yield from active.issuer.renew(active.key, Terms(Deadline(_TIMEOUT), False))
@@ -139,6 +143,7 @@ class LeaseManager:
                     active.set_lifetime(seconds)
             if active.ends > before + 1:  # servers count whole seconds
                 continue
+
             left = before - read_uptime()
             active.due = now + max(left, 0.0) / 2
             if left < _EXPIRY_MARGIN:
@@ -173,7 +178,7 @@ class LeaseManager:
 
     def _revoke(self, source: str, active: _ActiveLease) -> Flow[None]:
         try:
-            with suppress(UnrevokedError):  # the guide says so, and saying it at each run would help nobody
+            with suppress(UnrevokedError):  # the guide documents this, and a warning at each run would not help
                 yield from active.issuer.revoke(active.key, Terms(Deadline(_TIMEOUT), False))
             yield from self._ledger.forget(active.journal)
         except StoreError as error:

@@ -74,13 +74,15 @@ class OpenBaoLeaseIssuer:
             error.message = f"cannot get credentials from {path}: {error.message}"
             error.hint = self._format_debug_hint(path)
             raise
+
         if answer.status in (400, 404):
             raise ArgumentValueError(
                 f"the server does not issue credentials at {path}",
                 hint=self._format_debug_hint(path),
             )
         _require_success(answer)
-        values = {name: each if isinstance(each, str) else dumps(each) for name, each in answer.data.items()}
+
+        values = {name: field if isinstance(field, str) else dumps(field) for name, field in answer.data.items()}
         duration = answer.body.get("lease_duration")
         if answer.body.get("lease_id"):
             self._leases.append(answer.body["lease_id"])
@@ -94,6 +96,7 @@ class OpenBaoLeaseIssuer:
                     f"{path} issues orphan tokens, which would outlive the lease",
                     hint="set orphan=false in the role",
                 )
+
         seconds = min(duration, TOKEN_TTL) if isinstance(duration, int) and duration > 0 else TOKEN_TTL
         return LeaseGrant({name: Secret(text) for name, text in values.items()}, key, seconds)
 
@@ -103,6 +106,7 @@ class OpenBaoLeaseIssuer:
     def renew(self, key: Secret, terms: Terms) -> Flow[float | None]:
         with suppress(StoreError):  # the user's own token: everything that it has created ends with it
             yield from self._session.request("POST", _RENEW_SELF_PATH, terms, b"{}")
+
         durations = [
             _get_lease_duration(
                 (yield from self._session.request("POST", _RENEW_SELF_PATH, terms, _RENEW_BODY, token=key.reveal()))
@@ -145,8 +149,8 @@ def _require_success(answer: OpenBaoResponse) -> OpenBaoResponse:
 
 
 def _get_token(answer: OpenBaoResponse) -> str:
-    found = answer.body.get("auth")
-    token = found.get("client_token") if isinstance(found, dict) else None
+    auth = answer.body.get("auth")
+    token = auth.get("client_token") if isinstance(auth, dict) else None
     if not isinstance(token, str):
         raise CorruptError(
             "the server's response does not contain a token", hint="check BAO_ADDR and your proxy settings", store=STORE
@@ -158,6 +162,6 @@ def _get_lease_duration(answer: OpenBaoResponse) -> float:
     """Seconds that a renewed credential lasts."""
     if answer.status in (400, 403):
         raise AuthenticationError("the server rejected the renewal", store=STORE)
-    found = _require_success(answer).body
-    duration = (found.get("auth") or found).get("lease_duration")
+    body = _require_success(answer).body
+    duration = (body.get("auth") or body).get("lease_duration")
     return float(duration) if isinstance(duration, int) else 0.0

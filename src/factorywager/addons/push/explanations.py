@@ -88,10 +88,12 @@ def _explain_line(resolver: Resolver, name: str, local: LocalValue) -> tuple[str
             return f"{subject} is commented out in {file.format_location(secret)}", advice
         if (file := find_deciding_file(resolver, secret)) is None:
             continue
+
         where = file.format_location(secret)
         if has_sample_line(resolver, secret):
             advice = f"remove that line, and store a value with `{format_project_command(resolver, 'set', secret)}`"
             return f"{subject} is empty or a sample in {where}", advice
+
         advice = f"move it with `{_format_import(resolver, file, '--only', secret)}`"
         services = [place.ref.service for place in local.places.get(secret, ()) if place.ref is not None]
         if any(resolver.manifest.select_service(service) == service for service in services):
@@ -100,6 +102,7 @@ def _explain_line(resolver: Resolver, name: str, local: LocalValue) -> tuple[str
         if file.mode is None and resolver.manifest.has_selected_profile:
             advice = f"give this profile its own with `{format_project_command(resolver, 'set', secret)}`"
         return f"{subject} is in plaintext in {where}", advice
+
     file = find_deciding_file(resolver, name)
     assert file is not None
     advice = (

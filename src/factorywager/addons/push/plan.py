@@ -153,7 +153,7 @@ def _find_conflict(name: str, pushed: PushedSecret | None, stamp: str | None, *,
         detail = "already on the host (overwrite it with --force)"
         return PushStep(name, "skip", "exists", detail) if is_present else None
     if pushed.is_attempt:
-        return None  # whatever the host has may be the user's own write
+        return None  # the host's value may be the user's own write
     if not is_present:
         return PushStep(name, "skip", "changed", "deleted on the host since your last push (add it with --force)")
     if pushed.stamp != stamp:
@@ -202,7 +202,7 @@ def _is_expected(local: LocalValue, pushed: PushedSecret | None) -> bool:
 
 def _describe_origin(name: str, local: LocalValue) -> str:
     """Say what a value has that is not the profile's own; nothing if it all is."""
-    parts = [each for each in local.inherited if each != name]
+    parts = [variable for variable in local.inherited if variable != name]
     if local.origin == "environment":
         return "it uses a value from your shell"
     if local.origin == "inherited" and (name in local.secrets or not parts):

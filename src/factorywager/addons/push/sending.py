@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 def lock_pushes(session: Session, records: PushRecords) -> FileLock:
-    """Take the project's push lock, and say so if that means waiting."""
+    """Take the project's push lock, with a note to the user if that means waiting."""
     note = "Waiting for another `fw push` or `fw rotate` of this project, which may be asking a question."
     return session.run(records.lock(session.start_deadline(), lambda: session.output.note(note)))
 
@@ -43,7 +43,7 @@ def update_target(session: Session, resolver: Resolver, target: PushTarget, requ
         key = session.run(keys.get_or_create(resolver.operations))
         cleanup.callback(key.wipe)
         errors: dict[Push, FactoryWagerError] = {}
-        for record in (each for each in records.read_all() if each.target == target):
+        for record in (known for known in records.read_all() if known.target == target):
             push = cleanup.enter_context(closing(Push(session, record, request)))
             push.read_values(resolver, key)
             push_targets(session, records, [push], errors, yes=yes)
@@ -60,13 +60,14 @@ def push_targets(
     yes: bool,
 ) -> None:
     """Push to each target that has no error yet. One that fails or is declined does not stop the others."""
-    for push in (each for each in pushes if each not in errors):
+    for push in (candidate for candidate in pushes if candidate not in errors):
         try:
             session.output.progress(f"checking {push.record.label}")
             try:
                 push.make_plan(records)
             finally:
                 session.output.progress(None)
+
             _show_plan(session, push, has_others=len(pushes) > 1)
             push.warn_of_exposed_values()
             push.warn_of_dotenv_lines()
@@ -85,12 +86,14 @@ def _show_plan(session: Session, push: Push, *, has_others: bool) -> None:
         for step in push.steps
         if step.action != "unchanged"
     ]
+
     if not any(step.is_outdated for step in push.steps):
         current = [step.name for step in push.steps if step.action == "unchanged"]
         extent = f" for {', '.join(current)}; other secrets were not compared" if push.is_partial else ""
         output.note(f"{label} is up to date{extent}." if current else f"Nothing to push to {label}.")
     else:
         output.note(f"{label}:")
+
     if output.as_json:  # the document comes last, and the user may have to answer before that
         for name, change in rows:
             output.note(f"{name}  {change}")

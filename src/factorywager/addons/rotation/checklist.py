@@ -45,7 +45,7 @@ class Checklist:
         return cls(operations, {Ref(service, name): mark for service, name, mark in document["secrets"]})
 
     def find_new(self, service: str | None) -> Flow[list[Ref]]:
-        """Return the secrets that it lacks, in a service or in all. A reference is not a secret."""
+        """Return the secrets that the checklist lacks, in one service or in all. A reference is not a secret."""
         known = {ref.service for ref in self._marks}  # whatever was added to these since is a new value
         infos = yield from self._operations.list(service)
         refs = sorted(Ref(info.service, info.name) for info in infos if info.service not in known)
@@ -109,12 +109,13 @@ class Checklist:
         names: dict[str, list[str]] = {}
         for ref in refs:
             names.setdefault(ref.service, []).append(ref.name)
-        found = {}
-        for service, each in names.items():
-            for name, value in (yield from self._operations.stored().get_readable(service, each)).items():
-                found[Ref(service, name)] = holds_reference(value)
+
+        is_reference = {}
+        for service, service_names in names.items():
+            for name, value in (yield from self._operations.stored().get_readable(service, service_names)).items():
+                is_reference[Ref(service, name)] = holds_reference(value)
                 value.wipe()
-        return found
+        return is_reference
 
     def _save(self) -> Flow[None]:
         document = {"format": FORMAT.number, "secrets": [[*ref, mark] for ref, mark in self._marks.items()]}

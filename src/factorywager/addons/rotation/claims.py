@@ -55,7 +55,7 @@ class RotationClaims:
         self._refs = [Ref(ROTATIONS_SERVICE, f"{service}/{name}") for name in shared]
 
     def take(self) -> Flow[None]:
-        """Claim the entries, unless that was done.
+        """Claim the entries, unless this rotation has already claimed them.
 
         Raises:
             ConflictError: another machine has one of them.
@@ -102,8 +102,8 @@ class RotationClaims:
         """Whether a claim is left from a rotation of this machine that was killed at its very end."""
         if claim.get("ledger") != self._machine_id:
             return False
-        open_ones = {each.identity for each in (yield from self._writer.journals()) if each.is_unfinished}
-        return claim.get("rotation") not in open_ones
+        unfinished = {journal.identity for journal in (yield from self._writer.journals()) if journal.is_unfinished}
+        return claim.get("rotation") not in unfinished
 
     @property
     def _machine_id(self) -> str:
@@ -129,16 +129,16 @@ def _parse_claim(value: Secret) -> dict[str, Any]:
     """The contents of a claim; empty if it is damaged.
 
     Raises:
-        ConflictError: a later version of the program made it, so it is another machine's.
+        ConflictError: a later version of the program wrote the claim, so it is another machine's.
     """
     try:
-        found = json.loads(value.reveal())
+        claim = json.loads(value.reveal())
     except ValueError:
         return {}
-    if not isinstance(found, dict):
+    if not isinstance(claim, dict):
         return {}
     try:
-        FORMAT.check_version(found.get("format"))
+        FORMAT.check_version(claim.get("format"))
     except UnavailableError as error:
         raise ConflictError(error.message, hint=error.hint) from None
-    return found
+    return claim

@@ -39,7 +39,7 @@ def find_password_copies(
     stored = [secret for ref, text in texts if ref == rotated for secret in list_contained_secrets(text)]
     old: list[Login] = []
     if rotated in old_values:
-        with suppress(CorruptError):  # it is no text
+        with suppress(CorruptError):  # the value is not text
             old = list_contained_secrets(Secret(old_values[rotated].bytes).reveal())
 
     if not is_replaced:
@@ -80,10 +80,10 @@ def read_text_values(operations: Operations, service: str, *, everywhere: bool) 
     if everywhere:
         services |= {info.service for info in (yield from operations.list(None))}
     texts = {}
-    for each in sorted(services):
-        stored = yield from operations.unprompted().get_readable(each)
+    for service_name in sorted(services):
+        stored = yield from operations.unprompted().get_readable(service_name)
         for name, value in stored.items():
             with suppress(CorruptError):
-                texts[Ref(each, name)] = value.reveal()
+                texts[Ref(service_name, name)] = value.reveal()
             value.wipe()
     return texts

@@ -61,17 +61,19 @@ def find_deployed_values(
     """
     if (key := (yield from keys.find(resolver.operations))) is None:
         raise NotFoundError("the store has no fingerprint key")
+
     wanted = set(refs)
     deployed = record.deployed
     try:
         current = {name: list_input_entries(resolver, name, pushed.origin) for name, pushed in deployed.items()}
         names = [name for name in deployed if current[name] & wanted]
         local = yield from read_local_values(resolver, names, key, list_from_shell(record))
-        wipe_outcomes({name: each.outcome for name, each in local.items()})
+        wipe_outcomes({name: local_value.outcome for name, local_value in local.items()})
         fingerprints = {ref: key.compute_for_value(value) for ref, value in values.items()}
     finally:
         key.wipe()
-    found = []
+
+    variables = []
     for name, pushed in deployed.items():
         same = {ref for ref, fingerprint in fingerprints.items() if fingerprint == pushed.fingerprint}
         inputs = wanted & {*current[name], *record.entries.get(name, ())}
@@ -81,8 +83,8 @@ def find_deployed_values(
             inputs = {ref for ref in wanted if ref.service == service}
             inputs |= wanted & guess_entries(resolver, name)
         if inputs or same:
-            found.append(DeployedValue(name, pushed, inputs, same, local.get(name)))
-    return found
+            variables.append(DeployedValue(name, pushed, inputs, same, local.get(name)))
+    return variables
 
 
 def advise_skipped(resolver: Resolver, record: PushRecord, names: Collection[str]) -> str:

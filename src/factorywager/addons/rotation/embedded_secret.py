@@ -34,8 +34,8 @@ def extract_secret(value: Secret, member: str | None = None) -> Secret:
     Raises:
         ArgumentValueError: there is none, or there are several.
     """
-    found = _find_secret_parts(_text(value), member)
-    return value if found is None else Secret(found[0].text)
+    parts = _find_secret_parts(_text(value), member)
+    return value if parts is None else Secret(parts[0].text)
 
 
 def replace_secret(value: Secret, secret: Secret, member: str | None = None) -> Secret:
@@ -45,13 +45,17 @@ def replace_secret(value: Secret, secret: Secret, member: str | None = None) -> 
         ArgumentValueError: as `extract_secret`; or the place cannot hold it.
     """
     text, new = _text(value), _text(secret)
-    found = _find_secret_parts(text, member)
-    if found is None or find_secret_parts(new).is_certain:
+    parts = _find_secret_parts(text, member)
+    if parts is None or find_secret_parts(new).is_certain:
         return secret
-    names = {part.name for part in found}
+    names = {part.name for part in parts}
     is_public = member is not None
     while part := next(
-        (each for each in find_secret_parts(text, include_public=is_public) if each.name in names and each.text != new),
+        (
+            candidate
+            for candidate in find_secret_parts(text, include_public=is_public)
+            if candidate.name in names and candidate.text != new
+        ),
         None,
     ):
         text = part.replace(new)
@@ -64,8 +68,8 @@ def replace_credentials(text: str, login: Login, member: str | None = None) -> s
     Raises:
         ArgumentValueError: as `replace_secret`.
     """
-    found = [access for access in find_logins(text) if access.is_certain and member in (None, access.name)]
-    matching = [access for access in found if access.login.user in (None, login.user)] or found
+    logins = [access for access in find_logins(text) if access.is_certain and member in (None, access.name)]
+    matching = [access for access in logins if access.login.user in (None, login.user)] or logins
     if not matching:
         return replace_secret(Secret(text), Secret(login.password), member).reveal()
     if len({access.login for access in matching}) > 1:

@@ -100,14 +100,14 @@ class HostGuard:
 
     def find_hosts(self, revocation: Revocation) -> Flow[list[AffectedHost]]:
         """Return the affected hosts. A record of the entry's own project that cannot be checked is one of them."""
-        found: list[AffectedHost] = []
+        hosts: list[AffectedHost] = []
         for operations, option in self._stores:
             settings = self._settings if option is None else self._settings.under(store=option)
             with suppress(UnavailableError):  # a CI job has no store of its own
                 store = yield from operations.serving(operations.terms())
                 if PushRecords.list_all(store.name):
-                    found += yield from self._search_store(operations, store.name, settings, revocation)
-        return list(dict.fromkeys(found))
+                    hosts += yield from self._search_store(operations, store.name, settings, revocation)
+        return list(dict.fromkeys(hosts))
 
     def _search_store(
         self, operations: Operations, store: str, settings: Settings, revocation: Revocation
@@ -121,34 +121,37 @@ class HostGuard:
             if service in here.manifest.services:
                 owners.add(here.manifest.document["services"][0])
             local = (yield from locate_records(here)).read_all()
-        found, related, others = [], [], []
+
+        hosts, related, others = [], [], []
         for owner in sorted(owners):
             try:
                 related += PushRecords.locate(store, owner).read_all()
             except FactoryWagerError as error:
-                found.append(AffectedHost(f"an unknown host ({error.message})", error.hint or "repair the record"))
+                hosts.append(AffectedHost(f"an unknown host ({error.message})", error.hint or "repair the record"))
         for records in PushRecords.list_all(store):  # another project may read the entry too
             with suppress(FactoryWagerError):
-                others += [each for each in records.read_all() if each not in related]
+                others += [record for record in records.read_all() if record not in related]
+
         copies = yield from find_password_copies(
-            [each for each, _ in self._stores],
+            [searched for searched, _ in self._stores],
             revocation.refs,
             revocation.old_values,
             is_replaced=revocation.action == "revoke",
         )
+
         for record in (*related, *others):
             try:
                 with closing(
                     _open_resolver(operations, settings, None if record in local else record.root)
                 ) as resolver:
-                    found += yield from _check_target(resolver, record, revocation, copies)
+                    hosts += yield from _check_target(resolver, record, revocation, copies)
             except CanceledError:
                 raise
             except FactoryWagerError as error:
                 if record in related:
                     advice = error.hint or "run `fw push --check` in its project"
-                    found.append(AffectedHost(f"{record.label} (not checked: {error.message})", advice))
-        return found
+                    hosts.append(AffectedHost(f"{record.label} (not checked: {error.message})", advice))
+        return hosts
 
 
 def join_labels(hosts: Sequence[AffectedHost]) -> str:
@@ -174,14 +177,19 @@ def _check_target(
     with closing(open_target_resolver(resolver, record)) as target:
         refs = {*revocation.refs, *copies.stale, *copies.updated}
         deployed = yield from find_deployed_values(target, record, refs, revocation.old_values)
-        affected = [each for each in deployed if _is_affected(each, revocation) or _list_used(each, copies.stale)]
-        stale = {ref: each.name for each in affected for ref in _list_used(each, copies.stale)}
+        affected = [
+            variable
+            for variable in deployed
+            if _is_affected(variable, revocation) or _list_used(variable, copies.stale)
+        ]
+        stale = {ref: variable.name for variable in affected for ref in _list_used(variable, copies.stale)}
+
         hints = HintBuilder(target.settings)
         advice = [
             f"{name} contains the same password, so change it with `{hints.format_entry_command('secret edit', ref)}`"
             for ref, name in stale.items()
         ]
-        return [AffectedHost(record.label, each) for each in (*advice, *_advise_update(target, record, affected))]
+        return [AffectedHost(record.label, clause) for clause in (*advice, *_advise_update(target, record, affected))]
 
 
 def _advise_update(target: Resolver, record: PushRecord, affected: Sequence[DeployedValue]) -> Iterator[str]:
@@ -218,7 +226,7 @@ def _advise_update(target: Resolver, record: PushRecord, affected: Sequence[Depl
 
 
 def _format_only(variables: Sequence[DeployedValue]) -> list[str]:
-    return [word for each in variables for word in ("--only", each.name)]
+    return [word for variable in variables for word in ("--only", variable.name)]
 
 
 def _list_used(deployed: DeployedValue, refs: Collection[Ref]) -> list[Ref]:

@@ -86,7 +86,7 @@ def public_jwk(pem: bytes, template: Mapping[str, object] = MappingProxyType({})
     """The public half of a private key, whose ``kid`` is its thumbprint, so that no two keys share one.
 
     Args:
-        template: a public key that the same programs read: of the two names that an algorithm has, its name is taken.
+        template: a public key that the same programs read; if an algorithm has two names, this key's name is used.
 
     Raises:
         CorruptError: see `new_signing_key`.

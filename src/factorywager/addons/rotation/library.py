@@ -57,9 +57,11 @@ class ServiceRotations:
 
     def resume(self, name: str, *, waits: bool, force: bool, ignore_hosts: bool) -> Flow[RotationInfo]:
         def act(rotations: Rotations) -> Flow[RotationInfo]:
-            open_ones = [each for each in (yield from self._list_journals(rotations, name)) if each.is_unfinished]
+            unfinished = [
+                journal for journal in (yield from self._list_journals(rotations, name)) if journal.is_unfinished
+            ]
             return _build_info(
-                (yield from rotations.resume(self._require_last(open_ones, name), waits=waits, force=force))
+                (yield from rotations.resume(self._require_last(unfinished, name), waits=waits, force=force))
             )
 
         return self._run_locked(act, ignore_hosts=ignore_hosts)
@@ -95,9 +97,9 @@ class ServiceRotations:
             rotations.close()
 
     def _list_journals(self, rotations: Rotations, name: str | None) -> Flow[list[Journal[RotationRecord]]]:
-        found = yield from rotations.journals()
-        mine = [each for each in found if each.items[0].service == self._service]
-        return [each for each in mine if name is None or name in each.items[0].names]
+        journals = yield from rotations.journals()
+        in_service = [journal for journal in journals if journal.items[0].service == self._service]
+        return [journal for journal in in_service if name is None or name in journal.items[0].names]
 
     def _require_last(self, journals: Sequence[Journal[RotationRecord]], name: str) -> Journal[RotationRecord]:
         if not journals:

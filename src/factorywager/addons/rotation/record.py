@@ -101,7 +101,7 @@ class RotationRecord(NamedTuple):
 
     @property
     def waits_until(self) -> int | None:
-        """The time at which it can go on, in seconds since 1970; ``None`` if it does not wait for a time."""
+        """When the rotation can continue, in seconds since 1970; ``None`` if it does not wait for a time."""
         if self.is_held and self.is_stored:
             return None
         duration = {RotationState.INSTALLED: self.settling, RotationState.DRAINING: self.overlap}.get(self.state)
@@ -143,7 +143,7 @@ JOURNAL_KIND: Final = JournalKind(
     "rotations",
     "rotation",
     Codec(FORMAT, RotationRecord._asdict, _decode),
-    relocate=lambda each, way: each._replace(directory=way(each.directory)),
+    relocate=lambda record, way: record._replace(directory=way(record.directory)),
     list_states=_list_states,
 )
 

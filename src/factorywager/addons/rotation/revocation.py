@@ -185,22 +185,30 @@ def find_secrets(value: Secret | None, at: str | None) -> SecretsInValue:
 
     Args:
         value: ``None`` if the store does not keep it.
-        at: the address of the server, in place of the issuer's own.
+        at: the URL of a self-hosted server, instead of the issuer's default one.
 
     .. versionadded:: 1.4
     """
     text = ""
-    with suppress(CorruptError):  # it is no text
+    with suppress(CorruptError):  # the value is not text
         text = "" if value is None else value.reveal()
+
     within = find_secret_parts(text)
-    tokens = {found: token for each in (text, *(part.text for part in within)) for token, found in find_tokens(each)}
+    tokens = {
+        credential: token
+        for piece in (text, *(part.text for part in within))
+        for token, credential in find_tokens(piece)
+    }
     # a URL with a login is a kind of token too, and its secret is the token within it
     tokens = {
-        found: token for found, token in tokens.items() if not any(each in found for each in tokens.keys() - {found})
+        credential: token
+        for credential, token in tokens.items()
+        if not any(other in credential for other in tokens.keys() - {credential})
     }
+
     contents = SecretsInValue([], [])
     for credential, token in tokens.items():
-        interface = next((each for mark, each in _BY_PREFIX.items() if credential.startswith(mark)), None)
+        interface = next((api for mark, api in _BY_PREFIX.items() if credential.startswith(mark)), None)
         if interface is None:
             contents.others.append(token.revoke_hint)
         else:
@@ -244,21 +252,23 @@ def revoke(operations: Operations, issued: RevocableToken) -> Flow[bool]:
 
     .. versionadded:: 1.4
     """
-    interface, credential, at = issued
+    interface, credential, base_url = issued
     check = None if interface.check is None else interface.check(credential)
-    if check is not None and not (yield from _accepts(operations, at, check)):
+    if check is not None and not (yield from _accepts(operations, base_url, check)):
         return False
-    reply = yield from _send(operations, at, interface.revoke(credential))
+
+    reply = yield from _send(operations, base_url, interface.revoke(credential))
     if reply.status == 403 and interface.forbidden:
         return False
     revoked = is_revoked(reply.status, bytes(reply.body))
     if revoked is None:
-        raise _unknown_outcome_error(at, reply.status)
+        raise _unknown_outcome_error(base_url, reply.status)
+
     deadline = Deadline(_TIMEOUT)
-    while revoked and check is not None and (yield from _accepts(operations, at, check)):
+    while revoked and check is not None and (yield from _accepts(operations, base_url, check)):
         if deadline.passed:
             raise PlatformError(
-                f"{at} accepted the revocation request, but the old value is still valid", hint="try again later"
+                f"{base_url} accepted the revocation request, but the old value is still valid", hint="try again later"
             )
         yield Pause(_POLL_INTERVAL)
     return revoked
@@ -275,7 +285,9 @@ def find_holders(operations: Operations, ref: Ref, credential: str) -> Flow[list
     operations = operations.internally(f"searched for earlier values of {ref.name}")
     texts = yield from read_text_values(operations, ref.service, everywhere=is_user_store(operations.name))
     return [
-        each for each, text in texts.items() if credential in text or contains_secret(text, [Login(None, credential)])
+        holder
+        for holder, text in texts.items()
+        if credential in text or contains_secret(text, [Login(None, credential)])
     ]
 
 

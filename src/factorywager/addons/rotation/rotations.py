@@ -101,19 +101,19 @@ class Rotations:
         self._records: JournalReader[RotationRecord] | None = None
         self._writer: JournalWriter[RotationRecord] | None = None
 
-    # --- looking: nothing is written --------------------------------------------------------------
+    # --- read-only methods ------------------------------------------------------------------------
 
     def journals(self) -> Flow[list[Journal[RotationRecord]]]:
         """The rotations that are under way, and those that can be undone, the earliest first."""
-        found = yield from (yield from self._open_reader()).journals()
-        return [journal for journal in found if not self._is_foreign(journal.items[0].service)]
+        journals = yield from (yield from self._open_reader()).journals()
+        return [journal for journal in journals if not self._is_foreign(journal.items[0].service)]
 
     def check_writable(self, task: RotationTask) -> Flow[bool]:
         """Raise the errors that `rotate` would raise, as far as that can be known; returns whether the target accepts
         the old value.
         """
         journals = yield from self.journals()
-        _check_no_open_rotation([each for each in journals if not (task.leaked and _only_revokes(each))], task)
+        _check_no_open_rotation([journal for journal in journals if not (task.leaked and _only_revokes(journal))], task)
         yield from (yield from self._open_reader()).check_writable()
         yield from self._prepare_mirror(task.refs)
         _, _, rotated = yield from self._prepare_task(task, is_dry_run=True)
@@ -145,14 +145,15 @@ class Rotations:
             for value in (yield from self._read_values(task)):  # unlocks the key
                 value.wipe()
             texts = yield from read_text_values(operations, task.ref.service, everywhere=operations.name == "vault")
+
         old = texts.pop(task.ref, "")
         secrets, hosts = list_contained_secrets(old), _find_hosts(old) | _find_hosts(str(task.options.get("url", "")))
-        found = []
+        copies = []
         for ref, text in texts.items():
             if not (ref.service == task.ref.service and ref.name in task.also) and contains_secret(text, secrets):
                 others = _find_hosts(text)
-                found.append(EntryCopy(ref, min(others) if hosts and others and hosts.isdisjoint(others) else None))
-        return found
+                copies.append(EntryCopy(ref, min(others) if hosts and others and hosts.isdisjoint(others) else None))
+        return copies
 
     def preview_hosts(self, task: RotationTask) -> Flow[None]:
         """Show the guard the hosts that have a task's entries, without contacting its target."""
@@ -252,6 +253,7 @@ class Rotations:
         stored = yield from self._read_values(task)
         accepted = not driver.facts.answers or (yield from driver.verify(stored[0]))
         yield from _check_target(driver, stored[0])
+
         rotated = RotationRecord(
             service=task.ref.service,
             names=(task.ref.name, *task.also),
@@ -265,6 +267,7 @@ class Rotations:
             state=RotationState.PLANNED,
             since=self._now,
         )
+
         facts = driver.facts
         if self._guard is not None and needs_guard(rotated, facts) and (facts.at_once or not facts.overlap):
             yield from self._guard.require(Revocation("replace", task.refs, dict(zip(task.refs, stored, strict=True))))
@@ -316,14 +319,18 @@ class Rotations:
         is_guarded: bool = True,
     ) -> Flow[RotationMachine]:
         writer = yield from self._open_writer()
-        now = {each.identity: each for each in (yield from writer.journals())}  # another process may have gone on
-        if journal.identity not in now:
+        current = {
+            reread.identity: reread for reread in (yield from writer.journals())
+        }  # another process may have gone on
+        if journal.identity not in current:
             raise NotFoundError("rotation not found: it was undone, or is too old to be kept")
-        journal = now[journal.identity]
+        journal = current[journal.identity]
+
         (rotated,) = journal.items
         yield from writer.reader.unlock(journal)
         if writes:
             yield from self._prepare_mirror(rotated.refs)
+
         driver = yield from self._driver(rotated.ref, rotated.driver, rotated.options, rotated.directory)
         guard = self._guard if is_guarded else None
         return RotationMachine(
@@ -375,7 +382,7 @@ class Rotations:
 
 
 def _check_target(driver: Driver, old: Secret) -> Flow[None]:
-    """Have a driver look at its target, if it can; see `Checking`."""
+    """Have a driver check its target, if it can; see `Checking`."""
     if isinstance(driver, Checking):
         yield from driver.check(old)
 

@@ -53,7 +53,7 @@ class ScheduledRotation(NamedTuple):
     is_untrusted: bool = False
 
     def require_task(self, resolver: Resolver) -> RotationTask | None:
-        """The task, for a person who asks for it now.
+        """Return the task, for a user who asks for the rotation now.
 
         Raises:
             AccessDeniedError: the project has to be allowed first.
@@ -101,25 +101,31 @@ def plan_rotations(
         ArgumentValueError: a name is not declared.
     """
     outcomes = yield from resolver.resolve_all(names)
-    # one that breaks a rule can be replaced, too, such as a token that has expired
-    present = {name: each for name, each in outcomes.items() if each.is_present or each.status is ValueStatus.INVALID}
+    # A value that breaks a rule can be replaced too, such as a token that has expired.
+    present = {
+        name: outcome
+        for name, outcome in outcomes.items()
+        if outcome.is_present or outcome.status is ValueStatus.INVALID
+    }
     wipe_outcomes(outcomes)
+
     dates = yield from resolver.find_due_dates(present)
     leaked = {leak.ref: leak for leak in leaks if leak.is_current}
-    found = []
+    plans = []
     for name, outcome in present.items():
         declaration = outcome.declaration
         is_scheduled = declaration.rotate is not None or declaration.on_leak == "due" or has_policy(declaration)
         ref = (yield from _find_entry(resolver, declaration)) if is_scheduled or names is not None else None
         if ref is None:
             continue
+
         planned = plan_entry(resolver, declaration, ref, allowed)._replace(due=dates.get(name))
         task = planned.task
         if declaration.on_leak == "due" and ref in leaked:
             due = DueDate("on_leak", leaked[ref].found, f"the value may have leaked ({leaked[ref].where})")
             planned = planned._replace(due=due, task=task and task._replace(leaked=True), window=None)
-        found.append(planned)
-    return found
+        plans.append(planned)
+    return plans
 
 
 def plan_entry(
@@ -172,9 +178,9 @@ def _pointer_to_member(pointer: str) -> str:
 
 def find_due_on_leak(resolver: Resolver) -> set[Ref]:
     """The entries that a manifest wants replaced as soon as they leak (``on_leak = "due"``)."""
-    found: set[Ref] = set()
+    refs: set[Ref] = set()
     for declaration in resolver.manifest.declarations.values():
         destination = resolver.find_writable_store(declaration) if declaration.on_leak == "due" else None
         if destination is not None and destination.operations.store is resolver.operations.store:
-            found.update(destination.list_refs(declaration))
-    return found
+            refs.update(destination.list_refs(declaration))
+    return refs

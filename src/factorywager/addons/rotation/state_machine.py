@@ -87,7 +87,7 @@ class RotationMachine:
     def facts(self) -> Facts:
         return self._driver.facts
 
-    # --- the two ways ---------------------------------------------------------------------------
+    # --- forward and back -------------------------------------------------------------------------
 
     def run_forward(self) -> Flow[None]:
         """Advance until the rotation is done or has to wait.
@@ -102,9 +102,11 @@ class RotationMachine:
         new = yield from self._get_or_mint(old)
         if self.rotated.state is RotationState.PLANNED:
             yield from self._advance_to(RotationState.MINTED)
+
         later = (yield from self._follow_entry(new, old)) if self.rotated.is_held and self.rotated.is_stored else None
         if self.rotated.published and later is None:
             yield from self._reinstall_if_forgotten(new, old)
+
         is_retry = self.rotated.state is RotationState.INSTALLING
         steps = {  # by state: the step to take, a flow that only runs when its turn comes, and the state after it
             RotationState.MINTED: (self._check_unchanged(new), RotationState.INSTALLING),
@@ -119,11 +121,13 @@ class RotationMachine:
             step, following = steps[self.rotated.state]
             yield from step
             yield from self._advance_to(following)
+
         # of two alternating accounts, a later rotation has given the old value's account to the value in use
         if later is None or not self.facts.answers or (yield from self._driver.verify(old)):
             yield from self._driver.revoke(old, later or new, sessions=self.rotated.leaked or self.rotated.is_held)
         if self._driver.facts.answers and (yield from self._accepts(old, wanted=False)):
             raise self._error(ConflictError, "the target still accepts the old value after it was revoked")
+
         self.journal = yield from self._writer.set_stage(self.journal, Stage.DONE)
         self.is_open = False
         yield from self._claims.release()
@@ -141,6 +145,7 @@ class RotationMachine:
         rotated, facts = self.rotated, self._driver.facts
         old = yield from self._read_old_value(0)
         new = yield from self._writer.read_saved(self.journal, "new")
+
         if self.journal.stage is not Stage.UNDOING:
             later = yield from self._find_newer_value(new)
             if new is not None and later is not None:
@@ -150,10 +155,12 @@ class RotationMachine:
                 return
             yield from self.check_rollback()
             self.journal = yield from self._writer.set_stage(self.journal, Stage.UNDOING)
+
         is_asked = facts.mints and not facts.by_hand and not facts.at_once
         if new is None and is_asked:  # the target may have made it, and its answer was lost
             with suppress(ConflictError, AccessDeniedError):
                 new = yield from self._driver.mint(old, self.journal.identity)
+
         if rotated.touched and new is not None and not rotated.refused:
             # also if it is accepted: an installation of the new value may still be under way
             ended = rotated.state is RotationState.REVOKING or not facts.overlap
@@ -162,6 +169,7 @@ class RotationMachine:
             if not (yield from self._accepts(old, wanted=True)):
                 raise self._error(ConflictError, "the target no longer accepts the old value")
             yield from self._publish(new, back=True)
+
         if new is not None and (rotated.touched or facts.mints):
             yield from self._driver.revoke(new, old, sessions=False)
         yield from self._drop()
@@ -266,7 +274,7 @@ class RotationMachine:
         try:
             yield from self._put(new, old)
         except ConflictError:
-            if not again:  # it refused, and nothing was under way before
+            if not again:  # the target rejected it, and no earlier attempt was under way
                 yield from self._drop()
             raise
 
@@ -369,6 +377,7 @@ class RotationMachine:
                     yield from self._operations.protecting().set(ref, copies.pop(ref.name))
             if copies:
                 yield from self._operations.set_many(service, copies)
+
         if (yield from self._plan_writes(new, back=back)):
             raise self._error(PlatformError, f"the store did not return what was written: {', '.join(names)}")
         if self._mirror is not None:
@@ -378,7 +387,7 @@ class RotationMachine:
     def _check_unchanged(self, new: Secret) -> Flow[None]:
         """Check the entries before the target is changed: it may accept a value that only an entry has by now.
 
-        So it is when a backup has brought an unfinished rotation back.
+        That happens when a backup has restored an unfinished rotation.
 
         Raises:
             ConflictError: an entry holds a third value.

@@ -54,7 +54,7 @@ class StrayReport(NamedTuple):
 
 
 class StrayValues:
-    """Finds them without a prompt, and contacts no host.
+    """Finds the stray values without a prompt, and contacts no host.
 
     Args:
         own: the user's store, if there is one beside the team file.
@@ -77,7 +77,7 @@ class StrayValues:
         self._own_store = own_store
 
     def find(self, status: TeamStatus, held: Collection[Ref]) -> Flow[StrayReport]:
-        """Return them.
+        """Return the stray values.
 
         Args:
             held: the entries whose exposed values a rotation has replaced, and not revoked yet.
@@ -85,6 +85,7 @@ class StrayValues:
         report = StrayReport({}, {}, [])
         if not (status.former or status.profiles):
             return report
+
         entries = {*held, *(Ref(info.service, info.name) for info in (yield from self._team.list()))}
         own_values = yield from self._find_own_values(entries, {*status.exposed, *held})
         revoked = yield from self._find_revoked(status.exposed_elsewhere.keys() - own_values.keys())
@@ -94,6 +95,7 @@ class StrayValues:
             for ref, advice in status.exposed_elsewhere.items()
             if ref not in revoked
         )
+
         for resolver in self._resolvers:
             report.stored.update((yield from self._find_lines(resolver, {*status.exposed, *report.stored})))
             records: list[PushRecord] = []
@@ -108,13 +110,13 @@ class StrayValues:
         from factorywager.migration.checkout import find_checkout
         from factorywager.migration.write_back import read_dotenvs, read_line_entries
 
-        found = {}
+        advice = {}
         for file in read_dotenvs(find_checkout(resolver.project.directory), (), {}):
             with suppress(CorruptError):  # `fw check` reports it
                 values = dict(read_line_entries(file).values())
                 for ref in (yield from find_exposed_values(self._team, values)).difference(listed):
-                    found[ref] = f"{format_path(file.path)} has an exposed value; replace or remove that line"
-        return found
+                    advice[ref] = f"{format_path(file.path)} has an exposed value; replace or remove that line"
+        return advice
 
     # --- the user's store -------------------------------------------------------------------------
 
@@ -126,18 +128,19 @@ class StrayValues:
         except UnavailableError:  # a CI job has no store of its own
             return {}
         exposed = yield from find_exposed_in_store(self._team, self._own, refs.difference(listed))
+
         by_service: dict[str, list[Ref]] = {}
         for ref in sorted(exposed):
             by_service.setdefault(ref.service, []).append(ref)
-        found: dict[Ref, str] = {}
+        advice: dict[Ref, str] = {}
         for group in by_service.values():
-            found |= yield from self._advise_on_own_values(self._own, group, entries, listed)
-        return found
+            advice |= yield from self._advise_on_own_values(self._own, group, entries, listed)
+        return advice
 
     def _list_own_entries(self, own: Operations, entries: Collection[Ref]) -> Flow[set[Ref]]:
         """Return the project's entries, also those of a profile that only another branch has."""
         services = {ref.service for ref in entries}
-        services.update(service for each in self._resolvers for service in each.manifest.document["services"])
+        services.update(service for resolver in self._resolvers for service in resolver.manifest.document["services"])
         infos = []
         try:
             infos += yield from own.list(None)
@@ -207,13 +210,14 @@ class StrayValues:
         with suppress(UnavailableError):
             records = yield from read_leak_records(self._own)
             versions = (yield from find_previous_versions(self._own, refs, records, revoked=True)).values
-        found: set[Ref] = set()
-        for batch in _split_into_batches([(each.ref, each.value) for each in versions if each.is_revoked]):
+
+        revoked: set[Ref] = set()
+        for batch in _split_into_batches([(version.ref, version.value) for version in versions if version.is_revoked]):
             exposed = yield from find_exposed_values(self._team, batch)
-            found |= exposed - (yield from find_replaced_values(self._team, batch)).keys()
-        for each in versions:
-            wipe_entries({each.ref: each.value})
-        return found
+            revoked |= exposed - (yield from find_replaced_values(self._team, batch)).keys()
+        for version in versions:
+            wipe_entries({version.ref: version.value})
+        return revoked
 
     # --- the hosts --------------------------------------------------------------------------------
 
@@ -229,7 +233,9 @@ class StrayValues:
 
         try:
             with closing(open_resolver()) as target:
-                inputs = {name: list_input_entries(target, name, each.origin) for name, each in record.secrets.items()}
+                inputs = {
+                    name: list_input_entries(target, name, pushed.origin) for name, pushed in record.secrets.items()
+                }
                 names = [name for name, refs in inputs.items() if not any(ref in entries for ref in refs)]
                 if not (yield from describe_variables(names)):
                     return
@@ -241,6 +247,7 @@ class StrayValues:
             raise
         except FactoryWagerError:  # the checklist and `fw status` report a target that they cannot read
             return
+
         unknown = []
         for name in names:
             fingerprint = record.secrets[name].fingerprint
@@ -252,6 +259,7 @@ class StrayValues:
                 continue
             for advice in (yield from describe_variables([name])):
                 report.deployed[ref] = f"an exposed value is deployed: {advice}"
+
         profile = record.target.profiles[-1] if record.target.profiles else ""
         for advice in (yield from describe_variables(unknown)):
             report.unchecked.append((profile, f"a deployed value may be exposed: {advice}"))
@@ -265,14 +273,15 @@ class StrayValues:
             with suppress(UnavailableError):
                 values += (yield from read_entries(self._own, refs)).items()
                 versions = yield from find_previous_versions(self._own, refs, LeakRecords())
-                values += [(each.ref, each.value) for each in versions.values]
+                values += [(version.ref, version.value) for version in versions.values]
+
         key = yield from keys.find(target.operations)
         try:
             for batch in _split_into_batches(values):
-                found = yield from find_exposed_values(self._team, batch)
+                exposed_refs = yield from find_exposed_values(self._team, batch)
                 fingerprints = {ref: key.compute_for_value(value) for ref, value in batch.items()} if key else {}
-                exposed |= {fingerprint: ref for ref, fingerprint in fingerprints.items() if ref in found}
-                harmless.update(fingerprint for ref, fingerprint in fingerprints.items() if ref not in found)
+                exposed |= {fingerprint: ref for ref, fingerprint in fingerprints.items() if ref in exposed_refs}
+                harmless.update(fingerprint for ref, fingerprint in fingerprints.items() if ref not in exposed_refs)
         finally:
             for ref, value in values:
                 wipe_entries({ref: value})

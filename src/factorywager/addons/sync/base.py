@@ -38,8 +38,8 @@ class SyncBase:
 
     def place(self) -> Flow[str | None]:
         """Where the remote's entries were at the last sync, as `SyncPlace.format` has it; ``None`` if unknown."""
-        found = yield from self.records.vault.get(self._place, self.records.terms())
-        return None if found is None else found.reveal()
+        stored = yield from self.records.vault.get(self._place, self.records.terms())
+        return None if stored is None else stored.reveal()
 
     def set_place(self, place: str) -> Flow[None]:
         """Record a new location. The state synced with the old one must already be cleared."""
@@ -59,11 +59,11 @@ class SyncBase:
         """Do the same as `write`, for many."""
         if not known:
             return
-        values = {name: Secret(dumps(each)) for name, each in known.items() if each is not None}
+        values = {name: Secret(dumps(state)) for name, state in known.items() if state is not None}
         terms = self.records.terms()
         if values:
             yield from self.records.vault.set_many(self._service, values, terms, PLAIN)
-        yield from self.records.vault.delete_many(self._service, [each for each in known if each not in values], terms)
+        yield from self.records.vault.delete_many(self._service, [name for name in known if name not in values], terms)
 
 
 def check_format(records: JournalReader[AppliedChange]) -> Flow[None]:

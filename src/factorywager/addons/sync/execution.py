@@ -111,18 +111,20 @@ class PlanExecutor:
 
     def _run(self, plan: ChangePlan, now: int) -> Flow[SyncOutcome]:
         todo = sorted(
-            (change for change in plan.changes if change.will_apply), key=lambda each: _ORDER.index(each.action)
+            (change for change in plan.changes if change.will_apply), key=lambda change: _ORDER.index(change.action)
         )
         done: list[EntryChange] = []
         failed: dict[str, FactoryWagerError] = {}
         if not todo:
             return SyncOutcome(plan, done, failed, None)
+
         known = yield from self._base.read()
         items, kept = [], {}
         for side in (self._here, self._there):
             yield from side.read_ahead(
-                [each.name for each in todo if self._target(each) is side and each.sides[0] != ABSENT]
+                [change.name for change in todo if self._target(change) is side and change.sides[0] != ABSENT]
             )
+
         for number, change in enumerate(todo):
             target = self._target(change)
             before, after = change.sides
@@ -140,7 +142,8 @@ class PlanExecutor:
             if before != ABSENT and (former := (yield from target.get(change.name))) is not None:
                 kept[str(number)] = former
         journal = yield from self._writer.begin(items, kept, now)
-        for _, group in groupby(todo, lambda change: change.action):  # all new values are there before any deletion
+
+        for _, group in groupby(todo, lambda change: change.action):  # all new values are written before any deletion
             changes = list(group)
             is_one_file = yield from self._target(changes[0]).is_one_file()
             yield from self._source(changes[0]).read_ahead([change.name for change in changes])
@@ -155,6 +158,7 @@ class PlanExecutor:
                 yield from self._record(batch, ended, done, failed)
                 if failure is not None:
                     return SyncOutcome(plan, done, failed, failure)  # the next run finds the changes that were made
+
         yield from self._writer.set_stage(journal, Stage.DONE)
         return SyncOutcome(plan, done, failed, None)
 
@@ -219,14 +223,15 @@ class PlanExecutor:
         ended: dict[str, SideState | FactoryWagerError] = {}
         ready: dict[str, tuple[Secret | None, SideState]] = {}
         failure = None
+
         try:
             for batch in _split(changes):  # each has a timeout of its own
                 fetched, failure = yield from self._try_each(batch, self._fetch)
                 for change in batch:
-                    if isinstance(found := fetched.get(change.name), FactoryWagerError):
-                        ended[change.name] = found
+                    if isinstance(outcome := fetched.get(change.name), FactoryWagerError):
+                        ended[change.name] = outcome
                     elif change.name in fetched:
-                        ready[change.name] = found, change.sides[0]
+                        ready[change.name] = outcome, change.sides[0]
                 if failure is not None:
                     break
             if ready:
@@ -259,7 +264,8 @@ class PlanExecutor:
             ConflictError: it has changed since the plan was made.
         """
         source, target = self._source(change), self._target(change)
-        value = yield from source.get(change.name)  # also before a deletion: a list may lack what is there
+        value = yield from source.get(change.name)  # also before a deletion: a listing may omit an existing entry
+
         try:
             if (None if value is None else self._writer.fingerprints.compute_for_value(value)) != change.sides[
                 1
@@ -270,6 +276,7 @@ class PlanExecutor:
                     source.ref(change.name),
                     hint="try again",
                 )
+
             if value is not None:
                 yield from target.check_limits(change.name, value)
             if change.action is SyncAction.PUSH:
@@ -285,7 +292,10 @@ def find_rejected(plan: ChangePlan, here: SyncSide, there: SyncSide) -> Flow[dic
     """The changes that would fail because their target cannot hold the name or value; nothing is written."""
     rejected: dict[str, FactoryWagerError] = {}
     for source, action in ((here, SyncAction.PUSH), (there, SyncAction.PULL)):
-        yield from source.read_ahead([each.name for each in plan.changes if each.action is action and each.will_apply])
+        yield from source.read_ahead(
+            [change.name for change in plan.changes if change.action is action and change.will_apply]
+        )
+
     for change in plan.changes:
         if change.action not in (SyncAction.PUSH, SyncAction.PULL) or not change.will_apply:
             continue
@@ -309,7 +319,7 @@ def _find_orphaned(
 
 
 def _split(changes: Sequence[EntryChange]) -> list[Sequence[EntryChange]]:
-    return [changes[at : at + _BATCH_SIZE] for at in range(0, len(changes), _BATCH_SIZE)]
+    return [changes[start : start + _BATCH_SIZE] for start in range(0, len(changes), _BATCH_SIZE)]
 
 
 def make_synced_state(here: SideState, there: SideState) -> SyncedState | None:

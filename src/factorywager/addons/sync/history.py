@@ -78,10 +78,12 @@ class SyncHistory:
         self._runs = sorted(info.name for info in (yield from vault.list(self._service, terms)))
         ended = yield from vault.get(self._ended, terms)
         last = None if ended is None else ended.reveal()
+
         seen, marks = [], []
         for side in self._sides:
             marks.append((yield from side.mark()) if side.keeps_marks else None)
             seen.append(self._count_runs_seen(marks[-1], last) if side.keeps_marks else len(self._runs))
+
         self._seen = RunsSeen(*seen)
         self._ahead = [mark is not None and mark.split()[-1].removesuffix(_OPEN) not in self._runs for mark in marks]
         self.is_marked = bool(self._runs) and all(
@@ -103,17 +105,18 @@ class SyncHistory:
         if self._seen == (every, every):
             self._state = known
             return CommonState(self._without_rewritten(known, here, there), None)
+
         before = yield from self._read_snapshots()
-        found = find_common_state(before, known, here, there, self._seen)
+        common_state = find_common_state(before, known, here, there, self._seen)
         self._state = state_at(self._shared, before, known)
-        if found == known:
+        if common_state == known:
             return CommonState(self._without_rewritten(known, here, there), None)
         older = [name for name, seen in self._seen._asdict().items() if seen != every]
-        return CommonState(found, older[0] if len(older) == 1 else "both")
+        return CommonState(common_state, older[0] if len(older) == 1 else "both")
 
     def was_rolled_back(self, known: Mapping[str, SyncedState], there: Mapping[str, SideState]) -> Flow[bool]:
         """Whether the other store, which keeps no marks, has an entry again as it was before a later run."""
-        changed = {name for name, each in known.items() if there.get(name) and there[name].revision != each.there}
+        changed = {name for name, state in known.items() if there.get(name) and there[name].revision != state.there}
         if not changed:
             return False
         before = yield from self._read_snapshots()
@@ -125,7 +128,7 @@ class SyncHistory:
         )
 
     def begin(self, known: Mapping[str, SyncedState], names: Collection[str]) -> Flow[None]:
-        """Write down the entries in step before this run that it may change, before it changes any.
+        """Record the synced state of the entries that this run may change, before it changes any.
 
         Args:
             known: the result of `find_common_state`, which `SyncBase` holds by now.
@@ -135,10 +138,18 @@ class SyncHistory:
         if over := self._runs[self._shared :]:
             yield from vault.delete_many(self._service, over, terms)
             del self._runs[self._shared :]
+
         number = int(self._runs[-1].partition("-")[0]) + 1 if self._runs else 1
         name = f"{number:08d}-{os.urandom(4).hex()}"
-        changed = {*names, *(each for each in {*known, *self._state} if known.get(each) != self._state.get(each))}
-        before = {each: self._state.get(each) for each in changed}
+        changed = {
+            *names,
+            *(
+                entry_name
+                for entry_name in {*known, *self._state}
+                if known.get(entry_name) != self._state.get(entry_name)
+            ),
+        }
+        before = {entry_name: self._state.get(entry_name) for entry_name in changed}
         yield from vault.set(Ref(self._service, name), Secret(dumps(before)), terms, PLAIN)
         self._runs.append(name)
         self._has_begun = True
@@ -162,7 +173,7 @@ class SyncHistory:
     @property
     def _shared(self) -> int:
         """The number of runs that both sides have seen."""
-        return min(each or 0 for each in self._seen)
+        return min(count or 0 for count in self._seen)
 
     def _without_rewritten(
         self, known: Mapping[str, SyncedState], here: Mapping[str, SideState], there: Mapping[str, SideState]
@@ -175,35 +186,39 @@ class SyncHistory:
             if any(
                 is_ahead
                 and name in current
-                and current[name].fingerprint == each.fingerprint
+                and current[name].fingerprint == synced.fingerprint
                 and current[name].revision != revision
-                for is_ahead, current, revision in zip(self._ahead, (here, there), (each.here, each.there), strict=True)
+                for is_ahead, current, revision in zip(
+                    self._ahead, (here, there), (synced.here, synced.there), strict=True
+                )
             )
-            else each
-            for name, each in known.items()
+            else synced
+            for name, synced in known.items()
         }
 
     def _count_runs_seen(self, mark: str | None, ended: str | None) -> int | None:
         """The number of runs that a side with this mark has seen.
 
         Args:
-            ended: the last run that came to its end.
+            ended: the last run that finished.
         """
         if mark is None:
             return len(self._runs) if len(self._runs) < 2 else None  # the first run may have been killed
         for name in reversed(mark.split()):
             run = name.removesuffix(_OPEN)
             if run in self._runs:
-                at = self._runs.index(run) + 1
+                count = self._runs.index(run) + 1
                 was_killed = run == self._runs[-1] and run != ended
-                return at - (name != run and not was_killed)
+                return count - (name != run and not was_killed)
         return None
 
     def _read_snapshots(self) -> Flow[list[dict[str, SyncedState | None]]]:
         """The entries in sync before each run, of those that it was to change."""
         stored = yield from self._records.vault.get_many(self._service, None, self._records.terms())
         snapshots = [loads(stored[run].reveal()) if run in stored else {} for run in self._runs]
-        return [{name: None if each is None else SyncedState(*each) for name, each in run.items()} for run in snapshots]
+        return [
+            {name: None if state is None else SyncedState(*state) for name, state in run.items()} for run in snapshots
+        ]
 
 
 def find_common_state(
@@ -253,7 +268,7 @@ def state_at(
     former = {**known}
     for run in reversed(before[at:]):
         former |= run  # type: ignore[arg-type]  # those that were not in sync are left out
-    return {name: each for name, each in former.items() if each is not None}
+    return {name: state for name, state in former.items() if state is not None}
 
 
 def _states(
@@ -261,9 +276,9 @@ def _states(
 ) -> list[tuple[int, SyncedState | None]]:
     """The states in which an entry was in sync, in order, each with the number of the run that began after it."""
     states = [(len(before), known.get(name))]
-    for at in range(len(before) - 1, -1, -1):
-        if name in before[at] and _get_fingerprint(before[at][name]) != _get_fingerprint(states[0][1]):
-            states.insert(0, (at, before[at][name]))
+    for run in range(len(before) - 1, -1, -1):
+        if name in before[run] and _get_fingerprint(before[run][name]) != _get_fingerprint(states[0][1]):
+            states.insert(0, (run, before[run][name]))
     return states
 
 
@@ -279,7 +294,7 @@ def _find_last_synced_run(
     It may have a later value than its mark shows, as after a copy that was made during a run.  Without a mark, its
     value shows the number, if it was in sync only once.
     """
-    matching = [at for at, state in states if at >= (reached or 0) and _get_fingerprint(state) == fingerprint]
+    matching = [run for run, state in states if run >= (reached or 0) and _get_fingerprint(state) == fingerprint]
     if reached is None:
         return matching[0] if len(matching) == 1 else None
     return matching[0] if matching else reached

@@ -72,6 +72,7 @@ class ServiceSync:
             there=self._remote_service,
             prefix=self._prefix,
         )
+
         # These may be the records of `fw sync`, which pairs db-password with DB_PASSWORD.
         project = ProjectNames({}, {}) if self._owner != self._service and "/" in self._owner else None
         syncs = Syncer(ours, theirs, remote, int(time.time()), project)
@@ -96,9 +97,9 @@ def _build_plan(
     done: Collection[str] = (),
     failed: Mapping[str, FactoryWagerError] | None = None,
 ) -> SyncPlan:
-    found = []
-    for each in changes:
-        if each.held is not None or each.action.value != "none":
-            held = failed[each.name].message if failed and each.name in failed else each.held
-            found.append(SyncChange(each.name, each.action.value, held, each.renamed, each.name in done))
-    return SyncPlan(found, seal)
+    sync_changes = []
+    for change in changes:
+        if change.held is not None or change.action.value != "none":
+            held = failed[change.name].message if failed and change.name in failed else change.held
+            sync_changes.append(SyncChange(change.name, change.action.value, held, change.renamed, change.name in done))
+    return SyncPlan(sync_changes, seal)

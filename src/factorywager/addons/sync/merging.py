@@ -100,7 +100,9 @@ class SyncConsent(NamedTuple):
     @property
     def as_json(self) -> dict[str, Any]:
         """The consent as JSON values. Two that allow the same are equal."""
-        return {name: each if isinstance(each, int | None) else sorted(each) for name, each in self._asdict().items()}
+        return {
+            name: value if isinstance(value, int | None) else sorted(value) for name, value in self._asdict().items()
+        }
 
 
 def merge(

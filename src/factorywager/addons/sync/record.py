@@ -41,7 +41,7 @@ class AppliedChange(NamedTuple):
 
 
 def _encode(item: AppliedChange) -> dict[str, Any]:
-    return {field: each for field, each in item._asdict().items() if field != "key" or each is not None}
+    return {field: value for field, value in item._asdict().items() if field != "key" or value is not None}
 
 
 def _decode(document: dict[str, Any]) -> AppliedChange:

@@ -47,9 +47,9 @@ def read_remotes(manifest: Manifest, service: str) -> Mapping[str, SyncRemote]:
         service: where the entries are in the store in use.
 
     Raises:
-        ArgumentValueError: two of them have an entry in common: each would undo the other's changes.
+        ArgumentValueError: two remotes have an entry in common: each would undo the other's changes.
     """
-    found: dict[str, SyncRemote] = {}
+    remotes: dict[str, SyncRemote] = {}
     for name, config in manifest.sync.items():
         direction = config.get("direction", "both")
         new = SyncRemote(
@@ -63,19 +63,20 @@ def read_remotes(manifest: Manifest, service: str) -> Mapping[str, SyncRemote]:
             pushes=direction != "pull",
             deletes=config.get("delete") == "both",
         )
-        for other in found.values():
+
+        for other in remotes.values():
             near = new.prefix.startswith(other.prefix) or other.prefix.startswith(new.prefix)
             if near and (new.store, new.there) == (other.store, other.there):
                 raise ArgumentValueError(
                     f"sync.{other.name} and sync.{name} cover the same secrets",
                     hint="give each remote its own `service` or `prefix`, or remove one",
                 )
-        found[name] = new
-    return found
+        remotes[name] = new
+    return remotes
 
 
 def select_remote(found: Mapping[str, SyncRemote], name: str | None) -> SyncRemote:
-    """The one of that name; without a name, the only one.
+    """Return the remote of that name; without a name, the only one.
 
     Raises:
         NotFoundError: there is none.

@@ -99,7 +99,7 @@ def list_forwarded_options(options: CommonOptions) -> list[str]:
 
 def suggest_fix(selection: ActionContext) -> str | None:
     """Return the command that fixes, or is suggested for, the reason why the entry needs attention."""
-    reasons = [each for each in selection.overview.needing_attention if each.ref == selection.ref]
+    reasons = [item for item in selection.overview.needing_attention if item.ref == selection.ref]
     for item in reasons:
         if (command := split_fix(item)[1]) is not None:
             return command
@@ -117,8 +117,8 @@ def split_fix(item: AttentionItem) -> tuple[str, str | None]:
 
 def find_suggested_command(text: str) -> str | None:
     """The words of the first command that a sentence names."""
-    found = _COMMAND.search(text)
-    return None if found is None else found[1]
+    match = _COMMAND.search(text)
+    return None if match is None else match[1]
 
 
 def is_interactive(command: str) -> bool:

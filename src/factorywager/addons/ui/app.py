@@ -62,7 +62,10 @@ class OverviewApp(PasteAwareApp, CommandRunnerApp, App[None]):
     ENABLE_COMMAND_PALETTE = False  # which can save a picture with a value
     HORIZONTAL_BREAKPOINTS = [(0, "-narrow"), (100, "-roomy"), (140, "-wide")]  # noqa: RUF012 - Textual's
     BINDINGS: ClassVar[list[BindingType]] = [
-        *(Binding(_KEYS.get(each.key, each.key), f"act('{each.key}')", each.label, priority=True) for each in ACTIONS),
+        *(
+            Binding(_KEYS.get(action.key, action.key), f"act('{action.key}')", action.label, priority=True)
+            for action in ACTIONS
+        ),
         Binding("slash", "filter", "filter", priority=True),  # see `NAVIGATION` for why
         Binding("ctrl+c", "interrupt", "quit", priority=True),
         Binding("escape", "cancel", "back"),
@@ -74,14 +77,16 @@ class OverviewApp(PasteAwareApp, CommandRunnerApp, App[None]):
     def __init__(self, options: CommonOptions) -> None:
         super().__init__(ansi_color=True)
         self.theme = "ansi-dark"
+
         self.failure: BaseException | None = None
         self.overview: Overview | None = None
         self.source = OverviewSource(options)
         self._given = list_forwarded_options(options)
         self._has_named_service = options.service is not None
         self._details: dict[Ref, tuple[datetime, EntryDetails]] = {}  # each with the overview's time
+
         self._is_gathering = False
-        self._wants_anew: bool | None = None  # whether to gather once more, and how
+        self._wants_anew: bool | None = None  # the `anew` of the next gathering; None if none is pending
         self._files: tuple[object, ...] = ()
         self._early_error: FactoryWagerError | None = None  # there was no screen yet that could show it
         self._is_open = False
@@ -122,7 +127,7 @@ class OverviewApp(PasteAwareApp, CommandRunnerApp, App[None]):
         """Close the store."""
         self.source.close()
 
-    # --- what is known ------------------------------------------------------------------------
+    # --- loading and showing the overview -----------------------------------------------------
 
     class Arrived(Message):
         """A further part of an overview."""
@@ -223,10 +228,10 @@ class OverviewApp(PasteAwareApp, CommandRunnerApp, App[None]):
             return
         loop = asyncio.get_running_loop()
         try:
-            found = await loop.run_in_executor(self.source.thread, self.source.read_details, overview, ref)
-        except FactoryWagerError:  # it is gone, or the store is
-            found = EntryDetails()
-        self._details[ref] = (overview.now, found)
+            details = await loop.run_in_executor(self.source.thread, self.source.read_details, overview, ref)
+        except FactoryWagerError:  # the entry or the store is gone
+            details = EntryDetails()
+        self._details[ref] = (overview.now, details)
         self._files = stat_watched_files()
         if ref == self.selected:
             self.show_details()
@@ -253,7 +258,7 @@ class OverviewApp(PasteAwareApp, CommandRunnerApp, App[None]):
             self._cannot_watch = True
 
     def _poll_for_changes(self) -> None:
-        """Gather anew when a file has changed, and now and then if the store reports nothing."""
+        """Reload when a file has changed, and periodically if the store does not report changes."""
         if self._is_gathering:
             return
         self._poll_count += 1
@@ -262,7 +267,7 @@ class OverviewApp(PasteAwareApp, CommandRunnerApp, App[None]):
         elif self._cannot_watch and self._poll_count % _POLLS_PER_RELOAD == 0:
             self.gather(anew=False)
 
-    # --- what the user does -------------------------------------------------------------------
+    # --- user input ---------------------------------------------------------------------------
 
     def on_row_list_selected(self, message: RowList.Selected) -> None:
         """Handle the selection of another service or entry."""
@@ -301,9 +306,9 @@ class OverviewApp(PasteAwareApp, CommandRunnerApp, App[None]):
 
     def action_switch_pane(self, step: int) -> None:
         """Focus the next pane or the previous one, without wrapping around."""
-        panes = [each for each in self.screen.focus_chain if isinstance(each, RowList | Pane)]
-        if self.focused in panes and 0 <= (at := panes.index(self.focused) + step) < len(panes):
-            self.screen.set_focus(panes[at])
+        panes = [widget for widget in self.screen.focus_chain if isinstance(widget, RowList | Pane)]
+        if self.focused in panes and 0 <= (index := panes.index(self.focused) + step) < len(panes):
+            self.screen.set_focus(panes[index])
 
     def action_interrupt(self) -> None:
         """Ctrl-C: stop a running command; quit if there is none, or if it was asked to stop before."""

@@ -52,7 +52,7 @@ class ChildCommand:
         self._process: StartedProcess | None = None
 
     async def run(self, value: bytes = b"") -> int:
-        """Run it to its end; returns its exit status.
+        """Run the command to its end; returns its exit status.
 
         Args:
             value: what it reads from standard input.
@@ -70,6 +70,7 @@ class ChildCommand:
         finally:
             for descriptor in (terminal, stdin_reader, stdout_writer):
                 os.close(descriptor)
+
         ends = asyncio.gather(
             asyncio.to_thread(_write_stdin, stdin_writer, value),
             self._read_stdout(stdout_reader),
@@ -81,12 +82,12 @@ class ChildCommand:
         return status
 
     def stop(self) -> None:
-        """Ask it to end, as Ctrl-C does."""
+        """Ask the command to end, as Ctrl-C does."""
         if self._process is not None and self._process.poll() is None:
             self._process.send_signal(signal.SIGTERM if os.name == "nt" else signal.SIGINT)
 
     async def _read_stdout(self, descriptor: int) -> None:
-        """Keep what it writes to standard output."""
+        """Collect the command's standard output."""
         try:
             while chunk := await asyncio.to_thread(_read, descriptor):
                 if len(self.out) < _MAX_OUTPUT_BYTES:
@@ -95,7 +96,7 @@ class ChildCommand:
             os.close(descriptor)
 
     async def _read_stderr(self, descriptor: int) -> None:
-        """Pass on what it writes to standard error."""
+        """Pass each line of the command's standard error to ``on_line``."""
         text, decoder = "", codecs.getincrementaldecoder("utf-8")("replace")  # a chunk may end inside a character
         try:
             while chunk := await asyncio.to_thread(_read, descriptor):
@@ -108,6 +109,7 @@ class ChildCommand:
                     text = text[text.rfind("\r") :]
         finally:
             os.close(descriptor)
+
         text += decoder.decode(b"", final=True)
         if _strip_escapes(text):
             self._on_line(_strip_escapes(text), False)

@@ -81,7 +81,7 @@ class CommandRunnerApp(App[None]):
 
     def action_act(self, key: str) -> None:
         """Run the action bound to a key."""
-        action = next(each for each in ACTIONS if each.key == key)
+        action = next(candidate for candidate in ACTIONS if candidate.key == key)
         selection = self.selection()
         if selection is None or self._command_running is not None or (action.of_entry and selection.ref is None):
             self.bell()
@@ -90,6 +90,7 @@ class CommandRunnerApp(App[None]):
         if words is None:
             self.bell()
             return
+
         self._command_words, self._command_ref, self._wants_value = words, selection.ref, False
         self._command_question = f"{action.explanation.capitalize()}?"
         panel = self.query_one(CommandPanel)
@@ -126,14 +127,14 @@ class CommandRunnerApp(App[None]):
     def action_confirm(self) -> None:
         """The user has answered yes."""
         self.focus_list()
-        words, found = self._command_words, self._check_command()
-        if found is None:
+        words, parsed = self._command_words, self._check_command()
+        if parsed is None:
             return
-        if self._takes_value(*found):
+        if self._takes_value(*parsed):
             self._wants_value = True
             hint = "Type or paste the value (hidden) and press Enter, or Esc to cancel"
             self.query_one(CommandPanel).ask(words, hint, hidden=True)
-        elif is_interactive(found[0]) or prints_values(*found):
+        elif is_interactive(parsed[0]) or prints_values(*parsed):
             self.run_in_terminal(words)
         else:
             self.start(words)
@@ -188,8 +189,8 @@ class CommandRunnerApp(App[None]):
             self._command_running = None
         command, options = parse_command(words)
         if command == "scan" and options.json and status in (0, *_FOUND):
-            found = self._copies = json.loads(running.out)["found"]
-            panel.add_line(f"Plaintext copies found: {len(found)}", Tone.SOON if found else Tone.GOOD)
+            copies = self._copies = json.loads(running.out)["found"]
+            panel.add_line(f"Plaintext copies found: {len(copies)}", Tone.SOON if copies else Tone.GOOD)
         else:
             for line in running.out.decode("utf-8", "replace").splitlines():
                 panel.add_line(line)
@@ -212,6 +213,7 @@ class CommandRunnerApp(App[None]):
             else:
                 panel.add_line(f"error: {error}", Tone.URGENT)
             return
+
         for note in result.notes:
             panel.add_line(note, Tone.QUIET)
         if result.value is None:
@@ -226,6 +228,7 @@ class CommandRunnerApp(App[None]):
         """Give the terminal to a command that asks questions there, on a screen that leaves nothing behind."""
         panel = self.query_one(CommandPanel)
         panel.start(words)
+
         handler = signal.getsignal(signal.SIGINT)
         try:
             with self.suspend():
@@ -245,6 +248,7 @@ class CommandRunnerApp(App[None]):
         except (SuspendNotSupported, PlatformError) as error:
             panel.add_line(str(error) or "This command is interactive. Run it in a terminal.", Tone.URGENT)
             return
+
         panel.add_line(
             "Done." if status == 0 else f"Exited with status {status}.", Tone.GOOD if status == 0 else Tone.URGENT
         )

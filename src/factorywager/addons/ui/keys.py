@@ -78,13 +78,13 @@ class KeyBar(Widget):
 
     def _list_visible_keys(self) -> list[tuple[str, str, str]]:
         available = self.size.width + 2 - sum(len(key) + len(label) + 3 for key, label, _ in _PINNED_KEYS)
-        found = []
-        for each in ACTIONS:
-            available -= len(each.key) + len(each.label) + 3
+        visible = []
+        for action in ACTIONS:
+            available -= len(action.key) + len(action.label) + 3
             if available < 0:
                 break
-            found.append((each.key, each.label, f"act('{each.key}')"))
-        return [*found, *_PINNED_KEYS]
+            visible.append((action.key, action.label, f"act('{action.key}')"))
+        return [*visible, *_PINNED_KEYS]
 
 
 class Help(ModalScreen[None]):
@@ -107,10 +107,12 @@ class Help(ModalScreen[None]):
         table = Table.grid(padding=(0, 2))
         table.add_column(style="bold", no_wrap=True)
         table.add_column(overflow="fold")
+
         for key, explanation in _NAVIGATION_HELP:
             table.add_row(key, explanation)
         table.add_row()
         table.add_row("", Text("Nothing is changed until you confirm with y.", "dim"))
+
         selection = self._selection
         for action in ACTIONS:
             text = Text(action.explanation)

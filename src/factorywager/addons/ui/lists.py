@@ -72,8 +72,8 @@ class RowList(ScrollView):
         """Show these rows in place of the others; the cursor stays on its row, or near it if that is gone."""
         before = self.selected
         self.rows = rows
-        self._at = [at for at, row in enumerate(rows) if row.key is not None and not row.is_continued]
-        keys = [rows[at].key for at in self._at]
+        self._at = [index for index, row in enumerate(rows) if row.key is not None and not row.is_continued]
+        keys = [rows[index].key for index in self._at]
         self._cursor = keys.index(before) if before in keys else max(0, min(self._cursor, len(keys) - 1))
         self.virtual_size = Size(self.scrollable_content_region.width, len(rows))
         self.refresh()
@@ -83,19 +83,19 @@ class RowList(ScrollView):
 
     def select(self, key: Ref | str) -> None:
         """Move the cursor to a row, if it is there."""
-        for number, at in enumerate(self._at):
-            if self.rows[at].key == key:
+        for number, index in enumerate(self._at):
+            if self.rows[index].key == key:
                 self._move_to(number)
 
     def render_line(self, y: int) -> Strip:
         """One line, as Textual asks for it."""
-        at = y + self.scroll_offset.y
+        index = y + self.scroll_offset.y
         width = self.scrollable_content_region.width
-        if at >= len(self.rows):
+        if index >= len(self.rows):
             return Strip.blank(width, self.rich_style)
-        is_chosen = bool(self._at) and self.rows[at].key == self.selected
+        is_chosen = bool(self._at) and self.rows[index].key == self.selected
         segments = []
-        for text, tone in self.rows[at].fit(width):
+        for text, tone in self.rows[index].fit(width):
             style = TONE_STYLES[tone]
             if is_chosen:
                 style = _SELECTED_STYLE if self.has_focus else style + Style(bold=True, dim=False)
@@ -119,8 +119,8 @@ class RowList(ScrollView):
 
     def on_click(self, event: events.Click) -> None:
         """Select the row under the mouse."""
-        at = event.y + self.scroll_offset.y
-        if at < len(self.rows) and (key := self.rows[at].key) is not None:
+        index = event.y + self.scroll_offset.y
+        if index < len(self.rows) and (key := self.rows[index].key) is not None:
             self.select(key)
 
     def on_resize(self) -> None:

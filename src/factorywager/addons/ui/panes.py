@@ -48,18 +48,21 @@ def render_details(overview: Overview, ref: Ref, found: EntryDetails | None, wid
                 yield [(f"{'' if number else mark:<2}", tone), (line, tone)]
             if command is not None:
                 yield from _wrap_field("  press f to run: ", f"fw {command}", width, Tone.PLAIN)
+
     head, where = ("from", overview.origins[ref].description) if ref in overview.origins else ("stored as", str(ref))
     yield from _wrap_field(f"{head:<{_LABEL_WIDTH}}", where, width, Tone.PLAIN)
-    info = next((each for each in overview.entries if Ref(each.service, each.name) == ref), None)
+    info = next((entry for entry in overview.entries if Ref(entry.service, entry.name) == ref), None)
     if info is None:
         yield [(f"Not found in {describe_store(overview.store)}.", Tone.QUIET)]
         return
+
     yield _render_field(
         "changed",
         f"{format_local(info.modified)}, {format_age(info.modified, overview.now)} ago" if info.modified else "-",
     )
     yield [*_render_field("expires", "")[:1], render_date(info.expires, overview.now)]
     yield from _render_usage(overview, ref, width)
+
     if found is None:
         return
     if found.is_protected:
@@ -97,7 +100,7 @@ def _render_usage(overview: Overview, ref: Ref, width: int) -> Iterator[list[Sty
     bars = max(8, min(CHART_DAYS // 3, width - _LABEL_WIDTH))
     yield [*_render_field("reads", "")[:1], (render_sparkline(usage, bars), Tone.GOOD)]
     yield _render_field("", f"{CHART_DAYS} days ago{'today':>{max(6, bars - 11)}}")
-    programs = sorted(usage.programs.items(), key=lambda each: (-each[1], each[0]))
+    programs = sorted(usage.programs.items(), key=lambda pair: (-pair[1], pair[0]))
     for program, times in programs[:3]:
         count = "once" if times == 1 else f"{times:,} times"
         yield from _wrap_field(" " * _LABEL_WIDTH, f"{program}, {count}", width, Tone.PLAIN)

@@ -70,8 +70,8 @@ class ListRow(NamedTuple):
         """The pieces for a line of this width."""
         left = width
         pieces = self.pieces() if callable(self.pieces) else self.pieces
-        for at, (text, tone, wanted) in enumerate(pieces):
-            available = left if at == len(pieces) - 1 else min(wanted, left)
+        for index, (text, tone, wanted) in enumerate(pieces):
+            available = left if index == len(pieces) - 1 else min(wanted, left)
             if available > 0:
                 yield fit_to_width(text, available), tone
             left -= available
@@ -112,7 +112,7 @@ def _wrap_row(key: Ref | str | None, mark: StyledText, text: StyledText, width: 
 def build_service_rows(overview: Overview, width: int) -> list[ListRow]:
     """The services, those of this directory first, each with its number of secrets and a mark for problems."""
     entries = Counter(info.service for info in overview.entries)
-    flagged = {each.ref.service for each in overview.needing_attention}
+    flagged = {item.ref.service for item in overview.needing_attention}
     listed = [service for service in overview.services if service in entries]
     available = max(4, width - 8)
     rows = []
@@ -210,11 +210,11 @@ def _mark_protected(overview: Overview, ref: Ref, name: str) -> str:
 def _by_service(
     overview: Overview, infos: Iterable[Info], excluded: Mapping[Ref, object]
 ) -> Iterator[tuple[str, list[Info]]]:
-    found: dict[str, list[Info]] = {service: [] for service in overview.services}
+    by_service: dict[str, list[Info]] = {service: [] for service in overview.services}
     for info in infos:
         if Ref(info.service, info.name) not in excluded:
-            found.setdefault(info.service, []).append(info)
-    return ((service, each) for service, each in found.items() if each)
+            by_service.setdefault(info.service, []).append(info)
+    return ((service, group) for service, group in by_service.items() if group)
 
 
 def _heading(text: str, width: int) -> list[ListRow]:

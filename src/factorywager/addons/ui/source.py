@@ -61,24 +61,26 @@ class OverviewSource:
         """
         if anew:
             self._close_session()
+
         session = self._get_session()
         try:
-            found = create_overview_builder(session, everywhere=None)
-        except ArgumentValueError as error:  # the manifest has a mistake; its entries are there all the same
-            found = create_overview_builder(session, everywhere=None, services=(session.settings.service,))
-            found.record_failure("the manifest", error)
-        parts = list(found.list_steps())
-        parts.insert(2, ("protected secrets", found.load_protected()))  # after the entries and the project
+            builder = create_overview_builder(session, everywhere=None)
+        except ArgumentValueError as error:  # the manifest is invalid, but its entries can still be listed
+            builder = create_overview_builder(session, everywhere=None, services=(session.settings.service,))
+            builder.record_failure("the manifest", error)
+
+        parts = list(builder.list_steps())
+        parts.insert(2, ("protected secrets", builder.load_protected()))  # after the entries and the project
         for name, part in parts:
             try:
                 session.run(part)
             except FactoryWagerError as error:
                 if name == "entries":
                     raise
-                found.record_failure(name, error)
+                builder.record_failure(name, error)
             if self._is_closed:
                 return
-            show(found.overview._replace(is_partial=part is not parts[-1][1]))
+            show(builder.overview._replace(is_partial=part is not parts[-1][1]))
 
     def read_details(self, overview: Overview, ref: Ref) -> EntryDetails:
         """What is known about one entry."""
@@ -169,7 +171,7 @@ def stat_watched_files() -> tuple[object, ...]:
 
 def _stat_file(path: str) -> object:
     try:
-        found = os.stat(path)
+        status = os.stat(path)
     except OSError:
         return None
-    return found.st_mtime_ns, found.st_size, found.st_ino
+    return status.st_mtime_ns, status.st_size, status.st_ino

@@ -88,6 +88,7 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
             f"file not found: {options.name}",
             hint="to restore a previous version of a secret, run `fw secret restore NAME`",
         )
+
     path = _choose_backup(session, options.name) if os.path.isdir(options.name) else options.name
     restorer = BackupRestorer(session.operations)
     with open_backup(path, partial(load_identities, session, path, options.key)) as backup:
@@ -96,6 +97,7 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
     for ref, outcome in restorer.outcomes.items():
         if outcome not in (RestoreOutcome.RESTORED, RestoreOutcome.REPLACED):  # the vault merges a service at once
             session.changes.entries.pop((session.store, ref), None)
+
     counts = Counter(restorer.outcomes.values())
     entries: list[EntryMerged] = [
         {"fate": outcome.value, "service": ref.service, "name": ref.name} for ref, outcome in restorer.outcomes.items()
@@ -113,6 +115,7 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
         "runs": {name: number for name, number in restorer.runs.items() if number},
         "dry_run": options.dry_run,
     }
+
     rows = _build_rows(session, restorer)
     changed = counts[RestoreOutcome.RESTORED] + counts[RestoreOutcome.REPLACED]
     notes = [f"{counts[RestoreOutcome.SAME]} already matched the backup."] if counts[RestoreOutcome.SAME] else []
@@ -142,6 +145,7 @@ def _choose_backup(session: Session, folder: str) -> str:
         names = find_newest_of_each(os.listdir(folder))
     except OSError as error:
         raise FileErrors().translate(error, folder, "read") from None
+
     paths = [os.path.join(folder, name) for name in names]
     if not paths:
         raise ArgumentValueError(
@@ -152,6 +156,7 @@ def _choose_backup(session: Session, folder: str) -> str:
             f"{folder} has backups from several computers, installations or stores",
             hint=f"pass one of these, which are the newest of each: {join_arguments(paths)}",
         )
+
     session.output.note(f"Using the newest backup, {paths[0]}.")
     return paths[0]
 
@@ -174,13 +179,14 @@ def _describe_protection(session: Session, restorer: BackupRestorer) -> list[str
 
 
 def _build_rows(session: Session, restorer: BackupRestorer) -> list[tuple[str, str, str]]:
-    """The entries that a person should know of, the most urgent first."""
+    """Return the rows for the entries that the user should know of, the most urgent first."""
     rows = [
-        ("failed", "-" if each.service is None else f"{each.service}/{each.name}", each.message)
-        for each in restorer.failed
+        ("failed", "-" if error.service is None else f"{error.service}/{error.name}", error.message)
+        for error in restorer.failed
     ]
+
     for outcome in (RestoreOutcome.CONFLICT, RestoreOutcome.NEWER, RestoreOutcome.REPLACED):
-        refs = sorted(ref for ref, each in restorer.outcomes.items() if each is outcome)
+        refs = sorted(ref for ref, actual in restorer.outcomes.items() if actual is outcome)
         detail = _DETAILS[outcome][not restorer.takes_history]
         rows += [
             (

@@ -81,14 +81,19 @@ def list_fixes(
         store_option: `` --store NAME`` if the user has selected a store on the command line.
         protected: the store's protected secrets.
     """
-    stored = [name for each in exposures if each.kind == "store" for name in each.names]
+    stored = [name for exposure in exposures if exposure.kind == "store" for name in exposure.names]
     adviser = _Adviser(store_option, FixPlanner(stored, protected))
-    with warnings.catch_warnings(action="ignore"):  # those of dry runs
+    with warnings.catch_warnings(action="ignore"):  # hide the dry runs' warnings
         # A tool's own file has the first claim to an entry.
-        fixes = {each: adviser.choose_fix(each) for each in sorted(exposures, key=lambda each: not each.is_in_use)}
+        fixes = {
+            exposure: adviser.choose_fix(exposure)
+            for exposure in sorted(exposures, key=lambda exposure: not exposure.is_in_use)
+        }
     return [
-        fixes[each]._replace(steps=(*fixes[each].steps, _COMMITTED)) if each.is_committed else fixes[each]
-        for each in exposures
+        fixes[exposure]._replace(steps=(*fixes[exposure].steps, _COMMITTED))
+        if exposure.is_committed
+        else fixes[exposure]
+        for exposure in exposures
     ]
 
 
@@ -111,6 +116,7 @@ class _Adviser:
             return self._fix_mcp_file(exposure.files[0])
         if exposure.kind in ("login", "text"):
             return self._fix_login(exposure)
+
         # A manifest in the home directory would serve everything below it, and one in ~/.TOOL nothing that uses it.
         folder = exposure.project or ""
         is_of_tool = shorten_path(folder).startswith(f"~{os.sep}.") and not os.path.lexists(f"{folder}/.git")
@@ -131,11 +137,13 @@ class _Adviser:
         preview = FixPreview(True) if self._deadline.passed else _run_dry_run(dry_run)
         if preview.clashing:
             return self._split_project(exposure, folder, preview.clashing)
+
         files = [make_relative_path(file, folder) for file in exposure.files]
         file_arguments = [] if set(files) <= set(COMMON_DOTENV_NAMES) else map(quote_path, files)
         target = f"{folder}/." if folder.endswith("\n") else folder  # a command substitution drops final newlines
         command = " ".join(["fw import", *file_arguments]) + self._format_options(preview)
         in_folder = partial(chain_commands, directory=quote_path(target))
+
         if preview.moves and preview.protected:  # not automatic, because the stored value may be the newer one
             return _make_manual(
                 f"A protected value is already stored for {', '.join(preview.protected)}, and cannot be compared. "
@@ -233,6 +241,7 @@ def _fix_key(path: str) -> ExposureFix:
             "ssh rejects keys on a drive without file permissions. Move the key to ~/.ssh in Linux, or use Windows' "
             f"`ssh-keygen.exe -p -f {quote_path(os.path.basename(path))}` in its folder."
         )
+
     try:
         is_accepted = sys.platform == "win32" or os.stat(path).st_mode & 0o277 == 0o200
     except OSError:

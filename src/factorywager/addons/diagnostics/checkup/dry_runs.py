@@ -134,7 +134,7 @@ class FixPlanner:
         for file in exposure.files:
             source = yield from value_files.read_value_file(file, form, deadline)
             chosen = select_values([source], MigrationSelection(secrets=True), DEFAULT_SERVICE)
-            moved.update(each.found.key for each in chosen if each.found.slots)
+            moved.update(value.found.key for value in chosen if value.found.slots)
         left = [name for name in exposure.names if name not in moved]
         notes = (f"`fw secret migrate` leaves {', '.join(left)}, which the shell computes.",) if left else ()
         settings = moved.intersection(NAME_OF_VARIABLE).difference(exposure.names)  # such as DATABASE_HOST
@@ -245,7 +245,7 @@ def slugify_path(path: str) -> str:
 
 
 def _list_entries(jobs: Iterable[MigrationJob]) -> dict[Ref, str]:
-    return {Ref(job.service, each.name): each.found.value for job in jobs for each in job.chosen}
+    return {Ref(job.service, value.name): value.found.value for job in jobs for value in job.chosen}
 
 
 def _list_exposed_names(source: CredentialFile, raw: bytes) -> list[str]:

@@ -107,6 +107,7 @@ def list_locations(home: str, environment: Mapping[str, str]) -> Iterator[tuple[
     homes = [home, variables.get("HOME", "")] if sys.platform == "win32" else [home]  # git, npm and ssh prefer HOME
     # On macOS, a look into Documents opens a privacy dialog.
     folders = {"$CONFIG": config, "$DOCUMENTS": [] if sys.platform == "darwin" else ["~/Documents"]}
+
     for tool, form, *paths in map(str.split, _TABLE.strip().splitlines()):
         for path in paths:
             first, _, rest = path.replace("+", " ").partition("/")

@@ -82,12 +82,14 @@ def examine_file(source: CredentialFile, raw: bytes) -> Iterator[Exposure | Chec
     if source.form == "unknown":
         yield from _examine_unknown(source, raw)
         return
+
     if source.form == "key":
         if not (keys := list_keys(raw)):
             yield from _examine_text(source._replace(tool="other"), raw)
         elif any(key.protection == "none" for key in keys):
             yield Exposure("ssh-key", "key without a passphrase", (source.path,), tool=source.tool)
         return
+
     if _is_encrypted(raw):
         return
     try:
@@ -139,6 +141,7 @@ def _examine_text(source: CredentialFile, raw: bytes) -> list[Exposure]:
     name = os.path.basename(source.path)
     if source.tool == "history":
         raw = raw.replace(b"\\040", b" ")  # as libedit writes a space
+
     lines = _find_lines(raw, is_strict=is_code(name))
     if (
         not lines
@@ -149,6 +152,7 @@ def _examine_text(source: CredentialFile, raw: bytes) -> list[Exposure]:
         lines = _find_login(source.path, raw)
     if not lines:
         return []
+
     if raw.startswith(b"-----BEGIN ") and list_keys(raw):
         return [_build_exposure(source._replace(tool="key"), "text", lines)._replace(what="private key")]
     row = _build_exposure(source, "text", lines)
@@ -262,11 +266,13 @@ def _examine_values(source: CredentialFile, raw: bytes) -> Iterator[Exposure]:
         found_values = (
             list(_read_script(raw)) if is_script else registry.by_name(source.form).read(raw, source.path, {})
         )
-        names = [found.key for found in found_values if _is_secret(found, kind)]
+        names = [candidate.key for candidate in found_values if _is_secret(candidate, kind)]
+
     if names:
         yield _build_exposure(source, kind, names)
+
     # Values such as "https://u:TOKEN@$HOST" are not settled yet.
-    settled = [found for found in found_values if found.origin is None or found.key in names]
+    settled = [candidate for candidate in found_values if candidate.origin is None or candidate.key in names]
     if kind != "login" and (lines := _find_lines(raw, settled)):
         yield _build_exposure(source, "text", lines)
 
@@ -296,7 +302,7 @@ def _find_lines(raw: bytes, judged_already: Iterable[FoundValue] = (), *, is_str
         is_strict: whether a value of no known shape must look generated, because the file is full of other words.
     """
     data = decode_file_text(raw).encode()
-    values = [(found.line or 0, found.value.count("\n")) for found in judged_already]
+    values = [(judged.line or 0, judged.value.count("\n")) for judged in judged_already]
     covered = {line for first, more in values for line in range(first, first + more + 1)}
     lines = {
         data.count(b"\n", 0, hit.begin) + 1
@@ -355,6 +361,7 @@ def _build_exposure(source: CredentialFile, kind: ExposureKind, names: Sequence[
         what = f"{source.tool.partition('-')[0]} credentials".removeprefix("other ")
     elif kind == "text":
         what = f"secret on {names[0]}" if len(names) == 1 else _describe_lines(names)
+
     project = _find_project(os.path.dirname(source.path)) if kind == "dotenv" else None
     return Exposure(
         kind=kind,

@@ -127,14 +127,16 @@ class _Search:
                     worker = self._worker = threading.Thread(target=self._work, name="checkup", daemon=True)
                     self._current = (self._paths[0], time.monotonic())
                     worker.start()
+
             worker.join(min(0.1, seconds))
             if self._failure is not None:
                 raise self._failure
             if not worker.is_alive():
                 return
+
             with self._lock:
                 (path, began), before, now = self._current, now, time.monotonic()
-                is_dialog = now - began > _SLOW_SECONDS and any(is_within(path, each) for each in self._guarded)
+                is_dialog = now - began > _SLOW_SECONDS and any(is_within(path, folder) for folder in self._guarded)
                 if is_dialog and dialog_seconds > 0:
                     dialog_seconds -= now - before
                     deadline += now - before
@@ -150,6 +152,7 @@ class _Search:
                     self._worker = None
                     advice = "; if macOS asks for access, allow it and run `fw checkup` again" if is_dialog else ""
                     self.gaps.append(CheckupGap(path, f"no response in {now - began:.0f} s{advice}"))
+
             what = "waiting: answer macOS's dialog if there is one" if is_dialog else "checking folders"
             on_progress(Progress(what, len(self._folders)))
 
@@ -166,10 +169,12 @@ class _Search:
                         self.gaps.append(result)
                     else:
                         self.exposures.append(result)
+
                 if not any(self.queues):
                     return
                 task = next(filter(None, self.queues)).popleft()
                 self._current = (task.path, time.monotonic())
+
             results = []
             try:
                 results.extend(task.run())
@@ -360,12 +365,14 @@ def _is_system_link(link: os.DirEntry[str]) -> bool:
 def _merge_projects(exposures: Sequence[Exposure]) -> list[Exposure]:
     """Sort the rows, and make one of each project's dotenv files."""
     rows: dict[object, Exposure] = {}
-    for each in sorted(exposures, key=lambda each: (get_args(ExposureKind).index(each.kind), each.files)):
-        key = each.project if each.kind == "dotenv" and each.is_in_use else each
+    for exposure in sorted(
+        exposures, key=lambda exposure: (get_args(ExposureKind).index(exposure.kind), exposure.files)
+    ):
+        key = exposure.project if exposure.kind == "dotenv" and exposure.is_in_use else exposure
         if (first := rows.get(key)) is not None:
-            names = (*first.names, *each.names)
-            merged = first._replace(files=(*first.files, *each.files), names=names, what=describe_names(names))
-            rows[key] = merged._replace(is_committed=first.is_committed or each.is_committed)
+            names = (*first.names, *exposure.names)
+            merged = first._replace(files=(*first.files, *exposure.files), names=names, what=describe_names(names))
+            rows[key] = merged._replace(is_committed=first.is_committed or exposure.is_committed)
         else:
-            rows[key] = each
+            rows[key] = exposure
     return list(rows.values())

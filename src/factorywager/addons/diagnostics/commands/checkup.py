@@ -61,6 +61,7 @@ def run(session: Session, options: Options) -> Result[Checkup]:
         exposures, gaps, files, covers_home = search_files(
             paths, os.environ, options.timeout, progress, may_wait=may_wait
         )
+
     store = ""
     protected: set[Ref] = set()
     if covers_home:
@@ -73,34 +74,40 @@ def run(session: Session, options: Options) -> Result[Checkup]:
         except FactoryWagerError as error:
             gaps.append(CheckupGap(describe_store(session.store), error.message))
         store = describe_store(session.store)
+
     places = {"environment": "environment", "store": store}
     session.output.progress("checking that each fix would work")
     try:
         fixes = list_fixes(exposures, session.store_option, protected)
     finally:
         session.output.progress(None)
-    rows = [(each.files or (places[each.kind],), each, fix) for each, fix in zip(exposures, fixes, strict=True)]
-    plaintext = sum(each.kind != "store" for each in exposures)
+
+    rows = [
+        (exposure.files or (places[exposure.kind],), exposure, fix)
+        for exposure, fix in zip(exposures, fixes, strict=True)
+    ]
+    plaintext = sum(exposure.kind != "store" for exposure in exposures)
     notes = [f"Not checked: {shorten_path(gap.where)}: {gap.why}" for gap in gaps[:_MAX_GAPS]]
     if len(gaps) > _MAX_GAPS:
         notes.append(f"Not checked: {len(gaps) - _MAX_GAPS:,} more (see --json)")
     notes.append(f"Not searched: {', '.join(NOT_SEARCHED)}. For those, run `fw scan --unknown PATH`.")
+
     return Result(
         lambda: {
             "paths": paths,
             "files_checked": files,
             "findings": [
                 {
-                    "kind": each.kind,
+                    "kind": exposure.kind,
                     "where": where[0],
-                    "files": list(each.files),
-                    "tool": each.tool,
-                    "what": each.what,
-                    "names": list(each.names),
+                    "files": list(exposure.files),
+                    "tool": exposure.tool,
+                    "what": exposure.what,
+                    "names": list(exposure.names),
                     "command": fix.command and adapt_program_name(fix.command),
                     "steps": [adapt_program_name(step.replace("NAME", fix.variable or "NAME")) for step in fix.steps],
                 }
-                for where, each, fix in rows
+                for where, exposure, fix in rows
             ],
             "unchecked": [{"where": gap.where, "why": gap.why} for gap in gaps],
             "not_searched": list(NOT_SEARCHED),

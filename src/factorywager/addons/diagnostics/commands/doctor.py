@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 
 _COLOURS = {"ok": GREEN, "note": YELLOW, "problem": RED}
 
-# Sections and checks keep their names in the JSON document; people see these.
+# Sections and checks keep their names in the JSON document; the text output shows these instead.
 _TITLES = {
     "surroundings": "environment",
     "providers": "available stores",
@@ -71,12 +71,14 @@ def run(session: Session, options: Options) -> Result[Examination]:
                 report.sections.setdefault("project", []).append(
                     Diagnosis("note", "two spellings", detail, f"if you do not need {other.name}, run `{command}`")
                 )
+
     for detail, hint in session.run(find_hook_warnings()):
         report.sections.setdefault("project", []).append(Diagnosis("problem", "git hooks", detail, hint))
     for warning in session.run(find_timer_warnings(datetime.now(UTC))):
         report.sections["records"].append(Diagnosis("problem", "backup timer", warning))
     if hook_findings := check_start_hooks():
         report.sections[_START_HOOKS] = hook_findings
+
     status = CorruptError.exit_status if report.damaged else 0
     if report.failure is not None:
         status = report.failure.exit_status
@@ -85,19 +87,20 @@ def run(session: Session, options: Options) -> Result[Examination]:
     if hook_findings:  # a hook fails silently, so show that it was tested
         sections[_START_HOOKS] = hook_findings
     lines = [line for title, findings in sections.items() if findings for line in _format_section(title, findings)]
+
     return Result(
         lambda: {
             "store": session.store,
             "works": report.failure is None,
             "exit_status": status,
             "settings": [
-                {"name": each.name, "variable": each.variable, "value": each.value, "origin": each.origin}
-                for each in report.settings
+                {"name": setting.name, "variable": setting.variable, "value": setting.value, "origin": setting.origin}
+                for setting in report.settings
             ],
             "sections": {
                 title: [
-                    {"state": found.state, "what": found.what, "detail": found.detail, "hint": found.hint}
-                    for found in findings
+                    {"state": finding.state, "what": finding.what, "detail": finding.detail, "hint": finding.hint}
+                    for finding in findings
                 ]
                 for title, findings in report.sections.items()
             },
@@ -118,7 +121,7 @@ def _describe_state(report: doctor.DoctorReport) -> str:
 def _format_section(title: str, findings: Sequence[Diagnosis]) -> list[str]:
     lines = [colorize(_TITLES.get(title, title), BOLD)]
     if title != "settings":
-        findings = [each._replace(what=_CHECKS.get(each.what, each.what)) for each in findings]
+        findings = [finding._replace(what=_CHECKS.get(finding.what, finding.what)) for finding in findings]
     width = max((len(finding.what) for finding in findings), default=0)
     below = width + 13 if width < 28 else 11  # where a narrow terminal shows what does not fit
     for finding in findings:

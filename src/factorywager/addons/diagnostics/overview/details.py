@@ -70,11 +70,11 @@ def _describe_rotation(declaration: Declaration) -> list[str]:
     if not config:
         return []
     driver = config.get("driver")
-    found = ["manual: you enter the new value"] if driver == "by-hand" else []
-    found += [f"updates {driver}"] if driver not in (None, "by-hand") else []
-    found += [f"also updates {other}" for other in config.get("also", ())]
+    lines = ["manual: you enter the new value"] if driver == "by-hand" else []
+    lines += [f"updates {driver}"] if driver not in (None, "by-hand") else []
+    lines += [f"also updates {other}" for other in config.get("also", ())]
     if declaration.overlap is not None:
-        found.append(f"the old value stays valid for {declaration.overlap}")
+        lines.append(f"the old value stays valid for {declaration.overlap}")
     if declaration.window is not None:
-        found.append(f"only between {str(declaration.window).replace('-', ' and ')}")
-    return found
+        lines.append(f"only between {str(declaration.window).replace('-', ' and ')}")
+    return lines

@@ -112,7 +112,7 @@ class Overview(OverviewFields):
 
     @cached_property
     def findings(self) -> Sequence[AttentionItem]:
-        """Everything that deserves a look, the most urgent first."""
+        """All findings, the most urgent first."""
         return find_attention_items(
             self.entries,
             self.now,
@@ -128,7 +128,7 @@ class Overview(OverviewFields):
     @cached_property
     def needing_attention(self) -> Sequence[AttentionItem]:
         """The entries that need attention."""
-        return [each for each in self.findings if each.why is not AttentionReason.FREE]
+        return [finding for finding in self.findings if finding.why is not AttentionReason.FREE]
 
     @cached_property
     def causes(self) -> Sequence[str]:
@@ -145,7 +145,7 @@ class Overview(OverviewFields):
         return self.variables.get(ref, ref.name)
 
     def get_label(self, ref: Ref) -> str:
-        """The same, with the profile or service where the name alone could mean another secret."""
+        """Like `get_name`, with the profile or service where the name alone could mean another secret."""
         if ref not in self.variables:
             return ref.name if ref.service in self.services[:1] else str(ref)
         if ref.service in self.services:

@@ -62,7 +62,7 @@ def check_page_path(path: str) -> Flow[None]:
 
 
 def render_html(overview: Overview, shown: Callable[[str], str]) -> str:
-    """The page.
+    """Return the overview as an HTML page.
 
     Args:
         shown: writes invisible characters, and those that reorder text, as escapes.
@@ -79,18 +79,22 @@ class _Page:
         overview = self._overview
         title = overview.project or overview.store
         attention_items = overview.needing_attention
+
         yield '<!DOCTYPE html>\n<html lang="en"><head><meta charset="utf-8">'
         yield '<meta name="viewport" content="width=device-width,initial-scale=1">'
         yield f'<meta http-equiv="Content-Security-Policy" content="{_POLICY}">'
         yield f"<title>{self._escape(title)} - fw status</title><style>{_STYLE}</style></head><body>"
+
         yield f"<h1>{self._render_name(title)}</h1>"
         yield f'<p class="{"soon" if overview.has_problems else "good"}">{self._escape(format_summary(overview))}</p>'
         yield f'<p class="quiet">{overview.now.astimezone():%Y-%m-%d %H:%M}. This report contains no secret values.</p>'
         yield from (f"<p>{self._render_sentence(note)}</p>" for note in (*describe_missing(overview), *overview.causes))
+
         if attention_items:
             yield "<h2>Needs attention</h2><table><thead><tr><th>secret<th>problem<th>details</tr></thead><tbody>"
             yield from map(self._render_finding, attention_items)
             yield "</tbody></table>"
+
         for service, infos in groupby(overview.entries, lambda info: info.service):
             yield f"<h2>{self._render_name(service)}</h2><table class='all'><thead>"
             yield (
@@ -99,6 +103,7 @@ class _Page:
             )
             yield from map(self._render_entry, infos)
             yield "</tbody></table>"
+
         if notes := list_unchecked(overview):
             yield "<h2>Not checked</h2>"
             yield from (f'<p class="quiet">{self._render_sentence(note)}</p>' for note in notes)
@@ -145,8 +150,8 @@ def _render_chart(usage: EntryUsage) -> str:
     counts = usage.counts(_BARS)
     most = max(counts) or 1
     bars = "".join(
-        f'<rect x="{4 * at}" y="{16 - 16 * count / most:.1f}" width="3" height="{16 * count / most:.1f}"/>'
-        for at, count in enumerate(counts)
+        f'<rect x="{4 * index}" y="{16 - 16 * count / most:.1f}" width="3" height="{16 * count / most:.1f}"/>'
+        for index, count in enumerate(counts)
         if count
     )
     total = f"{sum(counts):,} reads"

@@ -32,14 +32,14 @@ def format_summary(overview: Overview) -> str:
 
 def describe_outcome(overview: Overview) -> str:
     """``no problems found``, or ``2 need attention, 1 missing``."""
-    attention_count = len({each.ref for each in overview.needing_attention})
+    attention_count = len({item.ref for item in overview.needing_attention})
     problems = {
         f"{attention_count} {'needs' if attention_count == 1 else 'need'} attention": attention_count,
         f"{len(overview.missing)} missing": overview.missing,
         format_count(len(overview.causes), "warning"): overview.warnings,
         "some could not be checked": overview.failures,
     }
-    return ", ".join(text for text, found in problems.items() if found) or "no problems found"
+    return ", ".join(text for text, is_present in problems.items() if is_present) or "no problems found"
 
 
 def list_notes(overview: Overview, *, verbose: bool = False) -> list[str]:
@@ -72,11 +72,11 @@ def _summarize_unchecked(overview: Overview) -> list[str]:
 
 def _list_unscanned(overview: Overview) -> list[str]:
     report = overview.report
-    return [] if report is None else [f"{each.path} was not scanned: {each.why}" for each in report.unsearched]
+    return [] if report is None else [f"{skipped.path} was not scanned: {skipped.why}" for skipped in report.unsearched]
 
 
 def list_unchecked(overview: Overview) -> list[str]:
-    """What could not be found out, and why."""
+    """Return what could not be checked, and why."""
     unsearched = _list_unscanned(overview)
     if not overview.is_searched:
         unsearched = [f"plaintext copies were not checked: run `fw status .{overview.option}` to scan this directory"]
@@ -86,7 +86,7 @@ def list_unchecked(overview: Overview) -> list[str]:
 
 def _describe_no_policy(overview: Overview) -> list[str]:
     """A note on the entries that never become due."""
-    entries = sum(each.why is AttentionReason.FREE for each in overview.findings)
+    entries = sum(finding.why is AttentionReason.FREE for finding in overview.findings)
     if not entries:
         return []
     how = f"run `fw set NAME --expires 90d{overview.option}` to set one"
@@ -114,11 +114,13 @@ def _describe_backup_state(overview: Overview) -> list[str]:
             f"The backup {overview.spared} has secrets that newer backups lack. Restore it with `fw store restore`, "
             f"or delete it."
         ]
+
     saved = overview.saved
     if saved is not None and saved > overview.now - BACKUP_REMINDER_AGE:
         return []
     if not overview.unsaved:
         return []
+
     why = "not backed up" if saved is None else f"changed since the last backup on {saved.astimezone():%Y-%m-%d}"
     return [
         f"{format_count(overview.unsaved, 'secret')} {why}. Run `fw store backup FILE{overview.option}` to "

@@ -37,11 +37,11 @@ class EntryUsage(NamedTuple):
 
     def counts(self, number: int) -> list[int]:
         """The reads of the last `CHART_DAYS`, in so many parts, the earliest first."""
-        found = [0] * number
+        buckets = [0] * number
         for ago, reads in self.days.items():
             if ago < CHART_DAYS:
-                found[number - 1 - ago * number // CHART_DAYS] += reads
-        return found
+                buckets[number - 1 - ago * number // CHART_DAYS] += reads
+        return buckets
 
 
 def count_usage(activity: AuditActivity, now: datetime) -> dict[Ref, EntryUsage]:
@@ -51,6 +51,7 @@ def count_usage(activity: AuditActivity, now: datetime) -> dict[Ref, EntryUsage]
         now: aware.
     """
     moment = round(now.timestamp() * 1e6)
+
     # A project's entries are read together, so each set of entries is counted once, and then shared out.
     days: dict[tuple[Ref, ...], dict[int, int]] = defaultdict(dict)
     programs: dict[tuple[Ref, ...], Counter[str]] = defaultdict(Counter)
@@ -62,29 +63,31 @@ def count_usage(activity: AuditActivity, now: datetime) -> dict[Ref, EntryUsage]
                 programs[refs][program] += len(times)
                 latest = (times[-1], segment, lines[-1], program)
                 last[refs] = max(latest, last.get(refs, latest))
+
     sets: dict[Ref, list[tuple[Ref, ...]]] = defaultdict(list)
     for refs in last:
         for ref in refs:
             sets[ref].append(refs)
-    found = {}
-    for ref, every in sets.items():
-        time, _, _, program = max(last[refs] for refs in every)
+
+    usage = {}
+    for ref, groups in sets.items():
+        time, _, _, program = max(last[refs] for refs in groups)
         by_day, by_program = Counter[int](), Counter[str]()
-        for refs in every:
+        for refs in groups:
             by_day.update(days[refs])
             by_program.update(programs[refs])
-        found[ref] = EntryUsage(datetime.fromtimestamp(time / 1e6, UTC), program, by_day, by_program)
-    return found
+        usage[ref] = EntryUsage(datetime.fromtimestamp(time / 1e6, UTC), program, by_day, by_program)
+    return usage
 
 
 def _add_days(days: dict[int, int], times: Sequence[int], now: int) -> None:
     """Count sorted times by the days that have passed since; a time in the future counts for today."""
-    at = 0
-    while at < len(times):
-        ago = max(0, (now - times[at]) // _DAY)
-        end = bisect_right(times, now - ago * _DAY, at) if ago else len(times)
-        days[ago] = days.get(ago, 0) + end - at
-        at = end
+    start = 0
+    while start < len(times):
+        ago = max(0, (now - times[start]) // _DAY)
+        end = bisect_right(times, now - ago * _DAY, start) if ago else len(times)
+        days[ago] = days.get(ago, 0) + end - start
+        start = end
 
 
 def read_activity(

@@ -138,7 +138,7 @@ def _name_value(inventory: Inventory, place: ValueLocation) -> Ref | None:
     """The key for a secret that has no entry in any store, such as one from the environment."""
     if place.error or not (place.is_used and place.declaration.secret):
         return None
-    if any(each.ref and each.resolver is place.resolver for each in inventory.list_places(place.variable)):
+    if any(other.ref and other.resolver is place.resolver for other in inventory.list_places(place.variable)):
         return None
     return Ref(place.resolver.manifest.find_home_service(place.variable), place.declaration.entry)
 
@@ -191,10 +191,11 @@ def _list_missing_in_folder(inventory: Inventory, resolver: Resolver, names: Seq
 def _has_value(inventory: Inventory, resolver: Resolver, name: str) -> bool:
     """A place that could not be read counts, and so does one that an app inherits, which is listed only once."""
     declaration, services = resolver.manifest.declarations[name], resolver.manifest.services_of(name)
-    file = resolver.dotenv.find_fallback(name, lambda _, each: each.mode in resolver.manifest.profiles)
+    file = resolver.dotenv.find_fallback(name, lambda _, dotenv_file: dotenv_file.mode in resolver.manifest.profiles)
     if file is not None and not file.lines[name].refers_to_store:
         return True
     return (declaration.default is not None and resolver.may_default(declaration)) or any(
-        each.is_used and (each.resolver is resolver or (each.ref.service in services if each.ref else each.is_selected))
-        for each in inventory.list_places(name)
+        place.is_used
+        and (place.resolver is resolver or (place.ref.service in services if place.ref else place.is_selected))
+        for place in inventory.list_places(name)
     )

@@ -33,7 +33,7 @@ def report_revocations(
     """The result of revoking these leases; the command ends with the first failure, once all are reported."""
     done = [journal for journal, failure in found if failure is None]
     failures = {get_lease_id(journal): failure for journal, failure in found if failure is not None}
-    names = ", ".join(f"{each.items[0].source} ({get_lease_id(each)})" for each in done)
+    names = ", ".join(f"{journal.items[0].source} ({get_lease_id(journal)})" for journal in done)
     what = "Would revoke" if dry_run else "Revoked"
     return Result(
         lambda: {"revoked": list(map(get_lease_id, done)), "failed": list(failures), "dry_run": dry_run},

@@ -25,7 +25,7 @@ class Options(CommonOptions):
 
 def run(session: Session, options: Options) -> Result[list[LeaseShown]]:
     with open_lease_ledger(session) as leases:
-        found: list[LeaseShown] = [
+        documents: list[LeaseShown] = [
             {
                 "lease": get_lease_id(journal),
                 "source": journal.items[0].source,
@@ -36,19 +36,21 @@ def run(session: Session, options: Options) -> Result[list[LeaseShown]]:
             }
             for journal in session.run(leases.list_open())
         ]
+
     rows = [
         (
-            each["lease"],
-            each["source"],
-            each["project"],
-            each["place"],
-            each["begun"],
-            "exited" if each["left"] else "running",
+            lease["lease"],
+            lease["source"],
+            lease["project"],
+            lease["place"],
+            lease["begun"],
+            "exited" if lease["left"] else "running",
         )
-        for each in found
+        for lease in documents
     ]
+
     return Result(
-        lambda: found,
+        lambda: documents,
         table=Table(("LEASE", "SOURCE", "PROJECT", "FROM", "STARTED", "COMMAND"), rows, ("FROM", "PROJECT"))
         if rows
         else None,

@@ -30,16 +30,18 @@ def run(session: Session, options: Options) -> Result[LeasesRevoked]:
         raise ArgumentValueError(
             "specify the lease to revoke", hint="run `fw store lease list` to see the active leases"
         )
+
     with open_lease_ledger(session) as leases:
-        every = session.run(leases.list_open())
+        open_leases = session.run(leases.list_open())
         chosen: dict[str, LeaseJournal] = {}
         for name in options.leases:
-            found = find_leases(every, name)
-            if not found:
+            matching = find_leases(open_leases, name)
+            if not matching:
                 raise NotFoundError(
                     f"lease {name!r} not found", hint="run `fw store lease list` to see the active leases"
                 )
-            chosen.update({each.identity: each for each in found})
+            chosen.update({journal.identity: journal for journal in matching})
+
         ended: list[tuple[LeaseJournal, StoreError | None]] = []
         for journal in chosen.values():
             failure = None
@@ -51,4 +53,5 @@ def run(session: Session, options: Options) -> Result[LeasesRevoked]:
                     if options.forget:
                         session.run(leases.forget(journal))
             ended.append((journal, failure))
+
     return report_revocations(ended, dry_run=options.dry_run)

@@ -31,6 +31,7 @@ def build_record(session: Session, options: Options, project: Project, known: Se
     """Return the record of the target that the command line describes; an empty one if it is new."""
     host, profiles = str(options.host), tuple(project.manifest.profiles)
     _check_arguments(host, options.arguments)
+
     others = [name for name in project.profiles if name != DEFAULT_PROFILE]
     if not session.settings.profiles and (others or not options.only):
         advice = f"add --profile {' or '.join(others)}" if others else "name each secret with --only NAME"
@@ -38,6 +39,7 @@ def build_record(session: Session, options: Options, project: Project, known: Se
             "no profile is selected, so this would push your development values",
             hint=f"{advice}; or add --profile {DEFAULT_PROFILE} if those are the values that the host needs",
         )
+
     environment = options.environment or ""
     if host == "vercel" and not environment:
         environment = normalize_modes(profiles[-1:]).pop()
@@ -49,10 +51,11 @@ def build_record(session: Session, options: Options, project: Project, known: Se
         raise ArgumentValueError(
             "--environment is only for Vercel", hint="put the CLI's own option after --, such as `-- --env staging`"
         )
+
     target = PushTarget(host, _get_folder(project), profiles, environment, options.arguments)
     label = format_label(target, HOSTS[host].title)
     new = PushRecord(target, label, project.root, scope=None, is_complete=False, secrets={})
-    record = next((each for each in known if each.target == target), new)
+    record = next((earlier for earlier in known if earlier.target == target), new)
     return record._replace(scope=options.scope or record.scope, is_complete=record.is_complete or not options.only)
 
 
@@ -67,7 +70,8 @@ def select_records(
     for record in known:
         if record.target.host not in HOSTS:
             raise ArgumentValueError(f"this version cannot push to {record.label}", hint="upgrade factorywager")
-    found = [
+
+    matching = [
         record
         for record in known
         if options.host in (None, record.target.host)
@@ -77,13 +81,14 @@ def select_records(
         and (not options.only or any(name in record.deployed for name in options.only) or record.is_complete)
     ]
     if options.forget:
-        found = _narrow_to_folder(found, project, is_exact=bool(options.arguments))
-    if not found:
+        matching = _narrow_to_folder(matching, project, is_exact=bool(options.arguments))
+
+    if not matching:
         raise NotFoundError(
             "no earlier push matches these options" if known else "this project has not been pushed from this computer",
             hint=f"run `fw push HOST`, where HOST is one of: {', '.join(HOSTS)}",
         )
-    return found
+    return matching
 
 
 def _get_folder(project: Project) -> str:
@@ -102,6 +107,7 @@ def _narrow_to_folder(records: list[PushRecord], project: Project, *, is_exact: 
 def _check_arguments(host: str, arguments: Sequence[str]) -> None:
     if "" in arguments and host != "cloudflare":  # to wrangler, `--env ""` is the top-level Worker
         raise ArgumentValueError("an argument after -- is empty", hint="check that each shell variable is set")
+
     if host == "command":
         if not any(NAME_PLACEHOLDER in word for word in arguments[1:]):
             raise ArgumentValueError(
@@ -113,6 +119,7 @@ def _check_arguments(host: str, arguments: Sequence[str]) -> None:
             "expected only options for the host's CLI after --",
             hint="select secrets with --only NAME, and a profile with --profile NAME",
         )
+
     options = _TOKEN_OPTIONS[:2] if host == "command" else _TOKEN_OPTIONS
     if any(word.partition("=")[0] in options or identify_token(word.rpartition("=")[2]) for word in arguments):
         raise ArgumentValueError(

@@ -40,6 +40,7 @@ class Cloudflare(Host):
         worker = self._worker = self._find_worker()
         if not worker.is_explicit:
             _require_clear_environment(worker, self.target.profiles[-1], project.profiles)
+
         if client.is_old:  # it may know neither the variable nor --envFile, so it gets the options as they were typed
             self.arguments = self.target.arguments
             if worker.environment and not worker.is_explicit:
@@ -49,6 +50,7 @@ class Cloudflare(Host):
             self.environment[ENVIRONMENT_VARIABLE] = worker.environment
         else:
             self.arguments = [f"--name={worker.name}", *worker.options, "--env", ""]
+
         address = {"worker": worker.name}
         if worker.account:
             address["account"] = self.environment[ACCOUNT_VARIABLE] = worker.account
@@ -87,6 +89,7 @@ def _require_clear_environment(worker: Worker, profile: str, profiles: Sequence[
     matching = [name for name in worker.environments if normalize_modes([name]) == modes]
     if not worker.environments or not {worker.environment, *worker.aliases}.isdisjoint(matching):
         return
+
     if worker.environment:
         is_clear = not normalize_modes([worker.environment]) <= normalize_modes(profiles)
         problem = f"{ENVIRONMENT_VARIABLE} selects the environment {worker.environment}"
@@ -95,6 +98,7 @@ def _require_clear_environment(worker: Worker, profile: str, profiles: Sequence[
         is_clear = modes <= {"production", DEFAULT_PROFILE}
         problem = f"wrangler's configuration has environments ({', '.join(worker.environments)}), and none is selected"
         alternative = f'`-- --env ""` for the top-level Worker {worker.name}'
+
     if matching or not is_clear:
         example = matching[0] if matching else "NAME"
         raise ArgumentValueError(

@@ -85,12 +85,14 @@ def _parse_arguments(arguments: Sequence[str]) -> tuple[str, str, list[str]]:
         if word.partition("=")[0] in _SWITCHES:
             switches.append(word)
             continue
+
         option = _OPTION.fullmatch(word)
         if option is None:  # the word is not shown, since it may be a token or NAME=VALUE
             raise ArgumentValueError(
                 "only --app, --config, --verbose and --debug can be passed to fly",
                 hint="remove the other arguments after --",
             )
+
         value = option["value"] if option["value"] or word.endswith("=") else next(words, None)
         if value is None:
             raise ArgumentValueError(f"fly's option {word} needs a value", hint="add the value after it")
@@ -105,16 +107,19 @@ def _read_app(directory: str, config: str) -> str:
         path = Path(directory, name)
         if not os.path.isfile(path):
             continue
+
         try:
             document = _read_config(path)
         except (OSError, ValueError, RecursionError, CorruptError):  # a parser's message may quote a secret
             raise ArgumentValueError(
                 f"cannot read the Fly.io app from {format_path(path)}", hint="check the file with `fly config validate`"
             ) from None
+
         app = document.get("app") if isinstance(document, dict) else None
         if not app or not isinstance(app, str):
             raise ArgumentValueError(f"{format_path(path)} names no Fly.io app", hint=_APP_HINT)
         return str(app)
+
     missing = format_path(Path(directory, names[0]))
     raise ArgumentValueError(f"cannot tell which Fly.io app is meant: there is no {missing}", hint=_APP_HINT)
 

@@ -51,12 +51,14 @@ class GitHub(Host):
             return self._select_owner(options, client.environment.get("GH_HOST", ""))
         if self._sharing:
             raise ArgumentValueError("--visibility and --repos need --org or --user", hint=_REMOVE_THEM)
+
         named = options.get("repo") or client.environment.get("GH_REPO", "")
         if not named:
             # `gh secret` ignores `gh repo set-default`. This hides that setting, but not the remotes, from `gh repo`.
             self.environment["GIT_CONFIG"] = os.devnull
         repository = yield from _find_repository(client, named)
         self.environment.clear()
+
         environment = options.get("env", "")
         app = options.get("app", "").lower() or "actions"
         self.arguments = ["--repo", "/".join(filter(None, (repository.server, repository.name)))]
@@ -67,6 +69,7 @@ class GitHub(Host):
         if app != "actions":
             self.arguments += ["--app", app]
             name += f", {app.title()}"
+
         parts = {"server": repository.server, "repository": repository.name.lower(), "repository_id": repository.id}
         known = {key: part for key, part in parts.items() if part}
         return Destination(name, {**known, "environment": environment.lower(), "app": app})

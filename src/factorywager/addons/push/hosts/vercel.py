@@ -64,12 +64,14 @@ class Vercel(Host):
         sensitive = [] if self._environment_id == "development" else ["--sensitive"]  # Vercel rejects it there
         # An empty name means all branches. --non-interactive would too, but it hides errors in JSON on standard output.
         branch = [""] if self._environment_id == "preview" else []
+
         for name, value in changes.items():
             row = self._variables.get(name)
             if row is None:
                 options = [*branch, "--force", *sensitive, "--yes", *self.arguments]
                 yield Call([name], ["env", "add", name, self._environment_id, *options], value)
                 continue
+
             call = self._build_api_call(f"/v9/projects/{self._project_id}/env/{row['id']}")
             if value is None:
                 yield Call([name], [*call, "--method", "DELETE", "--dangerously-skip-permissions"])  # its --yes
@@ -85,7 +87,11 @@ class Vercel(Host):
             return None
         if row.get("configurationId"):
             return "an integration manages it (change it there, or disconnect that in Vercel's dashboard)"
-        others = [self._slugs.get(each, each) for each in _list_environments(row) if each != self._environment_id]
+        others = [
+            self._slugs.get(identifier, identifier)
+            for identifier in _list_environments(row)
+            if identifier != self._environment_id
+        ]
         if others:
             own = self._slugs[self._environment_id]
             return f"shared with {', '.join(others)} (remove {own} from its environments in Vercel's dashboard)"
@@ -102,18 +108,18 @@ class Vercel(Host):
         """Return the names of the team and the project that `vercel env` chooses. This call never links a folder."""
         hint = f"check that vercel is logged in, and run `vercel link` in {client.directory}"
         result = yield from client.run_process(["env", "ls", *self.target.arguments], "find the project", hint)
-        found = _LISTED_PROJECT.search(result.errors)
-        if found is None:
+        match = _LISTED_PROJECT.search(result.errors)
+        if match is None:
             raise PlatformError(
                 f"vercel did not say which project {client.directory} belongs to",
                 hint="run `vercel link` there, or name the project after --, such as `-- --project shop`",
             )
-        return found[1], found[2]
+        return match[1], match[2]
 
     def _read_project(self, project: Any) -> None:
         self._project_id: str = project["id"]
         self._team_id: str = project["accountId"]
-        custom = {each["id"]: each["slug"] for each in project.get("customEnvironments") or ()}
+        custom = {environment["id"]: environment["slug"] for environment in project.get("customEnvironments") or ()}
         self._slugs: dict[str, str] = {name: name for name in self.ENVIRONMENTS} | custom
 
     def _find_environment(self, project_name: str) -> str:

@@ -125,12 +125,14 @@ def _parse_options(arguments: Sequence[str]) -> tuple[dict[str, str], list[str]]
         if option == "--env-file" and not word.startswith("-"):
             env_files.append(word)
             continue
+
         option, equals, attached = word.partition("=")
         option = _SHORT_OPTIONS.get(option, option)
         if option not in _OPTIONS:
             raise ArgumentValueError(
                 f"fw does not know what {option} means to wrangler", hint=f"after --, use only {', '.join(_OPTIONS)}"
             )
+
         value = attached if equals else next(words, "-")
         if option in options or value.startswith("-") or not (value or option == "--env"):
             raise ArgumentValueError(f"{option} needs exactly one value", hint="correct the options after --")

@@ -63,33 +63,35 @@ class _DueWork(NamedTuple):
 
 def show_plan(session: Session) -> Result[RotationsShown]:
     """Show the policies of the project's values, and their dates."""
-    found = _load_plans(session)
+    plans = _load_plans(session)
     rows = [
         (
-            each.variable,
-            str(each.ref),
-            "-" if each.task is None else each.task.driver,
-            format_local(each.due and each.due.at),
-            each.person or "-",
+            plan.variable,
+            str(plan.ref),
+            "-" if plan.task is None else plan.task.driver,
+            format_local(plan.due and plan.due.at),
+            plan.person or "-",
         )
-        for each in found
+        for plan in plans
     ]
+
     document = {
         "store": session.store,
         "rotations": [],
         "planned": [
             {
-                "variable": each.variable,
-                "service": each.ref.service,
-                "name": each.ref.name,
-                "driver": None if each.task is None else each.task.driver,
-                "due": format_iso(each.due and each.due.at),
-                "person": each.person,
+                "variable": plan.variable,
+                "service": plan.ref.service,
+                "name": plan.ref.name,
+                "driver": None if plan.task is None else plan.task.driver,
+                "due": format_iso(plan.due and plan.due.at),
+                "person": plan.person,
             }
-            for each in found
+            for plan in plans
         ],
         "dry_run": False,
     }
+
     return Result(
         lambda: cast("RotationsShown", document),
         table=Table(("VARIABLE", "SECRET", "DRIVER", "DUE", "NEEDS ATTENTION"), rows, ("SECRET",)) if rows else None,
@@ -199,7 +201,9 @@ def resume_rotations(
 ) -> Result[RotationsShown]:
     """Continue each of these rotations, even if others fail. Each comes with the rotations of its store."""
     done, failure = _resume_each(session, journals, waits=waits, force=force)
-    return build_rotations_result(session, done, [describe_rotation(session, each) for each in done], failure=failure)
+    return build_rotations_result(
+        session, done, [describe_rotation(session, rotation) for rotation in done], failure=failure
+    )
 
 
 def report_hosts(session: Session, journals: Sequence[tuple[Journal[RotationRecord], Rotations]]) -> None:
@@ -239,42 +243,46 @@ def _load_plans(session: Session) -> list[ScheduledRotation]:
         project = current.project(session)
     except NotFoundError:
         return []
+
     leaks = session.run(list_leaks(session.operations))
-    found = session.run(planned(current.resolver(session), lambda: Trust().is_allowed(project), leaks=leaks))
+    plans = session.run(planned(current.resolver(session), lambda: Trust().is_allowed(project), leaks=leaks))
     if project.manifest.reads_team and session.store != "team":
-        declared, here = project.manifest.declarations, {each.variable for each in found}
-        others = [name for name, each in declared.items() if name not in here and has_policy(each)]
+        declared, here = project.manifest.declarations, {plan.variable for plan in plans}
+        others = [name for name, declaration in declared.items() if name not in here and has_policy(declaration)]
         if shared := find_in_team_file(project.manifest, others):
             session.output.warning(
                 f"skipped {', '.join(shared)} (stored in the team file); run this command again with `--store team`"
             )
-    return found
+    return plans
 
 
 def _warn_of_other_profiles(
     session: Session, services: Collection[str | None], unfinished: Sequence[RotationRecord]
 ) -> None:
-    """Name what is due or waiting in the profiles that are not selected."""
+    """Warn about the rotations that are due or unfinished in the profiles that are not selected."""
     try:
         project = current.project(session)
     except NotFoundError:
         return
-    for profile in (each for each in project.profiles if each not in project.manifest.profiles):
+
+    for profile in (name for name in project.profiles if name not in project.manifest.profiles):
         with (
             suppress(FactoryWagerError),  # such as a profile that the user is not a member of
             closing(current.resolver(session).open_profiles(project.directory, (profile,))) as resolver,
         ):
             manifest = resolver.manifest
-            names = [name for name, each in manifest.declarations.items() if has_policy(each)]
+            names = [name for name, declaration in manifest.declarations.items() if has_policy(declaration)]
             plans = session.run(planned(resolver, lambda: True, names)) if names else []
+
             now = datetime.now().astimezone()
             due = [
-                each.variable for each in plans if each.due and each.due.at <= now and each.ref.service not in services
+                plan.variable for plan in plans if plan.due and plan.due.at <= now and plan.ref.service not in services
             ]
             problems = [f"{name} is due" for name in due]
             service = manifest.select_service(manifest.service)
-            if service not in services and any(each.service == service for each in unfinished):
+            if service not in services and any(rotation.service == service for rotation in unfinished):
                 problems.append("a rotation is not finished")
+
             if problems:
                 command = format_project_command(resolver, "rotate", "--due")
                 session.output.warning(f"in the profile {profile}, {' and '.join(problems)}; run `{command}`")
@@ -301,9 +309,9 @@ def _warn_needs_attention(
     session: Session, wanted: Sequence[ScheduledRotation], skipped: Sequence[Journal[RotationRecord]]
 ) -> int:
     """Report the values that need a person; returns the exit status."""
-    waiting = [each for each in wanted if each.person is not None]
-    for each in waiting:
-        session.output.warning(f"{each.variable} is due for rotation and needs attention: {each.person}")
+    waiting = [plan for plan in wanted if plan.person is not None]
+    for plan in waiting:
+        session.output.warning(f"{plan.variable} is due for rotation and needs attention: {plan.person}")
     for rotated in (journal.items[0] for journal in skipped):
         session.output.warning(
             f"{label_secret(session, rotated.ref)} is protected, so its rotation was not resumed; run "

@@ -33,26 +33,29 @@ if TYPE_CHECKING:
 
 def manage_existing(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
     """Show, resume or undo rotations: those of the services in use, or of the named entry."""
-    every = [(journal, rotations) for journal in session.run(rotations.journals())]
+    journals = [(journal, rotations) for journal in session.run(rotations.journals())]
     with ExitStack() as cleanup:
         if options.store is None and not is_team_selected(session) and get_team_copy_updater(session) is not None:
             guard = session.get_cached(HostQuestion).guard
             team = cleanup.enter_context(closing(open_team_rotations(session, guard=guard)))
             with suppress(FactoryWagerError):  # a user who is no member has none there
-                every += [(journal, team) for journal in session.run(team.journals())]
-        every.sort(key=lambda each: each[0].identity)
+                journals += [(journal, team) for journal in session.run(team.journals())]
+
+        journals.sort(key=lambda pair: pair[0].identity)
         if options.resume:
-            every = [each for each in every if each[0].is_unfinished]
-        found, others = _select_journals(session, options, every)
+            journals = [pair for pair in journals if pair[0].is_unfinished]
+        selected, others = _select_journals(session, options, journals)
+
         if options.status:
             notes = _point_to_others(session, others, "--status")
-            if not found and not others:
+            if not selected and not others:
                 notes = ["No rotations in progress, and none to undo."]
-            return build_rotations_result(session, [journal for journal, _ in found], notes, listed=True)
+            return build_rotations_result(session, [journal for journal, _ in selected], notes, listed=True)
         if options.resume:
-            return _resume(session, options, found, others)
-        _check_undo_target(session, options, found, others)
-        journal, owner = found[-1]
+            return _resume(session, options, selected, others)
+
+        _check_undo_target(session, options, selected, others)
+        journal, owner = selected[-1]
         view = session if owner is rotations else session.get_cached(TeamStores).view_team()
         return _undo(view, options, journal, owner)
 
@@ -60,15 +63,17 @@ def manage_existing(session: Session, options: Options, rotations: Rotations) ->
 def _select_journals(session: Session, options: Options, every: _Found) -> tuple[_Found, list[Journal[RotationRecord]]]:
     """Return the selected rotations, and those of the project's other profiles and apps."""
     selected_services = (
-        [select_writable_service(session, each) for each in session.services] if options.undo else session.services
+        [select_writable_service(session, service) for service in session.services]
+        if options.undo
+        else session.services
     )
     services = {*selected_services, session.shared_service}
     if options.name is not None:
         names = {options.name, resolve_for_changing(session, options.name).name}
-        every = [each for each in every if not names.isdisjoint(each[0].items[0].names)]
-    found = [each for each in every if each[0].items[0].service in services]
+        every = [pair for pair in every if not names.isdisjoint(pair[0].items[0].names)]
+    selected = [pair for pair in every if pair[0].items[0].service in services]
     rest = [journal for journal, _ in every if journal.items[0].service not in services]
-    return found, [journal for journal in rest if _is_in_project(session, journal.items[0].service)]
+    return selected, [journal for journal in rest if _is_in_project(session, journal.items[0].service)]
 
 
 def _is_in_project(session: Session, service: str) -> bool:

@@ -121,6 +121,7 @@ class _ExposedRotation:
         texts = self._checklist.read_team_texts()
         replacer.known = {ref: texts[ref] for ref in state.items if ref in texts}
         replacer.known |= {ref: reveal_text(old) for ref, old in self._checklist.read_old_values(held.values()).items()}
+
         left = {ref: item for ref, item in self._select(state).items() if item.step == "replace" and not item.obstacle}
         covered: set[Ref] = set()  # a rotation may change several entries
         disruptive = []
@@ -142,6 +143,7 @@ class _ExposedRotation:
                 else:
                     replacer.replace_value(task)
                     self._has_replaced = True
+
         for task in disruptive:  # last, so that the push follows at once
             with self._continue_after_error():
                 if replacer.confirm_downtime(task):
@@ -150,7 +152,7 @@ class _ExposedRotation:
 
     def _deploy_values(self, state: ExposedState) -> None:
         selected = self._select(state).keys()
-        copies = [each for each in state.old_copies if not selected.isdisjoint(each.refs)]
+        copies = [copy for copy in state.old_copies if not selected.isdisjoint(copy.refs)]
         self._checklist.hosts.push(copies, yes=self._options.yes, force=self._options.force)
 
     def _revoke_values(self, state: ExposedState) -> None:
@@ -196,6 +198,7 @@ class _ExposedRotation:
         session, team = self._session, self._stores.view_team()
         ref = journal.items[0].ref
         value = self._checklist.read_old_values([journal])[ref]
+
         if not self._is_revoked(value):
             old = [PreviousVersion(ref, value, None, None)]
             notes, left, how = revoking.revoke_at_issuer(team, ref, old, None, yes=self._options.yes)
@@ -206,13 +209,14 @@ class _ExposedRotation:
             if left and not (session.can_prompt_at_terminal and session.prompts.confirm(question)):
                 return False
             revoking.mark_revoked(team, ref, left)
+
         if self._stores.own is not None:  # so that `scan` stops searching for the copy's previous version
             with suppress(FactoryWagerError):
                 session.run(leaks.record_revocation(self._stores.own, ref, [value], int(time.time())))
         return True
 
     def _is_revoked(self, value: Secret) -> bool:
-        """Whether an earlier run, or `fw secret revoke`, has recorded that."""
+        """Whether an earlier run, or `fw secret revoke`, has recorded the value as revoked."""
         for operations in filter(None, (self._stores.team, self._stores.own)):
             with suppress(FactoryWagerError):
                 if self._session.run(leaks.read_leak_records(operations)).is_revoked(value):

@@ -117,10 +117,10 @@ class ExposedChecklist:
 
     def read_old_values(self, journals: Collection[Journal[RotationRecord]]) -> dict[Ref, Secret]:
         """Return the values that these rotations replace."""
-        found: dict[Ref, Secret] = {}
+        old_values: dict[Ref, Secret] = {}
         for journal in journals:
-            found |= self._session.run(self._rotations.read_old_values(journal))
-        return found
+            old_values |= self._session.run(self._rotations.read_old_values(journal))
+        return old_values
 
     def read_team_texts(self) -> dict[Ref, str]:
         """Return the values of all entries of the team that the user can read."""
@@ -178,6 +178,7 @@ class ExposedChecklist:
         ready = {ref: item for ref, item in items.items() if item.step == "revoke" and needs_revoking(item)}
         if not ready:
             return {}
+
         label = self._label
         texts = self.read_team_texts()
         holders = [(text, f"{label(ref)} has the old value too; replace it first") for ref, text in texts.items()]
@@ -187,12 +188,13 @@ class ExposedChecklist:
             if item.step == "deploy"
         ]
         holders += self._list_own_values()
+
         blocked: dict[Ref, ExposedItem] = {}
         for ref, item in ready.items():
             assert item.journal is not None
             secrets = list_contained_secrets(reveal_text(old_values[ref]))
-            if found := [advice for text, advice in holders if text and contains_secret(text, secrets)]:
-                blocked |= dict.fromkeys(item.journal.items[0].refs, item._replace(obstacle=found[0]))
+            if obstacles := [advice for text, advice in holders if text and contains_secret(text, secrets)]:
+                blocked |= dict.fromkeys(item.journal.items[0].refs, item._replace(obstacle=obstacles[0]))
         return blocked
 
     def _list_own_values(self) -> Iterator[tuple[str, str]]:
@@ -217,6 +219,7 @@ class ExposedChecklist:
         yield from ((None, text) for text in status.key_holders)
         for damage in status.damaged:
             yield None, f"{damage}; run `{hints.format_store_command('team repair')}`"
+
         for profile in status.profiles:
             members = ", ".join(profile.members)
             for name in profile.leavers:
@@ -245,10 +248,10 @@ class ExposedChecklist:
         exposed: set[Ref] = set()
         if own is not None and self._stores.has_copies:
             with suppress(FactoryWagerError):  # a CI job has no store of its own
-                refs = {ref for each in copies if each.variable is None for ref in each.refs}
+                refs = {ref for copy in copies if copy.variable is None for ref in copy.refs}
                 exposed = self._session.run(find_exposed_in_store(self._stores.team, own.unprompted(), refs))
-        open_copies = (each for each in copies if each.variable or each.is_unchecked or exposed & {*each.refs})
-        return [(None, each.advice) for each in open_copies]
+        open_copies = (copy for copy in copies if copy.variable or copy.is_unchecked or exposed & {*copy.refs})
+        return [(None, copy.advice) for copy in open_copies]
 
     def _advise_resolving(self, ref: Ref, writers: Collection[str]) -> str:
         resolve = format_entry_command(self._session, "team resolve", ref, "MEMBER")
@@ -280,6 +283,6 @@ def needs_revoking(item: ExposedItem) -> bool:
 
 
 def reveal_text(value: Secret) -> str:
-    """Return a value's text without wiping it; bytes that are no text are replaced."""
+    """Return a value's text without wiping it; bytes that are not valid UTF-8 are replaced."""
     with value.bytes as view:
         return str(view, "utf-8", "replace")

@@ -42,7 +42,7 @@ class OldCopy(NamedTuple):
     Attributes:
         refs: the team's entries that the value is made of.
         variable: its name on the host, if a push can update it.
-        advice: a clause that says so, with the next step.
+        advice: a clause that describes the problem, with the next step.
         is_unchecked: whether the whole target could not be compared.
     """
 
@@ -79,23 +79,24 @@ class RecordedHosts:
         """
         records = {resolver: self._session.run(locate_records(resolver)).read_all() for resolver in self.resolvers}
         self.targets = [HostTarget(record, resolver) for resolver in records for record in records[resolver]]
-        found = []
+
+        copies = []
         for target in self.targets:
             try:
                 with closing(open_target_resolver(target.resolver, target.record)) as resolver:
-                    found += self._compare_target(target, resolver, refs, old_values)
+                    copies += self._compare_target(target, resolver, refs, old_values)
             except CanceledError:
                 raise
             except FactoryWagerError as error:
                 hint = error.hint or f"run `{self._format_push(target, '--check')}`"
                 advice = f"{target.record.label} may have old values ({error.message}); {hint}"
-                found.append(OldCopy(target, refs, None, advice, is_unchecked=True))
-        return found
+                copies.append(OldCopy(target, refs, None, advice, is_unchecked=True))
+        return copies
 
     def push(self, copies: Sequence[OldCopy], *, yes: bool, force: bool) -> None:
         """Update these values. A host that fails or is declined does not stop the others."""
         for target in self.targets:
-            names = [each.variable for each in copies if each.target is target and each.variable is not None]
+            names = [copy.variable for copy in copies if copy.target is target and copy.variable is not None]
             try:
                 if names:
                     request = PushRequest(names, force=force, prune=False)
@@ -107,9 +108,10 @@ class RecordedHosts:
 
     def _open_resolvers(self, refs: Collection[Ref]) -> Iterator[Resolver]:
         session, stores = self._session, self._stores
-        found = [find_project(session, session.service)]  # also if the team has no entry left
-        found += map(stores.find_project, {ref.service: ref for ref in refs}.values())
-        projects = {project.manifest.document["services"][0]: project for project in found if project is not None}
+        candidates = [find_project(session, session.service)]  # also if the team has no entry left
+        candidates += map(stores.find_project, {ref.service: ref for ref in refs}.values())
+        projects = {project.manifest.document["services"][0]: project for project in candidates if project is not None}
+
         views = [stores.view_team()]
         if stores.own is not None and self._is_available(stores.own):
             views.append(session.switch_store(stores.own.name, stores.own))
@@ -132,28 +134,29 @@ class RecordedHosts:
     ) -> list[OldCopy]:
         session, record = self._session, target.record
         values = session.run(find_deployed_values(resolver, record, refs, old_values))
-        overrides = self._find_overrides(resolver, [each.name for each in values if each.local is not None])
-        found = []
+        overrides = self._find_overrides(resolver, [deployed.name for deployed in values if deployed.local is not None])
+
+        copies = []
         for deployed in values:
             name = deployed.name
             entries = deployed.inputs | deployed.same
             overridden = sorted(deployed.inputs & overrides.keys())
             if overridden:
                 advice = f"{record.label} gets your own value: {overrides[overridden[0]]}"
-                found.append(OldCopy(target, entries, None, advice))
+                copies.append(OldCopy(target, entries, None, advice))
             elif name in record.skipped:
                 advice = f"{record.label} may have the old value: {advise_skipped(resolver, record, [name])}"
-                found.append(OldCopy(target, entries, name if deployed.may_send else None, advice))
+                copies.append(OldCopy(target, entries, name if deployed.may_send else None, advice))
             elif deployed.is_changed and deployed.may_send:
                 advice = f"{record.label} still has the old value of {name}; run `{self._format_push(target)}`"
-                found.append(OldCopy(target, entries, name, advice))
+                copies.append(OldCopy(target, entries, name, advice))
             elif deployed.is_changed or deployed.same or deployed.local is None:
                 advice = (
                     f"{record.label} may still have the old value in {name}, which no push would replace; see why "
                     f"with `{self._format_push(target, '--check')}`"
                 )
-                found.append(OldCopy(target, entries, None, advice))
-        return found
+                copies.append(OldCopy(target, entries, None, advice))
+        return copies
 
     def _find_overrides(self, resolver: Resolver, names: Collection[str]) -> dict[Ref, str]:
         """Return the team's entries in whose place a push would send another value of the user's, with the advice."""
@@ -162,9 +165,9 @@ class RecordedHosts:
             return {}
         manifest = resolver.manifest
         copies = TeamCopies(manifest, stores.own, stores.team, stores.own_store)
-        inputs = {each for name in names for each in list_secret_inputs(resolver, name)}
+        inputs = {variable for name in names for variable in list_secret_inputs(resolver, name)}
         differences = self._session.run(copies.find_differences(manifest.declarations[name] for name in inputs))
-        return {each.pair.team: each.detail for each in differences if not each.is_outdated}
+        return {difference.pair.team: difference.detail for difference in differences if not difference.is_outdated}
 
     def _format_push(self, target: HostTarget, *arguments: str) -> str:
         store = STORE if target.resolver.operations is self._stores.team else None

@@ -164,10 +164,12 @@ class ExposedReplacer:
         if task is None:
             driver = options.driver or detect_driver(session.run(self._stores.team.require(ref))) or "by-hand"
             task = RotationTask(ref, driver, {}, os.getcwd())  # noqa: TID251 - commands start there
+
         also = [*task.also, *(resolve_for_changing(self._stores.view_team(), name).name for name in options.also)]
         if task.driver in ENGINES:  # such as a second URL of the same database
             copies = session.run(self.rotations.find_copies(task))
-            also += [each.ref.name for each in copies if each.ref.service == ref.service and each.host is None]
+            also += [copy.ref.name for copy in copies if copy.ref.service == ref.service and copy.host is None]
+
         return task._replace(
             ref=ref,
             options={**task.options, **self._driver_options},
@@ -178,12 +180,13 @@ class ExposedReplacer:
     def _find_declared_task(self, ref: Ref) -> RotationTask | None:
         """Return the task from the manifest of the entry's own app and profile."""
         session = self._session
-        found = get_hint_builder(session).find_name(ref, STORE)
-        if found is None or (project := found.project) is None or not found.is_variable:
+        entry_name = get_hint_builder(session).find_name(ref, STORE)
+        if entry_name is None or (project := entry_name.project) is None or not entry_name.is_variable:
             return None
-        declaration = project.manifest.declarations[found.name]
+        declaration = project.manifest.declarations[entry_name.name]
         if declaration.rotate is None:
             return None
+
         with closing(current.create_resolver(self._stores.view_team(), project)) as resolver:
             planned = plan_entry(resolver, declaration, ref, lambda: Trust().is_allowed(project))
             try:
@@ -208,18 +211,20 @@ class ExposedReplacer:
         """Return whether an entered value may replace the old one. If not, wipe it.
 
         Raises:
-            ConflictError: it may not, and nobody can be asked for another.
+            ConflictError: the value is rejected, and there is no terminal to ask for another.
         """
         session = self._session
         is_exposed = self._is_exposed(ref, value)
         problem = _EXPOSED_TOO if is_exposed else _describe_mismatch(self.known.get(ref, ""), reveal_text(value))
         if problem is None:
             return True
+
         label = label_secret(session, ref)
         if not session.can_prompt_at_terminal:
             value.wipe()
             hint = "create a new value at its issuer, and enter it in a terminal"
             raise ConflictError(f"{label} was not replaced: {problem}", hint=hint)
+
         if is_exposed:
             session.output.warning(problem)
         elif session.prompts.confirm(f"{escape_text(label)}: {problem}. Use it anyway?"):

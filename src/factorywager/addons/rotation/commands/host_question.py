@@ -58,10 +58,12 @@ class HostQuestion:
             advice = "afterwards, the app needs a valid value there"
         elif revocation.action != "revoke":
             advice = f"afterwards, {advice}"
+
         is_agreed = session.dry_run or self.is_agreed
         if self.is_due and not is_agreed:
             self._wait(revocation, problem, advice)
             return False
+
         session.output.warning(f"{problem}; {advice}")
         if is_agreed or not session.can_prompt_at_terminal:
             return True

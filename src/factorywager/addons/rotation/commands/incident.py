@@ -72,6 +72,7 @@ class IncidentRotation:
         """Start or continue the checklist, and return what is left."""
         session, options = self._session, self._options
         session.output.warning(_CLEAN_FIRST)
+
         steps = self._read_steps()
         if options.force or (steps and not _list_open(steps) and self._ask_to_restart()):
             self._checklist, steps = Checklist(session.operations), {}
@@ -79,6 +80,7 @@ class IncidentRotation:
         steps |= dict.fromkeys(new, "replace")
         if session.dry_run or not _list_open(steps) or not self._confirm(steps):
             return self._report(steps, has_run=False)
+
         session.run(self._checklist.add(new))
         session.run(self._checklist.record_leaks(int(time.time())))
         try:
@@ -86,6 +88,7 @@ class IncidentRotation:
             self._work()
         except CanceledError:
             session.output.note("Stopped; your progress is saved.")
+
         steps = self._read_steps()
         session.run(self._checklist.finish([ref for ref, step in steps.items() if step == "done"]))
         return self._report(steps, has_run=True)
@@ -129,6 +132,7 @@ class IncidentRotation:
         replaced: set[Ref] = set()  # a rotation may cover several secrets
         left = _list_open(steps)
         session.allow_protected(left)
+
         for number, ref in enumerate(left, 1):
             title = f"[{number}/{len(left)}] {escape(label_secret(session, ref))}"
             try:
@@ -155,6 +159,7 @@ class IncidentRotation:
             return None if is_manual else task
         if self._options.yes and not is_manual:
             return task
+
         answer = choose_action(session, title, task, ["not a secret"])
         if answer == "rotate":
             return task
@@ -167,7 +172,7 @@ class IncidentRotation:
     def _revoke(self, ref: Ref, *, is_gone: bool) -> None:
         """Have the issuer or the user revoke the leaked value, unless the driver has."""
         session = self._session
-        old = [each for each in revoking.list_old_values(session, ref) if each.leak is not None]
+        old = [version for version in revoking.list_old_values(session, ref) if version.leak is not None]
         notes, left, how = revoking.revoke_at_issuer(session, ref, old, None)
         for note in notes:
             session.output.note(note)
@@ -187,6 +192,7 @@ class IncidentRotation:
             )
             for ref, step in steps.items()
         ]
+
         notes = [f"{len(steps) - len(left)} of {format_count(len(steps), 'secret')} done."]
         if not has_run:
             notes[0] += " Nothing was changed."
@@ -194,6 +200,7 @@ class IncidentRotation:
             notes[0] += " To continue, run this command in a terminal."
         elif steps:
             notes[0] += " For a new incident, add --force."
+
         for text in self._describe_hosts():
             session.output.warning(text)
         return Result(
@@ -220,8 +227,8 @@ class IncidentRotation:
         for records in PushRecords.list_all(session.store):
             try:
                 for record in records.read():
-                    found = session.run(describe_record(record, partial(open_resolver, record)))
-                    warnings += [f"in {record.root}: {text}" for text in found]
+                    problems = session.run(describe_record(record, partial(open_resolver, record)))
+                    warnings += [f"in {record.root}: {text}" for text in problems]
             except (CorruptError, UnavailableError) as error:
                 warnings.append(error.message)
         return warnings

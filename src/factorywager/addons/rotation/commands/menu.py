@@ -21,7 +21,7 @@ def choose_action(session: Session, title: str, task: RotationTask, extra: Seque
     """
     answers = [*(() if task.driver == "by-hand" else ("rotate",)), "enter", *extra, "skip", "quit"]
     details = {"rotate": f" ({task.driver})", "enter": " a value"}
-    menu = ", ".join(f"[{each[0]}]{each[1:]}{details.get(each, '')}" for each in answers)
+    menu = ", ".join(f"[{choice[0]}]{choice[1:]}{details.get(choice, '')}" for choice in answers)
     answer = session.prompts.choose_answer(f"{title}: {menu}? [s]", answers, default="skip")
     if answer == "quit":
         raise CanceledError("stopped")

@@ -72,11 +72,11 @@ def warn_of_kept_secrets(session: Session, task: RotationTask) -> Iterator[None]
 
 def _read_secrets(session: Session, ref: Ref) -> dict[str, str]:
     """The names of the secrets within an entry, by their texts."""
-    with suppress(CorruptError):  # it is no text
+    with suppress(CorruptError):  # the value is not text
         if (value := session.run(session.operations.get(ref))) is not None:
-            found = find_secret_parts(value.reveal())
+            parts = find_secret_parts(value.reveal())
             value.wipe()
-            return {part.text: part.name for part in found if found.is_certain}
+            return {part.text: part.name for part in parts if parts.is_certain}
     return {}
 
 
@@ -115,14 +115,15 @@ def build_rotations_result(
     """The result of a command.
 
     Args:
-        state: the state of all of them, if the journals do not have it.
-        listed: whether a table shows them.
+        state: the state to report for all rotations, if their journals do not record it.
+        listed: whether to show the rotations in a table.
     """
     rows = [_build_row(journal, state or describe_state(journal)) for journal in journals]
     document = {"store": session.store, "rotations": rows, "planned": [], "dry_run": session.dry_run}
     if waiting := session.get_cached(HostQuestion).waiting:
         document["problems"] = list(waiting.values())
         status = EXIT_NEEDS_ATTENTION
+
     table = Table(
         ("SECRET", "STATE", "DRIVER", "STARTED", "WAITING UNTIL"),
         [
@@ -138,6 +139,7 @@ def build_rotations_result(
             for row in rows
         ],
     )
+
     return Result(
         lambda: cast("RotationsShown", document),
         table=table if rows and listed else None,

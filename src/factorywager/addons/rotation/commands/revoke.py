@@ -60,6 +60,7 @@ def run(session: Session, options: Options) -> Result[Revoked]:
     ref = resolve_for_changing(session, options.name)
     if options.undo:
         return _undo(session, options, ref)
+
     old = revoking.list_old_values(session, ref)
     if not old:
         if not session.run(session.operations.exists(ref)):
@@ -68,6 +69,7 @@ def run(session: Session, options: Options) -> Result[Revoked]:
         return _build_result(
             session, ref, 0, f"{label_secret(session, ref)} has no previous values to revoke; {rotate}."
         )
+
     if not options.dry_run and (other := get_team_copy_updater(session)) is not None:
         other.warn_if_stale(ref, deleted=not session.run(session.operations.exists(ref)))
     notes, left, how = revoking.RevocationOutcome([], old)
@@ -78,6 +80,7 @@ def run(session: Session, options: Options) -> Result[Revoked]:
         if not options.by_hand:
             _confirm_revoked(session, ref, how, notes)
         revoking.mark_revoked(session, ref, left)
+
     if left:
         marked = options.past_or_would("marked", "mark").capitalize()
         notes.append(f"{marked} {_format_old_values(len(left))} of {label_secret(session, ref)} as revoked.")
@@ -86,7 +89,7 @@ def run(session: Session, options: Options) -> Result[Revoked]:
 
 def _check_hosts(session: Session, ref: Ref, old: Sequence[PreviousVersion], *, yes: bool) -> None:
     """Ask before a value that a host may still use is revoked, unless one has leaked."""
-    if any(each.leak is not None for each in old):
+    if any(version.leak is not None for version in old):
         return
     question = session.get_cached(HostQuestion)
     question.is_agreed = yes
@@ -113,12 +116,14 @@ def _undo(session: Session, options: Options, ref: Ref) -> Result[Revoked]:
         return _build_result(
             session, ref, 0, f"Would mark the old values of {label_secret(session, ref)} as valid again."
         )
+
     number = session.run(leaks.undo_revocation(session.operations, ref))
     if (other := get_team_copy_updater(session)) is not None and (copy := other.find_copy(ref)) is not None:
         with suppress(FactoryWagerError):  # see `mark_revoked`
             number = max(number, session.run(leaks.undo_revocation(other.operations, copy)))
     if not number:
         raise session.operations.error(NotFoundError, "no previous value is marked as revoked", ref)
+
     return _build_result(
         session,
         ref,
@@ -128,10 +133,10 @@ def _undo(session: Session, options: Options, ref: Ref) -> Result[Revoked]:
 
 
 def _confirm_revoked(session: Session, ref: Ref, how: str, notes: list[str]) -> None:
-    """Ask whether a person has revoked what is left, once they know what has become of the rest.
+    """Report what was revoked so far, then ask whether the user has revoked the remaining values.
 
     Raises:
-        InteractionRequiredError: they have not, or there is no prompt.
+        InteractionRequiredError: the user has not, or cannot be prompted.
     """
     while notes:
         session.output.note(notes.pop(0))

@@ -35,8 +35,8 @@ def parse_issuer_url(text: str) -> str:
     Raises:
         ArgumentValueError: the text is not an address, or the server has no TLS and is on another machine.
     """
-    found = re.fullmatch(r"(https?://[^/]+)((?:/[\w~-][\w.~-]*)*)/*", text.strip(), re.ASCII)
-    server, path = (text, "") if found is None else found.groups()
+    match = re.fullmatch(r"(https?://[^/]+)((?:/[\w~-][\w.~-]*)*)/*", text.strip(), re.ASCII)
+    server, path = (text, "") if match is None else match.groups()
     hint = "use the form https://HOST[:PORT][/PATH]"
     return parse_origin(server, 443 if server.startswith("https") else 80, "the issuer's URL", hint) + path
 
@@ -63,18 +63,19 @@ def list_old_values(session: Session, ref: Ref) -> list[PreviousVersion]:
     present = session.run(session.operations.get_readable(ref.service, [ref.name])).get(ref.name)
     if was_locked and session.unlocker.keys:  # now the leak records can be compared exactly
         return list_old_values(session, ref)
-    return [each for each in kept if each.value is None or each.value != present]
+    return [version for version in kept if version.value is None or version.value != present]
 
 
 def mark_revoked(session: Session, ref: Ref, old: Sequence[PreviousVersion]) -> None:
     """Record that these values are revoked, also where their leak was recorded for a copy in the team file."""
-    values = [each.value for each in old if each.value is not None]
-    lost = [each.leak for each in old if each.leak is not None]
+    values = [version.value for version in old if version.value is not None]
+    lost = [version.leak for version in old if version.leak is not None]
     session.run(leaks.record_revocation(session.operations, ref, values, int(time.time()), lost))
+
     other = get_team_copy_updater(session)
     if other is None or (copy := other.find_copy(ref)) is None:
         return
-    with suppress(FactoryWagerError):  # a user who is no member has no records for the team file
+    with suppress(FactoryWagerError):  # a non-member has no records for the team file
         recorded = session.run(leaks.list_leaks(other.operations))
         if any(leak.ref == copy and leak.matches(value) for leak in recorded for value in values):
             session.run(leaks.record_revocation(other.operations, copy, values, int(time.time())))
@@ -86,19 +87,19 @@ def revoke_at_issuer(
     """After confirmation, send the tokens in old values to their issuers' revocation endpoints.
 
     Args:
-        at: the address of the issuer's server, in place of its own.
+        at: the URL of a self-hosted server, instead of the issuer's default one.
         yes: ask no question.
 
     Raises:
-        ConflictError: an entry has one of them now; the other tokens of that value were sent.
+        ConflictError: an entry still uses one of the tokens; the other tokens of that value were sent.
         StoreError: it is not known whether the issuer has revoked one.
     """
     sender = _TokenRevoker(session, ref, at, yes=yes)
     left = []
     try:
-        for each in old:
-            if not sender.revoke_value(each):
-                left.append(each)
+        for version in old:
+            if not sender.revoke_value(version):
+                left.append(version)
             if sender.holders:
                 raise session.operations.error(
                     ConflictError,
@@ -110,6 +111,7 @@ def revoke_at_issuer(
         for note in sender.notes:
             session.output.note(note)
         raise
+
     return RevocationOutcome(sender.notes, left, " ".join(dict.fromkeys(sender.how)))
 
 
@@ -133,29 +135,31 @@ class _TokenRevoker:
         self.holders: dict[str, None] = {}
 
     def revoke_value(self, old: PreviousVersion) -> bool:
-        """Revoke and record what issuers revoke; returns whether that was every secret in the value."""
+        """Revoke a value's tokens at their issuers and record that; return whether all its secrets are revoked."""
         issued, others = revocation.find_secrets(old.value, self._at)
         is_single = len(issued) + len(others) == 1
         # --at is the server of one issuer, which must not get the tokens of another
-        is_ambiguous = self._at is not None and len({each.interface.issuer for each in issued}) > 1
+        is_ambiguous = self._at is not None and len({token.interface.issuer for token in issued}) > 1
         if is_ambiguous:
             self.notes.append(
                 "The old value contains tokens from several issuers, so you must confirm each token before it is sent "
                 "to the --at server."
             )
+
         name = escape_text(label_secret(self._session, self._ref))
         revoked: list[Secret] = []
         is_done = False
         try:
-            for number, each in enumerate(issued, 1):
+            for number, token in enumerate(issued, 1):
                 what = f"{'' if is_single else f'token {number} in '}the old value of {name}"
-                if not is_single and self._known.is_revoked(Secret(each.credential)):
-                    self._outcomes[each.credential] = True
-                if each.credential not in self._outcomes:
-                    self._outcomes[each.credential] = self._send(each, what, yes=self._yes and not is_ambiguous)
-                    revoked += [Secret(each.credential)] if self._outcomes[each.credential] else []
-            valid = [each.credential for each in issued if not self._outcomes[each.credential]]
-            self.how += [*(token.revoke_hint for each in valid for token, _ in find_tokens(each)), *others]
+                if not is_single and self._known.is_revoked(Secret(token.credential)):
+                    self._outcomes[token.credential] = True
+                if token.credential not in self._outcomes:
+                    self._outcomes[token.credential] = self._send(token, what, yes=self._yes and not is_ambiguous)
+                    revoked += [Secret(token.credential)] if self._outcomes[token.credential] else []
+
+            valid = [token.credential for token in issued if not self._outcomes[token.credential]]
+            self.how += [*(token.revoke_hint for credential in valid for token, _ in find_tokens(credential)), *others]
             is_done = not valid and not others
         finally:
             if is_done and not self._session.dry_run:
@@ -175,12 +179,14 @@ class _TokenRevoker:
         if session.dry_run:
             self.notes.append(f"Would send {what} to {issued.at} for {issuer} to revoke.")
             return True
+
         question = f"{side_effect} Send {what} to {issued.at} so that {issuer} revokes it?".lstrip()
         if not yes and not (session.can_prompt_at_terminal and session.prompts.confirm(question)):
             return False
         if holders := self._find_holders(issued.credential):
             self.holders |= dict.fromkeys(holders)
             return False
+
         if session.run(revocation.revoke(session.operations, issued)):
             self.notes.append(f"{issuer} revoked {what}.")
             return True
@@ -197,12 +203,12 @@ class _TokenRevoker:
         """The entries that use a token now, also in the team file."""
         session = self._session
         holders = session.run(revocation.find_holders(session.operations, self._ref, credential))
-        found = [label_secret(session, ref) for ref in holders]
+        labels = [label_secret(session, ref) for ref in holders]
         if (other := get_team_copy_updater(session)) is not None:
             with suppress(FactoryWagerError):  # `revoke_hint` and `rotate` have warned that it cannot be read
                 holders = session.run(revocation.find_holders(other.operations, self._ref, credential))
-                found += [f"{label_secret(session, ref)} in {other.name_other_place(ref)}" for ref in holders]
-        return found
+                labels += [f"{label_secret(session, ref)} in {other.name_other_place(ref)}" for ref in holders]
+        return labels
 
 
 def revoke_after_leak(session: Session, ref: Ref, at: str | None) -> list[str]:
@@ -210,7 +216,7 @@ def revoke_after_leak(session: Session, ref: Ref, at: str | None) -> list[str]:
 
     The entry has its new value by now, so no failure here fails the command.
     """
-    old = [each for each in list_old_values(session, ref) if each.leak is not None]
+    old = [version for version in list_old_values(session, ref) if version.leak is not None]
     try:
         notes, left, how = revoke_at_issuer(session, ref, old, at)
     except FactoryWagerError as error:

@@ -69,8 +69,8 @@ _VERBS: Final = ("resume", "undo", "status", "due", "plan", "install_timer")
 
 
 def _parse_driver_option(text: str) -> tuple[str, str]:
-    key, found, value = text.partition("=")
-    if not key or not found:
+    key, separator, value = text.partition("=")
+    if not key or not separator:
         raise ArgumentValueError("expected KEY=VALUE")
     return key, value
 
@@ -132,7 +132,7 @@ class Options(DryRunOptions, ReadingOptions):
         """Reject options that would have no effect.
 
         Raises:
-            ArgumentValueError: there is one, or no entry is named.
+            ArgumentValueError: an option would have no effect, or no secret is specified.
         """
         allowed_options = {
             "resume": ("name", "no_wait", "force", "yes", "dry_run"),
@@ -142,10 +142,12 @@ class Options(DryRunOptions, ReadingOptions):
             "plan": ("profile", "reason"),
             "install_timer": ("profile", "dry_run"),
         }
+
         if self.install_timer == AUTO and self.name is not None:  # probably a mistyped scheduler
             raise ArgumentValueError(
                 f"--install-timer does not accept a secret name; expected a scheduler: {', '.join(KINDS)}"
             )
+
         if self.exposed:
             self._check_exposed()
             return
@@ -155,10 +157,12 @@ class Options(DryRunOptions, ReadingOptions):
             last = ("resume",) if self.resume else ("force",)
             self.reject_other_options("--all", allowed=("leaked", "yes", "dry_run", "profile", "reason", *last))
             return
+
         for verb in _VERBS:
             if getattr(self, verb):
                 self.reject_other_options(_format_flag(verb), allowed=allowed_options[verb])
                 return
+
         if self.name is None:
             raise ArgumentValueError(f"specify the secret to rotate, or one of: {', '.join(map(_format_flag, _VERBS))}")
         if self.at is not None and not self.leaked:
@@ -233,18 +237,21 @@ def _rotate(session: Session, options: Options, rotations: Rotations) -> Result[
         session.allow_protected(resolve_for_changing(session, name) for name in options.also)
     task = _build_task(session, options, options.name, options.driver)
     warn_of_copies(session, rotations, task)
+
     if options.dry_run:
         accepted = session.run(rotations.check_writable(task))
         note = f"Would rotate {label_secret(session, task.ref)}"
         return build_rotations_result(
             session, [], f"{note}." if accepted else f"{note}. The target already rejects its current value."
         )
+
     with warn_of_kept_secrets(session, task):
         try:
             journal = session.run(rotations.rotate(task))
         except EmptyValueError as error:
             error.hint = _advise_new_value(session, task)
             raise
+
     if not task.leaked:
         return build_rotations_result(session, [journal], describe_rotation(session, journal))
     session.output.note(describe_rotation(session, journal, remind=False))  # before a question
@@ -273,7 +280,7 @@ def _build_task(session: Session, options: Options, name: str, driver: str | Non
         ArgumentValueError: neither names a driver, and none fits the value.
     """
     ref, driver_options = resolve_for_changing(session, name), _group_options(options.given)
-    also = tuple(resolve_for_changing(session, each).name for each in options.also)
+    also = tuple(resolve_for_changing(session, other).name for other in options.also)
     if driver is None and (declared := _find_declared_task(session, name, ref)) is not None:
         return declared._replace(
             options={**declared.options, **driver_options},
@@ -281,6 +288,7 @@ def _build_task(session: Session, options: Options, name: str, driver: str | Non
             overlap=declared.overlap if options.overlap is None else options.overlap,
             leaked=options.leaked,
         )
+
     if driver is None:
         driver, defaults = _detect_driver(session, ref)
         driver_options = {**defaults, **driver_options}
@@ -288,6 +296,7 @@ def _build_task(session: Session, options: Options, name: str, driver: str | Non
         driver = "by-hand"
     if driver is None:
         raise _explain_missing_driver(session, ref)
+
     here = os.getcwd()  # noqa: TID251 - commands start there
     return RotationTask(ref, driver, driver_options, here, also, options.overlap, options.leaked)
 
@@ -336,7 +345,7 @@ def _find_declared_task(session: Session, name: str, ref: Ref) -> RotationTask |
 
 def _group_options(pairs: Sequence[tuple[str, str]]) -> dict[str, Any]:
     """The options by name: a text, or a list of texts."""
-    found: dict[str, list[str]] = {}
+    grouped: dict[str, list[str]] = {}
     for key, value in pairs:
-        found.setdefault(key, []).append(value)
-    return {key: values[0] if len(values) == 1 else values for key, values in found.items()}
+        grouped.setdefault(key, []).append(value)
+    return {key: values[0] if len(values) == 1 else values for key, values in grouped.items()}

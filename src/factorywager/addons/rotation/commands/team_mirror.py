@@ -64,11 +64,11 @@ class TeamStores:
 
     def find_project(self, ref: Ref) -> Project | None:
         """Return the app and the profile that an entry belongs to, anywhere in the repository."""
-        found = get_hint_builder(self._session).find_name(ref, STORE)
-        return (found and found.project) or find_project(self._session, ref.service)
+        entry_name = get_hint_builder(self._session).find_name(ref, STORE)
+        return (entry_name and entry_name.project) or find_project(self._session, ref.service)
 
     def find_copies(self, ref: Ref) -> TeamCopies | None:
-        """Return what compares the two stores for an entry's project."""
+        """Return the `TeamCopies` that compares the two stores for an entry's project."""
         if self.own is None or not self.has_copies or self._session.is_foreign(ref.service, self.own.name):
             return None
         if ref.service not in self._copies:
@@ -92,9 +92,9 @@ class TeamMirror:
         self._is_exposed = is_exposed
 
     def prepare(self, refs: Sequence[Ref]) -> Flow[None]:
-        found = [each for each in map(self._find_pair, refs) if each is not None]
-        yield from self._check_team_file(refs if self._in_team else [pair.team for _, pair in found])
-        for copies, pair in found:
+        pairs = [located for located in map(self._find_pair, refs) if located is not None]
+        yield from self._check_team_file(refs if self._in_team else [pair.team for _, pair in pairs])
+        for copies, pair in pairs:
             yield from self._check_no_other_rotation(copies, pair)
             if self._session.dry_run:
                 continue
@@ -104,9 +104,10 @@ class TeamMirror:
                 yield from self._refresh_copy(copies, pair)
 
     def update(self, ref: Ref, replaced: Sequence[Secret], value: Secret) -> Flow[None]:
-        if (found := self._find_pair(ref)) is None:
+        if (located := self._find_pair(ref)) is None:
             return
-        copies, pair = found
+        copies, pair = located
+
         operations = copies.own if self._in_team else copies.team
         other = pair.own if self._in_team else pair.team
         try:
@@ -118,6 +119,7 @@ class TeamMirror:
         wipe_entries(stored)
         if other not in stored or is_current:
             return
+
         if not is_copy and self._in_team:  # it is protected, or was outdated before
             is_copy = (yield from copies.find_changes([pair]))[pair] == "team"
         if not is_copy and self._is_exposed:
@@ -126,6 +128,7 @@ class TeamMirror:
                 yield from self._warn_of_own_value(copies, pair)
         if not is_copy:
             return
+
         yield from operations.set(other, Secret(value.bytes))
         yield from self._record_copy(copies, pair)
         if not self._in_team:

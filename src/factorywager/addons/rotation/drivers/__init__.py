@@ -108,12 +108,12 @@ def _suggest_name(word: str, known: Iterable[str]) -> str:
 
 
 def _load_plugin(name: str) -> Any:
-    found = _PLUGINS.load(name)
-    if found is None:
+    plugin = _PLUGINS.load(name)
+    if plugin is None:
         raise ArgumentValueError(
             f"unknown driver{_suggest_name(name, names())}", hint=f"use one of: {', '.join(names())}"
         )
-    module, advice = found
+    module, advice = plugin
     lacking = [member for member in ("OPTIONS", "make") if not hasattr(module, member)]
     if lacking:
         raise _PLUGINS.make_error(name, f"lacks {', '.join(lacking)}", advice)

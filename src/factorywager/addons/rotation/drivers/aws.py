@@ -100,9 +100,11 @@ class AccessKeyDriver(Generated):
                 "cannot replace the access key because it contains escape sequences in the stored value",
                 hint=KEY_FORMAT_HINT,
             )
+
         user = yield from self._find_user(stored_key)
         yield from self._remove_lost(stored_key, user, int(identity.partition("-")[0]) // 10**9)
         answer = yield from self._call_iam("CreateAccessKey", user, stored_key)
+
         new = {
             stored_key.key: find_xml_text(answer, "AccessKeyId"),
             stored_key.secret: find_xml_text(answer, "SecretAccessKey"),
@@ -132,10 +134,10 @@ class AccessKeyDriver(Generated):
         """Delete a key whose creation response was lost: it was created when the rotation began, and never used."""
         listed = yield from self._call_iam("ListAccessKeys", user, stored_key)
         started_at -= math.ceil(self._clock_skew) + 1  # both times are whole seconds
-        for each in re.findall(r"<member>(.*?)</member>", listed, re.S):
+        for member in re.findall(r"<member>(.*?)</member>", listed, re.S):
             key, created = (
-                find_xml_text(each, "AccessKeyId"),
-                datetime.fromisoformat(find_xml_text(each, "CreateDate")).timestamp(),
+                find_xml_text(member, "AccessKeyId"),
+                datetime.fromisoformat(find_xml_text(member, "CreateDate")).timestamp(),
             )
             if key == stored_key.key or not started_at <= created <= started_at + _MINT_WINDOW:
                 continue
@@ -148,18 +150,18 @@ class AccessKeyDriver(Generated):
         """The user with this key, for requests of the admin."""
         if self._admin is None:
             return {}
-        found = yield from self._call_iam("GetAccessKeyLastUsed", {"AccessKeyId": stored_key.key}, stored_key)
-        return {"UserName": find_xml_text(found, "UserName")}
+        last_used = yield from self._call_iam("GetAccessKeyLastUsed", {"AccessKeyId": stored_key.key}, stored_key)
+        return {"UserName": find_xml_text(last_used, "UserName")}
 
     def _call_iam(self, action: str, params: Mapping[str, str], stored_key: StoredKey, absent: str = "") -> Flow[str]:
         """Call IAM as the admin, or else as the user itself.
 
         Args:
-            absent: an error that means that it was done before.
+            absent: the error code that means that the action was already carried out.
 
         Raises:
-            ConflictError, AccessDeniedError: it refuses, and has done nothing.
-            PlatformError: it is not known whether it was done.
+            ConflictError, AccessDeniedError: IAM rejected the request, and changed nothing.
+            PlatformError: it is not known whether IAM carried out the action.
         """
         admin = self._admin or stored_key
         status, text = yield from self._request(
@@ -168,6 +170,7 @@ class AccessKeyDriver(Generated):
         code = find_xml_text(text, "Code") if status != 200 else ""
         if status == 200 or (absent and code == absent):
             return text
+
         if code == "LimitExceeded":
             raise ConflictError(
                 "the IAM user already has two access keys, which is the limit",
@@ -220,8 +223,8 @@ class ManagedSecretDriver(IssuerDriver):
         members, own_members = _parse_json_object(value), _parse_json_object(text)
         if members is not None and own_members is not None and members.keys() == own_members.keys():
             return text if members == own_members else value
-        found = [access.login for access in find_logins(value) if access.is_certain]
-        login = found[0] if found else Login(None, extract_secret(Secret(value)).reveal())
+        logins = [access.login for access in find_logins(value) if access.is_certain]
+        login = logins[0] if logins else Login(None, extract_secret(Secret(value)).reveal())
         return replace_credentials(text, login, self._means.options.get("member"))
 
     def replace(self, identity: str) -> Flow[None]:
@@ -231,7 +234,7 @@ class ManagedSecretDriver(IssuerDriver):
                 "rotation is not enabled for this secret in AWS Secrets Manager",
                 hint="set up a rotation function with `aws secretsmanager rotate-secret`",
             )
-        if not _is_pending(description):  # by the same number AWS knows a request that is sent again
+        if not _is_pending(description):  # AWS recognizes a repeated request by its token
             yield from self._call("RotateSecret", ClientRequestToken=str(uuid5(NAMESPACE_OID, identity)))
 
     def verify(self, value: Secret) -> Flow[bool]:
@@ -254,10 +257,10 @@ class ManagedSecretDriver(IssuerDriver):
 def _parse_json_object(text: str) -> dict[str, Any] | None:
     """The members of a JSON object; ``None`` if the text is not one."""
     try:
-        found = json.loads(text)
+        document = json.loads(text)
     except ValueError:
         return None
-    return found if isinstance(found, dict) else None
+    return document if isinstance(document, dict) else None
 
 
 def _is_pending(description: Mapping[str, Any]) -> bool:

@@ -42,7 +42,7 @@ T = TypeVar("T")
 
 
 def make(means: Means) -> Flow[CommandDriver]:
-    """Ask the program what it can do.
+    """Create the driver, and ask the program which verbs it supports.
 
     Raises:
         ArgumentValueError: no program is named.
@@ -75,6 +75,7 @@ class CommandDriver(Generated):
         status, printed = yield from self._run("describe", {})
         if status:
             raise self._unknown_state_error("describe", status)
+
         try:
             description = json.loads(printed)
             facts = {name: kind(description[name]) for name, kind in _FACTS.items() if name in description}
@@ -83,6 +84,7 @@ class CommandDriver(Generated):
             raise CorruptError(
                 f"`{self._argv[0]} describe` did not print a JSON object with a list of `verbs`", hint=_PROTOCOL_HINT
             ) from None
+
         if not self._verbs <= _VERBS or "install" not in self._verbs:
             raise CorruptError(
                 f"`{self._argv[0]} describe` lists an unknown verb, or omits the required verb `install`",

@@ -29,7 +29,7 @@ _MAX_LENGTH: Final = 4096  # characters or bytes
 
 
 def make(means: Means) -> Flow[Generated]:
-    """The driver."""
+    """Create the driver."""
     yield from ()
     return Generated(means.options)
 
@@ -59,11 +59,11 @@ def _infer_hex_recipe(old: Secret) -> dict[str, Any] | None:
 def _draw_base64_key(old: Secret) -> bytes | None:
     """A key of the same size for one in base64, which its readers decode; ``None`` for any other value."""
     with old.bytes as view:
-        found = _BASE64_KEY.fullmatch(view)
-        if found is None:
+        match = _BASE64_KEY.fullmatch(view)
+        if match is None:
             return None
-        prefix = bytes(found["prefix"] or b"")
-        size = (len(view) - len(prefix)) // 4 * 3 - bytes(found["padding"]).count(b"=")
+        prefix = bytes(match["prefix"] or b"")
+        size = (len(view) - len(prefix)) // 4 * 3 - bytes(match["padding"]).count(b"=")
     key = generate_random({"kind": "base64", "length": size})
     # letters and digits are valid in both alphabets, and the old key may not show which one its reader needs
     return prefix + re.sub(rb"[+/]", lambda _: generate_random({"kind": "password", "length": 1}), key)

@@ -35,10 +35,10 @@ _CACHE_SECONDS: Final = 30.0  # seconds for which a server may still give an ear
 
 
 def make(means: Means) -> Flow[JwksDriver]:
-    """The driver.
+    """Create the driver.
 
     Raises:
-        ArgumentValueError: the file is not named, or a span is not valid.
+        ArgumentValueError: the file is not specified, or a duration is not valid.
     """
     yield from ()
     if "file" not in means.options:
@@ -87,9 +87,10 @@ class JwksDriver:
         document = _parse_jwks(self._read())
         published = {key.get("kid"): key for key in document["keys"]}
         pair = [value] if other is None else [value, other]
-        template: Mapping[str, object] = next((published[each] for each in map(_key_id, pair) if each in published), {})
+        template: Mapping[str, object] = next((published[kid] for kid in map(_key_id, pair) if kid in published), {})
         by_id = {
-            key["kid"]: published.get(key["kid"], key) for key in (_to_public_jwk(each, template) for each in pair)
+            key["kid"]: published.get(key["kid"], key)
+            for key in (_to_public_jwk(private_key, template) for private_key in pair)
         }
         ours = list(by_id.values())[0 if is_wanted else 1 :]
         document["keys"] = [*ours, *(key for key in document["keys"] if key.get("kid") not in by_id)]

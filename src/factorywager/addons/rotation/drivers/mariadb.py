@@ -42,10 +42,11 @@ def find_accounts(session: MariaDbSession, user: str, *passwords: str | None) ->
     """Return the user's accounts (one per client host) that accept one of these passwords.
 
     Raises:
-        ConflictError: there is none, or it is not known which one is meant, or it logs in by something else too.
+        ConflictError: no account matches, the account is ambiguous, or it has another way to log in too.
     """
     hosts = session.query(_HOSTS.format(quote_string(user)))
     kind = MariaDbAccount if session.query(_IS_MARIADB) == [["1"]] else MySqlAccount
+
     accounts = []
     for (host,) in hosts:
         try:
@@ -56,6 +57,7 @@ def find_accounts(session: MariaDbSession, user: str, *passwords: str | None) ->
         else:
             if len(hosts) == 1 or any(word and account.find(word) for word in passwords):
                 accounts.append(account)
+
     if not hosts:
         raise ConflictError(f"database user {user} not found")
     if not accounts:
@@ -79,6 +81,7 @@ class MariaDbAccount:
         self._session = session
         self._user = user
         self._host = host
+
         methods = self._read_auth_methods()
         plugin = methods[0][0] if methods else NATIVE
         if plugin not in PLUGINS or any(method != plugin for method, _ in methods):
@@ -86,6 +89,7 @@ class MariaDbAccount:
                 f"{self.label} can also log in without a password or with a different authentication plugin; change "
                 f"that before rotating"
             )
+
         self._name = plugin
         self._plugin = PLUGINS[plugin]
         self.needs_cleartext = self._plugin.needs_cleartext
@@ -98,7 +102,7 @@ class MariaDbAccount:
 
     def other(self, kept: str | None) -> str | None:
         """Return the stored form of another password that the account accepts."""
-        return next((each for each in self.kept if each != kept), None)
+        return next((candidate for candidate in self.kept if candidate != kept), None)
 
     def make(self, password: str) -> str:
         """Return the stored form for a new password."""
@@ -139,7 +143,7 @@ class MySqlAccount(MariaDbAccount):
 
     def end_sessions(self) -> None:
         for (number,) in self._session.query(_SESSIONS.format(quote_string(self._user))):
-            with suppress(PlatformError):  # it has ended
+            with suppress(PlatformError):  # the session has already ended
                 self._session.query(f"kill {number}")
 
     def _set(self, kept: str, more: str = "") -> None:
@@ -149,8 +153,8 @@ class MySqlAccount(MariaDbAccount):
         ((plugin, first, second, factors),) = self._session.query(
             _MYSQL_AUTH_QUERY.format(quote_string(self._user), quote_string(self._host))
         )
-        kept = [bytes.fromhex(each).decode() for each in (first, second) if each]
-        return [(str(plugin), each) for each in kept or [""]] + ([("", "")] if factors else [])
+        kept = [bytes.fromhex(encoded).decode() for encoded in (first, second) if encoded]
+        return [(str(plugin), stored) for stored in kept or [""]] + ([("", "")] if factors else [])
 
 
 OPTIONS: Final = server.OPTIONS
@@ -185,6 +189,7 @@ class MariaDbDriver(ServerDriver):
                         f"the password of {account.label} was changed by someone else during the rotation"
                     )
                 changes.append((account, kept or account.make(password), before))
+
             first, *others = changes
             first[0].accept(*first[1:])
             with mark_outcome_unknown():
@@ -201,6 +206,7 @@ class MariaDbDriver(ServerDriver):
                     "the server is read-only; it may be a replica",
                     hint="specify a secret with admin credentials for the primary (options=admin=NAME)",
                 )
+
             self._reject_other_socket(session, old)
             for account in self._accounts(session, old):
                 if not account.kept:

@@ -50,7 +50,7 @@ _SERVERS: Final = {"postgresql": PostgresDriver, "mariadb": MariaDbDriver, "redi
 
 
 def make(means: Means) -> Flow[EmbeddedSecretDriver | StaticRoleDriver]:
-    """The driver.
+    """Create the driver.
 
     Raises:
         ArgumentValueError: the options contradict each other, or there is no such role.
@@ -61,12 +61,14 @@ def make(means: Means) -> Flow[EmbeddedSecretDriver | StaticRoleDriver]:
     if "admin" in options:
         admin = (yield from means.operations.require(Ref.of(means.ref.service, options["admin"]))).reveal()
     url = options.get("url", "").removeprefix(f"{SCHEME}://")
+
     if "static" in options:
         if "role" in options:
             raise ArgumentValueError(
                 "`role` (an AppRole) and `static` (a static database role) cannot be used together"
             )
         return StaticRoleDriver(_OpenBaoClient(means, url, admin or ""), means)
+
     server = _OpenBaoClient(means, url, admin)
     if "role" not in options:
         return EmbeddedSecretDriver(TokenDriver(server), options.get("member"))
@@ -75,6 +77,7 @@ def make(means: Means) -> Flow[EmbeddedSecretDriver | StaticRoleDriver]:
             "rotating a secret ID requires a token that is allowed to manage the role's secret IDs",
             hint="specify the secret that holds such a token (options=admin=NAME)",
         )
+
     path = f"auth/{quote(options.get('auth', 'approle').strip('/'))}/role/{quote(options['role'], safe='')}"
     if (yield from server.request("GET", path)).absent:  # the paths below it answer 500 then, as if it were for now
         raise ArgumentValueError(f"AppRole {options['role']} not found on the server")
@@ -110,7 +113,7 @@ class _OpenBaoClient:
         """Send a request that changes something.
 
         Raises:
-            StoreError: it was refused.
+            StoreError: the server rejected the request.
         """
         answer = yield from self.request("POST", path, body, None if self._admin else own_token)
         if not answer.ok:
@@ -128,11 +131,12 @@ class TokenDriver(Generated):
         self._server = server
 
     def mint(self, old: Secret, identity: str) -> Flow[Secret]:
-        """A token like the old one; if the answer with it is lost, it expires."""
+        """Create a token like the old one. If the response is lost, the new token is left to expire."""
         answer = yield from self._server.request("GET", "auth/token/lookup-self", own=old)
         token_info = answer.data
         if not answer.ok:
             raise ConflictError("the server rejects the stored token, so its policies cannot be copied to a new one")
+
         if not str(token_info.get("path")).startswith("auth/token/create") or token_info.get("type") != "service":
             raise ConflictError(
                 "this token was issued by logging in; rotate the credentials that you log in with instead"
@@ -148,6 +152,7 @@ class TokenDriver(Generated):
         uses = token_info.get("num_uses") or 0
         if 0 < uses < _MIN_USES:
             raise ConflictError(f"the token has only {uses} uses left, which is not enough for a rotation")
+
         policies = token_info.get("policies") or []
         wanted = {
             "policies": policies,
@@ -161,7 +166,8 @@ class TokenDriver(Generated):
         }
         if uses:
             wanted["num_uses"] = uses
-        # not below the old one, or it would end with it; and a role has limits of its own
+
+        # Not a child of the old token, or it would be revoked with it. A role has limits of its own.
         path = f"auth/token/create/{quote(role, safe='')}" if role else "auth/token/create-orphan"
         return Secret((yield from self._create_token(path, wanted, old)))
 
@@ -239,8 +245,8 @@ class SecretIdDriver(Generated):
         if not listed.ok:
             raise translate(listed)
         for accessor in listed.data.get("keys", ()):
-            found = yield from self._server.request("POST", "auth/token/lookup-accessor", {"accessor": accessor})
-            if (found.data.get("meta") or {}).get("role_name") == self._role:
+            lookup = yield from self._server.request("POST", "auth/token/lookup-accessor", {"accessor": accessor})
+            if (lookup.data.get("meta") or {}).get("role_name") == self._role:
                 yield from self._server.order("auth/token/revoke-accessor", {"accessor": accessor})
 
 

@@ -80,10 +80,11 @@ class PostgresDriver(ServerDriver):
         role, password = self.login(new)
         with self.open_admin_session(new, old) as session:
             _begin(session)
-            # one at a time, whichever machine they are on; it ends with the transaction
+            # Serialize the changes of this role across machines. The lock ends with the transaction.
             session.query(f"select pg_advisory_xact_lock({_advisory_lock_id(role or '')})")
             if old is not None and not self.accepts(old) and not self.accepts(new):
                 raise ConflictError(f"the password of {role} was changed by someone else during the rotation")
+
             ((method, rounds),) = session.query(_SETTINGS)
             kept = (
                 verifier(password, rounds=int(rounds or ROUNDS))
@@ -100,6 +101,7 @@ class PostgresDriver(ServerDriver):
                     "the server (Neon) only accepts new passwords in plaintext, and FactoryWager only sends hashes",
                     hint="reset the role's password in the Neon console, then store the new value with `fw set`",
                 ) from None
+
             with mark_outcome_unknown():
                 if method != _SCRAM and not self.accepts(new):  # pg_hba.conf demands SCRAM, whatever is set
                     _change(
@@ -126,11 +128,13 @@ class PostgresDriver(ServerDriver):
                     "the server is a read-only standby and cannot change passwords",
                     hint="specify a secret with admin credentials for the primary (options=admin=NAME)",
                 )
+
             if not self.users and _has_no_password(session, role):
                 raise ConflictError(
                     f"{role} has no password, and setting one would add a new way to log in",
                     hint=f"to use a password, set one with `\\password {role}` in psql and store it first",
                 )
+
             after = self._next_user(old) or role
             for (until,) in session.query(_EXPIRED.format(quote_literal(after))):
                 raise ConflictError(
@@ -140,7 +144,7 @@ class PostgresDriver(ServerDriver):
 
     def _revoke(self, old: str, new: str, sessions: bool) -> None:
         if not self.users and not sessions:
-            return  # a role has one password, so the other one's installation has ended this one
+            return  # a role has one password, so installing the new one has revoked the old one
         role = self.login(old).user or ""
         with self.open_admin_session(new) as session:
             if self.users:
@@ -197,7 +201,7 @@ def _change(session: PostgreSQLSession, text: str) -> None:
 
 
 def _has_no_password(session: PostgreSQLSession, role: str) -> bool:
-    """Whether a role that exists has none, as far as this login may know."""
+    """Whether an existing role has no password, as far as this session is allowed to see."""
     try:
         return session.query(_PASSWORDLESS.format(quote_literal(role))) == [["t"]]
     except PlatformError:

@@ -84,7 +84,7 @@ class RedisDriver(ServerDriver):
         try:
             _save_users(session)
         except PlatformError as error:
-            if _has_no_file(error):  # `put` refuses that; it may have been started anew since
+            if _has_no_file(error):  # `put` rejects such a server, but it may have been restarted since
                 return
             raise PlatformError(f"the server could not save the change to disk: {error.message}") from None
 
@@ -92,7 +92,7 @@ class RedisDriver(ServerDriver):
         """Reject a user if changing the password would change other settings, or would not persist.
 
         Raises:
-            ConflictError: there is none, it needs no password, or the server cannot save it, or has replicas.
+            ConflictError: the user is missing or needs no password, or the server cannot save it or has replicas.
         """
         reply = session.command("ACL", "GETUSER", user)
         if not isinstance(reply, list):  # a change would make one
@@ -103,6 +103,7 @@ class RedisDriver(ServerDriver):
                 f"{user} has no password (nopass), and setting one would lock out its existing clients",
                 hint=f"set a password first with `ACL SETUSER {user} >PASSWORD`",
             )
+
         facts = dict(line.partition(":")[::2] for line in _try_command(session, "INFO").splitlines())
         if (
             facts.get("role") == "slave"
@@ -113,6 +114,7 @@ class RedisDriver(ServerDriver):
                 "the server uses replication or Redis Cluster, and the other nodes would reject the new password",
                 hint="change the password on every node, then store it with `fw rotate NAME --driver by-hand`",
             )
+
         if _has_acl_file(session):
             return
         if not facts.get("config_file", "unknown"):
@@ -143,11 +145,11 @@ def _save_users(session: RedisSession) -> None:
 
 
 def _has_no_file(error: PlatformError) -> bool:
-    return any(each in str(error.native) for each in _NO_FILE)
+    return any(message in str(error.native) for message in _NO_FILE)
 
 
 def _has_acl_file(session: RedisSession) -> bool:
-    """Whether it has a file of users; a server that does not tell is asked to write it before the change."""
+    """Whether the server has an ACL file. If it does not tell, it is asked to save the file before the change."""
     try:
         reply = session.command("CONFIG", "GET", "aclfile")
     except PlatformError:

@@ -37,7 +37,7 @@ def find_rewrite_risk(session: RedisSession) -> str | None:
 
     facts = dict(line.partition(":")[::2] for line in info)
     if facts.get("config_file") == "":
-        return None  # there is nothing to rewrite, and the server says so
+        return None  # there is no file to rewrite, which the server reports itself
 
     # If the files cannot be read, as from another machine, no user or module is known to be in the main file.
     main, included = _read_local_config(session.host, facts) or ([], [])
@@ -114,4 +114,4 @@ def _decode(reply: RedisReply) -> str:
 
 
 def _decode_list(reply: RedisReply) -> list[str]:
-    return [_decode(each) for each in reply] if isinstance(reply, list) else []
+    return [_decode(element) for element in reply] if isinstance(reply, list) else []

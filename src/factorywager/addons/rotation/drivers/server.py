@@ -37,7 +37,7 @@ OPTIONS: Final = {
     **MEMBER_OPTION,
 }
 
-# Seconds until a standby has heard of a change, or a pooler has forgotten what it knew.
+# Seconds until a standby has replicated a change, or a pooler's cached credentials have expired.
 PROPAGATION_TIMEOUT: Final = 10.0
 
 _LINE_ENDS: Final = "\r\n"  # which some programs leave behind a password
@@ -73,6 +73,7 @@ class ServerDriver(Generated):
         self._member = means.options.get("member")
         self._url = means.options.get("url")
         self._admin: str | None = None
+
         self.users: Sequence[str] = means.options.get(self.turns, ())
         if self.users:
             if isinstance(self.users, str) or len(set(self.users)) != 2 or "admin" not in means.options:
@@ -188,7 +189,7 @@ class ServerDriver(Generated):
         """Open a session with this value's credentials on the first available host, for ``with``. Blocks.
 
         Args:
-            leads: whether to pass over the hosts that follow another one, if there are more.
+            leads: whether to skip replicas, if there are other hosts.
 
         Raises:
             AuthenticationError: the server refuses the login.
@@ -204,7 +205,7 @@ class ServerDriver(Generated):
             except UnavailableError:
                 continue
             except AuthenticationError:
-                if leads:  # one that follows may not have heard of the password yet
+                if leads:  # a replica may not have received the password yet
                     continue
                 raise
             if not leads or not self.is_replica(session):
@@ -213,7 +214,7 @@ class ServerDriver(Generated):
         return self.connect(last, self.login(value))
 
     def is_replica(self, session: Any) -> bool:
-        """Whether a session's server copies all changes from another one, and takes none itself."""
+        """Whether a session's server is a read-only replica."""
         return False
 
     def connect(self, url: SplitResult, login: Login) -> Any:
@@ -244,7 +245,7 @@ class ServerDriver(Generated):
         """Open a session that may change the password: as the configured admin, or else as the user.
 
         Raises:
-            ConflictError: none works.
+            ConflictError: the server rejects all credentials.
         """
         candidates = values if self._admin is None else (self._admin,)
         for value in candidates:
@@ -404,15 +405,16 @@ def _merge_tls(url: SplitResult, configured: SplitResult | None) -> SplitResult:
 
 def _split_host_urls(text: str) -> Iterator[SplitResult]:
     """The URL for each of the hosts that a URL names; none for another text."""
-    found = _URL.fullmatch(text)
-    if found is None:
+    match = _URL.fullmatch(text)
+    if match is None:
         return
-    hosts: Sequence[str] = found["hosts"].split(",")
-    if found["scheme"].startswith("postgres"):
-        hosts = apply_libpq_parameters(hosts, dict(parse_qsl(found["rest"].partition("?")[2])))
+    hosts: Sequence[str] = match["hosts"].split(",")
+    if match["scheme"].startswith("postgres"):
+        hosts = apply_libpq_parameters(hosts, dict(parse_qsl(match["rest"].partition("?")[2])))
+
     for host in map(_quote_host, hosts):
         try:
-            url = urlsplit(f"{found['scheme']}://{found['user'] or ''}@{host}{found['rest']}")
+            url = urlsplit(f"{match['scheme']}://{match['user'] or ''}@{host}{match['rest']}")
             _ = url.port
         except ValueError:
             return

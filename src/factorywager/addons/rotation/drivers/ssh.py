@@ -28,12 +28,12 @@ _FAILED: Final = 255
 _DENIED: Final = "Permission denied"
 _DONE_MARKER: Final = "factorywager-has-run"  # what a script prints at its end
 
-# The new file has the rights of the old one, and a link stays one.
+# The new file gets the permissions of the old one, and a symlink stays a symlink.
 _SCRIPT_PRELUDE: Final = (
     'set -e; umask 077; f=$1; if [ -L "$f" ]; then f=$(readlink -f "$f"); fi; t="$f.$$"; trap \'rm -f "$t"\' EXIT; '
     'cp -p "$f" "$t"; '
 )
-# A key that is there stays, because the other one's line, of which it would be a copy, may have gone.
+# A key that is already listed is kept, because the other key's line, which would be copied, may be gone.
 _ADD: Final = (
     _SCRIPT_PRELUDE
     + 'grep -qF "$2" "$f" || { { grep "" "$f"; grep -F "$3" "$f" | sed "s#$3#$2#"; } > "$t"; mv "$t" "$f"; }'
@@ -53,7 +53,7 @@ _END_SESSIONS: Final = """
 
 
 def make(means: Means) -> Flow[SshKeyDriver]:
-    """The driver.
+    """Create the driver.
 
     Raises:
         ArgumentValueError: the option `host` does not tell where the key logs in.
@@ -83,7 +83,7 @@ class SshKeyDriver:
             "LogLevel=ERROR",
             "ControlPath=none",
         )
-        self._ssh_args = [word for each in (*default_options, *words) for word in ("-o", each)]
+        self._ssh_args = [word for option in (*default_options, *words) for word in ("-o", option)]
         self._ssh_args += ["-F", "none", "-p", str(options.get("port", 22)), options["host"]]
         self._file = options.get("file", ".ssh/authorized_keys")
         self._means = means

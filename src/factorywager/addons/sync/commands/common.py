@@ -94,6 +94,7 @@ def open_sync(session: Session, name: str | None) -> Iterator[Syncer]:
     remote = select_remote(list_remotes(session), name)
     session.require_not_foreign(remote.here)
     Trust().require(current.project(session), "its secrets cannot be synced with a remote")
+
     session.purpose = f"sync {remote.name}"
     other = session.open_store(remote.store)
     try:
@@ -102,6 +103,7 @@ def open_sync(session: Session, name: str | None) -> Iterator[Syncer]:
                 f"sync.{remote.name} would sync a service with itself",
                 hint="set a different `store` or `service` for this remote",
             )
+
         manifest = current.project(session).manifest
         project = list_project_names(manifest)
         is_team = remote.store == "team" and manifest.reads_team
@@ -125,7 +127,11 @@ def open_sync(session: Session, name: str | None) -> Iterator[Syncer]:
 
 def list_project_names(manifest: Manifest) -> ProjectNames:
     """The names that a manifest declares, for matching the spellings of two stores."""
-    labels = {each.entry: name for name, each in manifest.declarations.items() if each.foreign_entry is None}
+    labels = {
+        declaration.entry: name
+        for name, declaration in manifest.declarations.items()
+        if declaration.foreign_entry is None
+    }
     return ProjectNames(manifest.variable_names, labels | {**manifest.variable_names})
 
 

@@ -36,6 +36,7 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
         if options.save is not None and not options.dry_run:
             saved = {"format": FORMAT.number, **document}
             write_atomically(options.save, json.dumps(saved, indent=2).encode() + b"\n", 0o644)
+
         notes = [*list_notes(plan)]
         if options.save is not None:
             notes.append(f"{options.past_or_would('wrote', 'write').capitalize()} {options.save}.")

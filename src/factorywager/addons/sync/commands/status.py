@@ -27,7 +27,7 @@ class Options(ProjectOptions):
 
 
 def run(session: Session, options: Options) -> Result[list[SyncStatus]]:
-    found: list[SyncStatus] = []
+    statuses: list[SyncStatus] = []
     for remote in list_remotes(session).values():
         session.require_not_foreign(remote.here)
         syncs = Syncer(session.operations, session.operations, remote, 0)
@@ -35,7 +35,7 @@ def run(session: Session, options: Options) -> Result[list[SyncStatus]]:
             runs, in_sync = session.run(syncs.runs()), session.run(syncs.count_in_sync())
         finally:
             syncs.close()
-        found.append(
+        statuses.append(
             {
                 "pairing": remote.name,
                 "other": remote.store,
@@ -44,26 +44,28 @@ def run(session: Session, options: Options) -> Result[list[SyncStatus]]:
                 "in_step": in_sync,
                 "runs": [
                     {
-                        "begun": format_iso_seconds(each.begun),
-                        "entries": len(each.items),
-                        "interrupted": each.is_unfinished,
+                        "begun": format_iso_seconds(journal.begun),
+                        "entries": len(journal.items),
+                        "interrupted": journal.is_unfinished,
                     }
-                    for each in runs
+                    for journal in runs
                 ],
             }
         )
+
     rows = [
         (
-            each["pairing"],
-            each["other"],
-            each["service"],
-            str(each["in_step"]),
-            _format_time(each["runs"][-1]["begun"]) if each["runs"] else "-",
+            status["pairing"],
+            status["other"],
+            status["service"],
+            str(status["in_step"]),
+            _format_time(status["runs"][-1]["begun"]) if status["runs"] else "-",
         )
-        for each in found
+        for status in statuses
     ]
+
     return Result(
-        lambda: found,
+        lambda: statuses,
         table=Table(("REMOTE", "STORE", "SERVICE", "IN SYNC", "LAST SYNC"), rows) if rows else None,
         note=() if rows else "No remotes are declared in factorywager.toml.",
     )

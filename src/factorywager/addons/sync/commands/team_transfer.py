@@ -133,7 +133,7 @@ def _confirm_plan(session: Session, transfer: Transfer, writes: Sequence[Planned
         is_plain = variable_to_entry_name(name) == variable_to_entry_name(own.name)
         rows.append((secret.verdict, name if is_plain else f"{name} (stored as {own.name})"))
     root = current.project(session).root
-    services = {each.pair.own.service for each in writes}
+    services = {secret.pair.own.service for secret in writes}
     unowned = sorted(service for service in services if find_ownership(root, service).relation != "own")
     origin = f" {'from' if transfer.is_push else 'to'} {', '.join(unowned)}" if unowned else ""
     confirm_changes(session, rows, f"{transfer.verb.capitalize()} {format_count(len(writes), 'change')}{origin}?")
@@ -145,7 +145,7 @@ def _check_unattended(
     """Check a plan that the user has neither seen nor listed, so that the manifest alone has chosen its secrets."""
     if transfer.is_push and not yes:
         raise ArgumentValueError(
-            f"this would push {', '.join(each.pair.name for each in writes)} to {file}",
+            f"this would push {', '.join(secret.pair.name for secret in writes)} to {file}",
             hint="pass the names, or add --yes to confirm",
         )
     consequence = f"you must name the secrets to {transfer.verb}: a `git pull` can change what its manifest selects"
@@ -178,27 +178,31 @@ def _apply_service(
     It also runs without changes, to record which secrets are in sync.
     """
     chosen = {
-        each.change.name: each.change._replace(action=action)
-        for each in writes
-        if (action := transfer.choose_action(each.verdict))
+        secret.change.name: secret.change._replace(action=action)
+        for secret in writes
+        if (action := transfer.choose_action(secret.verdict))
     }
+
     if session.dry_run:
         plan = session.run(syncer.plan(chosen=chosen))
         failed = session.run(syncer.check_writable(plan))
-        done, failure = [each for each in plan.changes if each.will_apply and each.name not in failed], None
+        done, failure = [change for change in plan.changes if change.will_apply and change.name not in failed], None
     else:
         outcome = session.run(syncer.apply(chosen=chosen))
         plan, done, failed, failure = outcome.plan, [*outcome.done], {**outcome.failed}, outcome.failure
-    reasons = {each.name: each.held for each in plan.changes} | {name: error.message for name, error in failed.items()}
-    written = {each.name for each in done}
+
+    reasons = {change.name: change.held for change in plan.changes} | {
+        name: error.message for name, error in failed.items()
+    }
+    written = {change.name for change in done}
     problems: dict[str, str] = {}
-    for each in writes:
-        error = failed.get(each.change.name)
-        if isinstance(error, TooLongError) and _is_read_from_team(transfer, each):
-            del failed[each.change.name]
-            problems[each.pair.name] = _STAYS_IN_TEAM_FILE
-        elif each.change.name not in written:
-            problems[each.pair.name] = reasons.get(each.change.name) or "it was not written; run the command again"
+    for secret in writes:
+        error = failed.get(secret.change.name)
+        if isinstance(error, TooLongError) and _is_read_from_team(transfer, secret):
+            del failed[secret.change.name]
+            problems[secret.pair.name] = _STAYS_IN_TEAM_FILE
+        elif secret.change.name not in written:
+            problems[secret.pair.name] = reasons.get(secret.change.name) or "it was not written; run the command again"
     return problems, [*([failure] if failure else []), *failed.values()]
 
 
@@ -220,13 +224,13 @@ def _needs_attention(transfer: Transfer, skipped: Sequence[PlannedSecret], probl
 
 
 def _name_files(files: Sequence[Readers]) -> str:
-    return ", ".join(os.path.basename(each.path) for each in files)
+    return ", ".join(os.path.basename(file.path) for file in files)
 
 
 def _describe_readers(session: Session, files: Sequence[Readers], writes: Sequence[PlannedSecret]) -> Iterator[str]:
     """Say who can read what is pushed. Users expect a profile such as production to reach fewer people."""
-    restricted = {each.profile for each in files}
-    profiles = {find_profile(each.pair.team.service) for each in writes} - restricted - {MAIN}
+    restricted = {file.profile for file in files}
+    profiles = {find_profile(secret.pair.team.service) for secret in writes} - restricted - {MAIN}
     for file in files:
         who = "All members and CI keys" if file.profile == MAIN else f"Only the members of {file.profile}"
         yield f"{who} can read {os.path.basename(file.path)}: {join_first(file.members)}."
@@ -261,9 +265,12 @@ def _list_unpushed(session: Session) -> list[str]:
         for place in session.run(list_other_entries(current.resolver(session), ("store", STORE)))
         if place.ref and place.operations
     }
-    left = [each for key, each in stored.items() if (STORE, *key[1:]) not in stored]
+    left = [project for key, project in stored.items() if (STORE, *key[1:]) not in stored]
     return sorted(
-        {each.manifest.profiles[-1] if each.directory == here else format_path(each.directory) for each in left}
+        {
+            project.manifest.profiles[-1] if project.directory == here else format_path(project.directory)
+            for project in left
+        }
     )
 
 
@@ -273,13 +280,13 @@ def _build_document(session: Session, secrets: Sequence[PlannedSecret], path: st
         "store": session.store,
         "secrets": [
             {
-                "name": each.pair.name,
-                "service": each.pair.own.service,
-                "result": each.verdict,
-                "skipped": each.reason,
-                "done": each.verdict != "unchanged" and each.reason is None and not session.dry_run,
+                "name": secret.pair.name,
+                "service": secret.pair.own.service,
+                "result": secret.verdict,
+                "skipped": secret.reason,
+                "done": secret.verdict != "unchanged" and secret.reason is None and not session.dry_run,
             }
-            for each in secrets
+            for secret in secrets
         ],
         "dry_run": session.dry_run,
     }

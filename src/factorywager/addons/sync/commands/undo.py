@@ -40,10 +40,12 @@ def run(session: Session, options: Options) -> Result[SyncUndone]:
                 note=f"Would undo the sync from {format_local(datetime.fromisoformat(begun))} and restore "
                 f"{format_count(len(names), 'secret')}: {', '.join(names)}.",
             )
+
         undone = session.run(syncs.undo())
         begun = format_iso_seconds(undone.begun)
         restored = [item.name for item, was in undone.entries if was]
         left = [item.name for item, was in undone.entries if not was]
+
         when = format_local(datetime.fromisoformat(begun))
         notes = [f"Undid the sync from {when}: restored {format_count(len(restored), 'secret')}."]
         if left:

@@ -44,7 +44,7 @@ class Options(ProjectOptions):
 def run(session: Session, options: Options) -> Result[SyncPlanned]:
     changed = threading.Event()
     with open_sync(session, options.pairing):
-        session.disable_prompts()  # what is wrong with the manifest is reported by now, and not tried again
+        session.disable_prompts()  # an error in the manifest has been reported by now, and is not retried
     if options.push:
         threading.Thread(target=partial(_watch_local_changes, session, changed), daemon=True).start()
     while True:
@@ -56,7 +56,7 @@ def run(session: Session, options: Options) -> Result[SyncPlanned]:
 
 
 def _watch_local_changes(session: Session, changed: threading.Event) -> None:
-    """On a thread: notice every change here, of a store that reports them."""
+    """In a thread: signal every change in the local store, if that store reports changes."""
     while True:
         try:
             watch = session.run(session.operations.watch(None))
@@ -65,13 +65,13 @@ def _watch_local_changes(session: Session, changed: threading.Event) -> None:
                 changed.set()
         except ArgumentValueError:
             return
-        except StoreError:  # it has gone away, and may come back
+        except StoreError:  # the store has become unavailable, and may come back
             threading.Event().wait(_RETRY_DELAY)
-            changed.set()  # whatever has happened meanwhile
+            changed.set()  # changes may have been missed in the meantime
 
 
 def _sync_once(session: Session, options: Options) -> None:
-    """Do once what can be done; each failure and each conflict is reported once."""
+    """Apply the changes that can be made now; each failure and each conflict is reported once."""
     try:
         with open_sync(session, options.pairing) as syncs:
             syncs.pairing = syncs.pairing._replace(pushes=options.push and syncs.pairing.pushes)
@@ -84,6 +84,7 @@ def _sync_once(session: Session, options: Options) -> None:
     except StoreError as error:
         session.output.warning(f"{error}; will retry")
         return
+
     for line in list_notes(outcome.plan):
         session.output.note(line)
     for change in outcome.done:
