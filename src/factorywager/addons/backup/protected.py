@@ -45,11 +45,11 @@ def is_reencrypted(entry: FullEntry, earlier: FullEntry) -> bool:
 def encrypt_entry(entry: FullEntry, template: Secret, keys: KeyRecords) -> FullEntry:
     """Return the entry with every version encrypted, to the key of the stored form ``template``."""
 
-    def encrypt(each: Former) -> Former:
-        if is_protected(each.value):
-            return each
+    def encrypt(version: Former) -> Former:
+        if is_protected(version.value):
+            return version
         public = keys.find(Envelope.parse(template).key_id).public
-        return each._replace(value=encrypt_value(public, entry.ref, each.value))
+        return version._replace(value=encrypt_value(public, entry.ref, version.value))
 
     return entry._replace(current=entry.current and encrypt(entry.current), former=[*map(encrypt, entry.former)])
 

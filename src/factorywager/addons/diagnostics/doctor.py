@@ -108,12 +108,12 @@ def examine(
     return DoctorReport(sections, failure, list_setting_origins(settings))
 
 
-def select_concerns(found: DoctorReport) -> dict[str, list[Diagnosis]]:
+def select_concerns(report: DoctorReport) -> dict[str, list[Diagnosis]]:
     """Return each problem once, starting with those that keep the selected store from working."""
     by_title: dict[str, list[Diagnosis]] = {}
     seen = set()
-    for title in sorted(found.sections, key=lambda title: title != ROUND_TRIP):
-        for finding in found.sections[title]:
+    for title in sorted(report.sections, key=lambda title: title != ROUND_TRIP):
+        for finding in report.sections[title]:
             if finding.state != "ok" and (finding.detail, finding.hint) not in seen:
                 seen.add((finding.detail, finding.hint))
                 by_title.setdefault(title, []).append(finding)
@@ -284,9 +284,9 @@ def _has_desktop() -> bool:
     return sys.platform != "linux" or any(os.environ.get(name) for name in marks)
 
 
-def _mark_unneeded(found: Diagnosis) -> Diagnosis:
+def _mark_unneeded(problem: Diagnosis) -> Diagnosis:
     """Mark a problem as OK: a headless machine neither has nor needs that store."""
-    return found._replace(state="ok", detail=f"{found.detail} (not needed without a desktop session)")
+    return problem._replace(state="ok", detail=f"{problem.detail} (not needed without a desktop session)")
 
 
 def list_setting_origins(settings: Settings) -> list[SettingOrigin]:

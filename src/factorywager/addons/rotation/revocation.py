@@ -180,12 +180,12 @@ class SecretsInValue(NamedTuple):
     others: list[str]
 
 
-def find_secrets(value: Secret | None, at: str | None) -> SecretsInValue:
+def find_secrets(value: Secret | None, issuer_url: str | None) -> SecretsInValue:
     """All secrets in a value, which counts as revoked only when each of them is.
 
     Args:
         value: ``None`` if the store does not keep it.
-        at: the URL of a self-hosted server, instead of the issuer's default one.
+        issuer_url: the address of the server, in place of the issuer's own.
 
     .. versionadded:: 1.4
     """
@@ -212,7 +212,7 @@ def find_secrets(value: Secret | None, at: str | None) -> SecretsInValue:
         if interface is None:
             contents.others.append(token.revoke_hint)
         else:
-            contents.issued.append(RevocableToken(interface, credential, at or interface.at))
+            contents.issued.append(RevocableToken(interface, credential, issuer_url or interface.at))
     if not tokens or _has_other_secret(text, within, tokens):
         contents.others.append(
             f"Revoke {'the other secrets in it with their issuers' if tokens else 'it with its issuer'}."
@@ -291,25 +291,25 @@ def find_holders(operations: Operations, ref: Ref, credential: str) -> Flow[list
     ]
 
 
-def _accepts(operations: Operations, at: str, check: RevocationRequest) -> Flow[bool]:
-    status = (yield from _send(operations, at, check)).status
+def _accepts(operations: Operations, base_url: str, check: RevocationRequest) -> Flow[bool]:
+    status = (yield from _send(operations, base_url, check)).status
     if not 200 <= status < 300 and status != 401:
-        raise _unknown_outcome_error(at, status)
+        raise _unknown_outcome_error(base_url, status)
     return status != 401
 
 
-def _send(operations: Operations, at: str, call: RevocationRequest) -> Flow[HttpResponse]:
+def _send(operations: Operations, base_url: str, call: RevocationRequest) -> Flow[HttpResponse]:
     from factorywager.system.http import HttpClient, HttpRequest
 
     client, deadline = HttpClient(), Deadline(operations.timeout)
     try:
         reply: HttpResponse = yield HttpRequest(
-            client, call.method, f"{at}{call.target}", deadline, headers=call.headers, body=call.body
+            client, call.method, f"{base_url}{call.target}", deadline, headers=call.headers, body=call.body
         )
         return reply
     finally:
         client.close()
 
 
-def _unknown_outcome_error(at: str, status: int) -> PlatformError:
-    return PlatformError(f"{at} returned HTTP {status}; the old value may or may not be revoked")
+def _unknown_outcome_error(base_url: str, status: int) -> PlatformError:
+    return PlatformError(f"{base_url} returned HTTP {status}; the old value may or may not be revoked")

@@ -262,11 +262,11 @@ def find_common_state(
 
 
 def state_at(
-    at: int, before: Sequence[Mapping[str, SyncedState | None]], known: Mapping[str, SyncedState]
+    run_index: int, before: Sequence[Mapping[str, SyncedState | None]], known: Mapping[str, SyncedState]
 ) -> dict[str, SyncedState]:
     """The entries in sync before a run."""
     former = {**known}
-    for run in reversed(before[at:]):
+    for run in reversed(before[run_index:]):
         former |= run  # type: ignore[arg-type]  # those that were not in sync are left out
     return {name: state for name, state in former.items() if state is not None}
 

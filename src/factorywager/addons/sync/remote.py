@@ -75,19 +75,19 @@ def read_remotes(manifest: Manifest, service: str) -> Mapping[str, SyncRemote]:
     return remotes
 
 
-def select_remote(found: Mapping[str, SyncRemote], name: str | None) -> SyncRemote:
+def select_remote(remotes: Mapping[str, SyncRemote], name: str | None) -> SyncRemote:
     """Return the remote of that name; without a name, the only one.
 
     Raises:
         NotFoundError: there is none.
         ArgumentValueError: there are several.
     """
-    if name is None and len(found) > 1:
-        raise ArgumentValueError("the project has more than one remote", hint=f"specify one of: {', '.join(found)}")
-    if not found:
+    if name is None and len(remotes) > 1:
+        raise ArgumentValueError("the project has more than one remote", hint=f"specify one of: {', '.join(remotes)}")
+    if not remotes:
         raise NotFoundError("no remotes are declared in factorywager.toml", hint=_HINT)
-    if name is not None and name not in found:
-        near = suggest_name(name, found)
-        hint = f"did you mean `{near}`?" if near else f"specify one of: {', '.join(found)}"
+    if name is not None and name not in remotes:
+        near = suggest_name(name, remotes)
+        hint = f"did you mean `{near}`?" if near else f"specify one of: {', '.join(remotes)}"
         raise NotFoundError("no remote with that name in factorywager.toml", hint=hint)
-    return found[name or next(iter(found))]
+    return remotes[name or next(iter(remotes))]

@@ -37,7 +37,9 @@ def render_summary(overview: Overview, width: int = 78) -> list[StyledText]:
     return [(project, Tone.HEAD), (" · " if does_fit else "\n", Tone.QUIET), *rest]
 
 
-def render_details(overview: Overview, ref: Ref, found: EntryDetails | None, width: int) -> Iterator[list[StyledText]]:
+def render_details(
+    overview: Overview, ref: Ref, details: EntryDetails | None, width: int
+) -> Iterator[list[StyledText]]:
     """One entry: why it needs attention, its dates, its readers, its history, and what a rotation touches."""
     yield from _wrap_field("", overview.get_name(ref), width, Tone.HEAD)
     for item in overview.needing_attention:
@@ -63,14 +65,14 @@ def render_details(overview: Overview, ref: Ref, found: EntryDetails | None, wid
     yield [*_render_field("expires", "")[:1], render_date(info.expires, overview.now)]
     yield from _render_usage(overview, ref, width)
 
-    if found is None:
+    if details is None:
         return
-    if found.is_protected:
+    if details.is_protected:
         yield _render_field("protected", "yes")
-    for number, version in enumerate(found.versions[:_MAX_VERSIONS]):
+    for number, version in enumerate(details.versions[:_MAX_VERSIONS]):
         now = "  current" if version.current else ""
         yield _render_field("" if number else "history", f"{version.number:>3}  {format_local(version.written)}{now}")
-    for head, lines in (("sources", found.sources), ("used in", found.places), ("rotation", found.rotation)):
+    for head, lines in (("sources", details.sources), ("used in", details.places), ("rotation", details.rotation)):
         for number, text in enumerate(lines):
             yield from _wrap_field(f"{'' if number else head:<{_LABEL_WIDTH}}", text, width, Tone.PLAIN)
 

@@ -277,9 +277,9 @@ def _examine_values(source: CredentialFile, raw: bytes) -> Iterator[Exposure]:
         yield _build_exposure(source, "text", lines)
 
 
-def _is_secret(found: FoundValue, kind: ExposureKind) -> bool:
-    judgement = judge_found_value(found, example=kind == "dotenv")  # POSTGRES_PASSWORD=postgres is no secret
-    if judgement.suspicion is None or has_op_reference(found.value):
+def _is_secret(candidate: FoundValue, kind: ExposureKind) -> bool:
+    judgement = judge_found_value(candidate, example=kind == "dotenv")  # POSTGRES_PASSWORD=postgres is no secret
+    if judgement.suspicion is None or has_op_reference(candidate.value):
         return False
     if judgement.must_stay:  # it is computed, so only a literal part can be secret
         return judgement.suspicion.reason not in ("name", "random", "the file's format")

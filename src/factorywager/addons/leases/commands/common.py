@@ -28,11 +28,11 @@ def open_lease_ledger(session: Session) -> Iterator[LeaseLedger]:
 
 
 def report_revocations(
-    found: Sequence[tuple[LeaseJournal, StoreError | None]], *, dry_run: bool
+    outcomes: Sequence[tuple[LeaseJournal, StoreError | None]], *, dry_run: bool
 ) -> Result[LeasesRevoked]:
     """The result of revoking these leases; the command ends with the first failure, once all are reported."""
-    done = [journal for journal, failure in found if failure is None]
-    failures = {get_lease_id(journal): failure for journal, failure in found if failure is not None}
+    done = [journal for journal, failure in outcomes if failure is None]
+    failures = {get_lease_id(journal): failure for journal, failure in outcomes if failure is not None}
     names = ", ".join(f"{journal.items[0].source} ({get_lease_id(journal)})" for journal in done)
     what = "Would revoke" if dry_run else "Revoked"
     return Result(

@@ -94,7 +94,7 @@ def _point_to_others(session: Session, others: list[Journal[RotationRecord]], op
 
 
 def _check_undo_target(
-    session: Session, options: Options, found: _Found, others: list[Journal[RotationRecord]]
+    session: Session, options: Options, selected: _Found, others: list[Journal[RotationRecord]]
 ) -> None:
     """Without a name or a profile, a person means the project's latest rotation; a script, the default profile's."""
 
@@ -103,31 +103,31 @@ def _check_undo_target(
         command = format_entry_command(session, "rotate", ref, "--undo")
         return f"to undo that of {label_secret(session, ref)}, run `{command}`"
 
-    if not found:
+    if not selected:
         hint = advise_undoing(others[-1]) if others else None
         raise NotFoundError("no rotation to undo", hint=hint, service=session.service, name=options.name)
     is_selected = options.name is not None or bool(session.settings.profiles)
-    if others and not is_selected and others[-1].identity > found[-1][0].identity:
+    if others and not is_selected and others[-1].identity > selected[-1][0].identity:
         problem = "the project's latest rotation is in another profile or app"
         if session.can_prompt_at_terminal:
-            hint = f"{advise_undoing(others[-1])}; {advise_undoing(found[-1][0])}"
+            hint = f"{advise_undoing(others[-1])}; {advise_undoing(selected[-1][0])}"
             raise ConflictError(f"{problem}; nothing was changed", hint=hint)
         session.output.warning(f"{problem}, and is kept; {advise_undoing(others[-1])}")
 
 
 def _resume(
-    session: Session, options: Options, found: _Found, others: list[Journal[RotationRecord]]
+    session: Session, options: Options, selected: _Found, others: list[Journal[RotationRecord]]
 ) -> Result[RotationsShown]:
     from .due import report_hosts, resume_rotations
 
     notes = _point_to_others(session, others, "--resume")
-    if not found:
+    if not selected:
         return build_rotations_result(session, [], notes or "No rotations to resume.")
     if options.dry_run:
-        report_hosts(session, found)
-        notes.insert(0, f"Would resume {format_count(len(found), 'rotation')}.")
-        return build_rotations_result(session, [journal for journal, _ in found], notes)
-    result = resume_rotations(session, found, waits=not options.no_wait, force=options.force)
+        report_hosts(session, selected)
+        notes.insert(0, f"Would resume {format_count(len(selected), 'rotation')}.")
+        return build_rotations_result(session, [journal for journal, _ in selected], notes)
+    result = resume_rotations(session, selected, waits=not options.no_wait, force=options.force)
     result.notes = (*result.notes, *notes)
     return result
 

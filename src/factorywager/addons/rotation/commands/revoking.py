@@ -82,19 +82,19 @@ def mark_revoked(session: Session, ref: Ref, old: Sequence[PreviousVersion]) -> 
 
 
 def revoke_at_issuer(
-    session: Session, ref: Ref, old: Sequence[PreviousVersion], at: str | None, *, yes: bool = False
+    session: Session, ref: Ref, old: Sequence[PreviousVersion], issuer_url: str | None, *, yes: bool = False
 ) -> RevocationOutcome:
     """After confirmation, send the tokens in old values to their issuers' revocation endpoints.
 
     Args:
-        at: the URL of a self-hosted server, instead of the issuer's default one.
+        issuer_url: the URL of a self-hosted server, instead of the issuer's default one.
         yes: ask no question.
 
     Raises:
         ConflictError: an entry still uses one of the tokens; the other tokens of that value were sent.
         StoreError: it is not known whether the issuer has revoked one.
     """
-    sender = _TokenRevoker(session, ref, at, yes=yes)
+    sender = _TokenRevoker(session, ref, issuer_url, yes=yes)
     left = []
     try:
         for version in old:
@@ -123,10 +123,10 @@ class _TokenRevoker:
         holders: the entries that still use one of the tokens.
     """
 
-    def __init__(self, session: Session, ref: Ref, at: str | None, *, yes: bool) -> None:
+    def __init__(self, session: Session, ref: Ref, issuer_url: str | None, *, yes: bool) -> None:
         self._session = session
         self._ref = ref
-        self._at = at
+        self._at = issuer_url
         self._yes = yes
         self._known = session.run(leaks.read_leak_records(session.operations))
         self._outcomes: dict[str, bool] = {}  # by token: several old values may have the same one
@@ -211,14 +211,14 @@ class _TokenRevoker:
         return labels
 
 
-def revoke_after_leak(session: Session, ref: Ref, at: str | None) -> list[str]:
+def revoke_after_leak(session: Session, ref: Ref, issuer_url: str | None) -> list[str]:
     """Revoke the leaked value at the end of `rotate --leaked`; returns messages for the user.
 
     The entry has its new value by now, so no failure here fails the command.
     """
     old = [version for version in list_old_values(session, ref) if version.leak is not None]
     try:
-        notes, left, how = revoke_at_issuer(session, ref, old, at)
+        notes, left, how = revoke_at_issuer(session, ref, old, issuer_url)
     except FactoryWagerError as error:
         notes, left, how = [format_sentence(error.message)], old, "Revoke it with its issuer."
     if left:

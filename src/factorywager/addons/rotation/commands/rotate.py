@@ -132,7 +132,7 @@ class Options(DryRunOptions, ReadingOptions):
         """Reject options that would have no effect.
 
         Raises:
-            ArgumentValueError: an option would have no effect, or no secret is specified.
+            ArgumentValueError: there is one, or no entry is named.
         """
         allowed_options = {
             "resume": ("name", "no_wait", "force", "yes", "dry_run"),
