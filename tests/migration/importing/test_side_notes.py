@@ -40,6 +40,11 @@ LISTED = {
         "compose.yaml (always start Compose with `fw run`)",
         "x-fw: ${API_TOKEN:?start with fw run}",
     ),
+    "Compose requires a secret": (
+        {"compose.yaml": f"{SERVICE}    environment: ['API_TOKEN=${{API_TOKEN:?not set}}']"},
+        "compose.yaml (always start Compose with `fw run`)",
+        "Compose will stop, because it requires API_TOKEN",
+    ),
     "own copy": (
         {
             "compose.yaml": f"{SERVICE}{MOUNT}    env_file: .env",
