@@ -15,9 +15,10 @@ from factorywager.project.dotenv.syntax.loaders import LOADERS, RUNNERS, TOX, TU
 from factorywager.project.dotenv.usage.source_files import read_source
 from factorywager.project.location import is_within
 
-from .detection.code import LANGUAGES
+from .detection.code import LANGUAGES, lets_environment_override_viper
 from .detection.mentions import DotenvMention, find_mentions
 from .detection.search import find_uses
+from .detection.starts.commands import find_compose_files_with_other_env
 from .detection.starts.compose import read_compose_files
 from .detection.starts.record import BrokenStart
 from .detection.starts.search import find_broken_starts
@@ -156,7 +157,13 @@ class RepositorySurvey:
     def find_overriding_reader(self, path: str) -> DotenvReader | None:
         """A loader of the app that prefers this file to the environment."""
         file_first = {name for name, loader in LOADERS.items() if loader.overrides or loader.ignores_environment}
-        return next((each for each in self.find_readers(path) if each.loader in file_first - _EXTERNAL_LOADERS), None)
+        for reader in self.find_readers(path):
+            # Viper's Unmarshal needs a line in the file for each variable, but may still prefer the variable's value.
+            if reader.loader == "viper" and lets_environment_override_viper(self._tree.read_text(reader.evidence)):
+                continue
+            if reader.loader in file_first - _EXTERNAL_LOADERS:
+                return reader
+        return None
 
     def find_shell_readers(self, path: str) -> list[str]:
         """The Makefiles and scripts that load this file themselves. Nobody starts the settings of direnv and mise."""
@@ -175,7 +182,10 @@ class RepositorySurvey:
         """The texts of the Compose files that take values from this file, by path."""
         folders = [os.path.dirname(name) for name in sorted(self._list_names(path)) if os.path.basename(name) == ".env"]
         beside = [file for folder in folders for file in join_paths(folder, self._tree.folders.get(folder, ()))]
-        return read_compose_files(self._tree, [*beside, *self.find_env_file_users(path)])
+        env_file_users = self.find_env_file_users(path)
+        texts = read_compose_files(self._tree, [*beside, *env_file_users])
+        # --env-file replaces the .env beside a Compose file, but not one under `env_file`.
+        return {file: texts[file] for file in texts if file in env_file_users or file not in self._with_other_env}
 
     def find_text_readers(self, path: str, *, has_references: bool) -> list[DotenvMention]:
         """Those of `find_mentions` that miss the moved secrets even under `run`; see `is_text_reader`."""
@@ -211,6 +221,10 @@ class RepositorySurvey:
             for path in start.paths:
                 starts[path].append(start)
         return starts
+
+    @cached_property
+    def _with_other_env(self) -> Collection[str]:
+        return find_compose_files_with_other_env(self._tree)
 
     @cached_property
     def _links(self) -> Mapping[str, Sequence[str]]:
