@@ -1,5 +1,5 @@
 """Compares `scan` with ripgrep, git and Kingfisher: ``python benchmarks/scanning.py [TREE]``; figures for
-docs/performance.md.
+benchmarks/README.md.
 
 All cases take turns in one run, with the files in the page cache and one process; the result is the median of the
 rounds and their quartiles.  ripgrep searches for the plain values only, `scan` for all their encodings.  Preparing the

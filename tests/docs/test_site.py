@@ -58,6 +58,7 @@ def _rows(page: str) -> str:
 def test_each_tool_and_each_format_has_its_row() -> None:
     tools, files = _rows("../guides/integrate.md"), _rows("formats.md")
     assert [name for name in INTEGRATION_TOOLS if f"`{name}`" not in tools] == []
+    assert [name for name in INTEGRATION_TOOLS if f"`{name}`" not in _rows("integrate.md")] == []
     assert [name for name in formats.NAMES if f"`{name}`" not in files] == []
 
 
