@@ -99,7 +99,7 @@ def seal_page(operations: Operations, report: Mapping[str, Any], shown: Callable
     """A sealed report as an HTML page, which is sealed and signed as a whole.
 
     Args:
-        shown: see `page.render_html`.
+        shown: see `page.html`.
 
     .. versionadded:: 1.4
     """

@@ -9,7 +9,7 @@ the tool expects. To add a tool:
 2. Add its name to `HELPER_TOOLS` in ``model/credential_request.py``.
 3. If the tool requires a particular program name, add a line to ``cli/helpers.py`` and a script to
    ``pyproject.toml``; otherwise users configure ``fw helper NAME``.
-4. Add a ``test_NAME.py`` that runs the tool itself, and its row to docs/guides/integrate.md.
+4. Add a ``test_NAME.py`` that runs the tool itself, and a row to each integrate.md in docs/.
 
 `lookup` does the rest: entries are named ``TOOL:[SCHEME://][USER@]PLACE``, in one service.
 """

@@ -1,6 +1,6 @@
 """Revoke the old values of an entry at their issuer, or have a person do it and confirm it.
 
-`revoke_hint` does this for all of them, and `rotate --leaked` at its end for those that have leaked.
+`secret revoke` does this for all of them, and `rotate --leaked` at its end for those that have leaked.
 """
 
 from __future__ import annotations
@@ -205,7 +205,7 @@ class _TokenRevoker:
         holders = session.run(revocation.find_holders(session.operations, self._ref, credential))
         labels = [label_secret(session, ref) for ref in holders]
         if (other := get_team_copy_updater(session)) is not None:
-            with suppress(FactoryWagerError):  # `revoke_hint` and `rotate` have warned that it cannot be read
+            with suppress(FactoryWagerError):  # `revoke` and `rotate` have warned that it cannot be read
                 holders = session.run(revocation.find_holders(other.operations, self._ref, credential))
                 labels += [f"{label_secret(session, ref)} in {other.name_other_place(ref)}" for ref in holders]
         return labels
