@@ -26,10 +26,10 @@ class Annotation(NamedTuple):
     message: str
 
     def __str__(self) -> str:
-        found = _LOCATION.fullmatch(self.place or "")
+        location = _LOCATION.fullmatch(self.place or "")
         properties = ""
-        if found is not None:
-            parts = {"file": _relative_to_workspace(found[1]), "line": found[2], "col": found[3]}
+        if location is not None:
+            parts = {"file": _relative_to_workspace(location[1]), "line": location[2], "col": location[3]}
             properties = " " + ",".join(f"{name}={_escape_property(value)}" for name, value in parts.items() if value)
         return f"::{self.level}{properties}::{_escape_data(self.message)}"
 
@@ -41,8 +41,8 @@ def is_github_actions() -> bool:
 
 def annotate_manifest_problems(message: str) -> Iterator[Annotation]:
     """Yield an annotation for each problem in an invalid manifest's error, which has one on each line."""
-    for found in _PROBLEM.finditer(message.partition(":\n")[2] or message.partition(": ")[2] or message):
-        yield Annotation("error", found[1], found[2])
+    for problem in _PROBLEM.finditer(message.partition(":\n")[2] or message.partition(": ")[2] or message):
+        yield Annotation("error", problem[1], problem[2])
 
 
 def _relative_to_workspace(file: str) -> str:

@@ -98,7 +98,7 @@ def run(session: Session, options: Options) -> Result[Checked]:
         manifest = current.project(session).manifest
     except ArgumentValueError as error:
         annotations = annotate_manifest_problems(str(error)) if is_github_actions() else ()
-        lines = "\n".join(escape_text(str(each)) for each in annotations)
+        lines = "\n".join(escape_text(str(annotation)) for annotation in annotations)
         return Result(text=lines or None, failure=error)
     if branch := current.project(session).branch:
         session.output.note(f"This branch has no manifest, so the manifest of the branch {branch} is used.")
@@ -162,7 +162,7 @@ def _build_result(
     if findings.app_count:
         summary += f"; also checked {format_count(findings.app_count, 'app')}"
 
-    # The lines have the details, and the error only sums them up. But the error of a restriction says it all by itself.
+    # The lines have the details, and the error only sums them up. A restriction's error is complete without them.
     lines: list[str] = []
     if not is_restricted:
         lines = report.lines(verbose=verbose)
@@ -255,9 +255,9 @@ def _list_empty_secrets(outcomes: Mapping[str, ValueOutcome]) -> list[str]:
     """Warnings for required secrets that are empty, which is how GitHub passes one that does not exist."""
     return [
         VariableWarning(name, _describe_empty)
-        for name, each in outcomes.items()
-        if each.status == "resolved" and each.declaration.secret and each.declaration.required
-        if each.value is not None and each.value.empty
+        for name, outcome in outcomes.items()
+        if outcome.status == "resolved" and outcome.declaration.secret and outcome.declaration.required
+        if outcome.value is not None and outcome.value.empty
     ]
 
 
@@ -266,7 +266,7 @@ def _describe_empty(names: Sequence[str]) -> str:
 
 
 def _list_present(outcomes: Mapping[str, ValueOutcome]) -> list[str]:
-    return [name for name, each in outcomes.items() if each.is_present]
+    return [name for name, outcome in outcomes.items() if outcome.is_present]
 
 
 def _list_names_to_check(session: Session, options: Options) -> list[str]:
@@ -286,7 +286,7 @@ def _find_failure(session: Session, outcomes: Mapping[str, ValueOutcome]) -> Fac
         if isinstance(error, NotFoundError):
             from .team_advice import suggest_team_file
 
-            missing = [name for name, each in outcomes.items() if not each.is_present]
+            missing = [name for name, outcome in outcomes.items() if not outcome.is_present]
             error.hint = suggest_team_file(session, current.project(session).manifest, missing) or error.hint
         return error
     return None
@@ -373,13 +373,18 @@ class _CheckReport:
         self._due = due
         self._groups = groups
         self._undeclared = (
-            None if usage is None else {each.name: _format_locations(each.uses, base) for each in usage.undeclared}
+            None
+            if usage is None
+            else {variable.name: _format_locations(variable.uses, base) for variable in usage.undeclared}
         )
         self._unused = None if usage is None else usage.unused
         self._skipped = 0 if usage is None else len(usage.skipped)
 
     def table(self) -> Table | None:
-        rows = [(name, _describe_status(each), _describe_source(each)) for name, each in (self._outcomes or {}).items()]
+        rows = [
+            (name, _describe_status(outcome), _describe_source(outcome))
+            for name, outcome in (self._outcomes or {}).items()
+        ]
         return Table(("VARIABLE", "STATUS", "SOURCE OR REASON"), rows) if rows else None
 
     def summarize(self, checked: int, *, failed: bool) -> str:
@@ -391,16 +396,16 @@ class _CheckReport:
         warnings = len(self._find_overdue()) + len(self._unused or ()) + self._skipped
         warnings += sum(not is_outdated for is_outdated in self._differing.values())
         warnings += len(group_warnings(self._warnings))
-        found = format_count(warnings, "warning") if warnings else "no problems found"
-        if protected := sum(each.is_protected for each in (self._outcomes or {}).values()):
-            found += f" ({protected} protected, not checked)"
-        return f"{head}, {found}{' (values not checked)' if self._outcomes is None else ''}"
+        verdict = format_count(warnings, "warning") if warnings else "no problems found"
+        if protected := sum(outcome.is_protected for outcome in (self._outcomes or {}).values()):
+            verdict += f" ({protected} protected, not checked)"
+        return f"{head}, {verdict}{' (values not checked)' if self._outcomes is None else ''}"
 
     def lines(self, *, verbose: bool) -> list[str]:
         """The findings; with ``verbose``, those that the table does not have."""
         due = self._due if verbose else self._find_overdue()
         return [
-            *(() if verbose else (describe_problem(each, with_places=False) for each in self._find_problems())),
+            *(() if verbose else (describe_problem(outcome, with_places=False) for outcome in self._find_problems())),
             *self._groups,
             *(f"{name} {when}" for name, when in due.items()),
             *(
@@ -412,15 +417,15 @@ class _CheckReport:
         ]
 
     def _find_problems(self) -> list[ValueOutcome]:
-        return [each for each in (self._outcomes or {}).values() if each.state in _FAILING_STATUSES]
+        return [outcome for outcome in (self._outcomes or {}).values() if outcome.state in _FAILING_STATUSES]
 
     def _find_overdue(self) -> dict[str, str]:
         return {name: when for name, when in self._due.items() if when.startswith("has been due")}
 
     def _annotations(self) -> Iterator[Annotation]:
-        for each in self._find_problems():
-            place = next(reversed(self._manifest.declared_at(each.name)), None)
-            yield Annotation("error", place, describe_problem(each))
+        for outcome in self._find_problems():
+            place = next(reversed(self._manifest.declared_at(outcome.name)), None)
+            yield Annotation("error", place, describe_problem(outcome))
         for group in self._groups:
             yield Annotation("error", None, group)
         for name, places in (self._undeclared or {}).items():
@@ -438,7 +443,7 @@ class _CheckReport:
             "profiles": list(self._manifest.profiles),
             "variables": None
             if self._outcomes is None
-            else [self._describe_variable(*each) for each in self._outcomes.items()],
+            else [self._describe_variable(*pair) for pair in self._outcomes.items()],
             "groups": self._groups,
             "differs_from_team": list(self._differing),
             "inherited": list(inherited),

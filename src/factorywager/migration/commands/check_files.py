@@ -22,11 +22,13 @@ if TYPE_CHECKING:
 def collect_warnings(session: Session, run_warnings: Sequence[str], *, offline: bool) -> list[str]:
     """The warnings of the searches, and those of `run` about variables that the searches do not name."""
     with show_search_progress(session.output):
-        found = session.run(find_dotenv_warnings(current.resolver(session), offline=offline))
-    named = {each.variable for each in found if isinstance(each, VariableWarning)}
-    named |= {name for each in found if isinstance(each, SetterWarning) for name in each.variables}
-    others = [each for each in run_warnings if not (isinstance(each, VariableWarning) and each.variable in named)]
+        search_warnings = session.run(find_dotenv_warnings(current.resolver(session), offline=offline))
+    named = {warning.variable for warning in search_warnings if isinstance(warning, VariableWarning)}
+    named |= {name for warning in search_warnings if isinstance(warning, SetterWarning) for name in warning.variables}
+    others = [
+        warning for warning in run_warnings if not (isinstance(warning, VariableWarning) and warning.variable in named)
+    ]
     is_temporary = not offline and is_vault_temporary(session, [current.project(session).directory])
     if is_temporary and has_vault(default_vault_directory(session.settings)):  # a CI job has none
         others.append(TEMPORARY_VAULT)
-    return list(dict.fromkeys([*found, *others]))
+    return list(dict.fromkeys([*search_warnings, *others]))

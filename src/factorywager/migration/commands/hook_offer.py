@@ -113,7 +113,7 @@ class HookOffer:
         """The command line that turns on the hooks that fit; ``None`` if all are on."""
         if self._project is None:
             return None
-        commands = [format_python_command(self._project, each) for each in self._list_unhooked()]
+        commands = [format_python_command(self._project, environment) for environment in self._list_unhooked()]
         commands += ["fw integrate node"] if self._needs_node_hook() else []
         return chain_commands(*commands) if commands else None
 
@@ -123,7 +123,7 @@ class HookOffer:
     def _list_unhooked(self) -> list[str]:
         hooks = [] if self._project is None else list_python_hooks(self._project.root)
         hooked = {hook.environment for hook in hooks if hook.has_files and hook.has_program}
-        return [each for each in self._environments if each not in hooked]
+        return [environment for environment in self._environments if environment not in hooked]
 
 
 def _list_environments(folders: Iterable[str]) -> list[str]:
@@ -144,8 +144,10 @@ def set_up_hooks(session: Session, project: Project, *, is_first: bool) -> str |
                 for hook in list_python_hooks(project.root):
                     if is_environment(hook.environment) and not hook.has_files:
                         integrate_runtime(session, PYTHON, hook.environment)
+
     if session.dry_run or session.options.json or not is_first:
         return ()
+
     offer = HookOffer(session)
     offer.examine_project(project.directory)
     if offer.has_question:

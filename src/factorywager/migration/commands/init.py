@@ -178,9 +178,11 @@ def _build_result(draft: InitialManifest, options: Options) -> Result[Initialize
         )
         for name, keys in draft.declarations.items()
     ]
+
     notes = [describe_written_manifest(draft, options)]
     if not options.dry_run:
         notes += _advise_storing(draft.files)
+
     return Result(
         lambda: {
             "schema_version": 1,

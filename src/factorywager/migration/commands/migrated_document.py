@@ -31,7 +31,7 @@ def build_migration_document(
     starts: Iterable[Mapping[str, Any]] = (),
 ) -> Migrated:
     """Return the document for one or more migrations.  The keyword arguments are keys of `Migrated`."""
-    journal = next((each.journal for each in progresses if each.journal is not None), None)
+    journal = next((progress.journal for progress in progresses if progress.journal is not None), None)
     document = {
         "source": source,
         "service": service,

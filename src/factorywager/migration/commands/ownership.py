@@ -46,7 +46,7 @@ def check_service(session: Session, folder: str, service: str, *, may_share: boo
 
 def check_journals(session: Session, journals: Iterable[Journal[FileRecord]]) -> None:
     """Reject migrations whose folder now holds another repository, which must not get or remove the owner's secrets."""
-    places = {(os.path.dirname(file.path), file.service) for each in journals for file in each.items if file.path}
+    places = {(os.path.dirname(file.path), file.service) for journal in journals for file in journal.items if file.path}
     for folder, service in sorted(places):
         check_service(session, folder, service, may_share=False)
 

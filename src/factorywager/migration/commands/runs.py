@@ -36,8 +36,8 @@ def format_short_id(journal: Journal[FileRecord]) -> str:
 
 def build_list_result(session: Session, journals: Sequence[Journal[FileRecord]]) -> Result[Any]:
     """The report of `--list`."""
-    found = [_describe_run(journal) for journal in journals]
-    document = {"store": session.store, "migrations": found}
+    runs = [_describe_run(journal) for journal in journals]
+    document = {"store": session.store, "migrations": runs}
     return Result(
         lambda: cast("MigrationRuns", document),
         table=_build_table(journals) if journals else None,

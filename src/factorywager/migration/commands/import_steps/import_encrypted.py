@@ -63,6 +63,7 @@ def import_encrypted(
         plan_encrypted(session.operations, target, sources, selection, profile, session.settings.service)
     )
     _print_findings(session, plan, sources)
+
     if (
         may_ask
         and plan.jobs
@@ -70,9 +71,11 @@ def import_encrypted(
         and not confirm_step(session, f"Copy them to {describe_current_store(session)}?")
     ):
         return Result(text="Nothing was imported.")
+
     force = confirm_overwriting(session, migrations, list(plan.jobs.values()), may_ask=may_ask and not force) or force
     jobs = [job._replace(force=force) for job in plan.jobs.values()]
     session.new_services.update(job.service for job in jobs)
+
     job_progresses = [MigrationProgress() for _ in jobs]
     failure = None
     try:
@@ -88,12 +91,13 @@ def import_encrypted(
         if all(job_progress.plan is None for job_progress in job_progresses):
             raise
         failure = error
+
     lines = [] if failure is not None else _summarize(session, plan, sources, job_progresses)
     return Result(
         lambda: _make_document(session, plan, sources, job_progresses),
         text=format_summary(session, lines),
         failure=failure,
-        status=EXIT_FOUND if any(each.was_requested for each in plan.skipped) else 0,
+        status=EXIT_FOUND if any(skipped.was_requested for skipped in plan.skipped) else 0,
     )
 
 
@@ -118,12 +122,14 @@ def _print_findings(session: Session, plan: EncryptedPlan, sources: Sequence[Val
     if names:
         output.note(f"Found {format_count(len(names), 'variable')} in {_name_files(sources)} (encrypted with sops):")
         output.note(f"  {join_names(names)}")
+
     reasons: dict[str, list[str]] = {}
-    for each in plan.skipped:
-        if each.was_requested:
-            reasons.setdefault(each.skip_reason, []).append(each.found.key)
+    for skipped in plan.skipped:
+        if skipped.was_requested:
+            reasons.setdefault(skipped.skip_reason, []).append(skipped.found.key)
     for reason, stuck in reasons.items():
         output.warning(f"skipped {join_names(stuck)}: {reason}")
+
     for warning in describe_published_tokens(value.found for value in plan.chosen):
         output.warning(warning)
     if risky := [name for name in names if is_dangerous(name)]:
@@ -166,7 +172,8 @@ def _make_document(
         service=next((job.service for job in plan.jobs.values()), plan.target.service),
         treatment="keep",
         files=[
-            {"file": each.given_path, "format": each.format and each.format.name, "outcome": "kept"} for each in sources
+            {"file": source.given_path, "format": source.format and source.format.name, "outcome": "kept"}
+            for source in sources
         ],
         entries=[
             describe_step(job_progress, step, "the file's format", dry_run=session.dry_run)
@@ -176,12 +183,12 @@ def _make_document(
         ],
         left=[
             {
-                "file": each.source.given_path,
-                "variable": each.found.key,
+                "file": skipped.source.given_path,
+                "variable": skipped.found.key,
                 "line": None,
                 "looks_like": None,
-                "why": each.skip_reason,
+                "why": skipped.skip_reason,
             }
-            for each in plan.skipped
+            for skipped in plan.skipped
         ],
     )

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def recover_interrupted(session: Session, paths: Collection[str], *, may_finish: bool) -> bool:
-    """Settle the interrupted migrations that keep these files from being imported; returns whether there were any.
+    """Finish or undo the interrupted migrations that block an import of these files; return whether there were any.
 
     Args:
         paths: from `identify_path`.
@@ -32,6 +32,7 @@ def recover_interrupted(session: Session, paths: Collection[str], *, may_finish:
     """
     if not paths or is_behind_broker():  # undoing would show an agent the values
         return False
+
     with closing(Migrator(session.operations, session.open_store, int(time.time()))) as migrations:
         interrupted = _select_blocking(session.run(migrations.list_journals()), paths)
         if not interrupted:
@@ -41,6 +42,7 @@ def recover_interrupted(session: Session, paths: Collection[str], *, may_finish:
                 f"the last import of {_format_files(interrupted[-1])} was interrupted, so there is no plan to show",
                 hint="run the command without --dry-run to finish it",
             )
+
         session.allow_protected()
         journals = session.run(migrations.acquire_lock())  # the migration may only have been slow
         for journal in reversed(_select_blocking(journals, paths)):
@@ -57,6 +59,7 @@ def _finish_or_undo(session: Session, migrations: Migrator, journal: Journal[Fil
     """Finishing is tried first: the app may have used the stored values since, and they may have changed."""
     selector = MigrationSelector(run=journal.identity)
     files = _format_files(journal)
+
     if may_finish and journal.stage is Stage.ACTING:
         try:
             session.run(migrations.resume(selector))
@@ -65,6 +68,7 @@ def _finish_or_undo(session: Session, migrations: Migrator, journal: Journal[Fil
         else:
             session.output.note(f"Finished the interrupted import of {files}.")
             return
+
     try:
         session.run(migrations.undo(selector))
     except ConflictError as error:

@@ -134,6 +134,7 @@ def apply_selection(
     chosen = session.run(
         reuse_earlier_entries(session.operations, service, chosen, {*selection.names, *selection.entries})
     )
+
     declared = {
         key for key, entry in selection.entries.items() if entry == variable_to_entry_name(key)
     } - selection.names.keys()
@@ -144,11 +145,13 @@ def apply_selection(
         else value
         for value in chosen
     ]
+
     if chosen and destination.previous_service is not None:
         session.output.warning(
             f"secrets migrated from this folder earlier are in the service {destination.previous_service}; "
             "use --service to read them"
         )
+
     left = list_skipped_values(sources, chosen)
     excluded = set(options.without)
     named = frozenset((*options.only, *selection.names))
@@ -164,7 +167,7 @@ def apply_selection(
             for value in left
         ],
         named,
-        list(dict.fromkeys(found.key for source in sources for found in source.values if is_reference(found.value))),
+        list(dict.fromkeys(value.key for source in sources for value in source.values if is_reference(value.value))),
         is_explicit=bool(options.only) or options.from_env,
         is_confirmed=is_confirmed,
         selection=selection,
@@ -176,7 +179,11 @@ def _find_declared_entries(session: Session, destination: MigrationDestination) 
     with suppress(FactoryWagerError):
         manifest = current.manifest(session) if destination.project is None else destination.project.manifest
         if manifest is not None and (destination.project is None or destination.service in manifest.services):
-            return {name: each.entry for name, each in manifest.declarations.items() if each.foreign_entry is None}
+            return {
+                name: declaration.entry
+                for name, declaration in manifest.declarations.items()
+                if declaration.foreign_entry is None
+            }
     return {}
 
 

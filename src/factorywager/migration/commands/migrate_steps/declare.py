@@ -49,7 +49,7 @@ def mark_undeclarable(source: ValueFile) -> ValueFile:
     if source.format is None or source.format.name != "dotenv":
         return source
     return source._replace(
-        values=[each if is_declarable(each.key) else each._replace(origin=_UNDECLARABLE) for each in source.values]
+        values=[value if is_declarable(value.key) else value._replace(origin=_UNDECLARABLE) for value in source.values]
     )
 
 
@@ -112,8 +112,8 @@ def _list_other_files(
     draft: InitialManifest, destination: MigrationDestination, sources: Sequence[ValueFile]
 ) -> list[str]:
     """The files of the project that have secrets, without those that were read."""
-    paths = {each.path for each in sources}
-    pipes = {each.given_path for each in sources if each.path is None}
+    paths = {source.path for source in sources}
+    pipes = {source.given_path for source in sources if source.path is None}
     files = [file for file in draft.files if file not in pipes]
     return [file for file in files if identify_path(os.path.join(destination.folder, file)) not in paths]
 

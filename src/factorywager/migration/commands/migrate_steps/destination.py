@@ -209,7 +209,7 @@ def _use_folder_service(
 
 def _advise_on_conflict(folder: str, cwd: str, *, is_new: bool) -> str:
     options_hint = "overwrite the stored values (force=True), or skip a variable (without=VARIABLE)"
-    if is_new:  # what is there may be of another project with this name
+    if is_new:  # the stored values may belong to another project with this name
         options_hint = f"use a separate service for this project (service=NAME), {options_hint}"
     return (
         options_hint
@@ -247,14 +247,14 @@ def _is_subproject(
         return False
     if _has_task_files(folder) or folder != identify_path(os.curdir):
         return _has_task_files(folder)
-    names = [found.key for source in sources for found in source.values if found.key in project.manifest.declarations]
+    names = [value.key for source in sources for value in source.values if value.key in project.manifest.declarations]
     resolver = current.create_resolver(session, project)
     try:
         outcomes = session.run(resolver.resolve_all(names))
     finally:
         resolver.close()
     wipe_outcomes(outcomes)
-    return any(each.value is not None for each in outcomes.values())
+    return any(outcome.value is not None for outcome in outcomes.values())
 
 
 def _has_task_files(folder: str) -> bool:

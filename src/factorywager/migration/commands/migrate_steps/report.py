@@ -91,12 +91,14 @@ class MigrateReport:
                 keys_by_remark.setdefault(remark, []).append(f"{step.found.key}{line}")
         for remark, keys in keys_by_remark.items():
             output.warning(f"{join_names(keys)}: {remark}")
+
         for state, reason in (("empty", "empty"), ("reference", "already a reference")):
             skipped = [step.found.key for step in plan.steps if step.state == state]
             if skipped:
                 output.note(f"Skipped {join_names(skipped)}: {reason}.")
         for note in self._describe_skipped():
             output.note(note)
+
         if not self._choice.is_confirmed:
             warn_of_readers(output, plan.files_with_references, self._treatment)
         for warning in self._describe_exposure(plan):
@@ -106,11 +108,13 @@ class MigrateReport:
         """Warnings about the values that a bundler or the next commit publishes in spite of the migration."""
         steps = plan.moves.values()
         yield from describe_published_tokens(step.found for step in steps)
+
         if self._treatment not in _FILE_OUTCOMES:  # a note says that the file keeps its values
             return
         for source in self._sources:
             if source.path is None:
                 continue
+
             deadline = Deadline(self._session.options.timeout)
             staged = self._session.run(read_staged_file(source.path, deadline))
             if staged is None:
@@ -132,6 +136,7 @@ class MigrateReport:
             notes += self._suggest_other_files()
         elif failure is None and not self._dry_run:
             notes = list(self._list_final_notes())
+
         table = self._build_table(steps) if steps else None
         return Result(
             lambda: self._build_document(steps),
@@ -220,7 +225,7 @@ class MigrateReport:
         """Notes on what else it takes to get the values."""
         for start_advice in self._start_advice:
             yield from start_advice.notes()
-        if self._choice.service not in self._own_services() and not any(each.folder for each in self._start_advice):
+        if self._choice.service not in self._own_services() and not any(advice.folder for advice in self._start_advice):
             yield f"To use these secrets, pass `--service {self._choice.service}` or set FACTORYWAGER_SERVICE."
         named = plan.provider and plan.rewrites and not may_have_project(get_current_directory())
         if self._session.store_override is not None and not named:  # a manifest names no store
@@ -323,7 +328,7 @@ class MigrateReport:
                 }
                 for skipped in self._left
             ],
-            starts=[each for start_advice in self._start_advice for each in start_advice.document()],
+            starts=[edit for start_advice in self._start_advice for edit in start_advice.document()],
         )
 
     def _get_single_given_path(self) -> str | None:

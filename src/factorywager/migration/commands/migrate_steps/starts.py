@@ -57,18 +57,21 @@ class StartAdvice(NamedTuple):
         variables = [step.found.key for step in plan.steps if step.source is source and step.state != "empty"]
         folder, file = os.path.split(path)
         undeclared = _list_undeclared(session, folder, variables)
+
         words = ["run"]
         if undeclared is not None and (profile := parse_profile(file)) is not None:
             words.append(f"--profile {profile}")
         elif undeclared is None and plan.treatment is FileTreatment.REPLACE:
             words.append("--env-file {}")
         prefix = " ".join([*words, "--"])
+
         edits = find_edits(path, variables, "factorywager " + prefix.replace("{}", quote(file)))
         start = find_start_command(folder) if _DEFAULT_DOTENV_NAME.fullmatch(file) else None
         is_here = undeclared is None or undeclared == _list_undeclared(session, None, variables)
         where = "" if is_here else format_path(folder)
         if undeclared is None and identify_path(folder) != identify_path(os.curdir):
             start = None  # the command is typed here, and that one works only there
+
         exclusive_file = source.given_path if file.startswith(_WRANGLER_FILE) else None
         command = "fw " + prefix.replace("{}", quote_argument(source.given_path or ""))
         return cls(
@@ -98,21 +101,23 @@ class StartAdvice(NamedTuple):
                 f"Move the remaining settings from {self.exclusive_file} to {other}, "
                 f"then delete {self.exclusive_file}: `wrangler dev` ignores other sources while that file exists."
             )
+
         lines = self.edits
         if lines:
             yield "Update these files so that their tools get the secrets, but do not commit that:"
-        for each in lines[:_MAX_LINES]:
-            yield f"  {each.file}{f' ({each.within})' if each.within else ''}: {each.line}"
+        for edit in lines[:_MAX_LINES]:
+            yield f"  {edit.file}{f' ({edit.within})' if edit.within else ''}: {edit.line}"
         if len(lines) > _MAX_LINES:
             yield f"  and {len(lines) - _MAX_LINES} more (use --json to see all)"
-        if any(SERVED_FILE in each.line for each in lines[:_MAX_LINES]):
+        if any(SERVED_FILE in edit.line for edit in lines[:_MAX_LINES]):
             yield f"Keep `fw project env-file {SERVED_FILE}` running to provide that file."
+
         if self.undeclared:
             names = ", ".join(self.undeclared)
             yield f"Not declared in factorywager.toml: {names}. Run `fw project add {self.undeclared[0]}`."
 
     def document(self) -> list[StartCommandEdit]:
-        return [{"file": each.file, "within": each.within, "line": each.line} for each in self.edits]
+        return [{"file": edit.file, "within": edit.within, "line": edit.line} for edit in self.edits]
 
 
 def _list_undeclared(session: Session, folder: str | None, variables: Sequence[str]) -> list[str] | None:

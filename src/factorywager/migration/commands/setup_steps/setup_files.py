@@ -57,6 +57,7 @@ def copy_examples(session: Session, resolver: Resolver, joining: Joining, planne
             advice = _advise_settings_check(layout.read_file(change.path), resolver)
             session.output.note(f"{verb} {format_path(example)} to {format_path(change.path)}; {advice}.")
             has_copied = True
+
     del resolver.dotenv
     for layout in resolver.dotenv.layouts:
         layout.reload(planned)
@@ -66,6 +67,7 @@ def copy_examples(session: Session, resolver: Resolver, joining: Joining, planne
             session.output.warning(f"{format_path(path)} has no example of its own; take its settings from {examples}")
         for warning in describe_missing_profiles(layout):
             session.output.warning(warning)
+
     if has_copied:  # on a server, the example's DEBUG=true now applies to production
         report_origins(session, resolver, resolver.list_settings())
     return has_copied
@@ -206,6 +208,7 @@ def _describe_hiding(session: Session, resolver: Resolver, hiding: Sequence[Hidi
             tracked.setdefault((format_path(line.file.path), line.kind), []).append(line.variable)
         else:
             yield line.warning
+
     for (file, kind), names in tracked.items():
         if kind == "sample":
             advice = (
@@ -222,12 +225,12 @@ def _describe_hiding(session: Session, resolver: Resolver, hiding: Sequence[Hidi
 
 def report_new_keys(session: Session, layouts: Sequence[DotenvLayout]) -> list[str]:
     """Name the variables that only an example file has, and return them.  Many are optional, so none is added."""
-    found = []
-    for path, example, names in (each for layout in layouts for each in list_example_only(layout)):
+    example_only = []
+    for path, example, names in (entry for layout in layouts for entry in list_example_only(layout)):
         file = format_path(path)
         session.output.note(
             f"{format_path(example)} has {join_names(names)}, which {file} lacks. Add what you need to {file}, "
             f"then run `fw import` to store any secrets."
         )
-        found += names
-    return found
+        example_only += names
+    return example_only

@@ -128,6 +128,7 @@ def _copy_folder(session: Session, main: str, top: str, names: Sequence[str]) ->
                 "then delete the new dotenv files here and run `fw setup` again"
             )
             return {}
+
     if not session.dry_run:
         for path, (raw, mode) in copies.items():
             os.makedirs(os.path.dirname(path), exist_ok=True)

@@ -121,6 +121,7 @@ def _build_document(
     undone += [
         {"what": "entry", "name": ref.name, "outcome": "removed", "reason": None, "needed_by": None} for ref in removed
     ]
+
     return {
         "service": target.service,
         "store": session.store,
@@ -156,7 +157,7 @@ def _find_files(checkout: Checkout, names: Sequence[str]) -> list[FileWithPlaceh
     A value in ``.env`` would hide the stored one of a profile from a command that is repeated after an interruption.
     """
     files = [file for file in read_dotenvs(checkout, (), {}) if file.project is not None]
-    known = {each.line.name for file in files for each in file.statements if each.line}
+    known = {statement.line.name for file in files for statement in file.statements if statement.line}
     for name in names:
         if name not in known:
             suggestion = suggest_name(name, sorted(known))
@@ -222,9 +223,11 @@ def _plan_writes(session: Session, files: Sequence[FileWithPlaceholders], entrie
             plan_write_back(file, values.delivered[file.path], values.reference_values, finder.find_loaders(file))
             for file in files
         ]
+
         for write in writes:
             for name, problem in write.problems.items():
                 raise _make_rejection(name, f"{format_path(write.file.path)}: {problem}")
+
         stored = session.run(values.read_entries(entries))
         for ref, name in entries.items():
             if not any(_has_entry(write, name, ref, stored.get(ref), finder) for write in writes):
@@ -240,5 +243,9 @@ def _has_entry(write: WriteBack, name: str, ref: Ref, value: Secret | None, find
     assert write.file.project is not None  # see `_find_files`
     if value is None or find_line_entry(write.file.project.manifest, name).service != ref.service:
         return False
-    lines = [each for each in split_statements(write.after) if each.line and each.line.name == name and each.has_value]
-    return any(has_value(each, value, finder.find_loaders(write.file)) for each in lines[-1:])
+    lines = [
+        statement
+        for statement in split_statements(write.after)
+        if statement.line and statement.line.name == name and statement.has_value
+    ]
+    return any(has_value(statement, value, finder.find_loaders(write.file)) for statement in lines[-1:])

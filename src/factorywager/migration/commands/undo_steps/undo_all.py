@@ -133,6 +133,7 @@ def _undo_interrupted(
     interrupted = [journal for journal in scope.chosen if journal.is_unfinished]
     if not interrupted:
         return scope
+
     migrations = scope.migrations
     for journal in interrupted:
         if options.dry_run:
@@ -140,6 +141,7 @@ def _undo_interrupted(
         else:
             undo = migrations.undo(scope.select(journal), force=options.force)
         report.add_undone(*session.run(undo))
+
     journals = {journal.identity: journal for journal in scope.selector.select(session.run(migrations.list_journals()))}
     return scope._replace(
         checkout=find_checkout(scope.checkout.folder),

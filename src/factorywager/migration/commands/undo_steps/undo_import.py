@@ -67,11 +67,13 @@ def _undo_in_folder(session: Session, options: UndoOptions, start: str) -> Resul
             own_journals = select_project_journals(journals, checkout, start)
             chosen = _choose_journals(options, journals, own_journals, start)
             check_journals(session, chosen)
+
             scope = UndoScope(migrations, checkout, selector, own_journals, chosen)
             if options.all:
                 result = undo_all(session, options, scope, dry_run_state, values)
                 if result is not None:
                     return result
+
             if not chosen:
                 marked = [file for file in read_files(checkout, options.files, {}) if file.placeholders]
                 scope = scope._replace(chosen=[_ask_or_fail(session, options, journals, marked)])
@@ -246,8 +248,8 @@ def _distrust_interrupted_imports(
     file: FileWithPlaceholders, journals: Sequence[Journal[FileRecord]]
 ) -> FileWithPlaceholders:
     """Return the file with an interrupted import's placeholders as undeclared: `run` may give another line's value."""
-    files = (each for journal in journals if journal.is_unfinished for each in journal.items)
-    refs = {Ref(each.service, note.name) for each in files for note in each.entries}
+    files = (file for journal in journals if journal.is_unfinished for file in journal.items)
+    refs = {Ref(file.service, note.name) for file in files for note in file.entries}
     marks = [
         mark._replace(is_declared=False) if any(place.ref in refs for place in mark.entries) else mark
         for mark in file.placeholders

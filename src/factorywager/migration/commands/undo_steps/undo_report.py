@@ -56,6 +56,7 @@ class UndoReport:
         self.outdated: Sequence[str] = ()
         self.lost: Mapping[str, Sequence[str]] = {}
         self.stored: Sequence[Ref] = ()
+
         self._session = session
         self._is_all = is_all
         self._service = chosen[0].items[0].service if chosen else None
@@ -74,7 +75,7 @@ class UndoReport:
         """The entries that were changed after their import, with the names that the user knows."""
         changed: dict[Ref, str] = {}
         for journal, items in self.undone:
-            variables = {each.name: each.key for file in journal.items for each in file.entries}
+            variables = {entry.name: entry.key for file in journal.items for entry in file.entries}
             names = [item.name for item in items if item.what == "entry" and item.reason == "changed"]
             changed |= {Ref(journal.items[0].service, name): variables[name] for name in names}
         return changed
@@ -82,9 +83,9 @@ class UndoReport:
     def add_commented(self, files: Sequence[FileWithPlaceholders], restored: Mapping[str, bytes | None]) -> None:
         """Note the values that come back into these files as comments."""
         imported = {
-            (file.path, each.key) for journal, _ in self.undone for file in journal.items for each in file.entries
+            (file.path, entry.key) for journal, _ in self.undone for file in journal.items for entry in file.entries
         }
-        for file in (each for each in files if each.statements):
+        for file in (file for file in files if file.statements):
             names = list_commented(file.raw, restored[file.path] or b"")
             if names := [name for name in names if (file.path, name) in imported]:
                 self.commented[format_path(file.path)] = names
@@ -172,6 +173,7 @@ class UndoReport:
             for path in written
             if not any(identify_path(part["name"]) == identify_path(path) for part in parts if part["what"] == "file")
         ]
+
         given = [file.given for journal, _ in self.undone for file in journal.items]
         return {
             "service": self._service or self._session.settings.service,
@@ -191,7 +193,7 @@ class UndoReport:
         """The last outcome for each file or entry, under the name that the user knows."""
         last: dict[tuple[str, str], tuple[str, UndoneItem]] = {}
         for journal, items in self.undone:
-            variables = {each.name: each.key for file in journal.items for each in file.entries}
+            variables = {entry.name: entry.key for file in journal.items for entry in file.entries}
             for item in items:
                 key = (journal.items[0].service if kind == "entry" else "", item.name)
                 if item.what == kind and (item.outcome != "untouched" or key not in last):
@@ -225,6 +227,7 @@ class UndoReport:
                 yield f"Wrote {format_count(len(write.written), 'secret')} back into {path}."
             if write.shell_unsafe:
                 yield f"Do not load {path} with `source`: a shell would misread {_join(write.shell_unsafe)}."
+
         for name, apps in self.unshared.items():
             yield f"Without `fw run`, {name} is not passed to {_join(apps)}. Copy its line to each app that needs it."
         for file, names in self.commented.items():
@@ -294,10 +297,12 @@ class UndoReport:
                 problems.setdefault((secret["file"], secret["problem"]), []).append(secret["name"])
             elif secret["file"] is not None:
                 pending.append(secret["name"])
+
         for (file, problem), names in problems.items():
             yield f"Could not write {', '.join(names)} into {file}: {problem}."
         if problems:
             yield "Those lines are unchanged. If you need such a value, add it yourself, and run this command again."
+
         for path in self.invalid_manifests:
             yield (
                 f"{format_path(path)} cannot be loaded, so secrets without a line were skipped. Fix what "
@@ -307,6 +312,7 @@ class UndoReport:
             yield f"{file} still refers to removed secrets: {_join(names)}. Copy their values from the restored file."
         for file, names in self._absent.items():
             yield f"{file} refers to secrets that are not in the store: {_join(names)}."
+
         if pending:
             yield f"Still only in the store: {_join(pending)}."
         if pending or self._earlier:
