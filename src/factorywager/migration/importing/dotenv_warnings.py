@@ -32,29 +32,31 @@ def find_dotenv_warnings(resolver: Resolver, *, offline: bool = False) -> Flow[l
     warnings = list(describe_own_settings(resolver.dotenv.settings, resolver.environment))
     survey = cache(RepositorySurvey)  # one walk serves all apps
     examples: dict[str, CommittedExamples] = {}  # by repository
-    for each in chain([resolver], resolver.open_members()):
+    for app_resolver in chain([resolver], resolver.open_members()):
         try:
-            layouts = each.dotenv.layouts if each is resolver else each.dotenv.layouts[-1:]
+            layouts = app_resolver.dotenv.layouts if app_resolver is resolver else app_resolver.dotenv.layouts[-1:]
             for layout in layouts:
-                retired = describe_retired_plaintext(each, layout)
+                retired = describe_retired_plaintext(app_resolver, layout)
                 warnings += retired.values()
                 reported = set(retired)
                 if not offline:
-                    hidden = yield from find_hidden_values(each, layout.table.variables)
+                    hidden = yield from find_hidden_values(app_resolver, layout.table.variables)
                     warnings += [line.warning for line in hidden]
-                    typed = find_typed_lines(each, layout)
+                    typed = find_typed_lines(app_resolver, layout)
                     reported |= {(line.file.path, line.variable) for line in hidden if line.variable in typed}
+
                 top = find_worktree_root(layout.table.directory) or layout.table.directory
                 if top not in examples:
                     examples[top] = yield from read_committed_examples(top, Deadline(READ_TIMEOUT))
                 warnings += yield from list_plaintext_warnings(layout, examples[top], reported)
-                governing = each.dotenv.layout_by_variable
+
+                governing = app_resolver.dotenv.layout_by_variable
                 governed = [name for name in layout.table.variables if governing.get(name, layout) is layout]
                 warnings += list_setter_warnings(layout, governed)
                 warnings += describe_lasting_starts(survey(layout.search_root), list_moved_secrets(layout))
                 warnings += list_reader_warnings(layout, survey(layout.search_root))
                 warnings += list_guard_warnings(layout, survey(layout.search_root))
         finally:
-            if each is not resolver:
-                each.close()
+            if app_resolver is not resolver:
+                app_resolver.close()
     return list(dict.fromkeys(warnings))

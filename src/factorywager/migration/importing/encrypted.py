@@ -136,7 +136,7 @@ def plan_encrypted(
     side_files = []
     if manifest is not None:
         side_files.append(manifest)
-        # With its first manifest, a folder that has a service of its own is put on record.
+        # When a folder gets its first manifest, its own service is recorded too.
         if target.manifest_file is None and target.service != shared:
             side_files += filter(None, [plan_service_record(target.folder, target.service)])
     return EncryptedPlan(target, _make_jobs(target, chosen, side_files), skipped, manifest)
@@ -203,6 +203,7 @@ def _find_obstacle(found: FoundValue, target: ImportTarget) -> str | None:
         (obstacle for obstacle, applies in checks.items() if applies), found.origin and found.origin.description
     ):
         return obstacle
+
     if declaration is None or target.project is None:
         return None
     if not found.value:

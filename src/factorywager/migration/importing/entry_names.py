@@ -32,18 +32,19 @@ class EntryNamer:
     def __init__(self, operations: Operations, target: ImportTarget) -> None:
         self._operations = operations
         self._target = target
-        self._names = {name: each.entry for name, each in target.declarations.items()}
+        self._names = {name: declaration.entry for name, declaration in target.declarations.items()}
         self._claims: dict[tuple[str, str], tuple[str, str]] = {}
         self.protected: set[str] = set()  # the variables that `list_already_imported` has found to be protected
 
     def assign_entries(self, service: str, values: Sequence[FoundValue], file: DotenvFile) -> Flow[None]:
         """Choose the entries of these values, and of the lines that an earlier import left in their file."""
         texts = {line.name: line.text for line in file.lines.values() if line.form != "value" and not line.is_shadowed}
-        texts |= {found.key: found.value for found in values}
+        texts |= {value.key: value.value for value in values}
         new = [name for name in texts if name not in self._names]
         existing_names = yield from legacy_names.find_legacy_names(self._operations, service, new)  # of version 1.3.8
         spelled = yield from legacy_names.select_stored_verbatim(self._operations, service, new)
         existing_names = {name: name for name in spelled} | existing_names
+
         taken = set(self._names.values())
         for name in new:
             entry = (

@@ -28,7 +28,7 @@ def find_kept_variables(project: Project | None, table: DotenvTable) -> set[str]
     if project is None or file is None:
         return set()
     declared = project.manifest.declarations
-    public = {name for name, each in declared.items() if not each.secret}
+    public = {name for name, declaration in declared.items() if not declaration.secret}
     return public.intersection(table.variables) | (set(_COMMENT_LINE.findall(file.text)) - declared.keys())
 
 
@@ -49,4 +49,4 @@ def add_comments(text: str, names: Iterable[str]) -> str:
 
 def remove_comments(text: str, names: Collection[str]) -> str:
     """The text of a manifest without the comments for these variables."""
-    return _COMMENT_LINE.sub(lambda found: "" if found[1] in names else found[0], text)
+    return _COMMENT_LINE.sub(lambda comment: "" if comment[1] in names else comment[0], text)

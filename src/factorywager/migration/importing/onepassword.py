@@ -69,14 +69,14 @@ def find_op_values(files: Sequence[ImportFile], environment: Mapping[str, str]) 
         if b"op://" not in file.source.raw or sops.is_encrypted(file.source.raw):
             continue
         known = dict(environment)
-        for found in file.source.values:
-            text, parts = _expand(file, found, known)
-            written = _read_raw_value(file, found).strip("'\"")
+        for variable in file.source.values:
+            text, parts = _expand(file, variable, known)
+            written = _read_raw_value(file, variable).strip("'\"")
             # a line that is built from ${NAME} can stay in the file, but not every loader expands $NAME
             if has_op_reference(written if "${" in written else text):
-                op_value = OpValue(file, found.key, text)
+                op_value = OpValue(file, variable.key, text)
                 yield op_value._replace(problem=_find_problem(op_value, parts))
-            known[found.key] = text
+            known[variable.key] = text
 
 
 def read_op_values(values: Sequence[OpValue], timeout: float | None, *, at_terminal: bool) -> Flow[list[OpValue]]:
@@ -94,28 +94,30 @@ def read_op_values(values: Sequence[OpValue], timeout: float | None, *, at_termi
             f"cannot read {values[0].name} from 1Password: the 1Password CLI (op) was not found in PATH",
             hint="install it (https://developer.1password.com/docs/cli) and sign in, then run this command again",
         )
+
     resolved: dict[str, str] = {}
-    for each in values:
-        for reference in each.references:
+    for op_value in values:
+        for reference in op_value.references:
             if reference in resolved:
                 continue
             result = yield from run_user_program(
                 ["op", "read", "--no-newline", reference], timeout, at_terminal=at_terminal
             )
             if result.status:
-                raise _explain_failure(each.name, reference, result.status, result.errors)
+                raise _explain_failure(op_value.name, reference, result.status, result.errors)
             try:
                 resolved[reference] = result.output.decode()
             except UnicodeDecodeError:
                 raise CorruptError(
-                    f"the value of {each.name} in 1Password is not UTF-8 text",
-                    hint=f"add `--except {each.name}` to import the other secrets",
+                    f"the value of {op_value.name} in 1Password is not UTF-8 text",
+                    hint=f"add `--except {op_value.name}` to import the other secrets",
                 ) from None
+
     filled = [
-        each._replace(value=OP_REFERENCE.sub(lambda match: resolved[match[match.lastgroup or 0]], each.text))
-        for each in values
+        op_value._replace(value=OP_REFERENCE.sub(lambda match: resolved[match[match.lastgroup or 0]], op_value.text))
+        for op_value in values
     ]
-    return [_check_value(each) for each in filled]
+    return [_check_value(op_value) for op_value in filled]
 
 
 def _check_value(op_value: OpValue) -> OpValue:
@@ -162,9 +164,11 @@ def _find_problem(op_value: OpValue, parts: Mapping[str, str | None]) -> str | N
         if value is None:
             return f"its 1Password reference needs ${name}, which is not set; set it, then import again"
         # a reference is shown to the user, and is an argument of op
-        if any(value in each for each in references) and find_suspicion(name, value) is not None:
+        if any(value in reference for reference in references) and find_suspicion(name, value) is not None:
             return f"its 1Password reference is built from ${name}, which looks like a secret"
-    if not references or not all(each.isprintable() and _COMPLETE.fullmatch(each) for each in references):
+    if not references or not all(
+        reference.isprintable() and _COMPLETE.fullmatch(reference) for reference in references
+    ):
         return "its 1Password reference is invalid; expected op://VAULT/ITEM/FIELD or op://VAULT/ITEM/SECTION/FIELD"
     if any(map(_ONE_TIME.search, references)):
         return "it refers to a one-time code in 1Password, which expires; keep using `op run` for it"
@@ -174,6 +178,7 @@ def _find_problem(op_value: OpValue, parts: Mapping[str, str | None]) -> str | N
 def _explain_failure(name: str, reference: str, status: int, errors: str) -> FactoryWagerError:
     failed = f"cannot read {name} from 1Password"
     message = errors.replace(reference, "").lower()
+
     if _NOT_FOUND.search(message):
         return NotFoundError(
             f"{failed}: {reference} was not found",

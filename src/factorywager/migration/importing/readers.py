@@ -81,7 +81,7 @@ class RepositorySurvey:
 
         def is_loaded(path: str) -> bool:
             loaders = [LOADERS[use.loader] for use in self._find_uses(path) if use.loader not in ("", UNKNOWN)]
-            return any(not each.ignores_environment for each in loaders)
+            return any(not loader.ignores_environment for loader in loaders)
 
         return [path for path in self.files if not is_example(path) or is_loaded(path)]
 
@@ -142,8 +142,8 @@ class RepositorySurvey:
 
     def find_caveats(self, path: str) -> list[Caveat]:
         """The ways of using this file that `run` cannot serve: those of its readers, and those of other tools."""
-        found = [self._format_caveat(use, use.caveat, path) for use in self._find_uses(path) if use.caveat]
-        return list(dict.fromkeys(found))
+        caveats = [self._format_caveat(use, use.caveat, path) for use in self._find_uses(path) if use.caveat]
+        return list(dict.fromkeys(caveats))
 
     def find_broken_starts(self, path: str) -> list[BrokenStart]:
         """The containers, servers and editors that start the app with this file, out of the reach of `run`."""
@@ -168,7 +168,7 @@ class RepositorySurvey:
     def find_shell_readers(self, path: str) -> list[str]:
         """The Makefiles and scripts that load this file themselves. Nobody starts the settings of direnv and mise."""
         paths = [use.evidence for use in self._find_uses(path) if use.loader in ("shell", "make")]
-        return [each for each in paths if not _SHELL_SETTINGS.fullmatch(os.path.basename(each))]
+        return [script for script in paths if not _SHELL_SETTINGS.fullmatch(os.path.basename(script))]
 
     def find_line_users(self, path: str) -> list[LoaderUse]:
         """The uses of this file that get some variables only from its lines."""
@@ -190,18 +190,18 @@ class RepositorySurvey:
     def find_text_readers(self, path: str, *, has_references: bool) -> list[DotenvMention]:
         """Those of `find_mentions` that miss the moved secrets even under `run`; see `is_text_reader`."""
         mentions = self.find_mentions(path)
-        return [each for each in mentions if is_text_reader(self._tree, each, has_references=has_references)]
+        return [mention for mention in mentions if is_text_reader(self._tree, mention, has_references=has_references)]
 
     def find_exports(self, path: str) -> list[DotenvMention]:
         """The lines that pass this file, or a part of it, to the shell's ``export`` or to ``env``."""
-        return [each for each in self._list_all_mentions(path) if each.pipeline]
+        return [mention for mention in self._list_all_mentions(path) if mention.pipeline]
 
     def find_mentions(self, path: str) -> list[DotenvMention]:
         """The places that use a file of any name, and that no known loader explains."""
-        found = [each for each in self._list_all_mentions(path) if not each.pipeline]
-        named = {each.path for each in found}
+        mentions = [mention for mention in self._list_all_mentions(path) if not mention.pipeline]
+        named = {mention.path for mention in mentions}
         unknown = [use.evidence for use in self._find_uses(path) if use.loader == UNKNOWN and use.evidence not in named]
-        return sorted({*found, *map(DotenvMention, unknown)})
+        return sorted({*mentions, *map(DotenvMention, unknown)})
 
     @cached_property
     def _uses(self) -> Mapping[str, Sequence[tuple[int, LoaderUse]]]:
@@ -216,7 +216,7 @@ class RepositorySurvey:
     def _starts(self) -> Mapping[str, Sequence[BrokenStart]]:
         """The starts, by each of their dotenv files."""
         starts = defaultdict(list)
-        uses = dict(ranked for each in self._uses.values() for ranked in each)
+        uses = dict(ranked for folder_uses in self._uses.values() for ranked in folder_uses)
         for start in find_broken_starts(self._tree, uses.values()):
             for path in start.paths:
                 starts[path].append(start)
@@ -237,7 +237,7 @@ class RepositorySurvey:
     @cached_property
     def _files_with_loaders(self) -> Collection[str]:
         """The files in which a known loader was found."""
-        uses = (use for each in self._uses.values() for _, use in each)
+        uses = (use for folder_uses in self._uses.values() for _, use in folder_uses)
         return {use.evidence for use in uses if use.loader not in ("", UNKNOWN) and not use.is_guess}
 
     @cached_property
@@ -245,7 +245,9 @@ class RepositorySurvey:
         return find_mentions(self._tree, self.files, self._files_with_loaders)
 
     def _list_all_mentions(self, path: str) -> list[DotenvMention]:
-        return [each for name in sorted(self._list_names(path)) for each in self._search_mentions(name).get(name, ())]
+        return [
+            mention for name in sorted(self._list_names(path)) for mention in self._search_mentions(name).get(name, ())
+        ]
 
     def _search_mentions(self, path: str) -> Mapping[str, Sequence[DotenvMention]]:
         """One search serves all dotenv files; a file with another name, such as ``.envrc``, needs its own."""
@@ -272,7 +274,7 @@ class RepositorySurvey:
             rank: use
             for name in self._list_names(path)
             for rank, use in self._uses.get(os.path.dirname(name), ())
-            if any(match_path(name, each) for each in use.paths)
+            if any(match_path(name, pattern) for pattern in use.paths)
         }
         is_certain = any(
             use.loader and use.loader not in _EXTERNAL_LOADERS and not use.is_guess for use in ranked.values()

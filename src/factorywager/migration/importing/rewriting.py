@@ -24,18 +24,19 @@ def replace_values(raw: bytes, changes: Iterable[tuple[FoundValue, str]]) -> byt
     """
     edits: list[tuple[int, int, bytes]] = []
     new_lines = set()
-    for found, text in changes:
-        new_lines.add((found.key, text))
-        for place in found.slots:
+    for variable, text in changes:
+        new_lines.add((variable.key, text))
+        for place in variable.slots:
             glue = b" " if raw.startswith(b"#", place.end) else b""
             edits.append((place.begin, place.end, text.encode() + glue))
-        commented = [*(() if text.startswith("$") else found.slots), *found.overridden_slots]
+        commented = [*(() if text.startswith("$") else variable.slots), *variable.overridden_slots]
         starts = [_find_line_start(raw, place.begin) for place in commented]
         starts += [
-            end.end() for place in found.overridden_slots for end in _NEWLINE.finditer(raw, place.begin, place.end)
+            end.end() for place in variable.overridden_slots for end in _NEWLINE.finditer(raw, place.begin, place.end)
         ]
         edits += [(start, start, b"# ") for start in starts]
     edits += [(begin, end, b"") for begin, end in _find_comments(raw, new_lines)]
+
     parts, offset = [], 0
     for begin, end, new in sorted(edits):
         parts += [raw[offset:begin], new]

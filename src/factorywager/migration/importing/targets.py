@@ -56,7 +56,7 @@ class ImportTarget(NamedTuple):
     def dotenv_table(self) -> DotenvTable:
         """Its ``[dotenv]`` table; empty if it has none."""
         tables = () if self.project is None else self.project.manifest.dotenvs
-        return next((each for each in tables if each.directory == self.folder), DotenvTable(self.folder))
+        return next((table for table in tables if table.directory == self.folder), DotenvTable(self.folder))
 
     def get_profile_service(self, profile: str | None) -> str:
         """The service of a profile's entries."""
@@ -174,6 +174,7 @@ def _choose_service(
                 else None
             )
             service = subproject_service or known.derived or services.default
+
     others = {
         *taken,
         *(() if parent_project is None else [parent_project.manifest.service, *_list_members(parent_project, folder)]),
@@ -189,5 +190,5 @@ def _choose_service(
 
 def _list_members(project: Project, excluded: str) -> list[str]:
     """The services of a project's members."""
-    folders = [each for each in project.manifest.members if each != excluded and os.path.isdir(each)]
+    folders = [folder for folder in project.manifest.members if folder != excluded and os.path.isdir(folder)]
     return [member.manifest.service for member in map(find_project, folders) if member is not None]

@@ -94,6 +94,7 @@ def check_delivery(
                 raise
             warn("did not check what `fw run` gives your app, because that needs a protected secret")
             continue
+
         missing |= dict.fromkeys(absent)
         for move in moves:
             is_due = move.file.mode == mode or (mode is None and move.is_reference)
@@ -107,6 +108,7 @@ def check_delivery(
                     f"`fw run` would not give {move.found.key} the same value as {move.file.display_path} does",
                     hint=f"check its declaration in factorywager.toml, or add `--except {move.found.key}`",
                 )
+
     if missing:
         warn(f"`fw run` still needs a value for {', '.join(missing)}; run `fw setup`")
 
@@ -123,13 +125,15 @@ def check_stored(
     assert project is not None  # its manifest was just written
     if project.manifest.needs_reason and operations.caller.reason is None:
         return
+
     resolver = open_resolver(operations.unprompted(), project)
     try:
         # without `fw allow`, those that can redirect a program are not resolved
         outcomes = yield from resolver.resolve_all([name for name in values if not is_dangerous(name)])
     finally:
         resolver.close()
-    found = reveal_and_wipe(outcomes)
+
+    resolved = reveal_and_wipe(outcomes)
     for name, outcome in outcomes.items():
         if outcome.status is ValueStatus.MISSING_OPTIONAL and not values[name]:
             warn(f"{name} is empty, so `fw run` leaves it unset in the profile {project.manifest.profiles[-1]}")
@@ -137,7 +141,7 @@ def check_stored(
             continue  # the write itself was verified
         elif outcome.status is ValueStatus.FAILED:
             warn(f"`fw run` cannot provide {name} yet; run `fw check` to see why")
-        elif found.get(name) != values[name]:
+        elif resolved.get(name) != values[name]:
             raise ConflictError(
                 f"`fw run` would not give {name} the same value as sops does",
                 hint=f"check its declaration in factorywager.toml, or add `--except {name}`",
@@ -208,7 +212,9 @@ def _is_delivered(plan: FolderPlan, move: SecretMove, variables: dict[str, str])
     if not move.is_new and (move.delivered_value == UNREAD_VALUE or (declared is not None and declared.expand)):
         return True  # there is nothing to compare with, or this import may have changed one of its parts
     if move.is_reference:
-        loaders = [LOADERS[each] for each in plan.table.loaders if each in LOADERS]
+        loaders = [LOADERS[loader] for loader in plan.table.loaders if loader in LOADERS]
         return variables.get(move.variable) == encode_value(loaders, move.delivered_value, preload=False)
-    is_overridden = any(each.name == name and each.file.path == move.file.path + ".local" for each in plan.skipped)
+    is_overridden = any(
+        candidate.name == name and candidate.file.path == move.file.path + ".local" for candidate in plan.skipped
+    )
     return move.is_shadowed or is_overridden or variables.get(name) == move.delivered_value

@@ -68,6 +68,7 @@ def find_export_pipelines(name: str, line: str) -> Iterator[ExportPipeline]:
     if name.endswith(".json"):
         line = re.sub(r'\\(["\\])', r"\1", line)
     line = line.replace("$$", "$")
+
     for opening in _EXPORT.finditer(line):
         end = _find_closing(opening)
         if end is None:
@@ -217,9 +218,9 @@ def _compile_pattern(pattern: str, *, is_extended: bool, any_case: bool = False)
     Raises:
         ValueError, re.error: it is not valid, or could be slow.
     """
-    pattern = re.sub(r"\[:(\w+):\]", lambda found: _CLASSES.get(found[1], r"\w"), pattern)
+    pattern = re.sub(r"\[:(\w+):\]", lambda match: _CLASSES.get(match[1], r"\w"), pattern)
     if not is_extended:  # a backslash has the opposite effect on these
-        pattern = re.sub(r"(\\?)([(){}|+?])", lambda found: found[2] if found[1] else "\\" + found[2], pattern)
+        pattern = re.sub(r"(\\?)([(){}|+?])", lambda match: match[2] if match[1] else "\\" + match[2], pattern)
     is_grouped = pattern.count("(") > 1
     alternatives = [pattern] if is_grouped else pattern.split("|")
     repeats = [len(re.findall(r"[*+?{(]", alternative)) for alternative in alternatives]

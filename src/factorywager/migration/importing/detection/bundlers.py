@@ -29,7 +29,9 @@ def find_bundler_uses(source: SourceFile) -> list[LoaderUse]:
     if not _bundles_environment(source):
         return []
     folders = source.tree.list_parents(source.folder)
-    return [LoaderUse("", source.path, tuple(path for each in folders for path in join_paths(each, ["*"])), _BUNDLED)]
+    return [
+        LoaderUse("", source.path, tuple(path for folder in folders for path in join_paths(folder, ["*"])), _BUNDLED)
+    ]
 
 
 def _bundles_environment(source: SourceFile) -> bool:
@@ -38,8 +40,8 @@ def _bundles_environment(source: SourceFile) -> bool:
     is_next = os.path.basename(source.path).startswith(("next.config.", "nuxt.config."))
     defines = f"{_DEFINES}|{_NEXT_DEFINES}" if is_next else _DEFINES
     for value in source.find_after(defines, ",;\n"):
-        for each in (value, *source.find_definitions(value.replace("...", " "))):
-            if re.search(_WHOLE_PROCESS_ENV, each) and not _FILTER_CALL.search(each):
+        for expression in (value, *source.find_definitions(value.replace("...", " "))):
+            if re.search(_WHOLE_PROCESS_ENV, expression) and not _FILTER_CALL.search(expression):
                 return True
-    loops = (source.text[found.end() : found.end() + _MAX_LOOP_LENGTH] for found in _EVERY_KEY.finditer(source.text))
+    loops = (source.text[match.end() : match.end() + _MAX_LOOP_LENGTH] for match in _EVERY_KEY.finditer(source.text))
     return any(re.search(_DEFINES_KEY, loop) and not _FILTER_CALL.search(loop) for loop in loops)

@@ -41,9 +41,12 @@ def find_compose_uses(tree: RepositoryTree, path: str) -> Iterator[LoaderUse]:
     text = read_compose_text(tree, path)
     if not text:
         return
+
     try:
         documents = [
-            each for each in read_documents(text, make_relative_path(path, tree.top)) if isinstance(each, dict)
+            document
+            for document in read_documents(text, make_relative_path(path, tree.top))
+            if isinstance(document, dict)
         ]
     except CorruptError as error:
         caveat = Caveat(error.message.replace("{", "{{").replace("}", "}}") + _UNREADABLE)
@@ -52,6 +55,7 @@ def find_compose_uses(tree: RepositoryTree, path: str) -> Iterator[LoaderUse]:
         yield LoaderUse("compose", path, join_paths(folder, [".env"]), caveat)
         yield LoaderUse("compose-env-file", path, paths, caveat)
         return
+
     yield LoaderUse("compose", path, join_paths(folder, [".env"]))
     for document in documents:
         for included in list_values(document, "include"):
@@ -68,9 +72,9 @@ def _locate(folder: str, words: list[Any]) -> tuple[str, ...]:
 
 def _find_service_uses(path: str, service: Mapping[str, Any]) -> Iterator[LoaderUse]:
     folder = os.path.dirname(path)
-    for each in list_values(service, "env_file"):
-        paths = _locate(folder, [each.get("path") if isinstance(each, dict) else each])
-        if isinstance(each, dict) and each.get("format") == "raw":
+    for env_file in list_values(service, "env_file"):
+        paths = _locate(folder, [env_file.get("path") if isinstance(env_file, dict) else env_file])
+        if isinstance(env_file, dict) and env_file.get("format") == "raw":
             yield LoaderUse("docker-env-file", path, paths, _RAW)
         else:
             yield LoaderUse("compose-env-file", path, paths)

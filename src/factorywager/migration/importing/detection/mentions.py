@@ -141,9 +141,9 @@ def _find_exports(
         pipeline = written._replace(is_literal=False) if is_replaced else written
         words = _WORD.findall(re.sub(r"\$\{\w+:?-([^{}]*)\}", r"\1", pipeline.commands))
         files = {word: targets.locate(place.path, mask_variables(word)) for word in words if "env" in word}
-        for word, found in files.items():
+        for word, word_files in files.items():
             others = tuple(file for other in files if other != word for file in files[other])
-            yield from ((file, place._replace(pipeline=pipeline, other_files=others)) for file in found)
+            yield from ((file, place._replace(pipeline=pipeline, other_files=others)) for file in word_files)
 
 
 def _read_files(tree: RepositoryTree, names: Collection[bytes]) -> Iterator[tuple[str, str]]:
@@ -181,15 +181,18 @@ def _list_own_folders(tree: RepositoryTree) -> Iterator[str]:
         parent_rules = [] if folder == tree.top else rules.get(parent)
         if parent_rules is None or (name in _SKIPPED_FOLDERS and folder != tree.top):
             continue
+
         deciding = (
-            each.find_last_match(os.fsencode(folder[len(base) :]).split(os.sep.encode())[1:], True)
-            for base, each in parent_rules
+            folder_rules.find_last_match(os.fsencode(folder[len(base) :]).split(os.sep.encode())[1:], True)
+            for base, folder_rules in parent_rules
         )
         rule = next(filter(None, deciding), None)
+
         if rule is None or rule.negated or name.startswith("."):
             ignore_files = [".gitignore"] if ".gitignore" in names else []
             rules[folder] = [
-                (folder, IgnoreRules(tree.read_bytes(os.path.join(folder, each)))) for each in ignore_files
+                (folder, IgnoreRules(tree.read_bytes(os.path.join(folder, ignore_file))))
+                for ignore_file in ignore_files
             ] + parent_rules
             yield folder
 
@@ -296,8 +299,8 @@ class _FileIndex:
         folder = os.path.dirname(path)
         for parent in self._tree.list_parents(folder):
             pattern = os.path.normpath(os.path.join(parent, relative))
-            found = [each for each in self._inside.get(os.path.dirname(pattern), ()) if match_path(each, pattern)]
-            if found and not relative.endswith("/"):
-                return found
+            matching = [file for file in self._inside.get(os.path.dirname(pattern), ()) if match_path(file, pattern)]
+            if matching and not relative.endswith("/"):
+                return matching
         below = self._below.get(self._tree.find_project(folder), ()) if "/" not in relative else ()
-        return [each for each in below if os.path.basename(each) == relative]
+        return [file for file in below if os.path.basename(file) == relative]

@@ -34,7 +34,7 @@ _MAX_STEPS: Final = 3  # from a variable to its definition
 
 def strip_comments(text: str) -> str:
     """Source code without its comments and docstrings; the other lines keep their numbers."""
-    return _COMMENT.sub(lambda found: "\n" * found[0].count("\n"), text)
+    return _COMMENT.sub(lambda comment: "\n" * comment[0].count("\n"), text)
 
 
 def read_expression(text: str, start: int, ends: str = "") -> str:
@@ -80,7 +80,7 @@ class SourceFile:
         self.project = tree.find_project(self.folder)
         self.working_folders = [
             self.project,
-            *(each for each in tree.list_parents(self.folder) if len(each) > len(self.project)),
+            *(parent for parent in tree.list_parents(self.folder) if len(parent) > len(self.project)),
         ]
 
     def find_calls(self, pattern: str) -> Iterator[str]:
@@ -89,8 +89,8 @@ class SourceFile:
 
     def find_after(self, pattern: str, ends: str = "") -> Iterator[str]:
         """The expression that follows each match of a pattern; see `read_expression`."""
-        for found in islice(re.finditer(pattern, self.text), _MAX_MATCHES):
-            yield read_expression(self.text, found.end(), ends)
+        for match in islice(re.finditer(pattern, self.text), _MAX_MATCHES):
+            yield read_expression(self.text, match.end(), ends)
 
     def contains(self, pattern: str) -> bool:
         """Whether a pattern occurs in the code."""
@@ -106,19 +106,19 @@ class SourceFile:
     def locate_argument(self, expression: str) -> tuple[str, ...]:
         """The files that an argument names; if it cannot be followed, all that the code names, or else ``.env``."""
         named = self.locate_named(expression)
-        if named or any(_NON_DOTENV_PATH.fullmatch(found[2]) for found in _STRING.finditer(expression)):
+        if named or any(_NON_DOTENV_PATH.fullmatch(string[2]) for string in _STRING.finditer(expression)):
             return named
         return self.locate_named(self.text, 0) or self.locate_default(".env")
 
     def locate_named(self, expression: str, steps: int = _MAX_STEPS) -> tuple[str, ...]:
         """The dotenv files that an expression names, directly or through variables."""
         paths: list[str] = []
-        for found in _STRING.finditer(expression):
-            name = parse_dotenv_path(found[2])
+        for string in _STRING.finditer(expression):
+            name = parse_dotenv_path(string[2])
             if name is not None and len(paths) < _MAX_MATCHES:
-                if re.match(r"\s*\+", expression[found.end() : found.end() + 20]) and not name.endswith("*"):
+                if re.match(r"\s*\+", expression[string.end() : string.end() + 20]) and not name.endswith("*"):
                     name += "*"
-                paths += self._locate(name, _read_operands(expression, found.start()), found[2])
+                paths += self._locate(name, _read_operands(expression, string.start()), string[2])
         if steps:
             for definition in self.find_definitions(expression):
                 paths += self.locate_named(definition, steps - 1)
@@ -133,10 +133,10 @@ class SourceFile:
         for name in list(dict.fromkeys(_NAME.findall(_STRING.sub("", expression))))[:6]:
             if name not in self._definitions:
                 word = re.escape(name)
-                found = re.search(
+                assignment = re.search(
                     rf"{word}(?<![\w]{word})(?::[ \w\[\]|]{{1,40}})? *(?::?=(?![=>])| of | in )\s*", self.text
                 )
-                self._definitions[name] = read_expression(self.text, found.end(), ";\n") if found else ""
+                self._definitions[name] = read_expression(self.text, assignment.end(), ";\n") if assignment else ""
             yield self._definitions[name]
 
     def _locate(self, name: str, before: str, written: str) -> tuple[str, ...]:
@@ -229,5 +229,6 @@ def _read_operands(text: str, end: int) -> str:
         if depth == 0 and char in "=:;?|":
             start = index + 1
             break
+
     before = text[comma or start : end]
     return before.removesuffix("f") if _JOINED_BEFORE.search(before) else ""

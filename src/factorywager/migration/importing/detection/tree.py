@@ -151,10 +151,12 @@ class RepositoryTree:
     def find_project(self, folder: str) -> str:
         """The folder of the app or package that a folder belongs to; the top if there is none."""
         if folder not in self._projects:
-            found = (
-                each for each in self.list_parents(folder) if any(map(is_project_file, self.folders.get(each, ())))
+            projects = (
+                parent
+                for parent in self.list_parents(folder)
+                if any(map(is_project_file, self.folders.get(parent, ())))
             )
-            self._projects[folder] = next(found, self.top)
+            self._projects[folder] = next(projects, self.top)
         return self._projects[folder]
 
     def has_dotenv(self, pattern: str) -> bool:
