@@ -93,6 +93,7 @@ def plan_adoptions(
         if not entry.name:
             adoptions.append(Adoption(entry, Secret(""), "nameless"))
             continue
+
         value = yield from operations.get_foreign(entry)
         if value is None:
             continue  # removed since it was listed
@@ -100,6 +101,7 @@ def plan_adoptions(
         if value.empty:
             adoptions.append(Adoption(entry, value, "empty"))
             continue
+
         stored = yield from operations.get(entry.ref)
         first_value = first.setdefault(entry.ref, value)
         if first_value != value or (stored is not None and stored != value):
@@ -120,7 +122,7 @@ def apply_adoptions(
     remove: bool,
     progress: OnProgress = ignore_progress,
 ) -> Flow[None]:
-    """Carry a plan out, entry by entry; an error ends it.
+    """Carry out a plan entry by entry, and stop at the first error.
 
     Args:
         done: filled meanwhile, so that a caller knows the state after a failure: for the handle of each entry that was
@@ -141,13 +143,19 @@ def apply_adoptions(
             hint="compare them with `fw list --all --all-writers --show`, then delete the wrong one or choose a "
             "program (writers=NAME)",
         )
+
     adoptable = [adoption for adoption in adoptions if adoption.state not in ("empty", "nameless")]
-    new = [PlannedEntry(str(each.entry.ref), each.entry.ref, each.value) for each in adoptable if each.state == "new"]
+    new = [
+        PlannedEntry(str(adoption.entry.ref), adoption.entry.ref, adoption.value)
+        for adoption in adoptable
+        if adoption.state == "new"
+    ]
     yield from require_within_limits(
         operations, new, lambda *_: "adopt the remaining entries by name with `fw secret adopt NAME`"
     )
+
     for number, adoption in enumerate(adoptable, 1):
-        # when the plan was made the entry was absent, or had this value
+        # When the plan was made, the entry was absent or had this value.
         ref = adoption.entry.ref
         if operations.unlocker.keys and (yield from operations.find_protected(ref.service, [ref.name])):
             if (yield from operations.get(ref)) != adoption.value:

@@ -65,7 +65,7 @@ def read_edit_values(records: JournalReader[FileRecord], journal: Journal[FileRe
 
 
 def save_move(writer: JournalWriter[FileRecord], journal: Journal[FileRecord]) -> Flow[None]:
-    """Write down where the files have moved: once the manifest is gone, nothing else leads there."""
+    """Record where the files have moved, because only the manifest shows that, and it may be removed."""
     if moved := journal.items[0].moved:
         yield from writer.save_value(journal, MOVED_ATTACHMENT, Secret(json.dumps(dict(moved))), is_secret=False)
 
@@ -91,12 +91,13 @@ def build_file_records(plan: MigrationPlan, accesses: Mapping[str, Permissions])
         accesses: the files' permissions, by path.
     """
     sources = {id(step.source): step.source for step in plan.steps}
-    entries: dict[int, list[EntryRecord]] = {each: [] for each in sources}
+    entries: dict[int, list[EntryRecord]] = {source_id: [] for source_id in sources}
     for step in plan.steps:
         if step.ends_up_stored:
             expires = None if step.expires is None else step.expires.isoformat()
             note = EntryRecord(step.found.key, step.name, step.state, step.fingerprint, expires)
             entries[id(step.source)].append(note)
+
     after = {rewrite.path: rewrite.after for rewrite in plan.rewrites}
     fingerprints = plan.fingerprints
     unknown_owner = Permissions(0o600)
@@ -110,11 +111,11 @@ def build_file_records(plan: MigrationPlan, accesses: Mapping[str, Permissions])
             before=fingerprints.compute("file", source.raw),
             after=fingerprints.compute("file", after[source.path]) if source.path in after else None,
             mode=accesses[source.path].mode if source.path else None,
-            entries=tuple(entries[each]),
+            entries=tuple(entries[source_id]),
             owner=_get_owner(accesses.get(source.path or "", unknown_owner)),
             provider=plan.provider,
         )
-        for each, source in sources.items()
+        for source_id, source in sources.items()
     ]
 
 
@@ -132,5 +133,8 @@ def read_permissions(plan: MigrationPlan) -> dict[str, Permissions]:
     for rewrite in plan.rewrites:
         drafts.stat_for_rewrite(rewrite.path)
     paths = {step.source.path for step in plan.steps if step.source.path is not None}
-    found = {path: stat_file(path, value_files.CREDENTIALS_FILE.errors) for path in paths}
-    return {path: Permissions(stat.S_IMODE(one.st_mode), one.st_uid, one.st_gid) for path, one in found.items()}
+    statuses = {path: stat_file(path, value_files.CREDENTIALS_FILE.errors) for path in paths}
+    return {
+        path: Permissions(stat.S_IMODE(status.st_mode), status.st_uid, status.st_gid)
+        for path, status in statuses.items()
+    }

@@ -37,19 +37,19 @@ def read_config_files(paths: Sequence[str], contents: Mapping[str, bytes | None]
         contents: by path, the bytes to assume instead of a file's own.
     """
     files = []
-    for path in dict.fromkeys(identify_path(each) for each in paths if not is_dotenv_name(os.path.basename(each))):
+    for path in dict.fromkeys(identify_path(file) for file in paths if not is_dotenv_name(os.path.basename(file))):
         with suppress(FactoryWagerError):  # it must not stand in the way of undoing other files
             source = value_files.parse_value_file(contents.get(path) or drafts.read(path) or b"", path, {})
             if source.format is not None and source.format.name != "dotenv":
-                references = [each for each in source.values if is_reference(each.value)]
-                marks = [_make_placeholder(path, each.key, each.value) for each in references]
+                references = [value for value in source.values if is_reference(value.value)]
+                marks = [_make_placeholder(path, reference.key, reference.value) for reference in references]
                 files.append(FileWithPlaceholders(path, source.raw, (), marks, None))
     return files
 
 
 def plan_config_write_back(file: FileWithPlaceholders, stored: Mapping[StoredEntry, Secret]) -> WriteBack:
     """A file from `read_config_files`, with the stored values in place of its references."""
-    found, changes, problems = value_files.parse_value_file(file.raw, file.path, {}).by_key(), [], {}
+    values_by_key, changes, problems = value_files.parse_value_file(file.raw, file.path, {}).by_key(), [], {}
     for mark in file.placeholders:
         if mark.is_foreign:
             problems[mark.variable] = describe_foreign_placeholder(mark)
@@ -57,7 +57,7 @@ def plan_config_write_back(file: FileWithPlaceholders, stored: Mapping[StoredEnt
             problems[mark.variable] = "not found in the store" if mark.entries else "it is not a whole, current secret"
         else:
             try:
-                change = found[mark.variable], bytes(stored[mark.entries[0]].bytes).decode()
+                change = values_by_key[mark.variable], bytes(stored[mark.entries[0]].bytes).decode()
                 is_written = bool([place.write(change[1]) for place in change[0].slots])
             except (KeyError, UnicodeDecodeError, FactoryWagerError):
                 is_written = False
@@ -65,11 +65,11 @@ def plan_config_write_back(file: FileWithPlaceholders, stored: Mapping[StoredEnt
                 changes.append(change)
             else:
                 problems[mark.variable] = "the file's format cannot hold the value"
-    return WriteBack(file, rewrite_values(file.raw, changes), [each.key for each, _ in changes], problems)
+    return WriteBack(file, rewrite_values(file.raw, changes), [value.key for value, _ in changes], problems)
 
 
 def _make_placeholder(path: str, key: str, text: str) -> Placeholder:
     places, folder = list_referenced_entries(text), os.path.dirname(path)
     return Placeholder(
-        0, key, places, any(is_foreign_service(load_project(folder), each.ref.service) for each in places)
+        0, key, places, any(is_foreign_service(load_project(folder), place.ref.service) for place in places)
     )

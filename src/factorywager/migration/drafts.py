@@ -47,13 +47,13 @@ def stat_for_rewrite(path: str) -> os.stat_result:
         NotFoundError: it is gone.
         ConflictError: it has several names, and under the others it would stay as it is.
     """
-    found = stat_file(path, CREDENTIALS_FILE.errors)
-    if found.st_nlink > 1:
+    status = stat_file(path, CREDENTIALS_FILE.errors)
+    if status.st_nlink > 1:
         raise ConflictError(
-            f"{path} has {found.st_nlink} hard links, and the other links would keep the secrets",
+            f"{path} has {status.st_nlink} hard links, and the other links would keep the secrets",
             hint="remove the other links first, or keep the values in the file (treatment=keep)",
         )
-    return found
+    return status
 
 
 def check_rewrite(draft: FileDraft, data: bytes) -> None:

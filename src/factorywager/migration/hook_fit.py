@@ -56,7 +56,7 @@ def find_unloadable(resolver: Resolver) -> Flow[dict[str, str]]:
     for member in resolver.open_members():
         with closing(member):
             outcomes += yield from _resolve_deliverable(member)
-    return {each.name: reason for each in outcomes if (reason := _explain_unloadable(each))}
+    return {outcome.name: reason for outcome in outcomes if (reason := _explain_unloadable(outcome))}
 
 
 def _resolve_deliverable(resolver: Resolver) -> Flow[list[ValueOutcome]]:

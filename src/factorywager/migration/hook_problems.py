@@ -67,6 +67,7 @@ def list_project_problems(project: Project) -> Iterator[tuple[str, str]]:
             "the start hooks load nothing here, because this checkout is new or its service has changed",
             "review factorywager.toml, then run `fw setup`",
         )
+
     hooks = list_python_hooks(project.root)
     existing = [hook for hook in hooks if is_environment(hook.environment)]
     for hook in existing:
@@ -76,6 +77,7 @@ def list_project_problems(project: Project) -> Iterator[tuple[str, str]]:
             yield f"{shown} no longer has the Python hook, so its programs get no secrets", hint
         elif not hook.has_program:
             yield f"the Python hook in {shown} calls a copy of fw that no longer exists", hint
+
     if environment := find_unrecorded_environment(project.directory):
         yield (
             f"the Python hook in {format_path(environment)} was turned on for another home directory or path, "

@@ -73,7 +73,7 @@ def make_matchers(fingerprints: Fingerprints, file: FileRecord) -> tuple[Content
 
 
 def list_remaining_drafts(journal: Journal[FileRecord]) -> list[str]:
-    """The drafts that are still there; looks at the files' directories."""
+    """The drafts that still exist in the files' directories."""
     return [
         draft.draft_path
         for number, file in enumerate(journal.items)
@@ -92,9 +92,9 @@ def list_unknown_drafts(paths: Iterable[str], journals: Sequence[Journal[FileRec
         if file.path is not None
         for draft in get_draft_pair(journal, number)
     }
-    found: list[str] = []
+    draft_paths: list[str] = []
     for folder in sorted({os.path.dirname(path) for path in paths}):
         with suppress(OSError):
             names = sorted(os.listdir(folder))
-            found += [f"{folder}{os.sep}{name}" for name in names if _DRAFT.fullmatch(name)]
-    return [draft_path for draft_path in found if draft_path not in known]
+            draft_paths += [f"{folder}{os.sep}{name}" for name in names if _DRAFT.fullmatch(name)]
+    return [draft_path for draft_path in draft_paths if draft_path not in known]

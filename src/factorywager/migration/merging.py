@@ -33,18 +33,21 @@ def merge_original_lines(
     rewrite = recompute_rewrite(fingerprints, file, before, declared)
     if rewrite is None:
         return None
-    lines, result, at = now.split(b"\n"), list[bytes](), 0
+
+    lines, result, position = now.split(b"\n"), list[bytes](), 0
     numbers: dict[bytes, list[int]] = {}
     for number, line in enumerate(lines):
         numbers.setdefault(line, []).append(number)
-    for old, new in _list_changed_lines(rewrite, {each.key for each in file.entries}):
-        starts = numbers.get(new[0], ()) if new else (at,)
-        found = next((n for n in starts if n >= at and lines[n : n + len(new)] == new), None)
-        if found is not None:
-            result += lines[at:found]
-            at = found + len(new)
+
+    for old, new in _list_changed_lines(rewrite, {entry.key for entry in file.entries}):
+        starts = numbers.get(new[0], ()) if new else (position,)
+        start = next((n for n in starts if n >= position and lines[n : n + len(new)] == new), None)
+        if start is not None:
+            result += lines[position:start]
+            position = start + len(new)
         result += old
-    text = b"\n".join([*result, *lines[at:]])
+
+    text = b"\n".join([*result, *lines[position:]])
     return text if _has_all_values(file, before, now, text) else None
 
 
@@ -53,12 +56,12 @@ def _has_all_values(file: FileRecord, before: bytes, now: bytes, text: bytes) ->
     try:
         file_format = registry.by_name(file.format or "")
         original, current_values, combined = (
-            file_format.read_values(each, file.given or "", os.environ) for each in (before, now, text)
+            file_format.read_values(content, file.given or "", os.environ) for content in (before, now, text)
         )
     except FactoryWagerError:
         return False
     current = {name: value for name, value in current_values.items() if value and not is_reference(value)}
-    restored = {each.key: original[each.key] for each in file.entries if each.key in original}
+    restored = {entry.key: original[entry.key] for entry in file.entries if entry.key in original}
     return {**combined, **restored, **current} == combined
 
 
@@ -72,18 +75,19 @@ def recompute_rewrite(
             file.given, file.path, file_format, before, file_format.read(before, file.given or "", os.environ)
         )
         values_by_key = source.by_key()
+
         steps = [
             MigrationStep(
-                source, values_by_key[each.key], each.name, Secret(""), state="unchanged", fingerprint=each.hash
+                source, values_by_key[entry.key], entry.name, Secret(""), state="unchanged", fingerprint=entry.hash
             )
-            for each in file.entries
+            for entry in file.entries
         ]
         plan = build_plan_from_steps(
             file.service, file.treatment, steps, fingerprints, file.provider, declared=declared
         )
     except (FactoryWagerError, KeyError):
         return None
-    return next((each for each in plan.rewrites if fingerprints.matches(file.after, "file", each.after)), None)
+    return next((rewrite for rewrite in plan.rewrites if fingerprints.matches(file.after, "file", rewrite.after)), None)
 
 
 def _list_changed_lines(
@@ -92,7 +96,8 @@ def _list_changed_lines(
     """The lines of each value, before and after; values that share a line stay together."""
     raw = rewrite.source.raw
     before, after = raw.split(b"\n"), rewrite.after.split(b"\n")
-    places = sorted(place[:2] for found in rewrite.source.values if found.key in keys for place in found.slots)
+    places = sorted(place[:2] for value in rewrite.source.values if value.key in keys for place in value.slots)
+
     groups: list[list[int]] = []  # the first line, the last one, and how many lines fewer there are after
     first = counted = 0
     for begin, end in places:
@@ -101,6 +106,7 @@ def _list_changed_lines(
             groups[-1][1:] = first + fewer, groups[-1][2] + fewer
         else:
             groups.append([first, first + fewer, fewer])
+
     removed_count = 0
     for first, last, fewer in groups:
         yield before[first : last + 1], after[first - removed_count : last + 1 - removed_count - fewer]

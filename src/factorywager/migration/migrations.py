@@ -110,13 +110,15 @@ class Migrator:
         if records is None:
             return []
         if self._journals is None:
-            found = yield from complete_journals(records, (yield from records.journals()))
-            self._journals = {journal.identity: journal for journal in found}
+            journals = yield from complete_journals(records, (yield from records.journals()))
+            self._journals = {journal.identity: journal for journal in journals}
         changed = set[str]() if self._writer is None else self._writer.changed_ids
         for identity in list(changed):
-            found = yield from records.read_journals((yield from records.list_names(identity)))
+            journals = yield from records.read_journals((yield from records.list_names(identity)))
             self._journals.pop(identity, None)
-            self._journals |= {journal.identity: journal for journal in (yield from complete_journals(records, found))}
+            self._journals |= {
+                journal.identity: journal for journal in (yield from complete_journals(records, journals))
+            }
             changed.remove(identity)
         return [self._journals[identity] for identity in sorted(self._journals)]
 
@@ -130,10 +132,12 @@ class Migrator:
         """
         if (records := (yield from self._open_records())) is not None:
             yield from records.check_writable()
+
         plan = yield from self.plan(job)
         job_progress.plan = plan
         if planned is not None:
             planned(plan)
+
         yield from transaction.check_limits(self._operations, plan)
         transaction.check_conflicts(
             plan,
@@ -235,11 +239,12 @@ class Migrator:
         """
         journals = yield from self.acquire_lock()
         writer = self._writer
-        # the plan is made under the lock, so what it sees cannot be outdated by another migration
+        # The plan is made under the lock, so another migration cannot outdate it.
         plan = yield from self._make_plan(job, Fingerprints() if writer is None else writer.fingerprints)
         job_progress.plan = plan
         if planned is not None:
             planned(plan)
+
         yield from transaction.check_limits(self._operations, plan)
         transaction.check_conflicts(
             plan,
@@ -250,12 +255,14 @@ class Migrator:
         )
         if not plan.has_changes:
             return
+
         context = self._make_context(progress, job_progress)
         if writer is None:
             yield from transaction.require_unchanged(context, plan)
             yield from transaction.store_values(context, plan)
             yield from transaction.write_side_files(context, plan)
             return
+
         superseded = yield from self._supersede(context, writer, journals, plan)
         job_progress.plan = plan = yield from _absorb_superseded(plan, superseded, writer)
         job_progress.journal = yield from transaction.apply_plan(context, writer, plan)
@@ -382,6 +389,7 @@ class Migrator:
                 f"the {self._operations.name} store is lost when this process exits",
                 hint="keep the values in the files (treatment=keep), or choose another store (FACTORYWAGER_STORE)",
             )
+
         plan = yield from plans.make_plan(
             self._operations,
             job.service,
@@ -414,8 +422,10 @@ class Migrator:
         moved = {(plan.service, name, step.fingerprint) for name, step in plan.moves.items()}
         for journal in self._find_superseded(journals, plan):
             done = yield from writer.set_stage((yield from clean_up_drafts(context, writer, journal)), Stage.DONE)
-            entries = [(file.service, each) for file in done.items for each in file.entries]
-            if all(each.state != "conflict" and (service, each.name, each.hash) in moved for service, each in entries):
+            entries = [(file.service, entry) for file in done.items for entry in file.entries]
+            if all(
+                entry.state != "conflict" and (service, entry.name, entry.hash) in moved for service, entry in entries
+            ):
                 superseded.append(done)
         return superseded
 
@@ -428,14 +438,14 @@ class Migrator:
             ConflictError: one has.
         """
         paths = {step.source.path for step in plan.steps if step.source.path is not None}
-        found = [
+        interrupted = [
             candidate
             for candidate in journals
             if candidate.is_unfinished and not list_known_paths(candidate).isdisjoint(paths)
         ]
-        for journal in found:
+        for journal in interrupted:
             reject_interrupted(journal)
-        return found
+        return interrupted
 
     def _dry_run_undo(
         self,
@@ -486,8 +496,8 @@ def _absorb_superseded(
 
 def is_replaceable(journal: Journal[FileRecord]) -> bool:
     """Whether an interrupted migration has changed so little that a new one can simply take its place."""
-    # a new import would take an overwritten entry for the value of a line that refers to it
-    overwrites = any(each.state == "conflict" for file in journal.items if file.batch for each in file.entries)
+    # A new import would mistake an overwritten entry for the value of a line that refers to it.
+    overwrites = any(entry.state == "conflict" for file in journal.items if file.batch for entry in file.entries)
     return journal.stage is Stage.ACTING and all(file.begun is False for file in journal.items) and not overwrites
 
 
@@ -517,11 +527,11 @@ def _find_interrupted(journals: Sequence[Journal[FileRecord]], selector: Migrati
 def _select_forgettable(
     journals: Sequence[Journal[FileRecord]], selector: MigrationSelector, *, force: bool
 ) -> list[Journal[FileRecord]]:
-    found = selector.require(journals, "no migration to forget") if journals else []
-    if not force and any(journal.is_unfinished for journal in found):
+    selected = selector.require(journals, "no migration to forget") if journals else []
+    if not force and any(journal.is_unfinished for journal in selected):
         raise ConflictError(
             "cannot forget an interrupted migration; nothing was deleted",
             hint="finish it with `fw secret migrate --resume`, undo it with `fw secret migrate --undo`, "
             "or run `fw secret migrate --forget --force` to leave its files and secrets as they are",
         )
-    return found
+    return selected

@@ -28,7 +28,7 @@ def find_relocated_migrations(
     journals: Sequence[Journal[FileRecord]], checkout: Checkout
 ) -> dict[str, Mapping[str, str]]:
     """The migrations whose files have moved into this checkout: by identity, the new path of each old one."""
-    found: dict[str, Mapping[str, str]] = {}
+    moves: dict[str, Mapping[str, str]] = {}
     for journal in journals:
         paths = file_records.list_paths(journal)
         if (
@@ -36,14 +36,15 @@ def find_relocated_migrations(
             or (project_folder := checkout.find_service_folder(journal.items[0].service)) is None
         ):
             continue
+
         for old in _list_origins(journal):
             if old == project_folder:
                 break
             move = _map_paths([*paths, *journal.items[0].manifests], old, project_folder)
             if _matches_move(journal, move):
-                found[journal.identity] = move
+                moves[journal.identity] = move
                 break
-    return found
+    return moves
 
 
 def select_project_journals(
@@ -133,4 +134,4 @@ def _looks_migrated(journal: Journal[FileRecord], file: FileRecord, path: str) -
     if raw is None or journal.is_unfinished or file.after is None or file.treatment is not FileTreatment.REPLACE:
         return raw is not None
     lines = index_lines(raw.decode("utf-8-sig", "replace"))
-    return b"fw://" in raw or any(lines[each.key].form != "value" for each in file.entries if each.key in lines)
+    return b"fw://" in raw or any(lines[entry.key].form != "value" for entry in file.entries if entry.key in lines)

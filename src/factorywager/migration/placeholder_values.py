@@ -48,27 +48,29 @@ class PlaceholderValues:
     def resolve(self, files: Iterable[FileWithPlaceholders]) -> Flow[None]:
         """Fill `delivered`.  The first file with a variable's mark decides its value."""
         for file in files:
-            found = self.delivered.setdefault(file.path, {})
-            marks = [mark for mark in file.placeholders if mark.is_declared and mark.variable not in found]
+            values = self.delivered.setdefault(file.path, {})
+            marks = [mark for mark in file.placeholders if mark.is_declared and mark.variable not in values]
             if file.project is not None and marks:
                 with closing(open_resolver(self._operations, file.project)) as resolver:
                     try:
-                        yield from self._resolve_marks(resolver, marks, found)
+                        yield from self._resolve_marks(resolver, marks, values)
                     except FactoryWagerError as error:
-                        found |= {mark.variable: self._describe(error) for mark in marks if mark.variable not in found}
+                        values |= {
+                            mark.variable: self._describe(error) for mark in marks if mark.variable not in values
+                        }
 
     def resolve_variables(self, resolver: Resolver, names: Sequence[str]) -> Flow[dict[str, Secret | str]]:
         """Return what `run` delivers from a source for these variables, or why no file can hold it."""
         declared = resolver.manifest.declarations
         marks = [Placeholder(-1, name, (), is_template=bool(declared[name].expand)) for name in names]
-        found: dict[str, Secret | str] = {}
-        self._resolved.append(found)
+        values: dict[str, Secret | str] = {}
+        self._resolved.append(values)
         try:
-            yield from self._resolve_marks(resolver, marks, found, files_first=True)
+            yield from self._resolve_marks(resolver, marks, values, files_first=True)
         except FactoryWagerError as error:
-            found |= dict.fromkeys((name for name in names if name not in found), self._describe(error))
-        as_files = [name for name in found if declared[name].file is not None]
-        return found | dict.fromkeys(as_files, "`fw run` delivers it as a file")
+            values |= dict.fromkeys((name for name in names if name not in values), self._describe(error))
+        as_files = [name for name in values if declared[name].file is not None]
+        return values | dict.fromkeys(as_files, "`fw run` delivers it as a file")
 
     def read_entries(self, refs: Iterable[Ref]) -> Flow[dict[Ref, Secret]]:
         """Return those of these entries that can be read; they are added to `reference_values` or `absent`."""
@@ -78,8 +80,8 @@ class PlaceholderValues:
             if place not in self.reference_values and place not in self.absent:
                 names.setdefault(place.ref.service, set()).add(place.ref.name)
         for service, entry_names in names.items():
-            found = yield from self._operations.get_readable(service, sorted(entry_names))
-            self._add_entries(None, service, entry_names, found)
+            entry_values = yield from self._operations.get_readable(service, sorted(entry_names))
+            self._add_entries(None, service, entry_names, entry_values)
         return {place.ref: self.reference_values[place] for place in places if place in self.reference_values}
 
     def follow_references(self, files: Iterable[FileWithPlaceholders]) -> Flow[None]:
@@ -90,24 +92,25 @@ class PlaceholderValues:
                 if not (mark.is_foreign or (mark.is_declared and mark.variable in self.delivered[file.path])):
                     for store, ref in mark.entries:
                         names.setdefault((store, ref.service), set()).add(ref.name)
+
         for (store, service), entry_names in names.items():
             try:
                 reject_reserved_service(self._operations, service)
                 with nullcontext(self._operations) if store is None else closing(self._open_store(store)) as opened:
-                    found = yield from (opened if self._is_needed else opened.locked()).get_many(
+                    entry_values = yield from (opened if self._is_needed else opened.locked()).get_many(
                         service, sorted(entry_names)
                     )
             except FactoryWagerError:
                 if self._is_needed:
                     raise
                 continue
-            self._add_entries(store, service, entry_names, found)
+            self._add_entries(store, service, entry_names, entry_values)
 
     def wipe(self) -> None:
         """Zero the values."""
         for value in (
             *self.reference_values.values(),
-            *(each for found in (*self.delivered.values(), *self._resolved) for each in found.values()),
+            *(secret for values in (*self.delivered.values(), *self._resolved) for secret in values.values()),
         ):
             if isinstance(value, Secret):
                 value.wipe()

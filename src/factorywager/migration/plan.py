@@ -186,10 +186,12 @@ def make_plan(
     for error in lost.values():
         if not isinstance(error, LostValueError):  # any other damage may be repairable
             raise error
+
     protected = {name for name, stored in stored.items() if is_protected(stored)}
     if operations.unlocker.keys:
         for name in protected:
             stored[name] = yield from operations.decrypt(Ref(service, name), stored[name])
+
     steps = []
     for chosen_value in chosen:
         if (chosen_value.source.path, chosen_value.found.key) in relinked:
@@ -202,6 +204,7 @@ def make_plan(
         )
         step = _build_step(chosen_value, value, stored.get(chosen_value.name), fingerprints)
         steps.append(step._replace(is_protected=chosen_value.name in protected, is_lost=chosen_value.name in lost))
+
     for secret in stored.values():
         secret.wipe()
     return build_plan_from_steps(service, treatment, steps, fingerprints, provider, declared=declared, edit=edit)
@@ -258,11 +261,11 @@ def _encode_value(found: FoundValue) -> Secret:
 def _build_step(
     chosen_value: ChosenValue, value: Secret | None, stored: Secret | None, fingerprints: Fingerprints
 ) -> MigrationStep:
-    source, found, name = chosen_value
+    source, found_value, name = chosen_value
     state: Literal["new", "unchanged", "conflict", "empty", "reference"]
     if value is None:
-        # stored, it would be an entry that refers to itself; the secret itself is elsewhere already
-        state, value = "reference", Secret(found.value.encode(errors="surrogatepass"))
+        # Storing it would make an entry that refers to itself. The secret is already stored elsewhere.
+        state, value = "reference", Secret(found_value.value.encode(errors="surrogatepass"))
     elif value.empty:
         state = "empty"
     elif stored is None:
@@ -270,7 +273,7 @@ def _build_step(
     else:
         state = "unchanged" if stored == value else "conflict"
     expires = stored.expires if stored is not None and state == "conflict" else None
-    return MigrationStep(source, found, name, value, state, fingerprints.compute_for_value(value), expires)
+    return MigrationStep(source, found_value, name, value, state, fingerprints.compute_for_value(value), expires)
 
 
 def _list_edited(steps: Sequence[MigrationStep], edit: PrecomputedEdit) -> list[FileRewrite]:
@@ -332,13 +335,14 @@ def _rewrite_file(source: ValueFile, texts: Mapping[str, str], *, commented: fro
     after = rewrite_values(
         source.raw, [*changes, *_plan_comments(source.raw, [by_key[key] for key in texts if key in commented])]
     )
+
     texts = {key: "" if key in commented else text for key, text in texts.items()}
     values = source.format.read_values(after, source.given_path or "", os.environ)
-    for found in source.values:
-        if values.get(found.key, "") != texts.get(found.key, found.value):
+    for value in source.values:
+        if values.get(value.key, "") != texts.get(value.key, value.value):
             raise ConflictError(
-                f"{source.given_path}: {found.key} is built from migrated variables, so its value would change",
-                hint=f"migrate {found.key} as well, or keep the values in the file (treatment=keep)",
+                f"{source.given_path}: {value.key} is built from migrated variables, so its value would change",
+                hint=f"migrate {value.key} as well, or keep the values in the file (treatment=keep)",
             )
     return after
 
@@ -350,10 +354,10 @@ def _plan_comments(raw: bytes, values: Sequence[FoundValue]) -> list[tuple[Found
     """
     results = []
     starts = [0, *(end.end() for end in _NEWLINE.finditer(raw))]
-    for found in values:
-        begins = [starts[bisect(starts, place.begin) - 1] for place in (*found.slots, *found.overridden_slots)]
-        for place in found.overridden_slots:
+    for value in values:
+        begins = [starts[bisect(starts, place.begin) - 1] for place in (*value.slots, *value.overridden_slots)]
+        for place in value.overridden_slots:
             begins += [end.end() for end in _NEWLINE.finditer(raw, place.begin, place.end)]
         offsets = [begin or len(BOM_UTF8) * raw.startswith(BOM_UTF8) for begin in begins]
-        results.append((found._replace(slots=tuple(Slot(begin, begin, str.encode) for begin in offsets)), "# "))
+        results.append((value._replace(slots=tuple(Slot(begin, begin, str.encode) for begin in offsets)), "# "))
     return results

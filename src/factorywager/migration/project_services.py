@@ -129,7 +129,7 @@ def _slugify(name: str) -> str:
     from unicodedata import normalize
 
     part = _INVALID_CHARACTERS.sub("-", name.lower()).strip("-_")
-    if all(normalize("NFKD", each)[0].isascii() for each in name if each.isalpha()):
+    if all(normalize("NFKD", character)[0].isascii() for character in name if character.isalpha()):
         return part
     return f"{part or 'project'}-{crc32(normalize('NFC', name).encode(errors='surrogateescape')) % 10_000:04}"
 

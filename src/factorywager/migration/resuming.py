@@ -40,6 +40,7 @@ def resume(
     yield from writer.reader.unlock(journal)
     yield from save_move(writer, journal)
     journal = yield from clean_up_drafts(context, writer, journal)
+
     unchanged_files: dict[int, ValueFile] = {}
     for number, file in enumerate(journal.items):
         if file.path is None:
@@ -50,6 +51,7 @@ def resume(
             unchanged_files[number] = now
         elif not after(now.raw) and not file.begun:
             raise _build_modified_error(file)
+
     steps = yield from _list_remaining_steps(context.operations, writer, journal, unchanged_files)
     first = journal.items[0]
     declared = yield from file_records.read_declared(writer.reader, journal)
@@ -58,6 +60,7 @@ def resume(
         first.service, first.treatment, steps, fingerprints, first.provider, declared=declared, edit=edit
     )
     plan = plan._replace(manifest_changes=(yield from file_records.read_side_files(writer.reader, journal)))
+
     journal = yield from _update_fingerprints(writer, journal, plan.rewrites)
     yield from write_drafts(context, journal, plan.rewrites)
     return (yield from commit_migration(context, writer, journal, plan))
@@ -101,6 +104,7 @@ def check_resume(context: MigrationContext, fingerprints: Fingerprints, journal:
     for number, file in enumerate(journal.items):
         if file.path is None:
             continue
+
         new, _ = get_draft_pair(journal, number)
         before, after = make_matchers(fingerprints, file)
         now: bytes | None = yield Work(
@@ -110,6 +114,7 @@ def check_resume(context: MigrationContext, fingerprints: Fingerprints, journal:
             raise NotFoundError(
                 f"file not found: {file.given}", hint="run `fw secret migrate --undo` to undo the migration"
             )
+
         if before(now):
             if file.after is not None:
                 yield context.make_work_request(partial(drafts.check_rewrite, new, now))
@@ -131,12 +136,12 @@ def _reread_file(file: FileRecord, operations: Operations) -> Flow[ValueFile]:
     deadline = operations.terms().deadline
     if file.batch is not None:  # the values are in the journal
         return ValueFile(file.given, file.path, None, (yield from value_files.read_raw(file.path, deadline)), ())
-    found = yield from value_files.read_value_file(file.path, file.format, deadline)
-    if found.is_encrypted and file.treatment is FileTreatment.KEEP:
+    source = yield from value_files.read_value_file(file.path, file.format, deadline)
+    if source.is_encrypted and file.treatment is FileTreatment.KEEP:
         from factorywager.project.sops_decryption import decrypt_file
 
-        found = (yield from decrypt_file(found, operations.timeout)).source
-    return found._replace(given_path=file.given)
+        source = (yield from decrypt_file(source, operations.timeout)).source
+    return source._replace(given_path=file.given)
 
 
 def _list_remaining_steps(
@@ -151,6 +156,7 @@ def _list_remaining_steps(
     stored = yield from operations.get_readable(service, names)
     lost = {name for name, error in stored.unreadable.items() if isinstance(error, CorruptError)}  # it is lost anyway
     edit_values = yield from read_edit_values(writer.reader, journal)
+
     steps: list[MigrationStep] = []
     for number, file in enumerate(journal.items):
         if number not in unchanged_files:
@@ -168,22 +174,24 @@ def _list_remaining_steps(
                     fingerprint="",
                 )
             )
+
         by_key = unchanged_files[number].by_key()
         for note in file.entries:
             if edit_values is None:
-                found = by_key.get(note.key)
+                found_value = by_key.get(note.key)
                 value = (
                     None
-                    if found is None
-                    else (yield from read_value_to_store(operations, found, follows_references=True))
+                    if found_value is None
+                    else (yield from read_value_to_store(operations, found_value, follows_references=True))
                 )
             else:
-                found, value = FoundValue(note.key, edit_values[note.name]), Secret(edit_values[note.name])
-            if found is None or value is None or not fingerprints.matches_value(note.hash, value):
+                found_value, value = FoundValue(note.key, edit_values[note.name]), Secret(edit_values[note.name])
+            if found_value is None or value is None or not fingerprints.matches_value(note.hash, value):
                 raise ConflictError(
                     f"the value of {note.key} has changed since the migration started",
                     hint="run `fw secret migrate --undo`, then migrate again",
                 )
+
             state: Literal["new", "unchanged", "conflict"] = "unchanged"
             if note.name in lost:
                 state = "conflict"
@@ -194,7 +202,8 @@ def _list_remaining_steps(
                 yield from _require_agreed_overwrite(
                     operations, writer, journal, Ref(service, note.name), stored[note.name]
                 )
-            steps.append(MigrationStep(unchanged_files[number], found, note.name, value, state, note.hash))
+            steps.append(MigrationStep(unchanged_files[number], found_value, note.name, value, state, note.hash))
+
     for secret in stored.values():
         secret.wipe()
     return steps

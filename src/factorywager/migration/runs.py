@@ -66,9 +66,10 @@ class MigrationSelector(NamedTuple):
         Args:
             message: the error's message.
         """
-        found = self.select(journals)
-        if found:
-            return found
+        selected = self.select(journals)
+        if selected:
+            return selected
+
         if not journals:
             raise NotFoundError(
                 message,
@@ -109,18 +110,18 @@ class MigrationSelector(NamedTuple):
         return [journal for journal in journals if journal.identity in self.project_runs]
 
     def _by_id(self, run: str, journals: Sequence[Journal[FileRecord]]) -> Journal[FileRecord]:
-        found = [journal for journal in journals if run == journal.identity]
-        if not found and len(run) >= _MIN_ID_LENGTH:
-            found = [
+        matching = [journal for journal in journals if run == journal.identity]
+        if not matching and len(run) >= _MIN_ID_LENGTH:
+            matching = [
                 journal for journal in journals if journal.identity.endswith(run) or journal.identity.startswith(run)
             ]
-        if not found:
+        if not matching:
             raise NotFoundError(f"migration not found: {run}", hint="run `fw secret migrate --list` to see the IDs")
-        if len(found) > 1:
+        if len(matching) > 1:
             raise ArgumentValueError(
-                f"ambiguous ID: {run} matches {len(found)} migrations", hint="use more characters of the ID"
+                f"ambiguous ID: {run} matches {len(matching)} migrations", hint="use more characters of the ID"
             )
-        return found[0]
+        return matching[0]
 
 
 def list_known_paths(journal: Journal[FileRecord]) -> set[str]:

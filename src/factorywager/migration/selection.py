@@ -111,13 +111,14 @@ def select_values(sources: Sequence[ValueFile], selection: MigrationSelection, s
     """
     _check_names(sources, selection)
     chosen = [
-        ChosenValue(source, found, name)
+        ChosenValue(source, found_value, name)
         for source in sources
-        for found, name in _list_selected(source, selection, service)
+        for found_value, name in _list_selected(source, selection, service)
     ]
     if selection.secrets and selection.only is None:
         chosen += _select_containing(sources, selection._replace(secrets=False), service, chosen)
     chosen = _separate_clashing_entries(chosen, {*selection.names, *selection.entries})
+
     owners: dict[str, ChosenValue] = {}
     clashes: dict[tuple[str, str], tuple[ChosenValue, ChosenValue]] = {}
     for value in chosen:
@@ -166,12 +167,12 @@ def list_skipped_values(sources: Sequence[ValueFile], chosen: Sequence[ChosenVal
 
     skipped: list[SkippedValue] = []
     for source in sources:
-        for found in source.values:
-            is_selected = (id(source), found.key) in taken
-            if found.value and not is_selected and not is_reference(found.value):
-                skipped.append(_describe_skipped(source, found, distinct))
-            if found.overridden_values:
-                skipped += _describe_duplicates(source, found, is_selected=is_selected)
+        for value in source.values:
+            is_selected = (id(source), value.key) in taken
+            if value.value and not is_selected and not is_reference(value.value):
+                skipped.append(_describe_skipped(source, value, distinct))
+            if value.overridden_values:
+                skipped += _describe_duplicates(source, value, is_selected=is_selected)
 
         if not is_example(source.given_path or ""):
             for line, reason in find_unparsed_secrets(source):
@@ -221,10 +222,11 @@ def _describe_skipped(source: ValueFile, found: FoundValue, distinct: Sequence[s
 
 def _check_names(sources: Sequence[ValueFile], selection: MigrationSelection) -> None:
     """Reject selected variables that are not in the files, and warn of excluded ones that are not."""
-    known_names = {found.key for source in sources for found in source.values}
+    known_names = {value.key for source in sources for value in source.values}
     if selection.by_label:
         known_names.update(*(_find_list_labels(source).values() for source in sources))
     only = selection.only or ()
+
     for variable in dict.fromkeys(selection.without):
         if variable not in known_names:
             warn(f"excluded variable not found: {variable}", BestPracticeWarning)
@@ -237,6 +239,7 @@ def _check_names(sources: Sequence[ValueFile], selection: MigrationSelection) ->
             if suggestion
             else "run `fw secret migrate --dry-run --all` to see the names in the file",
         )
+
     for variable in dict.fromkeys(selection.without):
         if variable in only or variable in selection.names:
             warn(f"{variable} is both selected and excluded; skipping it", BestPracticeWarning)
@@ -245,18 +248,18 @@ def _check_names(sources: Sequence[ValueFile], selection: MigrationSelection) ->
 def _list_selected(source: ValueFile, selection: MigrationSelection, service: str) -> Iterator[tuple[FoundValue, str]]:
     """Yield each value of a file that is to be migrated, with the name of its entry."""
     labels = _find_list_labels(source) if selection.by_label else {}
-    for key, found in source.by_key().items():
+    for key, value in source.by_key().items():
         # A list element such as `[0].value` can also be excluded by the name beside it.
-        if key in selection.without or (labels and found.label in selection.without):
+        if key in selection.without or (labels and value.label in selection.without):
             continue
 
-        judgement = classify_value(source, found)
+        judgement = classify_value(source, value)
         if judgement.must_stay:
             continue
 
         variable = labels.get(key, key)
-        if _is_selected(selection, found, variable, judgement):
-            yield found, _choose_entry_name(selection, found, variable, service)
+        if _is_selected(selection, value, variable, judgement):
+            yield value, _choose_entry_name(selection, value, variable, service)
 
 
 def _is_selected(selection: MigrationSelection, found: FoundValue, variable: str, judgement: Judgement) -> bool:
@@ -292,8 +295,8 @@ def _choose_entry_name(selection: MigrationSelection, found: FoundValue, variabl
 
 def _find_list_labels(source: ValueFile) -> dict[str, str]:
     """Return the variable for each key with a position, such as ``[0].value``. Only its first element gets it."""
-    elements = [found for found in source.values if "[" in found.key and not found.title]
-    first_keys = {found.label: found.key for found in reversed(elements)}
+    elements = [value for value in source.values if "[" in value.key and not value.title]
+    first_keys = {element.label: element.key for element in reversed(elements)}
     return {key: label for label, key in first_keys.items() if label and is_declarable(label)}
 
 
@@ -322,12 +325,12 @@ def _select_containing(
     for source in sources:
         containing_keys = [
             key
-            for key, found in source.by_key().items()
-            if (id(source), key) not in taken and _contains_secret(found, distinct)
+            for key, value in source.by_key().items()
+            if (id(source), key) not in taken and _contains_secret(value, distinct)
         ]
         if containing_keys:
             selected = _list_selected(source, selection._replace(only=containing_keys, names={}), service)
-            results += [ChosenValue(source, found, name) for found, name in selected]
+            results += [ChosenValue(source, value, name) for value, name in selected]
     return results
 
 
@@ -368,6 +371,7 @@ def _build_clash_error(clashes: Sequence[tuple[ChosenValue, ChosenValue]], *, de
             )
         else:
             messages.append(f"{first.found.key} and {second.found.key} would both be stored as {second.name}")
+
     first, second = clashes[0]
     key = second.found.key
     if first.found.key == key:
@@ -387,7 +391,7 @@ def find_tool_service(sources: Sequence[ValueFile]) -> str | None:
     Raises:
         ArgumentValueError: they belong to several.
     """
-    owners = (found.owner for source in sources for found in source.values)
+    owners = (value.owner for source in sources for value in source.values)
     services = list(dict.fromkeys(owner.service for owner in owners if owner is not None))
     if len(services) > 1:
         raise ArgumentValueError(
@@ -400,9 +404,9 @@ def find_tool_service(sources: Sequence[ValueFile]) -> str | None:
 def limit_to_service(source: ValueFile, service: str) -> ValueFile:
     """The same file, limited to the values for this service: its tool looks for the others in theirs."""
     values = [
-        found
-        if found.owner is None or found.owner.service == service
-        else found._replace(origin=ValueOrigin(f"it belongs to the service {found.owner.service}", is_external=True))
-        for found in source.values
+        value
+        if value.owner is None or value.owner.service == service
+        else value._replace(origin=ValueOrigin(f"it belongs to the service {value.owner.service}", is_external=True))
+        for value in source.values
     ]
     return source._replace(values=values)

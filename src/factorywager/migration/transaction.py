@@ -177,7 +177,7 @@ def apply_plan(
     try:
         yield from write_drafts(context, journal, plan.rewrites)
     except StoreError:
-        yield from writer.drop(journal)  # nothing has happened
+        yield from writer.drop(journal)  # neither a file nor the store has changed
         raise
     return (yield from commit_migration(context, writer, journal, plan))
 
@@ -212,10 +212,12 @@ def store_values(context: MigrationContext, plan: MigrationPlan) -> Flow[None]:
         for step in batch:
             context.job_progress.stored.add(step.name)
             context.progress(Progress(MigrationPhase.STORING, len(context.job_progress.stored), len(writes)))
+
     if plan.rewrites:  # also without writes: those of an interrupted run may be as recent
         terms = context.operations.terms()
         store = yield from context.operations.serving(terms)
         yield from wait_until_saved(store, terms, context.progress)
+
     moves = plan.moves
     stored = yield from context.read_back.stored().get_many(plan.service, list(moves))
     try:
@@ -272,6 +274,7 @@ def _begin(
     yield from require_unchanged(context, plan)
     for file in plan.final_manifest_changes:
         yield context.make_work_request(partial(file.write, dry_run=True))
+
     permissions = yield Work(lambda: read_permissions(plan), operations.terms().deadline)
     files = build_file_records(plan, permissions)
     raw = {step.source.path: step.source.raw for step in plan.steps}
@@ -284,6 +287,7 @@ def _begin(
     if plan.overwrites:
         previous_values = yield from operations.stored().get_many(plan.service, plan.overwrites)
         attachments |= {file_records.get_previous_value_key(name): value for name, value in previous_values.items()}
+
     protected = _map_protected_attachments(plan, attachments)
     if not file_records.names_imply_folder(files) and (folder := get_current_directory()):
         attachments[file_records.FOLDER_ATTACHMENT] = Secret(os.fsencode(folder))
@@ -291,6 +295,7 @@ def _begin(
         attachments[file_records.DECLARED_ATTACHMENT] = Secret(" ".join(sorted(plan.declared)))
     if plan.manifest_changes:
         attachments[file_records.SIDE_FILES_ATTACHMENT] = Secret(file_records.encode_side_files(plan.manifest_changes))
+
     try:
         return (yield from writer.begin(files, attachments, context.now, protected))
     finally:
@@ -336,6 +341,7 @@ def commit_migration(
         if not file_drafts:
             yield from require_unchanged(context, plan)
         yield from write_side_files(context, plan)
+
         for rewrite, draft in zip(plan.rewrites, file_drafts, strict=True):
             number = numbers[rewrite.path]
             journal = yield from writer.update_item(journal, number, journal.items[number]._replace(begun=True))
@@ -353,6 +359,7 @@ def commit_migration(
         for draft in file_drafts[begun:]:
             draft.remove()
         raise
+
     journal = yield from writer.set_stage(journal, Stage.DONE)
     context.progress(Progress(MigrationPhase.FINISHING, 1, 1))
     return journal
@@ -400,20 +407,21 @@ def _write(context: MigrationContext, service: str, batch: Sequence[MigrationSte
     for step in batch:
         if step.name not in existing:
             continue
-        if step.state == "new":  # if it is there by now, it may still have this value
+        if step.state == "new":  # if the entry exists by now, it may still have this value
             yield from checked.create(operations, Ref(service, step.name), step.value)
         else:
             yield from checked.overwrite(operations, Ref(service, step.name), step.value)
 
 
 def _create_together(context: MigrationContext, service: str, batch: Sequence[MigrationStep]) -> Flow[Sequence[str]]:
-    """Create those of these entries that are absent; returns the names of those that are there by now."""
+    """Create those of these entries that are absent, and return the names of those that already exist."""
     operations = context.operations
     store = yield from operations.serving(operations.terms())
     # storing wipes the values, so it gets copies
     values = {step.name: Secret(step.value.bytes) for step in batch}
     if isinstance(store, CreatesMany):
         return (yield from operations.create_many(service, values))
+
     stored = yield from operations.get_readable(service, list(values))
     existing = [name for name in values if name in stored]
     for secret in (*stored.values(), *(values.pop(name) for name in existing)):

@@ -102,15 +102,18 @@ def undo(
     restore_plan = yield from _plan_restores(
         context, writer.reader, writer.fingerprints, journal, DryRunState(), force=force
     )
+
     yield from save_move(writer, journal)
-    for one in restore_plan.files_to_restore:
-        if one.merged is not None:
-            journal = yield from _record_merge(writer, journal, one, one.merged)
+    for target in restore_plan.files_to_restore:
+        if target.merged is not None:
+            journal = yield from _record_merge(writer, journal, target, target.merged)
     journal = yield from writer.set_stage(journal, Stage.UNDOING)
     context.progress(Progress(MigrationPhase.UNDOING, 1, 1))
-    for number, one in enumerate(restore_plan.files_to_restore, 1):
-        yield from _restore(context, writer, journal, one)
+
+    for number, target in enumerate(restore_plan.files_to_restore, 1):
+        yield from _restore(context, writer, journal, target)
         context.progress(Progress(MigrationPhase.RESTORING, number, len(restore_plan.files_to_restore)))
+
     manifest_items = yield from undo_manifests(context, writer.reader, journal, journals, writer)
     verdicts = yield from decide_verdicts(
         context, writer.reader, writer.fingerprints, journal, journals, restore_plan.only_copies
@@ -182,12 +185,14 @@ def _plan_restores(
                     hint="if you have another copy of the values, undo anyway (force=True)",
                 )
             continue
+
         target: _FileToRestore | None = yield Work(
             partial(_plan_restore, fingerprints, journal, number, restore_plan.only_copies, dry_run_state, force=force),
             context.operations.terms().deadline,
         )
         if target is None:
             continue
+
         raw = yield from read_backup(records, fingerprints, journal, number)
         if target.is_changed:
             raw = yield from _merge_file(records, fingerprints, journal, target, raw, dry_run_state.lost)
@@ -222,6 +227,7 @@ def _plan_restore(
     begun = file.begun is not False and not new.is_pending(after)
     now = new.preview_recovery(before, after) if new.is_pending(lambda _: True) else old.preview_recovery(after, before)
     now = dry_run_state.files.get(old.path, now)
+
     if now is not None and before(now):
         return None
     if now is None and not force:
@@ -229,6 +235,7 @@ def _plan_restore(
     if now is not None and not begun:
         only_copies |= list_removed_entries(fingerprints, file, now)
         return None
+
     is_changed = now is not None and not after(now)
     if is_changed and old.path != file.path:
         if not force:
@@ -350,7 +357,7 @@ def list_removed_entries(fingerprints: Fingerprints, file: FileRecord, now: byte
     """The entries whose values are no longer in the file."""
     try:
         file_format = registry.by_name(file.format or "")
-        current_values = {found.key: found.value for found in file_format.read(now, file.given or "", os.environ)}
+        current_values = {value.key: value.value for value in file_format.read(now, file.given or "", os.environ)}
     except FactoryWagerError:
         current_values = {}
     return {

@@ -296,7 +296,7 @@ def undo_entries(
     protected_attachments = yield from writer.reader.read_protected(journal)
     protected_refs = protected_attachments.values()
     store = yield from context.operations.serving(context.operations.terms())
-    record_released(store.name, [Ref(service, each.name) for each in verdicts if each.outcome == "removed"])
+    record_released(store.name, [Ref(service, verdict.name) for verdict in verdicts if verdict.outcome == "removed"])
     # Such a store rewrites a whole file for each change, so it gets as few changes as possible.
     is_one_file = isinstance(store, RevisesMany)
 

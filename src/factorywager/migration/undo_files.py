@@ -79,11 +79,11 @@ def find_remote_only_entries(
         store: the name of the one in use.
     """
     lines = {statement.line.name for raw in contents for statement in split_statements(raw) if statement.line}
-    found: dict[str, list[Ref]] = {}
+    refs_by_store: dict[str, list[Ref]] = {}
     for project in filter(None, map(checkout.projects.get, checkout.own_folders)):
         with closing(open_resolver(operations, project)) as resolver:
             names = project.manifest.declarations.keys() - lines
             for place in (yield from take_inventory(resolver, names, everywhere=False)).places:
                 if place.is_used and place.ref and place.operations and place.operations.name != store:
-                    found.setdefault(place.operations.name, []).append(place.ref)
-    return found
+                    refs_by_store.setdefault(place.operations.name, []).append(place.ref)
+    return refs_by_store

@@ -51,6 +51,7 @@ def undo_manifests(
     for file in reversed((yield from file_records.read_side_files(records, journal))):
         if file.private and (keep or journal.items[0].service in services):
             continue
+
         heir = None if file.private else _find_successor(file, journal, journals)
         outcome: _Outcome = "kept"
         if heir is None and not keep:
@@ -64,6 +65,7 @@ def undo_manifests(
                 file_records.SIDE_FILES_ATTACHMENT,
                 Secret(file_records.encode_side_files([*dict.fromkeys([file, *heir_files])])),
             )
+
         if not file.private and (outcome != "untouched" or file.path not in items):
             reason: Literal["changed", "needed"] = "changed" if heir is None else "needed"
             items[file.path] = UndoneItem(

@@ -57,9 +57,10 @@ def plan_cleanup(
     state = DryRunState()
     items: dict[str, list[UndoneItem]] = {}
     keeps_manifests = needs_manifests
+
     try:
         for journal in chosen:
-            remaining = [each for each in journals if each.identity not in state.undone]
+            remaining = [other for other in journals if other.identity not in state.undone]
             manifests = yield from undo_manifests(context, records, journal, remaining, state)
             is_edited = any(item.reason == "changed" for item in manifests)
             keeps_manifests = keeps_manifests or is_edited or (yield from _is_committed(context, records, journal))
@@ -70,6 +71,7 @@ def plan_cleanup(
         removed = {ref for ref, value in state.entries.items() if value is None and ref not in only_copies}
     finally:
         state.wipe()
+
     cleanup = Cleanup(items, removed, keeps_manifests)
     for journal in chosen:
         service = journal.items[0].service

@@ -78,6 +78,7 @@ def read_imported_files(
     """Read the files of a journal; it prompts if the import has moved a protected value."""
     yield from records.unlock(journal)
     declared = yield from file_records.read_declared(records, journal)
+
     files = []
     for number, record in enumerate(journal.items):
         if record.path is None:

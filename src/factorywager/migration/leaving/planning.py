@@ -72,6 +72,7 @@ class LeavingPlanner:
         self.commented: dict[str, list[str]] = {}
         self.unshared: dict[str, list[str]] = {}
         self.failed: set[Ref] = set()
+
         self._operations = operations
         self._checkout = checkout
         self._imports = imports
@@ -79,6 +80,7 @@ class LeavingPlanner:
         self._service = service
         self._force = force
         self._loaders = LoaderFinder()
+
         self._stored: Mapping[Ref, Secret] = {}
         self._line_values: dict[str, dict[str, Secret | str]] = {}  # of the placeholders, by path and variable
         self._filled: set[tuple[str, str]] = set()  # the paths and variables of those that get their values
@@ -97,16 +99,20 @@ class LeavingPlanner:
         Raises:
             ConflictError: a recorded file is gone, and its secrets are still stored.
         """
-        self._stored = yield from self._values.read_entries(ref for each in self._imports for ref in each.entries)
+        self._stored = yield from self._values.read_entries(
+            ref for imported in self._imports for ref in imported.entries
+        )
         rebuilt = self._rebuild_files()
         files = self._read_files(named, {**contents, **rebuilt})
         self._on_disk = {path: file.raw for path, file in files.items()}
         self._on_disk |= {path: drafts.read(path) or b"" for path in rebuilt}
+
         yield from self._values.resolve(files.values())
         yield from self._values.follow_references(files.values())
         restored = {path: self._restore(file) for path, file in files.items()}
         remaining = self._read_files(list(restored), restored) if restored else {}
         self._writes = {path: self._fill(file, remaining[path]) for path, file in files.items()}
+
         for addition in (yield from self._find_additions(list(files.values()))):
             if not named or addition.path in files:
                 self._add(addition)
@@ -274,6 +280,7 @@ class LeavingPlanner:
             write = plan_mcp_write_back(file, referred)
         else:
             write = plan_config_write_back(file, referred)
+
         for mark in before.placeholders:
             if mark.variable not in write.problems:
                 self._filled.add((file.path, mark.variable))
@@ -350,7 +357,9 @@ class LeavingPlanner:
         checkout = self._checkout
         projects = list(filter(None, map(checkout.projects.get, checkout.own_folders)))
         with_table = [
-            each for each in projects if any(table.directory == each.directory for table in each.manifest.dotenvs)
+            project
+            for project in projects
+            if any(table.directory == project.directory for table in project.manifest.dotenvs)
         ]
         return with_table or (projects[:1] if self._imports or self._line_values else [])
 
@@ -365,6 +374,7 @@ class LeavingPlanner:
             may_replace=addition.may_replace,
         )
         self._writes[addition.path] = write
+
         if addition.variable not in write.problems:
             self._added.add(addition.value)
         else:

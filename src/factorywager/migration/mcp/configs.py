@@ -114,7 +114,11 @@ class McpConfig(NamedTuple):
         if find_worktree_root(folder) not in (None, home, os.path.join(home, ".config")):
             return folder
         inner = folder.removeprefix(home + os.sep)
-        homes = [identify_path(each) for each in map(os.environ.get, ("CODEX_HOME", "XDG_CONFIG_HOME")) if each]
+        homes = [
+            identify_path(directory)
+            for directory in map(os.environ.get, ("CODEX_HOME", "XDG_CONFIG_HOME"))
+            if directory
+        ]
         is_settings = inner.startswith((".", f"Library{os.sep}Application Support", f"AppData{os.sep}"))
         return None if is_settings or folder in homes or os.path.dirname(folder) in homes else folder
 

@@ -321,11 +321,13 @@ def _find_in_comments(config: McpConfig) -> Iterator[McpToken]:
     plain = config.text if config.is_toml else blank_comments(config.text)
     if plain == config.text and not config.is_toml:
         return
+
     for number, (line, code) in enumerate(zip(config.text.split("\n"), plain.split("\n"), strict=True), 1):
         if config.is_toml:
             comment = re.sub(r"""\A(?>"(?>[^"\\]|\\.)*+"|'[^']*+'|[^#])*+""", "", line)
         else:
             comment = "" if line == code else "".join(a if a != b else " " for a, b in zip(line, code, strict=True))
+
         pairs = re.findall(r"""([\w-]+)["']?\s*[:=,]\s*["']([^"']+)["']""", comment)
         pairs += [("", word) for word in _WORD.findall(comment) if identify_token(word) or "://" in word]
         for name, value in pairs:

@@ -41,8 +41,8 @@ def revert_import(file: FileRecord, before: bytes, after: bytes, now: bytes) -> 
         CorruptError: the file is no longer valid.
     """
     old, new, current = (parse_config(raw, file.title, is_toml=file.format == "toml") for raw in (before, after, now))
-    values = {each.text: value for each, _, value in _find_originals(new, old) if value != each.text}
-    if values.keys() - {each.text for each in list_references(current)}:
+    values = {reference.text: value for reference, _, value in _find_originals(new, old) if value != reference.text}
+    if values.keys() - {reference.text for reference in list_references(current)}:
         raise ConflictError(
             f"{file.title} no longer refers to every imported secret; nothing was undone",
             hint="run `fw import --undo --all FILE` to write back the remaining ones",
@@ -53,11 +53,15 @@ def revert_import(file: FileRecord, before: bytes, after: bytes, now: bytes) -> 
 def _find_originals(imported: McpConfig, original: McpConfig) -> Iterator[tuple[WrappedReference, KeyPath, str]]:
     """Each reference of a file, with the path and the text that it has without the import."""
     servers = {server.path: server for server in original.servers}
-    for each in list_references(imported):
-        server, path = servers[each.server.path], each.path
+    for reference in list_references(imported):
+        server, path = servers[reference.server.path], reference.path
         if isinstance(path[-1], int):
-            path = (*path[:-1], path[-1] - len(read_wrapper(each.server) or ()) + len(read_wrapper(server) or ()))
-        yield each, path, str(get_value(original, path))[len(str(get_value(imported, each.path))) - len(each.text) :]
+            path = (*path[:-1], path[-1] - len(read_wrapper(reference.server) or ()) + len(read_wrapper(server) or ()))
+        yield (
+            reference,
+            path,
+            str(get_value(original, path))[len(str(get_value(imported, reference.path))) - len(reference.text) :],
+        )
 
 
 def remove_idle_wrappers(path: str, raw: bytes, imported: Sequence[bytes]) -> bytes:
@@ -87,17 +91,17 @@ def read_mcp_files(
         contents, known: see `read_dotenvs`.
     """
     files = []
-    paths = [] if named else [path for each in checkout.own_folders for path in list_project_configs(each)]
+    paths = [] if named else [path for folder in checkout.own_folders for path in list_project_configs(folder)]
     paths[:0] = filter(is_mcp_file, named or known)
     for path, filename in {identify_path(path): path for path in paths}.items():
         with suppress(CorruptError):  # it must not stand in the way of undoing other files
             raw = contents.get(path) or drafts.read(path) or b""
             config, marks = parse_config(raw, filename), []
-            for number, each in enumerate(list_references(config)):
-                place = _locate_entry(each)
+            for number, reference in enumerate(list_references(config)):
+                place = _locate_entry(reference)
                 # A cloned file can refer to any secret.
                 is_foreign = config.project is not None and place.ref.service != choose_mcp_service(config.project)
-                marks.append(Placeholder(number, f"{each.name} ({each.server.name})", [place], is_foreign))
+                marks.append(Placeholder(number, f"{reference.name} ({reference.server.name})", [place], is_foreign))
             files.append(FileWithPlaceholders(path, raw, (), marks, None))
     return files
 
@@ -116,7 +120,12 @@ def plan_mcp_write_back(file: FileWithPlaceholders, stored: Mapping[StoredEntry,
             problems[mark.variable] = "not found in the store"
         except (UnicodeDecodeError, FactoryWagerError):
             problems[mark.variable] = "the value is not text"
-    texts = {each.text: values[place] for each in list_references(config) if (place := _locate_entry(each)) in values}
+
+    texts = {
+        reference.text: values[place]
+        for reference in list_references(config)
+        if (place := _locate_entry(reference)) in values
+    }
     written = dict.fromkeys(mark.variable for mark in file.placeholders if mark.variable not in problems)
     return WriteBack(file, restore_values(config, texts).encode(file.raw), [*written], problems)
 

@@ -70,8 +70,8 @@ def list_references(config: McpConfig) -> Iterator[WrappedReference]:
             places = [(name, (*server.path, server.env_key, name)) for name in server.env if name in wrapper]
             places += [("", server.get_argv_path(index)) for index in range(len(wrapper), len(server.argv))]
             for name, path in places:
-                if found := _REFERENCE.search(str(get_value(config, path))):
-                    yield WrappedReference(server, name or found[0].rpartition(".")[2], path, found[0])
+                if match := _REFERENCE.search(str(get_value(config, path))):
+                    yield WrappedReference(server, name or match[0].rpartition(".")[2], path, match[0])
 
 
 def get_value(config: McpConfig, path: KeyPath) -> object:
@@ -133,7 +133,7 @@ def _add_launcher_variables(config: McpConfig, server: McpServerEntry, launcher:
 
 def restore_values(config: McpConfig, values: Mapping[str, str]) -> McpConfig:
     """Put values in place of these references, and unwrap each server that then has no reference left."""
-    paths = {each.server.path for each in list_references(config) if each.text in values}
+    paths = {reference.server.path for reference in list_references(config) if reference.text in values}
     return config.edit_servers({path: partial(_restore_server, path, values) for path in paths})
 
 
@@ -143,10 +143,10 @@ def unwrap_servers(config: McpConfig, paths: Iterable[KeyPath]) -> McpConfig:
 
 
 def _restore_server(path: KeyPath, values: Mapping[str, str], config: McpConfig) -> McpConfig:
-    for each in list(list_references(config)):
-        if each.server.path == path and each.text in values:
-            config = replace_suffix(config, each.path, each.text, values[each.text])
-    if any(each.server.path == path for each in list_references(config)):
+    for reference in list(list_references(config)):
+        if reference.server.path == path and reference.text in values:
+            config = replace_suffix(config, reference.path, reference.text, values[reference.text])
+    if any(reference.server.path == path for reference in list_references(config)):
         return config
     return _unwrap_server(path, config)
 

@@ -60,12 +60,13 @@ def find_edits(path: str, variables: Sequence[str], prefix: str) -> list[Suggest
         *_edit_task_runners(folder, variables),
         *_edit_direnv(folder, file, prefix),
     ]
+
     by_file: dict[str, list[SuggestedEdit]] = {}
     for name, within, line in dict.fromkeys(edits):
         shown = format_path(os.path.join(directory, name))
         by_file.setdefault(name, []).append(SuggestedEdit(shown, within, redact_secrets(line.strip())))
-    # the first of each file before the second of any, as users may see only a few
-    return [each for row in zip_longest(*by_file.values()) for each in row if each is not None]
+    # List the first edit of each file before the second of any, because the user may see only a few.
+    return [edit for row in zip_longest(*by_file.values()) for edit in row if edit is not None]
 
 
 def _edit_compose(folder: ProjectFolder, file: str, variables: Sequence[str]) -> Iterator[SuggestedEdit]:
@@ -84,6 +85,7 @@ def _edit_compose(folder: ProjectFolder, file: str, variables: Sequence[str]) ->
                 yield SuggestedEdit(
                     name, None, f"list {', '.join(variables)} under environment: of each service that reads {file}"
                 )
+
         for (missing, is_list), names in services.items():
             if missing:
                 yield SuggestedEdit(name, ", ".join(names), _format_environment(missing, is_list))
@@ -92,7 +94,7 @@ def _edit_compose(folder: ProjectFolder, file: str, variables: Sequence[str]) ->
 def _format_environment(missing: Sequence[str], is_list: bool | None) -> str:
     if is_list is None:
         return f"environment: [{', '.join(missing)}]"
-    return f"under environment: {', '.join(f'- {each}' if is_list else f'{each}:' for each in missing)}"
+    return f"under environment: {', '.join(f'- {name}' if is_list else f'{name}:' for name in missing)}"
 
 
 def _edit_devcontainer(folder: ProjectFolder, file: str, variables: Sequence[str]) -> Iterator[SuggestedEdit]:
@@ -109,7 +111,7 @@ def _edit_debuggers(folder: ProjectFolder, file: str, prefix: str) -> Iterator[S
 
 def _edit_direnv(folder: ProjectFolder, file: str, prefix: str) -> Iterator[SuggestedEdit]:
     text = folder.read_text(".envrc")
-    paths = [os.path.normpath((found["path"] or ".env").strip("\"'")) for found in _DIRENV.finditer(text)]
+    paths = [os.path.normpath((match["path"] or ".env").strip("\"'")) for match in _DIRENV.finditer(text)]
     if file in paths and not _DIRENV_EDITED.search(text) and "--env-file" not in prefix:
         export = prefix.replace(" run", " export --secrets", 1).removesuffix(" --")
         yield SuggestedEdit(".envrc", None, f'eval "$({export})"')
@@ -119,7 +121,7 @@ def _edit_task_runners(folder: ProjectFolder, variables: Sequence[str]) -> Itera
     """Turborepo and tox pass on only the variables that they list.  Their files count if a script starts them."""
     commands = [str(script) for script in folder.read_scripts().values()]
     commands += [line for name in TASK_FILES if name != "package.json" for line in folder.read_text(name).splitlines()]
-    strict = "\n".join(each for each in commands if "env-mode" not in each)
+    strict = "\n".join(command for command in commands if "env-mode" not in command)
     for name, tool in passing.TOOL_BY_CONFIG_FILE.items():
         text = folder.read_text(name)
         if text and re.search(rf"(?<![\w.-]){tool}(?![\w.-])", strict):

@@ -60,7 +60,7 @@ def _check_tox_toml(text: str, variables: Sequence[str]) -> PassThroughLine | No
 
 
 def _select_strings(setting: Any) -> list[str]:
-    return [each for each in setting if isinstance(each, str)] if isinstance(setting, list) else []
+    return [element for element in setting if isinstance(element, str)] if isinstance(setting, list) else []
 
 
 def _list_unmatched(variables: Sequence[str], patterns: Sequence[str]) -> list[str]:
