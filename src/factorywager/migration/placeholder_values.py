@@ -115,9 +115,9 @@ class PlaceholderValues:
             if isinstance(value, Secret):
                 value.wipe()
 
-    def _add_entries(self, store: str | None, service: str, names: Iterable[str], found: Mapping[str, Secret]) -> None:
-        self.reference_values |= {StoredEntry(store, Ref(service, name)): value for name, value in found.items()}
-        self.absent |= {StoredEntry(store, Ref(service, name)) for name in names if name not in found}
+    def _add_entries(self, store: str | None, service: str, names: Iterable[str], values: Mapping[str, Secret]) -> None:
+        self.reference_values |= {StoredEntry(store, Ref(service, name)): value for name, value in values.items()}
+        self.absent |= {StoredEntry(store, Ref(service, name)) for name in names if name not in values}
 
     def _resolve_marks(
         self,
@@ -161,7 +161,7 @@ class PlaceholderValues:
 
 
 def _read_stored(
-    resolver: Resolver, names: Collection[str], shadowed: Collection[str], found: dict[str, Secret | str]
+    resolver: Resolver, names: Collection[str], shadowed: Collection[str], values: dict[str, Secret | str]
 ) -> Flow[None]:
     inventory = yield from take_inventory(resolver, names, everywhere=False)
     for name in names:
@@ -171,5 +171,5 @@ def _read_stored(
             if is_wanted and place.kind != "dotenv" and (value := (yield from inventory.read_value(place))):
                 if name in shadowed:
                     value = yield from update_shadowed_value(resolver, name, value)
-                found[name] = value
+                values[name] = value
                 break

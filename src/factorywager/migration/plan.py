@@ -234,28 +234,30 @@ def build_plan_from_steps(
     return plan._replace(rewrites=_build_rewrites(plan) if edit is None else _list_edited(steps, edit))
 
 
-def read_value_to_store(operations: Operations, found: FoundValue, *, follows_references: bool) -> Flow[Secret | None]:
+def read_value_to_store(
+    operations: Operations, found_value: FoundValue, *, follows_references: bool
+) -> Flow[Secret | None]:
     """The value to store; ``None`` for a reference that is not followed, or leads to no unprotected entry here.
 
     Raises:
         CorruptError: it is not text.
     """
-    if not is_reference(found.value):
-        return _encode_value(found)
+    if not is_reference(found_value.value):
+        return _encode_value(found_value)
     if follows_references:
         with suppress(CorruptError):
-            ref, provider, field, version = parse(found.value)
+            ref, provider, field, version = parse(found_value.value)
             if provider in (None, operations.name) and field is None and version is None:
                 value = yield from operations.stored().get(ref)
                 return None if value is None or is_protected(value) else value
     return None
 
 
-def _encode_value(found: FoundValue) -> Secret:
+def _encode_value(found_value: FoundValue) -> Secret:
     try:
-        return Secret(found.value.encode())
+        return Secret(found_value.value.encode())
     except UnicodeEncodeError:
-        raise CorruptError(f"the value of {found.key} is not valid UTF-8; nothing was migrated") from None
+        raise CorruptError(f"the value of {found_value.key} is not valid UTF-8; nothing was migrated") from None
 
 
 def _build_step(

@@ -181,43 +181,43 @@ def list_skipped_values(sources: Sequence[ValueFile], chosen: Sequence[ChosenVal
     return skipped
 
 
-def _describe_duplicates(source: ValueFile, found: FoundValue, *, is_selected: bool) -> list[SkippedValue]:
+def _describe_duplicates(source: ValueFile, found_value: FoundValue, *, is_selected: bool) -> list[SkippedValue]:
     """Return at most one report of the lines that a variable's value overrides, which stay in the file."""
-    for text in found.overridden_values:
-        if reason := find_secret_reason(source, found._replace(value=text)):
-            return [SkippedValue(source, found, reason, DUPLICATES_STAY_REMARK, must_stay=True)]
+    for text in found_value.overridden_values:
+        if reason := find_secret_reason(source, found_value._replace(value=text)):
+            return [SkippedValue(source, found_value, reason, DUPLICATES_STAY_REMARK, must_stay=True)]
 
     # `KEY=old` above `KEY=fw://shop/key` is reported even if `old` does not look like a secret.
-    if is_reference(found.value) and not is_selected:
-        return [SkippedValue(source, found, None, DUPLICATES_STAY_REMARK, must_stay=True)]
+    if is_reference(found_value.value) and not is_selected:
+        return [SkippedValue(source, found_value, None, DUPLICATES_STAY_REMARK, must_stay=True)]
     return []
 
 
-def find_secret_reason(source: ValueFile, found: FoundValue) -> str | None:
+def find_secret_reason(source: ValueFile, found_value: FoundValue) -> str | None:
     """The reason why a value looks like a secret; ``None`` if it does not."""
-    suspicion = classify_value(source, found).suspicion
+    suspicion = classify_value(source, found_value).suspicion
     return None if suspicion is None else suspicion.reason
 
 
-def classify_value(source: ValueFile, found: FoundValue) -> Judgement:
+def classify_value(source: ValueFile, found_value: FoundValue) -> Judgement:
     """The classification of a file's value.
 
     .. versionadded:: 1.4
     """
-    judgement = judge_found_value(found, example=is_example(source.given_path or ""))
+    judgement = judge_found_value(found_value, example=is_example(source.given_path or ""))
     is_variable = source.format is None or source.format.name in ("dotenv", "shell", "fish")
     # `op run` also resolves a reference within a longer text.
-    if is_variable and not judgement.must_stay and has_op_reference(found.value):
+    if is_variable and not judgement.must_stay and has_op_reference(found_value.value):
         return Judgement(judgement.suspicion, OP_UNRESOLVED, must_stay=True)
     return judgement
 
 
-def _describe_skipped(source: ValueFile, found: FoundValue, distinct: Sequence[str]) -> SkippedValue:
-    judgement = classify_value(source, found)
+def _describe_skipped(source: ValueFile, found_value: FoundValue, distinct: Sequence[str]) -> SkippedValue:
+    judgement = classify_value(source, found_value)
     reason = None if judgement.suspicion is None else judgement.suspicion.reason
-    if reason is None and _contains_secret(found, distinct):
+    if reason is None and _contains_secret(found_value, distinct):
         reason = "another secret in it"
-    return SkippedValue(source, found, reason, judgement.exclusion_reason or "not taken", judgement.must_stay)
+    return SkippedValue(source, found_value, reason, judgement.exclusion_reason or "not taken", judgement.must_stay)
 
 
 def _check_names(sources: Sequence[ValueFile], selection: MigrationSelection) -> None:
@@ -262,35 +262,35 @@ def _list_selected(source: ValueFile, selection: MigrationSelection, service: st
             yield value, _choose_entry_name(selection, value, variable, service)
 
 
-def _is_selected(selection: MigrationSelection, found: FoundValue, variable: str, judgement: Judgement) -> bool:
+def _is_selected(selection: MigrationSelection, found_value: FoundValue, variable: str, judgement: Judgement) -> bool:
     """Return whether the user's options ask for a value."""
-    if found.key in selection.names:
+    if found_value.key in selection.names:
         return True
     if selection.only is not None:
-        return found.key in selection.only or variable in selection.only
+        return found_value.key in selection.only or variable in selection.only
     if selection.include_all:
         return True
     if selection.secrets and judgement.suspicion is not None:
         return True
 
     # A standard variable needs no option, unless it only has a placeholder for a value.
-    is_standard = found.key in standard_names.NAME_OF_VARIABLE
-    if is_reference(found.value):
+    is_standard = found_value.key in standard_names.NAME_OF_VARIABLE
+    if is_reference(found_value.value):
         return is_standard or selection.references
     return is_standard and judgement.exclusion_reason != PLACEHOLDER
 
 
-def _choose_entry_name(selection: MigrationSelection, found: FoundValue, variable: str, service: str) -> str:
+def _choose_entry_name(selection: MigrationSelection, found_value: FoundValue, variable: str, service: str) -> str:
     """Return the entry that the user, the manifest, a reference or the file's tool names, or else a derived one."""
-    if given_name := selection.names.get(found.key):
+    if given_name := selection.names.get(found_value.key):
         return given_name
     if declared_name := selection.entries.get(variable):
         return declared_name
-    if referred_name := _find_referred_entry(found.value, service):
+    if referred_name := _find_referred_entry(found_value.value, service):
         return referred_name
-    if found.owner and found.owner.name:
-        return found.owner.name
-    return standard_names.name_for_variable(service, found.title or variable)
+    if found_value.owner and found_value.owner.name:
+        return found_value.owner.name
+    return standard_names.name_for_variable(service, found_value.title or variable)
 
 
 def _find_list_labels(source: ValueFile) -> dict[str, str]:
@@ -310,9 +310,9 @@ def _list_distinctive_values(chosen: Sequence[ChosenValue]) -> list[str]:
     ]
 
 
-def _contains_secret(found: FoundValue, distinct: Sequence[str]) -> bool:
+def _contains_secret(found_value: FoundValue, distinct: Sequence[str]) -> bool:
     """Whether one of these texts is in a variable's value."""
-    return found.owner is None and any(text in found.value for text in distinct)
+    return found_value.owner is None and any(text in found_value.value for text in distinct)
 
 
 def _select_containing(

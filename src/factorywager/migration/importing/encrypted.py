@@ -190,23 +190,24 @@ def check_encrypted(operations: Operations, plan: EncryptedPlan, warn: Callable[
         yield from check_stored(operations, plan.target.folder, [mode] if mode else [], values, warn)
 
 
-def _find_obstacle(found: FoundValue, target: ImportTarget) -> str | None:
+def _find_obstacle(found_value: FoundValue, target: ImportTarget) -> str | None:
     """Why `run` could not deliver a value, as a clause."""
-    declaration = target.declarations.get(found.key)
+    declaration = target.declarations.get(found_value.key)
     checks = {
-        "its name is not valid in factorywager.toml": not is_declarable(found.key),
-        "it contains a NUL character": "\0" in found.value,
-        "it is a 1Password reference (op://); store the real value with `fw set`": has_op_reference(found.value),
-        "it is a reference (fw://)": is_reference(found.value),
+        "its name is not valid in factorywager.toml": not is_declarable(found_value.key),
+        "it contains a NUL character": "\0" in found_value.value,
+        "it is a 1Password reference (op://); store the real value with `fw set`": has_op_reference(found_value.value),
+        "it is a reference (fw://)": is_reference(found_value.value),
     }
     if obstacle := next(
-        (obstacle for obstacle, applies in checks.items() if applies), found.origin and found.origin.description
+        (obstacle for obstacle, applies in checks.items() if applies),
+        found_value.origin and found_value.origin.description,
     ):
         return obstacle
 
     if declaration is None or target.project is None:
         return None
-    if not found.value:
+    if not found_value.value:
         return None if declaration.default == "" else "it is empty, and the store cannot hold an empty value"
     if (
         target.project.manifest.find_writable_source(declaration) is None
@@ -214,7 +215,7 @@ def _find_obstacle(found: FoundValue, target: ImportTarget) -> str | None:
         or declaration.file
     ):
         return "factorywager.toml declares a different source or delivery method for it"
-    problem = find_value_problem(declaration, Secret(found.value))
+    problem = find_value_problem(declaration, Secret(found_value.value))
     return problem and f"factorywager.toml would reject it: the value {problem}"
 
 

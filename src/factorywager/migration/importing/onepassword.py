@@ -128,17 +128,17 @@ def _check_value(op_value: OpValue) -> OpValue:
     return op_value
 
 
-def _read_raw_value(file: ImportFile, found: FoundValue) -> str:
-    if not found.slots:
-        return found.value
-    return file.source.raw[found.slots[-1].begin : found.slots[-1].end].decode().replace("\r\n", "\n")
+def _read_raw_value(file: ImportFile, found_value: FoundValue) -> str:
+    if not found_value.slots:
+        return found_value.value
+    return file.source.raw[found_value.slots[-1].begin : found_value.slots[-1].end].decode().replace("\r\n", "\n")
 
 
-def _expand(file: ImportFile, found: FoundValue, known: Mapping[str, str]) -> tuple[str, dict[str, str | None]]:
+def _expand(file: ImportFile, found_value: FoundValue, known: Mapping[str, str]) -> tuple[str, dict[str, str | None]]:
     """A value as ``op run`` reads it, and the variables that it is built from; ``None`` for one that is not set."""
-    written, parts = _read_raw_value(file, found), dict[str, str | None]()
+    written, parts = _read_raw_value(file, found_value), dict[str, str | None]()
     if "$" not in written:
-        return found.value, parts
+        return found_value.value, parts
     if written.startswith("'"):
         return written[1:-1], parts
 
