@@ -2,6 +2,8 @@ from __future__ import annotations
 
 import pytest
 
+from .situations import write_project
+from .team_offer import LIVE, OLD, PRODUCTION, commit
 from .user import User, start_machine
 
 
@@ -21,3 +23,25 @@ def user(request, store, tmp_path):
     link.symlink_to(bus.address.partition("path=")[2].partition(",")[0])
     yield User(tmp_path / "ada", bus)
     link.unlink()
+
+
+@pytest.fixture
+def alice(tmp_path):
+    user = User(tmp_path / "alice")
+    texts = {".gitignore": ".env*\n", ".env": f"API_KEY={OLD}\n", ".env.production": f"API_KEY={LIVE}\n"}
+    write_project(user, user.home / "shop", texts)
+    for line in ("import .env .env.production", "team init alice", "team push API_KEY"):
+        user.do(line)
+    user.do(f"team push API_KEY {PRODUCTION}")
+    return user
+
+
+@pytest.fixture
+def bob(alice):
+    """He has no copies."""
+    user = User(alice.home.parent / "bob")
+    alice.do(["team", "add", "bob", user.do("team key").strip()])
+    commit(alice)
+    user.shell(f"git clone -q {alice.directory} shop")
+    user.directory = user.home / "shop"
+    return user

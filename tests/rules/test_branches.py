@@ -9,7 +9,7 @@ import pytest
 
 from factorywager.project.manifest.writing import add_declarations
 
-from .test_changes import NEW, OTHER, import_shop, start_app
+from .changed_values import NEW, OTHER, import_shop, start_app
 from .user import User
 
 MANIFESTS = {

@@ -5,28 +5,26 @@ The app is the real python-dotenv. `dotenv_values` stands for the loaders that r
 
 from __future__ import annotations
 
-import json
 import re
 import shutil
-import sys
-from pathlib import Path
 
 import pytest
 
-from harness.terminal import Terminal
-
-from .situations import make_value, write_project
+from .changed_values import (
+    NEW,
+    OLD,
+    OTHER,
+    answer_at_terminal,
+    change,
+    each_loader,
+    import_shop,
+    share_with_bob,
+    start_app,
+)
+from .situations import write_project
 from .user import User, parse_environment
 
 pytestmark = pytest.mark.external
-
-OLD, NEW, OTHER = make_value("old"), make_value("new"), make_value("other")
-APPS = {
-    "load_dotenv": "import dotenv, json, os\ndotenv.load_dotenv()\nprint(json.dumps(dict(os.environ)))\n",
-    "dotenv_values": "import json\nfrom dotenv import dotenv_values\nprint(json.dumps(dotenv_values('.env')))\n",
-}
-EXAMPLE = "API_TOKEN=\nMAIL_PASSWORD=\nOPENAI_API_KEY=your-key-here\nPORT=8000\n"
-each_loader = pytest.mark.parametrize("loader", APPS)
 
 
 @pytest.fixture
@@ -34,52 +32,11 @@ def ann(tmp_path):
     return User(tmp_path / "ann")
 
 
-def import_shop(user, loader="load_dotenv", **files):
-    texts = {
-        ".gitignore": ".env\n.env.*\n!.env.example\n",
-        "requirements.txt": "python-dotenv\n",
-        "app.py": APPS[loader],
-        ".env.example": EXAMPLE,
-        ".env": EXAMPLE.replace("API_TOKEN=\n", f"API_TOKEN={OLD}\n").replace("8000", "3000"),
-    } | {f".env.{mode}": text for mode, text in files.items()}
-    write_project(user, user.home / "shop", texts)
-    user.do(["import", ".env", *(f".env.{mode}" for mode in files)])
-    user.shell("git add -A; git commit -qm Import")
-    return user.directory / ".env"
-
-
-def share_with_bob(ann):
-    """Return a teammate who has cloned the project and set it up."""
-    bob = User(ann.home.parent / "bob")
-    (ann.home / "bob.pub").write_text(bob.do("team key"))
-    for line in ("team init ann", "allow", "team push --yes", f"team add bob {ann.home}/bob.pub"):
-        ann.do(line)
-    ann.shell("git add -A; git commit -qm Share")
-    bob.shell(f"git clone -q {ann.directory} shop")
-    bob.directory = bob.home / "shop"
-    return bob
-
-
 def share_value(ann, bob, name):
     ann.do(f"set {name}", NEW)
     ann.do(f"team push {name}")
     ann.shell("git commit -qam Change")
     bob.shell("git pull -q")
-
-
-def start_app(user, *options):
-    """Return the app's variables, and the warnings of `run`."""
-    done = user.fw(["run", *options, "--", sys.executable, "app.py"])
-    assert done.status == 0, done.err
-    return json.loads(done.out), done.err
-
-
-def change(user, line, stdin=NEW, **env):
-    """Run a command that must succeed, and return its warnings."""
-    done = user.fw(line, stdin, **env)
-    assert done.status == 0, done.err
-    assert not any(value in done.err for value in (OLD, NEW, OTHER))
-    return [row for row in done.err.splitlines() if row.startswith("warning:")]
 
 
 def follow_advice(user, warning):
@@ -91,14 +48,6 @@ def replace_line(file, name, new):
     text, count = re.subn(rf"(?m)^(# )?{name}=.*$", new, file.read_text())
     assert count == 1
     file.write_text(text)
-
-
-def answer_at_terminal(user, line, question, answer):
-    argv = [str(Path(sys.executable).with_name("fw")), *line.split()]
-    terminal = Terminal(argv, env=user.env, directory=user.directory)
-    terminal.expect(question)
-    terminal.type(f"{answer}\n")
-    assert terminal.end() == 0, terminal.screen
 
 
 @pytest.mark.long

@@ -9,8 +9,8 @@ import json
 
 import pytest
 
+from .changed_values import APPS, NEW, OLD, answer_at_terminal, change, each_loader, start_app
 from .situations import write_project
-from .test_changes import APPS, NEW, OLD, answer_at_terminal, change, each_loader, start_app
 from .user import User
 
 pytestmark = pytest.mark.external

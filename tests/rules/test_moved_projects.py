@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from . import situations
-from .test_table import check_table
+from .table import check_table
 
 pytestmark = pytest.mark.long
 

@@ -6,8 +6,8 @@ import re
 
 import pytest
 
+from .changed_values import NEW, OLD, OTHER, each_loader, import_shop, share_with_bob, start_app
 from .situations import write_project
-from .test_changes import NEW, OLD, OTHER, each_loader, import_shop, share_with_bob, start_app
 from .user import User
 
 pytestmark = pytest.mark.external

@@ -7,45 +7,32 @@ import shutil
 
 import pytest
 
+from rules.service_owners import (
+    CHAIN,
+    HELPERS,
+    MANIFEST,
+    MINE,
+    PUBLISH,
+    READ,
+    RELATIVES,
+    SHARED,
+    SOURCE,
+    THEIRS,
+    clone_stranger,
+    commit,
+    create,
+    enter,
+    read_owners_value,
+)
 from rules.user import User
 
 pytestmark = pytest.mark.external
 
-MINE = "sk-mine8Zx7Cv6Bn5Mm4Qq3"
-THEIRS = "sk-theirs2Kd4Fg6Hj8Lp0"
-MANIFEST = '[project]\nname = "api"\nservice = "local.api"\n[profiles.production]\n[secrets.API_KEY]\n'
 REJECTED = "error: local.api holds the secrets of ~/api, which is another repository\n"
 HINT = (
     "hint: to share them, run `fw allow`; to keep the repositories apart, add the line "
     '`defaults.chain = ["env"]` at the top of factorywager.local.toml, or change `service` in factorywager.toml\n'
 )
-READ = "run -- printenv API_KEY"
-
-
-def enter(user, folder):
-    user.directory = user.home / folder
-    user.directory.mkdir(parents=True, exist_ok=True)
-    return user.directory
-
-
-def commit(user):
-    user.shell('[ -d .git ] || git init -qb main; echo ".env*" > .gitignore; git add -A; git commit -qm "$PWD"')
-
-
-def create(user, folder, manifest=MANIFEST):
-    (enter(user, folder) / "factorywager.toml").write_text(manifest)
-    commit(user)
-
-
-def clone_stranger(user, manifest=MANIFEST, folder="demo"):
-    create(user, "published", manifest)
-    enter(user, "")
-    user.shell(f"git clone -q published {folder}")
-    enter(user, folder)
-
-
-def read_owners_value(user):
-    return user.do("get api-key --service local.api").strip()
 
 
 def assert_rejected(done):
@@ -123,27 +110,6 @@ def test_a_scan_in_the_clone_works_and_finds_the_owners_value(owner):
     owner.do("scan --staged")
     owner.shell(f"echo {MINE} > notes; git add notes")
     assert owner.fw("scan --staged").status not in (0, 4)
-
-
-REWRITE = "git checkout -q --orphan new; git commit -qm new; git branch -D main; git reflog expire --all --expire=now"
-PUBLISH = "git init -q --bare -b main ../remote.git; git remote add origin ../remote.git; git push -q origin main"
-RELATIVES = {
-    "worktree": "git worktree add -q ../other",
-    "clone": "git clone -q . ../other; git -C ../other remote remove origin",
-    "shallow": "git commit -qm b --allow-empty; git clone -q --depth 1 file://$PWD ../other; cd ../other; "
-    "git remote remove origin",
-    "shallow from the remote": f"git commit -qm b --allow-empty; {PUBLISH}; cd ..; "
-    "git clone -q --depth 1 file://$PWD/remote.git other",
-    "moved": "mv ../api ../other",
-    "rewritten and moved": "git commit -q --amend -m b; git reflog expire --expire-unreachable=never; mv $PWD ../other",
-    "rewritten and cloned": f"{REWRITE}; git gc -q --prune=now; git clone -q . ../other",
-    "started anew": "rm -rf .git; git init -q; git add -A; git commit -qm b; ln -s api ../other",
-    "deleted and cloned": f"{PUBLISH}; cd ..; rm -rf api; git clone -q remote.git other",
-    "same remote": "git remote add origin git@example.com:a/api.git; mkdir ../other; cp *.toml ../other; cd ../other; "
-    "git init -q; git add -A; git commit -qm b; git remote add origin https://u:pw@example.com/a/api",
-    "no commits": "mkdir ../other; cp *.toml ../other; git -C ../other init -q",
-    "no git": "mkdir ../other; cp *.toml ../other",
-}
 
 
 @pytest.mark.long
@@ -297,10 +263,6 @@ def test_only_a_service_name_derived_from_the_remote_is_owned(ada, service, stat
     assert ada.fw(READ).status == status
 
 
-HELPERS = "com.factorywager.helpers"
-SHARED = "com.factorywager.cli"
-SOURCE = '[project]\nname = "demo"\n[sources.other]\nkind = "{kind}"\nservice = "{service}"\n[secrets.API_KEY]\n{key}\n'
-CHAIN = 'chain = ["other", "env"]'
 REACHING = {
     "source": (HELPERS, SOURCE.format(kind="store", service=HELPERS, key=CHAIN)),
     "vault source": ("acme", SOURCE.format(kind="vault", service="acme", key=CHAIN)),

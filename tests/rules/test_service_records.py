@@ -7,13 +7,13 @@ import re
 
 import pytest
 
-from rules.test_service_owners import MANIFEST, MINE, PUBLISH, RELATIVES, THEIRS, clone_stranger, commit, create, enter
+from rules.service_owners import MANIFEST, MINE, PUBLISH, RELATIVES, THEIRS, clone_stranger, commit, create, enter
+from rules.service_records import SYNCED, create_team, keep_apart, read_records
 from rules.user import User
 
 pytestmark = pytest.mark.external
 
 NEW = "sk-new9Tz3Bq7Xc1Mw5Rv"
-SYNCED = MANIFEST + '[sync.shared]\nstore = "team"\n'
 NOT_PUSHED = "this project has not been pushed from this computer"
 
 
@@ -35,22 +35,6 @@ def create_owner(user):
     create(user, "api")
     user.do("set API_KEY", MINE)
     deploy(user, "host")
-
-
-def create_team(user, folder, value, manifest=MANIFEST):
-    create(user, folder, manifest)
-    user.do("team init ada")
-    user.do("set API_KEY --store team", value)
-
-
-def keep_apart(user):
-    """Follow the hint of the error."""
-    line = re.search("add the line `(.*?)`", user.fw("get API_KEY").err)[1]
-    (user.directory / "factorywager.local.toml").write_text(f"{line}\n")
-
-
-def read_records(user, kind):
-    return {path: path.read_bytes() for path in user.home.glob(f".local/share/*/{kind}/vault/*") if path.is_file()}
 
 
 def assert_no_targets(user):

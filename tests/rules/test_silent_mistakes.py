@@ -5,10 +5,8 @@ from __future__ import annotations
 import pytest
 
 from .situations import make_value, write_project
-from .test_team_offer import NEW, PRODUCTION, REPLACE, alice, bob, commit, read_value, send, start
+from .team_offer import NEW, PRODUCTION, REPLACE, commit, read_value, send, start
 from .user import User
-
-__all__ = ["alice", "bob"]
 
 pytestmark = pytest.mark.external
 

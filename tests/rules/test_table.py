@@ -6,236 +6,23 @@ A new command adds a check here, and a new situation a class in `situations.py`.
 from __future__ import annotations
 
 import itertools
-import json
 import random
-import traceback
-from contextlib import ExitStack
 
 import pytest
-from dotenv import dotenv_values
 
 from harness.plugin.repeats import rarely
 
 from .situations import (
     EXCLUSIVE,
-    PASSWORD,
     SITUATIONS,
-    TOKEN,
-    EditedFile,
     FarSide,
-    Protected,
     TeamFounder,
-    World,
-    make_value,
-    name_entry,
 )
-from .user import parse_environment
+from .table import (
+    check_table,
+)
 
 pytestmark = pytest.mark.long
-
-
-def read_delivered(world):
-    """Return what an app gets: each variable, or else that of the reference on its line."""
-    environment, found = parse_environment(world.user.do("run -- env -0")), {}
-    assert make_value("stripe") not in environment.values()  # see `EditedFile`
-    for name in world.values:
-        line = dotenv_values(world.root / world.files.get(name, ".env"), interpolate=False).get(name, "")
-        found[name] = environment.get(name) or environment.get(line[2:-1])
-    return found
-
-
-def check_run(world):
-    assert read_delivered(world) == world.values
-    assert world.user.do("run -- printenv PORT") == "3000\n"
-    world.user.do("check")
-
-
-def check_get(world):
-    assert {name: world.user.do(f"get -n {name}") for name in world.values} == world.values
-    assert world.user.do("get PORT") == "3000\n"
-
-
-def check_export(world):
-    exported = json.loads(world.user.do("export --secrets --format json"))
-    assert {name: exported.get(name) for name in world.values} == world.values
-    assert exported.get("STRIPE_KEY") == ("sk_test_dummy" if EditedFile in world.situations else None)
-
-
-def check_list(world):
-    assert set(map(name_entry, world.values)) <= {row["name"] for row in json.loads(world.user.do("list --json"))}
-    assert json.loads(world.user.do(f"list {PASSWORD} --json"))
-
-
-def check_status(world):
-    status = json.loads(world.user.do("status --json"))
-    assert status["missing"] == []
-    assert set(map(name_entry, world.values)) <= {each["name"] for each in status["found"]}, status
-
-
-def check_ui(world):
-    screen = world.user.show_ui()
-    assert [name for name in world.values if name not in screen] == [], screen
-    assert "missing" not in screen.lower()
-
-
-def check_explain(world):
-    for name in world.values:
-        explained = json.loads(world.user.do(f"explain {name} --json"))
-        assert world.sources.get(name, world.store) in explained["source"], explained
-
-
-def _plant_copies(world, situations):
-    """Write a file for each value that `scan` must know without a prompt, and return their names."""
-    values = {value: name for name, value in world.values.items()} | world.elsewhere
-    is_locked = Protected in situations and FarSide not in situations
-    names = []
-    for number, value in enumerate(value for value, name in values.items() if not (is_locked and name == TOKEN)):
-        names.append(f"planted-{number}.txt")
-        (world.user.directory / names[-1]).write_text(f"note {value}\n")
-    return names
-
-
-def check_scan(world):
-    planted = _plant_copies(world, world.situations)
-    try:
-        done = world.user.fw("scan .")
-        said = done.out.decode() + done.err
-        assert done.status == 20, said
-        assert [name for name in planted if name not in said] == [], said
-        assert "protected" in said or Protected not in world.situations or FarSide in world.situations
-    finally:
-        world.user.shell("rm planted-*")
-
-
-def check_commit_hook(world):
-    planted = _plant_copies(world, world.situations)
-    try:
-        world.user.do("scan --install-hook")
-        done = world.user.start("sh", "-c", "git add planted-* && git commit -m Leak")
-        said = done.out.decode() + done.err
-        assert done.status == 1, said
-        assert [name for name in planted if name not in said] == [], said
-    finally:
-        world.user.shell("git reset -q; rm planted-*")
-    world.user.shell("echo text > notes.txt; git add notes.txt; git commit -qm Notes")
-
-
-def check_rotate(world):
-    world.user.do(f"rotate {TOKEN} --driver generated")
-    rotated = read_delivered(world)[TOKEN]
-    assert rotated != world.values[TOKEN]
-    assert world.user.do(f"get -n {TOKEN}") == rotated
-    world.user.do(f"rotate {TOKEN} --undo")
-    assert read_delivered(world) == world.values
-
-
-def check_set(world):
-    listed = json.loads(world.user.do(f"list {PASSWORD} --json"))[0]
-    for name, option in ((TOKEN, ""), (PASSWORD, f"--service {listed['service']}")):
-        world.user.do(f"set {name} {option}", make_value(f"set {name}"))
-        world.values[name] = make_value(f"set {name}")
-    assert read_delivered(world) == world.values
-
-
-def check_delete(world):
-    """Another place may have a value too, and then `delete` says so."""
-    world.user.do(f"set {PASSWORD}", make_value("deleted"))
-    deleted = world.user.fw(f"delete {PASSWORD}")
-    done = world.user.fw("run -- env")
-    world.user.do(f"set {PASSWORD}", world.values[PASSWORD])
-    assert deleted.status == 0, deleted
-    assert make_value("deleted") not in done.out.decode(), deleted
-    assert done.status == 3 or "still has a value" in deleted.err, (deleted, done)
-
-
-def check_protect(world):
-    world.user.prepare_protection()
-    secrets = {world.values[TOKEN], *(value for value, name in world.elsewhere.items() if name == TOKEN)}
-    done = world.user.fw(f"protect {TOKEN}")
-    said = done.out.decode() + done.err
-    assert done.status == 0, said
-    readable = [row for row in json.loads(world.user.do("list --all --show --json")) if row["value"] in secrets]
-    assert [row for row in readable if row["service"] not in said] == [], said
-    assert not (world.root / "factorywager.team").exists() or "team" in said
-    assert world.user.fw(f"get {TOKEN} --no-input").out == b""
-    assert read_delivered(world) == world.values
-    if Protected not in world.situations:
-        world.user.do(f"protect --undo {TOKEN}")
-        assert world.user.do(f"get -n {TOKEN} --no-input") == world.values[TOKEN]
-
-
-def check_push(world):
-    """The host is a folder with a file for each secret."""
-    host, names = world.folder / "host", [word for name in world.values for word in ("--only", name)]
-    host.mkdir()
-    profile = world.user.env.get("FACTORYWAGER_PROFILE", "default")
-    world.user.do(["push", "command", "--profile", profile, *names, "--yes", "--", "tee", host / "{name}"])
-    assert {file.name: file.read_text() for file in host.iterdir()} == world.values
-    world.user.do("push --check")
-    assert "old value" not in world.user.fw("status").err
-    done = world.user.fw(f"set {PASSWORD}", make_value("not pushed"))
-    assert f"still has the old value of {PASSWORD}" in done.err, done
-    assert world.user.fw("push --check").status == 20
-    world.user.do(f"set {PASSWORD}", world.values[PASSWORD])
-    world.user.do("push --check")
-    world.user.do("push command --forget")
-
-
-def check_integrate_undo(world):
-    credentials = world.user.home / ".git-credentials"
-    credentials.write_text(line := f"https://ada:{make_value('git')}@git.example.com\n")
-    world.user.do("integrate git")
-    assert not credentials.exists() or make_value("git") not in credentials.read_text()
-    world.user.do("integrate git --undo")
-    assert credentials.read_text() == line
-
-
-def check_import_undo(world):
-    world.user.directory = world.root
-    done = world.user.fw("import --undo --all")
-    assert done.status == 0, done
-    written = {name: dotenv_values(world.root / world.files.get(name, ".env")).get(name) for name in world.values}
-    if profile := world.user.env.get("FACTORYWAGER_PROFILE"):
-        written |= dotenv_values(world.root / f".env.{profile}")
-    assert written == world.values, done
-
-
-READING = (check_run, check_get, check_export, check_list, check_status, check_ui, check_explain)
-SCANNING = (check_scan, check_commit_hook)
-CHANGING = (check_push, check_rotate, check_set, check_delete, check_protect, check_integrate_undo)
-
-# Where a check cannot hold: the commands that must fail instead, and a word of their message.
-REJECTED = {
-    (FarSide, check_push): (f"push command --profile default --only {TOKEN} --yes -- tee {{name}}", "read-only"),
-    (FarSide, check_rotate): (f"rotate {TOKEN} --driver generated", "read-only"),
-    (FarSide, check_set): (f"set {TOKEN}", "read-only"),
-    (FarSide, check_delete): (f"delete {TOKEN}", "read-only"),
-    (FarSide, check_protect): (f"protect {TOKEN}", "read-only"),
-    (FarSide, check_import_undo): ("import --undo --all", "read-only"),
-}
-
-
-def check_rejected(world, line, word):
-    done = world.user.fw(line, make_value("rejected"))
-    assert done.status != 0, done
-    assert word in done.err, done
-    assert read_delivered(world) == world.values
-
-
-def check_table(situations, user, store, folder):
-    failures = []
-    with ExitStack() as cleanup:
-        world = World(folder, user, store, cleanup)
-        world.situations = situations
-        world.build(situations)
-        for check in (*READING, *SCANNING, *CHANGING, check_import_undo):
-            rejected = next((REJECTED[each, check] for each in situations if (each, check) in REJECTED), None)
-            try:
-                check(world) if rejected is None else check_rejected(world, *rejected)
-            except Exception:
-                failures.append(f"--- {check.__name__}\n{traceback.format_exc(-1)}")
-    if failures:
-        pytest.fail("\n".join([" and ".join(each.__name__ for each in situations), *failures]), pytrace=False)
 
 
 @pytest.mark.parametrize("situation", [None, *SITUATIONS], ids=lambda each: each.__name__ if each else "Imported")

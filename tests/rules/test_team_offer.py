@@ -3,68 +3,15 @@
 from __future__ import annotations
 
 import json
-import sys
-from pathlib import Path
 
 import pytest
 
-from harness.terminal import Terminal
-
-from .situations import make_value, write_project
-from .user import User, parse_environment
+from .team_offer import LIVE, NEW, OLD, OTHER, PRODUCTION, REPLACE, commit, read_value, send, start
 
 pytestmark = pytest.mark.long
 
-OLD, LIVE, NEW, OTHER = map(make_value, ("old", "live", "new", "other"))
-REPLACE = "Change it for the team (alice, bob)? [y/n/mine]: "
 ADD = "for the team (alice, bob)? [y/n/mine]: "
 SHARE = "fw team push"  # in the advice to share a value
-PRODUCTION = "--profile production"
-
-
-@pytest.fixture
-def alice(tmp_path):
-    user = User(tmp_path / "alice")
-    texts = {".gitignore": ".env*\n", ".env": f"API_KEY={OLD}\n", ".env.production": f"API_KEY={LIVE}\n"}
-    write_project(user, user.home / "shop", texts)
-    for line in ("import .env .env.production", "team init alice", "team push API_KEY"):
-        user.do(line)
-    user.do(f"team push API_KEY {PRODUCTION}")
-    return user
-
-
-@pytest.fixture
-def bob(alice):
-    """He has no copies."""
-    user = User(alice.home.parent / "bob")
-    alice.do(["team", "add", "bob", user.do("team key").strip()])
-    commit(alice)
-    user.shell(f"git clone -q {alice.directory} shop")
-    user.directory = user.home / "shop"
-    return user
-
-
-def commit(user):
-    user.shell("git add -A; git commit -qm Change --allow-empty")
-
-
-def send(sender, receiver):
-    commit(sender)
-    receiver.shell(f"git pull -q --no-rebase --no-edit {sender.directory}")
-
-
-def start(user, line, value=NEW):
-    """Start a command at a terminal, and enter a value at its prompt or in its editor."""
-    editor = user.home / "editor"
-    editor.write_text(f'#!/bin/sh\nfor file; do :; done; printf {value} > "$file"\n')
-    editor.chmod(0o755)
-    argv = [str(Path(sys.executable).with_name("fw")), *line.split()]
-    terminal = Terminal(argv, env=user.env | {"EDITOR": str(editor), "NO_COLOR": "1"}, directory=user.directory)
-    if line.startswith("set") and "--generate" not in line:
-        terminal.expect("Value for")
-        terminal.expect(": ")
-        terminal.type(f"{value}\n")
-    return terminal
 
 
 def answer(user, line, question, typed, value=NEW):
@@ -82,10 +29,6 @@ def finish(user, line, value=NEW):
     terminal = start(user, line, value)
     assert terminal.end() == 0, terminal.screen
     return " ".join(terminal.screen.split())
-
-
-def read_value(user, name="API_KEY", options=""):
-    return parse_environment(user.do(f"run {options} -- env -0")).get(name)
 
 
 def read_team_files(user):

@@ -17,11 +17,11 @@ from factorywager.running.changes import _is_below_run
 from harness.mocks.prompter import Prompter
 from rules.user import User, parse_environment
 
+from .imported_project import KEY, PASSWORD, import_project, write
+
 pytestmark = pytest.mark.external
 
 MARK = "TURBO_FW_STARTED"
-PASSWORD = "Pw7Qx2Lm9RtZk4Vb8"
-KEY = "k9Xw2Lq7Rt4Zm8Vb3Nc6Hd1"
 OTHER_KEY = "t3Gh8Yp1Ws6Ke9Uj4Bn7Fa2"
 URL = f"postgres://app:{PASSWORD}@db/app"
 HOOKS = ".local/share/factorywager/start-hooks"
@@ -34,22 +34,8 @@ SHOP = {
 }
 
 
-def write(user, files):
-    for name, text in files.items():
-        (user.directory / name).parent.mkdir(parents=True, exist_ok=True)
-        (user.directory / name).write_text(text)
-
-
 def append(user, name, text):
     write(user, {name: (user.directory / name).read_text() + text})
-
-
-def import_project(user, files, *words):
-    user.directory = user.home / "shop"
-    write(user, files)
-    user.shell("git init -q")
-    user.do(["import", "--yes", *words])
-    return user
 
 
 def turn_on_hooks(user):

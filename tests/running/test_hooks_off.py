@@ -11,7 +11,7 @@ from harness.loaders import MODULES, find_node
 from harness.parts import require
 from rules.user import User
 
-from .test_changes import KEY, PASSWORD, import_project
+from .imported_project import KEY, PASSWORD, import_project
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
 

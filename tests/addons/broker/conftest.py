@@ -9,6 +9,10 @@ import pytest
 
 from factorywager.addons.broker.certificates import CertificateAuthority
 from factorywager.addons.broker.credential import BrokerCredential
+from harness.parts import require
+from harness.process import Process
+from harness.servers.ports import free_ports
+from harness.servers.web_server import Authority
 
 from .running import API, Known, Running, credential
 from .upstream import Upstream
@@ -56,3 +60,22 @@ def started(upstream: Upstream, authority: CertificateAuthority) -> Iterator[Cal
 def running(started: Callable[..., Running]) -> Running:
     """A broker whose one credential may go into any request to `API`."""
     return started(credential(API))
+
+
+@pytest.fixture(scope="module")
+def redis(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, str]]:
+    """The URLs of a server, without and with TLS."""
+    (program,) = require("redis-server")
+    folder = tmp_path_factory.mktemp("redis")
+    authority = Authority(folder)
+    certificate, key = authority.issue("127.0.0.1")
+    port, secure = free_ports(2)
+    words = (
+        f"--port {port} --tls-port {secure} --tls-cert-file {certificate} --tls-key-file {key} --tls-auth-clients no"
+    )
+    argv = [program, *words.split(), "--bind", "127.0.0.1", "--save", "", "--requirepass", "made-up-redis"]
+    process = Process([*argv, "--dir", str(folder)], env={})
+    process.wait_for_line("Ready to accept connections", within=60)
+    place = "://default:made-up-redis@127.0.0.1"
+    yield f"redis{place}:{port}/0", f"rediss{place}:{secure}/0?ssl_ca_certs={authority.file}"
+    process.stop()

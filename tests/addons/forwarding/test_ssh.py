@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from addons.forwarding.conftest import LOGIN, PASSWORD, TOKEN, Machines
-from addons.rotation.test_ssh import Server
+from addons.rotation.ssh_server import Server
 from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.stores.vault.store import VaultStore
 from harness.command_line import Done

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shlex
+import subprocess
 import sys
 from pathlib import Path
 
@@ -89,3 +90,9 @@ class Shop:
 
     def _read_state(self):
         return json.loads(self._state.read_text())
+
+
+def git(folder, *lines):
+    identity = ("-c", "user.name=Ada", "-c", "user.email=ada@example.com")
+    for line in lines:
+        subprocess.run(["git", *identity, *line.split()], cwd=folder, check=True, capture_output=True, timeout=60)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-
 import pytest
 
 from factorywager.model import __version__
@@ -11,16 +9,12 @@ from factorywager.project import newer_declarations
 from factorywager.project.newer_declarations import find_newer_declarations
 from factorywager.project.project import load_project
 
+from .project import git
+
 pytestmark = pytest.mark.external
 
 HEAD = '[project]\nname = "shop"\n[secrets.KEPT]\n'
 TARGET = "github --only KEPT --only ADDED --yes"
-
-
-def git(folder, *lines):
-    identity = ("-c", "user.name=Ada", "-c", "user.email=ada@example.com")
-    for line in lines:
-        subprocess.run(["git", *identity, *line.split()], cwd=folder, check=True, capture_output=True, timeout=60)
 
 
 def commit(folder, text, name="factorywager.toml"):

@@ -8,8 +8,7 @@ import shutil
 
 import pytest
 
-from .project import LIVE, MAIL, NEW, SESSION, VERCEL
-from .test_branches import git
+from .project import LIVE, MAIL, NEW, SESSION, VERCEL, git
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
 

@@ -9,7 +9,7 @@ import pytest
 from factorywager.project.deployment import pushed_lines
 
 from .memory_host import DEVELOPMENT, DOTENV, MemoryShop
-from .test_branches import git
+from .project import git
 
 pytestmark = pytest.mark.external
 

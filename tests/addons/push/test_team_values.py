@@ -9,7 +9,7 @@ import pytest
 from harness.homes import move_home
 
 from .memory_host import MemoryShop
-from .test_branches import git
+from .project import git
 
 pytestmark = pytest.mark.external
 

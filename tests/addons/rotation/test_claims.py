@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from addons.rotation.campaign import NOW
-from addons.rotation.test_state_machine import Door
+from addons.rotation.door import Door
 from factorywager.addons.rotation import drivers
 from factorywager.addons.rotation.driver import Facts
 from factorywager.addons.rotation.rotations import Rotations, RotationTask

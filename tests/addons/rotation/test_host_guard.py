@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import pytest
 
 from addons.push.memory_host import DEVELOPMENT, DOTENV, PRODUCTION, MemoryShop, answer
-from addons.push.test_branches import git
+from addons.push.project import git
 from factorywager.addons.rotation import deployed_values, host_guard
 from factorywager.addons.rotation.driver import Facts
 from factorywager.addons.rotation.drivers import command as command_driver

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from addons.rotation.campaign import rotations, store, stored
-from addons.rotation.test_state_machine import Door
+from addons.rotation.door import Door
 from factorywager.addons.rotation.commands import due
 from factorywager.addons.rotation.driver import Facts
 from factorywager.addons.rotation.drivers.rabbitmq import RabbitMqDriver

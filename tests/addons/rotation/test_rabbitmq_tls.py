@@ -8,8 +8,8 @@ from typing import NamedTuple
 import pytest
 
 from addons.rotation.campaign import SERVICE, stored
-from addons.rotation.test_rabbitmq import Server, User
-from addons.rotation.test_tls import check_rotation
+from addons.rotation.rabbitmq_server import Server, User
+from addons.rotation.tls_rotation import check_rotation
 from factorywager.model import Ref
 from harness.servers.ports import free_ports
 from harness.servers.web_server import Authority

@@ -15,8 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from addons.rotation.campaign import SERVICE, store, stored
-from factorywager.cli.main import main
+from addons.rotation.tls_rotation import check_rotation
 from factorywager.detection.login import parse_login
 from harness.parts import require
 from harness.process import Process
@@ -45,14 +44,6 @@ def mariadb(files: dict[str, str]) -> Iterator[Database]:
     server = Database("mysql_native_password", f"--ssl-cert={files['cert']}", f"--ssl-key={files['key']}")
     yield server
     server.stop()
-
-
-def check_rotation(value: str, error: str, capfd: pytest.CaptureFixture[str], *options: str) -> None:
-    """Rotation succeeds if ``error`` is empty, and otherwise fails with it and changes nothing."""
-    ref = store("url", value)
-    status = main(["--store", "vault", "rotate", "url", "--service", SERVICE, *options])
-    said = capfd.readouterr().err
-    assert (status != 0, stored(ref) == value, error in said) == (bool(error), bool(error), True), said
 
 
 VERIFY = "--ssl-verify-server-cert --ssl-ca="

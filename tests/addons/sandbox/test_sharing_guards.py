@@ -17,8 +17,8 @@ from factorywager.addons.sandbox.project import Workspace
 from factorywager.addons.sandbox.tree import scan_tree
 from harness.parts import require
 
+from .installs.prepared_sandbox import prepare
 from .installs.projects import write_files
-from .installs.test_credentials import prepare
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has the sandbox")
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import pytest
 
@@ -12,89 +12,33 @@ from factorywager.addons.sync.merging import SyncConsent
 from factorywager.flow import Deadline, blocking
 from factorywager.model import Secret
 from factorywager.stores.abilities import ReadsMany, Revises
-from factorywager.stores.aws.parameters import ParameterStore
-from factorywager.stores.aws.store import AwsStore
-from factorywager.stores.azure.store import AzureStore
 from factorywager.stores.choice import FixedChoice
-from factorywager.stores.doppler.store import DopplerStore
-from factorywager.stores.google.store import GoogleStore
-from factorywager.stores.infisical.store import InfisicalStore
 from factorywager.stores.kubernetes.store import KubernetesStore
 from factorywager.stores.onepassword.store import OnePasswordStore
 from factorywager.stores.store import Store, Terms
 from factorywager.stores.team.store import TeamStore
 from factorywager.stores.vault.store import VaultStore
-from harness.mocks import azure, doppler, google, infisical, onepassword
-from harness.mocks.aws import Moto
+from harness.mocks import onepassword
 from harness.plugin.repeats import often
 from harness.servers.kube_apiserver import ApiServer, Namespace
 
 from .machines import SERVICE, Machine, fill, held, rounds
+from .places import Place, start_aws, start_azure, start_doppler, start_google, start_infisical, start_parameters
 
 pytestmark = [pytest.mark.external, pytest.mark.xdist_group("the stores of sync")]
 
 
-class Place(NamedTuple):
-    """Where a store is.
-
-    Attributes:
-        server: with a method ``stop``; ``None`` if there is none.
-        environment: how the store finds it.
-    """
-
-    server: Any
-    environment: Mapping[str, str]
-    open: Callable[[], Store]
-
-
-def _aws(home: Path) -> Place:
-    server = Moto(home)
-    return Place(server, {name: text for name, text in server.environment.items() if "AWS_" in name}, AwsStore)
-
-
-def _parameters(home: Path) -> Place:
-    return _aws(home)._replace(open=ParameterStore)
-
-
-def _azure(home: Path) -> Place:
-    server = azure.KeyVault()
-    login = {"TENANT_ID": azure.TENANT, "CLIENT_ID": azure.CLIENT, "CLIENT_SECRET": azure.PASSWORD}
-    places = {"KEYVAULT_URL": server.url, "AUTHORITY_HOST": server.url}
-    return Place(server, {f"AZURE_{name}": text for name, text in (places | login).items()}, AzureStore)
-
-
-def _google(home: Path) -> Place:
-    server = google.SecretManager()
-    environment = {
-        "CLOUDSDK_AUTH_ACCESS_TOKEN": google.TOKEN,
-        "CLOUDSDK_API_ENDPOINT_OVERRIDES_SECRETMANAGER": server.url,
-        "GOOGLE_CLOUD_PROJECT": "made-up",
-    }
-    return Place(server, environment, GoogleStore)
-
-
-def _onepassword(home: Path) -> Place:
+def start_onepassword(home: Path) -> Place:
     server = onepassword.Connect()
     return Place(server, {"OP_CONNECT_HOST": server.url, "OP_CONNECT_TOKEN": onepassword.TOKEN}, OnePasswordStore)
 
 
-def _doppler(home: Path) -> Place:
-    server = doppler.DopplerApi()
-    return Place(server, {"DOPPLER_API_HOST": server.url, "DOPPLER_TOKEN": doppler.TOKEN}, DopplerStore)
-
-
-def _infisical(home: Path) -> Place:
-    server = infisical.InfisicalApi()
-    environment = {"DOMAIN": server.url, "TOKEN": infisical.TOKEN, "PROJECT_ID": infisical.PROJECT}
-    return Place(server, {f"INFISICAL_{name}": text for name, text in environment.items()}, InfisicalStore)
-
-
-def _kubernetes(home: Path) -> Place:
+def start_kubernetes(home: Path) -> Place:
     server = ApiServer(home)
     return Place(server, Namespace(server, home).environment, KubernetesStore)
 
 
-def _team(home: Path) -> Place:
+def start_team(home: Path) -> Place:
     keys = VaultStore(home / "keys")
 
     def open_() -> TeamStore:
@@ -104,12 +48,12 @@ def _team(home: Path) -> Place:
     return Place(None, {}, open_)
 
 
-_LONG = (_aws, _parameters, _onepassword, _doppler, _infisical)
-_MOST = [_azure, _google, _team, *(pytest.param(each, marks=pytest.mark.long) for each in _LONG)]
-_SLOW = pytest.param(_kubernetes, marks=pytest.mark.long)  # which starts one for each request
+_LONG = (start_aws, start_parameters, start_onepassword, start_doppler, start_infisical)
+_MOST = [start_azure, start_google, start_team, *(pytest.param(each, marks=pytest.mark.long) for each in _LONG)]
+_SLOW = pytest.param(start_kubernetes, marks=pytest.mark.long)  # which starts one for each request
 
 
-@pytest.fixture(scope="module", params=[*_MOST, _SLOW], ids=lambda make: make.__name__[1:])
+@pytest.fixture(scope="module", params=[*_MOST, _SLOW], ids=lambda make: make.__name__.removeprefix("start_"))
 def place(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Place]:
     place: Place = request.param(tmp_path_factory.mktemp("place"))
     yield place
@@ -198,7 +142,7 @@ def test_stale_remote_listing_deletes_nothing(machine: Machine, shared: Store, m
     assert machine.actions() == {}
 
 
-not_slow = pytest.mark.parametrize("place", _MOST, indirect=True, ids=lambda make: make.__name__[1:])
+not_slow = pytest.mark.parametrize("place", _MOST, indirect=True, ids=lambda make: make.__name__.removeprefix("start_"))
 
 
 @not_slow

@@ -16,7 +16,7 @@ from factorywager.blocking import Secrets, Sync
 from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from harness.command_line import CommandLine
 
-from .test_stores import Place, _aws, _azure, _doppler, _google, _infisical, _parameters
+from .places import Place, start_aws, start_azure, start_doppler, start_google, start_infisical, start_parameters
 from .variable_project import VariableProject
 
 pytestmark = pytest.mark.external
@@ -66,13 +66,14 @@ def _serve(make: Callable[[Path], Place], command: CommandLine, home: Path) -> I
 @pytest.mark.parametrize(
     ("store", "make", "service", "existing", "new"),
     [
-        ("doppler", _doppler, "/", "DB_PASSWORD", "API_TOKEN"),
-        ("infisical", _infisical, "/", "DB_PASSWORD", "API_TOKEN"),
-        ("gcp", _google, "/", "DB_PASSWORD", "api-token"),
-        ("azure", _azure, "/", "DB-PASSWORD", "api-token"),
-        ("ssm", _parameters, "web/prod", "DB_PASSWORD", "api-token"),
-        ("aws", _aws, "web/prod", "DB_PASSWORD", "api-token"),
+        ("doppler", start_doppler, "/", "DB_PASSWORD", "API_TOKEN"),
+        ("infisical", start_infisical, "/", "DB_PASSWORD", "API_TOKEN"),
+        ("gcp", start_google, "/", "DB_PASSWORD", "api-token"),
+        ("azure", start_azure, "/", "DB-PASSWORD", "api-token"),
+        ("ssm", start_parameters, "web/prod", "DB_PASSWORD", "api-token"),
+        ("aws", start_aws, "web/prod", "DB_PASSWORD", "api-token"),
     ],
+    ids=lambda value: value.__name__.removeprefix("start") if callable(value) else None,
 )
 def test_the_existing_name_is_updated(
     command: CommandLine,
@@ -107,7 +108,7 @@ def test_the_existing_name_is_updated(
 
 @pytest.mark.long
 def test_a_json_secret_in_aws_is_a_service(command: CommandLine, tmp_path: Path) -> None:
-    with _serve(_aws, command, tmp_path) as place:
+    with _serve(start_aws, command, tmp_path) as place:
         aws = place.server.client("secretsmanager")
         aws.create_secret(Name="prod/web", SecretString=json.dumps({"DB_PASSWORD": "old", "port": 5432}))
         fw = VariableProject(command, "prod/web", '[sync.cloud]\nstore = "aws"\n')

@@ -10,7 +10,7 @@ import pytest
 
 from addons.backup.workshop import Computer
 from addons.rotation.campaign import rotations, store, stored
-from addons.rotation.test_state_machine import Door
+from addons.rotation.door import Door
 from addons.sync.machines import SERVICE, Machine, fill, held
 from factorywager.addons.rotation.driver import Facts
 from factorywager.addons.rotation.rotations import RotationTask

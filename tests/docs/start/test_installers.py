@@ -20,7 +20,8 @@ from harness.ready_client import servers
 from harness.release import ROOT, commit_all, copy_project
 from harness.requirements import PROJECT
 
-from . import projects, test_readme
+from . import projects
+from .readme import Machine, check_demo, check_import_run_and_undo, check_library_example
 
 pytestmark = [pytest.mark.long, pytest.mark.release, pytest.mark.timeout(1800), pytest.mark.xdist_group("release")]
 
@@ -138,7 +139,7 @@ def runtime(tmp_path: Path) -> Iterator[Path]:
 @pytest.mark.parametrize("source", ["native", "pure", "git"])
 @pytest.mark.parametrize("installer", INSTALLERS)
 def test_an_installation_follows_the_readme(
-    installer: str, source: str, release: Release, machine: test_readme.Machine, runtime: Path, tmp_path: Path
+    installer: str, source: str, release: Release, machine: Machine, runtime: Path, tmp_path: Path
 ) -> None:
     installation = Installation(installer, release, tmp_path / "installed")
     installation.install(source)
@@ -148,9 +149,9 @@ def test_an_installation_follows_the_readme(
         projects.write_program(home, program.name, f'exec "{program}" "$@"')
     path = f"{installation.programs}:{home}/bin:{os.defpath}"
     machine = partial(machine, PATH=path, PYTHONPATH="", XDG_RUNTIME_DIR=str(runtime))
-    test_readme.test_a_project_is_imported_run_and_restored(machine, tmp_path)
-    test_readme.test_the_demo_runs(machine)
-    test_readme.test_the_library_and_the_command_line_share_an_entry(machine, tmp_path)
+    check_import_run_and_undo(machine, tmp_path)
+    check_demo(machine)
+    check_library_example(machine, tmp_path)
 
     shell = machine("ada")
     get = "fw get --service com.example.deploy api-token"

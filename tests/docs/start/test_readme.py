@@ -9,63 +9,42 @@ import shutil
 import subprocess
 import sys
 import tomllib
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
 from harness.loaders import MODULES
-from harness.pages.journey import README, follow, parts
+from harness.pages.journey import README, follow
 from harness.parts import require
 from harness.platforms.newest_windows_python import PLATFORM
 from harness.release import copy_project
-from harness.shell import Question, Shell
+from harness.shell import Question
 
 from . import projects
 from .projects import SECRET
+from .readme import (
+    IMPORT,
+    YES,
+    Machine,
+    check_demo,
+    check_import_run_and_undo,
+    check_library_example,
+    find_block,
+    list_commands,
+    type_line,
+)
 
 pytestmark = pytest.mark.long
-
-Machine = Callable[..., Shell]
-IMPORT, YES = Question("[Y/n/choose]: ", ""), Question("[y/N]: ", "y")
-
-
-def _find_block(language: str, containing: str) -> str:
-    blocks = re.findall(rf"^```{language}\n(.*?)^```$", README.read_text(), re.M | re.S)
-    (block,) = [block for block in blocks if containing in block]
-    return block
 
 
 def _find_env_file(when: str) -> str:
     caption = f"# .env, {when}\n"
-    return _find_block("ini", caption).removeprefix(caption)
-
-
-def _list_commands(part: str) -> list[str]:
-    """The commands in a section's blocks and table, exactly as a reader copies them."""
-    text = parts(README)[part]
-    blocks = re.findall(r"^```sh\n(.*?)^```$", text, re.M | re.S)
-    return [*"".join(blocks).splitlines(), *re.findall(r"^\| `(.*?)` \|", text, re.M)]
-
-
-def _type(shell: Shell, line: str, *questions: Question) -> str:
-    shown = shell.type(line, questions)
-    assert shown.status == 0, f"$ {line}\n{shown.text}"
-    return shown.text
+    return find_block("ini", caption).removeprefix(caption)
 
 
 @pytest.mark.smoke
 def test_a_project_is_imported_run_and_restored(machine: Machine, tmp_path: Path) -> None:
-    env_file = tmp_path / "ada" / "project" / ".env"
-    projects.node(env_file.parent)
-    before = env_file.read_bytes()
-    shell = machine("ada", "project")
-    _, importing, running = _list_commands("Install")
-    _type(shell, importing, IMPORT)
-    assert SECRET not in env_file.read_text()
-    assert f"port 3000, key {SECRET}\n" in _type(shell, running)
-    _type(shell, "fw import --undo")
-    assert env_file.read_bytes() == before
+    check_import_run_and_undo(machine, tmp_path)
 
 
 @pytest.mark.smoke
@@ -82,10 +61,10 @@ def test_an_app_with_dotenv_gets_the_file_shown(machine: Machine, tmp_path: Path
     server.write_text(f'require("dotenv").config();\n{server.read_text()}')
     (folder / ".env").write_text(_find_env_file("before"))
     shell = machine("ada", "shop")
-    _, importing, running = _list_commands("Install")
-    _type(shell, importing, IMPORT, Question("in all your checkouts? [y/N]: ", ""))
+    _, importing, running = list_commands("Install")
+    type_line(shell, importing, IMPORT, Question("in all your checkouts? [y/N]: ", ""))
     assert (folder / ".env").read_text() == _find_env_file("after")
-    assert "port 3000, key sk_test_Example8Hq2Zx9L\n" in _type(shell, running)
+    assert "port 3000, key sk_test_Example8Hq2Zx9L\n" in type_line(shell, running)
 
 
 @pytest.mark.smoke
@@ -99,10 +78,10 @@ def test_make_a_shell_and_compose_keep_working_with_a_reference(machine: Machine
     (folder / "start.sh").write_text('. ./.env\necho "port $PORT, key $STRIPE_KEY"\n')
     shell = machine("ada", "shop")
     starts = ("make", "sh start.sh", "docker compose up")
-    before = [_type(shell, line) for line in starts]
+    before = [type_line(shell, line) for line in starts]
     assert set(before) == {"port 3000, key sk_test_Example8Hq2Zx9L\n"}
-    _type(shell, "fw import", IMPORT)
-    assert [_type(shell, f"fw run -- {line}") for line in starts] == before
+    type_line(shell, "fw import", IMPORT)
+    assert [type_line(shell, f"fw run -- {line}") for line in starts] == before
     assert "\nSTRIPE_KEY=${FW_" in (folder / ".env").read_text()
 
 
@@ -112,15 +91,15 @@ def test_the_everyday_commands_do_what_the_table_says(machine: Machine, tmp_path
     folder = tmp_path / "ada" / "shop"
     projects.node(folder)
     shell = machine("ada", "shop")
-    _type(shell, "fw import", IMPORT)
-    setting, getting, renaming, deleting, listing, *others = _list_commands("Everyday commands")
-    _type(shell, setting, Question("Value for OPENAI_KEY: ", "made-up-4Tg7Yh1Uj5Ik"))
-    assert _type(shell, getting) == "made-up-4Tg7Yh1Uj5Ik\n"
-    _type(shell, renaming)
-    _type(shell, deleting, YES)
-    assert re.findall(r"(?im)^\w+.key\b", _type(shell, listing)) == ["STRIPE_KEY"]
+    type_line(shell, "fw import", IMPORT)
+    setting, getting, renaming, deleting, listing, *others = list_commands("Everyday commands")
+    type_line(shell, setting, Question("Value for OPENAI_KEY: ", "made-up-4Tg7Yh1Uj5Ik"))
+    assert type_line(shell, getting) == "made-up-4Tg7Yh1Uj5Ik\n"
+    type_line(shell, renaming)
+    type_line(shell, deleting, YES)
+    assert re.findall(r"(?im)^\w+.key\b", type_line(shell, listing)) == ["STRIPE_KEY"]
     for line in others:
-        _type(shell, line)
+        type_line(shell, line)
     assert f"STRIPE_KEY={SECRET}\n" in (folder / ".env").read_text()
 
 
@@ -130,16 +109,16 @@ def test_a_project_is_shared_and_deployed(machine: Machine, tmp_path: Path) -> N
     folder = tmp_path / "alice" / "shop"
     alice, nina = machine("alice", "shop"), machine("nina")
     projects.repository(folder, tmp_path / "remotes" / "shop.git")
-    _type(alice, "fw import --yes")
-    _type(nina, "fw team key > nina.pub")
+    type_line(alice, "fw import --yes")
+    type_line(nina, "fw team key > nina.pub")
     shutil.move(tmp_path / "nina" / "nina.pub", folder)
-    creating, sharing, adding, importing, deploying = _list_commands("Share and deploy")
-    _type(alice, creating)
-    _type(alice, sharing, YES)
-    _type(alice, adding)
-    _type(alice, "git add . && git commit -m Share && git push")
-    _type(nina, "git clone https://git.example.com/shop.git && cd shop")
-    assert f"key {SECRET}\n" in _type(nina, "fw run -- npm start")
+    creating, sharing, adding, importing, deploying = list_commands("Share and deploy")
+    type_line(alice, creating)
+    type_line(alice, sharing, YES)
+    type_line(alice, adding)
+    type_line(alice, "git add . && git commit -m Share && git push")
+    type_line(nina, "git clone https://git.example.com/shop.git && cd shop")
+    assert f"key {SECRET}\n" in type_line(nina, "fw run -- npm start")
 
     host = tmp_path / "host.json"
     production, renewed = "sk_live_MadeUpProduction9Xc4bY", "sk_live_MadeUpRenewed3Vn7kQ"
@@ -147,17 +126,17 @@ def test_a_project_is_shared_and_deployed(machine: Machine, tmp_path: Path) -> N
     fake = README.parent / "tests/addons/push/fake_cli.py"
     projects.write_program(folder.parent, "vercel", f'exec "{sys.executable}" "{fake}" "{host}" vercel "$@"')
     (folder / ".env.production.local").write_text(f"STRIPE_KEY={production}\n")
-    _type(alice, importing, IMPORT)
-    _type(alice, deploying, YES)
+    type_line(alice, importing, IMPORT)
+    type_line(alice, deploying, YES)
     assert json.loads(host.read_text())["secrets"]["STRIPE_KEY"]["value"] == production
 
-    _type(alice, "fw team restrict production")
-    _type(alice, "fw team push --profile production", YES)
-    _type(alice, "git add . && git commit -m Restrict && git push")
-    _type(nina, "git pull")
+    type_line(alice, "fw team restrict production")
+    type_line(alice, "fw team push --profile production", YES)
+    type_line(alice, "git add . && git commit -m Restrict && git push")
+    type_line(nina, "git pull")
     assert nina.type("fw get STRIPE_KEY --profile production").status == 4
-    _type(alice, "fw set STRIPE_KEY --profile production --store team --yes", Question("STRIPE_KEY: ", renewed))
-    _type(alice, deploying, YES)
+    type_line(alice, "fw set STRIPE_KEY --profile production --store team --yes", Question("STRIPE_KEY: ", renewed))
+    type_line(alice, deploying, YES)
     assert json.loads(host.read_text())["secrets"]["STRIPE_KEY"]["value"] == renewed
 
 
@@ -177,27 +156,20 @@ def test_the_pasted_commands_install_import_and_run(
     index["UV_NO_PROGRESS"] = "1"  # the harness is slow to erase a progress bar
     path = f"{home}/.local/bin:{home}/bin:{os.defpath}"
     shell = machine("ada", "clone", **index | {"PATH": path, "PYTHONPATH": "", "UV_PYTHON": sys.executable})
-    installing, importing, running = _list_commands("Install")
-    _type(shell, installing)
-    _type(shell, "cd ../shop")
-    _type(shell, importing, IMPORT)
+    installing, importing, running = list_commands("Install")
+    type_line(shell, installing)
+    type_line(shell, "cd ../shop")
+    type_line(shell, importing, IMPORT)
     assert SECRET not in (home / "shop/.env").read_text()
-    assert f"port 3000, key {SECRET}\n" in _type(shell, running)
+    assert f"port 3000, key {SECRET}\n" in type_line(shell, running)
 
 
 def test_the_demo_runs(machine: Machine) -> None:
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("harness.terminal.WAIT_TIMEOUT", 240)  # one wait covers every command that the demo starts
-        shown = machine("ada").type(_find_block("sh", " demo").rpartition(".venv/bin/")[2].strip())
-    assert shown.status == 0, shown.text
-    assert "API_TOKEN = made-up-to…" in shown.text
+    check_demo(machine)
 
 
 def test_the_library_and_the_command_line_share_an_entry(machine: Machine, tmp_path: Path) -> None:
-    shell = machine("ada")
-    (tmp_path / "ada" / "example.py").write_text(_find_block("python", "await secrets.set"))
-    assert _type(shell, "python example.py") == "example-token\n"
-    assert shell.type("fw get --service com.example.deploy api-token").text == "example-token\n"
+    check_library_example(machine, tmp_path)
 
 
 def test_a_value_is_replaced(machine: Machine) -> None:
@@ -225,6 +197,6 @@ def test_the_windows_commands_install_and_run_the_demo(
     download = [sys.executable, "-m", "pip", "download", "-q", "-d", wheels, *PLATFORM, *wanted]
     subprocess.run(download, check=True, timeout=300)
     shell = machine("ada", "clone", PIP_NO_INDEX="1", PIP_FIND_LINKS=f"Z:{wheels}".replace(os.sep, "\\"))
-    commands = _find_block("powershell", " demo")
+    commands = find_block("powershell", " demo")
     shown = follow(f"```sh\n{commands}```\n", shell)
     assert "API_TOKEN = made-up-to…" in shown

@@ -22,6 +22,8 @@ from harness.parts import require
 from harness.process import WAIT_TIMEOUT, Process
 from harness.terminal import Terminal
 
+from .programs import write_program
+
 ASK = """
 import sys
 from factorywager.errors import FactoryWagerError
@@ -37,13 +39,6 @@ except FactoryWagerError as error:
 def start_shell(line: str, directory: Path) -> Terminal:
     env = {"PATH": os.environ["PATH"], "HOME": str(directory), "PYTHON": sys.executable, "ASK": ASK}
     return Terminal([*require("bash"), "-c", line], env=env, directory=directory)
-
-
-def write_program(path: Path, script: str) -> str:
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(f"#!/bin/sh\n{script}\n")
-    path.chmod(0o755)
-    return str(path)
 
 
 @pytest.fixture

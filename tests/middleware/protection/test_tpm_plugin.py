@@ -16,7 +16,7 @@ from harness.parts import require
 from harness.process import WAIT_TIMEOUT
 from harness.terminal import at_terminal
 
-from .test_prompts import write_program
+from .programs import write_program
 
 pytestmark = [pytest.mark.long, pytest.mark.release]  # the plugin is only in Debian unstable
 

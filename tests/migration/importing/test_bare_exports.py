@@ -16,7 +16,7 @@ from factorywager.project.manifest.compiled import DotenvTable
 from harness.command_line import CommandLine
 from harness.parts import require
 
-from .test_readers import write_files
+from .dotenv_readers import write_files
 from .workshop import SECRET, import_files, write
 
 pytestmark = pytest.mark.external

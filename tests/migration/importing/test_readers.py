@@ -2,49 +2,17 @@
 
 from __future__ import annotations
 
-import json
 import os
-import re
-from collections.abc import Mapping
 from pathlib import Path
 
 import pytest
 
 from factorywager.migration.importing.detection import tree
-from factorywager.migration.importing.readers import DotenvReader, RepositorySurvey, is_project_folder
-from factorywager.project.dotenv.syntax.loaders import LOADERS, RUNNERS
+from factorywager.migration.importing.readers import RepositorySurvey, is_project_folder
 
-
-def package(*needs: str, name: str = "app", **scripts: str) -> str:
-    return json.dumps({"name": name, "dependencies": dict.fromkeys(needs, "^5.0.0"), "scripts": scripts})
-
-
-def write_files(top: Path, files: Mapping[str, str]) -> None:
-    for name, text in files.items():
-        (top / name).parent.mkdir(parents=True, exist_ok=True)
-        (top / name).write_text(text)
-
-
-def find_readers(top: Path, files: Mapping[str, str], file: str = ".env") -> list[DotenvReader]:
-    write_files(top, {file: "API_TOKEN=made-up\n", **files})
-    readers = RepositorySurvey(str(top)).find_readers(str(top / file))
-    assert all(reader.loader in (*LOADERS, *RUNNERS) and Path(reader.evidence).is_file() for reader in readers)
-    return readers
-
-
-def find_loaders(top: Path, files: Mapping[str, str], file: str = ".env") -> str:
-    return " ".join(sorted(reader.loader for reader in find_readers(top, files, file)))
-
-
-def list_caveats(top: Path) -> list[str]:
-    """Those that concern the file's line, whatever its form."""
-    caveats = RepositorySurvey(str(top)).find_caveats(str(top / ".env"))
-    return [each.text for each in caveats if re.match(each.reference_pattern, "API_TOKEN=made-up")]
-
+from .dotenv_readers import CONFIG, DOTENV, find_loaders, find_readers, list_caveats, package, write_files
 
 VIPER = 'import "github.com/spf13/viper"\n'
-DOTENV = "from dotenv import dotenv_values, find_dotenv, load_dotenv\n"
-CONFIG = "require('dotenv').config"
 
 
 @pytest.mark.parametrize(

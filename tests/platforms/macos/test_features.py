@@ -109,7 +109,7 @@ def test_a_home_without_secrets_gets_forwarded_ones(mac: Mac, shop: Path, tmp_pa
 
 
 def test_secrets_are_forwarded_over_ssh(mac: Mac, shop: Path, tmp_path_factory: pytest.TempPathFactory) -> None:
-    from addons.rotation.test_ssh import Server
+    from addons.rotation.ssh_server import Server
 
     server = Server(tmp_path_factory.mktemp("sshd"))
     try:

@@ -2,69 +2,24 @@
 
 from __future__ import annotations
 
-import importlib.util
 import json
 import re
-import shutil
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 import pytest
 
-from harness.command_line import CommandLine, Done
 from harness.engine import Engine, start_engine
 from migration.importing.workshop import OTHER, SECRET, import_files, read, write
+
+from .container_project import APP, OFFLINE, RUN, SERVICE, Shop, build_image_with_fw
 
 pytestmark = [pytest.mark.external, pytest.mark.xdist_group("engine")]
 
 PAGE = (Path(__file__).parents[3] / "docs/guides/containers.md").read_text()
 AWKWARD = f'{OTHER} $five "quoted" #1'
 TOKEN = {".env": f"API_TOKEN={SECRET}\nMAIL=smtp\nPRICE=US$five\n"}
-APP = {
-    "requirements.txt": "python-dotenv\n",
-    "app.py": """\
-import json, os
-from dotenv import load_dotenv
-load_dotenv()
-print(json.dumps({name: os.getenv(name) for name in ("API_TOKEN", "NEW_TOKEN", "DATABASE_URL", "MAIL", "PRICE")}))
-""",
-    "conftest.py": 'from dotenv import load_dotenv\nload_dotenv(".env.test")\nimport app\n',
-}
-OFFLINE = "    network_mode: none\n    stop_signal: SIGKILL\n    working_dir: /app\n"
-SERVICE = f"services:\n  app:\n    image: my-app\n{OFFLINE}"
 MOUNTING = f"{SERVICE}    volumes: ['.:/app']\n"
-RUN = "docker compose run --rm -T app"
-
-
-class Shop(CommandLine):
-    """A project folder whose commands use the engine."""
-
-    def __init__(self, engine: Engine) -> None:
-        super().__init__(engine.make_folder())
-        self.env |= engine.env
-
-    def shell(self, line: str) -> Done:
-        """The engine may belong to another user, and has no network. The tests have no terminal."""
-        line = line.replace("docker run ", "docker run --network none ").replace(" -it ", " ")
-        return super().shell(f"chmod -R a+rX .\n{line}")
-
-    def check(self, line: str) -> str:
-        done = self.shell(line)
-        assert done.status == 0, done.err
-        return done.out.decode()
-
-    def read_values(self, prefix: str = "") -> list[dict[str, str]]:
-        """What the app sees in the container, and what its tests see."""
-        app, tests = self.check(f"{prefix} {RUN} sh -c 'python app.py; python conftest.py'").splitlines()
-        return [json.loads(app), json.loads(tests)]
-
-    def list_secrets(self, advice: str, file: str = "compose.yaml") -> None:
-        """Edit the last service as a warning says."""
-        [names] = re.findall(r"will not get (.*) from it; list each one, without a value", advice)
-        text = read(self, file)
-        text += "" if "environment:" in text else "    environment:\n"
-        text += "".join(f"      {name}:\n" for name in names.split(", "))
-        write(self, {file: text})
 
 
 @pytest.fixture(scope="module")
@@ -212,14 +167,6 @@ def test_a_build_step_gets_a_build_secret(shop: Shop) -> None:
     build = find_block("sh", "--secret").replace("docker", "podman").replace("-t my-app", "--network none")
     assert f"API_TOKEN={SECRET}" in shop.check(build).split()
     assert "API_TOKEN=" not in shop.check("podman build --no-cache --network none .").split()
-
-
-def build_image_with_fw(shop: Shop) -> None:
-    for package in ("factorywager", "cryptography", "apsw", "wcwidth"):
-        shutil.copytree(Path(importlib.util.find_spec(package).origin).parent, shop.directory / package)
-    shutil.copy(importlib.util.find_spec("_cffi_backend").origin, shop.directory)
-    write(shop, {"Dockerfile": "FROM my-app\nCOPY . /packages\nENV PYTHONPATH=/packages FACTORYWAGER_DEBUG=1\n"})
-    shop.check("docker build -t my-dev-image .")
 
 
 @pytest.mark.long

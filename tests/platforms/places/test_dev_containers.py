@@ -17,7 +17,7 @@ from harness.parts import require
 from harness.shell import Question, Shell
 from migration.importing.workshop import OTHER, SECRET, import_files, read, write
 
-from .test_container_guide import APP, SERVICE, Shop, build_image_with_fw
+from .container_project import APP, SERVICE, Shop, build_image_with_fw
 
 pytestmark = [pytest.mark.external, pytest.mark.long, pytest.mark.xdist_group("engine"), pytest.mark.timeout(900)]
 

@@ -21,25 +21,15 @@ from factorywager.project.dotenv.delivery import dry_run
 from factorywager.project.folder_services import plan_service_record
 from factorywager.system.terminal.prompts import Prompts
 from project.dotenv.checkout import COMMENT, NEXT, PRODUCTION, PYTHON
-from rules.test_changes import NEW, OLD, change
+from rules.changed_values import NEW, OLD, change
 
-from .test_linking import DECLARED, LINK, OTHER, OTHER_LINK, open_layout, read
+from .change_warnings import PROFILES, assert_warns, read_manifest
+from .linked_lines import DECLARED, LINK, OTHER, OTHER_LINK, open_layout, read
 
 pytestmark = pytest.mark.external
 
-PROFILES = {".env": "KEY=dev # comment", ".env.production": "KEY=live # comment"}
 ONLY_PROFILES = 'required = ["production"]'
 PROFILE_LINK = "# KEY=fw://shop/production/key"
-
-
-def assert_warns(warnings, *words):
-    """There is one warning for each word."""
-    assert len(warnings) == len(words), warnings
-    assert all(word in warning for word, warning in zip(words, warnings, strict=True)), warnings
-
-
-def read_manifest(shop):
-    return (shop.root / "factorywager.toml").read_text()
 
 
 @pytest.mark.parametrize(

@@ -27,8 +27,8 @@ from factorywager.stores.registry import open_store
 from harness.backups import KEY
 from harness.parts import require_from_conda
 from project.dotenv.checkout import PYTHON, Checkout
-from rules.test_service_owners import MANIFEST, MINE, THEIRS, clone_stranger, commit, create, enter, read_owners_value
-from rules.test_service_records import SYNCED, create_team, keep_apart, read_records
+from rules.service_owners import MANIFEST, MINE, THEIRS, clone_stranger, commit, create, enter, read_owners_value
+from rules.service_records import SYNCED, create_team, keep_apart, read_records
 
 pytestmark = pytest.mark.external
 

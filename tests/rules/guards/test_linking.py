@@ -12,27 +12,19 @@ from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.model.home import state_directory
 from factorywager.project.dotenv.editing.linking import is_fresh, plan_blanks, plan_copies
-from factorywager.project.dotenv.syntax.header import HEADER, remove_header
+from factorywager.project.dotenv.syntax.header import HEADER
 from factorywager.project.manifest_file import ManifestChange
 from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
 from factorywager.system.files.lock import FileLock
 from factorywager.system.terminal.prompts import Prompts
 from project.dotenv.checkout import NEXT, PRODUCTION, PYTHON
-from rules.test_changes import NEW, change
+from rules.changed_values import NEW, change
+from rules.guards.linked_lines import DECLARED, LINK, OTHER, OTHER_LINK, open_layout, read
 
 pytestmark = pytest.mark.external
 
-DECLARED = {"KEY": "required = false"}
-LINK = "# KEY=fw://shop/key"
 REFERENCE = "KEY=${FW_KEY}"
-OTHER, OTHER_LINK = "A=a # comment", "# A=fw://shop/a"
 DISABLED = "KEY=dev # disabled"
-
-
-def read(shop, name=".env"):
-    """A file's lines, without the header and the random end of each reference."""
-    text = remove_header((shop.root / name).read_bytes()).decode()
-    return re.sub(r"_[0-9A-F]{8}\}", "}", text).strip()
 
 
 def list_files(shop, *names):
@@ -319,10 +311,6 @@ def test_setup_links_samples_only_in_a_fresh_copy_or_by_name(ada, shop, before, 
         shop.store(entry, NEW)
     ada.do(line)
     assert read(shop) == after
-
-
-def open_layout(shop):
-    return shop.open().dotenv.layouts[0]
 
 
 def test_is_fresh_is_false_if_a_file_has_any_line_written_by_import(shop):

@@ -9,7 +9,7 @@ import pytest
 
 from rules.local_team import OTHER, load_team
 
-from .test_personal_values import import_next_project
+from .next_project import import_next_project
 
 pytestmark = pytest.mark.external
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import subprocess
 import sys
 from contextlib import chdir, closing
@@ -18,39 +17,17 @@ from factorywager.migration.checkout import load_project, open_resolver
 from factorywager.operations import Operations
 from factorywager.stores.registry import open_store
 from harness.colleagues import DEVELOPMENT
-from harness.loaders import MODULES, find_node
+from rules.guards.next_project import import_next_project, read_key, start_app
 from rules.local_team import NEW, OTHER, PRODUCTION, load_team
 
 pytestmark = pytest.mark.external
 
 SHARES = "this shares your personal value"
-_APP = "require('@next/env').loadEnvConfig('.', true, {info() {}}); console.log(JSON.stringify(process.env))"
-
-
-def import_next_project(team):
-    (team.directory / "package.json").write_text('{"dependencies": {"next": "15"}}')
-    (team.directory / ".env").write_text(f"API_KEY={DEVELOPMENT}\n")
-    text = team.manifest.read_text().replace("[secrets.API_KEY]\n", "").replace('"store", ', '"store", "env", ')
-    team.manifest.write_text(text if "[sync" in text else f'{text}[sync.team]\nstore = "team"\n')
-    team.alice.do("import --yes")
 
 
 @pytest.fixture
 def team(tmp_path_factory):
     return load_team(tmp_path_factory, import_next_project)
-
-
-def start_app(member, options="", **variables):
-    """Return the app's variables, and what `fw` has printed."""
-    argv = [sys.executable, "-m", "factorywager", "run", *options.split(), "--", find_node(), "-e", _APP]
-    env = member.env | {"NODE_PATH": str(MODULES), "COLUMNS": "1000"} | variables
-    done = subprocess.run(argv, cwd=member.directory, env=env, capture_output=True, text=True, check=True)
-    return json.loads(done.stdout), done.stderr
-
-
-def read_key(member, options="", **variables):
-    seen, messages = start_app(member, options, **variables)
-    return seen["API_KEY"], messages
 
 
 def choose_value(member, way):

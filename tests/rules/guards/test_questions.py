@@ -9,10 +9,10 @@ import pytest
 from factorywager.errors import CorruptError
 from factorywager.stores.vault.store import VaultStore
 from project.dotenv.checkout import COMMENT, PRODUCTION
-from rules.test_changes import NEW, OLD, change
+from rules.changed_values import NEW, OLD, change
 
-from .test_after_change import PROFILES, assert_warns, read_manifest
-from .test_linking import read
+from .change_warnings import PROFILES, assert_warns, read_manifest
+from .linked_lines import read
 
 pytestmark = pytest.mark.external
 

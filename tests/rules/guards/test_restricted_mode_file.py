@@ -13,7 +13,7 @@ import pytest
 from harness.colleagues import DEVELOPMENT, LIVE
 from rules.local_team import PRODUCTION, load_team
 
-from .test_personal_values import import_next_project, read_key
+from .next_project import import_next_project, read_key
 
 pytestmark = pytest.mark.external
 

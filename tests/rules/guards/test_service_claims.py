@@ -23,7 +23,7 @@ from factorywager.project.ownership import claims
 from factorywager.project.ownership.guard import find_ownership
 from factorywager.project.ownership.owners import Checkout, can_be_owned, find_checkout, locate_record, read_record
 from factorywager.project.ownership.repository_identity import is_named_after, list_remotes
-from rules.test_service_owners import HELPERS, RELATIVES, REWRITE, clone_stranger, commit, create, enter
+from rules.service_owners import HELPERS, RELATIVES, REWRITE, clone_stranger, commit, create, enter
 
 pytestmark = pytest.mark.external
 

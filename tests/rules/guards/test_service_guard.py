@@ -17,7 +17,7 @@ from factorywager.project.ownership.claims import claim_service, share_service
 from factorywager.project.ownership.guard import ServiceGuard, find_ownership
 from factorywager.project.project import load_project
 from factorywager.stores.memory import MemoryStore
-from rules.test_service_owners import CHAIN, HELPERS, MANIFEST, MINE, SHARED, SOURCE, clone_stranger, create
+from rules.service_owners import CHAIN, HELPERS, MANIFEST, MINE, SHARED, SOURCE, clone_stranger, create
 
 pytestmark = pytest.mark.external
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from harness.colleagues import DEVELOPMENT, LIVE
-from rules.guards.test_personal_values import import_next_project
+from rules.guards.next_project import import_next_project
 from rules.local_team import CONFLICT, OTHER, PRODUCTION, declare_drivers, load_team
 
 pytestmark = pytest.mark.external

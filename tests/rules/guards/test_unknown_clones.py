@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from harness.conda import install_programs
-from rules.test_service_owners import MANIFEST, MINE, READ, SHARED, create, enter
+from rules.service_owners import MANIFEST, MINE, READ, SHARED, create, enter
 from rules.user import User
 
 pytestmark = pytest.mark.external

@@ -17,76 +17,16 @@ from harness.parts import require
 from harness.servers.raw_service import BUN_SCHEMA
 from harness.stores import enter_bus
 from harness.terminal import Terminal
-from harness.writers import nushell
+
+from .hooked_shell import _SHOW, _SHOW_POSIX, MANIFEST, START, VALUE, find_shell, run_with_hook
 
 pytestmark = pytest.mark.external
 
-_VALUE = "it's made up: $x"
-_FILE = """[project]
-name = "com.example.p"
-[secrets.A]
-deliver = "shell"
-[secrets.B]
-secret = false
-default = "b"
-"""
 
-# How each shell runs what it runs at its prompt, and what says whether a variable is set.
-_START = {
-    "bash": (["--norc", "--noprofile"], 'eval "$({fw} hook bash)"\nprompt() {{ eval "$PROMPT_COMMAND"; }}\n'),
-    "zsh": (["-f"], 'eval "$({fw} hook zsh)"\nprompt() {{ _factorywager_hook; }}\n'),
-    "fish": (["--no-config"], "{fw} hook fish | source\nfunction prompt; emit fish_prompt; end\n"),
-    "nushell": (["--no-config-file"], "source hook.nu\ndef --env prompt [] {{ _factorywager_hook }}\n"),
-}
-
-_SHOW = {
-    "fish": """function show
-  set -q A; and set -l a $A; or set -l a unset
-  set -q B; and set -l b $B; or set -l b unset
-  echo "A=$a B=$b"
-end
-""",
-    "nushell": "def show [] { print $\"A=($env.A? | default 'unset') B=($env.B? | default 'unset')\" }\n",
-}
-_SHOW_POSIX = 'show() { echo "A=${A-unset} B=${B-unset}"; }\n'
-# Nushell's words for what the scripts below say
-_IN_NUSHELL = {"2> ": "e> ", " >> ": " o>> ", "echo ": "^echo "}
-
-
-@pytest.fixture(params=list(_START))
+@pytest.fixture(params=list(START))
 def shell(request: pytest.FixtureRequest) -> str:
-    _path(request.param)
+    find_shell(request.param)
     return str(request.param)
-
-
-def _path(shell: str) -> str:
-    return nushell() if shell == "nushell" else require(shell)[0]
-
-
-@pytest.fixture
-def project(command: CommandLine) -> Path:
-    directory = command.directory / "work" / "p"
-    (directory / "sub").mkdir(parents=True)
-    (directory / "factorywager.toml").write_text(_FILE)
-    assert command("set", "--service", "com.example.p", "a", stdin=_VALUE.encode()).status == 0
-    return directory
-
-
-def _run(shell: str, command: CommandLine, script: str, *, status: int = 0) -> tuple[list[str], str]:
-    """The output of a shell that evaluates the hook and then a script; ``show`` prints A and whether B is set."""
-    flags, start = _START[shell]
-    program = Path(sys.executable).with_name("fw")
-    show = _SHOW.get(shell, _SHOW_POSIX)
-    if shell == "nushell":
-        (command.directory / "hook.nu").write_bytes(command("hook", "nushell").out)
-        for word, other in _IN_NUSHELL.items():
-            script = script.replace(word, other)
-    done = subprocess.run(
-        [_path(shell), *flags, "-c", start.format(fw=program) + show + script.replace("FW", str(program))],
-        cwd=command.directory, env=command.env, capture_output=True, text=True, timeout=120,
-    )  # fmt: skip
-    assert done.returncode == status, done.stderr
-    return done.stdout.splitlines(), done.stderr
 
 
 def _set(shell: str, text: str, name: str = "A") -> str:
@@ -104,15 +44,15 @@ cd work/p; FW allow 2> /dev/null; prompt; show
 cd sub; prompt; show
 cd ../../..; prompt; show
 """
-    shown, errors = _run(shell, command, script)
-    assert shown == ["A=before B=unset", f"A={_VALUE} B=unset", f"A={_VALUE} B=unset", "A=before B=unset"]
+    shown, errors = run_with_hook(shell, command, script)
+    assert shown == ["A=before B=unset", f"A={VALUE} B=unset", f"A={VALUE} B=unset", "A=before B=unset"]
     said = errors.splitlines()[shell in ("zsh", "fish") :]  # these ask on cd, before the project is allowed
     assert said == ["factorywager: loaded A", "factorywager: unloaded A"]  # once for each change
 
 
 def test_an_unwritable_home_is_an_error_only_inside_a_project(command: CommandLine, project: Path) -> None:
     command.env.update(HOME="/proc/none", XDG_STATE_HOME="/proc/none")
-    _, errors = _run("bash", command, "prompt; cd work; prompt; cd p; prompt; cd /; prompt")
+    _, errors = run_with_hook("bash", command, "prompt; cd work; prompt; cd p; prompt; cd /; prompt")
     assert [line.partition(":")[0] for line in errors.splitlines()] == ["error"], errors
 
 
@@ -129,17 +69,17 @@ def test_a_subshell_restores_the_previous_value_on_leaving_the_project(
     shell: str, command: CommandLine, project: Path
 ) -> None:
     program = str(Path(sys.executable).with_name("fw"))
-    start = _START[shell][1].format(fw=program) + _SHOW.get(shell, _SHOW_POSIX)
+    start = START[shell][1].format(fw=program) + _SHOW.get(shell, _SHOW_POSIX)
     if shell == "nushell":
         start = start.replace("source hook.nu", f"source {command.directory}/hook.nu")
     inner = f"{start}prompt; show\ncd ../..; prompt; show\n".replace("'", "'\\''" if shell != "nushell" else "'")
     if shell == "fish":
         inner = inner.replace("'\\''", "\\'")
-    nested = _NESTED[shell].replace("{inner}", inner).replace("{nu}", _path(shell) if shell == "nushell" else "")
+    nested = _NESTED[shell].replace("{inner}", inner).replace("{nu}", find_shell(shell) if shell == "nushell" else "")
     script = f"""{_set(shell, "mine")}
 cd work/p; FW allow 2> /dev/null; prompt
 {nested}"""
-    assert _run(shell, command, script)[0] == [f"A={_VALUE} B=unset", "A=mine B=unset"]
+    assert run_with_hook(shell, command, script)[0] == [f"A={VALUE} B=unset", "A=mine B=unset"]
 
 
 @pytest.mark.long
@@ -153,16 +93,16 @@ def test_an_unexported_shell_variable_is_restored_as_unexported(
 cd ../..; prompt; show; env | grep ^A=
 true
 """
-    shown, errors = _run(shell, command, script)
-    assert shown == [f"A={_VALUE} B=unset", "A=mine B=unset"]
+    shown, errors = run_with_hook(shell, command, script)
+    assert shown == [f"A={VALUE} B=unset", "A=mine B=unset"]
     assert "global" not in errors
 
 
 def test_a_hook_leaves_out_the_names_that_the_shell_keeps(command: CommandLine, project: Path) -> None:
     with (project / "factorywager.toml").open("a") as file:
         file.write('[secrets.UID]\nsecret = false\ndefault = "1"\ndeliver = "shell"\n')
-    shown, errors = _run("zsh", command, "cd work/p; FW allow 2> /dev/null; prompt; show; id -u\n")
-    assert shown == [f"A={_VALUE} B=unset", str(os.getuid())]
+    shown, errors = run_with_hook("zsh", command, "cd work/p; FW allow 2> /dev/null; prompt; show; id -u\n")
+    assert shown == [f"A={VALUE} B=unset", str(os.getuid())]
     assert errors.count("skipped UID (reserved by the shell)") == 1
 
 
@@ -176,8 +116,8 @@ FW allow 2> /dev/null; prompt; show
 echo '[secrets.C]' >> factorywager.toml; prompt; show
 FW deny 2> /dev/null; prompt; show
 """
-    shown, errors = _run(shell, command, script)
-    assert shown == ["A=unset B=unset", f"A={_VALUE} B=unset", "A=unset B=unset", "A=unset B=unset"]
+    shown, errors = run_with_hook(shell, command, script)
+    assert shown == ["A=unset B=unset", f"A={VALUE} B=unset", "A=unset B=unset", "A=unset B=unset"]
     assert errors.count("not trusted yet") == 2  # once at the beginning, however many prompts follow; once after deny
     assert errors.count("has changed since you trusted it") == 1
 
@@ -188,7 +128,7 @@ def test_a_new_value_is_there_at_the_next_prompt(shell: str, command: CommandLin
 echo new | FW set --quiet --service com.example.p a; prompt; show
 prompt; cd ../..; prompt; show
 """
-    assert _run(shell, command, script)[0] == [f"A={_VALUE} B=unset", "A=new B=unset", "A=unset B=unset"]
+    assert run_with_hook(shell, command, script)[0] == [f"A={VALUE} B=unset", "A=new B=unset", "A=unset B=unset"]
 
 
 @pytest.mark.long
@@ -199,7 +139,7 @@ def test_a_new_value_in_a_file_is_there_at_the_next_prompt(command: CommandLine,
     script = """cd work/p; FW allow 2> /dev/null; prompt; show
 echo A=two > .env; touch -d '+2 seconds' .env; prompt; show
 """
-    assert _run("bash", command, script)[0] == ["A=one B=unset", "A=two B=unset"]
+    assert run_with_hook("bash", command, script)[0] == ["A=one B=unset", "A=two B=unset"]
 
 
 @pytest.mark.long
@@ -213,7 +153,7 @@ def test_values_are_there_at_the_next_prompt_once_the_vault_is_open(command: Com
 FACTORYWAGER_VAULT_PASSPHRASE_FILE={phrase} FW vault unlock --for 5m 2> /dev/null; prompt; show
 """
     try:
-        assert _run("bash", command, script)[0] == ["A=unset B=unset", f"A={_VALUE} B=unset"]
+        assert run_with_hook("bash", command, script)[0] == ["A=unset B=unset", f"A={VALUE} B=unset"]
     finally:
         assert command("vault", "lock").status == 0
 
@@ -226,14 +166,14 @@ def test_a_variable_that_the_user_changed_is_kept_on_leaving_the_project(
 {_set(shell, "mine")}
 cd ..; prompt; show
 """
-    assert _run(shell, command, script)[0] == ["A=mine B=unset"]
+    assert run_with_hook(shell, command, script)[0] == ["A=mine B=unset"]
 
 
 @pytest.mark.long
 def test_the_selected_profile_is_loaded_and_the_users_value_is_kept(
     shell: str, command: CommandLine, project: Path
 ) -> None:
-    (project / "factorywager.toml").write_text(_FILE + "[profiles.production]\n")
+    (project / "factorywager.toml").write_text(MANIFEST + "[profiles.production]\n")
     assert command("set", "--service", "com.example.p/production", "a", stdin=b"live").status == 0
     assert command.shell("cd work/p; factorywager allow; factorywager allow --profile production").status == 0
     production, default = (_set(shell, name, "FACTORYWAGER_PROFILE") for name in ("production", "default"))
@@ -246,8 +186,8 @@ def test_the_selected_profile_is_loaded_and_the_users_value_is_kept(
 {default}; prompt; show
 cd ..; prompt; show
 """
-    shown, errors = _run(shell, command, script)
-    assert shown == [f"A={value} B=unset" for value in ("live", "before", _VALUE, "mine", "mine", "mine")]
+    shown, errors = run_with_hook(shell, command, script)
+    assert shown == [f"A={value} B=unset" for value in ("live", "before", VALUE, "mine", "mine", "mine")]
     assert "factorywager: kept your own A" in errors
 
 
@@ -255,14 +195,14 @@ cd ..; prompt; show
 def test_another_store_is_read_at_the_next_prompt(command: CommandLine, project: Path) -> None:
     script = "cd work/p; FW allow; prompt\n"
     script += "for name in memory vault misspelled; do export FACTORYWAGER_STORE=$name; prompt; show; done"
-    assert _run("bash", command, script)[0] == [f"A={value} B=unset" for value in ("unset", _VALUE, "unset")]
+    assert run_with_hook("bash", command, script)[0] == [f"A={value} B=unset" for value in ("unset", VALUE, "unset")]
 
 
 def test_a_mistake_in_the_file_is_reported_once_and_breaks_no_prompt(
     shell: str, command: CommandLine, project: Path
 ) -> None:
     (project / "factorywager.toml").write_text("nonsense = 1\n")
-    _, errors = _run(shell, command, "cd work/p; prompt; prompt; prompt\n")
+    _, errors = run_with_hook(shell, command, "cd work/p; prompt; prompt; prompt\n")
     assert errors.count("factorywager.toml:1:1: unknown key 'nonsense'") == 1
 
 
@@ -282,7 +222,7 @@ def test_direnv_loads_an_allowed_project_and_watches_its_manifest(command: Comma
     assert run(direnv, "allow").returncode == 0
     assert "not trusted yet" in run(direnv, "exec", ".", "true").stderr
     assert run(fw, "allow").returncode == 0
-    assert run(direnv, "exec", ".", "printenv", "A").stdout == f"{_VALUE}\n"
+    assert run(direnv, "exec", ".", "printenv", "A").stdout == f"{VALUE}\n"
     assert run(direnv, "exec", ".", "printenv", "B").stdout == ""  # `deliver` does not let it into a shell
     watched = run(direnv, "exec", ".", "sh", "-c", "direnv status").stdout
     assert "factorywager.toml" in watched
@@ -301,22 +241,22 @@ def test_a_keyring_change_by_another_program_is_loaded_at_the_next_prompt(
     }
     directory = command.directory / "work"
     directory.mkdir()
-    (directory / "factorywager.toml").write_text(_FILE.replace("com.example.p", "com.example.hook"))
+    (directory / "factorywager.toml").write_text(MANIFEST.replace("com.example.p", "com.example.hook"))
     script = f"""cd work; echo -n one | FW set --quiet --service com.example.hook a; FW allow 2> /dev/null; prompt; show
 echo -n two | {program} store --label=x xdg:schema {BUN_SCHEMA} service com.example.hook account a; prompt; show
 """
-    assert _run("bash", command, script)[0] == ["A=one B=unset", "A=two B=unset"]
+    assert run_with_hook("bash", command, script)[0] == ["A=one B=unset", "A=two B=unset"]
 
 
 def test_the_state_holds_no_value(command: CommandLine, project: Path) -> None:
-    shown, _ = _run(
+    shown, _ = run_with_hook(
         "bash", command, f"export A=mine; cd work/p; FW allow 2> /dev/null; prompt; printenv {HOOK_STATE}; printenv\n"
     )
     state = urlsafe_b64decode(shown[0])
     assert b'"A"' in state
-    assert _VALUE.encode() not in state
+    assert VALUE.encode() not in state
     assert b"mine" not in state
-    assert sum(_VALUE in line for line in shown[1:]) == 1  # the variable itself
+    assert sum(VALUE in line for line in shown[1:]) == 1  # the variable itself
     key = Path(os.environ["HOME"], ".local/state/factorywager/hook/key")
     assert key.stat().st_mode & 0o077 == 0
 
@@ -340,7 +280,7 @@ def test_ctrl_c_leaves_no_other_project_s_values(shell: str, command: CommandLin
     for directory in (project, slow):
         subprocess.run([program, "allow"], cwd=directory, env=command.env, capture_output=True, check=True, timeout=60)
     at = Terminal(
-        [_path(shell), *_AT_TERMINAL[shell]], env={**command.env, "TERM": "dumb"}, directory=command.directory
+        [find_shell(shell), *_AT_TERMINAL[shell]], env={**command.env, "TERM": "dumb"}, directory=command.directory
     )
     start = f"{program} hook fish | source" if shell == "fish" else f'eval "$({program} hook {shell})"'
     at.type(f"{start}\n")
@@ -359,7 +299,7 @@ def test_an_exported_prompt_is_quiet_in_a_shell_without_the_hook(command: Comman
     (bash,) = require("bash")
     command.env["PROMPT_COMMAND"] = "echo mine"
     inner = f"""{bash} --norc --noprofile -c 'eval "$PROMPT_COMMAND"'"""
-    assert _run("bash", command, f"prompt; {inner}\n") == (["mine", "mine"], "")
+    assert run_with_hook("bash", command, f"prompt; {inner}\n") == (["mine", "mine"], "")
 
 
 def test_the_hook_does_not_call_fw_again_if_nothing_has_changed(command: CommandLine, project: Path) -> None:
@@ -367,8 +307,8 @@ def test_the_hook_does_not_call_fw_again_if_nothing_has_changed(command: Command
     script = """cd work/p; FW allow 2> /dev/null; prompt
 eval() { echo asked; }; _factorywager_hook; _factorywager_hook; show
 """
-    shown, errors = _run(
+    shown, errors = run_with_hook(
         "bash", command, script.replace("PATH=/nonexistent", "_factorywager_program() { echo asked; }")
     )
-    assert shown == [f"A={_VALUE} B=unset"]
+    assert shown == [f"A={VALUE} B=unset"]
     assert errors == "factorywager: loaded A\n"

@@ -20,8 +20,8 @@ from factorywager.running.exports.registry import EXPORTS
 from harness.command_line import CommandLine
 from harness.parts import require
 
+from .awkward_values import ONE_LINE, VALUES
 from .readers import EXPANDING, OF_SHELLS, PYTHON, READERS
-from .test_exports import ONE_LINE, VALUES
 
 _HARD = st.text(st.sampled_from("ab1_ $\\{}'\"`#n%~:-=!(\n\té\u0301"), max_size=8)
 # the readers that take a value for another, by the beginning of what is said of it

@@ -13,7 +13,7 @@ from factorywager.running.exports.registry import EXPORTS
 from factorywager.running.exports.reserved_names import ZSH_RESERVED, select_reserved
 from harness.command_line import CommandLine
 
-from .test_exports import in_shell
+from .awkward_values import in_shell
 
 _MODULES = "datetime zleparameter parameter system sched terminfo termcap"
 _ASKED = {

@@ -6,7 +6,7 @@ import pytest
 
 from factorywager.stores.kubernetes.names import decode_name, encode_key, encode_object_name
 
-NAMES = ["shop", "com.example.shop", "Shop", "fw-shop", "a/b", "ü", "-", "a..b", ".", "..", "x" * 140]
+from .names import NAMES
 
 
 @pytest.mark.parametrize("text", NAMES)

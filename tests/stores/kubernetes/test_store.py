@@ -23,7 +23,7 @@ from harness.servers.kube_apiserver import MARKS, Namespace
 from harness.servers.kube_gateway import Gateway, refusal
 from harness.store_writes import check_racing_write, check_stale_writes
 
-from .test_encoding import NAMES
+from .names import NAMES
 
 pytestmark = [*MARKS, pytest.mark.smoke]
 

@@ -11,7 +11,7 @@ from factorywager.errors import CorruptError, UnreadableWarning
 from factorywager.model import Ref
 
 from .conftest import MAIN_FILE
-from .test_repair import cut, erase, forge, repair
+from .damage import cut, erase, forge, repair
 
 ONE = Ref("com.example.shop", "one")
 TWO = Ref("com.example.shop", "two")

@@ -7,12 +7,12 @@ from collections.abc import Callable
 import pytest
 
 from factorywager.errors import AccessDeniedError, CorruptError, UnavailableError
-from factorywager.flow import blocking
 from factorywager.model import Ref
 from factorywager.stores.team.profiles import OutsiderError
 from harness.team import SOMEBODY
 
 from .conftest import MAIN_FILE, PROFILE_FILE, Member
+from .damage import cut, erase, forge, repair
 
 OLD = Ref("com.example.shop", "old")
 CHANGED = Ref("com.example.shop", "changed")
@@ -21,31 +21,12 @@ LIVE = Ref("com.example.shop/production", "token")
 VALUES = {OLD: "made-up-old", CHANGED: "made-up-after", NEW: "made-up-new"}
 
 
-def cut(row: bytes) -> bytes:
-    return row[:-30] + b"\n"
-
-
-def forge(row: bytes) -> bytes:
-    """The line can be parsed, but not decrypted."""
-    return row.replace(b'"by":"alice"', b'"by":"carol"')
-
-
-def erase(row: bytes) -> bytes:
-    """Not even the line's name is left."""
-    return b"?\n"
-
-
 def damage(raw: bytes, text: str, change: Callable[[bytes], bytes]) -> bytes:
     """Change the lines that have this text in quotes."""
     rows = raw.splitlines(keepends=True)
     damaged = b"".join(change(row) if f'"{text}"'.encode() in row else row for row in rows)
     assert damaged != raw
     return damaged
-
-
-def repair(person: Member, committed: bytes | None, *profile: str, dry_run: bool = False) -> list[str]:
-    admin = person.store.dry_run_admin if dry_run else person.store.admin
-    return sorted(blocking.run(admin.repair(committed, person.terms(), *profile)))
 
 
 @pytest.fixture

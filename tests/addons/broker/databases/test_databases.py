@@ -16,9 +16,7 @@ from factorywager.addons.databases.postgresql import messages
 from factorywager.detection.login import Login
 from harness.parts import require
 from harness.process import Process, eventually
-from harness.servers.ports import free_ports
 from harness.servers.postgres import ADMIN, Postgres
-from harness.servers.web_server import Authority
 
 from ..running import MARK, Running, credential
 
@@ -144,25 +142,6 @@ def test_broker_works_with_a_pooler_that_sends_no_cancel_key(begun: Callable[...
                     assert client.makefile("rb").read(len(ready)) == ready
                     client.sendall(messages.query("select 1"))
                     assert server.recv(100) == messages.query("select 1")
-
-
-@pytest.fixture(scope="module")
-def redis(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, str]]:
-    """The URLs of a server, without and with TLS."""
-    (program,) = require("redis-server")
-    folder = tmp_path_factory.mktemp("redis")
-    authority = Authority(folder)
-    certificate, key = authority.issue("127.0.0.1")
-    port, secure = free_ports(2)
-    words = (
-        f"--port {port} --tls-port {secure} --tls-cert-file {certificate} --tls-key-file {key} --tls-auth-clients no"
-    )
-    argv = [program, *words.split(), "--bind", "127.0.0.1", "--save", "", "--requirepass", "made-up-redis"]
-    process = Process([*argv, "--dir", str(folder)], env={})
-    process.wait_for_line("Ready to accept connections", within=WITHIN)
-    place = "://default:made-up-redis@127.0.0.1"
-    yield f"redis{place}:{port}/0", f"rediss{place}:{secure}/0?ssl_ca_certs={authority.file}"
-    process.stop()
 
 
 def redis_cli(place: str, *words: str) -> str:

@@ -20,13 +20,9 @@ from factorywager.model.fields import InvalidValueError
 from factorywager.project.manifest.requests import parse_request_rule
 
 from ..running import API, Running, basic, credential
+from .structured_values import DISCORD, HEX, KEY, SENTRY, SLACK, TELEGRAM
 
-KEY, HEX = "MadeUp7Qb2" * 2 + "aZ93", "9f3c5a7e" * 4
 UUID = "3b1f7c52-9d4e-4a68-b0c3-7e5d2f8a6c91"
-TELEGRAM = f"7204518396:AA{KEY}-_x4Rt8Wq"
-SLACK = f"https://hooks.slack.com/services/T04MADEUP/B07MADEUP99/{KEY}"
-DISCORD = f"https://discord.com/api/webhooks/9283746509182736455/{KEY * 2}-_{KEY[:18]}"
-SENTRY = f"https://{HEX}@o450.ingest.us.sentry.io/4507654321"
 _TEAMS = f"https://acme.webhook.office.com/webhookb2/{UUID}@{UUID}/IncomingWebhook/{HEX}/{UUID}/V2{KEY}"
 _WORKFLOW = (
     f"https://prod-1.westus.logic.azure.com:443/workflows/{HEX}/triggers/manual/paths/invoke"

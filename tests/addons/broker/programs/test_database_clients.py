@@ -13,8 +13,6 @@ from harness.pages.client_table import SDKS, ClientTable
 from harness.parts import require
 from harness.servers.postgres import ADMIN, Postgres
 
-from ..databases.test_databases import redis  # noqa: F401 - a fixture
-
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("sdks")]
 
 # Each line of a script must succeed.

@@ -21,7 +21,7 @@ from harness.command_line import CommandLine
 from harness.modes import has_mode
 from harness.terminal import Terminal, at_terminal
 
-from ..placeholders.test_structured_values import DISCORD, HEX, SENTRY, SLACK, TELEGRAM
+from ..placeholders.structured_values import DISCORD, HEX, SENTRY, SLACK, TELEGRAM
 
 Start = Callable[..., Terminal]
 

@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import shlex
 import sys
+from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
 
+from factorywager.addons.integrations.setup.change import LoginCall, ToolLogin
+from factorywager.addons.integrations.setup.verification import LoginVerifier, Verification
+from factorywager.flow import Flow
 from harness.command_line import CommandLine
 from harness.pages.helper_matrix import Matrix
 
@@ -82,3 +86,14 @@ def helpers(command: CommandLine, tmp_path: Path) -> Helpers:
 @pytest.fixture(scope="session")
 def matrix(request: pytest.FixtureRequest) -> Matrix:
     return Matrix(write=request.config.getoption("--write-pages"))
+
+
+@pytest.fixture
+def unasked(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A double of every tool, which gets what it asks for: this is about files, and the logins are no real ones."""
+
+    def ask(self: LoginVerifier, login: ToolLogin, calls: Sequence[LoginCall]) -> Flow[Verification]:
+        yield from ()
+        return self.plan(login, calls)
+
+    monkeypatch.setattr(LoginVerifier, "verify", ask)

@@ -6,7 +6,7 @@ import json
 import os
 import random
 import signal
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -15,13 +15,10 @@ import pytest
 
 from factorywager import records
 from factorywager.addons.integrations import registry, setup
-from factorywager.addons.integrations.setup.change import LoginCall, ToolLogin
 from factorywager.addons.integrations.setup.files import find_setting, tool_paths
 from factorywager.addons.integrations.setup.integrations import Integrations
 from factorywager.addons.integrations.setup.logins import StoredLogins
-from factorywager.addons.integrations.setup.verification import LoginVerifier, Verification
 from factorywager.errors import NotFoundError
-from factorywager.flow import Flow
 from factorywager.flow.blocking import run
 from factorywager.model import Ref
 from factorywager.model.credential_request import INTEGRATION_TOOLS
@@ -129,17 +126,6 @@ def in_memory(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
         monkeypatch.setenv("FACTORYWAGER_HOME", home)
         monkeypatch.setattr(os, "fsync", lambda _: None)
         yield
-
-
-@pytest.fixture
-def unasked(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A double of every tool, which gets what it asks for: this is about files, and the logins are no real ones."""
-
-    def ask(self: LoginVerifier, login: ToolLogin, calls: Sequence[LoginCall]) -> Flow[Verification]:
-        yield from ()
-        return self.plan(login, calls)
-
-    monkeypatch.setattr(LoginVerifier, "verify", ask)
 
 
 @pytest.mark.long

@@ -31,7 +31,6 @@ from factorywager.testing import FakeSecretService
 from .conftest import SERVICE, Helpers
 from .integrating import done_by, integrate, prepared, texts_of
 from .programs import Place
-from .test_any_configuration import unasked  # noqa: F401
 
 pytestmark = [pytest.mark.external, pytest.mark.usefixtures("unasked")]
 

@@ -15,10 +15,10 @@ from factorywager.addons.broker.rejection import Rejection
 from factorywager.addons.sandbox.installs.downloads import DownloadPolicy, _DownloadInjector
 from factorywager.addons.sandbox.installs.installation import find_install_target
 from factorywager.addons.sandbox.installs.npm_settings import conceal_project_npmrc
-from factorywager.addons.sandbox.installs.registries import Registries, StoredLogins
-from factorywager.addons.sandbox.installs.sandbox import InstallSandbox
+from factorywager.addons.sandbox.installs.registries import Registries
 from factorywager.errors import ArgumentValueError
 
+from .prepared_sandbox import STORE, prepare
 from .projects import write_files
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has the sandbox")
@@ -28,7 +28,6 @@ A, B = "https://ada:madeUpA@a.test/", "https://ada:madeUpB@b.test/"
 NPM = "registry=https://a.test/\n"
 UV = '[[index]]\nname = "a"\nurl = "https://a.test"\n[[index]]\nname = "b"\nurl = "https://b.test"\n'
 CARGO = '[registries]\na.index = "sparse+https://a.test/"\nb.index = "sparse+https://b.test/"\n'
-STORE = StoredLogins(lambda _: "madeUpStored", lambda *_: ("ada", "madeUpStored"), lambda *_: "madeUpStored")
 # The user's files and $variables. Only madeUpA may be sent, and only to a.test.
 SETTINGS = {
     "npm": {".npmrc": f"{NPM}_authToken=madeUpA\notp=madeUp\nproxy={B}\nother={B}\ncert=madeUp\n; madeUp"},
@@ -69,16 +68,6 @@ SETTINGS = {
         ".cargo/credentials.toml": '[registries]\na.token = "madeUpA"\nb.token = "madeUpB"\n',
     },
 }
-
-
-def prepare(home: Path, settings: dict[str, str]) -> tuple[InstallSandbox, str]:
-    """Return the sandbox, and the text of its variables and replaced files."""
-    environment = {name[1:]: text for name, text in settings.items() if name[0] == "$"}
-    write_files(home, {name: text for name, text in settings.items() if name[0] != "$"})
-    target = find_install_target(["true"], environment, f"{home}/shop", str(home))
-    sandbox = InstallSandbox("bwrap", None)
-    variables = sandbox.prepare(target, Registries(environment, str(home), STORE), ())
-    return sandbox, str([variables, sandbox._tools.texts])
 
 
 @pytest.mark.parametrize("name", SETTINGS)

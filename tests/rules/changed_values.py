@@ -1,0 +1,71 @@
+"""An imported project with a real loader, and commands that change its values."""
+
+from __future__ import annotations
+
+import json
+import sys
+from pathlib import Path
+
+import pytest
+
+from harness.terminal import Terminal
+
+from .situations import make_value, write_project
+from .user import User
+
+OLD, NEW, OTHER = make_value("old"), make_value("new"), make_value("other")
+APPS = {
+    "load_dotenv": "import dotenv, json, os\ndotenv.load_dotenv()\nprint(json.dumps(dict(os.environ)))\n",
+    "dotenv_values": "import json\nfrom dotenv import dotenv_values\nprint(json.dumps(dotenv_values('.env')))\n",
+}
+EXAMPLE = "API_TOKEN=\nMAIL_PASSWORD=\nOPENAI_API_KEY=your-key-here\nPORT=8000\n"
+each_loader = pytest.mark.parametrize("loader", APPS)
+
+
+def import_shop(user, loader="load_dotenv", **files):
+    texts = {
+        ".gitignore": ".env\n.env.*\n!.env.example\n",
+        "requirements.txt": "python-dotenv\n",
+        "app.py": APPS[loader],
+        ".env.example": EXAMPLE,
+        ".env": EXAMPLE.replace("API_TOKEN=\n", f"API_TOKEN={OLD}\n").replace("8000", "3000"),
+    } | {f".env.{mode}": text for mode, text in files.items()}
+    write_project(user, user.home / "shop", texts)
+    user.do(["import", ".env", *(f".env.{mode}" for mode in files)])
+    user.shell("git add -A; git commit -qm Import")
+    return user.directory / ".env"
+
+
+def share_with_bob(ann):
+    """Return a teammate who has cloned the project and set it up."""
+    bob = User(ann.home.parent / "bob")
+    (ann.home / "bob.pub").write_text(bob.do("team key"))
+    for line in ("team init ann", "allow", "team push --yes", f"team add bob {ann.home}/bob.pub"):
+        ann.do(line)
+    ann.shell("git add -A; git commit -qm Share")
+    bob.shell(f"git clone -q {ann.directory} shop")
+    bob.directory = bob.home / "shop"
+    return bob
+
+
+def start_app(user, *options):
+    """Return the app's variables, and the warnings of `run`."""
+    done = user.fw(["run", *options, "--", sys.executable, "app.py"])
+    assert done.status == 0, done.err
+    return json.loads(done.out), done.err
+
+
+def change(user, line, stdin=NEW, **env):
+    """Run a command that must succeed, and return its warnings."""
+    done = user.fw(line, stdin, **env)
+    assert done.status == 0, done.err
+    assert not any(value in done.err for value in (OLD, NEW, OTHER))
+    return [row for row in done.err.splitlines() if row.startswith("warning:")]
+
+
+def answer_at_terminal(user, line, question, answer):
+    argv = [str(Path(sys.executable).with_name("fw")), *line.split()]
+    terminal = Terminal(argv, env=user.env, directory=user.directory)
+    terminal.expect(question)
+    terminal.type(f"{answer}\n")
+    assert terminal.end() == 0, terminal.screen

@@ -1,0 +1,25 @@
+"""Creates and reads the records that are kept under a service's name."""
+
+from __future__ import annotations
+
+import re
+
+from rules.service_owners import MANIFEST, create
+
+SYNCED = MANIFEST + '[sync.shared]\nstore = "team"\n'
+
+
+def create_team(user, folder, value, manifest=MANIFEST):
+    create(user, folder, manifest)
+    user.do("team init ada")
+    user.do("set API_KEY --store team", value)
+
+
+def keep_apart(user):
+    """Follow the hint of the error."""
+    line = re.search("add the line `(.*?)`", user.fw("get API_KEY").err)[1]
+    (user.directory / "factorywager.local.toml").write_text(f"{line}\n")
+
+
+def read_records(user, kind):
+    return {path: path.read_bytes() for path in user.home.glob(f".local/share/*/{kind}/vault/*") if path.is_file()}

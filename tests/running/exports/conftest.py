@@ -1,0 +1,20 @@
+"""A project for the tests of the shell's hook."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from harness.command_line import CommandLine
+
+from .hooked_shell import MANIFEST, VALUE
+
+
+@pytest.fixture
+def project(command: CommandLine) -> Path:
+    directory = command.directory / "work" / "p"
+    (directory / "sub").mkdir(parents=True)
+    (directory / "factorywager.toml").write_text(MANIFEST)
+    assert command("set", "--service", "com.example.p", "a", stdin=VALUE.encode()).status == 0
+    return directory

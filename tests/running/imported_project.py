@@ -1,0 +1,20 @@
+"""Writes and imports a project with made-up secrets."""
+
+from __future__ import annotations
+
+PASSWORD = "Pw7Qx2Lm9RtZk4Vb8"
+KEY = "k9Xw2Lq7Rt4Zm8Vb3Nc6Hd1"
+
+
+def write(user, files):
+    for name, text in files.items():
+        (user.directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (user.directory / name).write_text(text)
+
+
+def import_project(user, files, *words):
+    user.directory = user.home / "shop"
+    write(user, files)
+    user.shell("git init -q")
+    user.do(["import", "--yes", *words])
+    return user
