@@ -76,7 +76,8 @@ def test_store_sync_has_the_sync_commands(old: str, new: str, command: CommandLi
     command("allow")
     command("set", "x", "--service", "p", stdin=b"example")
     first, second = (command(*line.split(), "--json") for line in (old, new))
-    assert (first.status, _SEAL.sub(b"", first.out)) == (second.status, _SEAL.sub(b"", second.out))
+    assert first.status == second.status
+    assert _SEAL.sub(b"", first.out) == _SEAL.sub(b"", second.out)
     assert [each["name"] for each in json.loads(command("store", "sync", "--json").out)["changes"]] == ["x"]
     assert command("store", "sync", "--check").status == 0
     assert json.loads(command("store", "sync", "--undo", "--json").out)["restored"] == ["x"]

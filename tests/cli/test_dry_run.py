@@ -266,7 +266,8 @@ def test_a_dry_run_refuses_what_the_real_run_refuses(why: str, filled: CommandLi
     assert _snapshot(filled) == before
     real = filled(*REFUSED[why], stdin=b"a\0b")
     assert real.status != 0
-    assert (dry.status, _error(dry)) == (real.status, _error(real))
+    assert dry.status == real.status
+    assert _error(dry) == _error(real)
 
 
 _WRITING = [("set", "x"), ("delete", "token"), ("generate-jwt",), ("vault", "rekey")]
@@ -426,7 +427,8 @@ def test_a_dry_run_refuses_a_file_that_cannot_be_written(line: tuple[str, ...], 
     null = os.stat("/dev/null")
     dry, real = searched(*line, "--dry-run"), searched(*line)
     assert real.status != 0
-    assert (dry.status, _error(dry)) == (real.status, _error(real))
+    assert dry.status == real.status
+    assert _error(dry) == _error(real)
     assert os.stat("/dev/null").st_rdev == null.st_rdev
     assert not (searched.directory / "-").exists()
 

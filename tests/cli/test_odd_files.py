@@ -25,7 +25,9 @@ def test_a_file_over_its_limit_is_called_too_large(command: CommandLine, name: s
     with path.open("wb") as file:
         file.truncate(limit + 1)
     done = command("get", "token", "--store", store, env={"XDG_CONFIG_HOME": str(command.directory)})
-    assert (done.status != 0, "is too large" in done.err, f"{limit:,} bytes" in done.err) == (True,) * 3, done.err
+    assert done.status != 0, done.err
+    assert "is too large" in done.err, done.err
+    assert f"{limit:,} bytes" in done.err, done.err
 
 
 @pytest.mark.long

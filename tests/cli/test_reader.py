@@ -63,9 +63,12 @@ def test_omitted_options_get_their_defaults() -> None:
     assert got.count == 1
     assert got.only == ()
     assert got.mode is None
-    assert (got.service, got.store, got.json, got.timeout, got.no_input, got.quiet) == (
-        None, None, False, 30.0, False, False
-    )  # fmt: skip
+    assert got.service is None
+    assert got.store is None
+    assert got.json is False
+    assert got.timeout == 30.0
+    assert got.no_input is False
+    assert got.quiet is False
 
 
 def test_an_option_may_be_repeated_and_arguments_may_look_like_options() -> None:

@@ -368,7 +368,8 @@ def test_a_killed_import_loses_nothing_and_resumes(fw: CommandLine, phase: str) 
     file = write_config(fw.directory / ".mcp.json", a=make_server(URL, TOKEN=TOKEN))
     original, before = file.read_bytes(), observe_servers(fw, file)
     killed = subprocess.run([sys.executable, "-c", _KILL, phase], env=fw.env, cwd=fw.directory, timeout=60, check=False)
-    assert (killed.returncode, observe_servers(fw, file)) == (-signal.SIGKILL, before)
+    assert killed.returncode == -signal.SIGKILL
+    assert observe_servers(fw, file) == before
     assert fw("migrate", "--resume").status == 0
     assert TOKEN not in file.read_text()
     assert observe_servers(fw, file) == before

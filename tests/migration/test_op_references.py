@@ -129,7 +129,8 @@ def test_the_user_confirms_the_references(command: CommandLine, log: Path, answe
     if answer:
         terminal.expect("choose]")
         terminal.type("\n")
-    assert (terminal.end(), log.exists()) == (status, bool(answer))
+    assert terminal.end() == status
+    assert log.exists() == bool(answer)
 
 
 @pytest.mark.parametrize(

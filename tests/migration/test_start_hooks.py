@@ -227,7 +227,8 @@ def test_check_names_a_new_environment(user, name):
     (warning,) = list_warnings(user)
     assert "have the Python hook" in warning or "has the Python hook" in warning
     follow_hint(user, warning)
-    assert (list_warnings(user), gets_secret(user, f"{name}/bin/python")) == ([], True)
+    assert list_warnings(user) == []
+    assert gets_secret(user, f"{name}/bin/python")
 
 
 @pytest.mark.long
@@ -276,7 +277,8 @@ def test_check_names_a_worktree_that_lacks_the_python_hook(user):
     assert "does not have the Python hook" in warnings[-1]
     for warning in warnings:
         follow_hint(user, warning)
-    assert (list_warnings(user), gets_secret(user)) == ([], True)
+    assert list_warnings(user) == []
+    assert gets_secret(user)
 
 
 @pytest.mark.long
@@ -377,7 +379,8 @@ def test_check_and_doctor_name_a_hook_of_another_home(user, tmp_path):
     (warning,) = list_warnings(user)
     assert "was turned on for another home directory" in user.do("doctor")
     follow_hint(user, warning)
-    assert (list_warnings(user), gets_secret(user)) == ([], True)
+    assert list_warnings(user) == []
+    assert gets_secret(user)
 
 
 def run_as_agent(user, script):

@@ -119,7 +119,8 @@ def test_a_value_that_the_team_has_replaced_is_never_newer(tmp_path):
         said = " ".join(f"{done.out.decode()} {done.err}".split())
         assert "newer" not in said
         assert "fw team push" not in said, said
-        assert ("the team has replaced" in said, "is outdated" in said) == (line.startswith("import"), line == "status")
+        assert ("the team has replaced" in said) == line.startswith("import")
+        assert ("is outdated" in said) == (line == "status")
     assert "is outdated" not in alice.fw("setup").err
     for command in re.findall("`fw (team pull [^`]*)`", said):
         alice.do(command)

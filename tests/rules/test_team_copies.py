@@ -141,7 +141,9 @@ def test_a_copy_from_a_branch_is_neither_used_nor_pushed_on_main(load):
     team = load(start_branch)
     team.alice.share(NEW)
     git(team, "git commit -qam change; git switch -q main")
-    assert (team.alice.do(GET), team.alice.push().status, team.deployed) == (LIVE, NEEDS_ATTENTION, LIVE)
+    assert team.alice.do(GET) == LIVE
+    assert team.alice.push().status == NEEDS_ATTENTION
+    assert team.deployed == LIVE
     for line in ("team trust --yes", f"team pull API_KEY {PRODUCTION}"):
         team.alice.do(line)
     assert team.alice.read_own() == LIVE
@@ -166,7 +168,8 @@ def test_setting_a_value_for_the_team_makes_no_personal_copy(load, line):
     name = line.split()[-1]
     carol.env["VISUAL"] = f"""sh -c 'printf {NEW} > "$0"'"""
     assert carol.answer(line, *([NEW] if line.startswith("set") else []), "y").status == 0
-    assert (carol.do(f"get {name}"), carol.fw(f"delete {name}").status) == (NEW, 3)
+    assert carol.do(f"get {name}") == NEW
+    assert carol.fw(f"delete {name}").status == 3
 
 
 def test_setting_a_new_value_for_the_team_adds_its_dotenv_line(load):
@@ -178,7 +181,9 @@ def test_setting_a_new_value_for_the_team_adds_its_dotenv_line(load):
 def test_a_value_that_the_team_file_rejects_is_kept(load):
     team = load()
     done = team.carol.answer("set API_KEY", NEW, lambda: team.alice.share(OTHER, ""), "y")
-    assert (done.status, team.carol.read_own(""), team.carol.read("--store team")) == (CONFLICT, NEW, OTHER)
+    assert done.status == CONFLICT
+    assert team.carol.read_own("") == NEW
+    assert team.carol.read("--store team") == OTHER
 
 
 # --- renaming ---

@@ -110,7 +110,8 @@ def test_the_answer_decides_which_values_change(load, answer, own, shared):
 def test_a_new_variable_is_shared_only_after_a_yes(load, answer, is_shared):
     alice = load().alice
     alice.answer("set NEW_KEY", NEW, answer)
-    assert (alice.read("", "NEW_KEY"), alice.fw(f"get NEW_KEY {IN_TEAM}").status == 0) == (NEW, is_shared)
+    assert alice.read("", "NEW_KEY") == NEW
+    assert (alice.fw(f"get NEW_KEY {IN_TEAM}").status == 0) == is_shared
 
 
 @pytest.mark.parametrize(("answer", "shared"), [("y", NEW), ("mine", DEVELOPMENT)])
@@ -215,7 +216,8 @@ def test_only_an_edit_keeps_the_team_s_past_expiry_date(load, line, answers):
     with patch.object(team_offer, "datetime", Mock(now=lambda zone: datetime.max.replace(tzinfo=zone))):
         alice.answer(line, *answers)
     (entry,) = json.loads(alice.do(f"list api-key --json {IN_TEAM}"))
-    assert (alice.read(IN_TEAM), bool(entry["expires"])) == (NEW, line == EDIT)
+    assert alice.read(IN_TEAM) == NEW
+    assert bool(entry["expires"]) == (line == EDIT)
 
 
 @pytest.mark.parametrize("line", [SET, "set NEW_KEY"])

@@ -227,7 +227,9 @@ def test_find_older_changes_detects_a_newer_entry_or_manifest_elsewhere(
 def test_a_development_copy_does_not_replace_an_unreadable_value(load, lose_access):
     carol = load(give_carol_a_copy, lose_access).carol
     done = carol.fw(f"get API_KEY {PRODUCTION}")
-    assert (done.status != 0, done.out, carol.read("")) == (True, b"", DEVELOPMENT)
+    assert done.status != 0
+    assert done.out == b""
+    assert carol.read("") == DEVELOPMENT
 
 
 def test_a_member_gets_the_profile_s_value_not_the_development_copy(load):

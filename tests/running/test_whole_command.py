@@ -76,7 +76,8 @@ def test_npm_restarts_and_ends_with_its_server(shop: CommandLine, start: Start, 
     first, _ = line(process).split()
     _change(shop)
     second, token = line(process).split()
-    assert (token, lives(int(first))) == (b"made-up-2", False)
+    assert token == b"made-up-2"
+    assert not lives(int(first))
     process.terminate()
     process.wait(WAIT_TIMEOUT)
     assert not lives(int(second))

@@ -226,7 +226,8 @@ def test_an_unclear_vercel_target_is_rejected(options, error):
 )
 def test_vercel_changes_only_the_environments_own_variable(row, is_listed, is_protected):
     vercel = open_vercel(**row)
-    assert (bool(vercel.listing), bool(vercel.host.find_change_problem("KEY"))) == (is_listed, is_protected)
+    assert bool(vercel.listing) == is_listed
+    assert bool(vercel.host.find_change_problem("KEY")) == is_protected
 
 
 @pytest.mark.parametrize(

@@ -191,7 +191,8 @@ def test_an_older_value_needs_both_only_and_force(local, flags, expected):
 )
 def test_a_skip_is_harmless_only_if_the_profile_has_no_such_secret(local, host, is_harmless):
     step = _make_step(local, host, "")
-    assert (step.action, step.is_outdated) == ("skip", not is_harmless)
+    assert step.action == "skip"
+    assert step.is_outdated == (not is_harmless)
     assert _make_step(local, host, "--only").is_outdated
 
 

@@ -90,7 +90,8 @@ def test_the_plan_shows_a_harmless_change_and_an_exposed_value(shop, monkeypatch
     monkeypatch.setattr(MemoryHost, "describe_loss", lambda *_: "trimmed")
     monkeypatch.setattr(values, "find_exposed_variables", lambda _, variables: answer(list(variables)))
     shop.push()
-    assert (shop.details, "KEY, MAIL" in shop.messages) == (dict.fromkeys(PUSHED, "trimmed"), True)
+    assert shop.details == dict.fromkeys(PUSHED, "trimmed")
+    assert "KEY, MAIL" in shop.messages
 
 
 def test_a_protected_value_is_unlocked_and_checked_for_an_update(shop):

@@ -83,7 +83,9 @@ def test_only_the_password_changes(server: Postgres, form: str) -> None:
     assert accepts(server, FIRST) is False
     assert accepts(server, password) is True
     assert main(["rotate", "--undo", "database", "--service", SERVICE]) == 0
-    assert (stored(ref), accepts(server, FIRST), accepts(server, password)) == (first, True, False)
+    assert stored(ref) == first
+    assert accepts(server, FIRST)
+    assert not accepts(server, password)
 
 
 @pytest.mark.long

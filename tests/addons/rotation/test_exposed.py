@@ -53,7 +53,9 @@ def test_yes_replaces_and_pushes_but_revoking_needs_no_wait(team: Offboarding, n
     assert team.valid == {new}, done
     assert FINISHED in done.err, done
     assert "warning" not in done.err, done
-    assert (read_value(user), is_in_status(user), user.fw("run -- true").err) == (new, False, "")
+    assert read_value(user) == new
+    assert not is_in_status(user)
+    assert user.fw("run -- true").err == ""
 
 
 @pytest.mark.long

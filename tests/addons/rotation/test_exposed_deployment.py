@@ -73,7 +73,9 @@ class Shop:
     def check_finished(self) -> None:
         machine = self.machine
         self.check_app()
-        assert (self.outages, self.logs_in(self.leaked)) == ([], False)
+        leak_works = self.logs_in(self.leaked)
+        assert self.outages == []
+        assert not leak_works
         for store in ("vault", "team"):
             assert machine.check("fw", "get", "DATABASE_URL", *PRODUCTION, "--store", store).strip() == self.running
         assert machine.run("fw", "get", "DATABASE_URL", *PRODUCTION, env=self.bob).out == b""

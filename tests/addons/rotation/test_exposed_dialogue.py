@@ -69,7 +69,9 @@ def test_secret_redeclared_as_public_is_removed_from_the_checklist(manual: Offbo
         alice.do(f"delete API_KEY {options}")
     alice.do(f"project add API_KEY --public --default {LIVE}")
     alice.do(f"push --forget --only API_KEY {PRODUCTION}")
-    assert (read_steps(alice), alice.fw(EXPOSED).status, manual.deployed) == ({}, 0, LIVE)
+    assert read_steps(alice) == {}
+    assert alice.fw(EXPOSED).status == 0
+    assert manual.deployed == LIVE
     done = alice.fw("status")
     assert "API_KEY" not in done.out.decode() + done.err, done
     alice.share()

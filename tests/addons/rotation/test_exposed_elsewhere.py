@@ -160,7 +160,8 @@ def test_storing_an_exposed_value_warns(load, store, value):
     alice = load(remove_bob, replace_in_team).alice
     alice.do(f"set API_KEY {PRODUCTION}", NEW)
     said = alice.fw(f"set API_KEY {PRODUCTION} --store {store}", value).err
-    assert ("--exposed" in said, "`fw push" in said) == (value == LIVE, value != LIVE)
+    assert ("--exposed" in said) == (value == LIVE)
+    assert ("`fw push" in said) == (value != LIVE)
 
 
 def test_sharing_an_exposed_value_warns(load):

@@ -104,7 +104,10 @@ def test_a_target_with_one_value_is_not_changed_unattended(shop: Offboarding) ->
     (shop.root / "single").touch()
     make_due(shop)
     done = alice.fw(TIMER)
-    assert (done.status, shop.valid, read_value(alice), HOST in done.err) == (22, {LIVE}, LIVE, True), done
+    assert done.status == 22, done
+    assert shop.valid == {LIVE}, done
+    assert read_value(alice) == LIVE, done
+    assert HOST in done.err, done
     assert json.loads(alice.do(f"{ROTATE} --status --json"))["rotations"] == []
     follow(alice, done.err, "--yes")
     assert shop.valid == {read_value(alice)} != {LIVE}

@@ -68,7 +68,8 @@ def test_an_unverified_mysql_server_is_rejected_before_the_change(server: Databa
     if server.is_mysql:
         with pytest.raises(PlatformError, match=r"not trusted.* add ssl-mode=VERIFY_IDENTITY&ssl-ca=FILE"):
             run(rotations().rotate(task))
-        assert (stored(ref), server.client(url)) == (url, True)
+        assert stored(ref) == url
+        assert server.client(url)
     else:
         assert run(rotations().rotate(task)).stage is Stage.DONE
 
@@ -85,12 +86,16 @@ def test_rotate_changes_the_password_and_undo_restores_it(server: Database) -> N
     assert server.client(second)
     if journal.stage is not Stage.DONE:
         journal = run(mine.resume(journal, waits=False))
-    assert (journal.stage, server.client(first), server.client(second)) == (Stage.DONE, False, True)
+    assert journal.stage == Stage.DONE
+    assert not server.client(first)
+    assert server.client(second)
     log = (server.folder / "general").read_text()
     assert f"alter user 'app'@'localhost' identified {'with' if server.is_mysql else 'via'} {server.plugin}" in log
     assert parse_login(second).password not in log
     run(mine.undo(journal))
-    assert (stored(ref), server.client(first), server.client(second)) == (first, True, False)
+    assert stored(ref) == first
+    assert server.client(first)
+    assert not server.client(second)
 
 
 @pytest.mark.long
@@ -137,7 +142,8 @@ def test_password_set_by_someone_else_stays_valid_during_the_overlap(server: Dat
     ref = store("login", first)
     mine = rotations()
     journal = run(mine.rotate(RotationTask(ref, "mariadb", server.options, overlap=3600)))
-    assert (server.accepts(third), server.accepts(stored(ref))) == (server.overlap, True)
+    assert server.accepts(third) == server.overlap
+    assert server.accepts(stored(ref))
     if server.overlap:
         run(mine.resume(journal, waits=False))
     assert server.accepts(first) is False
@@ -238,7 +244,8 @@ def test_rotate_fails_on_a_read_only_server_or_a_passwordless_account(server: Da
                 run(mine.rotate(task))
         finally:
             session.query("set global read_only = 0")
-        assert (stored(ref), server.accepts(url)) == (url, True)
+        assert stored(ref) == url
+        assert server.accepts(url)
         session.query("alter user app@localhost identified by ''")
     with pytest.raises(ConflictError, match="'app'@'localhost' has no password"):
         run(mine.rotate(task))

@@ -209,4 +209,5 @@ def test_a_token_with_policies_from_an_identity_is_kept(server: Development) -> 
     ref = store("token", token)
     with pytest.raises(ConflictError, match="extra policies from an identity"):
         run(rotations().rotate(RotationTask(ref, "openbao", {"admin": "admin"})))
-    assert (stored(ref), Credential(server, "token").accepts(token)) == (token, True)
+    assert stored(ref) == token
+    assert Credential(server, "token").accepts(token)

@@ -102,11 +102,15 @@ def test_rotate_changes_the_password_and_undo_restores_it(server: Postgres, way:
     mine = rotations()
     journal = run(mine.rotate(RotationTask(ref, "postgresql", role.options)))
     second = stored(ref)
-    assert (journal.stage, _psql(first), _psql(second)) == (Stage.DONE, False, True)
+    assert journal.stage == Stage.DONE
+    assert not _psql(first)
+    assert _psql(second)
     assert parse_login(second).password not in server.log
     assert "SCRAM-SHA-256$" in server.log
     run(mine.undo(journal))
-    assert (stored(ref), _psql(first), _psql(second)) == (first, True, False)
+    assert stored(ref) == first
+    assert _psql(first)
+    assert not _psql(second)
 
 
 @pytest.mark.parametrize(
@@ -349,7 +353,9 @@ def test_rotate_changes_nothing_if_the_server_rejects_hashed_passwords(
         run(mine.rotate(RotationTask(ref := store("login", first), "postgresql", {})))
     assert "Neon console" in (caught.value.hint or "")
     assert ["SCRAM-SHA-256$" in text for text in sent if text.startswith("alter role")] == [True]
-    assert (stored(ref), role.accepts(first), run(mine.journals())) == (first, True, [])
+    assert stored(ref) == first
+    assert role.accepts(first)
+    assert run(mine.journals()) == []
 
 
 @pytest.mark.external
@@ -406,7 +412,9 @@ def test_rotate_through_pgbouncer_works_with_auth_query_but_not_auth_file(server
         else:
             with pytest.raises(ConflictError, match="does not accept the new value; nothing was changed"):
                 run(rotations().rotate(RotationTask(ref, "postgresql", {})))
-            assert (stored(ref), _psql(server.url(login)), run(rotations().journals())) == (url, True, [])
+            assert stored(ref) == url
+            assert _psql(server.url(login))
+            assert run(rotations().journals()) == []
 
 
 @pytest.mark.long
@@ -458,7 +466,8 @@ def test_an_expired_role_keeps_its_password(server: Postgres) -> None:
             run(rotations().rotate(RotationTask(ref, "postgresql", role.options)))
     finally:
         server.query("alter role app valid until 'infinity'")
-    assert (stored(ref), role.accepts(url)) == (url, True)
+    assert stored(ref) == url
+    assert role.accepts(url)
 
 
 @pytest.mark.external
@@ -468,7 +477,8 @@ def test_a_rejected_certificate_does_not_lead_to_a_connection_without_tls(server
     ref = store("login", url)
     with pytest.raises(PlatformError, match="is not trusted"):
         run(rotations().rotate(RotationTask(ref, "postgresql", {})))
-    assert (stored(ref), role.accepts(url)) == (url, True)
+    assert stored(ref) == url
+    assert role.accepts(url)
 
 
 @pytest.mark.external
@@ -482,4 +492,5 @@ def test_a_server_that_asks_for_no_password_cannot_confirm_a_new_one(server: Pos
             run(rotations().rotate(RotationTask(ref, "postgresql", {})))
     finally:
         server.allow("scram-sha-256")
-    assert (stored(ref), role.accepts(url)) == (url, True)
+    assert stored(ref) == url
+    assert role.accepts(url)

@@ -95,7 +95,8 @@ def test_rotate_fails_with_a_hint_if_the_role_has_expired(server: Postgres) -> N
     with pytest.raises(ConflictError, match="the password of app expired at 2020-01-01") as raised:
         run(mine.rotate(RotationTask(ref, "postgresql", {"admin": "admin"})))
     server.query(str(raised.value.hint).split("`")[1])
-    assert (run(mine.journals()), accepts(server, FIRST)) == ([], True)
+    assert run(mine.journals()) == []
+    assert accepts(server, FIRST)
 
 
 def test_ending_sessions_needs_pg_signal_backend_only_with_alternating_roles(server: Postgres) -> None:

@@ -42,7 +42,8 @@ def test_a_script_undoes_the_default_profile_with_a_warning(alice: Colleague) ->
     assert done.status == 0
     assert UNDO_PRODUCTION in done.err
     assert "old value of API_KEY." in done.err
-    assert (read_value(alice, ""), read_value(alice) == LIVE) == (DEVELOPMENT, False)
+    assert read_value(alice, "") == DEVELOPMENT
+    assert read_value(alice) != LIVE
 
 
 @pytest.mark.parametrize("selection", ["API_KEY", "--profile default"])
@@ -50,7 +51,8 @@ def test_a_name_or_a_profile_selects_what_to_undo(alice: Colleague, selection: s
     alice.do(ROTATE)
     alice.do(f"{ROTATE} {PRODUCTION}")
     assert "old value of API_KEY." in alice.fw(f"rotate --undo {selection}").err
-    assert (read_value(alice, ""), read_value(alice) == LIVE) == (DEVELOPMENT, False)
+    assert read_value(alice, "") == DEVELOPMENT
+    assert read_value(alice) != LIVE
     done = alice.fw("rotate --undo")
     assert done.status == 3, done
     assert UNDO_PRODUCTION in done.err, done

@@ -133,7 +133,9 @@ def test_administrator_can_rotate_its_own_password(server: Server) -> None:
     first = server.url(Login("boss", "made-up"))
     ref, user, mine = store("login", first), User(server), rotations()
     journal = run(mine.rotate(RotationTask(ref, "rabbitmq", {"management": user.options["management"]}, leaked=True)))
-    assert (journal.stage, user.accepts(first), user.accepts(stored(ref))) == (Stage.DONE, False, True)
+    assert journal.stage == Stage.DONE
+    assert not user.accepts(first)
+    assert user.accepts(stored(ref))
 
 
 @pytest.mark.release

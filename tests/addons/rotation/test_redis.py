@@ -125,9 +125,13 @@ def test_rotated_password_survives_a_restart_and_can_be_undone(server: Server) -
     assert parse_login(second).password not in heard
     server.process.stop()
     server.start()
-    assert (journal.stage, _client(first), _client(second)) == (Stage.DONE, False, True)
+    assert journal.stage == Stage.DONE
+    assert not _client(first)
+    assert _client(second)
     run(mine.undo(journal))
-    assert (stored(ref), _client(first), _client(second)) == (first, True, False)
+    assert stored(ref) == first
+    assert _client(first)
+    assert not _client(second)
 
 
 @pytest.mark.long
@@ -196,7 +200,9 @@ def test_rotate_fails_if_the_server_would_lose_the_password_on_restart(
         said = capfd.readouterr().err
         assert "would lose the new password on restart" in said
         assert "fw rotate NAME --driver by-hand" in said
-    assert (stored(ref), _client(url), run(rotations().journals())) == (url, True, [])
+    assert stored(ref) == url
+    assert _client(url)
+    assert run(rotations().journals()) == []
 
 
 @pytest.mark.parametrize("where", ["file", "command line"])
@@ -237,7 +243,9 @@ def test_rotate_fails_if_config_rewrite_would_break_a_restart(
     ref = store("cache", url)
     with pytest.raises(ConflictError, match="could prevent the server from restarting"):
         run(rotations().rotate(RotationTask(ref, "redis", {})))
-    assert (stored(ref), config.read_text(), _client(url)) == (url, text, True)
+    assert stored(ref) == url
+    assert config.read_text() == text
+    assert _client(url)
     assert _client(other(str(config), *words))
 
 
@@ -266,7 +274,8 @@ def test_rotate_fails_if_the_config_file_is_not_writable(other: Callable[..., st
     ref = store("cache", url)
     with pytest.raises(ConflictError, match="cannot save its configuration, so it would lose the new password"):
         run(rotations().rotate(RotationTask(ref, "redis", {})))
-    assert (stored(ref), _client(url)) == (url, True)
+    assert stored(ref) == url
+    assert _client(url)
 
 
 def test_rotate_fails_for_a_user_without_a_password(other: Callable[..., str], tmp_path: Path) -> None:

@@ -62,12 +62,15 @@ def test_rotate_replaces_the_key_and_undo_restores_it(server: Server) -> None:
     assert server.accepts(first)
     assert server.accepts(second)
     journal = run(mine.resume(journal, waits=False))
-    assert (journal.stage, server.accepts(first)) == (Stage.DONE, False)
+    assert journal.stage == Stage.DONE
+    assert not server.accepts(first)
     kept = server.keys.read_text()
     assert kept.startswith("# made up\n" + _OPTIONS)
     assert kept.count("\n") == 2
     run(mine.undo(journal))
-    assert (stored(ref), server.accepts(first), server.accepts(second)) == (first, True, False)
+    assert stored(ref) == first
+    assert server.accepts(first)
+    assert not server.accepts(second)
 
 
 @pytest.mark.long
@@ -76,7 +79,8 @@ def test_after_a_leak_sessions_end(server: Server) -> None:
     with server.session(stored(ref)) as session:
         journal = run(rotations().rotate(RotationTask(ref, "ssh", server.options, leaked=True)))
         assert session.wait(timeout=60) == 255  # ssh's own status: the connection is gone
-    assert (journal.stage, server.accepts(stored(ref))) == (Stage.DONE, True)
+    assert journal.stage == Stage.DONE
+    assert server.accepts(stored(ref))
 
 
 @pytest.mark.long
@@ -146,9 +150,8 @@ def test_editing_authorized_keys_keeps_its_symlink_and_permissions(tmp_path: Pat
     link.symlink_to("kept/keys")
     words = {"_ADD": ["new", "valid"], "_REMOVE": ["old", "valid"]}[script]
     subprocess.run(["sh", "-c", getattr(ssh, script), "sh", str(link), *words], timeout=60, check=True)
-    assert ("new" in file.read_text(), "old" in file.read_text()) == (
-        (True, True) if script == "_ADD" else (False, False)
-    )
+    assert ("new" in file.read_text()) == (script == "_ADD")
+    assert ("old" in file.read_text()) == (script == "_ADD")
     assert link.is_symlink() is True
     assert file.stat().st_mode & 0o777 == 0o640
     assert [path.name for path in file.parent.iterdir()] == ["keys"]

@@ -63,7 +63,9 @@ def test_rotate_changes_nothing_if_the_target_rejects_the_new_value(door: Door) 
     door.trouble = {"refuses the new one": True}
     with pytest.raises(ConflictError, match="does not accept the new value; nothing was changed"):
         run(mine.rotate(_task(ref)))
-    assert (stored(ref), door.accepts(first), run(mine.journals())) == (first, True, [])
+    assert stored(ref) == first
+    assert door.accepts(first)
+    assert run(mine.journals()) == []
 
 
 @pytest.mark.parametrize("at", ["before install", "after install"])
@@ -105,10 +107,13 @@ def test_both_values_stay_valid_until_the_overlap_ends(tmp_path: Path) -> None:
         later = rotations(door.make, now)
         journal = run(later.resume(journal))
         later.close()
-        assert (journal.items[0].state, door.accepts(first)) == (state, True)
+        assert journal.items[0].state == state
+        assert door.accepts(first)
     assert stored(ref) != first
     journal = run(rotations(door.make, NOW + 3660).resume(journal))
-    assert (journal.stage, door.accepts(first), door.accepts(stored(ref))) == (Stage.DONE, False, True)
+    assert journal.stage == Stage.DONE
+    assert not door.accepts(first)
+    assert door.accepts(stored(ref))
 
 
 def test_resume_does_not_revoke_an_old_value_that_was_restored(tmp_path: Path) -> None:
@@ -140,7 +145,9 @@ def test_a_value_that_somebody_has_stored_meanwhile_is_not_overwritten(tmp_path:
             run(flow)
         assert stored(ref) == "a third one"
     run(mine.undo(journal, force=True))
-    assert (stored(ref), door.accepts(first), run(mine.journals())) == (first, True, [])
+    assert stored(ref) == first
+    assert door.accepts(first)
+    assert run(mine.journals()) == []
 
 
 def test_also_updates_every_listed_entry_and_undo_restores_them(door: Door) -> None:
@@ -157,7 +164,9 @@ def test_also_updates_every_listed_entry_and_undo_restores_them(door: Door) -> N
     }
     run(mine.undo(journal))  # although it is done
     assert {name: stored(Ref(ref.service, name)) for name in texts} == texts
-    assert (stored(ref), door.accepts(first), door.accepts(new)) == (first, True, False)
+    assert stored(ref) == first
+    assert door.accepts(first)
+    assert not door.accepts(new)
     store("other", "something else")
     with pytest.raises(FactoryWagerError, match="other: this secret does not contain the value of login"):
         run(mine.rotate(_task(ref, also=("other",))))
@@ -268,7 +277,9 @@ def test_a_rotation_that_a_backup_brought_back_leaves_a_later_value_valid(door: 
     assert f"rotate --undo --service {ref.service} login` to keep that value" in str(raised.value.hint)
     assert door.accepts(later)
     assert run(mine.undo(journal)) is False
-    assert (stored(ref), door.accepts(later), run(mine.journals())) == (later, True, [])
+    assert stored(ref) == later
+    assert door.accepts(later)
+    assert run(mine.journals()) == []
 
 
 def _interrupted(self: RotationMachine, new: Secret, *, back: bool) -> Flow[None]:

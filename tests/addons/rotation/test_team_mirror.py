@@ -187,14 +187,16 @@ def test_undo_does_not_skip_another_profiles_later_rotation(load):
     alice = load(rotate_both).alice
     assert alice.answer("rotate --undo").status == CONFLICT
     assert PRODUCTION in alice.fw("rotate --undo").err
-    assert (alice.read_own(""), alice.read() == LIVE) == (DEVELOPMENT, False)
+    assert alice.read_own("") == DEVELOPMENT
+    assert alice.read() != LIVE
 
 
 @pytest.mark.parametrize("selection", ["API_KEY", "--profile default"])
 def test_an_undo_changes_only_the_selected_profile(load, selection):
     alice = load(rotate_both).alice
     alice.answer(f"rotate --undo {selection}")
-    assert (alice.read_own(""), alice.read() == LIVE) == (DEVELOPMENT, False)
+    assert alice.read_own("") == DEVELOPMENT
+    assert alice.read() != LIVE
 
 
 def test_an_undo_changes_no_inherited_or_other_secret(load):

@@ -13,4 +13,6 @@ def check_rotation(value: str, error: str, capfd: pytest.CaptureFixture[str], *o
     ref = store("url", value)
     status = main(["--store", "vault", "rotate", "url", "--service", SERVICE, *options])
     said = capfd.readouterr().err
-    assert (status != 0, stored(ref) == value, error in said) == (bool(error), bool(error), True), said
+    assert (status != 0) == bool(error), said
+    assert (stored(ref) == value) == bool(error), said
+    assert error in said, said

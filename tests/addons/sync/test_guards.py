@@ -141,7 +141,8 @@ def test_equal_values_and_deletions_are_remembered(machine, other):
 )
 def test_sync_pushes_nothing_in_a_dry_run_or_if_options_or_manifest_forbid_it(secrets, manifest, options, status):
     declare(manifest)
-    assert (fw(f"store sync {options}").status, secrets.get("remote", "ours")) == (status, None)
+    assert fw(f"store sync {options}").status == status
+    assert secrets.get("remote", "ours") is None
 
 
 def test_nothing_is_pulled_or_deleted_unless_the_manifest_allows_it(secrets):

@@ -58,4 +58,5 @@ def test_watch_resubscribes_after_the_local_store_was_unavailable(monkeypatch: p
     monkeypatch.setattr(sync_watch, "_RETRY_DELAY", 0)
     changed = threading.Event()
     sync_watch._watch_local_changes(SimpleNamespace(run=run, operations=SimpleNamespace(watch=watch)), changed)
-    assert (answers, changed.is_set()) == ([], True)
+    assert answers == []
+    assert changed.is_set()

@@ -51,7 +51,8 @@ def answer_at_terminal(monkeypatch, *, agrees):
 def test_delete_protect_and_copy_write_only_after_confirmation(store, monkeypatch, line):
     before = store.access.stamp()
     answer_at_terminal(monkeypatch, agrees=False)
-    assert (fw(line).status, store.access.stamp()) == (CanceledError.exit_status, before)
+    assert fw(line).status == CanceledError.exit_status
+    assert store.access.stamp() == before
 
     answer_at_terminal(monkeypatch, agrees=True)
     assert fw(f"{line} --dry-run").status == 0

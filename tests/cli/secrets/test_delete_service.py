@@ -47,7 +47,9 @@ def test_delete_all_deletes_nothing_without_a_service_and_confirmation(
     filled: CommandLine, line: str, status: int, message: str
 ) -> None:
     done = filled("delete", *line.split(), env={"FACTORYWAGER_SERVICE": "local.shop"})
-    assert (done.status, message in done.err, _count(filled)) == (status, True, 4), done.err
+    assert done.status == status, done.err
+    assert message in done.err, done.err
+    assert _count(filled) == 4, done.err
 
 
 def test_deleting_an_internal_service_requires_the_internal_flag(command: CommandLine) -> None:
@@ -63,4 +65,5 @@ def test_a_terminal_shows_the_names_and_asks(filled: CommandLine, answer: str, l
     terminal = Terminal(line, env={**filled.env, "NO_COLOR": "1"}, directory=filled.directory)
     terminal.expect("a, b?")
     terminal.type(answer)
-    assert (terminal.end() == 0, _count(filled)) == (answer == "y\n", left)
+    assert (terminal.end() == 0) == (answer == "y\n")
+    assert _count(filled) == left

@@ -35,7 +35,8 @@ def test_team_add_grants_a_profile_only_with_an_explicit_option(restricted, tmp_
     assert "dave cannot read production" in done.err
     alice.share()
     dave.clone()
-    assert (dave.do("get API_KEY"), dave.fw(GET).status) == (f"{DEVELOPMENT}\n", 4)
+    assert dave.do("get API_KEY") == f"{DEVELOPMENT}\n"
+    assert dave.fw(GET).status == 4
     alice.do("team add dave --profile production")
     alice.share()
     dave.git("pull -q")
@@ -54,7 +55,8 @@ def test_a_new_member_is_added_to_both_files(restricted, tmp_path):
         (alice, f"{line} --dry-run", 0),
     ):
         before = person.read_files()
-        assert (person.fw(words).status, person.read_files()) == (status, before), words
+        assert person.fw(words).status == status, words
+        assert person.read_files() == before, words
     alice.do(line)
     assert list_members(alice) == (["alice", "bob", "carol", "dave"], ["alice", "bob", "dave"])
 
@@ -80,7 +82,8 @@ def test_a_member_is_removed_from_one_profile(restricted):
     alice.push_value(NEW)
     alice.share()
     bob.git("pull -q")
-    assert (bob.do("get API_KEY"), bob.fw(GET).status) == (f"{DEVELOPMENT}\n", 4)
+    assert bob.do("get API_KEY") == f"{DEVELOPMENT}\n"
+    assert bob.fw(GET).status == 4
 
 
 @pytest.mark.parametrize("profile", ["default", "default,production", ""])

@@ -81,7 +81,8 @@ def add_project(team, folder: str, text: str) -> Path:
 def test_a_restriction_that_would_not_work_changes_no_file(shop, words, old, new, status):
     shop.manifest.write_text(shop.manifest.read_text().replace(old, new))
     before = read_files(shop)
-    assert (shop.alice.fw(f"team restrict {words}").status, read_files(shop)) == (status, before)
+    assert shop.alice.fw(f"team restrict {words}").status == status
+    assert read_files(shop) == before
 
 
 def test_secrets_are_not_moved_to_a_file_that_git_ignores(shop):

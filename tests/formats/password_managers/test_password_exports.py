@@ -39,7 +39,8 @@ def test_keepass_escapes_are_read(password: str, encoding: str) -> None:
     written = password.replace("\\", "\\\\").replace('"', '\\"')
     raw = f'{KEEPASS}"Wiki","bob","{written}","",""\r\n'.encode(encoding)
     (found,) = _read_secrets(raw).values()
-    assert (found.value, bool(found.remarks)) == (password, "\\" in password)
+    assert found.value == password
+    assert bool(found.remarks) == ("\\" in password)
     assert _read_values(rewrite_values(raw, [(found, "a\\b")])) == {"Wiki.Password": "a\\b"}
 
 
@@ -55,7 +56,8 @@ def test_keepass_escapes_are_read(password: str, encoding: str) -> None:
 )
 def test_backslashes_that_are_not_keepass_escapes_are_kept(text: str, password: str, warns: bool) -> None:
     found = _read_secrets(text)["Wiki.Password"]
-    assert (found.value, bool(found.remarks)) == (password, warns)
+    assert found.value == password
+    assert bool(found.remarks) == warns
 
 
 @pytest.mark.long

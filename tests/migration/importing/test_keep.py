@@ -36,7 +36,8 @@ def read_all(command: CommandLine) -> list[object]:
 
 def check_is_left_alone(command: CommandLine) -> None:
     import_files(command, {}, *FILES)
-    assert (f"MAP_TOKEN={MAP}\n" in read(command, ".env"), f"={MAP}2\n" in read(command, ".env.production")) == (1, 1)
+    assert f"MAP_TOKEN={MAP}\n" in read(command, ".env")
+    assert f"={MAP}2\n" in read(command, ".env.production")
     for words in ("check", "status", "setup", "run -- true", "run --profile production -- true"):
         done = command(*words.split())
         assert done.status == 0, words

@@ -220,7 +220,8 @@ def test_a_typed_value_of_an_app_is_not_overwritten_by_its_entry(shop):
 def test_an_app_gets_a_shared_secret_only_in_place_of_its_sample(shop, line, shared):
     set_up_app(shop, line, shared)
     output = shop.fw(LEAVE)
-    assert (read(shop, "web/.env"), LINE in read(shop, ".env")) == (line.replace("changeme", SECRET), True)
+    assert read(shop, "web/.env") == line.replace("changeme", SECRET)
+    assert LINE in read(shop, ".env")
     assert ("KEY" in output) == ("changeme" not in line)  # the app will not get it without `fw run`
 
 

@@ -171,4 +171,5 @@ def test_import_warns_exactly_if_direnv_will_get_a_different_value(command: Comm
     before, _ = start(command, line, prefix="")
     output = "".join(start(command, "$RUN import --yes", prefix=RUN.removesuffix(" run --")))
     is_same = start(command, line)[0] == before
-    assert ("same values" in output, "direnv may" in output) == (is_same, not is_same)
+    assert ("same values" in output) == is_same
+    assert ("direnv may" in output) == (not is_same)

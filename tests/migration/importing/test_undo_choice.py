@@ -79,7 +79,8 @@ def test_a_later_import_of_another_project_stays(shop, monkeypatch, line, is_int
     if line.startswith(UNDO):
         assert "../other" not in shop.fw(f"{line} --dry-run")
     shop.fw(line)
-    assert (read(shop, ".env.local"), SECRET in read(shop, "../other/.env")) == (FILES[".env.local"], False)
+    assert read(shop, ".env.local") == FILES[".env.local"]
+    assert SECRET not in read(shop, "../other/.env")
     assert shop.read_store()["local.other/api-token"] == SECRET
 
 

@@ -75,7 +75,8 @@ def test_compose_stops_without_run(user: User, compose: str) -> None:
     output = read_output(user, "import")
     assert EFFECT in output
     assert "silently" not in output
-    assert (list_guarded(user), is_stopped(user)) == (["SESSION_SECRET"], True)
+    assert list_guarded(user) == ["SESSION_SECRET"]
+    assert is_stopped(user)
     assert read_service(user) == before
     assert "warning" not in read_output(user, "check")
     imported = read_dotenv(user)

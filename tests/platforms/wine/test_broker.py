@@ -171,7 +171,9 @@ def test_clients_that_reset_do_not_stop_the_broker_or_show_in_the_output(shop: W
         "say(get(f'{API}/user'))\n"
     )
     done = shop.behind(CLIENT + code, "--quiet")
-    assert (done.status, json.loads(done.out), drop_wine_notices(done.err)) == (0, [ADA], "")
+    assert done.status == 0
+    assert json.loads(done.out) == [ADA]
+    assert drop_wine_notices(done.err) == ""
 
 
 def test_the_bundle_is_removed_when_run_is_killed(shop: WindowsShop) -> None:

@@ -42,7 +42,9 @@ def project(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Wind
 def test_consent_is_needed_and_a_console_asks_for_it(project: WindowsProject) -> None:
     command = project.script("print('started')")
     done = project.fw("run", "--", *command)
-    assert (done.status, done.out, project.list_temporary_files()) == (17, b"", []), done
+    assert done.status == 17, done
+    assert done.out == b"", done
+    assert project.list_temporary_files() == [], done
     assert "Key_Path: Windows has no in-memory directory" in done.err
     assert "--allow-disk, or set FACTORYWAGER_ALLOW_DISK=1" in done.err
     console = project.console("run", "--", *command)

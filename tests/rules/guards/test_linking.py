@@ -166,7 +166,8 @@ def test_a_profile_that_inherits_nothing_links_only_in_its_own_file(ada, shop, p
 def test_a_tracked_file_is_edited_only_if_it_has_links(ada, shop, line, after):
     shop.add({".env": f"KEY=\n{line}"}, declare=DECLARED)
     track(ada, ".env")
-    assert (bool(change(ada, "set KEY")), read(shop)) == (LINK not in after, after)
+    assert bool(change(ada, "set KEY")) == (LINK not in after)
+    assert read(shop) == after
 
 
 @pytest.mark.parametrize("default", ["KEY=", "KEY=default"])
@@ -184,7 +185,8 @@ def test_a_tracked_default_is_not_offered_for_replacement(ada, shop, is_tracked)
     ada.sit_at_terminal("yes")
     ada.do("set KEY", NEW)
     was_asked = any("Discard that value" in question for question in ada.questions)
-    assert (was_asked, read(shop)) == ((False, "KEY=typed") if is_tracked else (True, LINK))
+    assert was_asked == (not is_tracked)
+    assert read(shop) == ("KEY=typed" if is_tracked else LINK)
 
 
 @pytest.mark.parametrize("answer", ["no", "yes"])

@@ -74,7 +74,8 @@ def test_an_unrelated_repository_cannot_access_the_service_or_its_profiles(stran
 def test_a_service_that_the_manifest_does_not_name_needs_allow(stranger):
     for allowed in (False, True):
         guard = make_guard(stranger, MANIFEST.replace("local.api", "local.demo"), allowed=allowed)
-        assert (guard.may_reach("local.api"), guard.is_foreign("local.api")) == (allowed, False)
+        assert guard.may_reach("local.api") == allowed
+        assert guard.is_foreign("local.api") is False
         assert attempt(guard, Verb.GET) == "passed"  # the user has named it
 
 

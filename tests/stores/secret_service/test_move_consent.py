@@ -30,7 +30,8 @@ def project(keyring, tmp_path, monkeypatch):
 
 
 def test_nothing_moves_without_yes_or_in_a_dry_run():
-    assert (fw(MOVE).status, count_moved()) == (ArgumentValueError.exit_status, 0)
+    assert fw(MOVE).status == ArgumentValueError.exit_status
+    assert count_moved() == 0
     assert fw(f"{MOVE} --yes --dry-run").status == 0
     assert count_moved() == 0
     assert fw(f"{MOVE} --yes").status == 0
@@ -39,4 +40,5 @@ def test_nothing_moves_without_yes_or_in_a_dry_run():
 
 def test_nothing_moves_into_a_vault_that_is_not_sealed():
     assert fw("store init --mode key-file").status == 0
-    assert (fw(f"{MOVE} --yes").status, count_moved()) == (ConflictError.exit_status, 0)
+    assert fw(f"{MOVE} --yes").status == ConflictError.exit_status
+    assert count_moved() == 0

@@ -112,7 +112,8 @@ def test_repair_leaves_a_working_vault_if_only_a_few_pages_remain(home: Path, si
     os.truncate(database(home), size)
     store = VaultStore(home)
     saved = run(admin(store).repair(terms()))
-    assert (saved.entries, bool(saved.pages or saved.lost)) == ((1, False) if size == 5 * PAGE_SIZE else (0, True))
+    assert saved.entries == (1 if size == 5 * PAGE_SIZE else 0)
+    assert bool(saved.pages or saved.lost) == (size != 5 * PAGE_SIZE)
     put(store, "entry-001", "again")
     assert problems(store) == []
     store.close()

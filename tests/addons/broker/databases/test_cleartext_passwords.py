@@ -104,7 +104,8 @@ def test_postgresql_gets_the_password_only_if_node_postgres_would_send_it(
         with serve(mock_postgresql(authorities[issuer].server(host))) as (port, received):
             url = f"postgresql://app:{PASSWORD}@localhost:{port}/shop?{options.format(ca=authorities['private'].file)}"
             output = connect_with_node(route_through_broker(started, url, port)[1] if is_brokered else url, system)
-        assert (output == "connected", PASSWORD.encode() in b"".join(received)) == (is_trusted, is_trusted), output
+        assert (output == "connected") == is_trusted, output
+        assert (PASSWORD.encode() in b"".join(received)) == is_trusted, output
     assert is_trusted or "add sslmode=verify-full&sslrootcert=FILE to the URL" in output
 
 

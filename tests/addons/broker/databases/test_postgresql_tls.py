@@ -153,7 +153,9 @@ def test_broker_and_rotate_accept_the_same_tls_setups_as_psql(
         monkeypatch.setenv(name, value)
     status = main(["--store", "vault", "rotate", "url", "--service", SERVICE])
     said = capfd.readouterr().err
-    assert (status != 0, stored(ref) == url, error in said) == (bool(error), bool(error), True), said
+    assert (status != 0) == bool(error), said
+    assert (stored(ref) == url) == bool(error), said
+    assert error in said, said
     assert APP.password not in said + brokered.stderr
 
 
@@ -217,7 +219,9 @@ def test_rotate_trusts_system_cas_only_if_the_urls_client_does(
     ref = store("url", value)
     status = main(["--store", "vault", "rotate", "url", "--service", SERVICE, "--driver", "postgresql"])
     said = capfd.readouterr().err
-    assert (status != 0, stored(ref) == value, error in said) == (bool(error), bool(error), True), said
+    assert (status != 0) == bool(error), said
+    assert (stored(ref) == value) == bool(error), said
+    assert error in said, said
 
 
 @pytest.mark.parametrize("password", ["soft\u00adhyphen", "no\u00a0break", "\U0001f511\ufb01", "tab\there"])

@@ -91,7 +91,8 @@ def test_response_without_a_body_ends_after_its_headers(
     client = running.client()
     for _ in range(2):
         answer = ask(client, method, "/empty", KEY)
-        assert (answer.status, answer.body) == (int(head[:3]), b"")
+        assert answer.status == int(head[:3])
+        assert answer.body == b""
     client.close()
 
 

@@ -113,7 +113,8 @@ def test_client_works_with_a_placeholder_and_shows_rejections(name: str, shop: S
         shop.services.seen.clear()
         done = shop.behind("sh", "-c", client.line.replace("PATH", path), env=env)
         shown = done.out.decode() + done.err
-        assert (done.status == 0, bool(shop.services.seen)) == (is_allowed, is_allowed), shown
+        assert (done.status == 0) == is_allowed, shown
+        assert bool(shop.services.seen) == is_allowed, shown
         assert TOKEN not in shown
         said.append(shown)
     assert client.shown in " ".join(said[1].replace("remote: ", "").split()), said[1]

@@ -97,7 +97,8 @@ def test_git_gives_the_same_result_as_outside(repository: Repository, tmp_path: 
     messages = _compare(repository, script, tmp_path / "saved")
     assert "run: " not in messages
     changed = "factorywager.local.toml, factorywager.toml changed while the sandbox ran"
-    assert (changed in messages, ".envrc changed" in messages) == (setup == _BRANCHES,) * 2
+    assert (changed in messages) == (setup == _BRANCHES)
+    assert (".envrc changed" in messages) == (setup == _BRANCHES)
 
 
 @pytest.mark.parametrize(

@@ -160,4 +160,5 @@ env -u FACTORYWAGER_BROKER {sys.executable} -m factorywager scan --only github-t
     assert shop("audit", "on").status == 0
     done = shop.behind("sh", "-c", script, options=["--give", "GITHUB_TOKEN"] if is_given else [])
     assert value not in done.out.decode() + done.err
-    assert ("/environ" in done.out.decode(), done.status == 20) == (is_given, is_given), done
+    assert ("/environ" in done.out.decode()) == is_given, done
+    assert (done.status == 20) == is_given, done

@@ -88,7 +88,8 @@ def test_rule_remove_with_invalid_or_ambiguous_arguments_changes_nothing(
     project: CommandLine, arguments: tuple[str, ...], status: int, message: str
 ) -> None:
     done = project("agent", "rule", "remove", *arguments)
-    assert (done.status, _read_manifest(project)) == (status, _MANIFEST)
+    assert done.status == status
+    assert _read_manifest(project) == _MANIFEST
     assert message in done.err
 
 

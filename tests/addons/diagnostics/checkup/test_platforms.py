@@ -144,4 +144,5 @@ def test_a_privacy_dialog_is_waited_for_but_not_forever(
     finally:
         answered.set()
     gaps = [(gap.where, "if macOS asks for access" in gap.why) for gap in found.gaps]
-    assert (len(found.exposures), gaps) == ((1, []) if answers else (0, [(str(laptop / "Documents"), True)]))
+    assert len(found.exposures) == (1 if answers else 0)
+    assert gaps == ([] if answers else [(str(laptop / "Documents"), True)])

@@ -134,7 +134,8 @@ def test_a_keyring_value_is_replaced_only_if_history_keeps_it(place: Place, hist
         file = _write(place, "npm", "//a.example/:_authToken=made-up-2\n")
         place.helpers.env["FACTORYWAGER_HISTORY"] = history
         done = integrate(place, "npm")
-    assert ("has no history" in done.err, "made-up-2" in file.read_text()) == (history == "0",) * 2
+    assert ("has no history" in done.err) == (history == "0")
+    assert ("made-up-2" in file.read_text()) == (history == "0")
 
 
 def _interrupt(*_: object) -> None:

@@ -214,7 +214,9 @@ def test_missing_secret_is_shown_once_and_loads_nothing(user):
     user.do("delete --yes API_TOKEN")
     write_files(user.directory, {"fork.js": 'require("child_process").fork("bare.js");'})
     done = user.type("node fork.js")
-    assert (done.status, done.out, user.read_report()) == (0, b"", _NOTHING)
+    assert done.status == 0
+    assert done.out == b""
+    assert user.read_report() == _NOTHING
     assert "API_TOKEN" in done.err
     assert done.err.count("the program starts without") == 1
 
@@ -232,7 +234,9 @@ def test_missing_secret_is_shown_once_and_loads_nothing(user):
 def test_node_starts_whatever_fw_does(user, script, warning):
     replace_fw(user, script, seconds=1 if "sleep" in script else 30)
     done = user.type("node bare.js")
-    assert (done.status, done.out, user.read_report()) == (0, b"", _NOTHING)
+    assert done.status == 0
+    assert done.out == b""
+    assert user.read_report() == _NOTHING
     assert warning in done.err
 
 

@@ -81,7 +81,9 @@ def scripted(tmp_path_factory, request):
 @pytest.mark.parametrize("way", _LINES)
 def test_program_gets_what_its_twin_gets(user, twin, way):
     done = user.type(_LINES[way])
-    assert (user.read_report(), "warning" in done.err) == (twin.collect(_LINES[way]), False), done.err
+    report = user.read_report()
+    assert report == twin.collect(_LINES[way]), done.err
+    assert "warning" not in done.err, done.err
 
 
 def test_program_in_another_home_says_that_it_gets_nothing(user):

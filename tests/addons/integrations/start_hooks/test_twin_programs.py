@@ -108,7 +108,9 @@ def user(tmp_path_factory, request):
 @pytest.mark.parametrize("way", _LINES)
 def test_program_gets_what_its_twin_gets(user, twin, way):
     done = user.type(_LINES[way])
-    assert (user.read_report(), "warning:" in done.err) == (twin.collect(_LINES[way]), False), done.err
+    report = user.read_report()
+    assert report == twin.collect(_LINES[way]), done.err
+    assert "warning:" not in done.err, done.err
     assert "example-" in user.read_report()
 
 
