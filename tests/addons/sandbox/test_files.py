@@ -152,21 +152,35 @@ def test_planted_git_files_are_disabled_or_reported(home: Path, is_killed: bool)
     shell("git init -q --template=; git config core.hooksPath .husky/_; git config include.path ../included")
     shell("git init -q a; git init -q b; touch a/.git/hooks/own")
     workspace = plan_sandbox()._workspaces[0]
-    project = load_project(None, [], os.environ, __version__)
-    check_manifests(project)
-    with pytest.raises(FactoryWagerError, match="manifest of main"):
-        check_manifests(project._replace(branch="main"))
     shell("git -C a config core.pager planted; echo >> factorywager.toml")
     disabled = ["a/.git/hooks/pre-commit", "b/.git/commondir", "b/.git/config", "c/.git"]
     reported = [".envrc", ".husky/pre-commit", "included"]
     write_files(home / "shop", dict.fromkeys(disabled, "gitdir: /elsewhere") | dict.fromkeys(reported, "# planted"))
-    with pytest.raises(FactoryWagerError, match="changed since a sandbox"):
-        check_manifests(load_project(None, [], os.environ, __version__))
     if is_killed:
         workspace = plan_sandbox()._workspaces[0]
     assert f"{', '.join(reported)} changed" in str(workspace.finish())
     assert [*filter(os.path.exists, [*disabled, "a/.git/hooks/own"])] == ["a/.git/hooks/own"]
     assert "planted" not in Path("a/.git/config").read_text()
+
+
+@pytest.mark.external
+def test_a_manifest_is_rejected_if_it_comes_from_another_branch(home: Path) -> None:
+    shell("git init -q --template=")
+    plan_sandbox()
+    project = load_project(None, [], os.environ, __version__)
+    check_manifests(project)
+    with pytest.raises(FactoryWagerError, match="manifest of main"):
+        check_manifests(project._replace(branch="main"))
+
+
+@pytest.mark.external
+def test_a_manifest_is_rejected_if_it_changed_while_a_sandbox_ran(home: Path) -> None:
+    shell("git init -q --template=")
+    workspace = plan_sandbox()._workspaces[0]
+    shell("echo >> factorywager.toml")
+    with pytest.raises(FactoryWagerError, match="changed since a sandbox"):
+        check_manifests(load_project(None, [], os.environ, __version__))
+    workspace.finish()
 
 
 @pytest.mark.external

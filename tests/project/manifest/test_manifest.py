@@ -60,6 +60,9 @@ def test_a_profile_overrides_declarations_and_inherits_from_other_profiles() -> 
     assert manifest.needs_reason
     assert not _manifest(EXAMPLE, named=("test",)).may_prompt
     assert _manifest(EXAMPLE, named=("dev", "test")).services == ["shop-api/test", "shop-api/dev", "shop-api"]
+
+
+def test_a_profile_without_settings_has_only_its_own_service_and_can_require_a_secret() -> None:
     alone = _manifest(
         '[project]\nname = "p"\n[profiles]\nprod = {}\n[secrets.A]\nrequired = ["prod"]\n', named=("prod",)
     )

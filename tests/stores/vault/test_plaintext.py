@@ -70,11 +70,18 @@ def test_secure_delete_is_enabled_and_deleting_shrinks_the_database(home: Path) 
     with vault.access.borrow(terms().deadline) as opened:
         assert opened.engine.fetch_value("pragma freelist_count") == 0
         assert opened.engine.fetch_value("pragma secure_delete") == 1
+    assert run(admin(vault).status(terms())).size < full, "the file shrinks with its contents"
+    vault.close()
+
+
+def test_an_open_vault_uses_the_cipher_and_the_safe_sqlite_settings(home: Path) -> None:
+    vault = VaultStore(home)
+    run(vault.set(Ref(SERVICE, NAME), Secret(VALUE), terms(), Options()))
+    with vault.access.borrow(terms().deadline) as opened:
         assert opened.engine.fetch_value("pragma journal_mode") == "truncate"
         assert opened.engine.fetch_value("pragma synchronous") == 2
         assert opened.engine.fetch_value("pragma temp_store") == 2  # in memory
         assert opened.engine.fetch_value("pragma trusted_schema") == 0
         assert opened.engine.fetch_value("pragma cell_size_check") == 1
         assert opened.engine.fetch_value("pragma cipher") == "chacha20"
-    assert run(admin(vault).status(terms())).size < full, "the file shrinks with its contents"
     vault.close()
