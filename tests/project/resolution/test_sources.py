@@ -32,7 +32,9 @@ from factorywager.flow import Deadline, Flow, Pause, Work, asynchronous, blockin
 from factorywager.flow.gather import FlowResult, Gather
 from factorywager.model import Ref, Secret
 from factorywager.project.outcome import ValueOutcome
+from harness.behaviours import lives
 from harness.parts import require
+from harness.process import eventually
 
 from .projects import Shop
 
@@ -228,8 +230,9 @@ def test_a_program_with_empty_output_falls_through_to_the_next_source(tmp_path: 
 
 @pytest.mark.external
 def test_a_hanging_program_fails_at_the_timeout(tmp_path: Path) -> None:
-    text = _program("import select; select.select([], [], [])")
+    text = _program("import os, select; open(f'{os.getpid()}.pid', 'w'); select.select([], [], [])")
     assert isinstance(_failure(Shop(text, {}, {}, root=str(tmp_path), allowed=True, timeout=0.3)), DeadlineError)
+    eventually(lambda: not any(lives(int(file.stem)) for file in tmp_path.glob("*.pid")), "the program has ended")
 
 
 @pytest.mark.external

@@ -306,9 +306,8 @@ def test_the_hook_does_not_call_fw_again_if_nothing_has_changed(command: Command
     """The shell starts the program only after something has changed."""
     script = """cd work/p; FW allow 2> /dev/null; prompt
 eval() { echo asked; }; _factorywager_hook; _factorywager_hook; show
+cd ..; _factorywager_hook 2> /dev/null
 """
-    shown, errors = run_with_hook(
-        "bash", command, script.replace("PATH=/nonexistent", "_factorywager_program() { echo asked; }")
-    )
-    assert shown == [f"A={VALUE} B=unset"]
+    shown, errors = run_with_hook("bash", command, script)
+    assert shown == [f"A={VALUE} B=unset", "asked"]  # only after `cd`
     assert errors == "factorywager: loaded A\n"

@@ -296,7 +296,8 @@ def test_get_fails_if_the_endpoint_is_unreachable_or_lacks_tls(monkeypatch: pyte
     monkeypatch.setenv("AWS_ENDPOINT_URL", "http://127.0.0.1:1")
     with Secrets(AwsStore(), interactive=False, timeout=60) as secrets, pytest.raises(UnavailableError) as caught:
         secrets.get(SERVICE, "x")
-    assert caught.value.absent is False or caught.value.store == "aws"
+    assert caught.value.absent is False
+    assert caught.value.store == "aws"
     monkeypatch.setenv("AWS_ENDPOINT_URL", "http://aws.example")
     with Secrets(AwsStore(), interactive=False) as secrets, pytest.raises(FactoryWagerError, match="does not use TLS"):
         secrets.get(SERVICE, "x")

@@ -91,6 +91,8 @@ def test_error_responses_map_to_errors_that_omit_the_response_text(
     with pytest.raises(expected) as caught:
         secrets.get("token")
     assert "made-up" not in f"{caught.value} {caught.value.hint}"
+    if advice := {AccessDeniedError: "Key Vault Secrets User", PlatformError: "diagnostic logs"}.get(expected):
+        assert advice in str(caught.value.hint)
 
 
 def test_set_retries_after_throttling_and_a_lost_response(secrets: Secrets, server: KeyVault) -> None:

@@ -83,6 +83,8 @@ def test_error_responses_map_to_errors_that_omit_the_response_text(
     with pytest.raises(error) as caught:
         secrets.get("token")
     assert "made-up" not in f"{caught.value} {caught.value.hint}"
+    if advice := {AccessDeniedError: "secretmanager.secretAccessor", PlatformError: "audit logs"}.get(error):
+        assert advice in str(caught.value.hint)
 
 
 def test_location_policy_error_explains_how_to_create_the_secret(secrets: Secrets, server: SecretManager) -> None:
