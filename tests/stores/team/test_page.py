@@ -138,7 +138,7 @@ def test_commands_of_the_team_guide_work(shells: list[Shell]) -> None:
 def test_a_server_joins_as_the_deploy_guide_shows(shells: list[Shell]) -> None:
     alice, server = shells
     section = DEPLOY_GUIDE["Your own server"].partition("### Without")[0]
-    making, adding, starting = re.split("On your machine|In the server's checkout", section)
+    making, adding, starting, unit = re.split("On your machine|In the server's checkout|Under .systemd", section)
     _type(alice, "git init --bare ../shop.git", "git clone ../shop.git", "cd shop", "echo '.env*' > .gitignore")
     _type(alice, "echo STRIPE_KEY=sk_test_earlier > .env", "fw import --yes", "fw team init alice")
     _prepare_production(alice)
@@ -150,3 +150,8 @@ def test_a_server_joins_as_the_deploy_guide_shows(shells: list[Shell]) -> None:
     _type(server, "git clone ../shop.git", "cd shop")
     shown = follow(starting.replace("npm start", "printenv STRIPE_KEY DB_HOST"), server)
     assert shown.split() == ["Lv3Ty7Np1Ws5Qe9d", "db.example.com"]
+
+    (variable,) = re.findall(r"^Environment\w*=(.*)", unit, re.M)
+    (command,) = re.findall(r"^ExecStart=\S*/(fw .* --) ", unit, re.M)
+    _type(server, "unset FACTORYWAGER_STORE")
+    assert server.type(f"{variable} {command} printenv STRIPE_KEY DB_HOST").text.split() == shown.split()
