@@ -60,7 +60,7 @@ def test_request_is_retried_while_aws_is_busy(served: Callable[..., WebServer]) 
     ],
     ids=["none", "environment", "entry"],
 )
-def test_a_request_is_signed_for_the_region_that_has_the_partition_s_users(
+def test_aws_driver_signs_requests_for_the_iam_region_of_the_aws_partition(
     value: str, environment: dict[str, str], region: str, served: Callable[..., WebServer]
 ) -> None:
     server = served()
@@ -69,7 +69,7 @@ def test_a_request_is_signed_for_the_region_that_has_the_partition_s_users(
 
 
 @pytest.mark.external
-def test_no_key_is_created_if_its_secret_could_not_be_stored(served: Callable[..., WebServer]) -> None:
+def test_aws_driver_creates_no_key_if_the_stored_json_has_escape_sequences(served: Callable[..., WebServer]) -> None:
     """AWS, a mock here, shows a secret only once, and the escaped one would not be replaced by it."""
     server = served()
     value = json.dumps({**KEY, "SecretAccessKey": "madeup/madeupmadeup"}).replace("/", "\\/")

@@ -109,7 +109,7 @@ def test_resume_and_undo_fail_after_another_machine_takes_over(machines: tuple[M
     assert door.accepts(now)
 
 
-def test_claim_without_a_format_version_is_read_and_a_newer_one_rejected(
+def test_rotation_lock_without_a_format_version_is_accepted_and_a_newer_format_rejected(
     machines: tuple[Machine, Machine], door: Door
 ) -> None:
     one, other = machines

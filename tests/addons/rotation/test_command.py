@@ -55,7 +55,7 @@ def _project(end: str) -> None:
     _store("shop", session_key="made-up", copy="made-up", door="made-up", by_hand="made-up", plain="made-up")
 
 
-def test_results_show_the_variable_of_a_project_s_secret(capfd: pytest.CaptureFixture[str]) -> None:
+def test_rotate_messages_show_the_variable_name_of_a_project_secret(capfd: pytest.CaptureFixture[str]) -> None:
     _project("2099-01-31")
     assert main(["rotate", "PLAIN"]) == 2
     said = capfd.readouterr().err
@@ -163,7 +163,7 @@ def test_rotate_fails_on_the_memory_store(monkeypatch: pytest.MonkeyPatch, capfd
     assert "cannot keep a record of the rotation" in capfd.readouterr().err
 
 
-def test_time_window_can_span_midnight() -> None:
+def test_is_within_window_accepts_a_time_window_that_spans_midnight() -> None:
     from datetime import datetime
 
     at = {hour: datetime(2027, 1, 31, hour) for hour in (0, 4, 12, 23)}
@@ -173,7 +173,7 @@ def test_time_window_can_span_midnight() -> None:
         is_within_window("at night", at[0])
 
 
-def test_the_audit_log_shows_why_other_entries_were_read(capfd: pytest.CaptureFixture[str]) -> None:
+def test_audit_log_shows_that_rotate_read_a_secret_to_search_for_copies(capfd: pytest.CaptureFixture[str]) -> None:
     _store("com.factorywager.cli", token="made-up", other="something")
     assert main(["audit", "on"]) == main(["rotate", "token", "--driver", "generated"]) == 0
     capfd.readouterr()
@@ -263,7 +263,7 @@ def test_by_hand_driver_replaces_only_the_token_in_a_json_value(tmp_path: Path) 
 
 
 @pytest.mark.external
-def test_the_plan_has_one_line_for_a_secret_at_80_columns(command: CommandLine) -> None:
+def test_rotate_plan_prints_each_secret_on_one_line_in_an_80_column_terminal(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(
         '[project]\nname = "local.shop"\n[secrets.SESSION_KEY]\nrotate_after = "30d"\n'
         'rotate = { driver = "generated" }\n'

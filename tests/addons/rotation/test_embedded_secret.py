@@ -65,7 +65,7 @@ def accepts(server: Postgres, password: str) -> bool:
 
 @pytest.mark.long
 @pytest.mark.parametrize("form", [*FORMS, *ELSEWHERE])
-def test_only_the_password_changes(server: Postgres, form: str) -> None:
+def test_rotate_changes_only_the_password_inside_a_stored_connection_string(server: Postgres, form: str) -> None:
     written = (FORMS | ELSEWHERE)[form]
     first = written.format(port=server.port, password=FIRST)
     ref = store("database", first)
@@ -89,7 +89,7 @@ def test_only_the_password_changes(server: Postgres, form: str) -> None:
 
 
 @pytest.mark.long
-def test_copies_of_the_password_are_reported_and_updated_with_also(
+def test_rotate_reports_copies_of_the_password_and_updates_them_with_also_option(
     server: Postgres, capfd: pytest.CaptureFixture[str]
 ) -> None:
     ref = store("database", FORMS["AWS's document"].format(port=server.port, password=FIRST))

@@ -37,7 +37,9 @@ def is_in_status(user) -> bool:
 
 @pytest.mark.parametrize("name", [pytest.param("alice", marks=pytest.mark.smoke), "carol"])
 @pytest.mark.long
-def test_yes_replaces_and_pushes_but_revoking_needs_no_wait(team: Offboarding, name: str) -> None:
+def test_rotate_exposed_with_yes_flag_replaces_and_pushes_but_revokes_only_with_no_wait_flag(
+    team: Offboarding, name: str
+) -> None:
     user = getattr(team, name)
     team.push(user)
     assert is_in_status(user)
@@ -83,7 +85,7 @@ def test_a_failed_push_keeps_the_old_value_valid(team: Offboarding) -> None:
 
 @pytest.mark.parametrize("value", [NEW, LIVE], ids=["another", "exposed"])
 @pytest.mark.long
-def test_a_value_from_the_shell_is_not_pushed(team: Offboarding, value: str) -> None:
+def test_rotate_exposed_does_not_push_a_value_from_a_shell_variable(team: Offboarding, value: str) -> None:
     manifest = team.alice.directory / "factorywager.production.toml"
     manifest.write_text(f'{manifest.read_text()}chain = ["env", "store", "team"]\n')
     team.alice.do(f"allow {PRODUCTION}")
@@ -93,7 +95,7 @@ def test_a_value_from_the_shell_is_not_pushed(team: Offboarding, value: str) -> 
 
 
 @pytest.mark.long
-def test_a_value_of_the_user_s_own_is_kept_and_not_pushed(team: Offboarding) -> None:
+def test_rotate_exposed_keeps_a_personal_override_and_does_not_push_it(team: Offboarding) -> None:
     team.alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
     assert b"gets your own value" in team.alice.fw(FINISH).out
     assert read_value(team.alice) == NEW
@@ -104,7 +106,7 @@ def test_a_value_of_the_user_s_own_is_kept_and_not_pushed(team: Offboarding) -> 
 
 
 @pytest.mark.long
-def test_a_value_that_another_secret_has_is_not_revoked(team: Offboarding) -> None:
+def test_rotate_exposed_does_not_revoke_a_value_that_a_second_secret_still_has(team: Offboarding) -> None:
     team.alice.do(f"set SECOND_KEY {IN_TEAM}", LIVE)
     assert b"has the old value too" in team.alice.fw(FINISH).out
     assert LIVE in team.valid
@@ -130,7 +132,7 @@ def test_interactive_run_continues_after_a_declined_push(manual: Offboarding) ->
 
 
 @pytest.mark.long
-def test_an_exposed_value_is_rejected_as_the_new_one(manual: Offboarding) -> None:
+def test_rotate_exposed_rejects_a_new_value_that_is_exposed_too(manual: Offboarding) -> None:
     line = f"{EXPOSED} API_KEY {PRODUCTION} --yes"
     for value in (LIVE, DEVELOPMENT):
         assert "that value is exposed too" in manual.alice.fw(line, value).err
@@ -144,7 +146,7 @@ def test_an_exposed_value_is_rejected_as_the_new_one(manual: Offboarding) -> Non
 
 
 @pytest.mark.long
-def test_only_the_option_selects_a_profile(team: Offboarding) -> None:
+def test_rotate_exposed_is_limited_by_the_profile_option_but_not_by_the_profile_variable(team: Offboarding) -> None:
     done = team.alice.fw(f"{FINISH} {PRODUCTION}")
     assert done.status == 0
     assert FINISHED not in done.err
@@ -163,7 +165,7 @@ def test_exposed_asks_before_a_rotation_that_causes_downtime(team: Offboarding) 
 
 
 @pytest.mark.long
-def test_a_protected_copy_is_updated_and_stays_protected(team: Offboarding) -> None:
+def test_rotate_exposed_updates_a_passphrase_protected_local_copy_and_keeps_it_protected(team: Offboarding) -> None:
     team.alice.prepare_protection()
     team.alice.do(f"protect API_KEY {PRODUCTION}")
     team.push(team.alice)
@@ -175,7 +177,7 @@ def test_a_protected_copy_is_updated_and_stays_protected(team: Offboarding) -> N
 
 
 @pytest.mark.long
-def test_an_undo_lists_the_secret_again(team: Offboarding) -> None:
+def test_rotate_undo_puts_the_secret_back_on_the_exposed_checklist(team: Offboarding) -> None:
     team.alice.fw(f"{EXPOSED} --yes")
     team.alice.do(f"rotate --undo --yes {PRODUCTION}")
     assert (read_value(team.alice), read_value(team.alice, IN_TEAM), team.valid) == (LIVE, LIVE, {LIVE})
@@ -183,7 +185,7 @@ def test_an_undo_lists_the_secret_again(team: Offboarding) -> None:
 
 
 @pytest.mark.long
-def test_a_discarded_team_file_gets_the_new_value_again(team: Offboarding) -> None:
+def test_rotate_exposed_can_finish_after_git_checkout_discards_its_team_file_change(team: Offboarding) -> None:
     team.alice.fw(f"{EXPOSED} --yes")
     team.alice.git("checkout factorywager.team")
     done = team.alice.fw(FINISH)
@@ -231,7 +233,7 @@ def test_exposed_suggests_resume_for_a_waiting_ordinary_rotation(team: Offboardi
 
 
 @pytest.mark.long
-def test_a_value_that_is_built_from_the_secret_is_pushed_too(team: Offboarding) -> None:
+def test_rotate_exposed_also_pushes_a_url_composed_from_the_rotated_secret(team: Offboarding) -> None:
     manifest = team.alice.directory / "factorywager.production.toml"
     manifest.write_text(f'{manifest.read_text()}[secrets.API_URL]\ncompose = "https://app:${{API_KEY}}@example.com"\n')
     team.alice.do(f"allow {PRODUCTION}")
@@ -264,7 +266,7 @@ def test_merge_conflict_is_reported_and_the_secret_stays_listed_once_resolved(te
 
 
 @pytest.mark.long
-def test_a_copy_of_an_exposed_value_is_listed(team: Offboarding) -> None:
+def test_rotate_exposed_lists_a_secret_that_was_copied_from_an_exposed_one(team: Offboarding) -> None:
     team.alice.do(f"secret copy API_KEY SECOND_KEY {IN_TEAM}")
     names = [each["name"] for each in json.loads(team.alice.do(f"{EXPOSED} --dry-run --json"))["checklist"]]
     assert sorted(names) == ["api-key", "api-key", "second-key"]
@@ -290,7 +292,7 @@ def test_exposed_lists_the_members_who_can_rotate_a_restricted_profile(team: Off
 
 
 @pytest.mark.long
-def test_a_rotation_that_a_restriction_interrupts_can_be_finished(team: Offboarding) -> None:
+def test_member_who_lost_profile_access_can_finish_rotate_exposed_once_added_again(team: Offboarding) -> None:
     team.carol.fw(f"{EXPOSED} --yes")
     team.carol.share()
     team.alice.git("pull -q")
@@ -327,7 +329,7 @@ def test_exposed_reports_an_unfinished_member_removal(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-def test_every_app_of_a_monorepo_is_covered_from_any_folder(tmp_path: Path) -> None:
+def test_rotate_exposed_in_one_monorepo_app_rotates_the_secrets_of_every_app(tmp_path: Path) -> None:
     team = Offboarding(tmp_path)
     alice = team.alice
     root = alice.directory

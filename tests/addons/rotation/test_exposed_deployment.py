@@ -115,7 +115,7 @@ def shop(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Shop]:
         yield shop
 
 
-def test_the_app_can_log_in_at_every_moment(shop: Shop) -> None:
+def test_deployed_app_can_log_in_at_every_step_of_rotate_exposed(shop: Shop) -> None:
     terminal = shop.machine.open_terminal(*EXPOSED, env={"NO_COLOR": "1"})
     for question, typed in (("[r]otate", "r"), ("Make 1 change on GitHub", "y"), ("Revoke the", "y")):
         terminal.expect(question)
@@ -159,7 +159,7 @@ def test_exposed_resumes_after_a_denied_push_and_a_kill(shop: Shop) -> None:
     shop.check_finished()
 
 
-def test_a_second_url_of_the_database_gets_the_password_too(shop: Shop) -> None:
+def test_rotate_exposed_writes_the_new_password_to_a_second_url_of_the_same_database(shop: Shop) -> None:
     machine = shop.machine
     machine.check("fw", "set", "DIRECT_URL", *PRODUCTION, "--store", "team", stdin=shop.leaked.encode())
     assert shop.run(*EXPOSED, "--yes") == 22
@@ -186,7 +186,7 @@ def test_single_role_password_changes_only_after_confirming_downtime(shop: Shop)
 
 
 @pytest.mark.parametrize("kind", ["redis", "postgresql"])
-def test_the_timer_keeps_a_host_s_password_valid(kind: str, tmp_path: Path) -> None:
+def test_rotate_due_keeps_the_deployed_password_valid_until_the_new_one_is_pushed(kind: str, tmp_path: Path) -> None:
     with Deployment(tmp_path, "github") as machine:
         shop = Shop(machine, kind)
         deployed = machine.write_file("deployed", "")

@@ -16,7 +16,7 @@ REPLACE = f"{EXPOSED} API_KEY {PRODUCTION} --yes"
 MENU = "[q]uit? [s]"
 
 
-def test_a_short_value_is_stored_only_if_the_user_insists(manual: Offboarding) -> None:
+def test_rotate_exposed_stores_a_much_shorter_value_only_after_confirmation(manual: Offboarding) -> None:
     assert "much shorter than the old one" in manual.alice.fw(REPLACE, "null").err
     assert (read_value(manual.alice), manual.deployed) == (LIVE, LIVE)
     dialogue = [(MENU, "e"), ("value for", "s"), ("anyway?", ""), ("value for", "4821"), ("anyway?", "y")]
@@ -25,7 +25,7 @@ def test_a_short_value_is_stored_only_if_the_user_insists(manual: Offboarding) -
     assert "Replaced API_KEY (production)." in screen
 
 
-def test_new_value_in_another_format_is_not_stored_by_a_script(tmp_path: Path) -> None:
+def test_noninteractive_rotate_exposed_rejects_a_value_without_the_old_token_format(tmp_path: Path) -> None:
     team = Offboarding(tmp_path)
     old = "SK" + "3f9a1c7e5b2d8046" * 2
     team.alice.push_value(old)
@@ -37,7 +37,7 @@ def test_new_value_in_another_format_is_not_stored_by_a_script(tmp_path: Path) -
     assert read_value(team.alice) == new
 
 
-def test_the_menu_accepts_only_a_letter_or_its_word(manual: Offboarding) -> None:
+def test_rotate_exposed_menu_asks_again_if_the_answer_is_not_a_listed_choice(manual: Offboarding) -> None:
     dialogue = [(MENU, "SK015b"), (MENU, "g7Hq"), (MENU, "Skip")]
     status, screen = answer(manual.alice, f"{EXPOSED} {PRODUCTION}", *dialogue)
     assert (status, screen.count("SK015b"), read_value(manual.alice)) == (22, 1, LIVE), screen
@@ -51,7 +51,9 @@ def test_shared_development_value_is_rejected_for_a_restricted_profile(manual: O
 
 
 @pytest.mark.parametrize("is_pushed", [True, False])
-def test_undo_reports_the_host_that_has_the_undone_value(manual: Offboarding, is_pushed: bool) -> None:
+def test_rotate_undo_warns_about_the_host_only_if_the_new_value_was_pushed(
+    manual: Offboarding, is_pushed: bool
+) -> None:
     if is_pushed:
         manual.alice.fw(REPLACE, NEW)
     else:

@@ -52,27 +52,27 @@ def load(tmp_path_factory):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_value_on_another_branch_is_listed_until_it_is_revoked(load):
+def test_checklist_lists_an_exposed_value_on_another_git_branch_until_it_is_revoked(load):
     alice = load(deploy_token_on_branch, replace_copy, forget_host).alice
     assert alice.read_checklist()[0][TOKEN] == "replace"
     alice.do(f"secret revoke pay-token {PRODUCTION} --done")
     assert TOKEN not in alice.read_checklist()[0]
 
 
-def test_a_value_in_the_user_s_store_is_listed(load):
+def test_checklist_lists_an_exposed_value_that_is_left_in_the_personal_store(load):
     alice = load(deploy_token_on_branch, abandon_branch).alice
     assert alice.read_checklist()[0][TOKEN] == alice.read_checklist("--store team")[0][TOKEN] == "replace"
     assert b"pay-token" in alice.fw("status").out
 
 
-def test_copies_are_listed_when_the_team_has_no_entry_left(load):
+def test_checklist_lists_exposed_local_copies_after_the_team_file_entries_are_deleted(load):
     alice = load(remove_bob).alice
     for options in ("--store team", IN_TEAM):
         alice.do(f"delete API_KEY {options} --yes")
     assert alice.read_checklist()[0] == {"api-key": "replace", "production/api-key": "replace"}
 
 
-def test_a_store_that_cannot_list_its_services_is_searched_too(load):
+def test_checklist_finds_an_exposed_value_in_a_store_that_cannot_list_its_services(load):
     alice = load(deploy_token_on_branch, abandon_branch, forget_host).alice
     list_entries = VaultStore.list
 
@@ -85,7 +85,7 @@ def test_a_store_that_cannot_list_its_services_is_searched_too(load):
         assert TOKEN in alice.read_checklist()[0]
 
 
-def test_a_previous_version_that_a_host_has_is_listed(load):
+def test_checklist_lists_an_exposed_previous_version_that_is_still_deployed(load):
     alice = load(deploy_token_on_branch, abandon_branch, replace_copy).alice
     assert alice.read_checklist()[0][TOKEN] == "deploy"
     assert b"is deployed" in alice.fw("status").out
@@ -107,7 +107,7 @@ def test_secret_deleted_by_the_team_is_listed_while_deployed(load):
     assert team.carol.read_checklist()[0]["production/payments"] == "deploy"
 
 
-def test_a_deployed_value_that_was_never_shared_is_not_listed(load):
+def test_checklist_omits_a_deployed_value_that_was_never_in_the_team_file(load):
     team = load(remove_bob)
     team.declare("[secrets.PAY_TOKEN]")
     team.alice.do(f"set PAY_TOKEN {PRODUCTION}", PAY)
@@ -117,7 +117,7 @@ def test_a_deployed_value_that_was_never_shared_is_not_listed(load):
 
 
 @pytest.mark.parametrize("is_outdated", [True, False])
-def test_an_exposed_copy_is_listed_unless_the_team_s_value_wins(load, is_outdated):
+def test_checklist_lists_an_exposed_local_copy_only_if_it_overrides_the_team_value(load, is_outdated):
     alice = load(remove_bob, replace_in_team).alice
     alice.forget_copies()
     if not is_outdated:
@@ -125,7 +125,7 @@ def test_an_exposed_copy_is_listed_unless_the_team_s_value_wins(load, is_outdate
     assert ("production/api-key" in alice.read_checklist()[0]) != is_outdated
 
 
-def test_undeclared_copy_is_listed_only_if_the_user_set_it(load):
+def test_checklist_lists_a_local_copy_of_an_undeclared_secret_only_if_the_user_set_it(load):
     team = load()
     team.alice.share(PAY, name="pay-token")
     remove_bob(team)
@@ -145,7 +145,7 @@ def test_restricting_a_profile_marks_a_copy_of_its_old_value_as_exposed(load):
     assert "tee" in problems
 
 
-def test_a_copy_in_a_profile_that_only_another_branch_has_is_listed(load):
+def test_checklist_lists_an_exposed_local_copy_whose_profile_was_on_an_abandoned_branch(load):
     team = load()
     with team.on_branch():
         team.declare("[profiles.staging]")
@@ -180,7 +180,7 @@ def test_deploying_an_exposed_value_warns(load):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_deployed_restricted_value_is_listed_even_if_development_has_it_too(load):
+def test_checklist_lists_a_deployed_restricted_profile_value_that_equals_a_development_value(load):
     """Every member may know a development value, so it is exposed only as the value of a restricted profile."""
     team = load()
     team.alice.do("team restrict production")

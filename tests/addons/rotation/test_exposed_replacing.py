@@ -61,7 +61,7 @@ def urls(tmp_path_factory):
 
 
 @pytest.mark.parametrize(("options", "status"), [("--no-wait", NEEDS_ATTENTION), ("--dry-run --yes --no-wait", 0)])
-def test_a_script_without_yes_and_a_dry_run_only_list(team, options, status):
+def test_rotate_exposed_changes_nothing_in_a_dry_run_or_in_a_script_without_yes_flag(team, options, status):
     before = team.file.read_bytes()
     done = team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} {options}")
     assert done.status == status
@@ -80,12 +80,12 @@ def test_a_script_without_yes_and_a_dry_run_only_list(team, options, status):
 )
 @pytest.mark.long
 @pytest.mark.smoke
-def test_only_the_selected_secrets_are_replaced(team, options, left):
+def test_rotate_exposed_replaces_only_secrets_selected_by_name_service_or_profile(team, options, left):
     assert team.alice.fw(f"{FINISH} {options}").status == 0
     assert list(team.alice.read_checklist()[0]) == left
 
 
-def test_a_profile_in_the_environment_hides_no_secret(team):
+def test_rotate_exposed_lists_all_profiles_even_if_the_profile_variable_is_set(team):
     assert team.alice.fw(f"{EXPOSED} --dry-run", FACTORYWAGER_PROFILE="production").out.count(b"API_KEY") == 2
 
 
@@ -93,7 +93,7 @@ def test_exposed_fails_for_an_unknown_secret_name(team):
     assert team.alice.fw(f"{FINISH} API_KYE").status == 3
 
 
-def test_standard_input_is_only_for_a_named_secret(manual):
+def test_rotate_exposed_reads_the_new_value_from_stdin_only_if_a_secret_name_is_given(manual):
     before = manual.file.read_bytes()
     assert manual.alice.fw(FINISH, NEW).status == NEEDS_ATTENTION
     assert manual.file.read_bytes() == before
@@ -102,18 +102,18 @@ def test_standard_input_is_only_for_a_named_secret(manual):
 
 
 @pytest.mark.parametrize("answers", [("s", ""), ("q",)])
-def test_skipping_and_quitting_replace_nothing(team, answers):
+def test_answering_skip_or_quit_in_rotate_exposed_keeps_the_team_file_unchanged(team, answers):
     before = team.file.read_bytes()
     assert team.alice.answer(EXPOSED, *answers).status == NEEDS_ATTENTION
     assert team.file.read_bytes() == before
 
 
-def test_an_entered_value_does_not_go_to_the_declared_target(team):
+def test_rotate_exposed_stores_a_typed_value_without_running_the_declared_driver(team):
     team.alice.answer(f"{EXPOSED} {PRODUCTION}", "e", NEW, "n")
     assert (team.alice.read(), team.valid, team.deployed) == (NEW, {LIVE}, LIVE)
 
 
-def test_a_value_is_generated_only_if_it_has_no_issuer(manual):
+def test_rotate_exposed_generates_a_value_only_if_the_user_confirms_that_no_provider_issues_it(manual):
     assert "provider" in manual.alice.answer(f"{EXPOSED} API_KEY --yes", "g", "n", "s").err
     assert manual.alice.read("--store team") == DEVELOPMENT
     manual.alice.answer(f"{EXPOSED} API_KEY --yes", "g", "y")
@@ -122,7 +122,7 @@ def test_a_value_is_generated_only_if_it_has_no_issuer(manual):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_an_issuer_s_token_is_replaced_only_by_another_token(tmp_path_factory):
+def test_rotate_exposed_replaces_a_provider_token_only_with_a_token_of_the_same_format(tmp_path_factory):
     alice = load_team(tmp_path_factory, share_token, remove_bob).alice
     alice.answer(REPLACE, "g", "s")  # the first is no valid answer
     alice.fw(REPLACE, NEW)
@@ -132,14 +132,14 @@ def test_an_issuer_s_token_is_replaced_only_by_another_token(tmp_path_factory):
 
 
 @pytest.mark.parametrize("value", [make_url(DEVELOPMENT), "null"], ids=["part is exposed", "short"])
-def test_an_unfit_value_is_rejected_in_a_script(manual, value):
+def test_noninteractive_rotate_exposed_rejects_a_short_or_partly_exposed_new_value(manual, value):
     done = manual.alice.fw(REPLACE, value)
     assert done.status == NEEDS_ATTENTION
     assert "not replaced" in done.err
     assert manual.alice.read() == LIVE
 
 
-def test_an_exposed_value_that_no_entry_has_any_more_is_rejected(manual):
+def test_rotate_exposed_rejects_an_exposed_previous_version_as_the_new_value(manual):
     manual.alice.share(OTHER, "")
     manual.alice.fw(REPLACE, DEVELOPMENT)
     assert manual.alice.read() == LIVE
@@ -147,34 +147,34 @@ def test_an_exposed_value_that_no_entry_has_any_more_is_rejected(manual):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_value_that_contains_an_unrevoked_one_is_rejected(manual):
+def test_rotate_exposed_rejects_a_new_value_that_contains_an_unrevoked_exposed_value(manual):
     manual.alice.fw(REPLACE, NEW)
     manual.alice.fw(f"{EXPOSED} API_KEY --yes", make_url(LIVE))
     assert manual.alice.read("--store team") == DEVELOPMENT
 
 
-def test_a_value_that_an_outsider_can_read_is_rejected(manual):
+def test_rotate_exposed_rejects_a_development_value_as_the_new_value_of_a_restricted_profile(manual):
     manual.alice.do("team restrict production")
     manual.alice.do("set API_KEY --store team", NEW)
     manual.alice.fw(REPLACE, NEW)
     assert manual.alice.read() == LIVE
 
 
-def test_the_user_can_insist_on_a_short_value_but_no_exposed_one(manual):
+def test_rotate_exposed_lets_the_user_confirm_a_short_value_but_never_an_exposed_value(manual):
     done = manual.alice.answer(REPLACE, "e", DEVELOPMENT, "y", "n", "4821", "y", "n")  # the first "y" is a value
     assert manual.alice.read() == "4821"
     assert "exposed too" in done.err
 
 
 @pytest.mark.parametrize("facts", [Facts(overlap=False), Facts(overlap=True, at_once=True)], ids=["single", "at once"])
-def test_yes_does_not_accept_downtime(team, facts):
+def test_rotate_exposed_with_yes_flag_still_needs_confirmation_for_downtime(team, facts):
     team.facts = facts
     team.alice.fw(REPLACE)
     assert "downtime" in team.alice.answer(REPLACE, "n").err
     assert (team.alice.read(), team.valid) == (LIVE, {LIVE})
 
 
-def test_accepted_downtime_is_followed_by_the_push(team):
+def test_rotate_exposed_pushes_the_new_value_after_the_user_accepts_downtime(team):
     team.facts = Facts(overlap=False)
     team.alice.answer(f"{REPLACE} --no-wait", "y")
     assert team.alice.read() == team.deployed != LIVE
@@ -188,7 +188,7 @@ def test_downtime_warning_lists_the_other_secrets_that_would_break(urls):
     assert "API_KEY" not in said
 
 
-def test_urls_of_the_same_server_get_the_new_password(urls):
+def test_rotate_exposed_writes_the_new_password_only_to_urls_of_the_same_server(urls):
     alice = urls.alice
     alice.fw(f"{EXPOSED} main-url {PRODUCTION} --yes --also API_KEY")
     (password,) = urls.valid - {LIVE}
@@ -196,35 +196,35 @@ def test_urls_of_the_same_server_get_the_new_password(urls):
     assert values == [password, make_url(password), make_url(password), make_url(LIVE, "far.test")]
 
 
-def test_other_drivers_change_only_their_own_entry(urls):
+def test_rotate_exposed_with_generated_driver_does_not_update_urls_with_the_old_password(urls):
     urls.alice.fw(f"{REPLACE} --driver generated")
     assert urls.alice.read() != LIVE
     assert urls.alice.read(name="main-url") == make_url(LIVE)
 
 
 @pytest.mark.parametrize(("driver", "option"), [("postgresql", "roles"), ("rabbitmq", "users")])
-def test_alternating_accounts_are_not_shared_with_another_secret(urls, driver, option):
+def test_rotate_exposed_does_not_alternate_accounts_if_a_second_secret_has_the_password(urls, driver, option):
     urls.alice.fw(f"{EXPOSED} main-url {PRODUCTION} --yes --driver {driver} --with {option}=a --with {option}=b")
     assert (urls.alice.read(name="main-url"), urls.valid) == (make_url(LIVE), {LIVE})
 
 
-def test_entries_of_one_rotation_are_asked_about_once(urls):
+def test_rotate_exposed_asks_once_for_secrets_that_share_a_database_password(urls):
     urls.alice.answer(f"{EXPOSED} {PRODUCTION}", "s", "s", "r", "n")
     assert urls.alice.read(name="second-url") == urls.alice.read(name="main-url") != make_url(LIVE)
 
 
-def test_options_are_added_to_those_of_the_manifest(team):
+def test_rotate_exposed_merges_command_line_driver_options_with_those_in_the_manifest(team):
     team.alice.fw(f"{REPLACE} --with user=app")
     assert team.options == {"command": "mock", "user": "app"}
 
 
-def test_a_named_driver_replaces_the_declared_one_without_a_menu(team):
+def test_rotate_exposed_with_driver_option_overrides_the_manifest_and_shows_no_menu(team):
     team.alice.answer(f"{EXPOSED} API_KEY {PRODUCTION} --driver generated", "n")
     assert team.alice.read() != LIVE
     assert team.valid == {LIVE}
 
 
-def test_an_untrusted_manifest_chooses_no_target(team):
+def test_rotate_exposed_does_not_run_the_driver_of_an_untrusted_manifest(team):
     team.alice.do("deny")
     assert team.alice.fw(f"{REPLACE} --no-wait", NEW).status == NEEDS_ATTENTION
     assert (team.alice.read(), team.valid) == (LIVE, {LIVE})
@@ -252,14 +252,14 @@ def test_secret_returns_to_the_replace_step_after_an_interrupted_undo(tmp_path_f
     assert team.alice.read_checklist()[0] == {"production/api-key": "replace"}
 
 
-def test_a_value_that_was_set_back_is_not_revoked(tmp_path_factory):
+def test_checklist_asks_to_replace_again_if_a_secret_is_set_back_to_its_exposed_value(tmp_path_factory):
     team = load_team(tmp_path_factory, remove_bob, declare_drivers, replace_values)
     team.alice.share(LIVE)
     team.alice.push()
     assert team.alice.read_checklist()[0] == {"production/api-key": "replace"}
 
 
-def test_a_merge_conflict_is_not_replaced(tmp_path_factory):
+def test_rotate_exposed_suggests_team_resolve_for_a_secret_with_a_merge_conflict(tmp_path_factory):
     team = load_team(tmp_path_factory)
     team.make_conflict()
     remove_bob(team)

@@ -77,7 +77,7 @@ def load(tmp_path_factory):
 # --- the question before revoking -------------------------------------------------------------------
 
 
-def test_yes_replaces_and_pushes_and_no_wait_revokes(load):
+def test_rotate_exposed_with_yes_flag_replaces_and_pushes_and_with_no_wait_flag_revokes(load):
     team = load(replace_values)
     assert team.valid == {LIVE, team.deployed} != {LIVE}
     assert team.alice.read_checklist() == ({KEY: "revoke"}, "")
@@ -86,7 +86,7 @@ def test_yes_replaces_and_pushes_and_no_wait_revokes(load):
 
 
 @pytest.mark.parametrize("answer", ["y", "n"])
-def test_at_a_terminal_the_answer_decides_on_revoking(load, answer):
+def test_rotate_exposed_at_a_terminal_revokes_the_old_value_only_if_the_user_agrees(load, answer):
     team = load(replace_values)
     team.alice.answer(f"{EXPOSED} --yes", answer)
     assert (LIVE in team.valid) == (answer == "n")
@@ -115,7 +115,7 @@ def test_value_pushed_during_the_prompt_is_not_revoked(load):
 @pytest.mark.parametrize("answer", ["y", "n"], ids=["pushed", "not pushed"])
 @pytest.mark.long
 @pytest.mark.smoke
-def test_only_the_selected_secrets_are_pushed_and_revoked(load, answer):
+def test_rotate_exposed_does_not_push_or_revoke_secrets_of_an_unselected_profile(load, answer):
     team = load()
     team.alice.answer(f"{EXPOSED} {PRODUCTION}", "r", answer, *["n"] * (answer == "y"))
     deployed = team.deployed
@@ -145,7 +145,7 @@ def test_secret_revoke_done_finishes_the_exposed_rotation(tmp_path_factory):
 
 
 @pytest.mark.parametrize("store", ["vault", "team"])
-def test_an_old_value_that_another_entry_has_stays_valid(load, store):
+def test_old_value_is_not_revoked_while_a_second_stored_secret_contains_it(load, store):
     team = load(replace_values)
     team.alice.do(f"set second {PRODUCTION} --store {store}", f"https://app:{LIVE}@example.test")
     assert team.alice.fw(FINISH).status == NEEDS_ATTENTION
@@ -154,7 +154,7 @@ def test_an_old_value_that_another_entry_has_stays_valid(load, store):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_an_old_value_that_another_entry_s_host_has_stays_valid(load):
+def test_old_value_is_not_revoked_while_it_is_deployed_for_a_second_profile(load):
     team = load(replace_values)
     team.alice.share(LIVE, "")
     (team.root / "second").mkdir()
@@ -184,7 +184,7 @@ def test_deploy_step_remains_after_the_removed_member_is_added_again(load):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_the_hosts_of_another_app_are_updated_too(load):
+def test_rotate_exposed_in_the_monorepo_root_pushes_to_the_hosts_of_member_apps(load):
     team = load()
     manifest = team.directory / "web/factorywager.toml"
     manifest.parent.mkdir()
@@ -198,14 +198,14 @@ def test_the_hosts_of_another_app_are_updated_too(load):
     assert (team.root / "host/WEB_KEY").read_text() != DEVELOPMENT
 
 
-def test_nothing_is_revoked_if_the_comparison_is_canceled(load):
+def test_old_value_is_not_revoked_if_the_check_of_deployed_values_is_canceled(load):
     team = load(replace_values)
     with patch.object(exposed_hosts, "find_deployed_values", side_effect=CanceledError("canceled")):
         assert team.alice.fw(FINISH).status == CanceledError.exit_status
         assert LIVE in team.valid
 
 
-def test_nothing_is_revoked_if_the_store_of_a_host_is_unavailable(load):
+def test_old_value_is_not_revoked_if_the_store_that_was_pushed_from_is_unavailable(load):
     team = load(decline_push)
     serve = Operations.serving
 
@@ -220,7 +220,7 @@ def test_nothing_is_revoked_if_the_store_of_a_host_is_unavailable(load):
 
 
 @pytest.mark.parametrize("force", [False, True])
-def test_a_push_sends_only_the_replaced_values_and_deletes_none(load, force):
+def test_rotate_exposed_pushes_only_the_replaced_secrets_and_does_not_prune(load, force):
     alice = load(decline_push).alice
     with patch.object(exposed_hosts, "update_target") as update:
         alice.fw(f"{FINISH} {'--force' * force}")
@@ -232,7 +232,7 @@ def test_a_push_sends_only_the_replaced_values_and_deletes_none(load, force):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_host_without_the_secret_is_not_pushed_to(load):
+def test_rotate_exposed_does_not_push_to_a_host_that_lacks_the_exposed_secret(load):
     team = load(decline_push)
     (team.root / "second").mkdir()
     team.alice.push("--profile default", "second")
@@ -258,12 +258,12 @@ def test_a_host_that_cannot_be_compared_keeps_the_old_value_valid(load):
 
 
 @pytest.mark.parametrize("options", ["", "--store team"])
-def test_checklist_includes_hosts_with_either_store_selected(load, options):
+def test_checklist_shows_a_pending_deploy_with_the_personal_or_the_team_store_selected(load, options):
     team = load(decline_push)
     assert team.alice.read_checklist(options)[0] == {KEY: "deploy"}
 
 
-def test_a_host_that_got_the_value_from_the_team_file_is_updated(load):
+def test_rotate_exposed_updates_a_host_that_was_pushed_to_from_the_team_store(load):
     team = load()
     (team.root / "second").mkdir()
     team.carol.push(IN_TEAM, "second")
@@ -273,7 +273,7 @@ def test_a_host_that_got_the_value_from_the_team_file_is_updated(load):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_value_of_the_user_s_own_is_not_deployed(load):
+def test_rotate_exposed_does_not_deploy_a_personal_override(load):
     team = load()
     team.alice.do(f"set API_KEY {PRODUCTION}", NEW)
     done = team.alice.fw(f"{FINISH} {PRODUCTION}")
@@ -283,7 +283,7 @@ def test_a_value_of_the_user_s_own_is_not_deployed(load):
     assert "your own value" in done.err
 
 
-def test_a_variable_that_a_push_has_skipped_is_not_overwritten(load):
+def test_rotate_exposed_suggests_force_flag_for_a_variable_that_the_last_push_skipped(load):
     team = load(decline_push)
     edit_push_record(team, skipped={"API_KEY": "profile"})
     with patch.object(exposed_hosts, "update_target"):
@@ -294,7 +294,7 @@ def test_a_variable_that_a_push_has_skipped_is_not_overwritten(load):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_skipped_variable_is_not_sent_from_development(load):
+def test_rotate_exposed_with_force_flag_does_not_push_a_skipped_url_with_a_development_value(load):
     team = load(deploy_built_value)
     edit_push_record(team, skipped={"API_URL": "profile"})
     team.alice.fw(f"{FINISH} {PRODUCTION} --force")
@@ -304,7 +304,7 @@ def test_a_skipped_variable_is_not_sent_from_development(load):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_host_s_other_variable_with_the_old_value_keeps_it_valid(load):
+def test_old_value_is_not_revoked_while_a_second_variable_on_the_host_has_it(load):
     team = load(replace_values)
     team.declare("[secrets.SECOND_KEY]")
     team.alice.do(f"set SECOND_KEY {PRODUCTION}", LIVE)
@@ -314,7 +314,7 @@ def test_a_host_s_other_variable_with_the_old_value_keeps_it_valid(load):
     assert LIVE in team.valid
 
 
-def test_a_value_that_is_built_from_a_development_one_is_not_pushed(load):
+def test_rotate_exposed_does_not_push_a_production_url_composed_from_a_development_value(load):
     team = load(deploy_built_value)
     team.alice.fw(f"{FINISH} {PRODUCTION}")
     assert OTHER in (team.root / "host/API_URL").read_text()
@@ -337,7 +337,7 @@ def test_old_value_stays_valid_while_a_host_has_an_undeclared_variable_with_it(l
 # --- what else keeps it from reporting success ------------------------------------------------------
 
 
-def test_an_older_checkout_is_rejected(tmp_path_factory):
+def test_rotate_exposed_fails_on_a_branch_whose_team_file_lacks_the_member_removal(tmp_path_factory):
     team = load_team(tmp_path_factory)
     with team.on_branch():
         remove_bob(team)
@@ -357,7 +357,7 @@ def test_exposed_needs_attention_if_a_host_cannot_be_compared(load):
 
 
 @pytest.mark.parametrize("name", ["alice", "carol"], ids=["own store", "team file"])
-def test_exposed_suggests_resume_for_an_ordinary_rotation_in_its_overlap(load, name):
+def test_rotate_exposed_suggests_resume_if_a_normal_rotation_is_in_its_overlap_period(load, name):
     team = load()
     user = getattr(team, name)
     user.do(f"rotate API_KEY {PRODUCTION} --overlap 12h")
@@ -424,7 +424,7 @@ def test_status_reports_a_rotation_that_waits_for_a_host(load, name):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_revocation_by_hand_is_recorded_for_both_stores(tmp_path_factory):
+def test_manual_revocation_is_recorded_in_the_team_store_and_the_personal_vault(tmp_path_factory):
     alice = load_team(tmp_path_factory, remove_bob, enter_value).alice
     with patch.object(leaks, "record_revocation", wraps=leaks.record_revocation) as record:
         alice.answer(f"{EXPOSED} {PRODUCTION}", "y", "y")

@@ -104,7 +104,7 @@ def test_key_embedded_in_a_longer_text_is_replaced_as_a_whole(key, holder):
         '{{"basic_auth": "app:{}"}}',
     ],
 )
-def test_only_the_password_of_a_line_changes(template):
+def test_replace_secret_changes_only_the_password_in_a_connection_string(template):
     new = replace_secret(Secret(template.format("Zq81xKp2Vw9x7Lm")), Secret("Hd72nRt5Yw1c8Js"))
     assert new.reveal() == template.format("Hd72nRt5Yw1c8Js")
 
@@ -112,7 +112,7 @@ def test_only_the_password_of_a_line_changes(template):
 @pytest.mark.parametrize(
     "text", ["Server=db;Database=shop", "host=db dbname=shop", "cache.example.com:6380,ssl=True", "a=1\nb=2\n"]
 )
-def test_settings_without_a_password_are_not_replaced(text):
+def test_rotate_exits_with_2_and_keeps_a_connection_string_that_has_no_password(text):
     assert rotate(text, status=2) == text
 
 

@@ -137,11 +137,11 @@ def test_rotate_fails_if_rabbitmq_has_only_ram_nodes(queue):
     assert "PUT" not in queue.methods
 
 
-def test_no_password_goes_to_a_management_api_without_tls(queue):
+def test_rotate_sends_no_request_to_a_rabbitmq_management_url_without_tls(queue):
     check_rejected(URL, {"management": "http://queue.test"}, "does not use TLS")
     assert not queue.methods
 
 
-def test_a_failed_change_is_not_stored(queue):
+def test_rotate_keeps_the_stored_url_if_rabbitmq_answers_the_change_with_http_500(queue):
     queue.status = 500
     check_rejected(URL.replace("original", "outdated"), {"admin": "admin"}, "returned HTTP 500")

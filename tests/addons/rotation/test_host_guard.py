@@ -114,7 +114,9 @@ def fail(error):
         (NEW, "plan", None, True),
     ],
 )
-def test_a_host_is_affected_if_its_value_would_stop_working(shop, pushed, action, old, is_affected):
+def test_host_guard_reports_a_host_whose_deployed_value_a_revoke_or_undo_would_invalidate(
+    shop, pushed, action, old, is_affected
+):
     shop.store(key=pushed)
     shop.push()
     shop.store(key=NEW)
@@ -124,7 +126,9 @@ def test_a_host_is_affected_if_its_value_would_stop_working(shop, pushed, action
 @pytest.mark.parametrize(
     ("name", "fingerprint", "is_affected"), [("KEY", "other", False), ("KEY", UNKNOWN, True), ("URL", "other", True)]
 )
-def test_host_is_affected_by_a_shell_value_only_if_unconfirmed_or_composed(shop, name, fingerprint, is_affected):
+def test_host_guard_reports_a_value_pushed_from_the_shell_only_if_unconfirmed_or_composed(
+    shop, name, fingerprint, is_affected
+):
     shop.declare(COMPOSED)
     shop.push()
     shop.edit_record(secrets={name: PushedSecret(fingerprint, None, "environment")})
@@ -140,7 +144,7 @@ def test_host_is_affected_if_another_variable_has_the_old_value(shop):
     assert not find_hosts(old="never pushed")
 
 
-def test_inherited_entry_affects_a_host_only_if_it_was_pushed(shop):
+def test_host_guard_reports_a_secret_inherited_from_development_only_if_it_was_pushed(shop):
     inherited = Ref(DEVELOPMENT, "key")
     shop.store(DEVELOPMENT, key=NEW)
     shop.push()
@@ -179,7 +183,7 @@ def test_host_is_affected_by_a_composed_value_that_is_no_longer_declared(shop):
         ("KEY = {}\nPART = {}", KEY, False),
     ],
 )
-def test_record_without_entries_is_matched_to_the_likely_entries(shop, declared, ref, is_affected):
+def test_host_guard_infers_the_source_secrets_if_the_push_record_lists_none(shop, declared, ref, is_affected):
     shop.declare(COMPOSED)
     shop.push("--only URL")
     shop.edit_record(entries={})
@@ -203,7 +207,9 @@ def test_host_is_affected_if_another_entry_contains_the_password(shop):
 
 
 @pytest.mark.parametrize("problem", ["record", "key", "folder"])
-def test_uncheckable_host_is_affected_only_by_its_own_projects_secrets(shop, monkeypatch, tmp_path, problem):
+def test_host_guard_reports_an_uncheckable_host_only_for_secrets_of_the_hosts_project(
+    shop, monkeypatch, tmp_path, problem
+):
     shop.store(key=NEW)
     shop.push()
     monkeypatch.chdir(tmp_path)
@@ -218,7 +224,7 @@ def test_uncheckable_host_is_affected_only_by_its_own_projects_secrets(shop, mon
     assert not find_hosts(ref=Ref("local.blog", "key"))
 
 
-def test_a_moved_checkout_checks_its_own_record(shop, tmp_path):
+def test_host_guard_can_still_check_the_push_record_of_a_moved_checkout(shop, tmp_path):
     shop.store(key=NEW)
     shop.push()
     shop.edit_record(root=str(tmp_path / "gone"), repository=None)
@@ -244,20 +250,20 @@ def test_app_with_its_own_service_checks_the_monorepo_roots_push_record(shop, mo
     assert find_hosts(ref=Ref("local.web", "key"))
 
 
-def test_a_store_that_is_unavailable_does_not_hide_the_next(shop):
+def test_host_guard_checks_the_remaining_stores_if_one_store_is_unavailable(shop):
     shop.push()
     absent = SimpleNamespace(terms=fail(UnavailableError), serving=None, internally=fail(UnavailableError))
     assert find_hosts(other_stores=[(absent, None)])
 
 
-def test_a_canceled_check_stops_the_step(shop, monkeypatch):
+def test_host_guard_propagates_canceled_error_from_a_host_check(shop, monkeypatch):
     shop.push()
     monkeypatch.setattr(host_guard, "_check_target", fail(CanceledError))
     with pytest.raises(CanceledError):
         find_hosts()
 
 
-def test_the_check_wipes_the_values_and_the_key(shop, monkeypatch):
+def test_host_guard_wipes_the_secret_values_and_the_fingerprint_key_after_its_check(shop, monkeypatch):
     def read_local_values(resolver, names, key, from_shell):
         values = yield from original(resolver, names, key, from_shell)
         reads.extend([values["KEY"].outcome.value.reveal, key.copy_key])
@@ -283,7 +289,9 @@ def test_the_check_wipes_the_values_and_the_key(shop, monkeypatch):
         (None, None, "profile", False),
     ],
 )
-def test_may_send_only_a_profile_value_or_an_inherited_one_pushed_as_such(origin, fingerprint, pushed_origin, may_send):
+def test_may_send_is_true_only_for_a_profile_value_or_a_value_already_pushed_as_inherited(
+    origin, fingerprint, pushed_origin, may_send
+):
     local = origin and SimpleNamespace(origin=origin, fingerprint=fingerprint)
     deployed = deployed_values.DeployedValue("KEY", PushedSecret("old", None, pushed_origin), set(), set(), local)
     assert deployed.may_send == may_send
@@ -295,7 +303,7 @@ def start_and_wait(shop):
     shop.fw(START, 22)
 
 
-def test_the_old_value_stays_valid_until_the_push(shop, target):
+def test_rotate_keeps_the_old_value_valid_until_the_new_value_is_pushed(shop, target):
     start_and_wait(shop)
     for line in (f"{ROTATE} --resume --no-wait", f"{DUE} --quiet", DUE):
         shop.fw(line, 22)
@@ -324,14 +332,14 @@ def test_rotate_warns_of_the_host_and_asks_before_revoking(shop, target, option,
     assert ("pushed to" if valid == {OLD} else "in use") in shop.messages
 
 
-def test_a_scheduled_rotation_waits_even_at_a_terminal(shop, target):
+def test_rotate_due_keeps_a_deployed_old_value_valid_even_at_a_terminal(shop, target):
     make_due(shop)
     shop.use_terminal(lambda: True)
     shop.fw(DUE, 22)
     assert target.valid == {OLD, NEW}
 
 
-def test_each_dry_run_reports_the_affected_host(shop, target):
+def test_dry_runs_of_rotate_due_and_resume_report_the_host_that_has_the_old_value(shop, target):
     make_due(shop)
     shop.fw(f"{DUE} --dry-run")
     assert "Example" in shop.messages
@@ -353,7 +361,7 @@ def test_deployed_value_is_not_rotated_if_it_would_stop_working_at_once(shop, ta
 
 
 @pytest.mark.parametrize(("facts", "valid"), [(Facts(), {OLD}), (Facts(overlap=True), {OLD, NEW})])
-def test_an_interrupted_rotation_asks_again_before_it_replaces(shop, target, facts, valid):
+def test_rotate_due_does_not_invalidate_a_deployed_value_when_resuming_a_rotation(shop, target, facts, valid):
     target.facts, target.mint = facts, fail(UnavailableError)
     shop.fw(f"{START} --yes", UnavailableError.exit_status)
     del target.mint
@@ -361,7 +369,7 @@ def test_an_interrupted_rotation_asks_again_before_it_replaces(shop, target, fac
     assert target.valid == valid
 
 
-def test_no_push_is_required_if_the_rotation_revokes_nothing(shop, target):
+def test_rotate_finishes_without_a_push_if_it_has_no_old_value_to_revoke(shop, target):
     start_and_wait(shop)
     target.valid.remove(OLD)
     shop.fw(f"{ROTATE} --resume")
@@ -382,13 +390,13 @@ def test_rotation_waits_for_the_host_if_the_target_cannot_verify_values(shop, ta
     assert target.valid == {OLD, NEW}
 
 
-def test_a_value_that_the_user_revokes_by_hand_needs_no_push(shop, target):
+def test_rotate_finishes_without_a_push_if_the_user_revokes_the_old_value_manually(shop, target):
     target.facts = Facts(overlap=True, by_hand=True, answers=False)
     shop.fw(START)
     assert shop.fw("get KEY --profile production").strip() == NEW
 
 
-def test_an_undo_waits_once_the_host_has_the_new_value(shop, target):
+def test_rotate_undo_keeps_both_values_valid_if_the_new_value_is_deployed(shop, target):
     start_and_wait(shop)
     shop.fw(f"{ROTATE} --undo")
     shop.fw(START, 22)
@@ -398,7 +406,7 @@ def test_an_undo_waits_once_the_host_has_the_new_value(shop, target):
 
 
 @pytest.mark.parametrize("facts", [Facts(), Facts(overlap=True)])
-def test_a_script_rotates_and_undoes_with_a_warning(shop, target, facts):
+def test_noninteractive_rotate_and_undo_proceed_with_a_warning_if_the_value_is_deployed(shop, target, facts):
     target.facts = facts
     for line, value in ((START, NEW), (f"{ROTATE} --undo", OLD)):
         shop.fw(line)
@@ -408,7 +416,7 @@ def test_a_script_rotates_and_undoes_with_a_warning(shop, target, facts):
 
 
 @pytest.mark.parametrize("facts", [Facts(), Facts(overlap=True)])
-def test_the_library_warns_unless_it_ignores_the_hosts(shop, target, facts):
+def test_rotation_api_warns_about_a_deployed_value_unless_ignore_hosts_is_set(shop, target, facts):
     target.facts = facts
     with Secrets(service=PRODUCTION) as secrets:
         rotation = Rotation(secrets)
@@ -421,7 +429,7 @@ def test_the_library_warns_unless_it_ignores_the_hosts(shop, target, facts):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_undo_to_an_exposed_value_reports_the_host(shop, target):
+def test_rotate_undo_to_an_exposed_value_warns_that_the_host_has_the_undone_value(shop, target):
     for line in (
         "team init ada",
         "team push KEY --profile production",

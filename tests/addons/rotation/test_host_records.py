@@ -150,6 +150,6 @@ def test_rotate_due_suggests_the_commands_for_other_profiles(shop: Shop) -> None
     assert "a rotation is not finished" in shop.fw("rotate --due")
 
 
-def test_each_profile_has_its_own_timer(shop: Shop) -> None:
+def test_install_timer_uses_a_different_timer_name_for_each_profile(shop: Shop) -> None:
     outputs = [shop.fw(f"rotate --install-timer launchd {option}") for option in ("", PRODUCTION)]
     assert len(set(re.findall("factorywager-rotate-[0-9a-f]{8}", "".join(outputs)))) == 2

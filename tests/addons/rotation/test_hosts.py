@@ -57,7 +57,7 @@ def read_records(user: Colleague) -> list[Path]:
 
 
 @pytest.mark.smoke
-def test_the_timer_waits_until_the_host_has_the_new_value(shop: Offboarding) -> None:
+def test_rotate_due_revokes_the_old_value_only_after_the_new_value_is_pushed(shop: Offboarding) -> None:
     alice = shop.alice
     done = alice.fw(f"{ROTATE} --dry-run")
     assert done.status == 0, done
@@ -79,7 +79,9 @@ def test_the_timer_waits_until_the_host_has_the_new_value(shop: Offboarding) -> 
 
 
 @pytest.mark.parametrize("way", ["hint", "forget", "terminal", "leaked", "script"])
-def test_waiting_rotation_finishes_after_a_push_forget_or_override(shop: Offboarding, way: str) -> None:
+def test_rotation_waiting_for_a_host_finishes_after_push_or_push_forget_or_an_override(
+    shop: Offboarding, way: str
+) -> None:
     alice = shop.alice
     done = rotate_by_timer(shop)
     resume = f"{ROTATE} --resume --no-wait"
@@ -99,7 +101,7 @@ def test_waiting_rotation_finishes_after_a_push_forget_or_override(shop: Offboar
     assert shop.valid == {read_value(alice)}
 
 
-def test_a_target_with_one_value_is_not_changed_unattended(shop: Offboarding) -> None:
+def test_rotate_due_skips_a_deployed_secret_if_old_and_new_values_cannot_both_be_valid(shop: Offboarding) -> None:
     alice = shop.alice
     (shop.root / "single").touch()
     make_due(shop)
@@ -113,7 +115,7 @@ def test_a_target_with_one_value_is_not_changed_unattended(shop: Offboarding) ->
     assert shop.valid == {read_value(alice)} != {LIVE}
 
 
-def test_an_interrupted_rotation_asks_before_it_replaces(shop: Offboarding) -> None:
+def test_rotate_due_does_not_resume_a_rotation_that_would_invalidate_the_deployed_value(shop: Offboarding) -> None:
     alice = shop.alice
     (shop.root / "single").touch()
     door = shop.root / "open"
@@ -128,7 +130,7 @@ def test_an_interrupted_rotation_asks_before_it_replaces(shop: Offboarding) -> N
     assert shop.valid == {read_value(alice)} != {LIVE}
 
 
-def test_the_root_waits_for_the_host_of_an_app(shop: Offboarding) -> None:
+def test_rotation_in_the_monorepo_root_waits_for_a_push_to_the_host_of_a_member_app(shop: Offboarding) -> None:
     alice, root = shop.alice, shop.alice.directory
     alice.do(f"push command --forget {PRODUCTION}")
     manifest = root / "factorywager.toml"
@@ -143,7 +145,7 @@ def test_the_root_waits_for_the_host_of_an_app(shop: Offboarding) -> None:
     assert shop.valid == {shop.deployed}
 
 
-def test_undo_asks_only_if_the_host_may_have_the_new_value(shop: Offboarding) -> None:
+def test_rotate_undo_asks_for_confirmation_only_if_the_new_value_may_be_deployed(shop: Offboarding) -> None:
     alice = shop.alice
     for line in (f"{ROTATE} --overlap 1h", f"{ROTATE} --undo", f"{ROTATE} --overlap 1h", "push --yes"):
         alice.do(line)
@@ -154,7 +156,7 @@ def test_undo_asks_only_if_the_host_may_have_the_new_value(shop: Offboarding) ->
     assert (shop.valid, shop.deployed) == ({LIVE}, LIVE)
 
 
-def test_a_failed_push_or_a_damaged_record_means_waiting(shop: Offboarding) -> None:
+def test_rotate_due_keeps_the_old_value_valid_after_a_failed_push_or_a_damaged_push_record(shop: Offboarding) -> None:
     alice = shop.alice
     rotate_by_timer(shop)
     (shop.root / "down").touch()
@@ -184,7 +186,9 @@ def test_rotation_waits_for_the_host_even_outside_the_project(shop: Offboarding)
 
 @pytest.mark.smoke
 @pytest.mark.parametrize("store", ["", "--store team"], ids=["own", "team"])
-def test_rotation_without_a_local_copy_waits_for_hosts_of_either_store(shop: Offboarding, store: str) -> None:
+def test_rotation_of_a_team_only_secret_waits_for_hosts_pushed_from_the_personal_or_team_store(
+    shop: Offboarding, store: str
+) -> None:
     carol = shop.carol
     shop.alice.share()
     carol.git("pull -q")
@@ -226,7 +230,7 @@ def test_rotate_warns_of_the_host_of_an_inherited_composed_value(shop: Offboardi
     assert new in (shop.root / "host/URL").read_text()
 
 
-def test_a_dotenv_line_with_the_secret_is_waited_for(shop: Offboarding) -> None:
+def test_rotation_waits_for_the_push_of_a_dotenv_variable_that_interpolates_the_secret(shop: Offboarding) -> None:
     alice = shop.alice
     with (alice.directory / ".env.production").open("a") as file:
         file.write("URL=https://app:${API_KEY}@example.com\n")

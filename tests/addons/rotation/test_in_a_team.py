@@ -52,7 +52,7 @@ def test_rotate_fails_in_an_older_checkout(team: Offboarding, name: str, change:
         assert team.valid == valid, done
 
 
-def test_an_outdated_copy_is_updated_first(team: Offboarding) -> None:
+def test_rotate_starts_from_the_team_value_if_the_local_copy_is_outdated(team: Offboarding) -> None:
     current = rotate_as_carol(team)
     team.alice.do(ROTATE)
     assert read_both(team.alice) == team.valid != {current}
@@ -73,14 +73,14 @@ def test_undo_needs_force_after_a_teammates_later_rotation(team: Offboarding) ->
     assert read_both(team.alice) == {LIVE}
 
 
-def test_a_member_without_copies_can_undo_without_a_name(team: Offboarding) -> None:
+def test_rotate_undo_needs_no_secret_name_for_a_member_without_local_copies(team: Offboarding) -> None:
     team.carol.do(ROTATE)
     team.carol.do(f"rotate --undo {PRODUCTION}")
     assert {read_value(team.carol)} == team.valid == {LIVE}
     assert len(team.carol.read_team()["exposed"]) == 2
 
 
-def test_resume_reaches_the_team_file_after_a_kill_at_any_write(team: Offboarding, tmp_path_factory) -> None:
+def test_rotate_resume_updates_the_team_file_after_a_kill_at_any_write(team: Offboarding, tmp_path_factory) -> None:
     saved = shutil.copytree(team.root, tmp_path_factory.mktemp("saved") / "root", symlinks=True)
     for writes in itertools.count(1):
         if not run_killed(team.alice, ROTATE, writes):

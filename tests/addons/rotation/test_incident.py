@@ -41,7 +41,7 @@ def test_leaked_all_only_warns_and_lists_without_a_terminal(fw: CommandLine) -> 
 
 
 @pytest.mark.long
-def test_yes_rotates_secrets_that_need_no_input_only_once(fw: CommandLine) -> None:
+def test_leaked_all_with_yes_flag_rotates_a_generated_key_once_even_if_run_twice(fw: CommandLine) -> None:
     keys = [fw("get", "jwt-signing-key").out]
     for _ in range(2):
         assert fw(*ALL, "--yes").status == 22
@@ -98,7 +98,7 @@ def test_protected_secret_is_rotated_after_one_passphrase_prompt(command: Comman
     assert read_steps(command) == {"jwt-signing-key": "done"}
 
 
-def test_a_projects_own_driver_is_used(command: CommandLine) -> None:
+def test_leaked_all_uses_the_driver_declared_in_the_manifest(command: CommandLine) -> None:
     manifest = '[project]\nname = "shop"\n[secrets.SESSION_KEY]\nrotate = { driver = "generated" }\n'
     (command.directory / "factorywager.toml").write_text(manifest)
     command("set", "SESSION_KEY", stdin=b"made-up-3Ed9")

@@ -66,7 +66,9 @@ def _json(capfd: pytest.CaptureFixture[str], *line: str, status: int = 0) -> Any
     return json.loads(capfd.readouterr().out)
 
 
-def test_a_leaked_value_is_replaced_at_once_and_shown_as_such(capfd: pytest.CaptureFixture[str]) -> None:
+def test_rotate_due_replaces_a_secret_that_scan_found_leaked_and_prove_reports_it_replaced(
+    capfd: pytest.CaptureFixture[str],
+) -> None:
     assert _json(capfd, "prove", ".", status=EXIT_FOUND)["replaced"] == []
     assert main(["rotate", "--due"]) == 0
     assert stored(Ref(SERVICE, "session-key")) == LEAKED  # `prove` writes nothing of the kind

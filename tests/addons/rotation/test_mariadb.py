@@ -48,7 +48,7 @@ class TestConformance(DriverConformance):
 
 @pytest.mark.long
 @pytest.mark.parametrize("server", _SMOKE, indirect=True)
-def test_a_password_that_others_have_set_is_not_replaced(server: Database) -> None:
+def test_rotate_fails_and_keeps_a_password_that_someone_else_set_concurrently(server: Database) -> None:
     ref = store("login", server.renew())
     theirs = []
     mine = rotations(changing(drivers.make, "install", before=lambda: theirs.append(server.renew())))
@@ -59,7 +59,7 @@ def test_a_password_that_others_have_set_is_not_replaced(server: Database) -> No
 
 @pytest.mark.long
 @pytest.mark.parametrize("server", _SMOKE, indirect=True)
-def test_an_unverified_mysql_server_is_rejected_before_the_change(server: Database) -> None:
+def test_rotate_fails_before_changing_the_password_if_the_mysql_certificate_is_unverified(server: Database) -> None:
     """The server's cache lets the old password in without the plaintext, but it would not let the new one in."""
     url = server.renew().partition("?")[0]
     assert server.accepts(url)
@@ -108,7 +108,7 @@ def test_rotation_recovers_from_a_kill_at_any_step(server: Database, undo: bool)
 
 @pytest.mark.long
 @pytest.mark.parametrize("server", EVERY, indirect=True)
-def test_sessions_end_after_a_leak(server: Database) -> None:
+def test_rotating_a_leaked_password_closes_open_database_sessions(server: Database) -> None:
     ref = store("login", server.renew())
     with server.session(parse_login(stored(ref))) as session:
         run(rotations().rotate(RotationTask(ref, "mariadb", server.options, leaked=True)))

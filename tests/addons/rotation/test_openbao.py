@@ -200,7 +200,7 @@ def test_rotate_fails_without_permission_or_for_an_unknown_role_or_login_token(s
     assert run(mine.journals()) == []
 
 
-def test_a_token_with_policies_from_an_identity_is_kept(server: Development) -> None:
+def test_rotate_fails_and_keeps_a_token_that_gets_extra_policies_from_an_identity(server: Development) -> None:
     server.api("POST", "auth/token/roles/person", {"allowed_entity_aliases": ["ada"], "orphan": True})
     auth = server.api("POST", "auth/token/create/person", {"entity_alias": "ada", "policies": ["default"]})[1]["auth"]
     server.api("POST", f"identity/entity/id/{auth['entity_id']}", {"policies": ["maker"]})

@@ -23,7 +23,7 @@ pytestmark = pytest.mark.external
 
 
 @pytest.mark.parametrize("is_protected", [False, True])
-def test_a_scheduled_job_rotates_only_an_unprotected_value(monkeypatch, is_protected):
+def test_rotate_due_skips_a_passphrase_protected_secret_and_rotates_an_unprotected_one(monkeypatch, is_protected):
     ref = store("session-key", "original")
     date = SimpleNamespace(at=datetime(2020, 1, 1, tzinfo=UTC))
     plan = ScheduledRotation("SESSION_KEY", ref, RotationTask(ref, "generated", {}), date, person=None, window=None)
@@ -37,7 +37,9 @@ def test_a_scheduled_job_rotates_only_an_unprotected_value(monkeypatch, is_prote
     ("has_terminal", "person", "may_unlock"),
     [(True, None, True), (True, "it needs input", False), (False, None, False)],
 )
-def test_a_due_value_may_be_unlocked_only_to_rotate_it_at_a_terminal(monkeypatch, has_terminal, person, may_unlock):
+def test_rotate_due_unlocks_a_protected_secret_only_at_a_terminal_and_if_it_can_rotate_it(
+    monkeypatch, has_terminal, person, may_unlock
+):
     ref = store("session-key", "original")
     date = SimpleNamespace(at=datetime(2020, 1, 1, tzinfo=UTC))
     plan = ScheduledRotation("SESSION_KEY", ref, RotationTask(ref, "generated", {}), date, person=person, window=None)
@@ -50,7 +52,7 @@ def test_a_due_value_may_be_unlocked_only_to_rotate_it_at_a_terminal(monkeypatch
     assert (ref in allowed) is may_unlock
 
 
-def test_a_scheduled_job_resumes_only_an_unprotected_value(monkeypatch):
+def test_rotate_due_does_not_resume_the_rotation_of_a_passphrase_protected_secret(monkeypatch):
     plain = SimpleNamespace(items=[SimpleNamespace(service="shop", names=["plain"])])
     protected = SimpleNamespace(items=[SimpleNamespace(service="shop", names=["protected"])])
     monkeypatch.setattr(due, "_is_protected", lambda session, service, names: "protected" in names)
@@ -103,6 +105,6 @@ def test_rabbitmq_closes_connections_only_on_request(sessions, expected):
 @pytest.mark.parametrize(
     ("admin", "accepted", "expected"), [("admin", "new", "admin"), (None, "new", "new"), (None, "old", "old")]
 )
-def test_the_management_api_gets_the_admin_or_the_password_that_works(admin, accepted, expected):
+def test_rabbitmq_driver_logs_in_as_admin_if_configured_or_else_with_the_accepted_password(admin, accepted, expected):
     driver = SimpleNamespace(_admin=admin, accepts=lambda value: value == accepted)
     assert RabbitMqDriver._choose_credentials(driver, "new", "old") == expected

@@ -156,7 +156,7 @@ def test_rotate_falls_back_to_tcp_if_the_urls_socket_is_missing(server, tmp_path
 
 @pytest.mark.parametrize("port", ["x", "99999", "{0},{0}"])
 @pytest.mark.external
-def test_a_port_that_psql_rejects_changes_nothing(server, port):
+def test_rotate_fails_and_keeps_the_password_if_the_url_has_an_invalid_port(server, port):
     url = Role(server, {}).renew()
     ref = store("login", f"{url}?port={port.format(server.port)}")
     assert subprocess.run([*require("psql"), "-wc", "", stored(ref)], capture_output=True, timeout=60).returncode == 2
@@ -418,7 +418,7 @@ def test_rotate_through_pgbouncer_works_with_auth_query_but_not_auth_file(server
 
 
 @pytest.mark.long
-def test_a_password_that_a_pooler_does_not_know_is_not_lost(server: Postgres) -> None:
+def test_rotate_stores_the_new_password_even_if_the_connection_pooler_rejects_it(server: Postgres) -> None:
     """The stored one was outdated, so nothing can be taken back: only the entry has what the server accepts now."""
     role = Role(server, _WAYS["by another"])
     outdated = parse_login(role.renew())
@@ -445,7 +445,7 @@ def test_rotate_fails_on_a_standby_before_changing_anything() -> None:
 
 
 @pytest.mark.external
-def test_a_password_that_others_have_set_is_not_replaced(server: Postgres) -> None:
+def test_rotate_fails_and_keeps_a_password_that_someone_else_set_concurrently(server: Postgres) -> None:
     role = Role(server, _WAYS["by another"])
     ref = store("login", role.renew())
     theirs = []
@@ -456,7 +456,7 @@ def test_a_password_that_others_have_set_is_not_replaced(server: Postgres) -> No
 
 
 @pytest.mark.external
-def test_an_expired_role_keeps_its_password(server: Postgres) -> None:
+def test_rotate_fails_and_keeps_the_password_of_an_expired_role(server: Postgres) -> None:
     role = Role(server, {"admin": "admin"})
     url = role.renew()
     ref = store("login", url)
@@ -482,7 +482,7 @@ def test_a_rejected_certificate_does_not_lead_to_a_connection_without_tls(server
 
 
 @pytest.mark.external
-def test_a_server_that_asks_for_no_password_cannot_confirm_a_new_one(server: Postgres) -> None:
+def test_rotate_fails_and_keeps_the_password_if_the_server_uses_trust_authentication(server: Postgres) -> None:
     role = Role(server, {})
     url = role.renew()
     ref = store("login", url)

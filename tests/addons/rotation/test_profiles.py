@@ -35,7 +35,7 @@ def test_undo_fails_if_another_profile_was_rotated_later(alice: Colleague) -> No
     assert (read_value(alice, ""), read_value(alice)) == (DEVELOPMENT, LIVE)
 
 
-def test_a_script_undoes_the_default_profile_with_a_warning(alice: Colleague) -> None:
+def test_noninteractive_undo_restores_the_default_profile_and_warns_of_a_later_rotation(alice: Colleague) -> None:
     alice.do(ROTATE)
     alice.do(f"{ROTATE} {PRODUCTION}")
     done = alice.fw("rotate --undo")
@@ -47,7 +47,9 @@ def test_a_script_undoes_the_default_profile_with_a_warning(alice: Colleague) ->
 
 
 @pytest.mark.parametrize("selection", ["API_KEY", "--profile default"])
-def test_a_name_or_a_profile_selects_what_to_undo(alice: Colleague, selection: str) -> None:
+def test_rotate_undo_with_a_secret_name_or_profile_option_undoes_only_that_rotation(
+    alice: Colleague, selection: str
+) -> None:
     alice.do(ROTATE)
     alice.do(f"{ROTATE} {PRODUCTION}")
     assert "old value of API_KEY." in alice.fw(f"rotate --undo {selection}").err
@@ -84,7 +86,9 @@ def test_rotate_reports_the_team_file_of_a_restricted_profile(tmp_path: Path) ->
 
 
 @pytest.mark.parametrize("name", ["alice", "carol"])
-def test_an_inherited_secret_is_rotated_where_it_is_stored(tmp_path: Path, name: str) -> None:
+def test_rotate_fails_for_an_inherited_secret_and_suggests_the_profile_that_stores_it(
+    tmp_path: Path, name: str
+) -> None:
     team = Offboarding(tmp_path)
     team.alice.do("project add NEW_TOKEN")
     team.alice.do("set NEW_TOKEN --yes", "new4Gh7Jk2Lp9Sd")

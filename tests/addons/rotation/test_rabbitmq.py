@@ -79,7 +79,7 @@ def test_rotate_fails_for_a_user_without_a_password(server: Server) -> None:
     assert server.api("GET", "users/app")["password_hash"] == ""
 
 
-def test_connections_end_after_a_leak(server: Server, user: User) -> None:
+def test_rotating_a_leaked_password_closes_open_connections(server: Server, user: User) -> None:
     ref = store("login", user.renew())
     name = parse_login(stored(ref)).user
     with Connection(

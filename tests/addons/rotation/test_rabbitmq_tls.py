@@ -62,7 +62,7 @@ HTTP, HTTPS = "http://127.0.0.1:{http}", "https://localhost:{https}"
         ("localhost:{amqps}/?verify=verify", HTTP, "ca", "unsupported value"),
     ],
 )
-def test_only_a_verified_server_is_changed(
+def test_rotate_changes_the_password_only_if_the_server_certificate_verifies(
     address: str,
     management: str,
     trusted: str,

@@ -89,7 +89,7 @@ def server(program: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[S
     server.process.stop()
 
 
-def test_an_error_does_not_repeat_what_was_sent(server: Server) -> None:
+def test_unknown_command_error_does_not_contain_the_commands_arguments(server: Server) -> None:
     """As for AUTH on a server that has renamed it."""
     with server.session() as session, pytest.raises(PlatformError, match="unknown command 'HIDDEN'") as caught:
         session.command("HIDDEN", "app", "made-up")
@@ -332,7 +332,9 @@ def test_rotate_fails_without_permission_or_for_an_unknown_user(server: Server) 
     assert run(mine.journals()) == []
 
 
-def test_a_revocation_that_is_not_saved_leaves_the_rotation_open(other: Callable[..., str], tmp_path: Path) -> None:
+def test_rotation_stays_unfinished_if_redis_cannot_save_the_revocation_to_disk(
+    other: Callable[..., str], tmp_path: Path
+) -> None:
     """A restart would bring the old password back."""
     config = tmp_path / "redis.conf"
     config.write_text(f"requirepass {FIRST}\n")

@@ -78,7 +78,9 @@ def leaked(command: CommandLine, issuer: Issuer) -> CommandLine:
     return command
 
 
-def test_a_script_has_the_old_value_revoked(leaked: CommandLine, issuer: Issuer) -> None:
+def test_noninteractive_revoke_sends_the_old_token_to_its_issuer_only_with_yes_flag(
+    leaked: CommandLine, issuer: Issuer
+) -> None:
     for options, status in ((("--dry-run",), 0), ((), 9)):
         assert leaked("revoke", "token", "--at", issuer.url, *options).status == status
         assert issuer.requests == []
@@ -162,7 +164,9 @@ def _replace_token(command: CommandLine, issuer: Issuer) -> None:
 
 
 @pytest.mark.parametrize("issuer", ["crates.io"], indirect=True)
-def test_a_token_with_scopes_must_be_revoked_by_hand(command: CommandLine, issuer: Issuer) -> None:
+def test_revoke_gives_manual_instructions_if_crates_io_rejects_a_scoped_token(
+    command: CommandLine, issuer: Issuer
+) -> None:
     _replace_token(command, issuer)
     issuer.refuses = 403
     done = command("revoke", "token", "--at", issuer.url, "--yes")
@@ -224,7 +228,9 @@ def test_every_token_in_a_value_is_revoked(old: str, command: CommandLine, gitla
 
 
 @pytest.mark.long
-def test_a_password_beside_a_token_is_searched_for_until_it_is_revoked(command: CommandLine, gitlab: Issuer) -> None:
+def test_scan_still_searches_for_a_password_after_the_token_in_the_same_json_is_revoked(
+    command: CommandLine, gitlab: Issuer
+) -> None:
     _replace(command, json.dumps({"token": READ, "password": PASSWORD}))
     for _ in range(2):  # the second attempt does not send the token again
         done = command("revoke", "ci", "--yes", "--at", gitlab.url)
@@ -246,7 +252,9 @@ def test_revoke_skips_a_token_still_in_use_and_revokes_the_other(command: Comman
     assert "GitLab revoked token 2 in the old value" in done.err
 
 
-def test_one_issuer_s_server_does_not_get_another_s_token(command: CommandLine, gitlab: Issuer) -> None:
+def test_revoke_with_at_option_sends_nothing_if_the_value_has_tokens_of_several_issuers(
+    command: CommandLine, gitlab: Issuer
+) -> None:
     _replace(command, json.dumps({"gitlab": READ, "github": GITHUB}))
     done = command("revoke", "ci", "--yes", "--at", gitlab.url)
     assert done.status == 9

@@ -74,7 +74,7 @@ def test_rotate_replaces_the_key_and_undo_restores_it(server: Server) -> None:
 
 
 @pytest.mark.long
-def test_after_a_leak_sessions_end(server: Server) -> None:
+def test_rotating_a_leaked_key_closes_open_ssh_sessions(server: Server) -> None:
     ref = store("key", server.renew())
     with server.session(stored(ref)) as session:
         journal = run(rotations().rotate(RotationTask(ref, "ssh", server.options, leaked=True)))

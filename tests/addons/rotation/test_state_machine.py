@@ -150,7 +150,7 @@ def test_a_value_that_somebody_has_stored_meanwhile_is_not_overwritten(tmp_path:
     assert run(mine.journals()) == []
 
 
-def test_also_updates_every_listed_entry_and_undo_restores_them(door: Door) -> None:
+def test_rotate_with_also_option_updates_every_listed_secret_and_undo_restores_them(door: Door) -> None:
     first = door.renew()
     ref = store("login", first)
     texts = {"copy": first, "url": f"https://me:{first}@example.com/a?b=c#d"}
@@ -188,7 +188,7 @@ def test_rotate_works_if_the_target_already_rejects_the_old_value(door: Door) ->
     assert door.accepts(stored(ref))
 
 
-def test_the_only_value_that_a_target_has_is_not_lost(door: Door) -> None:
+def test_rotate_stores_an_installed_but_unverified_value_if_the_old_value_is_invalid(door: Door) -> None:
     """It has replaced one that others had given the target, and the stored one was outdated."""
     door.renew()
     ref = store("login", "an outdated one")
@@ -208,7 +208,7 @@ def test_the_only_value_that_a_target_has_is_not_lost(door: Door) -> None:
     assert door.accepts(stored(ref))
 
 
-def test_undoing_does_not_lose_the_only_value_that_a_target_has(door: Door) -> None:
+def test_undo_fails_and_suggests_resume_if_the_old_value_was_already_invalid(door: Door) -> None:
     door.renew()
     ref = store("login", "an outdated one")
     door.trouble = {"after install": DeadlineError("the target did not answer")}
@@ -255,7 +255,7 @@ def test_concurrent_rotations_of_one_entry_leave_a_valid_value(door: Door) -> No
 
 
 @pytest.mark.parametrize("at", ["before install", "publish"])
-def test_a_rotation_that_a_backup_brought_back_leaves_a_later_value_valid(door: Door, at: str) -> None:
+def test_resume_and_undo_of_a_stale_rotation_keep_a_newer_stored_value_valid(door: Door, at: str) -> None:
     ref = store("login", door.renew())
     mine = rotations(door.make)
     if at == "publish":

@@ -141,7 +141,7 @@ def test_rotation_can_be_resumed_after_the_database_rejects_the_change(role: Rol
     assert role.accepts(stored(ref)) is True
 
 
-def test_sessions_end_after_a_leak(role: Role) -> None:
+def test_rotating_a_leaked_password_closes_open_database_sessions(role: Role) -> None:
     ref = store("login", role.renew())
     with role.postgres.session(parse_login(stored(ref))) as session:
         run(rotations().rotate(RotationTask(ref, "openbao", role.options, leaked=True)))

@@ -64,7 +64,7 @@ def check_finished(user: Colleague) -> None:
     assert b"exposed" not in user.fw("status").out
 
 
-def test_a_value_on_another_branch_is_listed_until_it_is_rotated(team: Offboarding) -> None:
+def test_rotate_exposed_lists_a_value_on_another_git_branch_until_it_is_rotated(team: Offboarding) -> None:
     alice = team.alice
     offboard_beside_branch(team)
     for _ in range(2):
@@ -80,7 +80,7 @@ def test_a_value_on_another_branch_is_listed_until_it_is_rotated(team: Offboardi
 
 
 @pytest.mark.parametrize("command", ["rotate", "delete"])
-def test_the_value_of_an_abandoned_branch_stays_listed(team: Offboarding, command: str) -> None:
+def test_rotate_exposed_still_lists_a_value_after_its_git_branch_is_deleted(team: Offboarding, command: str) -> None:
     alice = team.alice
     offboard_beside_branch(team)
     alice.git("branch -qD pay", "push -q origin :pay")
@@ -98,7 +98,7 @@ def test_the_value_of_an_abandoned_branch_stays_listed(team: Offboarding, comman
     check_finished(alice)
 
 
-def test_branch_secret_is_finished_once_it_is_revoked_and_unused(team: Offboarding) -> None:
+def test_rotate_exposed_stops_listing_a_secret_on_a_git_branch_once_it_is_revoked_and_unused(team: Offboarding) -> None:
     alice = team.alice
     offboard_beside_branch(team)
     alice.do(f"set pay-token {PRODUCTION} --yes", NEW)
@@ -151,7 +151,7 @@ def test_status_lists_exposed_values_beside_a_damaged_push_record(team: Offboard
     assert b"`fw rotate --exposed`" in team.alice.fw("status").out
 
 
-def test_exposed_override_is_listed_but_an_outdated_copy_is_not(team: Offboarding) -> None:
+def test_rotate_exposed_lists_an_exposed_personal_override_but_not_an_outdated_local_copy(team: Offboarding) -> None:
     alice = team.alice
     team.remove_bob()
     team.carol.do(FINISH)
@@ -175,7 +175,7 @@ def test_exposed_does_not_suggest_pushing_a_personal_value(team: Offboarding) ->
     assert "`fw push" not in done.err + team.alice.fw("status").err
 
 
-def test_bringing_an_exposed_value_back_warns_and_advises_no_push(team: Offboarding) -> None:
+def test_restoring_an_exposed_value_with_undo_or_set_warns_and_does_not_suggest_fw_push(team: Offboarding) -> None:
     alice = team.alice
     team.remove_bob()
     team.push(alice)
@@ -196,7 +196,7 @@ def test_bringing_an_exposed_value_back_warns_and_advises_no_push(team: Offboard
 
 
 @pytest.mark.parametrize("second", [NEW, ""])
-def test_a_rejected_value_is_asked_for_again(tmp_path: Path, second: str) -> None:
+def test_rotate_exposed_prompts_again_if_the_typed_value_is_exposed_too(tmp_path: Path, second: str) -> None:
     team = Offboarding(tmp_path)
     team.remove_bob()
     dialogue = [("[s]kip", "e"), ("value for", LIVE), ("exposed too", None), ("value for", second)]

@@ -51,7 +51,7 @@ def load(tmp_path_factory):
 
 
 @pytest.mark.parametrize("store", ["vault", "team"])
-def test_a_rotation_and_its_undo_change_both_stores(load, store):
+def test_rotate_and_undo_change_both_the_team_file_and_the_local_copy(load, store):
     team = load()
     team.alice.do(f"{ROTATE} --store {store}")
     assert team.valid == {team.alice.read(), team.alice.read_own()} != {LIVE}
@@ -61,7 +61,7 @@ def test_a_rotation_and_its_undo_change_both_stores(load, store):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_copy_that_was_rotated_follows_the_team_s_next_change(load):
+def test_teammates_later_change_takes_precedence_over_a_rotated_local_copy(load):
     team = load()
     team.alice.protect()
     team.alice.do(f"{FINISH} {PRODUCTION}")
@@ -69,7 +69,7 @@ def test_a_copy_that_was_rotated_follows_the_team_s_next_change(load):
     assert (team.alice.read_own(), team.alice.read(PRODUCTION)) == (team.deployed, NEW)
 
 
-def test_a_personal_value_and_the_team_s_do_not_replace_each_other(load):
+def test_personal_override_and_team_value_are_rotated_independently(load):
     alice = load().alice
     alice.do("set API_KEY", NEW)
     alice.do("rotate API_KEY")
@@ -102,7 +102,7 @@ def test_a_dry_run_does_not_update_an_outdated_copy(load):
 
 
 @pytest.mark.parametrize("line", [FINISH, "rotate --store team"])
-def test_a_copy_of_an_earlier_value_is_replaced_even_without_a_record(tmp_path_factory, line):
+def test_rotate_updates_an_outdated_local_copy_even_if_it_is_not_recorded_as_a_copy(tmp_path_factory, line):
     alice = load_team(tmp_path_factory, declare_drivers, change_in_team, remove_bob).alice
     alice.forget_copies()
     alice.do(f"{line} API_KEY")
@@ -112,7 +112,7 @@ def test_a_copy_of_an_earlier_value_is_replaced_even_without_a_record(tmp_path_f
 @pytest.mark.parametrize("line", [f"{ROTATE} --store team", f"{FINISH} {PRODUCTION}"], ids=["plain", "exposed"])
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_locked_copy_is_compared_at_a_terminal_and_then_replaced(load, line):
+def test_rotate_at_a_terminal_updates_a_passphrase_protected_local_copy(load, line):
     alice = load().alice
     alice.protect()
     alice.forget_copies()
@@ -120,7 +120,7 @@ def test_a_locked_copy_is_compared_at_a_terminal_and_then_replaced(load, line):
     assert alice.read_own() == alice.read() != LIVE
 
 
-def test_a_personal_variable_s_rotation_does_not_reach_the_team(tmp_path_factory):
+def test_rotating_a_secret_read_only_from_the_personal_store_keeps_the_team_file_unchanged(tmp_path_factory):
     team = load_team(tmp_path_factory)
     team.declare('chain = ["store"]')
     before = team.file.read_bytes()
@@ -136,7 +136,7 @@ def test_team_rotation_does_not_update_another_repositorys_entry(load):
 
 
 @pytest.mark.parametrize("store", ["vault", "team"])
-def test_no_rotation_starts_in_an_older_checkout(load, store):
+def test_rotate_fails_on_a_branch_whose_team_file_is_outdated(load, store):
     team = load()
     with team.on_branch():
         team.alice.do(f"set API_KEY {IN_TEAM}", NEW)
@@ -155,7 +155,7 @@ def test_rotate_fails_if_the_team_file_cannot_be_written(tmp_path_factory, store
 
 
 @pytest.mark.parametrize(("first", "second"), [("vault", "team"), ("team", "vault")])
-def test_the_other_store_s_unfinished_rotation_blocks_a_new_one(load, first, second):
+def test_unfinished_rotation_in_the_vault_or_team_store_blocks_a_new_rotation_in_the_other(load, first, second):
     team = load()
     team.alice.do(f"{ROTATE} --overlap 12h --store {first}")
     valid = team.valid
@@ -163,7 +163,7 @@ def test_the_other_store_s_unfinished_rotation_blocks_a_new_one(load, first, sec
     assert team.valid == valid
 
 
-def test_the_team_file_s_rotation_is_undone_without_naming_it(load):
+def test_rotate_undo_finds_a_team_file_rotation_without_the_store_option(load):
     team = load(rotate_as_carol)
     assert team.carol.fw(f"{UNDO} --store vault").status == 3
     team.carol.do(UNDO)
@@ -172,7 +172,7 @@ def test_the_team_file_s_rotation_is_undone_without_naming_it(load):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_an_undo_takes_the_latest_rotation_of_both_stores(load):
+def test_rotate_undo_picks_the_latest_rotation_across_the_vault_and_the_team_store(load):
     team = load()
     team.alice.do(f"{ROTATE} --store team")
     between = team.alice.read()
@@ -199,7 +199,7 @@ def test_an_undo_changes_only_the_selected_profile(load, selection):
     assert alice.read() != LIVE
 
 
-def test_an_undo_changes_no_inherited_or_other_secret(load):
+def test_rotate_undo_exits_with_3_if_only_a_different_profile_or_secret_was_rotated(load):
     alice = load().alice
     alice.do("rotate API_KEY")
     assert [alice.fw(line).status for line in (UNDO, "rotate other --undo")] == [3, 3]
@@ -214,7 +214,7 @@ def test_a_dry_run_of_undo_or_resume_changes_nothing(load, verb):
     assert team.valid == valid
 
 
-def test_resume_keeps_the_overlap_and_the_host_s_value(load):
+def test_rotate_resume_keeps_the_old_value_valid_during_the_overlap_or_while_it_is_deployed(load):
     team = load()
     team.alice.do(f"{ROTATE} --overlap 12h --store team")
     team.alice.do(f"rotate --resume {PRODUCTION} --yes")
@@ -224,14 +224,14 @@ def test_resume_keeps_the_overlap_and_the_host_s_value(load):
     assert PRODUCTION in team.alice.fw("rotate --resume").err
 
 
-def test_an_undo_keeps_a_later_value_unless_it_is_forced(load):
+def test_rotate_undo_fails_and_keeps_a_value_that_was_set_after_the_rotation(load):
     alice = load(rotate_both).alice
     alice.share(OTHER, "")
     assert [alice.fw(f"rotate API_KEY --undo {options}").status for options in ("--dry-run", "")] == [CONFLICT] * 2
     assert alice.read_own("") == OTHER
 
 
-def test_undo_to_an_exposed_value_reports_the_host(load):
+def test_rotate_undo_to_an_exposed_value_warns_that_the_host_has_the_undone_value(load):
     assert "that you have just replaced" in load(replace_values).alice.fw(UNDO).err
 
 

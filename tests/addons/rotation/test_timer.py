@@ -94,7 +94,7 @@ def _of_a_scheduler(project: CommandLine) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("name", ["backups ", "backups\\", "a\\%b\\\\c"])
-def test_a_directory_that_looks_like_syntax_is_escaped(name: str, command: CommandLine) -> None:
+def test_install_timer_escapes_special_characters_in_the_working_directory(name: str, command: CommandLine) -> None:
     (analyze,) = require("systemd-analyze")
     command.directory /= name
     command.directory.mkdir()
@@ -120,7 +120,9 @@ def test_a_directory_that_looks_like_syntax_is_escaped(name: str, command: Comma
         ("task-scheduler", "%TEMP%"),
     ],
 )
-def test_a_directory_that_a_scheduler_cannot_hold_is_rejected(kind: str, name: str, command: CommandLine) -> None:
+def test_install_timer_exits_with_2_if_the_scheduler_cannot_represent_the_directory_name(
+    kind: str, name: str, command: CommandLine
+) -> None:
     command.directory /= name
     command.directory.mkdir()
     done = command("rotate", "--install-timer", kind)

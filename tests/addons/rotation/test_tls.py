@@ -152,7 +152,9 @@ def test_rotate_accepts_the_same_tls_setups_as_redis_cli(
     check_rotation(f"{url}?ssl_certfile={{cert}}&ssl_keyfile={{key}}&{options}".format(**files), error, capfd)
 
 
-def test_redis_gets_no_password_unverified(redis: int, capfd: pytest.CaptureFixture[str]) -> None:
+def test_rotate_fails_if_the_redis_url_disables_certificate_verification(
+    redis: int, capfd: pytest.CaptureFixture[str]
+) -> None:
     url = f"rediss://default:made-up-4711@localhost:{redis}/0?ssl_cert_reqs=none"
     check_rotation(url, "add ssl_ca_certs=FILE", capfd)
 
