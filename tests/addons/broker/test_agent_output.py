@@ -38,7 +38,7 @@ def test_secret_in_output_is_masked_in_any_encoding(written: bytes) -> None:
     assert _read(b"it is ", *(written[at : at + 1] for at in range(len(written))), b" here") == f"it is {MASK} here"
 
 
-def test_output_keeps_its_text_and_loses_control_characters() -> None:
+def test_output_for_the_agent_keeps_unicode_text_and_drops_control_characters() -> None:
     assert _read("Grüße\t✓\r\n".encode(), b"\x1b]0;title\x07\x1b[2Jnext\xff") == "Grüße\t✓\n]0;titlenext\ufffd"
     assert _read("é".encode()[:1], "é".encode()[1:], b"\x1b", b"[3", b"1mred", b"\x1b[") == "éred["
 
@@ -51,5 +51,5 @@ def test_the_beginning_and_the_end_of_long_output_are_kept() -> None:
     assert "\n[162,514 bytes omitted]\n" in text
 
 
-def test_a_part_of_a_value_at_the_end_is_hidden() -> None:
+def test_truncated_secret_at_the_end_of_the_output_is_masked() -> None:
     assert _read(b"it is ", VALUE[:-3]) == f"it is {MASK}"

@@ -57,7 +57,7 @@ def test_host_with_a_rule_is_listed_as_blocked_only_for_plain_http(command: Comm
     assert "No request has used KEY yet; if a server answers 401" in command("rule", "list").err
 
 
-def test_secrets_are_removed_from_a_blocked_name() -> None:
+def test_redact_host_replaces_secrets_in_a_host_name_with_a_wildcard() -> None:
     secrets = ["Made-Up.Value", "test", "made-up-half-of-a-longer-value"]
     names = {
         "my-company-release-artifacts-eu.s3.example.test": "my-company-release-artifacts-eu.s3.example.test",
@@ -70,7 +70,7 @@ def test_secrets_are_removed_from_a_blocked_name() -> None:
     assert [format_host_command(each) for each in ("b.*.a.test", "*.test", "[2001:db8::1]")] == ["", "", ""]
 
 
-def test_one_run_records_a_limited_number_of_hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_number_of_blocked_hosts_logged_per_run_is_capped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("factorywager.addons.broker.blocked_hosts._MAX_SERVERS", 2)
     blocked = BlockedHosts(str(tmp_path), None, lambda host, port: False)
     for name in "abca":
@@ -93,7 +93,7 @@ def test_name_server_returns_only_synthetic_ipv4_addresses() -> None:
     assert {names.answer_query(query[:length]) for length in range(len(query))} == {b""}
 
 
-def test_each_spelling_of_localhost_opens_both_addresses() -> None:
+def test_any_spelling_of_localhost_allows_both_the_ipv4_and_ipv6_loopback_address() -> None:
     for name in ("localhost", "127.0.0.1", "[::1]"):
         assert list_loopback_ports([f"{name}:11434", "a.test"]) == [("127.0.0.1", 11434), ("::1", 11434)]
 
@@ -111,7 +111,9 @@ def test_each_spelling_of_localhost_opens_both_addresses() -> None:
     ],
 )
 @pytest.mark.long
-def test_adding_a_host_keeps_the_project_allowed(command: CommandLine, files: dict[str, str], changed: str) -> None:
+def test_rule_add_with_host_option_keeps_the_project_trusted(
+    command: CommandLine, files: dict[str, str], changed: str
+) -> None:
     for name, text in files.items():
         (command.directory / name).write_text(text)
     assert command("allow").status == 0
@@ -126,7 +128,7 @@ def test_adding_a_host_keeps_the_project_allowed(command: CommandLine, files: di
     assert "a.test is already listed in" in command("rule", "add", "--host", "a.test").err
 
 
-def test_adding_a_host_needs_a_host_and_a_terminal(command: CommandLine) -> None:
+def test_rule_add_with_host_option_fails_for_an_invalid_host_or_without_a_terminal(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(_PROJECT)
     wrong = [[], ["NAME", "--host", "a.test"], ["--host", "https://a.test"], ["--host", "a.test/path"]]
     assert [command("rule", "add", *each).status for each in wrong] == [2] * 4

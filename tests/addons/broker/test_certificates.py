@@ -10,7 +10,9 @@ from factorywager.addons.broker import certificates
 
 
 @pytest.mark.parametrize("memory", [True, False], ids=["memory", "folder"])
-def test_a_servers_key_is_in_a_file_only_encrypted(memory: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_private_key_of_a_host_certificate_is_encrypted_in_its_temporary_file(
+    memory: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
     if not memory:
         monkeypatch.setattr(certificates, "sys", SimpleNamespace(platform="darwin"))
     written = []
@@ -28,7 +30,7 @@ def test_a_servers_key_is_in_a_file_only_encrypted(memory: bool, monkeypatch: py
 
 
 @pytest.mark.parametrize("host", ["api.example.test", "127.0.0.1"])
-def test_a_client_that_verifies_strictly_accepts_the_certificate(host: str) -> None:
+def test_broker_certificate_passes_strict_x509_verification(host: str) -> None:
     authority = certificates.CertificateAuthority()
     client = ssl.create_default_context(cadata=authority.pem)
     client.verify_flags |= ssl.VERIFY_X509_STRICT

@@ -58,12 +58,12 @@ def test_git_settings_that_withhold_credentials_still_apply_under_the_broker(tmp
     assert said.count("terminal prompts disabled") == 1
 
 
-def test_git_works_below_an_agent_that_drops_keys(tmp_path):
+def test_git_gets_credentials_even_if_the_agent_drops_variables_with_key_in_their_name(tmp_path):
     env = prepare(tmp_path, *SETUPS["global"])
     assert "password=made-up\n" in ask({name: env[name] for name in env if "KEY" not in name}, "fill")
 
 
-def test_doctor_does_not_blame_the_read_only_helper(tmp_path, monkeypatch):
+def test_doctor_does_not_report_the_brokers_read_only_git_helper_as_an_override(tmp_path, monkeypatch):
     env = prepare(tmp_path, "[credential]\nhelper = factorywager", {})
     monkeypatch.setenv("FACTORYWAGER_BROKER", env["FACTORYWAGER_BROKER"])
     monkeypatch.chdir(tmp_path)

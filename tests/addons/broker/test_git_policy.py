@@ -35,7 +35,9 @@ pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has 
         ("includeif.gitdir:/.path", "a", False),
     ],
 )
-def test_only_settings_that_run_nothing_are_harmless(key: str, value: str, is_harmless: bool) -> None:
+def test_select_harmless_accepts_only_git_settings_that_cannot_run_a_program(
+    key: str, value: str, is_harmless: bool
+) -> None:
     from factorywager.addons.sandbox.git.policy import GitConfigPolicy
 
     policy = GitConfigPolicy(["/made-up/shop"], ["/made-up/shop", "/made-up/state"])

@@ -53,7 +53,7 @@ def allow_manifest(text: str):
         "AccountName=a;AccountKey=madeup;Other=a+b;BlobEndpoint=https://a.test/madeup",
     ],
 )
-def test_a_secret_that_resembles_a_public_part_is_not_in_the_placeholder(value: str) -> None:
+def test_placeholder_omits_secret_parts_of_a_value_even_if_they_look_public(value: str) -> None:
     assert "madeup" not in make_placeholder("A", value=value).lower()
 
 
@@ -63,13 +63,13 @@ def test_url_user_is_allowed_only_as_sentry_key_on_its_own_host() -> None:
     assert [user.is_own_parameter(host, 443, "/", name) for host, name in places] == [True, False, False]
 
 
-def test_an_http2_request_for_another_host_is_rejected() -> None:
+def test_http2_request_is_rejected_if_its_authority_differs_from_the_connected_host() -> None:
     fields = [(b":method", b"GET"), (b":path", b"/"), (b":authority", b"other.test")]
     with pytest.raises(Rejection, match="host does not match"):
         admit_request(http2._parse_request(fields, API, 443), [])
 
 
-def test_http2_data_is_masked_to_its_end_and_blanked_afterwards() -> None:
+def test_http2_data_is_masked_up_to_the_end_of_the_stream_and_later_frames_are_zeroed() -> None:
     forwarder = http2.Http2Forwarder(None, API, 443, None)
     forwarder._server = None
     forwarder._exchanges[1] = http2._Exchange(None, None, ResponseMasker({b"secret": b"hidden"}))
@@ -79,7 +79,9 @@ def test_http2_data_is_masked_to_its_end_and_blanked_afterwards() -> None:
         assert forwarder._client._ready.endswith(expected)
 
 
-def test_adding_a_host_trusts_no_other_manifest_change(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_adding_a_host_trusts_the_manifest_only_if_that_host_is_the_only_change(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.chdir(tmp_path)
     for written in (b'"a.test"]', b'"a.test", "b.test"]', b'"a.test"]\ngive = ["TOKEN"]'):
         rule = plan_host(allow_manifest(MANIFEST), "a.test")
@@ -108,7 +110,7 @@ def test_reload_restores_neither_a_deleted_value_nor_a_removed_rule(
     credentials.close()
 
 
-def test_databases_get_the_tls_variables_of_the_latest_start() -> None:
+def test_broker_replaces_its_database_tls_variables_with_those_of_a_restarted_command() -> None:
     session = Mock(**{"_broker.environment": {"PGSSLROOTCERT": "old.pem"}})
     BrokerSession.receive(session, {"tls_variables": {"PGSSLMODE": "verify-full"}})
     assert session._broker.environment == {"PGSSLMODE": "verify-full"}
@@ -120,14 +122,16 @@ def test_the_brokers_memory_is_never_dumped() -> None:
     mocks["disable_core_dumps"].assert_called_once()
 
 
-def test_mcp_commands_get_no_protected_secret_and_show_no_lease() -> None:
+def test_mcp_run_tool_excludes_protected_secrets_and_masks_leased_credentials() -> None:
     project = AgentProject(None, Mock(to_arguments=lambda _: []))
     argv = project.build_run_argv(SimpleNamespace(has_leases=True, protected=["A"]), ["env"])
     assert argv[-5:] == ["--broker", "--mask", "--except=A", "--", "env"]
 
 
 @pytest.mark.parametrize("option", ["store", "service", "directory"])
-def test_mcp_options_must_be_those_of_the_broker(option: str, tmp_path: Path) -> None:
+def test_mcp_server_rejects_a_store_service_or_directory_that_differs_from_the_brokers(
+    option: str, tmp_path: Path
+) -> None:
     options = dict.fromkeys(["profile", "store", "service", "directory"]) | {option: "other"}
     status = {"store": "vault", "flags": {"store": None, "service": None}, "root": str(tmp_path)}
     with pytest.raises(ArgumentValueError, match="differs"):
@@ -154,7 +158,7 @@ def test_mcp_request_fails_without_a_rule_or_on_a_truncated_response(
 
 
 @pytest.mark.external
-def test_a_plain_request_cannot_change_the_host_that_the_proxy_sees() -> None:
+def test_plain_http_request_is_rejected_if_its_target_would_change_the_host_name() -> None:
     """The client and the routes are mocks."""
     forwarder = PlainHttpForwarder(Mock(), Mock(**{"find_proxy.return_value.authorization": None}))
     request = ClientRequest("GET", "/a", [], API, 80)

@@ -38,12 +38,14 @@ _LOCAL = ("localhost", "127.0.0.1", "::1")
         ("127.0.0.2:22", ["127.0.0.2"], [22]),
     ],
 )
-def test_an_entry_allows_these_servers_and_no_others(entry: str, names: list[str], ports: list[int]) -> None:
+def test_hosts_entry_allows_only_the_matching_host_names_and_ports(
+    entry: str, names: list[str], ports: list[int]
+) -> None:
     allowed = {(name, port) for name in _NAMES for port in _PORTS if is_listed(["other.test", entry], name, port)}
     assert allowed == {(name, port) for name in names for port in ports}
 
 
-def test_a_trailing_dot_is_the_same_host() -> None:
+def test_is_listed_ignores_a_trailing_dot_in_the_host_name() -> None:
     assert is_listed(["example.test"], "example.test.", 443)
 
 
@@ -76,7 +78,7 @@ def test_only_local_servers_are_forwarded_into_the_sandbox(entry: str, forwarded
     assert set(list_loopback_ports([entry])) == forwarded
 
 
-def test_extra_hosts_are_added_to_those_of_the_manifest() -> None:
+def test_list_allowed_hosts_appends_extra_hosts_to_the_manifests_hosts() -> None:
     manifest = SimpleNamespace(agents={"hosts": ["a.test"]})
     assert list_allowed_hosts(manifest, {"extra_hosts": ["b.test"]}) == ["a.test", "b.test"]
     assert list_allowed_hosts(SimpleNamespace(agents={}), {}) == []
@@ -86,7 +88,7 @@ def test_extra_hosts_are_added_to_those_of_the_manifest() -> None:
     ("host", "port", "entry"),
     [("a.test", 443, "a.test"), ("a.test.", 80, "a.test"), ("a.test", 22, "a.test:22"), ("::1", 8080, "[::1]:8080")],
 )
-def test_the_suggested_entry_allows_the_blocked_server(host: str, port: int, entry: str) -> None:
+def test_hosts_entry_suggested_for_a_blocked_server_allows_that_server(host: str, port: int, entry: str) -> None:
     assert format_server(host, port) == entry
     assert is_listed([entry], host, port)
 
@@ -94,12 +96,14 @@ def test_the_suggested_entry_allows_the_blocked_server(host: str, port: int, ent
 @pytest.mark.parametrize(
     ("server", "is_suggested"), [("intranet", True), ("*.a.test", True), ("*.test", False), ("a b", False)]
 )
-def test_no_command_is_suggested_for_a_whole_top_level_domain(server: str, is_suggested: bool) -> None:
+def test_rule_add_is_not_suggested_for_a_top_level_domain_wildcard_or_an_invalid_host(
+    server: str, is_suggested: bool
+) -> None:
     command = format_host_command(server)
     assert ("rule add --host" in command and server in command) if is_suggested else command == ""
 
 
-def test_a_blocked_host_gets_403_and_a_command_if_one_would_help() -> None:
+def test_blocked_host_rejection_has_status_403_and_suggests_rule_add_unless_disabled() -> None:
     rejection = BlockedHostRejection("a.test")
     assert rejection.status == 403
     assert rejection.text.endswith(format_host_command("a.test"))

@@ -42,7 +42,7 @@ def test_helper_credentials_are_sent_only_to_their_own_server(running: Running, 
     assert running.known.notes == []
 
 
-def test_only_its_own_registry_can_send_a_login_to_a_token_server() -> None:
+def test_only_the_docker_registry_of_a_credential_can_allow_a_token_server_for_it() -> None:
     logins = HelperLogins()
     for name, server in (("docker:a", API), ("docker:b", OTHER), ("git:a", API)):
         logins.register(json.dumps({"name": name, "server": server, "value": VALUE}).encode())
@@ -51,14 +51,14 @@ def test_only_its_own_registry_can_send_a_login_to_a_token_server() -> None:
     assert [[rule.host for rule in login.requests] for login in logins] == [[API, "tokens.test"], [OTHER], [API]]
 
 
-def test_a_new_value_of_a_login_has_the_same_placeholder(running: Running, upstream: Upstream) -> None:
+def test_helper_credential_keeps_its_placeholder_when_its_value_changes(running: Running, upstream: Upstream) -> None:
     first, second = hand_over(running), hand_over(running, value="made-up-and-rotated")
     assert first.body == second.body != hand_over(running, name="git:y").body
     running.ask("GET", "/", {"X-Api-Key": first.body.decode()}, host=OTHER)
     assert upstream.seen[0].headers["x-api-key"] == "made-up-and-rotated"
 
 
-def test_request_placeholder_needs_the_runs_own_broker_and_its_password(
+def test_request_placeholder_fails_for_an_untrusted_broker_or_a_wrong_proxy_password(
     started: Callable[..., Running], tmp_path: Path
 ) -> None:
     own, stranger = started(credential(API)), started(credential(API))

@@ -36,7 +36,7 @@ def test_a_linked_ca_file_is_trusted(shop: Shop, tmp_path: Path) -> None:
     assert done.out == b'{"login": "ada"}', done.err
 
 
-def test_more_connections_are_served_than_the_default_limit_allows(shop: Shop) -> None:
+def test_broker_accepts_150_connections_despite_a_soft_limit_of_256_open_files(shop: Shop) -> None:
     client = """
 import base64, http.client, os, resource, urllib.parse
 proxy = urllib.parse.urlsplit(os.environ["HTTPS_PROXY"])

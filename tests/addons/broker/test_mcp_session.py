@@ -40,7 +40,9 @@ def test_the_keyring_is_found_although_the_agent_passes_on_few_variables(
     assert session_bus_addresses() == [BusAddress(str(own / "bus"))]
 
 
-def test_settings_are_restored_and_store_tokens_stay_private(own_environment: None) -> None:
+def test_mcp_server_restores_the_agents_fw_variables_but_hides_store_tokens_from_commands(
+    own_environment: None,
+) -> None:
     os.environ["FACTORYWAGER_SERVICE"] = "from-the-entry"
     agent = {"FACTORYWAGER_PROFILE": "staging", "FACTORYWAGER_SERVICE": "x", "BAO_TOKEN": "made-up", "MODEL_KEY": "k"}
     agent_variables.restore_variables(agent)
@@ -49,13 +51,13 @@ def test_settings_are_restored_and_store_tokens_stay_private(own_environment: No
     assert build_environment(read_own_environment(), {b"BAO_TOKEN": b"declared"})[b"BAO_TOKEN"] == b"declared"
 
 
-def test_variables_are_not_restored_for_a_caller_with_another_home(own_environment: None) -> None:
+def test_mcp_server_does_not_restore_variables_from_an_agent_with_a_different_home(own_environment: None) -> None:
     agent_variables.restore_variables({"HOME": "/home/somebody-else", "FACTORYWAGER_PROFILE": "staging"})
     assert "FACTORYWAGER_PROFILE" not in os.environ
 
 
 @pytest.mark.parametrize(("listed", "is_warned"), [("FACTORYWAGER_STORE", True), ("FACTORYWAGER_BROKER_ENV", False)])
-def test_outdated_codex_entry_gets_a_warning_if_variables_are_not_restored(
+def test_mcp_server_suggests_agent_install_if_the_codex_config_does_not_forward_variables(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, listed: str, is_warned: bool
 ) -> None:
     (tmp_path / ".codex").mkdir()
@@ -72,7 +74,7 @@ def test_outdated_codex_entry_gets_a_warning_if_variables_are_not_restored(
     build_server(None, None, sent.put, debug=False, is_restored=False).serve(send())
 
 
-def test_packed_environment_omits_real_values_and_reports_lost_variables(own_environment: None) -> None:
+def test_restore_variables_unpacks_packed_variables_and_returns_those_too_long_to_pack(own_environment: None) -> None:
     packed = agent_variables.pack_variables({b"MARK": b"placeholder", b"LONG": b"x" * 5000}, [b"GIVEN"]).decode()
     assert agent_variables.restore_variables({"FACTORYWAGER_BROKER_ENV": packed, "GIVEN": "made-up"}) == ["LONG"]
     assert (os.environ["MARK"], os.environ["GIVEN"]) == ("placeholder", "made-up")
@@ -81,7 +83,7 @@ def test_packed_environment_omits_real_values_and_reports_lost_variables(own_env
         agent_variables.restore_variables({})
 
 
-def test_every_variable_that_a_store_reads_is_restored() -> None:
+def test_mcp_server_restores_every_environment_variable_that_a_store_backend_reads() -> None:
     stores = ROOT / "stores"
     sources = [path.read_text() for path in stores.glob("*/*.py")]
     names = {name for text in sources for name in re.findall(r'environ(?:ment)?(?:\.get\(|\[)f?"([A-Z_]+)', text)}
@@ -90,7 +92,7 @@ def test_every_variable_that_a_store_reads_is_restored() -> None:
     assert {name for name in names if name not in FORWARDED_VARIABLES and not is_store_variable(name)} == set()
 
 
-def test_agents_wait_longer_than_the_longest_time_limit() -> None:
+def test_tool_timeout_configured_for_agents_exceeds_the_maximum_command_timeout() -> None:
     assert TOOL_TIMEOUT > MAX_TIMEOUT + 30
 
 

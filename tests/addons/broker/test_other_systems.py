@@ -28,7 +28,7 @@ def test_contain_fails_on_macos_and_is_not_recommended_there(command: CommandLin
     ("path", "is_offered"),
     [("/a&b", True), ("/a%2Fb%2Fc", True), ("/a'b", True), ('/a"b', False), ("/$(b)", False), ("/%PATH%", False)],
 )
-def test_windows_offers_only_rules_that_both_shells_take_literally(
+def test_rule_command_is_suggested_on_windows_only_if_safe_to_paste_into_cmd_and_powershell(
     path: str, is_offered: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The agent chooses the path, and the user pastes the command."""

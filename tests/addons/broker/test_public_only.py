@@ -98,7 +98,7 @@ def test_local_addresses_are_not_public_in_any_form() -> None:
 @linux
 @pytest.mark.long
 @pytest.mark.smoke
-def test_the_address_of_a_network_device_is_not_public() -> None:
+def test_resolve_public_rejects_the_addresses_of_this_machines_network_interfaces() -> None:
     unshare, ip = require("unshare", "ip")
     devices = ["link add name one type veth peer name two", "addr add 203.0.113.1/24 dev one"]
     devices += ["addr add 203.0.113.2/24 dev one", "addr add 2001:db8::1/64 dev one"]
@@ -110,7 +110,7 @@ for each in "203.0.113.1", "203.0.113.2", "2001:db8::1", "203.0.113.3":
     assert subprocess.check_output(words, text=True).split() == ["None", "None", "None", "['203.0.113.3']"]
 
 
-def test_a_listed_host_without_a_port_stands_for_https_and_http() -> None:
+def test_host_listed_without_a_port_allows_only_ports_443_and_80() -> None:
     hosts = ["a.test", "b.test:443", "*.c.test:8080", "localhost:11434"]
     listed = [("a.test", 443), ("a.test", 80), ("b.test", 443), ("x.c.test", 8080), ("::1", 11434)]
     others = [("a.test", 22), ("b.test", 80), ("x.c.test", 80), ("localhost", 80), ("127.0.0.2", 11434)]
@@ -143,7 +143,9 @@ def test_broker_connects_to_the_checked_address_without_resolving_again(
 
 
 @linux
-def test_a_company_proxy_gets_only_public_hosts(started: Callable[..., Running], web: Web, names) -> None:
+def test_broker_forwards_only_requests_for_public_hosts_to_the_company_proxy(
+    started: Callable[..., Running], web: Web, names
+) -> None:
     names["local.test"] = ["127.0.0.1"]
     running = started(places=None, policy=make_policy(), http_proxy=f"http://a:b@127.0.0.1:{web.server_port}")
     for host in ("local.test", "intranet", "wiki.internal", "127.0.0.1."):

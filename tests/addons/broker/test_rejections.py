@@ -164,7 +164,9 @@ def test_tls_error_distinguishes_a_closed_connection_from_a_failed_handshake(
     assert answer.reason.startswith(f"factorywager: {words}")
 
 
-def test_a_certificate_is_always_verified(started: Callable[..., Running], upstream: Upstream) -> None:
+def test_broker_rejects_an_untrusted_or_mismatched_server_certificate(
+    started: Callable[..., Running], upstream: Upstream
+) -> None:
     answer = started(credential(API), trusted=CertificateAuthority().pem).ask("GET", "/user", KEY)
     assert answer.status == 502
     assert answer.reason.startswith(f"factorywager: the certificate of {API} is not trusted: ")

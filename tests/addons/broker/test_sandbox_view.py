@@ -127,7 +127,7 @@ LAYOUTS = {
 
 
 @pytest.mark.parametrize("name", LAYOUTS)
-def test_installations_are_shared_without_credentials(home: Path, name: str) -> None:
+def test_sandbox_shares_installed_tools_but_not_their_credential_files(home: Path, name: str) -> None:
     directory, needed, private = LAYOUTS[name]
     needed, private = create_files(home, needed), create_files(home, private)
     search = ProgramSearch([f"{home}/shop"])
@@ -150,7 +150,9 @@ def test_installations_are_shared_without_credentials(home: Path, name: str) -> 
         ["bin/a>b", "bin/b>a"],
     ],
 )
-def test_files_in_a_project_cannot_share_private_ones(home: Path, project: str, planted: list[str]) -> None:
+def test_symlinks_and_scripts_in_a_projects_venv_cannot_expose_private_files_to_the_sandbox(
+    home: Path, project: str, planted: list[str]
+) -> None:
     names = ["bin/a*", "bin/python*", "bin/python3*", "pyvenv.cfg", "lib/notes", "node_modules/a/cli.js*"]
     create_files(home, ["other/.git/HEAD", *(f"private/{each}" for each in names)])
     create_files(home, [f"{project}/.venv/{each}" for each in planted])
@@ -230,11 +232,15 @@ def test_redact_settings_removes_credentials(name: str, text: str, kept: str) ->
         ("npx @other/codex", None),
     ],
 )
-def test_an_agent_is_identified_behind_a_launcher(command: str, agent: str | None) -> None:
+def test_identify_agent_recognizes_an_agent_started_through_a_launcher_such_as_npx(
+    command: str, agent: str | None
+) -> None:
     assert identify_agent(command.split()) == agent
 
 
-def test_codex_gets_its_files_but_not_its_server(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sandbox_shares_the_codex_home_but_hides_its_app_server_control_folder(
+    home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     create_files(home, ["moved/auth.json", ".gemini/oauth_creds.json"])
     monkeypatch.setenv("CODEX_HOME", f"{home}/moved")
     mounts = Mounts()
@@ -244,13 +250,13 @@ def test_codex_gets_its_files_but_not_its_server(home: Path, monkeypatch: pytest
     assert f"--tmpfs {home}/moved/app-server-control" in " ".join(mounts.list_arguments())
 
 
-def test_a_command_in_another_checkout_gets_a_hint(home: Path) -> None:
+def test_sandbox_suggests_a_files_setting_for_a_command_that_lives_in_a_different_checkout(home: Path) -> None:
     create_files(home, ["agent/.env", "agent/src/cli.js*#!/usr/bin/env node", "bin/agent>~/agent/src/cli.js"])
     (warning,) = ToolView(Mounts(), f"{home}/shop", [f"{home}/bin/agent"]).warnings
     assert f'files = ["{home}/agent:ro"]' in warning
 
 
-def test_a_link_into_the_agent_s_own_directory_is_kept(home: Path) -> None:
+def test_sandbox_keeps_a_program_symlink_that_points_into_the_agents_own_directory(home: Path) -> None:
     entries = ["bin/codex>~/.codex/packages/current/codex", ".codex/packages/current>1", ".codex/packages/1/codex*"]
     link, *_ = create_files(home, entries)
     search = ProgramSearch([f"{home}/.codex"])
@@ -267,7 +273,7 @@ def test_a_link_into_the_agent_s_own_directory_is_kept(home: Path) -> None:
         (".pip/pip.conf", "[global]\nbuild_constraint: ~/pins/a.txt\n"),
     ],
 )
-def test_constraints_are_copied_without_logins(
+def test_pip_and_uv_constraint_files_are_copied_into_the_sandbox_without_credentials(
     home: Path, monkeypatch: pytest.MonkeyPatch, place: str, text: str
 ) -> None:
     pins = 'six<2 ; python_version>"3"\nshop @ https://{}a.test/shop.whl#sha256=01\n'
@@ -280,7 +286,9 @@ def test_constraints_are_copied_without_logins(
     assert copies[f"{home}/pins/a.txt"].decode().lstrip() == pins.format("")
 
 
-def test_find_links_shares_a_directory_but_not_the_home(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pip_find_links_folder_is_shared_with_the_sandbox_unless_it_is_the_home_directory(
+    home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     create_files(home, ["wheels/a.whl"])
     monkeypatch.setenv("PIP_FIND_LINKS", f"{home}/wheels {home}")
     mounts = Mounts()
@@ -288,7 +296,9 @@ def test_find_links_shares_a_directory_but_not_the_home(home: Path, monkeypatch:
     assert mounts.list_arguments() == ["--ro-bind", f"{home}/wheels", f"{home}/wheels"]
 
 
-def test_a_project_cannot_name_a_private_file_as_constraints(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_projects_pip_config_cannot_copy_a_private_file_into_the_sandbox_as_constraints(
+    home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     settings = "blog/pip.conf*[global]\nconstraint = ~/private\n"
     create_files(home, ["private", "blog/.git/HEAD", settings, "blog/pins.txt>~/private"])
     monkeypatch.setenv("PIP_CONFIG_FILE", f"{home}/blog/pip.conf")
@@ -296,7 +306,9 @@ def test_a_project_cannot_name_a_private_file_as_constraints(home: Path, monkeyp
     assert SECRET not in str(copy_settings(Mounts(), ProgramSearch([]), f"{home}/shop"))
 
 
-def test_settings_share_nothing_private_or_behind_a_projects_link(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_tool_variables_cannot_share_the_keyring_or_the_target_of_a_project_symlink(
+    home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     keyrings = ".local/share/keyrings"
     create_files(home, ["private/notes", "private/toolchains/a", "shop/link>~/private", "bin/rustup*"])
     create_files(home, [f"{keyrings}/a*", f"bin/a>~/{keyrings}/a"])

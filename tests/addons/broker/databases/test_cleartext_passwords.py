@@ -110,7 +110,9 @@ def test_postgresql_gets_the_password_only_if_node_postgres_would_send_it(
 
 
 @pytest.mark.parametrize(("mode", "error"), [("require", b"TLS"), ("prefer", b"without completing authentication")])
-def test_postgresql_cannot_skip_tls_or_the_login(mode: str, error: bytes, started: Callable[..., Running]) -> None:
+def test_broker_returns_an_error_if_the_postgresql_server_skips_tls_or_authentication(
+    mode: str, error: bytes, started: Callable[..., Running]
+) -> None:
     def skip_both(connection: socket.socket) -> bytes:
         for answer in (b"N", b"Z\0\0\0\x05I"):
             connection.recv(1000)

@@ -61,7 +61,7 @@ def psql(place: str, text: str) -> subprocess.CompletedProcess[str]:
 
 @pytest.mark.parametrize("method", ["scram-sha-256", "md5", "password"])
 @pytest.mark.parametrize("mode", ["?sslmode=disable", "?sslmode=require", "?sslmode=verify-full&sslrootcert={}", ""])
-def test_a_client_logs_in_with_a_placeholder(
+def test_psql_logs_in_through_the_broker_with_a_placeholder_password(
     method: str, mode: str, begun: Callable[..., Running], postgres: Postgres
 ) -> None:
     postgres.allow("scram-sha-256" if method == "md5" else method)
@@ -152,7 +152,7 @@ def redis_cli(place: str, *words: str) -> str:
 
 
 @pytest.mark.parametrize("secure", [False, True])
-def test_a_client_of_redis_logs_in_with_a_placeholder(
+def test_redis_cli_logs_in_through_the_broker_with_a_placeholder_password(
     secure: bool, redis: tuple[str, str], begun: Callable[..., Running]
 ) -> None:
     value = redis[secure]
@@ -175,7 +175,7 @@ def test_find_password_locates_the_password_in_redis_auth_and_hello(command: str
 
 
 @pytest.mark.smoke
-def test_rejected_redis_client_gets_the_reason(
+def test_redis_cli_shows_why_its_login_through_the_broker_failed(
     redis: tuple[str, str], begun: Callable[..., Running], postgres: Postgres
 ) -> None:
     running = begun(redis[0], "127.0.0.1:1")

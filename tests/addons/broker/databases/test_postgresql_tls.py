@@ -203,7 +203,7 @@ def test_broker_supports_tls_options_of_newer_clients(
         ("DB_HOST=127.0.0.1:{port}\nDB_USER=app\nDB_PASSWORD={password}\nDB_SSL_MODE=require\n", ""),
     ],
 )
-def test_rotate_trusts_system_cas_only_if_the_urls_client_does(
+def test_rotate_trusts_system_cas_only_for_url_formats_whose_client_library_trusts_them(
     value: str,
     error: str,
     postgres: Postgres,
@@ -234,7 +234,9 @@ def test_non_ascii_passwords_are_normalized_as_the_server_does(password: str, po
     assert psql(f"postgresql://app@127.0.0.1:{postgres.port}/postgres", {"PGPASSWORD": password}).stdout == "1\n"
 
 
-def test_other_options_reach_the_server_unchanged(postgres: Postgres, started: Callable[..., Running]) -> None:
+def test_broker_forwards_non_tls_url_options_to_postgresql_unchanged(
+    postgres: Postgres, started: Callable[..., Running]
+) -> None:
     postgres.query(f"alter role app password '{APP.password}'")
     postgres.allow(SCRAM)
     url = f"{postgres.url(APP)}?sslmode=require&options=-c%20statement_timeout%3D5000"

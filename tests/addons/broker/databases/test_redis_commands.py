@@ -23,6 +23,6 @@ def test_parser_returns_a_command_as_a_list_of_arguments() -> None:
 
 @pytest.mark.parametrize("start", [b"*", b"*1\r\n$"])
 @pytest.mark.parametrize("digits", [0, 6, 5000])
-def test_an_invalid_length_closes_the_connection(start: bytes, digits: int) -> None:
+def test_parser_raises_connection_reset_for_an_invalid_length_prefix(start: bytes, digits: int) -> None:
     with pytest.raises(ConnectionResetError):
         _parse(start + b"9" * digits + b"\r\n")

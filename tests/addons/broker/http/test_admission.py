@@ -42,13 +42,13 @@ def _webhook(target: str, *rules: str, secret: str = _SECRET_PART) -> BrokerCred
 
 
 @pytest.mark.parametrize(("port", "host"), [(443, API), (8443, f"{API}:8443")])
-def test_a_missing_host_header_is_added_first(port: int, host: str) -> None:
+def test_missing_host_header_is_inserted_as_the_first_header(port: int, host: str) -> None:
     admitted = admit_request(_request(headers={"Accept": "*/*"}, port=port), [])
     assert list(_headers(admitted).items()) == [("Host", host), ("Accept", "*/*")]
 
 
 @pytest.mark.parametrize("host", [API, API.upper(), f"{API}:443"])
-def test_any_spelling_of_the_right_host_is_passed_on(host: str) -> None:
+def test_host_header_is_accepted_in_upper_case_or_with_the_default_port(host: str) -> None:
     request = _request(headers={"host": host})
     assert admit_request(request, []).headers == request.headers
 
@@ -66,7 +66,7 @@ def test_only_the_proxy_headers_are_removed() -> None:
 
 
 @pytest.mark.parametrize("value", ["a\rb", "a\nb", "a\0b", " ab", "ab\t"])
-def test_a_value_that_would_break_its_header_is_rejected(value: str) -> None:
+def test_secret_with_control_characters_or_outer_whitespace_is_rejected_in_a_header(value: str) -> None:
     request = _request(headers={"X-First": "other-mark", "X-Key": MARK})
     rejection = _reject(request, credential(API, name="OTHER", mark="other-mark"), credential(API, value=value))
     assert "API_TOKEN cannot be sent in a header" in rejection.text
@@ -77,7 +77,7 @@ def test_header_without_a_placeholder_is_not_validated() -> None:
 
 
 @pytest.mark.parametrize("user", ["a", "ab", "abc"])
-def test_basic_auth_is_filled_with_or_without_padding(user: str) -> None:
+def test_placeholder_in_basic_auth_is_replaced_with_or_without_base64_padding(user: str) -> None:
     sent, filled = basic(user, MARK).rstrip("="), basic(user, VALUE)
     admitted = admit_request(_request(headers={"Authorization": sent}), [credential(API)])
     assert _headers(admitted)["Authorization"] == filled
@@ -96,7 +96,7 @@ def test_body_placeholders_are_replaced_and_content_length_is_updated() -> None:
     assert _headers(admitted) == {"Host": API, **_FORM, "Content-Length": str(len(filled))}
 
 
-def test_tool_credentials_are_allowed_in_any_body_field_but_not_in_the_path() -> None:
+def test_credential_helper_secret_is_allowed_in_any_body_field_but_not_in_the_url_path() -> None:
     login = credential(API)._replace(is_login=True)
     assert admit_request(_request(headers=_FORM, body=f"token={MARK}"), [login]).body == f"token={VALUE}".encode()
     assert "cannot be sent in the URL path" in _reject(_request(f"/{MARK}"), login).text
@@ -105,13 +105,13 @@ def test_tool_credentials_are_allowed_in_any_body_field_but_not_in_the_path() ->
 @pytest.mark.parametrize(
     ("sent", "arrived"), [("key=a+mark", "key=a%2Fb"), ("key=a%20mark", "key=a%2Fb"), ("", ""), ("x&&y=", "x&&y=")]
 )
-def test_a_query_changes_only_where_it_has_a_placeholder(sent: str, arrived: str) -> None:
+def test_query_string_is_unchanged_except_for_the_replaced_placeholder(sent: str, arrived: str) -> None:
     known = credential(f"{API}?key", mark="a mark", value="a/b")
     assert admit_request(_request(f"/?{sent}"), [known]).target == f"/?{arrived}"
 
 
 @pytest.mark.parametrize("sent", ["a:mark/1", quote("a:mark/1"), quote("a:mark/1", safe="")])
-def test_a_value_in_a_path_is_escaped_and_masked_in_that_form(sent: str) -> None:
+def test_secret_in_the_url_path_is_percent_encoded_and_that_form_is_masked_in_responses(sent: str) -> None:
     known = credential(f"{API}/{{secret}}", mark="a:mark/1", value="a:b?c%20#")
     admitted = admit_request(_request(f"/{sent}"), [known])
     assert admitted.target == "/a:b%3Fc%2520%23"
@@ -128,7 +128,7 @@ def test_a_repeated_or_oddly_escaped_placeholder_is_rejected(path: str) -> None:
     assert rejection.request == f"POST {API}/"
 
 
-def test_the_rule_is_recorded_instead_of_a_path_with_a_secret() -> None:
+def test_audit_log_gets_the_rule_instead_of_a_url_path_that_contains_a_secret() -> None:
     in_path = credential("*.example.test/accounts/{secret}/**")
     in_header = credential(f"{API}/accounts/*/messages", name="OTHER", mark="other-mark", value="made-up-other")
     admitted = admit_request(_request(f"/accounts/{MARK}/messages", {"X-Key": "other-mark"}), [in_path, in_header])
@@ -138,17 +138,17 @@ def test_the_rule_is_recorded_instead_of_a_path_with_a_secret() -> None:
     assert not admit_request(_request("/accounts/1/messages", {"X-Key": "other-mark"}), [in_header]).rules
 
 
-def test_a_value_in_the_path_may_be_in_a_header_too() -> None:
+def test_placeholder_is_replaced_in_both_the_url_path_and_a_header_of_one_request() -> None:
     admitted = admit_request(_request(f"/{MARK}", {"X-Key": MARK}), [credential(f"{API}/{{secret}}")])
     assert (admitted.target, _headers(admitted)["X-Key"]) == (f"/{VALUE}", VALUE)
 
 
-def test_a_secret_in_the_path_does_not_cancel_a_rule_for_a_parameter() -> None:
+def test_placeholder_is_replaced_in_both_the_url_path_and_the_query_if_each_has_a_rule() -> None:
     known = credential(f"{API}/{{secret}}", f"{API}?key")
     assert admit_request(_request(f"/{MARK}?key={MARK}"), [known]).target == f"/{VALUE}?key={VALUE}"
 
 
-def test_the_rule_suggested_for_a_second_secret_has_a_wildcard() -> None:
+def test_rule_suggested_for_a_header_secret_has_a_wildcard_where_the_path_has_a_secret() -> None:
     request = _request(f"/accounts/{MARK}", {"X-Key": "other-mark"})
     rejection = _reject(request, credential(f"{API}/accounts/{{secret}}"), credential(name="OTHER", mark="other-mark"))
     assert (rejection.name, rejection.request) == ("OTHER", f"POST {API}/accounts/*")
@@ -158,13 +158,15 @@ def test_the_rule_suggested_for_a_second_secret_has_a_wildcard() -> None:
     ("target", "rule", "recorded"),
     [(f"/bot{MARK}/send", f"{API}/bot{{secret}}/*", f"{API}/bot{{secret}}/*"), ("/user", API, f"POST {API}/user")],
 )
-def test_a_missing_value_is_recorded_without_the_placeholder(target: str, rule: str, recorded: str) -> None:
+def test_request_for_a_secret_that_is_not_stored_is_rejected_and_logged_without_the_placeholder(
+    target: str, rule: str, recorded: str
+) -> None:
     rejection = _reject(_request(target, {"X-Key": MARK}), credential(rule, value=None))
     assert "API_TOKEN is not stored yet" in rejection.text
     assert rejection.request == recorded
 
 
-def test_a_url_keeps_the_escapes_of_its_path() -> None:
+def test_percent_escapes_in_a_stored_webhook_url_are_not_escaped_again() -> None:
     known = _webhook("/hooks/{}", API, secret="Made%20Up7Qb2")
     assert admit_request(_request(f"/hooks/{_PART}"), [known]).target == "/hooks/Made%20Up7Qb2"
 
@@ -185,7 +187,7 @@ def test_secret_part_of_a_url_is_allowed_only_at_its_original_position(stored: s
 
 
 @pytest.mark.parametrize(("target", "rule"), [("/hooks/{}", "/hooks/{secret}"), ("/daily?key={}", "/daily")])
-def test_the_rule_suggested_for_a_url_has_no_placeholder(target: str, rule: str) -> None:
+def test_rule_suggested_for_a_blocked_webhook_url_does_not_contain_the_placeholder(target: str, rule: str) -> None:
     assert _reject(_request(target.format(_PART)), _webhook(target)).request == f"POST {API}{rule}"
 
 
@@ -201,11 +203,11 @@ def test_an_aws_request_is_signed_again_and_keeps_its_body() -> None:
     assert (admitted.body, admitted.signer, admitted.used) == (body.encode(), known, [known])
 
 
-def test_an_aws_signature_needs_a_rule() -> None:
+def test_aws_request_signed_with_a_placeholder_is_rejected_if_no_rule_allows_it() -> None:
     rejection = _reject(_request(headers=_sign_for_aws(MARK, "")), credential(f"GET {API}"))
     assert "no rule allows API_TOKEN" in rejection.text
 
 
-def test_only_the_authorization_header_marks_an_aws_request() -> None:
+def test_request_that_mentions_aws_outside_the_authorization_header_is_not_treated_as_aws() -> None:
     admitted = admit_request(_request(headers={"X-Note": "AWS tools", "Authorization": MARK}), [credential(API)])
     assert _headers(admitted)["Authorization"] == VALUE

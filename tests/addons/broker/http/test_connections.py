@@ -49,7 +49,9 @@ def read_all(connection: socket.socket) -> bytes:
     return data
 
 
-def test_requests_share_a_connection_to_their_server(running: Running, upstream: Upstream) -> None:
+def test_broker_reuses_the_upstream_connection_and_reconnects_if_the_server_closes_it(
+    running: Running, upstream: Upstream
+) -> None:
     client = running.client()
     assert [
         ask(client, method, "/a", KEY, body).status for method, body in (("GET", None), ("POST", b"b"), ("PUT", b""))
@@ -292,13 +294,15 @@ def test_connect_to_an_invalid_target_gets_400(target: str, running: Running) ->
         assert client.recv(13) == b"HTTP/1.1 400 "
 
 
-def test_connections_end_with_the_broker(running: Running) -> None:
+def test_stopping_the_broker_closes_all_client_connections(running: Running) -> None:
     with running.raw() as client, running.raw(OTHER) as other:
         running.stop()
         assert read_all(client) == read_all(other) == b""
 
 
-def test_a_kept_connection_is_not_used_for_another_server(running: Running, upstream: Upstream) -> None:
+def test_keep_alive_upstream_connection_is_not_reused_for_a_different_host(
+    running: Running, upstream: Upstream
+) -> None:
     client = http.client.HTTPConnection("127.0.0.1", running.port, timeout=20)
     for host in (API, OTHER):
         assert ask(client, "GET", f"https://{host}/", {"Proxy-Authorization": running.login}).status == 200

@@ -45,7 +45,7 @@ def test_grpc_masker_emits_each_message_without_waiting_for_the_next(
 
 
 @pytest.mark.parametrize("cut", range(len(VALUE) + 20))
-def test_a_value_that_arrives_in_two_parts_is_replaced(cut: int) -> None:
+def test_masker_replaces_a_secret_that_is_split_across_two_chunks(cut: int) -> None:
     restorer = ResponseMasker(build_replacements(credential()))
     body = b"data: 123\n" + VALUE.encode() + b"\ndata: 456"
     first = restorer.feed(body[:cut])
@@ -75,7 +75,9 @@ def test_short_secret_is_not_masked() -> None:
     st.lists(st.tuples(st.sampled_from(["X-A", "authorization", "Accept"]), st.text("aB1 =,;/", max_size=20))),
     st.text("ab/?&=%+2F.", max_size=30),
 )
-def test_a_head_without_a_placeholder_passes_unchanged(headers: list[tuple[str, str]], target: str) -> None:
+def test_request_line_and_headers_without_a_placeholder_are_forwarded_unchanged(
+    headers: list[tuple[str, str]], target: str
+) -> None:
     texts = [(name, f"Basic {value}" if name == "authorization" else value) for name, value in headers]
     sent = [(b"Host", API.encode()), *((name.encode(), text.strip().encode()) for name, text in texts)]
     found = admit_request(ClientRequest("GET", f"/{target}", sent, API, 443), [credential(API)])
@@ -83,7 +85,7 @@ def test_a_head_without_a_placeholder_passes_unchanged(headers: list[tuple[str, 
 
 
 @pytest.mark.parametrize("header", ["Cookie", "Referer", "Origin", "User-Agent", "Via", "Forwarded"])
-def test_no_value_goes_into_a_header_that_servers_log(header: str) -> None:
+def test_placeholder_is_rejected_in_commonly_logged_headers_such_as_user_agent(header: str) -> None:
     sent = [(b"Host", API.encode()), (header.encode(), MARK.encode())]
     with pytest.raises(Rejection, match=f"cannot be sent in the {header.lower()} header"):
         admit_request(ClientRequest("GET", "/", sent, API, 443), [credential(API)])
@@ -96,7 +98,7 @@ def test_content_length_is_dropped_from_a_chunked_request() -> None:
 
 
 @given(st.binary(min_size=1, max_size=12))
-def test_basic_auth_carries_any_secret_unchanged(value: bytes) -> None:
+def test_secret_of_arbitrary_bytes_is_inserted_into_basic_auth_unchanged(value: bytes) -> None:
     from base64 import b64decode, b64encode
 
     login = b"Basic " + b64encode(f"ada:{MARK}".encode())

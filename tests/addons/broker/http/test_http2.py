@@ -141,7 +141,7 @@ def test_bidirectional_grpc_stream_is_relayed_without_buffering(begun: Callable[
     assert got == [b"got " + each for each in [*requests[:-1], MARK.encode()]]
 
 
-def test_large_messages_pass_whole(begun: Callable[..., Running]) -> None:
+def test_large_grpc_messages_are_relayed_complete_with_the_secret_masked(begun: Callable[..., Running]) -> None:
     running = begun(credential(API))
     message = bytes(range(256)) * 3000 + VALUE.encode() + bytes(range(256)) * 3000
     with channel(running) as made:
@@ -210,7 +210,7 @@ def test_unreachable_server_gives_grpc_unavailable_with_the_reason(started: Call
         )
 
 
-def test_rejection_is_sent_after_the_servers_settings_frame(
+def test_http2_rejection_is_sent_to_the_client_only_after_the_servers_settings_frame(
     started: Callable[..., Running], authority: CertificateAuthority
 ) -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:

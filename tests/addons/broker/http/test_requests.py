@@ -102,18 +102,20 @@ def test_non_ascii_url_is_percent_encoded(running: Running, upstream: Upstream) 
     assert upstream.seen[0].headers["x-name"].encode("latin-1").decode() == "Jürgen"
 
 
-def test_a_request_without_the_placeholder_needs_no_rule(started: Callable[..., Running]) -> None:
+def test_request_without_a_placeholder_is_forwarded_even_if_no_rule_matches(started: Callable[..., Running]) -> None:
     running = started(credential("GET api.example.test/user"))
     assert running.ask("POST", "/anything?a=%20b", {"Cookie": "a=b"}, b"text").repeated["size"] == 4
 
 
-def test_a_refused_request_never_reaches_the_server(started: Callable[..., Running], upstream: Upstream) -> None:
+def test_request_that_no_rule_allows_gets_403_and_never_reaches_the_server(
+    started: Callable[..., Running], upstream: Upstream
+) -> None:
     running = started(credential("GET api.example.test/user"))
     assert running.ask("POST", "/user", BEARER, b"text").status == 403
     assert upstream.connections == 0
 
 
-def test_a_body_is_passed_on_with_the_placeholder(running: Running, upstream: Upstream) -> None:
+def test_placeholder_in_an_unstructured_request_body_is_not_replaced(running: Running, upstream: Upstream) -> None:
     running.ask("POST", "/user", BEARER, MARK * 3000)
     assert upstream.seen[0].body == MARK.encode() * 3000
 
@@ -151,7 +153,9 @@ def test_host_without_a_rule_is_not_intercepted_and_gets_no_secret(
         running.ask("GET", "/user", BEARER)
 
 
-def test_a_rotated_value_is_in_the_request_after_a_401(started: Callable[..., Running], upstream: Upstream) -> None:
+def test_broker_reloads_the_secret_after_a_401_and_uses_it_in_the_next_request(
+    started: Callable[..., Running], upstream: Upstream
+) -> None:
     def refuse(connection: ssl.SSLSocket) -> None:
         connection.sendall(b"HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\n\r\n")
 
@@ -167,7 +171,9 @@ def test_a_rotated_value_is_in_the_request_after_a_401(started: Callable[..., Ru
     assert running.known.readings == 1  # at most every ten seconds
 
 
-def test_every_use_and_refusal_is_recorded_without_the_query(started: Callable[..., Running]) -> None:
+def test_allowed_and_blocked_uses_of_a_secret_are_logged_without_the_query_string(
+    started: Callable[..., Running],
+) -> None:
     running = started(credential("GET api.example.test/user"))
     running.ask("GET", "/user?private=1", BEARER)
     running.ask("GET", "/other?private=1", BEARER)
@@ -179,7 +185,7 @@ def test_every_use_and_refusal_is_recorded_without_the_query(started: Callable[.
     ]
 
 
-def test_no_log_and_no_error_has_a_value(
+def test_broker_logs_and_error_responses_never_contain_the_secret(
     started: Callable[..., Running], upstream: Upstream, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level(logging.DEBUG)

@@ -69,7 +69,7 @@ def send(url: str, *known: BrokerCredential, **headers: str) -> AdmittedRequest:
         (_AZURE, r"DefaultEndpointsProtocol=https;AccountName=shop;AccountKey=\w{86}==;EndpointSuffix=example\.net"),
     ],
 )
-def test_placeholder_keeps_the_shape_and_no_secret(value: str, shape: str) -> None:
+def test_placeholder_keeps_the_structure_of_the_value_but_none_of_its_secret_parts(value: str, shape: str) -> None:
     made = {make_placeholder("HOOK", value=value) for _ in range(10)}
     assert len(made) == 10
     for text in made:
@@ -118,7 +118,7 @@ def test_ordinary_path_segment_after_the_token_is_not_masked() -> None:
     assert json.loads(answer) == {"messages": known.placeholder.split("/")[-2]}
 
 
-def test_login_in_a_url_arrives_without_its_escapes() -> None:
+def test_percent_encoded_url_password_is_sent_decoded_in_basic_auth() -> None:
     known = declare(f"https://elastic:MadeUp%2F7Qb2@{API}/logs", API)
     head = send(f"https://{API}/logs", known, Authorization=basic("elastic", urlsplit(known.placeholder).password))
     assert b64decode(head.headers[1][1][6:]) == b"elastic:MadeUp/7Qb2"
@@ -157,7 +157,9 @@ def test_rule_allows_a_token_at_one_position_in_the_path(spell: Callable[[str], 
         (f"https://{API}/daily?key={KEY}", API, f"{API}/paste?key=@"),
     ],
 )
-def test_secret_is_blocked_at_any_other_position(value: str, rule: str, url: str) -> None:
+def test_placeholder_is_rejected_at_a_url_position_that_the_rule_does_not_allow(
+    value: str, rule: str, url: str
+) -> None:
     known = declare(value, rule)
     with pytest.raises(Rejection) as raised:
         send("https://" + url.replace("@", re.split("[/=]", known.placeholder)[-1]), known)
@@ -169,7 +171,7 @@ def test_rule_with_two_secret_positions_is_rejected() -> None:
         parse_request_rule(f"{API}/{{secret}}/{{secret}}")
 
 
-def test_rotated_url_is_used_unless_its_format_changed() -> None:
+def test_placeholder_url_resolves_to_the_rotated_url_unless_the_url_format_changed() -> None:
     known = declare(SLACK, "hooks.slack.com")
     rotated = known._replace(value=SLACK.replace("B07", "B99").encode())
     assert "/B99MADEUP99/" in send(known.placeholder, rotated).target
@@ -177,7 +179,7 @@ def test_rotated_url_is_used_unless_its_format_changed() -> None:
         send(known.placeholder, known._replace(value=b"something else"))
 
 
-def test_path_is_neither_recorded_nor_echoed(started: Callable[..., Running]) -> None:
+def test_secret_in_the_url_path_is_masked_in_the_response_and_not_logged(started: Callable[..., Running]) -> None:
     known = declare(TELEGRAM, f"{API}/bot{{secret}}/*")
     running = started(known)
     answer = running.ask("GET", f"/bot{known.placeholder}/getMe")

@@ -101,7 +101,7 @@ def outside(shop: Shop, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Ou
 
 
 @pytest.mark.external
-def test_a_contained_command_reaches_its_project_and_the_broker(outside: Outside, shop: Shop) -> None:
+def test_contained_command_can_write_to_its_project_and_reach_only_allowed_hosts(outside: Outside, shop: Shop) -> None:
     more = f"{_GET}curl -sS https://{OTHER}/user 2>&1\necho made > new; ls -A ~; printenv ALL_PROXY"
     more += '; touch "$SSL_CERT_FILE" && echo "CA file"'
     shop.env["ALL_PROXY"] = "socks5://ada:made-up@proxy.test"
@@ -127,7 +127,7 @@ def test_a_contained_command_reaches_its_project_and_the_broker(outside: Outside
         ("environment", {"variable"}),
     ],
 )
-def test_removing_a_sandbox_layer_exposes_exactly_what_it_protects(
+def test_disabling_one_sandbox_layer_exposes_only_the_resources_that_the_layer_isolates(
     outside: Outside, layer: str, reached: set[str]
 ) -> None:
     assert outside.reached(layer) == reached

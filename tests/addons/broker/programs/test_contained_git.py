@@ -110,7 +110,9 @@ def test_git_gives_the_same_result_as_outside(repository: Repository, tmp_path: 
     ],
     ids=["subdirectory", "linked worktree", "submodule"],
 )
-def test_git_works_wherever_the_project_is(repository: Repository, tmp_path: Path, setup: str, start: str) -> None:
+def test_git_works_in_the_sandbox_if_the_project_is_a_subfolder_worktree_or_submodule(
+    repository: Repository, tmp_path: Path, setup: str, start: str
+) -> None:
     repository.outside(setup)
     repository.shop.directory = tmp_path / start
     assert repository.shop("allow").status == 0
@@ -129,13 +131,15 @@ def test_the_env_files_of_other_projects_stay_hidden(repository: Repository) -> 
     assert repository.inside("cat ../api/.env || true; cat .env ../.envrc").out == b"own\nexport A=1\n"
 
 
-def test_a_git_file_cannot_expose_another_repository(repository: Repository) -> None:
+def test_gitdir_file_pointing_to_an_outside_repository_does_not_share_it_with_the_sandbox(
+    repository: Repository,
+) -> None:
     repository.outside('mv .git ../other.git; echo "gitdir: ../other.git" > .git')
     assert repository.inside("cat ../other.git/HEAD || echo hidden").out == b"hidden\n"
 
 
 @pytest.mark.smoke
-def test_the_user_s_settings_apply_without_credentials(repository: Repository) -> None:
+def test_users_gitconfig_applies_in_the_sandbox_with_its_credentials_removed(repository: Repository) -> None:
     (repository.home / ".gitconfig").write_text(f"""
 [user]
 name = Ada
@@ -194,7 +198,7 @@ if test -d sub; then git -C sub commit --allow-empty -m outside; fi
 
 
 @pytest.mark.parametrize("name", _PLANTED)
-def test_git_changes_that_run_programs_apply_outside_only_on_request(
+def test_git_hooks_and_program_settings_from_the_sandbox_run_outside_only_if_the_user_applies_them(
     repository: Repository, tmp_path: Path, name: str
 ) -> None:
     done = repository.inside(f"RUN='touch {tmp_path}/ran'\n{_HOOK}{_PLANTED[name]}")
@@ -205,7 +209,7 @@ def test_git_changes_that_run_programs_apply_outside_only_on_request(
     assert (tmp_path / "ran").exists()
 
 
-def test_a_git_file_cannot_lead_to_an_unchecked_directory(repository: Repository) -> None:
+def test_dot_git_file_or_symlink_created_in_the_sandbox_is_renamed_to_disable_it(repository: Repository) -> None:
     done = repository.inside("mkdir a b; echo 'gitdir: /somewhere' > a/.git; ln -s /somewhere b/.git")
     assert repository.outside("ls -A a b").split() == ["a:", ".git.sandbox", "b:", ".git.sandbox"], done.err
 
@@ -219,12 +223,12 @@ def test_pre_commit_stays_installed_in_later_sandboxes(repository: Repository) -
     assert not (repository.top / ".git/hooks/pre-commit").exists()
 
 
-def test_a_change_to_a_hook_in_the_project_is_reported(repository: Repository) -> None:
+def test_fw_run_warns_if_the_sandboxed_command_changed_a_husky_hook(repository: Repository) -> None:
     repository.outside("mkdir -p .husky/_; git config core.hooksPath .husky/_")
     assert ".husky/pre-commit changed" in repository.inside("echo true > .husky/pre-commit").err
 
 
-def test_changes_outside_and_in_two_sandboxes_are_merged(repository: Repository) -> None:
+def test_git_config_changes_from_the_host_and_two_concurrent_sandboxes_are_merged(repository: Repository) -> None:
     first = "git config user.name First; git config pull.ff only"
     later = "git config branch.a.merge a; git config core.pager planted; rm .git/config || echo protected"
     with repository.running(first, later) as process:
@@ -241,7 +245,9 @@ def test_changes_outside_and_in_two_sandboxes_are_merged(repository: Repository)
     assert not (repository.top / ".git/config").is_symlink()
 
 
-def test_settings_are_checked_if_an_editor_replaces_the_file(repository: Repository) -> None:
+def test_unsafe_git_setting_from_the_sandbox_is_undone_even_if_an_editor_replaced_the_config(
+    repository: Repository,
+) -> None:
     with repository.running("true", "git config core.pager planted") as process:
         repository.outside("sed -i s/filemode/fileMode/ .git/config")
         _, err = process.communicate("\n")
@@ -262,7 +268,9 @@ def test_next_run_merges_the_git_changes_of_a_killed_sandbox(repository: Reposit
 
 
 @pytest.mark.parametrize("place", ["../fix", pytest.param("/tmp/{name}/fix", marks=pytest.mark.smoke)])
-def test_a_new_worktree_survives_and_can_be_moved_out(repository: Repository, tmp_path: Path, place: str) -> None:
+def test_git_worktree_created_in_the_sandbox_persists_and_can_be_moved_to_the_host(
+    repository: Repository, tmp_path: Path, place: str
+) -> None:
     path = (repository.top / place.format(name=f"{tmp_path.name}-{tmp_path.stat().st_ino}")).resolve()
     done = repository.inside(f"git worktree add -q {path}; cd {path}; echo work > file; git add file")
     repository.outside("git worktree prune; git gc -q --prune=now")
@@ -276,7 +284,7 @@ def test_a_new_worktree_survives_and_can_be_moved_out(repository: Repository, tm
             shutil.rmtree(path.parent, ignore_errors=True)
 
 
-def test_files_survive_a_prune_while_the_sandbox_runs(repository: Repository) -> None:
+def test_worktree_files_in_the_sandbox_survive_git_worktree_prune_on_the_host(repository: Repository) -> None:
     with repository.running("git worktree add -q /var/tmp/made-up; echo work > /var/tmp/made-up/file") as process:
         repository.outside("git worktree prune")
         assert "/var/tmp/made-up was written in the sandbox" in process.communicate("\n")[1]
@@ -304,7 +312,9 @@ def test_manifest_edited_in_the_sandbox_reveals_no_secret_until_trusted(reposito
         ("echo new > factorywager.staging.team", "factorywager.staging.team"),
     ],
 )
-def test_a_changed_team_file_is_reported(repository: Repository, script: str, name: str) -> None:
+def test_fw_run_warns_if_a_team_file_changed_while_the_sandbox_ran(
+    repository: Repository, script: str, name: str
+) -> None:
     assert repository.shop("team", "init", "ada").status == 0
     assert repository.shop("allow").status == 0
     repository.outside("mkdir other; echo other > other/factorywager.team; echo a > factorywager.production.team")
@@ -312,7 +322,7 @@ def test_a_changed_team_file_is_reported(repository: Repository, script: str, na
 
 
 @pytest.mark.smoke
-def test_the_command_cannot_change_the_record_of_team_files(
+def test_sandboxed_command_cannot_read_or_change_the_saved_state_of_seen_team_files(
     repository: Repository, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     inside = shutil.copytree(default_vault_directory(), repository.top / "data")  # where the sandbox can write
@@ -327,7 +337,7 @@ def test_the_command_cannot_change_the_record_of_team_files(
 
 
 @pytest.mark.smoke
-def test_the_command_cannot_bring_back_a_removed_rule(repository: Repository) -> None:
+def test_sandboxed_command_cannot_restore_a_removed_rule_with_git_checkout(repository: Repository) -> None:
     repository.outside("sed -i '/GET api.example.test.user/d' factorywager.toml")
     assert repository.shop("allow").status == 0
     get = f'curl -s -o /dev/null -w "%{{http_code}}" -H "Authorization: Bearer $GITHUB_TOKEN" https://{API}/user'

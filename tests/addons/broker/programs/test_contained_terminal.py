@@ -90,7 +90,7 @@ def test_ctrl_z_suspends_the_command_and_fg_resumes_it(shop: Shop, options: Sequ
     assert terminal.end() == 0
 
 
-def test_a_shell_inside_has_job_control_and_returns_the_terminal(shop: Shop) -> None:
+def test_shell_in_the_sandbox_has_job_control_and_returns_the_terminal_when_killed(shop: Shop) -> None:
     line = shlex.join(_argv(shop, "env", "PS1=inner> ", "bash", "--norc", "-i"))
     terminal = _at_terminal(shop, ["/bin/sh", "-c", f'{line}; echo asking; read -r line; echo "read $line"'])
     terminal.expect("inner> ")
@@ -115,7 +115,7 @@ def test_a_command_in_a_pipeline_can_prompt_on_the_terminal(shop: Shop) -> None:
 
 
 @pytest.mark.smoke
-def test_the_command_cannot_type_into_the_terminal(shop: Shop) -> None:
+def test_sandboxed_command_cannot_inject_terminal_input_with_ioctl(shop: Shop) -> None:
     script = (
         r"""for (0x5412, 0x541C) { $key = "x"; print ioctl(STDIN, $_, $key) ? "typed\n" : "errno ${\($! + 0)}\n" }"""
     )
@@ -125,7 +125,7 @@ def test_the_command_cannot_type_into_the_terminal(shop: Shop) -> None:
 
 
 @pytest.mark.smoke
-def test_the_command_is_as_confined_as_bubblewraps_own_process(shop: Shop) -> None:
+def test_sandboxed_command_has_the_same_capabilities_and_namespaces_as_bubblewrap(shop: Shop) -> None:
     require("bwrap")
     script = "for p in 2 $$; do grep -E '^(Cap|NoNewPrivs|[UG]id)' /proc/$p/status; readlink /proc/$p/ns/*; echo; done"
     done = shop.behind("sh", "-c", script, options=["--contain"])

@@ -28,7 +28,7 @@ def machine(tmp_path: Path) -> Iterator[Workstation]:
         yield made
 
 
-def test_node_and_its_settings_are_the_same_inside(machine: Workstation) -> None:
+def test_node_and_npm_settings_are_the_same_in_the_sandbox_but_without_tokens(machine: Workstation) -> None:
     prefix = machine.install_node().relative_to(machine.home)
     machine.write_file(".npmrc", f"registry=https://npm.test/\n//npm.test/:_authToken={SECRET}\n")
     machine.write_file(f"{prefix}/etc/npmrc", f"@a:registry=https://a.test/\n//a.test/:_authToken={SECRET}\n")
@@ -51,7 +51,7 @@ def test_npm_reaches_a_registry_with_the_ca_in_its_settings(machine: Workstation
     assert machine.check(*CONTAINED, "npm", "view", "a", "version") == "1.2.3\n"
 
 
-def test_a_home_directory_behind_a_link_works(machine: Workstation) -> None:
+def test_tools_work_in_the_sandbox_if_the_home_directory_is_a_symlink(machine: Workstation) -> None:
     machine.install_node()
     machine.write_file(".npmrc", "registry=https://npm.test/\n")
     link = machine.home.with_name("link")
@@ -61,20 +61,20 @@ def test_a_home_directory_behind_a_link_works(machine: Workstation) -> None:
     assert machine.check(*CONTAINED, *script, env=env) == machine.check(*script, env=env)
 
 
-def test_the_project_s_virtual_environment_works(machine: Workstation) -> None:
+def test_projects_python_virtual_environment_works_in_the_sandbox(machine: Workstation) -> None:
     machine.check(sys.executable, "-m", "venv", "--without-pip", ".venv")
     command = (".venv/bin/python", "-c", "import ssl, sys; print(sys.prefix, sys.base_prefix, sys.version)")
     assert machine.check(*CONTAINED, *command) == machine.check(*command)
 
 
 @pytest.mark.parametrize("command", ["mvn -v", "php -m"])
-def test_the_system_s_tools_find_their_files_in_etc(machine: Workstation, command: str) -> None:
+def test_maven_and_php_give_the_same_output_inside_and_outside_the_sandbox(machine: Workstation, command: str) -> None:
     require(command.partition(" ")[0])
     assert machine.check(*CONTAINED, *command.split()) == machine.check(*command.split())
 
 
 @pytest.mark.smoke
-def test_fw_passes_placeholders_on_and_cannot_reach_the_store(machine: Workstation) -> None:
+def test_nested_fw_run_in_the_sandbox_passes_placeholders_and_cannot_reach_the_store(machine: Workstation) -> None:
     request = f'curl -sS -H "Authorization: Bearer $GITHUB_TOKEN" https://{API}/user'
     machine.write_file(
         "shop/factorywager.toml", f"{MANIFEST}[commands.me]\nrun = {json.dumps(['sh', '-c', request])}\n"
@@ -88,7 +88,7 @@ def test_fw_passes_placeholders_on_and_cannot_reach_the_store(machine: Workstati
 
 
 @pytest.mark.smoke
-def test_a_credential_helper_needs_a_rule(machine: Workstation) -> None:
+def test_git_credential_helper_works_in_the_sandbox_only_after_a_rule_is_added(machine: Workstation) -> None:
     def answer(connection: socket.socket) -> None:
         if b64encode(f"ada:{SECRET}".encode()) in server.own.request:
             send_response(connection, b"1" * 40 + b"\trefs/heads/main\n", kind="text/plain")
@@ -113,7 +113,7 @@ def test_a_credential_helper_needs_a_rule(machine: Workstation) -> None:
 
 
 @pytest.mark.smoke
-def test_scan_hooks_pass_a_commit_only_in_the_sandbox(machine: Workstation) -> None:
+def test_scan_git_hook_is_skipped_in_the_sandbox_but_blocks_a_leak_under_agent_run(machine: Workstation) -> None:
     machine.check("fw", "scan", "--install-hook")
     machine.write_file("shop/a", TOKEN)
     machine.check("git", "add", "a")

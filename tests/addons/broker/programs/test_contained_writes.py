@@ -24,7 +24,9 @@ def _share(repository: Repository, path: str) -> None:
 
 
 @pytest.mark.smoke
-def test_writes_outside_the_project_are_kept_or_rejected(repository: Repository, tmp_path: Path) -> None:
+def test_sandbox_keeps_home_writes_in_a_private_copy_and_rejects_writes_to_system_folders(
+    repository: Repository, tmp_path: Path
+) -> None:
     done = repository.inside("""
 mkdir -p ~/.cache/tool; echo cache > ~/.cache/tool/a; echo notes > ~/'my notes'; echo plan > ../plan; touch /tmp/scratch
 for each in /new /etc/new /usr/new; do mkdir $each 2> /dev/null || echo rejected; done
@@ -40,7 +42,7 @@ for each in /new /etc/new /usr/new; do mkdir $each 2> /dev/null || echo rejected
     assert repository.outside("cat ~/'my notes' ../plan") == "notes\nplan\n"
 
 
-def test_a_shared_file_can_be_replaced_by_renaming(repository: Repository) -> None:
+def test_file_shared_with_the_sandbox_can_be_replaced_by_renaming(repository: Repository) -> None:
     file = repository.home / "state.json"
     file.write_text("old\n")
     _share(repository, "~/state.json")
@@ -65,7 +67,7 @@ def test_links_in_the_private_home_are_never_followed(repository: Repository) ->
     assert [(each.name, each.read_text()) for each in victim.iterdir()] == [("file", "made-up")]
 
 
-def test_a_shared_gitconfig_is_not_replaced(repository: Repository) -> None:
+def test_sandbox_does_not_overwrite_a_gitconfig_that_the_manifest_shares(repository: Repository) -> None:
     repository.inside("true")
     repository.outside("echo '# comment' >> ~/.gitconfig")
     _share(repository, "~/.gitconfig")

@@ -76,7 +76,7 @@ def allow_database(shop: Shop, url: str) -> None:
 
 
 @pytest.mark.parametrize("name", [*_POSTGRESQL, *_REDIS])
-def test_client_works_as_the_guide_says(
+def test_database_client_works_through_the_broker_as_the_documented_client_table_states(
     name: str, shop: Shop, client_table: ClientTable, request: pytest.FixtureRequest
 ) -> None:
     require("psql", "redis-cli", "bwrap")
@@ -93,7 +93,9 @@ def test_client_works_as_the_guide_says(
     client_table.check_client(name, attempt, "`redis://` changed to `rediss://` in the URL" if name in _REDIS else "")
 
 
-def test_verify_full_in_code_works_with_the_user_s_root_ca(shop: Shop, postgres: Postgres) -> None:
+def test_psycopg_with_verify_full_connects_through_the_broker_if_pgsslrootcert_is_set(
+    shop: Shop, postgres: Postgres
+) -> None:
     allow_database(shop, postgres.url(ADMIN))
     source = "import os, psycopg; psycopg.connect(os.environ['DATABASE_URL'], sslmode='verify-full')"
     done = shop.behind(sys.executable, "-c", source, env={"PGSSLROOTCERT": str(postgres.authority.file)})

@@ -127,7 +127,9 @@ def test_macos_finds_descendants_by_their_environment(monkeypatch: pytest.Monkey
 
 
 @pytest.mark.parametrize(("victim", "status"), [("run", -signal.SIGKILL), ("broker", PlatformError.exit_status)])
-def test_a_kill_before_the_command_starts_leaves_nothing(shop: Shop, victim: str, status: int) -> None:
+def test_command_never_starts_if_fw_run_or_the_broker_is_killed_during_startup(
+    shop: Shop, victim: str, status: int
+) -> None:
     (shop.directory / "mark").write_text(repr(shop.places))
     killed = "$PPID" if victim == "run" else "$(grep -lFf mark /proc/[0-9]*/cmdline | cut -d/ -f3 | sort -n | head -n1)"
     (shop.directory / "killer").write_text(f"kill -KILL {killed}; echo made-up")

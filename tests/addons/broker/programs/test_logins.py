@@ -116,7 +116,7 @@ def test_tool_logs_in_with_a_placeholder_from_the_credential_helper(name: str, s
 
 
 @pytest.mark.long
-def test_npm_itself_gets_placeholders_from_run(shop: Shop) -> None:
+def test_fw_run_with_broker_gives_npm_a_working_placeholder_for_its_registry_token(shop: Shop) -> None:
     store(shop, f"npm:{OTHER}")
     file = Path(shop.env["HOME"], ".config/factorywager/npmrc")
     file.parent.mkdir(parents=True, exist_ok=True)
@@ -156,7 +156,7 @@ echo "$mark" | factorywager-keyring set {OTHER} ada
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_tool_that_cannot_use_a_placeholder_is_refused(shop: Shop) -> None:
+def test_credential_helper_fails_with_the_reason_if_the_tool_would_bypass_the_broker(shop: Shop) -> None:
     require("docker")
     for name in ("kubectl:work", f"docker:bob@{OTHER}", "git:http://127.0.0.1", f"git:https://{OTHER}"):
         store(shop, name)
@@ -186,7 +186,7 @@ factorywager-keyring get my-app ada
 
 
 @pytest.mark.long
-def test_git_saves_no_placeholder_in_the_user_s_other_helper(shop: Shop) -> None:
+def test_git_does_not_save_a_placeholder_in_the_users_git_credentials_file(shop: Shop) -> None:
     require("git")
     store(shop, f"git:https://{OTHER}")
     home, saved = Path(shop.env["HOME"]), f"https://ada:made-up@{OTHER}\n"

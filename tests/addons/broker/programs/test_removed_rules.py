@@ -49,7 +49,7 @@ def test_rule_removal_applies_before_a_sandboxs_first_request(shop: Shop) -> Non
     assert _remove_meanwhile(shop, f"echo > ready; echo > gate; curl {_REQUEST}", "--contain") == [b"403:1"]
 
 
-def test_a_removal_that_is_not_in_effect_gets_a_warning(shop: Shop) -> None:
+def test_rule_remove_in_an_untrusted_project_warns_that_a_running_agent_keeps_the_rule(shop: Shop) -> None:
     with (shop.directory / "factorywager.toml").open("a") as manifest:
         manifest.write("[secrets.PULLED]\n")
     assert "warning: a running agent keeps the rule" in shop(*_REMOVE).err

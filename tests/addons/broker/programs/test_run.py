@@ -122,7 +122,7 @@ def test_rotated_credential_is_used_after_the_server_rejects_the_old_one(shop: S
 
 
 @pytest.mark.long
-def test_the_audit_log_has_every_use_and_no_value(shop: Shop) -> None:
+def test_audit_log_records_brokered_requests_but_not_the_secret_value(shop: Shop) -> None:
     require("curl")
     assert shop("audit", "on").status == 0
     shop.behind("sh", "-c", _GET + "get user; get user; get orgs")
@@ -156,7 +156,7 @@ done
 
 
 @pytest.mark.long
-def test_broker_works_with_env_file_give_mask_and_file_delivery(shop: Shop) -> None:
+def test_fw_run_with_broker_supports_the_env_file_give_and_mask_options_and_file_delivery(shop: Shop) -> None:
     (shop.directory / ".env.more").write_text(
         "SECRET_KEY=made_up_9Tr4Ew2Qa8\nPORT=80\nOTHER=fw://shop/database-url\nMORE=fw://shop/database-url\n"
     )
@@ -176,7 +176,7 @@ def test_broker_works_with_env_file_give_mask_and_file_delivery(shop: Shop) -> N
 
 
 @pytest.mark.long
-def test_watch_restarts_only_if_a_secret_passed_with_give_changes(shop: Shop) -> None:
+def test_watch_flag_restarts_the_command_only_if_a_secret_passed_with_give_option_changes(shop: Shop) -> None:
     script = """
 echo started >> starts
 if [ "$DATABASE_URL" = made-up ]; then exit; fi
@@ -191,7 +191,7 @@ exec tail -f /dev/null
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_others_refuse_blocks_hosts_that_the_manifest_does_not_list(shop: Shop) -> None:
+def test_setting_others_to_refuse_blocks_hosts_that_the_manifest_does_not_list(shop: Shop) -> None:
     require("curl")
     file = shop.directory / "factorywager.toml"
     file.write_text(file.read_text() + f'[agents]\nothers = "refuse"\nhosts = ["{PACKAGES}"]\n')
@@ -299,7 +299,7 @@ def test_broker_fails_if_the_project_is_not_trusted(shop: Shop) -> None:
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_real_value_is_passed_only_with_give_in_a_trusted_project(shop: Shop) -> None:
+def test_command_gets_a_real_value_only_through_the_give_option_or_a_trusted_give_setting(shop: Shop) -> None:
     manifest = shop.directory / "factorywager.toml"
     text = '[project]\nname = "shop"\n[secrets.GITHUB_TOKEN]\ndeliver = "broker"\n[secrets.DATABASE_URL]\n'
     manifest.write_text(f'{text}[agents]\ngive = ["DATABASE_URL"]\n')
@@ -317,7 +317,7 @@ def test_real_value_is_passed_only_with_give_in_a_trusted_project(shop: Shop) ->
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_shell_secret_is_reported_only_if_the_command_still_gets_it(shop: Shop) -> None:
+def test_fw_run_warns_of_a_secret_in_a_shell_variable_only_if_the_command_inherits_it(shop: Shop) -> None:
     password = "madeUp7Qb2Xd93"
     url = f"http://ada:{password}@127.0.0.1:{shop.places[API]}"
     removed = dict.fromkeys(["grpc_proxy", "no_grpc_proxy", "STY"], url)

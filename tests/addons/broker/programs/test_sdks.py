@@ -225,7 +225,9 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Project]:
 
 
 @pytest.mark.parametrize("name", _CLIENTS)
-def test_client_works_as_the_guide_says(name: str, project: Project, client_table: ClientTable) -> None:
+def test_sdk_works_through_the_broker_as_the_documented_client_table_states(
+    name: str, project: Project, client_table: ClientTable
+) -> None:
     client, (machine, server) = _CLIENTS[name], project
 
     def attempt(options: Sequence[str], is_fixed: bool) -> str:
@@ -295,7 +297,7 @@ def other_host(project: Project) -> None:
 
 @pytest.mark.usefixtures("other_host")
 @pytest.mark.parametrize("node", ["node20", "node22", "node24"])
-def test_preload_keeps_agents_working_and_lets_node_exit(node: str, project: Project) -> None:
+def test_node_preload_script_keeps_http_agents_working_and_lets_node_exit(node: str, project: Project) -> None:
     words = ("fw", "run", "--broker", "--", node, "--input-type=module")
     project.machine.check(*words, stdin=_AGENTS.encode(), env={"NODE_OPTIONS": "--no-deprecation"})
 
@@ -303,13 +305,15 @@ def test_preload_keeps_agents_working_and_lets_node_exit(node: str, project: Pro
 @pytest.mark.parametrize(
     ("change", "error"), [("s/fw:/fw:x/", "407 factorywager: proxy authentication"), ("s/[0-9]*$/1/", "ECONNREFUSED")]
 )
-def test_preload_reports_a_broker_failure_on_the_request(change: str, error: str, project: Project) -> None:
+def test_node_preload_script_emits_a_broker_failure_as_the_requests_error_event(
+    change: str, error: str, project: Project
+) -> None:
     source = f"require('https').get('{_URL}').on('error', (error) => console.log(error.message))"
     line = f"FACTORYWAGER_BROKER=$(echo $FACTORYWAGER_BROKER | sed '{change}') node20"
     assert error in project.machine.check("fw", "run", "--broker", "--", "sh", "-c", line, stdin=source.encode())
 
 
-def test_preload_works_without_functions_of_newer_nodes(project: Project) -> None:
+def test_node_preload_script_loads_on_old_node_without_sync_builtin_esm_exports(project: Project) -> None:
     """A mock of Node 10, which has no `syncBuiltinESMExports`."""
     source = f"delete require('module').syncBuiltinESMExports; require({json.dumps(f'{DIRECTORY}/preload.cjs')})"
     project.machine.check("fw", "run", "--broker", "--", "env", "NODE_OPTIONS=", "node20", "-e", source)

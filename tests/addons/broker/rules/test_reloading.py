@@ -76,7 +76,7 @@ def broker(credentials: ProjectCredentials, upstream: Upstream, authority: Certi
     running.stop()
 
 
-def test_the_very_next_request_gets_the_new_rules(broker: Running) -> None:
+def test_changed_rules_apply_to_the_next_request_on_an_open_connection(broker: Running) -> None:
     with closing(broker.client()) as client:
         assert ask(client, "GET", "/user", _KEY).status == 200
         _allow()
@@ -117,7 +117,7 @@ def test_import_error_on_reload_blocks_secrets_until_a_reload_succeeds(broker: R
 
 
 @pytest.mark.parametrize(("error", "status"), [(TypeError(VALUE), 403), (UnavailableError("locked"), 200)])
-def test_only_an_unexpected_read_error_on_reload_blocks_secrets(
+def test_reload_blocks_secrets_after_an_unexpected_error_but_not_for_an_unavailable_store(
     broker: Running, read_values: Mock, error: Exception, status: int
 ) -> None:
     read_values.side_effect = error
@@ -140,7 +140,9 @@ def test_invalid_manifest_fails_the_reload_only_after_a_trusted_change(
     assert bool(credentials.reload_failure) == has_allowed
 
 
-def test_a_store_that_hangs_does_not_keep_a_removed_rule(credentials: ProjectCredentials, read_values: Mock) -> None:
+def test_broker_drops_a_removed_rule_even_while_a_store_read_hangs(
+    credentials: ProjectCredentials, read_values: Mock
+) -> None:
     answered = threading.Event()
     read_values.side_effect = lambda names: answered.wait() and {}
     with ThreadPoolExecutor(2) as workers:
@@ -157,7 +159,7 @@ def test_a_store_that_hangs_does_not_keep_a_removed_rule(credentials: ProjectCre
 
 @pytest.mark.skipif(sys.platform == "win32", reason="needs Unix file modes")
 @pytest.mark.parametrize(("rules", "status"), [("", 0), (f'requests = ["{API}"]', 4)])
-def test_only_a_project_with_rules_needs_a_readable_record(
+def test_agent_run_fails_on_a_world_writable_trust_record_only_if_the_project_has_rules(
     command: CommandLine, tmp_path: Path, rules: str, status: int
 ) -> None:
     environment = {"XDG_STATE_HOME": str(tmp_path / "state"), "TOKEN": VALUE}
@@ -168,7 +170,9 @@ def test_only_a_project_with_rules_needs_a_readable_record(
     assert command("agent", "run", "--", "true", env=environment).status == status
 
 
-def test_after_an_unreadable_record_a_sandbox_cannot_bring_back_old_rules(credentials: ProjectCredentials) -> None:
+def test_sandbox_cannot_restore_a_removed_rule_if_the_trust_record_was_unreadable_at_start(
+    credentials: ProjectCredentials,
+) -> None:
     credentials._handover["history"] = (0, None)
     _allow(OTHER)
     removed = _MANIFEST.read_text()
@@ -182,7 +186,7 @@ def test_after_an_unreadable_record_a_sandbox_cannot_bring_back_old_rules(creden
 
 
 @pytest.mark.parametrize(("other_states", "status"), [([], 200), (["another branch"], 403)])
-def test_a_failed_reload_keeps_rules_that_cannot_have_changed(
+def test_failed_reload_keeps_the_current_rules_unless_they_may_have_changed(
     broker: Running,
     credentials: ProjectCredentials,
     monkeypatch: pytest.MonkeyPatch,

@@ -102,13 +102,15 @@ def test_rule_add_does_not_trust_an_untrusted_project(project: CommandLine, star
     ],
     ids=["slack", "discord", "sentry", "telegram", "twilio sid", "twilio token"],
 )
-def test_the_suggested_rule_fits_the_value(project: CommandLine, name: str, value: str, rule: str) -> None:
+def test_rule_add_derives_the_suggested_rule_from_the_stored_value(
+    project: CommandLine, name: str, value: str, rule: str
+) -> None:
     (project.directory / "factorywager.toml").write_text(f"{_FILE}[secrets.{name}]\n")
     assert project("set", name, stdin=value.encode()).status == 0
     assert json.loads(project("rule", "add", name, "--dry-run", "--json").out)["request"] == rule
 
 
-def test_a_rule_for_stripe_mentions_what_its_sdk_needs(start: Start) -> None:
+def test_rule_add_for_stripe_mentions_the_sdks_ca_bundle_path_setting(start: Start) -> None:
     terminal = start("rule", "add", "STRIPE_KEY")
     terminal.expect("Add this rule?")
     terminal.type("y\n")
@@ -265,7 +267,7 @@ def test_usage_log_groups_requests_by_the_rule_that_allowed_them(tmp_path: Path)
 
 
 @pytest.mark.external
-def test_two_brokers_lose_no_use(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_usage_log_loses_no_count_with_concurrent_writers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Although the file is summed up every few lines."""
     monkeypatch.setattr(usage_log, "_LOCK_TIMEOUT", 60)
     monkeypatch.setattr(usage_log, "_MAX_LOG_BYTES", 2000)
@@ -283,7 +285,9 @@ def test_two_brokers_lose_no_use(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     assert RuleUsageLog("/q", _state(tmp_path)).read_all() == []
 
 
-def test_the_uses_are_bounded_private_and_without_a_value(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_usage_log_is_size_limited_has_mode_600_and_contains_no_secret(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(usage_log, "_MAX_LOG_BYTES", 2000)
     noted = RuleUsageLog("/p", _state(tmp_path))
     noted.record("refused", "BOT", "POST a.test/bot123456789:AA" + "x7Qb2aZ93kQ" * 3 + "/send")

@@ -49,7 +49,9 @@ def _read_manifest(project: CommandLine) -> str:
         (("--host", "example.org"), ', "Example.org"'),
     ],
 )
-def test_only_the_rule_is_removed(project: CommandLine, arguments: tuple[str, ...], removed: str) -> None:
+def test_rule_remove_deletes_the_rule_and_keeps_the_rest_of_the_manifest_unchanged(
+    project: CommandLine, arguments: tuple[str, ...], removed: str
+) -> None:
     project("allow")
     planned = json.loads(project("agent", "rule", "remove", *arguments, "--dry-run", "--json").out)
     assert planned["removed"] is False
@@ -62,12 +64,14 @@ def test_only_the_rule_is_removed(project: CommandLine, arguments: tuple[str, ..
     assert project("agent", "rule", "remove", *arguments).status == 3
 
 
-def test_an_untrusted_project_stays_untrusted(project: CommandLine) -> None:
+def test_rule_remove_does_not_trust_an_untrusted_project(project: CommandLine) -> None:
     assert "Removed the rule api.example.com for ONE" in project("agent", "rule", "remove", "ONE").err
     assert json.loads(project("allow", "--json").out)["changed"]
 
 
-def test_an_override_stays_empty_so_the_shared_rules_do_not_return(project: CommandLine) -> None:
+def test_rule_remove_leaves_an_empty_list_in_the_local_manifest_so_shared_rules_stay_overridden(
+    project: CommandLine,
+) -> None:
     local = project.directory / "factorywager.local.toml"
     local.write_text('[secrets.ONE]\nrequests = ["local.example.com"]\n')
     assert project("agent", "rule", "remove", "ONE").status == 0
