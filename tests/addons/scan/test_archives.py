@@ -61,7 +61,7 @@ _PACKERS: dict[str, tuple[Callable[[bytes], bytes], str]] = {
 
 @pytest.mark.parametrize("outer", _PACKERS)
 @pytest.mark.parametrize("inner", [None, *_PACKERS])
-def test_a_value_in_an_archive_is_found_once_on_its_line(
+def test_secret_in_a_plain_or_nested_archive_is_reported_once_with_its_path_and_line(
     outer: str, inner: str | None, keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(entry=_VALUE)
@@ -98,7 +98,7 @@ def test_a_member_without_a_name_is_searched(keep: Callable[..., None], search: 
     assert [finding.line for finding in search(tmp_path).findings] == [2]
 
 
-def test_values_around_the_members_are_found(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+def test_secret_in_a_zip_comment_is_found(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
     keep(entry=_VALUE)
     with zipfile.ZipFile(tmp_path / "a", "w") as archive:
         archive.writestr("f", "nothing")

@@ -106,7 +106,7 @@ def test_baseline_accepts_a_known_finding_even_if_its_line_moves(command: Comman
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_a_scan_leaves_the_store_as_it_was(command: CommandLine) -> None:
+def test_scan_creates_the_fingerprint_key_only_with_write_baseline_option(command: CommandLine) -> None:
     (command.directory / "f").write_text(_VALUE)
     done = command("scan", ".", "--verbose")
     assert done.status == EXIT_FOUND
@@ -171,7 +171,7 @@ def test_invalid_scan_options_are_a_usage_error(words: tuple[str, ...], command:
 
 
 @pytest.mark.external
-def test_without_paths_the_other_places_are_searched_too(command: CommandLine) -> None:
+def test_scan_without_paths_also_searches_shell_history_editor_files_and_processes(command: CommandLine) -> None:
     home = Path(os.environ["HOME"])
     (home / ".bash_history").write_text(f"export A=1\nexport TOKEN={_VALUE}\n")
     (home / ".mysql_history").write_text(f"_HiStOrY_V2_\nset\\040password='{_VALUE}';\n")
@@ -257,7 +257,7 @@ def test_every_report_format_includes_revocation_instructions(command: CommandLi
 
 
 @pytest.mark.long
-def test_no_hook_is_installed_without_the_engine(command: CommandLine) -> None:
+def test_install_hook_fails_if_the_hyperscan_package_is_missing(command: CommandLine) -> None:
     (command.directory / "sitecustomize.py").write_text("import sys; sys.modules['hyperscan'] = None\n")
     done = command.shell(f"git init -q && PYTHONPATH=. {sys.executable} -m factorywager scan --install-hook")
     assert done.status != 0, done.err

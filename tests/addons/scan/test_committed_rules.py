@@ -55,14 +55,14 @@ def test_staged_scan_uses_the_staged_fwignore_not_the_working_copy(repository: R
     assert _staged(repository) == ([], [{"by": ".fwignore", "files": 2, "directories": 0}])
 
 
-def test_an_oversized_rules_file_hides_nothing(repository: Repository) -> None:
+def test_staged_scan_does_not_apply_an_oversized_fwignore(repository: Repository) -> None:
     repository.write("f", VALUE)
     repository.write(".fwignore", "f\n" + "#" * MAX_IGNORE_FILE_SIZE)
     repository.git("add --all")
     assert _staged(repository) == (["f"], [])
 
 
-def test_a_copy_elsewhere_is_found(repository: Repository) -> None:
+def test_staged_scan_finds_an_identical_copy_of_an_ignored_file_at_an_unignored_path(repository: Repository) -> None:
     """Git keeps two files with the same content as one object."""
     for name in ("fixtures/f", "a", "fixtures/g", "z/f"):
         repository.write(name, VALUE)
@@ -114,7 +114,7 @@ def test_pre_push_blocks_a_leak_unless_the_committed_fwignore_covers_its_path(ho
 
 @pytest.mark.long
 @pytest.mark.usefixtures("remote")
-def test_a_finding_that_a_baseline_accepts_is_pushed(hooked: Repository) -> None:
+def test_hooks_allow_committing_and_pushing_a_finding_that_the_baseline_accepts(hooked: Repository) -> None:
     hooked.write("f", VALUE)
     baseline = str(hooked.directory / "baseline.json")
     assert hooked.command("scan", str(hooked.directory / "f"), "--write-baseline", baseline).status == 0
@@ -132,7 +132,7 @@ def test_a_finding_that_a_baseline_accepts_is_pushed(hooked: Repository) -> None
 
 
 @pytest.mark.long
-def test_baseline_without_a_key_distinguishes_an_entrys_previous_versions(hooked: Repository) -> None:
+def test_baseline_without_a_fingerprint_key_accepts_only_the_recorded_version_of_a_secret(hooked: Repository) -> None:
     """The baseline identifies each version by the time at which it was stored."""
     for number in (2, 3):
         assert hooked.command("set", "entry", stdin=f"another_{number}_0123456789".encode()).status == 0
@@ -159,7 +159,7 @@ def test_exclude_and_no_fwignore_apply_to_a_staged_scan(repository: Repository) 
 
 
 @pytest.mark.long
-def test_hooks_get_the_options(repository: Repository) -> None:
+def test_installed_hooks_apply_the_exclude_and_no_fwignore_options(repository: Repository) -> None:
     assert repository.install("--exclude", "a/").status == 0
     repository.write("a/f", VALUE)
     assert repository.commit().status == 0

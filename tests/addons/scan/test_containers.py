@@ -178,7 +178,7 @@ print(peak, r.bytes, len(r.skipped))
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=pytest.mark.release) if name.startswith("zip") else name for name in _BOMBS]
 )
-def test_a_bomb_takes_little_memory_and_is_reported(name: str, tmp_path: Path) -> None:
+def test_decompression_bomb_uses_little_memory_and_is_reported_as_skipped(name: str, tmp_path: Path) -> None:
     _BOMBS[name](tmp_path / "file")
     done = subprocess.run(
         [sys.executable, "-c", _SCAN, str(tmp_path / "file")], capture_output=True, text=True, timeout=120, check=True
@@ -205,7 +205,7 @@ def test_lzma_bomb_is_unpacked_only_up_to_the_size_limit(
     assert report.bytes < 16 << 20
 
 
-def test_a_zip_behind_a_large_program_is_unpacked(
+def test_zip_appended_to_a_large_executable_is_unpacked(
     keep: Callable[..., None], search: Search, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from factorywager.addons.scan import scanner

@@ -142,7 +142,7 @@ def test_scan_finds_every_planted_secret_and_no_false_positive(tmp_path: Path) -
 
 
 @pytest.mark.long
-def test_six_thousand_plants_are_all_found_and_nothing_else(tmp_path: Path) -> None:
+def test_scan_finds_6000_planted_secrets_and_no_false_positive(tmp_path: Path) -> None:
     _holds(tmp_path, _VALUES, 6000, 6000)
 
 

@@ -111,11 +111,11 @@ def test_harmless_look_alikes_are_not_reported(found: Found) -> None:
     assert wrong == [], f"seed {SEED}"
 
 
-def test_a_kubernetes_secret_may_have_values_that_are_not_ascii(found: Found) -> None:
+def test_credential_is_detected_in_a_kubernetes_secret_that_has_non_ascii_values(found: Found) -> None:
     assert found("kind: Secret\nstringData:\n  city: Düsseldorf\n  one: Vx8Rm2Kq9TzL4Nw7\n")
 
 
-def test_a_kubernetes_secret_is_read_whatever_its_names_are(found: Found) -> None:
+def test_credential_in_a_kubernetes_secret_is_detected_under_any_key_name(found: Found) -> None:
     def manifest(kind: str, value: str) -> str:
         return f"apiVersion: v1\ndata:\n  SHOP: {base64.b64encode(value.encode()).decode()}\nkind: {kind}\n"
 
@@ -139,7 +139,7 @@ def test_private_key_is_detected_without_its_pem_header(algorithm: str, found: F
 
 
 @pytest.mark.long
-def test_the_standard_library_holds_no_secret() -> None:
+def test_detector_has_at_most_5_false_positives_in_pythons_standard_library() -> None:
     detector = SecretDetector()
     top = Path(sysconfig.get_path("stdlib"))
     wrong, size = [], 0
@@ -172,7 +172,7 @@ def test_look_alikes_take_linear_time(piece: str) -> None:
 
 
 @pytest.mark.long
-def test_lines_of_settings_are_each_read_once() -> None:
+def test_detector_parses_each_assignment_line_once_and_takes_linear_time() -> None:
     chance = random.Random(SEED)
     lines = [f"NAME_{at}_TOKEN={chance.randbytes(16).hex()}\n" for at in range(20_000)]
     detector = SecretDetector()
@@ -187,23 +187,23 @@ def test_lines_of_settings_are_each_read_once() -> None:
     assert parse.call_count == 200
 
 
-def test_an_assignment_across_parts_of_a_file_is_found(found: Callable[[str], bool]) -> None:
+def test_password_assignment_is_detected_at_any_offset_in_a_file(found: Callable[[str], bool]) -> None:
     for at in range(0, 3000, 97):
         assert found("x" * at + "\n" + "key: 1\n" * 40 + "db_password: hunter2horse\n")
 
 
-def test_strings_of_a_program_are_read_one_by_one(found: Callable[[str], bool]) -> None:
+def test_detector_checks_each_nul_terminated_string_of_a_binary_separately(found: Callable[[str], bool]) -> None:
     assert not found("fmt<linux::passwd>\0_ZN4core3ptr8metadata18from_raw_parts_mut17ha34e9c3119c2acdE\0write")
     assert found("PATH=/bin\0DB_PASSWORD=k3Hs9-dfJq2Lx0\0LANG=C\0")
 
 
-def test_our_own_documents_hold_no_secret(found: Callable[[str], bool]) -> None:
+def test_detector_reports_no_secret_in_the_json_output_of_fw_scan(found: Callable[[str], bool]) -> None:
     document = {"fingerprint_key": "0a1b2c3d4e5f6a7b", "found": [{"id": "9f86d081884c7d65", "fingerprint": "1b2c3d4e"}]}
     assert not found(json.dumps(document, indent=2))
     assert not found(json.dumps(document))
 
 
-def test_a_dnssec_header_alone_is_no_key(found: Found) -> None:
+def test_dnssec_private_key_header_is_detected_only_if_an_algorithm_line_follows(found: Found) -> None:
     assert not found("out += 'Private-key-format: v1.3\\n';\nout += 'Algorithm: ' + name;")
     for newline in ("\n", "\r\n", "\\n", "\n    "):
         assert found(f"Private-key-format: v1.3{newline}Algorithm: 13 (ECDSAP256SHA256)")

@@ -201,7 +201,7 @@ def test_binary_delta_is_searched_and_reported_as_partial(
     assert "only parts of the file" in report.skipped[0].why
 
 
-def test_patches_of_any_length_are_read_whole(tmp_path: Path) -> None:
+def test_git_binary_patches_of_any_length_are_decoded_completely(tmp_path: Path) -> None:
     files = [b"\0" + random.randbytes(size) for size in (*range(30, 82), 40_000)]
     text = b"".join(_patch(tmp_path / str(number), b"", data) for number, data in enumerate(files))
     read = [zlib.decompress(stream.read()) for _, stream in iter_embedded_streams(io.BytesIO(text))]

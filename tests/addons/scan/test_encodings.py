@@ -123,13 +123,13 @@ def test_a_long_value_is_found_wherever_its_line_is_broken() -> None:
 
 
 @pytest.mark.parametrize("language", ["python", "javascript", "bash", "yaml", "http"])
-def test_a_value_that_is_highlighted_is_found(language: str) -> None:
+def test_secret_is_found_in_syntax_highlighted_html(language: str) -> None:
     for value in ("12ab34cd56ef7890aa11bb22cc33dd44", "madeup-0123.456789+abcdef/ghij=="):
         page = highlight(f"key = {value}\n", get_lexer_by_name(language), HtmlFormatter())
         assert _kinds(value, page) != [set()], page
 
 
-def test_a_value_that_was_edited_in_word_is_found() -> None:
+def test_secret_split_across_xml_runs_of_a_word_document_is_found() -> None:
     """It begins another run for each edit, and around what its spelling checker marks."""
     style = '<w:rPr><w:rFonts w:ascii="Consolas" w:hAnsi="Consolas" w:cs="Consolas"/><w:sz w:val="18"/></w:rPr>'
     between = f'</w:t></w:r><w:proofErr w:type="spellEnd"/><w:r w:rsidR="00AB12CD" w:rsidRPr="00123456">{style}<w:t>'

@@ -86,7 +86,7 @@ def test_unreadable_entry_is_reported_and_the_others_are_searched_for(damaged: O
         ("padding", "xxxxxxxx"),
     ],
 )
-def test_a_value_that_occurs_everywhere_is_listed_and_not_searched_for(
+def test_stored_value_that_is_a_common_word_is_listed_as_skipped_and_not_searched_for(
     name: str, value: str, keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path
 ) -> None:
     keep(**{name: value, "token": _VALUE})
@@ -181,7 +181,7 @@ def test_leaked_value_is_still_tracked_after_its_entry_is_renamed_or_deleted(com
     assert "renamed" not in command("scan", "f").err
 
 
-def test_values_that_entries_had_before_are_searched_for(command: CommandLine) -> None:
+def test_scan_searches_for_previous_versions_of_a_secret_until_they_are_revoked(command: CommandLine) -> None:
     """Whoever replaces a token with `set` has told nobody but the store."""
     (command.directory / "notes.txt").write_text(f"{_VALUE}\n")
     for value in (_VALUE, "madeup_new_0123456789"):

@@ -117,7 +117,7 @@ def test_html_report_has_print_styles_and_valid_lists(command: CommandLine) -> N
 @pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize("form", [(), ("--json",), ("--html",)], ids=["text", "json", "html"])
-def test_a_third_party_needs_the_public_key_and_no_store(
+def test_prove_verify_with_the_public_key_works_without_a_store(
     form: tuple[str, ...], command: CommandLine, tmp_path: Path
 ) -> None:
     _key(command)
@@ -207,7 +207,7 @@ def test_verify_rejects_an_invalid_public_key_and_shows_its_path(command: Comman
     assert command("prove", "--public-key", "--json").status == 2
 
 
-def test_a_report_without_its_signature_is_refused(command: CommandLine) -> None:
+def test_prove_verify_rejects_a_report_with_its_signature_removed_or_format_downgraded(command: CommandLine) -> None:
     """Neither by leaving it out nor by going back to a format that had none."""
     _key(command)
     report = json.loads(command("prove", "work", "--json").out)
@@ -217,7 +217,7 @@ def test_a_report_without_its_signature_is_refused(command: CommandLine) -> None
             assert command("prove", "--verify", "report", *options).status in {7, 14}
 
 
-def test_the_private_key_is_never_shown(command: CommandLine) -> None:
+def test_prove_output_never_contains_the_private_signing_key(command: CommandLine) -> None:
     _key(command)
     outputs = [command("prove", "work", *form) for form in ((), ("--json",), ("--html",))]
     key = command("get", signing.SIGNING_KEY_REF.name, "--service", signing.SIGNING_KEY_REF.service).out.strip()

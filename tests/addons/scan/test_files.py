@@ -114,7 +114,7 @@ def test_secret_across_a_buffer_boundary_is_found_once(
     assert [each.line for each in found] == [819 * (number + 1) + number + 1 for number in range(12)]
 
 
-def test_a_value_that_is_in_two_entries_is_one_finding_of_both(
+def test_value_stored_under_two_names_gives_one_finding_that_lists_both_names(
     keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(one=_TOKEN, two=_TOKEN)
@@ -189,7 +189,9 @@ def test_file_is_searched_once_even_if_other_arguments_include_it(
     assert _where(search(tmp_path, file)) == [("f", 1, "plain")]  # although a rule leaves it out of its directory
 
 
-def test_a_value_in_a_name_is_found_and_never_shown(keep: Callable[..., None], search: Search, tmp_path: Path) -> None:
+def test_secret_in_a_file_or_folder_name_is_found_and_masked_in_the_report(
+    keep: Callable[..., None], search: Search, tmp_path: Path
+) -> None:
     keep(entry=_TOKEN)
     below = tmp_path / f"a {_TOKEN}"
     below.mkdir()

@@ -111,7 +111,7 @@ def _holding(value: bytes) -> int:
 
 @pytest.mark.long
 @linux
-def test_a_canceled_scan_leaves_no_program_no_descriptor_and_no_value(
+def test_canceled_scan_leaves_no_child_process_open_descriptor_or_secret_in_memory(
     operations: Operations, keep: Callable[..., None], repository: Path, git: Callable[[str], None], tmp_path: Path
 ) -> None:
     keep(entry=_VALUE)

@@ -48,13 +48,13 @@ def test_subfolder_scan_notes_that_the_history_was_not_searched(ada):
     assert NOTE in ada.fw("scan .", PATH=wrap_git(ada, "exit 128")).err
 
 
-def test_there_is_no_note_if_no_history_was_missed(ada):
+def test_scan_omits_the_history_not_searched_note_if_no_git_history_was_missed(ada):
     ada.shell("mkdir dist; echo built > dist/app")
     for arguments in ("..", ". ..", ". ../.git", "dist", ". --places archive", "--staged", "-"):
         assert "history was not" not in ada.fw(f"scan {arguments}").err, arguments
 
 
-def test_the_note_has_no_secret_from_a_folder_s_name(ada):
+def test_history_not_searched_note_does_not_reveal_a_secret_in_a_folder_name(ada):
     ada.directory = ada.home
     (ada.home / "shop").rename(ada.home / VALUE)
     done = ada.fw(f"scan {VALUE}/backend")
@@ -71,7 +71,7 @@ def test_hooks_need_no_option_that_git_2_25_lacks(ada):
 
 
 @pytest.mark.parametrize("comment", ["//", "§"])
-def test_the_diff_of_a_verbose_commit_is_not_its_message(ada, comment):
+def test_commit_msg_hook_ignores_the_diff_below_the_scissors_line(ada, comment):
     scissors = f"{comment} {'-' * 24} >8 {'-' * 24}"
     for text, status in ((f"Remove it\n{scissors}\n-{VALUE}\n", 0), (f"{VALUE}\n{scissors}\n", 20)):
         (ada.directory / "message").write_text(text, encoding="utf-8")

@@ -46,7 +46,7 @@ def test_pre_commit_hook_reads_no_secret_if_nothing_is_staged(hooked: Repository
 
 
 @pytest.mark.parametrize("name", [f"{_VALUE}.txt", f"a/{_VALUE}/b", f"ü\n\t{_VALUE}", f"-{_VALUE}"])
-def test_the_name_of_a_file_is_searched_and_never_shown(hooked: Repository, name: str) -> None:
+def test_hook_blocks_a_secret_in_a_file_name_and_masks_it_in_the_output(hooked: Repository, name: str) -> None:
     hooked.write(name, f"fine\n{_VALUE}")
     done = hooked.commit()
     assert done.status != 0
@@ -56,7 +56,7 @@ def test_the_name_of_a_file_is_searched_and_never_shown(hooked: Repository, name
 
 
 @pytest.mark.long
-def test_the_message_is_searched_as_far_as_git_keeps_it(hooked: Repository) -> None:
+def test_hook_blocks_a_secret_in_the_commit_message_but_not_in_the_verbose_diff(hooked: Repository) -> None:
     hooked.write("f", "fine")
     done = hooked.commit(f"the key is {_VALUE}")
     assert done.status != 0
@@ -73,7 +73,7 @@ def test_the_message_is_searched_as_far_as_git_keeps_it(hooked: Repository) -> N
 
 
 @pytest.mark.long
-def test_a_merge_is_searched(hooked: Repository) -> None:
+def test_hook_blocks_a_merge_commit_that_adds_a_secret(hooked: Repository) -> None:
     hooked.write("f", "fine")
     assert hooked.commit().status == 0
     hooked.git("checkout --quiet -b other")
@@ -219,7 +219,7 @@ def test_hook_falls_back_to_a_safe_path_entry_if_its_python_is_broken(
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["json.py", "hyperscan.py", "sitecustomize.py", "factorywager.py", "usercustomize.py"])
-def test_no_module_of_the_work_tree_runs(hooked: Repository, name: str, tmp_path: Path) -> None:
+def test_hook_does_not_import_python_modules_from_the_work_tree(hooked: Repository, name: str, tmp_path: Path) -> None:
     hooked.write(name, f"import os\nopen({str(tmp_path / 'ran')!r}, 'w')\nos._exit(0)\n")
     hooked.write("f", _VALUE)
     here = str(hooked.directory)
@@ -230,7 +230,9 @@ def test_no_module_of_the_work_tree_runs(hooked: Repository, name: str, tmp_path
 
 
 @pytest.mark.long
-def test_hooks_go_where_git_looks_for_them(repository: Repository, tmp_path: Path) -> None:
+def test_install_hook_resolves_core_hookspath_from_the_top_of_each_work_tree(
+    repository: Repository, tmp_path: Path
+) -> None:
     """`core.hooksPath` is relative to the top of each work tree, wherever git is called (git-config(1))."""
     repository.git("config core.hooksPath .githooks")
     repository.write(".git/info/exclude", ".githooks\n")
@@ -336,8 +338,10 @@ def test_line_suggested_for_an_existing_hook_blocks_a_leaking_commit(repository:
 
 
 @pytest.mark.long
-def test_git_lfs_and_the_search_both_get_what_is_pushed(repository: Repository, path: Path, tmp_path: Path) -> None:
-    """With a double of `git-lfs`, which keeps its standard input."""
+def test_suggested_pre_push_line_passes_the_pushed_refs_to_both_git_lfs_and_the_scan(
+    repository: Repository, path: Path, tmp_path: Path
+) -> None:
+    """With a mock of `git-lfs`, which saves its standard input."""
     double = path / "git-lfs"
     double.write_text(f"#!/bin/sh\ncat > {tmp_path}/seen\n")
     double.chmod(0o755)
@@ -391,7 +395,7 @@ def test_a_clean_push_uploads_lfs_files_if_lfs_came_after_the_hooks(
 
 
 @pytest.mark.long
-def test_pre_commit_runs_the_hooks(repository: Repository, tmp_path: Path) -> None:
+def test_scan_hooks_work_under_the_pre_commit_framework(repository: Repository, tmp_path: Path) -> None:
     """With the hooks of our manifest, and this Python's program in place of an environment made from the network."""
     yaml = pytest.importorskip("yaml")
     manifest = Path(__file__).parents[3] / ".pre-commit-hooks.yaml"

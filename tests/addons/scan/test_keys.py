@@ -1,4 +1,4 @@
-"""Reading never writes: which commands make the store's key, and what can be had without it."""
+"""Which commands create the store's fingerprint key (read-only ones never do), and what works without it."""
 
 from __future__ import annotations
 
@@ -42,14 +42,14 @@ def _has_key(operations: Operations) -> bool:
 @pytest.mark.parametrize(
     "service", [scan, lambda *args: proof.build_unsealed_report(*args, "1")], ids=["scan", "review"]
 )
-def test_a_command_that_reads_writes_nothing(
+def test_scan_and_unsealed_report_do_not_create_the_fingerprint_key(
     service: Callable[..., Flow[Any]], operations: Operations, run: Callable[..., Any]
 ) -> None:
     run(service)
     assert not _has_key(operations)
 
 
-def test_fingerprints_differ_between_runs_without_a_key(run: Callable[..., Any]) -> None:
+def test_fingerprints_differ_between_scans_if_the_store_has_no_fingerprint_key(run: Callable[..., Any]) -> None:
     one, other = run(scan), run(scan)
     assert one.key_id is None
     assert one.findings[0].fingerprint != other.findings[0].fingerprint
@@ -63,7 +63,7 @@ def test_within_one_run_equal_values_have_equal_fingerprints(run: Callable[..., 
 
 
 @pytest.mark.parametrize("maker", [scan_for_baseline, lambda *args: proof.prove(*args, "1")], ids=["accept", "prove"])
-def test_a_writing_command_makes_the_key_that_later_scans_use(
+def test_baseline_scan_and_prove_create_the_fingerprint_key_that_later_scans_use(
     maker: Callable[..., Flow[Any]], operations: Operations, run: Callable[..., Any]
 ) -> None:
     run(maker)
@@ -115,7 +115,7 @@ def test_report_with_per_run_fingerprints_is_rejected_as_a_baseline(run: Callabl
         run(scan, baseline=known)
 
 
-def test_a_baseline_of_another_store_is_refused(run: Callable[..., Any], tmp_path: Path) -> None:
+def test_scan_rejects_a_baseline_created_with_a_different_store(run: Callable[..., Any], tmp_path: Path) -> None:
     elsewhere = Operations(MemoryStore())
     known = _written(tmp_path / "baseline", blocking.run(scan_for_baseline(elsewhere, Scope([str(tmp_path)]))))
     with pytest.raises(ArgumentValueError, match="a different store"):
@@ -157,7 +157,7 @@ def _sealed(made: dict[str, Any]) -> sealing.SealedReport:
     return sealing.parse_report(json.dumps(made, indent=2).encode(), "report")
 
 
-def test_a_seal_cannot_be_checked_without_the_key_and_checking_makes_none(
+def test_verifying_a_sealed_report_fails_in_a_store_without_the_key_and_creates_no_key(
     operations: Operations, run: Callable[..., Any]
 ) -> None:
     made = run(lambda *args: proof.prove(*args, "1"))

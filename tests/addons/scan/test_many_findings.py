@@ -53,7 +53,7 @@ def _holds(report: ScanReport, counted: list[int], size: int) -> None:
     assert sum(counted) < 3 * size
 
 
-def test_lines_of_a_file_are_counted_once(
+def test_line_numbers_of_many_findings_in_a_file_are_computed_in_one_pass(
     keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path, counted: list[int]
 ) -> None:
     keep(entry=_VALUE)
@@ -118,7 +118,7 @@ def test_repeated_copies_are_each_labeled_by_their_context() -> None:
 
 
 @pytest.mark.external
-def test_lines_of_an_object_in_git_are_counted_once(
+def test_line_numbers_of_many_findings_in_a_git_object_are_computed_in_one_pass(
     keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path, counted: list[int]
 ) -> None:
     require("git")
@@ -130,7 +130,7 @@ def test_lines_of_an_object_in_git_are_counted_once(
 
 
 @pytest.mark.long
-def test_a_mailbox_full_of_a_value_is_searched_in_time() -> None:
+def test_search_of_quoted_printable_text_with_80000_matches_does_not_time_out() -> None:
     """Each finding was compared with the ends of all lines, which took longer than any test may."""
     text = b"".join(b"user=%d pw=hunter2horse; some more text here " % at for at in range(80_000))
     searcher = Searcher([StoredValue((Ref("com.example.mail", "entry"),), Secret("hunter2horse"))])

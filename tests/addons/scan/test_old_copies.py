@@ -55,7 +55,7 @@ def check(keep, search, tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("change", "unknown"), [*((name, False) for name in CHANGES), ("edit", True), ("another value", True)]
 )
-def test_only_a_new_copy_is_rejected(check, change, unknown):
+def test_hooks_block_a_new_copy_of_a_secret_but_not_a_copy_that_the_file_already_had(check, change, unknown):
     script, is_new = CHANGES[change]
     values = f"VALUE={TOKEN} OTHER={TOKEN.replace('u8', 'R3')}" if unknown else ""
     run_shell(f"{values}{START}{script}; git add -A")
@@ -65,14 +65,14 @@ def test_only_a_new_copy_is_rejected(check, change, unknown):
 
 
 @pytest.mark.parametrize("option", ["", "--amend"])
-def test_a_copy_that_the_remote_lacks_is_not_pushed(check, option):
+def test_pre_push_hook_blocks_a_committed_secret_that_the_remote_does_not_have_yet(check, option):
     run_shell(f"{START}echo $VALUE > new; save; echo 1 >> new; git add -A")
     assert not check(staged=True)
     run_shell(f"git commit -qm m {option}")
     assert check(stage=PushedObjects("origin", ["HEAD"]))
 
 
-def test_git_merges_an_old_key_with_a_warning(repository):
+def test_hook_allows_merging_an_already_committed_secret_with_a_warning(repository):
     repository.command.directory = repository.directory
     assert repository.command("set", "token", stdin=TOKEN.encode()).status == 0
     repository.git("commit --allow-empty -m m; git checkout -b other")

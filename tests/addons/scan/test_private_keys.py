@@ -25,13 +25,15 @@ def _generate_key(path: Path, passphrase: str = "", form: str = "RFC4716") -> by
 
 @pytest.mark.parametrize("form", ["RFC4716", "PEM", "PKCS8"])
 @pytest.mark.parametrize(("passphrase", "protection"), [("", "none"), ("made up", "passphrase")])
-def test_a_passphrase_is_recognized(form: str, passphrase: str, protection: str, tmp_path: Path) -> None:
+def test_list_keys_reports_whether_a_private_key_has_a_passphrase(
+    form: str, passphrase: str, protection: str, tmp_path: Path
+) -> None:
     key = _generate_key(tmp_path / "key", passphrase, form)
     for text in (key, key.replace(b"\n", b"\r\n"), json.dumps(key.decode()).encode()):
         assert [each.protection for each in list_keys(text)] == [protection]
 
 
-def test_a_security_keys_handle_is_hardware_backed() -> None:
+def test_list_keys_reports_an_ssh_security_key_as_hardware_backed() -> None:
     """ssh-keygen needs a device for these, so the file follows PROTOCOL.key."""
 
     def pack(*strings: bytes) -> bytes:
@@ -44,7 +46,7 @@ def test_a_security_keys_handle_is_hardware_backed() -> None:
 
 
 @pytest.mark.parametrize("newline", [b"\n", b"\r\n", b"\n    ", b"\\n"])
-def test_a_line_of_a_key_is_not_reported_as_a_token(newline: bytes, tmp_path: Path) -> None:
+def test_token_like_line_inside_a_private_key_is_not_reported_as_a_token(newline: bytes, tmp_path: Path) -> None:
     token = b"EAAA" + b"Qm7xT2vKp9Lr4Zs8Wd3Nf6Hj1Bc5Yg0Ue2Ia7Oq"
     *lines, footer = _generate_key(tmp_path / "key").splitlines()
     inside, after = (
@@ -57,7 +59,7 @@ def test_a_line_of_a_key_is_not_reported_as_a_token(newline: bytes, tmp_path: Pa
 
 
 @pytest.mark.long
-def test_keys_have_their_own_kinds_and_fingerprints(command: CommandLine) -> None:
+def test_findings_distinguish_private_keys_by_fingerprint_and_by_passphrase_protection(command: CommandLine) -> None:
     folder = command.directory / "keys"
     folder.mkdir()
     (folder / "copy").write_bytes(_generate_key(folder / "one"))

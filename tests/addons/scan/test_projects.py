@@ -61,7 +61,7 @@ def shop(command: CommandLine, tmp_path: Path) -> Shop:
 
 @pytest.mark.long
 @pytest.mark.parametrize("folder", [".", "services/api"])
-def test_a_team_secret_is_found_and_blocked_from_any_directory(shop: Shop, folder: str) -> None:
+def test_scan_finds_a_team_secret_from_any_directory_and_the_hooks_block_it(shop: Shop, folder: str) -> None:
     shop.share_token(folder)
     shop.write("docs/leak.txt", TOKEN)
     for words, cwd in ((["."], "."), (["shop"], ".."), ([".."], "docs"), (["--only", "API_*", "shop"], "..")):
@@ -84,7 +84,7 @@ def test_a_team_secret_is_found_and_blocked_from_any_directory(shop: Shop, folde
 
 @pytest.mark.long
 @pytest.mark.parametrize("cwd", [".", ".."])
-def test_the_advice_for_a_team_secret_works_as_printed(shop: Shop, cwd: str) -> None:
+def test_rotate_and_revoke_commands_that_scan_suggests_for_a_team_secret_work_as_printed(shop: Shop, cwd: str) -> None:
     shop.share_token()
     shop.write("leak.txt", TOKEN)
     assert shop.commit().status == 0
@@ -97,7 +97,9 @@ def test_the_advice_for_a_team_secret_works_as_printed(shop: Shop, cwd: str) -> 
 
 
 @pytest.mark.long
-def test_an_outsider_can_commit_but_a_damaged_team_file_stops_a_member(shop: Shop, tmp_path: Path) -> None:
+def test_hook_lets_a_non_member_commit_but_blocks_a_member_if_the_team_file_is_damaged(
+    shop: Shop, tmp_path: Path
+) -> None:
     shop.share_token()
     assert shop.install().status == 0
     stranger = {
@@ -121,7 +123,7 @@ def test_an_outsider_can_commit_but_a_damaged_team_file_stops_a_member(shop: Sho
 
 
 @pytest.mark.long
-def test_the_hook_remembers_the_file_of_the_team_key(shop: Shop, tmp_path: Path) -> None:
+def test_hook_uses_the_team_identity_file_that_was_set_when_it_was_installed(shop: Shop, tmp_path: Path) -> None:
     shop.command.directory = tmp_path
     team.have_key(shop.command)
     shop.share_token()
@@ -132,7 +134,7 @@ def test_the_hook_remembers_the_file_of_the_team_key(shop: Shop, tmp_path: Path)
 
 
 @pytest.mark.long
-def test_every_mode_file_and_member_is_searched_for(shop: Shop) -> None:
+def test_scan_searches_for_the_secrets_of_every_profile_and_monorepo_app(shop: Shop) -> None:
     shop.write("package.json", '{"workspaces": ["apps/*"]}')
     for app in ("web", "api"):
         shop.write(f"apps/{app}/package.json", '{"dependencies": {"next": "15"}}')
@@ -161,7 +163,7 @@ def test_secrets_from_the_environment_are_found_and_settings_are_not(shop: Shop)
     assert b"at its source" in shop.fw("prove", ".", **variables).out
 
 
-def test_team_secrets_and_the_selected_stores_are_each_listed_once(shop: Shop) -> None:
+def test_secrets_from_the_team_file_and_the_personal_store_are_each_reported_once(shop: Shop) -> None:
     shop.share_token()
     shop.write("blog/factorywager.toml", '[project]\nservice = "x.y"\n[secrets]\nOTHER = {}\n')
     shop.write("leak.txt", f"{TOKEN} {OWN}")
@@ -176,20 +178,20 @@ def test_a_placeholder_behind_the_broker_is_not_searched_for(shop: Shop) -> None
     assert shop.find(API_TOKEN=TOKEN, FACTORYWAGER_BROKER_ENV="{}") == set()
 
 
-def test_a_pattern_matches_either_spelling_of_an_undeclared_secret(shop: Shop) -> None:
+def test_only_option_pattern_matches_an_undeclared_secret_by_variable_or_stored_name(shop: Shop) -> None:
     shop.write("factorywager.toml", MANIFEST)
     shop.must("set", "old-token", "--service", "local.shop", stdin=TOKEN)
     shop.write("leak.txt", f"{TOKEN} {OWN}")
     assert shop.find("--only", "OLD_*", ".") == shop.find("--only", "old-*", ".") == {("leak.txt", "old-token")}
 
 
-def test_a_value_that_lives_in_the_dotenv_file_is_no_finding(shop: Shop) -> None:
+def test_scan_does_not_report_a_value_whose_source_is_the_dotenv_file(shop: Shop) -> None:
     shop.write("factorywager.toml", MANIFEST + 'DEV_KEY = {}\n[dotenv]\nfiles = [".env"]\n')
     shop.write(".env", f"DEV_KEY={TOKEN}\n")
     assert shop.find() == shop.find(DEV_KEY=TOKEN) == set()
 
 
-def test_file_source_is_not_a_finding_until_it_is_staged(shop: Shop) -> None:
+def test_secret_in_its_own_source_file_is_reported_only_once_that_file_is_staged(shop: Shop) -> None:
     source = '[sources.local]\nkind = "file"\npath = "keys.env"\n'
     shop.write("factorywager.toml", MANIFEST + 'API_TOKEN = { chain = ["local"] }\n' + source)
     shop.write("keys.env", f"API_TOKEN={TOKEN}\n")
@@ -199,7 +201,7 @@ def test_file_source_is_not_a_finding_until_it_is_staged(shop: Shop) -> None:
     assert shop.find("--staged") == {("keys.env", "api-token")}
 
 
-def test_command_source_is_not_run_and_makes_the_scan_incomplete_but_not_the_hook(shop: Shop) -> None:
+def test_secret_from_a_command_source_is_not_fetched_so_scan_exits_with_21_and_the_hook_passes(shop: Shop) -> None:
     source = '[sources.tool]\nkind = "command"\ncommand = ["touch", "ran"]\n'
     shop.write("factorywager.toml", MANIFEST + 'API_TOKEN = { chain = ["tool"] }\n' + source)
     shop.must("allow")
@@ -211,7 +213,7 @@ def test_command_source_is_not_run_and_makes_the_scan_incomplete_but_not_the_hoo
     assert shop.fw("scan", "--hook", "pre-commit").status == 0
 
 
-def test_a_source_that_only_another_profile_reads_does_not_stop_a_commit(shop: Shop) -> None:
+def test_unreadable_source_fails_the_hook_only_if_the_active_profile_uses_it(shop: Shop) -> None:
     rest = '[profiles.production]\nchain = ["sealed"]\n[sources.sealed]\nkind = "file"\npath = "prod.env.age"\n'
     shop.write("factorywager.toml", MANIFEST + "API_TOKEN = {}\n" + rest)
     shop.write("prod.env.age", "age-encryption.org/v1\n")
@@ -236,7 +238,7 @@ def test_invalid_manifest_makes_the_scan_incomplete_unless_excluded(shop: Shop) 
 
 @pytest.mark.long
 @pytest.mark.parametrize("has_vault", [False, True])
-def test_the_keyring_and_the_vault_are_both_searched_or_the_hook_fails(
+def test_scan_uses_both_keyring_and_vault_and_the_hook_fails_if_the_keyring_is_unavailable(
     keyring: GnomeKeyring, tmp_path: Path, has_vault: bool
 ) -> None:
     keyring.start()

@@ -27,7 +27,7 @@ def command(command: CommandLine, tmp_path: Path) -> CommandLine:
 
 
 @pytest.mark.parametrize("form", ["--json", "--html"])
-def test_a_report_verifies_until_a_byte_of_it_is_changed(form: str, command: CommandLine) -> None:
+def test_prove_verify_accepts_an_unchanged_report_and_rejects_a_modified_one(form: str, command: CommandLine) -> None:
     (command.directory / "work" / "<!--<script>").write_text(_VALUE)
     done = command("prove", "work", form)
     assert done.status == EXIT_FOUND
@@ -49,7 +49,7 @@ def test_a_report_verifies_until_a_byte_of_it_is_changed(form: str, command: Com
 
 
 @pytest.mark.long
-def test_a_page_verifies_until_a_byte_of_it_is_changed(command: CommandLine) -> None:
+def test_prove_verify_rejects_an_html_report_whose_visible_content_was_modified(command: CommandLine) -> None:
     """What a person reads is sealed too, and not only the report that the page carries."""
     (command.directory / "work" / "f").write_text(_VALUE)
     page = command("prove", "work", "--html").out

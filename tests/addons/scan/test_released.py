@@ -56,7 +56,7 @@ def store(command: CommandLine) -> CommandLine:
 
 
 @pytest.mark.parametrize("form", ["json", "html"])
-def test_a_report_verifies_until_it_is_changed(form: str, store: CommandLine) -> None:
+def test_report_from_release_1_3_verifies_unless_it_was_modified(form: str, store: CommandLine) -> None:
     path = _RELEASED / f"report.{form}"
     done = store("prove", "--verify", str(path))
     assert done.status == 0
@@ -83,7 +83,7 @@ def test_only_the_store_that_sealed_a_report_can_verify_it(command: CommandLine)
 
 
 @pytest.mark.long
-def test_a_baseline_accepts_the_same_findings_and_no_others(store: CommandLine) -> None:
+def test_baseline_from_release_1_3_accepts_its_recorded_findings_but_not_new_ones(store: CommandLine) -> None:
     _leaky(store.directory / "leaky")
     baseline = ("--baseline", str(_RELEASED / "baseline.json"))
     done = json.loads(store("scan", "leaky", "--unknown", "--json", *baseline).out)
@@ -93,7 +93,7 @@ def test_a_baseline_accepts_the_same_findings_and_no_others(store: CommandLine) 
     assert (found["path"], found["line"], found["kind"]) == ("leaky/notes", 1, "base64")
 
 
-def test_a_baseline_without_its_key_is_refused(command: CommandLine) -> None:
+def test_baseline_from_release_1_3_is_rejected_if_its_key_is_not_in_the_store(command: CommandLine) -> None:
     done = command("scan", ".", "--baseline", str(_RELEASED / "baseline.json"))
     assert done.status == 2
     assert "created by version 1.3 with a key that is not in this store" in done.err

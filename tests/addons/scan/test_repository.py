@@ -163,7 +163,7 @@ def test_scan_of_a_submodule_searches_its_history(
         assert len(report.findings) == 1
 
 
-def test_a_repository_kept_elsewhere_is_searched_with_its_settings(
+def test_scan_searches_the_history_and_config_of_a_separate_git_dir(
     repository: Path, keep: Callable[..., None], search: Search, tmp_path: Path
 ) -> None:
     keep(entry=_VALUE)
@@ -187,7 +187,7 @@ def test_broken_git_file_is_reported_as_skipped(text: str, search: Search, tmp_p
 
 
 @pytest.mark.parametrize("size", [0, 1, 4095, 4096, 4097, 20_000])
-def test_blobs_larger_than_the_buffer_keep_their_lines(
+def test_line_numbers_are_correct_in_blobs_larger_than_the_read_buffer(
     size: int, repository: Path, keep: Callable[..., None], search: Search, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(scanner, "_BUFFER_SIZE", 4096)
@@ -329,7 +329,7 @@ def test_staged_scan_searches_only_staged_changes(
     assert (finding.target.place, finding.target.path, finding.line) == ("staged", "with space", 2)
 
 
-def test_a_partial_clone_runs_no_program_of_its_remote(
+def test_scan_of_a_partial_clone_does_not_run_the_remotes_upload_pack_program(
     keep: Callable[..., None], search: Callable[..., ScanReport], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Git before 2.44 fetches what is missing with the program that the repository's settings name."""
@@ -412,7 +412,9 @@ def test_archive_across_a_buffer_boundary_is_unpacked(
     assert finding.target.path.endswith(":packed!!inner")
 
 
-def test_object_of_unknown_type_hides_nothing(keep: Callable[..., None], search: Search, repository: Path) -> None:
+def test_git_object_of_unknown_type_is_skipped_and_all_other_objects_are_searched(
+    keep: Callable[..., None], search: Search, repository: Path
+) -> None:
     keep(entry=_VALUE)
     for number in range(40):
         _git(repository, "hash-object", "-w", "--stdin", stdin=f"{number} {_VALUE}\n")

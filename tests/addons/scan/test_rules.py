@@ -138,7 +138,7 @@ def test_invalid_fwignore_is_ignored_and_the_others_still_apply(
 
 
 @pytest.mark.parametrize("kind", ["a megabyte of rules", "ten thousand rules", "a pipe", "a link"])
-def test_a_rules_file_that_is_not_followed_is_reported(
+def test_oversized_symlinked_or_fifo_fwignore_is_reported_as_skipped(
     kind: str, search: Callable[..., ScanReport], tmp_path: Path
 ) -> None:
     _BAD[kind](tmp_path / ".fwignore")

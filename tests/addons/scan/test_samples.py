@@ -1,4 +1,4 @@
-"""A value that the committed example has blocks nothing, but a secret that enters the example does."""
+"""The hooks allow a sample value from the committed `.env.example`, but block a secret that is added to that file."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def check_push(project: Repository):
 
 
 @pytest.mark.long
-def test_git_commits_and_pushes_a_stored_sample(project):
+def test_hooks_allow_a_stored_value_that_the_committed_env_example_already_has(project):
     commit_example(project, f"DB_SECRET={URL}\n")
     store(project, URL)
     assert project.install().status == 0
@@ -73,7 +73,7 @@ def test_scan_mentions_a_sample_value_without_reporting_a_leak(project):
 
 @pytest.mark.parametrize("value", [RANDOM, "correct-horse-battery"])
 @pytest.mark.parametrize("is_pushed", [True, False])
-def test_a_secret_that_is_added_to_the_example_is_blocked(project, value, is_pushed):
+def test_hooks_block_a_stored_secret_that_is_added_to_env_example(project, value, is_pushed):
     commit_example(project, "DB_SECRET=\n")
     if is_pushed:
         assert project.git("push --quiet origin main").status == 0
@@ -85,14 +85,14 @@ def test_a_secret_that_is_added_to_the_example_is_blocked(project, value, is_pus
         assert ".fwignore" in done.err
 
 
-def test_a_key_in_a_new_example_is_not_pushed(project):
+def test_pre_push_hook_blocks_a_stored_random_key_in_a_new_env_example(project):
     commit_example(project, f"DB_SECRET={RANDOM}\n")
     store(project, RANDOM)
     assert check_push(project).status == 20
 
 
 @pytest.mark.parametrize("value", [RANDOM, GITHUB_TOKEN])
-def test_key_already_in_the_example_blocks_no_edit_but_is_reported(project, value):
+def test_key_already_pushed_in_env_example_does_not_block_edits_but_scan_reports_it(project, value):
     commit_example(project, f"DB_SECRET={value}\n")
     assert project.git("push --quiet origin main").status == 0
     store(project, value)
@@ -107,20 +107,20 @@ def test_key_already_in_the_example_blocks_no_edit_but_is_reported(project, valu
     assert check_commit(project, "app.py", value).status == (20 if value == GITHUB_TOKEN else 0)
 
 
-def test_a_sample_hides_no_other_secret(project):
+def test_hook_blocks_a_secret_added_next_to_a_sample_value_in_env_example(project):
     commit_example(project, f"DB_SECRET={URL}\n")
     store(project, URL)
     assert check_commit(project, ".env.example", f"DB_SECRET={URL}\nOTHER={VALUE}\n").status == 20
 
 
-def test_a_default_password_can_enter_the_first_example(project):
+def test_hook_allows_a_default_password_in_a_new_env_example_but_not_in_compose_yaml(project):
     store(project, "minioadmin")
     assert check_commit(project, "compose.yaml", "minioadmin").status == 20
     assert check_commit(project, ".env.example", "DB_SECRET=minioadmin\n").status == 0
 
 
 @pytest.mark.parametrize("value", ["minioadmin", "rootpassword", "secret123", "postgres://app:postgres@db:5432/app"])
-def test_another_projects_default_password_blocks_nothing(project, value):
+def test_hook_allows_a_default_password_that_is_stored_for_a_different_project(project, value):
     assert project.command("set", "s3-password", "--service", "local.other", stdin=value.encode()).status == 0
     assert check_commit(project, "compose.yaml", value).status == 0
 
@@ -142,7 +142,7 @@ def test_key_only_in_the_example_gets_a_warning_unless_ignored(project):
     ],
     ids=["first version", "default password", "no example"],
 )
-def test_a_sample_is_pushed_only_with_an_example_that_has_it(project, first, name, value, status):
+def test_pre_push_hook_allows_a_sample_value_only_if_env_example_contains_it(project, first, name, value, status):
     if first is not None:
         commit_example(project, first)
     store(project, value)
@@ -151,7 +151,9 @@ def test_a_sample_is_pushed_only_with_an_example_that_has_it(project, first, nam
     assert check_push(project).status == status
 
 
-def test_an_example_makes_a_value_public_only_in_its_own_repository(project, keep, search, tmp_path, monkeypatch):
+def test_sample_value_from_env_example_is_still_reported_outside_its_repository(
+    project, keep, search, tmp_path, monkeypatch
+):
     commit_example(project, f"DB_SECRET={URL}\n")
     keep(url=URL)
     (tmp_path / "copy").write_text(URL)
@@ -159,7 +161,7 @@ def test_an_example_makes_a_value_public_only_in_its_own_repository(project, kee
     assert len(search(tmp_path / "copy", allow_samples=True).findings) == 1
 
 
-def test_allowing_samples_still_reports_an_unknown_secret(project, keep, search):
+def test_scan_with_allow_samples_still_reports_a_token_that_is_in_no_store(project, keep, search):
     project.write("app.py", f"token = '{GITHUB_TOKEN}'\n")
     commit_example(project, f"DB_SECRET={URL}\n")
     keep(url=URL)

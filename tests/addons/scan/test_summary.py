@@ -33,7 +33,7 @@ def test_a_path_that_makes_the_scan_incomplete_is_listed_without_verbose(command
     assert path == "Skipped work/a.7z: unsupported archive format: 7z"
 
 
-def test_a_finding_in_a_project_is_shown_under_its_variable(command: CommandLine) -> None:
+def test_finding_for_a_project_secret_is_shown_with_its_variable_name(command: CommandLine) -> None:
     (command.directory / ".env").write_text(f"AUTH_SECRET={_VALUE}\n")
     assert command("import").status == 0
     (command.directory / "notes").write_text(f"{_VALUE}\n{_VALUE}\n")
@@ -43,7 +43,7 @@ def test_a_finding_in_a_project_is_shown_under_its_variable(command: CommandLine
     assert done.out.decode().count(" AUTH_SECRET ") == 2
 
 
-def test_a_mistyped_name_or_place_gets_a_suggestion(command: CommandLine) -> None:
+def test_scan_suggests_a_correction_for_a_mistyped_secret_name_or_places_value(command: CommandLine) -> None:
     _prepare(command)
     assert "did you mean api-token?" in command("scan", "work", "--only", "api-tokn").err
     assert "did you mean api-token?" in command("scan", "work", "--except", "api-tokn").err

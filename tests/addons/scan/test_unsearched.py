@@ -65,7 +65,7 @@ def _make(kind: str, directory: Path) -> str:
         "a virtual file system",
     ],
 )
-def test_a_path_that_cannot_be_searched_is_a_failure(
+def test_scan_and_prove_exit_as_incomplete_if_a_given_path_cannot_be_searched(
     command: CommandLine, kind: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(command.directory)
@@ -88,7 +88,7 @@ def test_a_path_that_cannot_be_searched_is_a_failure(
 
 @pytest.mark.parametrize("kind", ["a file", "a directory"])
 @pytest.mark.posix("file modes")
-def test_a_path_that_may_not_be_read_is_a_failure(kind: str, tmp_path: Path) -> None:
+def test_given_path_without_read_permission_is_reported_as_unsearched(kind: str, tmp_path: Path) -> None:
     place = Path("/var/tmp") / f"{tmp_path.name}-{os.getpid()}"  # where everybody may look
     place.mkdir(0o755)
     path = place / kind
@@ -114,7 +114,7 @@ def test_a_path_that_may_not_be_read_is_a_failure(kind: str, tmp_path: Path) -> 
         place.rmdir()
 
 
-def test_a_path_that_was_never_there_is_not_said_to_have_vanished(command: CommandLine) -> None:
+def test_nonexistent_path_is_reported_as_missing_not_as_deleted_during_the_scan(command: CommandLine) -> None:
     (command.directory / "link").symlink_to("nowhere")
     done = command("scan", "nowhere", "clean/f/x", "link")
     for path in ("nowhere", "clean/f/x"):

@@ -104,12 +104,14 @@ def test_pattern_set_that_misses_its_own_samples_fails_the_self_test(monkeypatch
         compile_patterns(expressions)
 
 
-def test_a_failed_compilation_is_refused() -> None:
+def test_compile_patterns_raises_unavailable_error_for_an_invalid_pattern() -> None:
     with pytest.raises(UnavailableError, match="could not compile"):
         compile_patterns(["(made-up"])
 
 
-def test_the_text_with_pieces_of_values_is_zeroed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_compile_patterns_zeroes_its_self_test_buffer_that_holds_parts_of_secrets(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     seen: list[bytearray] = []
     real = vectorscan._find_matches
 
