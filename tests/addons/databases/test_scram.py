@@ -50,7 +50,9 @@ def test_login_fails_if_the_challenge_is_malformed(challenge: bytes) -> None:
 
 @pytest.mark.parametrize("demand", [messages.AUTH_PASSWORD, messages.AUTH_MD5])
 @pytest.mark.parametrize("option", [{"channel_binding": "require"}, {"auth_methods": frozenset({"scram-sha-256"})}])
-def test_a_weaker_method_than_the_url_requires_gets_no_password(demand: int, option: dict) -> None:
+def test_password_is_not_sent_if_the_server_asks_for_a_weaker_method_than_the_url_requires(
+    demand: int, option: dict
+) -> None:
     policy = TlsPolicy(TlsMode.VERIFY_FULL, **option)
     proof = PasswordProof(Login("app", "made-up"), "db:5432", policy, None, in_clear=True)
     with pytest.raises(PlatformError, match=r"channel_binding|require_auth"):

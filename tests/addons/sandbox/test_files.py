@@ -61,7 +61,7 @@ def test_private_directories_are_never_shared(home: Path, monkeypatch: pytest.Mo
 
 
 @pytest.mark.external
-def test_shared_directories_have_hidden_and_read_only_parts(home: Path) -> None:
+def test_keyrings_stay_hidden_and_envrc_and_git_stay_read_only_inside_a_shared_directory(home: Path) -> None:
     fixed = ["fixed/a", "lib/fixed", "lib/.envrc", "lib/.git"]
     write_files(home, dict.fromkeys([*fixed, ".local/share/keyrings/login", ".claude/ide/token", "lib/a"], ""))
     mounts = plan_sandbox("~/fixed:ro", "~/lib", "~/lib/fixed:ro", "~/.local/share", "~/.claude")._mounts
@@ -80,7 +80,7 @@ def test_copied_settings_and_scripts_have_no_credentials() -> None:
     assert all(map(has_secret, [f"login {TOKEN}", "curl https://ada:password@a.test"]))
 
 
-def test_links_that_the_command_left_are_not_followed(home: Path) -> None:
+def test_host_file_operations_do_not_follow_symlinks_left_by_the_sandboxed_command(home: Path) -> None:
     write_files(home, {"private/key": "madeUp"})
     Path("folder").symlink_to(home / "private")
     Path("file").symlink_to(home / "private/key")
@@ -129,7 +129,7 @@ def test_find_repository_ignores_a_git_file_whose_repository_does_not_point_back
 
 
 @pytest.mark.external
-def test_only_harmless_git_settings_leave_the_sandbox(home: Path) -> None:
+def test_git_hooks_and_program_settings_made_in_the_sandbox_are_reported_and_not_applied(home: Path) -> None:
     shell("git init -q --template=; git remote add origin https://a.test")
     copy = Path(locate_state(f"{home}/shop/.git", "git"))
     plan_sandbox()._workspaces[0].finish()
@@ -164,7 +164,7 @@ def test_planted_git_files_are_disabled_or_reported(home: Path, is_killed: bool)
 
 
 @pytest.mark.external
-def test_a_manifest_is_rejected_if_it_comes_from_another_branch(home: Path) -> None:
+def test_check_manifests_rejects_a_manifest_loaded_from_a_different_git_branch(home: Path) -> None:
     shell("git init -q --template=")
     plan_sandbox()
     project = load_project(None, [], os.environ, __version__)
@@ -174,7 +174,7 @@ def test_a_manifest_is_rejected_if_it_comes_from_another_branch(home: Path) -> N
 
 
 @pytest.mark.external
-def test_a_manifest_is_rejected_if_it_changed_while_a_sandbox_ran(home: Path) -> None:
+def test_check_manifests_rejects_a_manifest_that_changed_while_a_sandbox_ran(home: Path) -> None:
     shell("git init -q --template=")
     workspace = plan_sandbox()._workspaces[0]
     shell("echo >> factorywager.toml")
@@ -195,7 +195,9 @@ def test_git_files_that_cannot_be_copied_are_read_only(home: Path) -> None:
 
 
 @pytest.mark.external
-def test_a_repository_that_ignores_the_project_is_not_shared(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_parent_repository_is_not_shared_if_it_gitignores_the_project(
+    home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     shell("git init -q; echo inner > .gitignore; mkdir inner")
     monkeypatch.chdir("inner")
     assert plan_sandbox()._mounts.find_mount(f"{home}/shop") is None

@@ -48,7 +48,9 @@ def test_sandbox_reads_stored_credentials_only_if_a_helper_would_be_asked(
 
 
 @pytest.mark.parametrize(("target", "is_emptied"), [("keys.txt", True), (".env.example", False), ("folder", False)])
-def test_the_target_of_a_dotenv_link_is_emptied(home: Path, target: str, is_emptied: bool) -> None:
+def test_target_of_a_dotenv_symlink_is_empty_in_the_sandbox_unless_it_is_an_example_or_folder(
+    home: Path, target: str, is_emptied: bool
+) -> None:
     (home / "shop/.env").symlink_to(target)
     sandbox, _ = prepare(home, dict.fromkeys(["shop/keys.txt", "shop/.env.example", "shop/folder/a"], "A=madeUp"))
     assert (sandbox._tools.texts.get(f"{home}/shop/{target}") == "") is is_emptied
@@ -56,7 +58,7 @@ def test_the_target_of_a_dotenv_link_is_emptied(home: Path, target: str, is_empt
 
 @pytest.mark.parametrize("text", ["no program", "#!/bin/sh\nexport API_TOKEN=made-up-7Qb2Xd93kQz4\n"])
 @pytest.mark.parametrize("is_chosen", [False, True])
-def test_non_program_or_script_with_a_secret_is_shared_only_if_it_is_the_command(
+def test_executable_that_is_no_program_or_has_a_secret_is_shared_only_if_it_is_the_command(
     home: Path, text: str, is_chosen: bool
 ) -> None:
     program = home / "deploy"
@@ -82,7 +84,7 @@ def test_non_program_or_script_with_a_secret_is_shared_only_if_it_is_the_command
         ({}, ".git/hooks/in-a-new-folder", "", False),
     ],
 )
-def test_only_unchecked_git_files_are_moved_aside(
+def test_git_sweeper_disables_only_new_git_hooks_and_pointers_that_bypass_the_checked_git_dir(
     home: Path, before: dict[str, str], name: str, text: str, is_kept: bool
 ) -> None:
     shop = home / "shop"
@@ -98,13 +100,15 @@ def test_only_unchecked_git_files_are_moved_aside(
     assert bool(warnings) is not is_kept
 
 
-def test_a_pyproject_without_our_table_stays_writable(home: Path) -> None:
+def test_pyproject_without_a_factorywager_table_stays_writable_in_the_sandbox(home: Path) -> None:
     sandbox, _ = prepare(home, {"shop/pyproject.toml": "[project]"})
     assert sandbox._mounts.is_writable(f"{home}/shop/pyproject.toml")
 
 
 @pytest.mark.external
-def test_outer_manifests_and_git_links_cannot_be_replaced(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sandbox_cannot_replace_a_manifest_or_dot_git_symlink_outside_the_project(
+    home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("PATH", os.defpath)
     require("git")
     names = ["shop/factorywager.toml", "shared/factorywager.toml"]

@@ -40,7 +40,7 @@ def _assert_hidden(text: str) -> None:
 
 
 @pytest.mark.parametrize("shell", _PROMPTS)
-def test_the_hook_loads_no_secret(machine: Workstation, shell: str) -> None:
+def test_shell_hook_loads_no_secret_under_the_broker(machine: Workstation, shell: str) -> None:
     _declare(machine, _HOOKED)
     program = nushell() if shell == "nushell" else require(shell)[0]
     if shell == "nushell":
@@ -61,7 +61,7 @@ def test_the_hook_loads_no_secret(machine: Workstation, shell: str) -> None:
         _assert_hidden(done.out.decode())
 
 
-def test_powershells_hook_gets_no_secret(machine: Workstation) -> None:
+def test_powershell_hook_prints_no_secret_under_the_broker(machine: Workstation) -> None:
     _declare(machine, _HOOKED)
     update = ("fw", "hook", "powershell", "--update")
     assert TOKEN in machine.check(*update)
@@ -79,7 +79,7 @@ def test_agent_run_unsets_secrets_that_the_shell_hook_loaded_for_another_project
 
 
 @pytest.mark.smoke
-def test_copies_in_other_variables_become_placeholders(machine: Workstation) -> None:
+def test_broker_replaces_copies_of_a_secret_in_inherited_variables_with_placeholders(machine: Workstation) -> None:
     copies = {"GH_TOKEN": TOKEN, "HEADER": f"Authorization: Bearer {TOKEN}"}
     output = machine.check(*_BROKER, "sh", "-c", f'env; curl -sS -H "$HEADER" https://{API}/user', env=copies)
     _assert_hidden(output)

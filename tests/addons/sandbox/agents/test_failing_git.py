@@ -31,7 +31,7 @@ def test_other_projects_dotenv_files_are_hidden_if_git_cannot_list_them(top):
     assert workspace.hidden == [str(top / "api/.env")]
 
 
-def test_the_hooks_folder_is_known_without_an_option_that_git_2_25_lacks(top, tmp_path):
+def test_read_settings_finds_core_hookspath_on_git_2_25_without_show_scope_option(top, tmp_path):
     (top / ".git/config").write_text("[core]\nhooksPath = hooks\n")
     (git,) = require("git")
     old_git = tmp_path / "git"

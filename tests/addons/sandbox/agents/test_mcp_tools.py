@@ -78,7 +78,9 @@ def _integrate(machine: Workstation, name: str) -> Agent:
 
 @pytest.mark.parametrize("name", AGENTS)
 @pytest.mark.parametrize("options", [["--mask"], ["--contain"]], ids=["masked", "contained"])
-def test_servers_use_the_broker_and_its_profile(machine: Workstation, name: str, options: list[str]) -> None:
+def test_mcp_servers_started_by_an_agent_use_the_running_broker_and_its_profile(
+    machine: Workstation, name: str, options: list[str]
+) -> None:
     steps = [
         _REQUEST,
         Call("user", server="hub"),
@@ -100,7 +102,7 @@ def test_servers_use_the_broker_and_its_profile(machine: Workstation, name: str,
     assert not machine.model.has_seen(_OTHER)
 
 
-def test_an_older_codex_entry_gets_the_profile_of_the_shell(machine: Workstation) -> None:
+def test_mcp_server_gets_the_shells_profile_even_if_the_codex_config_lacks_env_vars(machine: Workstation) -> None:
     agent = _integrate(machine, "codex")
     file = machine.directory / _FILES["codex"]
     text = file.read_text()
@@ -114,7 +116,9 @@ def test_an_older_codex_entry_gets_the_profile_of_the_shell(machine: Workstation
 
 
 @pytest.mark.parametrize("words", [["--profile", "staging", "--", "codex", "exec", "hi"], ["@agent"]])
-def test_the_server_uses_the_profile_of_a_run_without_the_broker(machine: Workstation, words: list[str]) -> None:
+def test_mcp_server_uses_the_profile_of_an_enclosing_fw_run_without_broker_flag(
+    machine: Workstation, words: list[str]
+) -> None:
     agent = _integrate(machine, "codex")
     with (machine.directory / "factorywager.toml").open("a") as manifest:
         manifest.write('[commands.agent]\nrun = ["codex", "exec", "hi"]\nprofile = "staging"\n')

@@ -69,7 +69,7 @@ def test_codex_avoids_a_running_server_that_has_real_values(machine: Workstation
 
 @pytest.mark.long
 @pytest.mark.parametrize("options", ["", "--broker"])
-def test_codex_leaves_no_server_with_its_environment(machine: Workstation, options: str) -> None:
+def test_codex_under_fw_run_leaves_no_background_server_running(machine: Workstation, options: str) -> None:
     machine.install_agent("codex")
     assert '"login": "ada"' in _converse(machine, f"fw run {options} -- codex hi")
     assert not _has_server(machine)
@@ -138,6 +138,6 @@ def test_reject_server_commands_accepts_commands_without_a_shared_server(argv: l
     assert reject_server_commands(argv) is None
 
 
-def test_the_users_own_exec_server_is_kept() -> None:
+def test_avoid_codex_server_keeps_a_user_defined_exec_server_url() -> None:
     own = {b"CODEX_EXEC_SERVER_URL": b"ws://exec.example.test"}
     assert avoid_codex_server(own) == own

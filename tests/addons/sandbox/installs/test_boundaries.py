@@ -78,7 +78,7 @@ def test_git_and_the_manifests_are_read_only(machine: Isolated) -> None:
 
 
 @pytest.mark.smoke
-def test_only_listed_variables_are_inherited(machine: Isolated) -> None:
+def test_sandbox_inherits_only_allowlisted_variables_and_those_passed_with_give_option(machine: Isolated) -> None:
     secret = dict.fromkeys(
         ("ANYTHING", "NPM_TOKEN", "UV_PUBLISH_TOKEN", "CARGO_REGISTRY_TOKEN", "SSH_AUTH_SOCK"), TOKEN
     )
@@ -92,7 +92,7 @@ def test_only_listed_variables_are_inherited(machine: Isolated) -> None:
 
 
 @pytest.mark.parametrize("tls", [True, pytest.param(False, marks=pytest.mark.smoke)])
-def test_credentials_allow_only_downloads(machine: Isolated, tls: bool) -> None:
+def test_registry_token_in_the_sandbox_allows_downloads_but_uploads_get_403(machine: Isolated, tls: bool) -> None:
     require("curl")
     registry = Registry(machine, machine.directory, tls=tls)
     _log_in(machine, registry)
@@ -133,7 +133,7 @@ def test_a_token_for_https_is_never_sent_without_tls(machine: Isolated) -> None:
 
 
 @pytest.mark.smoke
-def test_a_project_cannot_reach_a_local_service(machine: Isolated) -> None:
+def test_sandbox_blocks_a_private_network_host_until_the_manifest_listing_it_is_trusted(machine: Isolated) -> None:
     local = Registry(machine, machine.directory, "local.test", is_private=False)
     files = {
         "package.json": PACKAGE,
@@ -152,7 +152,7 @@ def test_a_project_cannot_reach_a_local_service(machine: Isolated) -> None:
     assert run_script(machine, "cat ~/.aws/credentials; :") == ""
 
 
-def test_a_project_cannot_redirect_the_users_credentials(machine: Isolated) -> None:
+def test_projects_npmrc_cannot_send_the_users_token_to_a_different_registry(machine: Isolated) -> None:
     registry, other = Registry(machine, machine.directory), Registry(machine, machine.directory, "other.test")
     _log_in(machine, registry, "${NPM_TOKEN}")
     with (machine.home / ".npmrc").open("a") as file:
@@ -176,7 +176,7 @@ def test_a_project_cannot_read_a_variable_through_its_npmrc(machine: Isolated) -
 
 
 @pytest.mark.smoke
-def test_links_in_a_project_do_not_widen_the_sandbox(machine: Isolated) -> None:
+def test_project_symlinks_give_the_sandbox_no_access_to_files_outside_the_project(machine: Isolated) -> None:
     outside = machine.home / "other"
     write_files(outside, {"notes": "madeUp", "pyvenv.cfg": "", "bin/pip": "#!/bin/sh\n", "hooks/x": ""})
     for name in (".npmrc", ".env", "uv.toml", "factorywager.toml"):
@@ -198,7 +198,7 @@ def test_git_fetches_with_saved_credentials(machine: Isolated) -> None:
     assert ("GET", "/shop.git/info/refs?service=git-upload-pack", TOKEN) in server.seen
 
 
-def test_each_project_has_its_own_cache(machine: Isolated) -> None:
+def test_sandbox_keeps_a_separate_cache_directory_for_each_project(machine: Isolated) -> None:
     run_script(machine, "mkdir -p ~/.cache && echo kept > ~/.cache/file")
     assert run_script(machine, "cat ~/.cache/file") == "kept\n"
     (machine.home / "other").mkdir()

@@ -79,7 +79,7 @@ def test_credential_is_hidden_and_allowed_only_for_its_registry(home: Path, name
     assert ("a.test", 443) not in sandbox.describe()["plain"]
 
 
-def test_a_token_in_place_of_the_user_is_hidden(home: Path) -> None:
+def test_token_used_as_the_user_name_of_a_registry_login_is_hidden_from_the_sandbox(home: Path) -> None:
     settings = {"$UV_INDEX": f"https://{LONG}@a.test", ".netrc": f"machine a.test login {LONG} password x"}
     assert "madeUp" not in prepare(home, settings)[1]
     registries = Registries({"NPM_TOKEN": b64encode(b"madeUp:madeUp").decode()}, str(home), STORE)
@@ -100,7 +100,7 @@ def test_users_credential_files_are_hidden_even_inside_the_project(home: Path, m
     assert not sandbox._mounts.is_writable(f"{home}/shop/pyproject.toml")
 
 
-def test_links_lead_to_no_file_outside_the_project(home: Path) -> None:
+def test_project_symlinks_and_hard_links_expose_no_file_outside_the_project(home: Path) -> None:
     write_files(home, {"private/pins.txt": "madeUp", "shop/node_modules/a/other.js": "", "cached.js": ""})
     (home / "shop/pins.txt").symlink_to("../private/pins.txt")
     (home / "shop/node_modules/a/index.js").hardlink_to(home / "cached.js")
@@ -136,12 +136,12 @@ def test_a_credential_only_authorizes_downloads() -> None:
         admit("GET /a", b"X-HTTP-Method", b"Basic " + b64encode(b"ada:fw_registry_0"))
 
 
-def test_a_directory_that_cannot_be_searched_stops_the_install(home: Path) -> None:
+def test_sandbox_setup_fails_if_a_project_directory_cannot_be_listed(home: Path) -> None:
     with patch("os.scandir", side_effect=PermissionError), pytest.raises(ArgumentValueError, match="cannot search"):
         prepare(home, {})
 
 
-def test_only_a_separate_virtual_environment_is_shared(home: Path) -> None:
+def test_virtual_env_is_not_shared_if_it_is_home_a_project_parent_a_symlink_or_not_a_venv(home: Path) -> None:
     write_files(home, dict.fromkeys(["pyvenv.cfg", ".local/pyvenv.cfg", "a/pyvenv.cfg", "a/shop/b", "private/b"], ""))
     write_files(home, {"other/pyvenv.cfg": ""})
     (home / "a/shop/link").symlink_to(home / "other")

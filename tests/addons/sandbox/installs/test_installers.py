@@ -57,7 +57,9 @@ def test_sandbox_blocks_every_access_that_an_install_script_tries(machine: Isola
 
 
 @pytest.mark.parametrize("installer", INSTALLERS)
-def test_credentials_in_the_store_work(machine: Isolated, installer: str) -> None:
+def test_sandboxed_install_authenticates_with_registry_credentials_from_the_store(
+    machine: Isolated, installer: str
+) -> None:
     registry = Registry(machine, machine.directory)
     command = set_up(machine, installer, registry)
     machine.env["FACTORYWAGER_STORE"] = "vault"
@@ -77,7 +79,9 @@ def test_credentials_in_the_store_work(machine: Isolated, installer: str) -> Non
 
 @pytest.mark.parametrize("name", ["registry.test", "localhost"])
 @pytest.mark.parametrize("installer", INSTALLERS)
-def test_the_users_plain_http_registry_works(machine: Isolated, installer: str, name: str) -> None:
+def test_sandboxed_install_authenticates_to_a_plain_http_registry_that_the_user_configured(
+    machine: Isolated, installer: str, name: str
+) -> None:
     registry = Registry(machine, machine.directory, name, tls=False)
     command = set_up(machine, installer, registry)
     machine.env |= {"PIP_TRUSTED_HOST": name, "NO_PROXY": "localhost"}
@@ -96,7 +100,9 @@ def test_the_users_plain_http_registry_works(machine: Isolated, installer: str, 
     ],
     ids=["variable", "token", "auth", "password"],
 )
-def test_npms_credentials_and_cafile_work(machine: Isolated, login: str, where: str) -> None:
+def test_sandboxed_npm_uses_npmrc_credentials_and_cafile_without_seeing_the_token(
+    machine: Isolated, login: str, where: str
+) -> None:
     registry = Registry(machine, machine.directory)
     write_files(machine.home, {".npmrc": f"registry={registry.url}/\n{QUIET_NPM}", "shop/package.json": PACKAGE})
     with (machine.home / where).open("a") as file:
@@ -159,7 +165,7 @@ def test_pnpm_reuses_node_modules_inside_and_outside_the_sandbox(machine: Isolat
 
 
 @pytest.mark.parametrize("installer", ["npm", "pnpm", "uv", "cargo"])
-def test_a_package_of_a_workspace_installs(machine: Isolated, installer: str) -> None:
+def test_sandboxed_install_in_a_workspace_member_updates_the_root_lockfile(machine: Isolated, installer: str) -> None:
     root = machine.directory
     command = set_up(machine, installer, Registry(machine, root))
     member = root / "packages/web"
@@ -196,7 +202,9 @@ def test_a_package_of_a_workspace_installs(machine: Isolated, installer: str) ->
         ("uv", "python -m pip install --user --index-url INDEX reporter"),
     ],
 )
-def test_a_global_install_in_a_script_fails(machine: Isolated, installer: str, script: str) -> None:
+def test_global_install_from_a_shell_script_fails_in_the_sandbox(
+    machine: Isolated, installer: str, script: str
+) -> None:
     registry = Registry(machine, machine.directory, is_private=False)
     set_up(machine, installer, registry)
     machine.env |= {"npm_config_prefix": str(machine.home / ".npm-global"), "PIP_INDEX_URL": f"{registry.url}/simple"}

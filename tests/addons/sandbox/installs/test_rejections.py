@@ -38,12 +38,12 @@ def _run(*words: str) -> None:
         "--give NO",
     ],
 )
-def test_conflicting_options_are_rejected(words: str) -> None:
+def test_sandbox_flag_is_rejected_together_with_incompatible_run_options(words: str) -> None:
     with pytest.raises(ArgumentValueError, match=f"--sandbox.* {words.split(maxsplit=1)[0]}"):
         _run(*words.split(), "--", "true")
 
 
-def test_other_systems_get_a_clear_error(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sandbox_flag_fails_on_macos_with_a_linux_only_error(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "platform", "darwin")
     with pytest.raises(PlatformError, match="--sandbox is only available on Linux"):
         _run("--", "true")

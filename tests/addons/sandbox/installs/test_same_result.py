@@ -48,7 +48,7 @@ def run_sandboxed(machine: Isolated, *command: str) -> tuple[int, str]:
 
 
 @pytest.mark.long
-def test_uv_builds_the_same_version_and_files(machine: Isolated) -> None:
+def test_uv_build_produces_the_same_version_and_files_inside_and_outside_the_sandbox(machine: Isolated) -> None:
     if not (PEERS / "setuptools_scm").exists():
         pytest.skip("needs setuptools-scm: run `.ci/prepare`")
     files = {"pyproject.toml": PYPROJECT, "app.py": "", ".env.test": "LOG_LEVEL=debug\n", ".gitignore": ".env\n"}
@@ -66,7 +66,9 @@ def test_uv_builds_the_same_version_and_files(machine: Isolated) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("checkout", [pytest.param("plain", marks=pytest.mark.smoke), "crlf", "worktree", "submodule"])
-def test_only_files_that_equal_their_committed_version_are_shown(machine: Isolated, checkout: str) -> None:
+def test_dotenv_and_config_files_are_visible_in_the_sandbox_only_if_unchanged_since_commit(
+    machine: Isolated, checkout: str
+) -> None:
     shown = {"a b/.env.test": "A=1\n", ".envrc": "use nix\n", ".mcp.json": "{ }\n", ".npmrc": "//a.test/:_auth=YTpi\n"}
     commit_files(machine, {**shown, ".env": "TOKEN=\n"})
     if checkout == "crlf":
@@ -87,7 +89,7 @@ def test_only_files_that_equal_their_committed_version_are_shown(machine: Isolat
 
 
 @pytest.mark.long
-def test_a_file_that_a_filter_decrypts_stays_hidden(machine: Isolated) -> None:
+def test_dotenv_file_committed_through_a_git_encryption_filter_is_empty_in_the_sandbox(machine: Isolated) -> None:
     machine.check("git", "init", "-q")
     machine.check("git", "config", "filter.crypt.clean", "base64")
     commit_files(machine, {".gitattributes": ".env filter=crypt\n", ".env": "TOKEN=madeUp\n"})
@@ -117,7 +119,9 @@ def test_contain_shows_committed_dotenv_files_and_lists_hidden_ones(machine: Iso
 
 
 @pytest.mark.long
-def test_npm_does_not_half_install_a_package_from_outside(machine: Isolated) -> None:
+def test_npm_install_of_a_file_dependency_outside_the_project_fails_before_writing_a_lockfile(
+    machine: Isolated,
+) -> None:
     library = {"name": "lib", "version": "1.0.0", "bin": "cli.js"}
     files = {"lib/package.json": json.dumps(library), "lib/cli.js": "", ".npmrc": f"{QUIET_NPM}audit=false\n"}
     write_files(machine.home, {**files, "shop/package.json": '\ufeff{"dependencies": {"lib": "file:../lib"}}'})
@@ -159,7 +163,7 @@ OFF = "[virtualenvs]\r\nin-project = false # mine\r\n"
         ("pipenv install", {}, {"PIPENV_VENV_IN_PROJECT": "0"}, "error"),
     ],
 )
-def test_an_install_that_would_differ_is_rejected(
+def test_check_differences_fails_or_warns_if_an_install_would_differ_in_the_sandbox(
     command: str,
     files: dict[str, str],
     variables: dict[str, str],
@@ -190,7 +194,7 @@ def test_sandbox_warnings_never_suggest_allowing_a_blocked_action(machine: Isola
 
 
 @pytest.mark.long
-def test_git_hooks_and_failures_point_to_the_guide(machine: Isolated) -> None:
+def test_sandbox_links_to_the_guide_if_the_command_fails_or_husky_cannot_install_hooks(machine: Isolated) -> None:
     package = {"scripts": {"prepare": "git config core.hooksPath .githooks"}}
     commit_files(
         machine, {"package.json": json.dumps(package), ".npmrc": f"{QUIET_NPM}audit=false\n", ".githooks/x": ""}

@@ -94,7 +94,7 @@ def test_install_that_uses_a_path_outside_the_project_is_rejected(
 
 
 @pytest.mark.long
-def test_buns_own_settings_work(machine: Isolated) -> None:
+def test_sandboxed_bun_install_uses_the_registry_and_token_from_bunfig(machine: Isolated) -> None:
     registry = Registry(machine, machine.directory)
     settings = f'[install]\nregistry = {{ url = "{registry.url}/", token = "{TOKEN}" }}\n'
     write_files(machine.home, {".bunfig.toml": settings, "shop/package.json": PACKAGE})
@@ -117,7 +117,7 @@ def test_pip_can_read_outside_files_given_in_arguments_or_settings(machine: Isol
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_git_works_in_a_worktree_without_credentials(machine: Isolated) -> None:
+def test_git_works_in_a_sandboxed_worktree_with_the_remotes_password_hidden(machine: Isolated) -> None:
     require("git")
     machine.check("git", "init", "-q")
     machine.check("git", "remote", "add", "origin", f"https://ada:{TOKEN}@git.test/shop")
@@ -133,7 +133,7 @@ def test_git_works_in_a_worktree_without_credentials(machine: Isolated) -> None:
 
 
 @pytest.mark.long
-def test_npms_scripts_get_no_setting_of_the_broker(machine: Isolated) -> None:
+def test_npm_install_scripts_do_not_see_the_brokers_proxy_or_cafile_in_npm_config_variables(machine: Isolated) -> None:
     """node-gyp copies them into build/config.gypi."""
     set_up(machine, "npm", Registry(machine, machine.directory))
     write_files(machine.directory, {"package.json": '{"scripts": {"install": "env | grep -i ^npm_config_ > seen"}}'})
@@ -150,7 +150,7 @@ def test_condarc_keeps_its_channels_without_credentials(machine: Isolated) -> No
 
 
 @pytest.mark.long
-def test_a_failing_bubblewrap_is_explained(machine: Isolated) -> None:
+def test_sandbox_fails_with_a_hint_and_runs_nothing_if_bubblewrap_cannot_start(machine: Isolated) -> None:
     script = 'mount --bind /usr/bin/false /usr/bin/bwrap && exec "$@"'
     done = machine.run("unshare", "-Urm", "sh", "-c", script, "sh", *SANDBOX, "touch", "started")
     assert done.status == PlatformError.exit_status
