@@ -125,7 +125,9 @@ def test_backups_of_three_computers_merge_and_keep_their_undo_records(command: C
         assert (computer.directory / ".env").read_text() == f"API_TOKEN=made_up_token_{number}\n"
 
 
-def test_a_folder_without_a_project_file_keeps_its_service(command: CommandLine, new: CommandLine) -> None:
+def test_restore_recovers_the_service_name_of_a_folder_that_has_no_manifest(
+    command: CommandLine, new: CommandLine
+) -> None:
     for computer in (command, new):
         computer.directory = Path(computer.env["HOME"], "shop")
         computer.directory.mkdir()
@@ -251,7 +253,9 @@ def test_restore_keeps_and_lists_a_newer_team_key(command: CommandLine, new: Com
     assert new("team", "key").out == other
 
 
-def test_keep_removes_no_backup_if_the_new_sheet_is_printed_as_json(command: CommandLine, key: str) -> None:
+def test_keep_option_removes_no_backup_if_a_new_recovery_sheet_is_printed_as_json(
+    command: CommandLine, key: str
+) -> None:
     (command.directory / "folder").mkdir()
     assert command("set", "token", stdin=b"made-up").status == 0
     assert command("vault", "backup", "folder", "--to", key).status == 0
@@ -260,7 +264,7 @@ def test_keep_removes_no_backup_if_the_new_sheet_is_printed_as_json(command: Com
     assert "Removed 1 older backup" in command("vault", "backup", "folder", "--sheet", "--keep", "2").err
 
 
-def test_a_folder_keeps_the_latest_backups_of_this_computer(command: CommandLine, key: str) -> None:
+def test_keep_option_removes_only_this_computers_older_backups_from_the_folder(command: CommandLine, key: str) -> None:
     folder = command.directory / "folder"
     folder.mkdir()
     assert command("set", "token", stdin=b"one").status == 0
@@ -347,7 +351,7 @@ def test_restore_with_too_few_sheets_reports_how_many_more_are_needed(command: C
         assert "1 more recovery sheet is needed" in done.err
 
 
-def test_a_folder_of_backups_is_restored_one_by_one(command: CommandLine) -> None:
+def test_restore_rejects_several_backup_arguments_or_a_folder_and_asks_for_one_file(command: CommandLine) -> None:
     assert command("set", "token", stdin=b"one").status == 0
     back_up(command)
     refused = command("vault", "restore", "saved", "key")

@@ -52,7 +52,7 @@ def test_backup_with_trailing_data_is_rejected(saved: Path, tmp_path: Path) -> N
     _refuse(saved, saved.read_bytes() + b"\n", tmp_path / "new")
 
 
-def test_no_name_and_no_value_is_in_the_file(saved: Path) -> None:
+def test_backup_file_contains_no_secret_name_or_value_in_plaintext(saved: Path) -> None:
     data = saved.read_bytes()
     assert not [text for text in (SERVICE, "token", "three") if text.encode() in data]
 

@@ -147,7 +147,7 @@ _TWO_OF_THREE = [
 ]
 
 
-def test_sheets_of_another_program_are_read() -> None:
+def test_slip39_shares_created_by_another_program_are_accepted_as_recovery_sheets() -> None:
     secret = bytes(range(16))
     assert sheets.combine_sheets([read_sheet(_ONE)]) == secret
     assert read_sheet(_ONE).words == _ONE.split()

@@ -1,4 +1,4 @@
-"""A backup or restore that is incomplete says so, and neither one exposes a protected value."""
+"""An incomplete backup or restore is reported, and neither one exposes a protected value."""
 
 import os
 from contextlib import closing
@@ -71,14 +71,14 @@ def save(*items):
         ("flush_and_drop_cache", lambda descriptor: os.ftruncate(descriptor, 0)),
     ],
 )
-def test_a_backup_that_reads_back_differently_replaces_nothing(computer, name, fault):
+def test_backup_that_fails_read_back_verification_keeps_the_existing_backup_file(computer, name, fault):
     before = Path(save()).read_bytes()
     with patch.object(file, name, side_effect=fault), pytest.raises(errors.PlatformError, match="verification"):
         save()
     assert Path("saved").read_bytes() == before
 
 
-def test_missing_damaged_and_newer_lines_are_rejected():
+def test_decode_backup_rejects_missing_or_damaged_lines_and_a_newer_format_version():
     header, entry, end = lines.encode_backup(HEADER, [lines.BackupEntry(make_entry(REF, "example"))])
     for damaged in ([header, entry], [header, end], [header, b"{}", end], [header.replace(b":1,", b":2,"), entry, end]):
         with pytest.raises(errors.StoreError):
@@ -98,12 +98,12 @@ def test_an_incomplete_backup_fails_and_removes_no_older_one(computer, snapshot)
     assert record.exists() is False
 
 
-def test_no_sheet_is_printed_without_a_backup(computer):
+def test_backup_prints_no_recovery_sheet_in_a_dry_run_or_if_it_fails(computer):
     for line in ("new --sheet --dry-run", "key --sheet", "new --sheet --keep 1", "new --split 1/2"):
         assert fw_store(f"backup {line}").out == b""
 
 
-def test_readable_versions_and_earlier_keys_are_not_backed_up(computer):
+def test_backup_excludes_unprotected_versions_of_protected_secrets_and_old_key_versions(computer):
     store = run(computer.operations.serving(computer.operations.terms()))
     protection.protect(store, *REF, "newer")
     record = protection.create_key(store)
@@ -112,7 +112,7 @@ def test_readable_versions_and_earlier_keys_are_not_backed_up(computer):
     assert [len(item.whole.former) for item in BackupCollector(computer.operations).collect_items()] == [0, 0]
 
 
-def test_a_restore_brings_back_no_earlier_passphrase(computer):
+def test_restore_does_not_bring_back_a_protection_key_that_was_since_replaced(computer):
     store = run(computer.operations.serving(computer.operations.terms()))
     options = protection.create_key(store).unlock_options
     old, new = KeyRecord.create(KEY, options), KeyRecord.create(PrivateKey(bytes(32)), options, [KEY])
@@ -121,7 +121,7 @@ def test_a_restore_brings_back_no_earlier_passphrase(computer):
     assert [len(run(store.versions(record.ref, computer.operations.terms()))) for record in (old, new)] == [0, 1]
 
 
-def test_a_newer_readable_value_is_restored_as_protected(computer):
+def test_restore_encrypts_a_newer_unprotected_value_if_the_local_entry_is_protected(computer):
     store = run(computer.operations.serving(computer.operations.terms()))
     with patch("time.time_ns", return_value=10**18):
         protection.protect(store, *REF, "from 2001")
@@ -131,14 +131,14 @@ def test_a_newer_readable_value_is_restored_as_protected(computer):
     assert computer.restore(same_date).outcomes == {REF: "newer here"}
 
 
-def test_undo_data_is_found_by_a_protected_name_or_value():
+def test_find_exposing_runs_finds_undo_data_containing_a_protected_secrets_name_or_value():
     records = {"journal/1": f'["{SERVICE}", "token"]', "2/kept/0": "KEY=example-Rk3vQ9xLm2", "3/kept/0": "unrelated"}
     items = [lines.BackupEntry(make_entry(Ref("journal", name), text), "syncs") for name, text in records.items()]
     items.append(lines.BackupEntry(make_entry(REF, "example-Rk3vQ9xLm2")))
     assert protected.find_exposing_runs(items, [REF]) == {"1", "2"}
 
 
-def test_only_a_newer_record_replaces_the_current_one():
+def test_merge_record_takes_the_backed_up_record_only_if_it_is_newer():
     older, newer = make_entry(REF, "older"), make_entry(REF, "newer", 2021)
     assert (merging.merge_record(older, newer), merging.merge_record(newer, older)) == (newer, None)
 
@@ -176,7 +176,7 @@ def test_newer_records_stop_a_restore_before_it_writes(computer):
         computer.restore(save(lines.BackupEntry(make_entry(Ref(JOURNAL_SERVICE, "format"), "99"), "syncs")))
 
 
-def test_fingerprint_keys_stay_and_the_sync_state_is_not_backed_up(computer):
+def test_existing_sync_fingerprint_key_is_not_replaced_and_sync_state_is_not_backed_up(computer):
     key = Ref(JOURNAL_SERVICE, "key")
     with closing(RecordStore(computer.operations, "syncs")) as records:
         for year in (2020, 2021):
@@ -184,7 +184,7 @@ def test_fingerprint_keys_stay_and_the_sync_state_is_not_backed_up(computer):
         assert [entry.current.value.reveal() for entry in run(records.snapshot())] == ["2020"]
 
 
-def test_an_unreadable_entry_of_another_store_is_reported(computer, monkeypatch):
+def test_backup_reports_an_unreadable_entry_of_a_store_other_than_the_vault(computer, monkeypatch):
     other = Computer(computer.home, MemoryStore())
     other.put("token", "example")
     values = PartialValues()
@@ -194,7 +194,9 @@ def test_an_unreadable_entry_of_another_store_is_reported(computer, monkeypatch)
 
 
 @pytest.mark.parametrize(("is_protected", "outcome"), [(True, "replaced"), (False, "conflict")])
-def test_only_a_protected_backup_replaces_a_readable_value_of_the_same_date(computer, is_protected, outcome):
+def test_restore_replaces_an_unprotected_value_of_equal_date_only_with_a_protected_value(
+    computer, is_protected, outcome
+):
     ref = Ref(SERVICE, "dated")
     computer.restore(save(lines.BackupEntry(make_entry(ref, "here"))))
     entry = make_entry(ref, "backed up")

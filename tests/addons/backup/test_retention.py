@@ -46,7 +46,9 @@ def _lose_vault(command: CommandLine) -> None:
     [("one",), pytest.param(_NAMES, marks=pytest.mark.smoke), ("a", "b", "c", "d")],
     ids=["one", "same names", "more"],
 )
-def test_the_last_backup_of_a_lost_store_stays(command: CommandLine, anew: tuple[str]) -> None:
+def test_keep_option_retains_the_last_backup_made_before_the_vault_was_lost(
+    command: CommandLine, anew: tuple[str]
+) -> None:
     _fill(command, *_NAMES)
     _back_up(command)
     good = _back_up(command)
@@ -67,7 +69,7 @@ def test_the_last_backup_of_a_lost_store_stays(command: CommandLine, anew: tuple
         assert "backups" not in status.out.decode() + status.err
 
 
-def test_a_backup_of_an_earlier_version_is_judged_by_its_size(command: CommandLine) -> None:
+def test_keep_option_retains_a_larger_older_backup_that_has_no_index(command: CommandLine) -> None:
     _fill(command, *_NAMES)
     good = _back_up(command)
     shutil.rmtree(Path(command.env["FACTORYWAGER_HOME"], "backups/indexes"), ignore_errors=True)
@@ -77,7 +79,7 @@ def test_a_backup_of_an_earlier_version_is_judged_by_its_size(command: CommandLi
     assert _list(command) == {good, latest}
 
 
-def test_everyday_changes_keep_no_extra_backup(command: CommandLine) -> None:
+def test_keep_option_retains_no_extra_backup_after_ordinary_updates_and_deletions(command: CommandLine) -> None:
     _fill(command, *_NAMES)
     _back_up(command)
     _fill(command, *_NAMES, value=b"rotated")

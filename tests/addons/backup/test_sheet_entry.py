@@ -36,7 +36,7 @@ def enter(command: CommandLine, answers: Sequence[str]) -> Terminal:
 
 @pytest.mark.long
 @pytest.mark.parametrize("how", ["rows", "numbered rows", "with the title", "words", "numbered columns", "pasted"])
-def test_a_sheet_is_entered_at_the_terminal(command: CommandLine, how: str) -> None:
+def test_restore_accepts_a_recovery_sheet_typed_or_pasted_in_any_layout(command: CommandLine, how: str) -> None:
     (sheet,) = print_sheets(command, "--sheet")
     words = list_words(sheet)
     answers = {
@@ -53,7 +53,7 @@ def test_a_sheet_is_entered_at_the_terminal(command: CommandLine, how: str) -> N
 
 
 @pytest.mark.long
-def test_the_rest_of_a_paste_does_not_reach_the_shell(command: CommandLine) -> None:
+def test_restore_consumes_a_whole_pasted_recovery_sheet_so_no_text_reaches_the_shell(command: CommandLine) -> None:
     (sheet,) = print_sheets(command, "--sheet")
     line = '"$0" -m factorywager vault restore file; echo "status $?"; read -r rest; echo "shell got <$rest>"'
     terminal = Terminal(["/bin/sh", "-c", line, sys.executable], env=command.env, directory=command.directory)
@@ -66,7 +66,7 @@ def test_the_rest_of_a_paste_does_not_reach_the_shell(command: CommandLine) -> N
 
 
 @pytest.mark.long
-def test_several_sheets_are_entered_and_corrected(command: CommandLine) -> None:
+def test_restore_warns_of_duplicate_foreign_or_mistyped_sheets_and_accepts_corrections(command: CommandLine) -> None:
     stranger, *_ = print_sheets(command, "--split", "3/4")
     first, second, third, _ = print_sheets(command, "--split", "3/4")
     if list_words(first)[:2] == list_words(stranger)[:2]:  # a set's random identifier has only 15 bits
@@ -87,7 +87,9 @@ def test_several_sheets_are_entered_and_corrected(command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_the_prompt_ends_without_a_valid_sheet(command: CommandLine) -> None:
+def test_restore_prompt_fails_on_an_empty_incomplete_or_repeatedly_misspelled_recovery_sheet(
+    command: CommandLine,
+) -> None:
     (sheet,) = print_sheets(command, "--sheet")
     wrong = " ".join([*list_words(sheet)[:19], "xyzzy"])
     for answers, message in (
@@ -101,7 +103,7 @@ def test_the_prompt_ends_without_a_valid_sheet(command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_a_file_may_have_titles_and_several_sheets(command: CommandLine) -> None:
+def test_restore_reads_a_key_file_that_has_title_lines_and_several_recovery_sheets(command: CommandLine) -> None:
     (unrelated,) = print_sheets(command, "--sheet")
     first, second, third = print_sheets(command, "--split", "2/3")
     mistyped = re.sub(" 6 [a-z]+", " 6 xyzzy", second)

@@ -64,7 +64,7 @@ def test_recovery_sheet_is_found_in_any_layout(sheet: sheets.Sheet, layout: str)
 
 @pytest.mark.long
 @pytest.mark.parametrize("layout", LAYOUTS)
-def test_a_wrong_word_is_located(sheet: sheets.Sheet, layout: str) -> None:
+def test_find_sheets_reports_the_position_of_a_wrong_or_misspelled_word(sheet: sheets.Sheet, layout: str) -> None:
     for title, at in zip(TITLES, (0, 2, 19, *random.sample(range(20), 2)), strict=True):
         other = random.choice([word for word in sheets.load_wordlist() if word != sheet.words[at]])
         for typed, problem in (("xyzzy", "misspelled"), (other, "wrong")):
@@ -73,7 +73,7 @@ def test_a_wrong_word_is_located(sheet: sheets.Sheet, layout: str) -> None:
             assert (found, draft and draft.problem) == ([], f"word {at + 1} of {{}} is {problem}"), (title, words)
 
 
-def test_other_mistakes_are_described() -> None:
+def test_find_sheets_reports_missing_extra_swapped_and_multiple_wrong_words() -> None:
     words = sheets.Sheet(1234, 0, 0, 1, bytes(range(16))).words
     numbered = number(words)
     for typed, problem in (

@@ -34,7 +34,7 @@ def name_record(record: dict[str, Any]) -> str:
 
 
 @pytest.mark.parametrize("record", RECORDED, ids=name_record)
-def test_the_sheets_of_a_release_give_their_key(record: dict[str, Any]) -> None:
+def test_recovery_sheets_printed_by_earlier_releases_still_recover_their_key(record: dict[str, Any]) -> None:
     sheets = read_sheets(record["sheets"])
     assert [" ".join(sheet.words) for sheet in sheets] == record["sheets"]
     assert str(recover_key(random.sample(sheets, record["needed"])).public) == record["public_key"]
@@ -85,7 +85,7 @@ def test_sheet_error_has_no_chained_exception_that_could_quote_words(case: str) 
     assert caught.value.__context__ is None
 
 
-def test_a_new_sheet_has_the_parameters_of_the_releases() -> None:
+def test_new_recovery_sheet_uses_the_same_slip39_parameters_as_earlier_releases() -> None:
     _, (sheet,) = new_sheets(1, 1)
     share = Share.from_mnemonic(" ".join(sheet.words))
     assert share.extendable is True
@@ -93,7 +93,7 @@ def test_a_new_sheet_has_the_parameters_of_the_releases() -> None:
     assert share.group_count == 1
 
 
-def test_a_wrong_word_is_located_in_each_position() -> None:
+def test_locate_error_finds_a_wrong_word_at_each_of_the_20_positions() -> None:
     for position in range(20):
         indexes = index_words(FIRST)
         indexes[position] ^= random.randrange(1, 1024)

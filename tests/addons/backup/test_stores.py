@@ -194,7 +194,7 @@ def test_restore_mentions_no_history_if_the_store_cannot_import_it(
     assert done.out.rstrip().endswith(b"kept the current value")
 
 
-def test_a_store_without_a_history_keeps_its_value(tmp_path: Path) -> None:
+def test_restore_reports_a_conflict_instead_of_overwriting_in_a_store_without_history(tmp_path: Path) -> None:
     class Forgetful(MemoryStore):
         versions = get_version = restore = former = None
 
@@ -278,7 +278,9 @@ def test_a_keyring_keeps_the_date_of_a_restored_value(
     assert vault.restore(tmp_path / "copy").outcomes == {ref: RestoreOutcome.NEWER}
 
 
-def test_a_superseded_value_with_a_new_date_is_a_conflict(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_restoring_a_newer_backup_conflicts_if_an_earlier_restore_gave_the_old_value_a_new_date(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monday, friday = _back_up_each_day(tmp_path, monkeypatch, "monday", "friday")
     new = Computer(tmp_path / "new", MemoryStore())
     new.restore(monday)

@@ -61,12 +61,12 @@ class Device:
         return self._private.public_key().public_bytes(Encoding.X962, form)
 
 
-def test_a_file_of_a_release_opens() -> None:
+def test_file_encrypted_to_a_tagged_key_by_an_earlier_release_still_decrypts() -> None:
     for record in RECORDED:
         assert file.decrypt(base64.b64decode(record["file"]), [Device(record["scalar"])]) == b"example"
 
 
-def test_a_new_file_opens() -> None:
+def test_file_encrypted_to_a_tagged_key_decrypts_with_the_devices_private_key() -> None:
     for record in RECORDED:
         encrypted = file.encrypt(b"example", [TaggedKey(record["public_key"])])
         assert file.decrypt(encrypted, [Device(record["scalar"])]) == b"example"

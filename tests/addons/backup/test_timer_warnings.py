@@ -106,7 +106,7 @@ def test_launch_agent_of_an_earlier_release_can_be_updated(command: CommandLine)
 
 
 @pytest.mark.posix("launchd's paths")
-def test_launchd_catches_up_and_logs_errors() -> None:
+def test_launchd_agent_uses_a_calendar_interval_and_logs_errors_to_a_file() -> None:
     agent = plistlib.loads(ScheduledCommand("name", "", "/", ["rotate"], {}).render("launchd").encode())
     assert agent["StartCalendarInterval"] == {"Minute": 17}
     assert "StartInterval" not in agent

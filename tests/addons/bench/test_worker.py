@@ -68,7 +68,7 @@ def test_worker_that_fails_to_start_raises_case_error() -> None:
         Worker(["/no/such/program"], os.environ)
 
 
-def test_a_launcher_measures_time_and_memory(started: Callable[..., Launcher]) -> None:
+def test_launcher_measures_a_child_programs_run_time_and_memory(started: Callable[..., Launcher]) -> None:
     launcher = started(Launcher, os.environ)
     argv = [sys.executable, "-c", "held = bytearray(64 * 1024 * 1024)"]
     assert len(launcher.time("k", "g", "w", argv).measure(2)) == 2

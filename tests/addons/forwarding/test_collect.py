@@ -15,7 +15,7 @@ from factorywager.stores.memory import MemoryStore
 from harness.command_line import CommandLine
 
 
-def test_an_overridden_value_is_not_forwarded_without_dotenv_files(command: CommandLine) -> None:
+def test_shadowed_dotenv_value_is_not_forwarded_if_the_project_has_no_dotenv_files(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets]\nAPI_KEY = {}\n')
     assert command("allow").status == 0
     snapshot = ForwardedSecrets()

@@ -106,7 +106,9 @@ def test_only_the_selected_secrets_are_forwarded(machines: Machines, serve: Serv
 
 
 @pytest.mark.long
-def test_writes_fail_and_leave_nothing_behind(machines: Machines, serve: Serve) -> None:
+def test_write_commands_on_the_remote_machine_fail_as_read_only_and_save_no_secret(
+    machines: Machines, serve: Serve
+) -> None:
     there = serve()
     there.env["FACTORYWAGER_OFFLINE"] = "8h"
     (machines.checkout / "more.env").write_text("OTHER_TOKEN=madeUpZ9y8X7w6V5u4T3s2R1\n")
@@ -169,7 +171,7 @@ def test_imported_project_works_in_a_remote_folder_with_another_name(machines: M
 
 
 @pytest.mark.long
-def test_a_team_secret_needs_no_key_on_the_other_side(machines: Machines, serve: Serve) -> None:
+def test_remote_machine_reads_a_forwarded_team_secret_without_a_team_key(machines: Machines, serve: Serve) -> None:
     machines.write_manifest(MANIFEST + 'OURS = { chain = ["team"] }\n[sources.team]\nkind = "team"\n')
     team.begin(machines.here)
     assert machines.here("set", "--store", "team", "OURS", stdin=LOGIN.encode()).status == 0
@@ -180,7 +182,7 @@ def test_a_team_secret_needs_no_key_on_the_other_side(machines: Machines, serve:
 
 
 @pytest.mark.long
-def test_setup_prepares_a_fresh_clone(machines: Machines, serve: Serve) -> None:
+def test_fw_setup_prepares_a_fresh_remote_clone_from_forwarded_secrets(machines: Machines, serve: Serve) -> None:
     here = machines.here.directory
     (here / "factorywager.toml").unlink()
     (here / ".env").write_text(f"STRIPE_KEY={TOKEN}\nPORT=80\n")
@@ -232,7 +234,9 @@ def test_only_the_selected_profile_is_forwarded(machines: Machines, serve: Serve
 
 
 @pytest.mark.long
-def test_a_profile_of_a_mode_file_is_forwarded_on_request(machines: Machines, serve: Serve) -> None:
+def test_forward_with_profile_option_serves_secrets_imported_from_dotenv_production(
+    machines: Machines, serve: Serve
+) -> None:
     import_mode_files(machines)
     there = serve("--profile", "production")
     assert there("run", "--profile", "production", "printenv", "STRIPE_KEY").out.decode() == f"{LOGIN}\n"
@@ -266,7 +270,9 @@ def test_get_works_through_two_hops(serve: Serve, path: Path) -> None:
 
 
 @pytest.mark.long
-def test_commands_that_store_nothing_work_and_the_hooks_block_a_secret(machines: Machines, serve: Serve) -> None:
+def test_scan_list_and_status_work_remotely_and_the_git_hook_blocks_a_forwarded_secret(
+    machines: Machines, serve: Serve
+) -> None:
     machines.write_manifest(MANIFEST + 'OURS = { chain = ["team"] }\n[sources.team]\nkind = "team"\n')
     team.begin(machines.here)
     assert machines.here("set", "--store", "team", "OURS", stdin=LOGIN.encode()).status == 0
@@ -288,7 +294,9 @@ def test_commands_that_store_nothing_work_and_the_hooks_block_a_secret(machines:
 
 
 @pytest.mark.long
-def test_the_other_machine_keeps_its_own_keys_and_credentials(machines: Machines, serve: Serve) -> None:
+def test_remote_machine_can_store_its_own_git_logins_and_audit_keys_while_forwarding(
+    machines: Machines, serve: Serve
+) -> None:
     machines.store(HELPERS_SERVICE, {"git:https://u@laptop.example": LOGIN})
     there = serve("--secret", "git:https://laptop.example")
     (machines.home / ".git-credentials").write_text("https://u:madeUpServerLogin7@server.example\n")
@@ -369,7 +377,9 @@ def test_library_distinguishes_missing_secrets_from_ones_not_forwarded(
             secrets.get("com.example.shop", "db-password")
 
 
-def test_a_silent_or_stale_socket_is_an_error(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_get_raises_if_the_forwarding_socket_is_stale_or_never_responds(
+    path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     path.parent.mkdir()
     monkeypatch.setenv("FACTORYWAGER_SOCKET", str(path))
     with socket.socket(socket.AF_UNIX) as listener:

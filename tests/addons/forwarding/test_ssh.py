@@ -159,7 +159,7 @@ def test_a_port_forwarding_that_fails_is_only_a_warning(box: Box, server: Server
 
 
 @pytest.mark.parametrize("words", [["-N"], ["-vf"], ["-o", "SessionType=none"], ["-oClearAllForwardings=yes"]])
-def test_options_without_a_usable_session_are_rejected(words: list[str], box: Box) -> None:
+def test_project_ssh_rejects_ssh_options_that_disable_the_session_or_forwarding(words: list[str], box: Box) -> None:
     assert box(*words, "box").status == 2
 
 
@@ -186,7 +186,9 @@ def test_a_dropped_connection_ends_access(box: Box, machines: Machines) -> None:
     assert machines.here("get", "API_TOKEN", env={"FACTORYWAGER_SOCKET": str(remote)}).status == 10
 
 
-def test_the_profile_is_passed_on(box: Box, machines: Machines) -> None:
+def test_project_ssh_selects_and_forwards_only_the_given_profile_on_the_remote_machine(
+    box: Box, machines: Machines
+) -> None:
     machines.write_manifest((machines.checkout / "factorywager.toml").read_text() + "\n[profiles.staging]\n")
     machines.store("com.example.shop/staging", {"api-token": LOGIN, "db-password": PASSWORD})
     done = box("--profile", "staging", "box", "fw get API_TOKEN; FACTORYWAGER_PROFILE= fw get API_TOKEN")

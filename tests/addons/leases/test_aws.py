@@ -273,7 +273,7 @@ def declare(command: CommandLine, means: str = f'role = "{ROLE}deploy"', auth: s
 
 
 @pytest.mark.long
-def test_a_command_has_a_session_of_the_role(shop: CommandLine) -> None:
+def test_fw_run_gives_the_command_a_session_of_the_configured_role(shop: CommandLine) -> None:
     done = shop("run", sys.executable, "-c", WHO)
     assert done.status == 0, done.err
     assert re.fullmatch(rb"arn:aws:sts::123456789012:assumed-role/deploy/[\w+=,.@-]{2,64}\n", done.out)
@@ -281,7 +281,9 @@ def test_a_command_has_a_session_of_the_role(shop: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_a_command_has_a_session_of_the_user_s_own_key(shop: CommandLine, account: Account) -> None:
+def test_fw_run_gives_the_command_a_session_of_the_users_own_key_if_no_role_is_set(
+    shop: CommandLine, account: Account
+) -> None:
     account.check(after=1000)  # the double gives everybody the session of AWS's documentation, which it does not know
     declare(shop, means="")
     done = shop("run", "printenv", "AWS_ACCESS_KEY_ID", "AWS_SESSION_TOKEN")
@@ -312,7 +314,7 @@ def test_a_stored_access_key_is_used_to_assume_the_role(shop: CommandLine, accou
 
 
 @pytest.mark.long
-def test_a_command_without_a_session_does_not_start(shop: CommandLine, account: Account) -> None:
+def test_fw_run_does_not_start_the_command_if_aws_denies_the_session(shop: CommandLine, account: Account) -> None:
     declare(shop, means=f'role = "{ROLE}admin"')
     denied = shop("run", "touch", "started")
     assert denied.status == 4
@@ -337,7 +339,7 @@ def test_the_next_run_silently_clears_the_lease_of_a_killed_run(shop: CommandLin
 
 
 @pytest.mark.long
-def test_a_session_cannot_be_revoked_while_it_runs(shop: CommandLine) -> None:
+def test_lease_revoke_fails_for_an_aws_session_and_reports_when_it_expires(shop: CommandLine) -> None:
     argv = ["env", "-C", str(shop.directory), sys.executable, "-m", "factorywager", "run", "--"]
     process = Process(
         [*argv, sys.executable, "-c", f"print('begun', flush=True); input(); {WHO}"], env=shop.env, stdin=b""
@@ -415,7 +417,7 @@ while input(): print(sts.get_caller_identity()['Arn'], flush=True)"""
         process.stop()
 
 
-def test_a_session_without_its_token_is_not_granted(answering: Callable[..., WebServer]) -> None:
+def test_obtain_raises_corrupt_if_the_sts_response_has_no_session_token(answering: Callable[..., WebServer]) -> None:
     """STS is a mock."""
     answering(200, SAID.format("2100-01-01T00:00:00Z").replace("made-up-too", ""))
     with pytest.raises(CorruptError, match="the response from AWS does not contain"):

@@ -128,8 +128,10 @@ def test_missing_credentials_fail_with_a_hint_to_run_az_login(shop: CommandLine)
 
 @pytest.mark.external
 @pytest.mark.parametrize("member", ["expires_on", "expiresOn"])
-def test_a_token_that_az_has_had_for_a_while_cannot_be_revoked(shop: CommandLine, member: str) -> None:
-    """Its end counts, which older versions say in local time only: UTC here."""
+def test_lease_revoke_fails_and_reports_the_remaining_lifetime_of_a_token_cached_by_az(
+    shop: CommandLine, member: str
+) -> None:
+    """The token's expiry time applies. Older versions of az report it only in local time, which is UTC here."""
     ends = int(time.time()) + 1200
     said = {"expires_on": ends, "expiresOn": f"{datetime.fromtimestamp(ends, UTC):%Y-%m-%d %H:%M:%S.%f}"}
     _az(

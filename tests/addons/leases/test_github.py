@@ -112,7 +112,9 @@ def test_the_next_run_revokes_the_token_of_a_killed_run(shop: CommandLine, apps:
 
 
 @pytest.mark.long
-def test_a_token_is_revoked_while_its_command_runs(shop: CommandLine, apps: GitHubApps) -> None:
+def test_lease_revoke_invalidates_the_token_of_a_command_that_is_still_running(
+    shop: CommandLine, apps: GitHubApps
+) -> None:
     with running(shop, 'echo "$GITHUB_TOKEN"') as process:
         assert apps.valid == {process.wait_for_line("ghs_")}
         assert "running" in shop("lease", "list").out.decode()
@@ -122,7 +124,9 @@ def test_a_token_is_revoked_while_its_command_runs(shop: CommandLine, apps: GitH
 
 
 @pytest.mark.long
-def test_the_broker_puts_a_token_into_requests(apps: GitHubApps, tmp_path: Path) -> None:
+def test_broker_adds_the_leased_token_to_requests_without_showing_it_to_the_command(
+    apps: GitHubApps, tmp_path: Path
+) -> None:
     services = Services(tmp_path)
     try:
         shop = Shop(tmp_path, services)
@@ -150,7 +154,7 @@ def test_an_app_gets_a_token_by_client_id_or_app_id(apps: GitHubApps, app: str, 
     assert apps.asked == [{}]
 
 
-def test_a_company_s_proxy_and_authority_are_used(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_token_request_honors_https_proxy_and_ssl_cert_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     authority = Authority(tmp_path)
     apps = GitHubApps(authority.server(_FAR))
     proxy = Proxy(apps.port)

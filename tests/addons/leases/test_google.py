@@ -115,7 +115,9 @@ def _is_refused(command: CommandLine, said: str, hint: str) -> None:
     assert command("lease", "list").out == b""
 
 
-def test_more_than_an_hour_needs_a_policy(deploying: CommandLine, server: ServiceAccounts) -> None:
+def test_token_duration_over_one_hour_fails_without_the_lifetime_extension_policy(
+    deploying: CommandLine, server: ServiceAccounts
+) -> None:
     _declare(deploying, ', duration = "12h"')
     _is_refused(deploying, "limited to one hour", "allowServiceAccountCredentialLifetimeExtension")
     server.lasting.add(ACCOUNT)

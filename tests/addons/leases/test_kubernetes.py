@@ -90,7 +90,9 @@ def test_the_next_run_revokes_the_token_of_a_killed_run(shop: CommandLine, clust
     assert shop("lease", "list").out == b""
 
 
-def test_a_token_is_revoked_while_its_command_runs(shop: CommandLine, cluster: Namespace) -> None:
+def test_lease_revoke_invalidates_the_token_of_a_command_that_is_still_running(
+    shop: CommandLine, cluster: Namespace
+) -> None:
     with running(shop, 'echo "$CLUSTER_TOKEN"') as process:
         token = process.wait_for_line("eyJ")
         assert cluster.accepts(token)
@@ -146,7 +148,9 @@ def test_the_cluster_decides_how_long_a_token_lasts(cluster: Namespace) -> None:
     run(lender.revoke(granted.key, _terms()))
 
 
-def test_a_wrong_clock_does_not_end_a_token(cluster: Namespace, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_token_lifetime_is_correct_even_if_the_local_clock_is_two_hours_ahead(
+    cluster: Namespace, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """`run --watch` would restart its command again and again for a new one."""
     ahead = SimpleNamespace(time=lambda: time.time() + 7200)
     monkeypatch.setattr(kubernetes, "time", ahead)
@@ -165,7 +169,7 @@ def test_revoke_fails_for_a_token_that_is_not_bound_to_a_secret(cluster: Namespa
 
 
 @pytest.mark.smoke
-def test_another_cluster_under_the_same_name_is_noticed(cluster: Namespace) -> None:
+def test_revoke_fails_if_the_context_now_points_to_a_different_cluster(cluster: Namespace) -> None:
     lender = KubernetesLeaseIssuer(ACCOUNT, os.environ)
     granted = run(lender.obtain(run(lender.begin(_terms())), _terms()))
     key = json.loads(granted.key.reveal())

@@ -150,17 +150,17 @@ def _loses_none(shop: Shop, lines: Iterable[int]) -> None:
 
 
 @pytest.mark.long
-def test_a_kill_loses_no_lease(shop: Shop) -> None:
+def test_no_lease_is_leaked_if_the_process_is_killed_at_sampled_source_lines(shop: Shop) -> None:
     _loses_none(shop, range(1, _LINES, 21))
 
 
 @pytest.mark.long
-def test_a_kill_at_any_line_loses_no_lease(shop: Shop) -> None:
+def test_no_lease_is_leaked_if_the_process_is_killed_at_any_source_line(shop: Shop) -> None:
     _loses_none(shop, random.sample(range(1, _LINES), often(_LINES - 1)))
 
 
 @pytest.mark.external
-def test_a_batch_token_cannot_begin_a_lease(lending: Lending) -> None:
+def test_starting_a_lease_with_an_openbao_batch_token_fails_with_a_service_token_hint(lending: Lending) -> None:
     """The server refuses it with 400 and a reason, which many logins of machines meet."""
     policy = {"policy": 'path "auth/token/create" { capabilities = ["update"] }'}
     lending.server.api("PUT", "sys/policies/acl/batch", policy)

@@ -136,7 +136,7 @@ def test_a_lease_stays_valid_if_the_next_one_is_refused(lender, start):
     assert lender.list_valid() == []
 
 
-def test_a_replacement_is_revoked_if_the_command_ends_before_it_exists(command, lender, start):
+def test_fw_run_revokes_a_replacement_lease_that_arrives_after_the_command_has_exited(command, lender, start):
     lender.answer("first", _BRIEF)
     process = start()
     app = int(process.wait_for_line("first").split()[1])
@@ -150,7 +150,7 @@ def test_a_replacement_is_revoked_if_the_command_ends_before_it_exists(command, 
     assert listed.out == b""
 
 
-def test_a_replacement_for_the_broker_is_revoked_after_a_second_interrupt(command, lender, start):
+def test_fw_run_with_broker_revokes_a_pending_replacement_lease_even_if_interrupted_twice(command, lender, start):
     (command.directory / "factorywager.toml").write_text(f'{_PROJECT}requests = ["GET api.example.com/user"]\n')
     assert command("allow").status == 0
     lender.answer("first", _BRIEF)
@@ -163,7 +163,7 @@ def test_a_replacement_for_the_broker_is_revoked_after_a_second_interrupt(comman
     assert lender.list_valid() == []
 
 
-def test_a_lease_for_a_reload_is_revoked_if_the_command_ends_before_it_exists(command, lender, start):
+def test_fw_run_revokes_a_lease_requested_on_reload_that_arrives_after_the_command_has_exited(command, lender, start):
     assert command("set", "TOKEN", stdin=b"stored").status == 0
     process = start()
     app = int(process.wait_for_line("stored").split()[1])
@@ -175,7 +175,7 @@ def test_a_lease_for_a_reload_is_revoked_if_the_command_ends_before_it_exists(co
     assert lender.list_valid() == []
 
 
-def test_a_lease_that_a_reload_has_obtained_is_replaced_too(command, lender, start):
+def test_fw_run_replaces_an_expiring_lease_that_it_first_obtained_on_a_reload(command, lender, start):
     assert command("set", "TOKEN", stdin=b"stored").status == 0
     process = start()
     process.wait_for_line("stored")

@@ -89,7 +89,7 @@ def test_no_lease_is_left_if_the_command_cannot_start(shop: CommandLine, lending
     assert shop("lease", "list").out == b""
 
 
-def test_only_run_in_an_allowed_project_obtains_a_lease(shop: CommandLine, lending: Lending) -> None:
+def test_lease_is_obtained_only_by_fw_run_and_only_in_a_trusted_project(shop: CommandLine, lending: Lending) -> None:
     before = {*lending.users()}
     checked = shop("check", "--verbose")
     assert checked.status == 0, checked.err
@@ -133,7 +133,9 @@ def test_a_leased_password_is_not_on_disk_or_in_fw_s_cmdline_or_environment(
 
 
 @pytest.mark.long
-def test_a_command_that_is_started_again_keeps_its_lease(shop: CommandLine, lending: Lending) -> None:
+def test_fw_run_watch_keeps_the_lease_when_another_secret_restarts_the_command(
+    shop: CommandLine, lending: Lending
+) -> None:
     (shop.directory / "factorywager.toml").write_text(f"{LENT}[secrets.OTHER]\n")
     assert shop("allow").status == 0
     assert shop("set", "other", "--service", "shop", stdin=b"first").status == 0
@@ -150,7 +152,9 @@ def test_a_command_that_is_started_again_keeps_its_lease(shop: CommandLine, lend
 
 
 @pytest.mark.long
-def test_a_lease_that_ends_is_replaced_if_the_command_can_be_started_again(shop: CommandLine, lending: Lending) -> None:
+def test_fw_run_watch_restarts_the_command_with_a_new_lease_when_the_old_one_expires(
+    shop: CommandLine, lending: Lending
+) -> None:
     (shop.directory / "factorywager.toml").write_text(LENT.replace("creds/shop", "creds/brief"))
     assert shop("allow").status == 0
     argv = ["env", "-C", str(shop.directory), sys.executable, "-m", "factorywager", "run", "--watch", "--"]
@@ -203,7 +207,7 @@ def test_a_token_of_an_openbao_role_is_revoked_after_the_run(shop: CommandLine, 
     assert lending.server.api("POST", "auth/token/lookup", {"token": token})[0] == 403
 
 
-def test_a_token_that_may_not_revoke_itself_does_not_count_as_revoked(lending: Lending) -> None:
+def test_revoke_raises_access_denied_if_the_openbao_token_may_not_revoke_itself(lending: Lending) -> None:
     server = lending.server
     server.api(
         "POST", "sys/policies/acl/lookup", {"policy": 'path "auth/token/lookup-self" { capabilities = ["read"] }'}

@@ -36,7 +36,7 @@ def repository(tmp_path):
 
 
 @pytest.mark.parametrize("name", ["factorywager.toml", "pyproject.toml"])
-def test_variable_is_newer_only_if_this_branch_never_declared_it(repository, name):
+def test_variable_counts_as_added_by_another_branch_only_if_this_branch_never_declared_it(repository, name):
     def declare(text):
         commit(repository, text.replace("[", "[tool.factorywager.") if name == "pyproject.toml" else text, name)
 
@@ -79,7 +79,7 @@ def test_uncommitted_declaration_in_another_worktree_is_found(repository):
     assert "worktree" in find(repository.with_name("second"))["ADDED"]
 
 
-def test_a_shallow_clone_compares_the_branches_that_it_has(repository, monkeypatch):
+def test_variable_added_on_a_remote_branch_is_found_in_a_shallow_clone(repository, monkeypatch):
     commit(repository, HEAD)
     git(repository, "branch old")
     commit(repository, f"{HEAD}[secrets.ADDED]\n")
@@ -89,7 +89,7 @@ def test_a_shallow_clone_compares_the_branches_that_it_has(repository, monkeypat
     assert not find(repository.with_name("shallow"))
 
 
-def test_a_declaration_that_is_not_committed_yet_is_not_newer(repository):
+def test_variable_declared_uncommitted_here_does_not_count_as_added_by_another_branch(repository):
     commit(repository, HEAD)
     git(repository, "branch old")
     commit(repository, f"{HEAD}[secrets.ADDED]\n[secrets.ENTRY]\n[secrets.OTHER]\n")
@@ -119,7 +119,7 @@ def test_declarations_in_a_local_manifest_or_planted_repository_are_ignored(repo
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_an_older_branch_prunes_nothing(shop):
+def test_push_prune_keeps_a_variable_that_only_a_newer_branch_declares(shop):
     git(shop.root, "init -b main")
     commit(shop.root, HEAD)
     git(shop.root, "branch old")

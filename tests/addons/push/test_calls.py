@@ -88,7 +88,7 @@ def list_calls(host, **changes):
     ],
     ids=lambda each: f"{len(each)} bytes" if isinstance(each, bytes) else None,
 )
-def test_a_value_that_would_not_arrive_unchanged_is_rejected(host, value, is_rejected):
+def test_find_value_problem_rejects_a_value_that_the_host_would_alter_or_not_accept(host, value, is_rejected):
     assert bool(make_host(host).find_value_problem(value)) == is_rejected
 
 
@@ -126,7 +126,7 @@ def test_gh_gets_visibility_options_only_when_setting_a_secret(arguments, owner,
 
 
 @pytest.mark.parametrize(("arguments", "skipped"), [("--org acme", ["all", "selected"]), ("--org acme -v all", [])])
-def test_a_write_does_not_reset_who_may_read_a_secret(arguments, skipped):
+def test_github_org_secret_is_skipped_if_writing_it_would_reset_its_visibility(arguments, skipped):
     host = make_host("github", arguments)
     run(host.find_destination(Client(host, None), None))
     kinds = ["all", "selected", "private"]
@@ -182,7 +182,7 @@ def test_only_an_explicit_repository_is_used_if_gh_cannot_resolve_one(arguments,
         (None, ("secret delete KEY", None)),
     ],
 )
-def test_gh_gets_a_final_line_break_in_quotes(value, call):
+def test_value_ending_in_a_newline_is_passed_to_gh_quoted_in_env_file_format(value, call):
     assert list_calls(make_host("github"), KEY=value) == [call]
 
 
@@ -224,7 +224,7 @@ def test_an_unclear_vercel_target_is_rejected(options, error):
         ({"configurationId": "integration"}, True, True),
     ],
 )
-def test_vercel_changes_only_the_environments_own_variable(row, is_listed, is_protected):
+def test_vercel_push_changes_only_a_variable_that_belongs_to_the_target_environment_alone(row, is_listed, is_protected):
     vercel = open_vercel(**row)
     assert bool(vercel.listing) == is_listed
     assert bool(vercel.host.find_change_problem("KEY")) == is_protected
@@ -234,13 +234,13 @@ def test_vercel_changes_only_the_environments_own_variable(row, is_listed, is_pr
     ("environment", "words"),
     [("production", "--force --sensitive"), ("preview", " --force --sensitive"), ("development", "--force")],
 )
-def test_vercel_adds_a_secret_as_sensitive_where_it_can(environment, words):
+def test_vercel_push_adds_a_secret_as_sensitive_except_in_the_development_environment(environment, words):
     host = open_vercel(environment, "--cwd=web").host
     assert list_calls(host, NEW=b"a") == [(f"env add NEW {environment} {words} --yes --cwd=web", b"a")]
 
 
 @pytest.mark.parametrize(("kind", "fields"), [("plain", {"type": "encrypted"}), ("sensitive", {}), ("encrypted", {})])
-def test_an_update_on_vercel_never_leaves_a_value_readable(kind, fields):
+def test_vercel_update_turns_a_plain_variable_into_an_encrypted_one(kind, fields):
     host = open_vercel(type=kind).host
     ((line, stdin),) = list_calls(host, KEY=b"a")
     assert "/env/v1 " in line
@@ -260,7 +260,7 @@ def test_wrangler_is_pinned_to_the_worker_and_its_account(tmp_path, name):
     assert find_destination(pinned, folder, "default", profiles=())[1] == address
 
 
-def test_wrangler_is_pinned_to_its_files_and_its_login(tmp_path):
+def test_wrangler_is_called_with_explicit_config_file_env_file_and_login_profile(tmp_path):
     case = Case("", "--env-file a --profile work", {"wrangler.toml": 'name = "shop"', "a": "CF_ACCOUNT_ID=$OTHER"})
     folder = case.write_files(tmp_path)
     host, address = find_destination(case, folder, "production")
@@ -289,12 +289,12 @@ def test_fly_is_pinned_to_its_app_and_logs_no_request():
     ("host", "warning"),
     [("fly", "WARN a"), ("github", "! a"), ("vercel", "! a"), ("cloudflare", "▲ [WARNING] a\n\n  b")],
 )
-def test_a_warning_of_the_cli_is_recognized(host, warning):
+def test_list_warnings_extracts_the_warning_lines_from_each_host_clis_output(host, warning):
     assert list(make_host(host).list_warnings(f"Done\n{warning}\nBye")) == [warning]
 
 
 @pytest.mark.parametrize("name", ["WRANGLER_LOG", "FACTORYWAGER_VAULT_PASSPHRASE"])
-def test_a_cli_gets_neither_a_log_level_nor_the_passphrase(monkeypatch, name):
+def test_host_cli_inherits_neither_wrangler_log_nor_the_vault_passphrase(monkeypatch, name):
     monkeypatch.setenv(name, "made up")
     assert name not in HostClient(make_host("command", "./deploy {name}"), ".", {}, 1, print).environment
 

@@ -45,7 +45,7 @@ def _assert_held(shop, reason):
     assert "no longer gets" not in status
 
 
-def test_another_checkout_changes_only_stored_secrets(built):
+def test_push_from_a_second_worktree_updates_stored_secrets_but_not_edited_dotenv_lines(built):
     built.fw(f"push {VERCEL}")
     git(built.root, "worktree add ../second")
     second = built.command.directory = built.root.with_name("second")
@@ -74,7 +74,7 @@ def test_another_checkout_changes_only_stored_secrets(built):
     assert list(target["secrets"]["DATABASE_URL"]) == ["fingerprint", "stamp", "origin"]  # all that 1.5.0 accepts
 
 
-def test_a_first_push_needs_the_profiles_file(built):
+def test_first_push_skips_a_composed_url_if_the_profiles_dotenv_file_is_missing(built):
     (built.root / ".env.production").unlink()
     assert built.plan(VERCEL, 22) == {"DB_PASSWORD": "add", "DATABASE_URL": "missing"}
     shutil.copy(built.root / ".env.example", built.root / ".env.production")
@@ -106,7 +106,7 @@ def test_moved_dotenv_file_or_typo_does_not_prune_the_variable(built):
     assert built.plan("--yes --prune")["DATABASE_URL"] == "delete"
 
 
-def test_an_older_branch_does_not_restore_its_lines(built):
+def test_push_from_an_older_branch_does_not_revert_values_built_from_newer_dotenv_lines(built):
     file = built.root / ".env.production"
     git(built.root, "add -f .env.production", "commit -m settings", "branch old")
     line = "READ_URL=reader:${DB_PASSWORD}\n"
@@ -144,7 +144,7 @@ def test_forget_hint_for_a_command_target_affects_only_that_target(pushed):
     assert [each["host"] for each in targets if "MAIL_PASSWORD" in each["secrets"]] == ["vercel"]
 
 
-def test_the_hints_for_a_changed_value_work(pushed):
+def test_push_commands_suggested_after_a_value_changes_update_the_host(pushed):
     pushed.fw("push --yes --only SESSION_SECRET")
     _follow(pushed, pushed.fw("set SESSION_SECRET", stdin=NEW))
     assert pushed.values["SESSION_SECRET"] == NEW

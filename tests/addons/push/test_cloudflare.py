@@ -30,7 +30,7 @@ def test_the_destination_is_the_worker_that_wrangler_uses(tmp_path, case):
         ("production", Case("europe", variables={"CLOUDFLARE_ENV": "eu"})),
     ],
 )
-def test_a_clear_target_needs_no_other_option(tmp_path, profile, case):
+def test_find_destination_picks_the_worker_if_wrangler_config_and_options_are_unambiguous(tmp_path, profile, case):
     assert find_destination(case, case.write_files(tmp_path), profile)[1]["worker"] == case.expected
 
 
@@ -62,7 +62,7 @@ def test_an_unclear_or_unsupported_target_is_rejected(tmp_path, profile, case):
     assert case.expected in f"{caught.value.message} {caught.value.hint}"
 
 
-def test_an_account_that_changes_before_the_write_stops_it(tmp_path):
+def test_push_raises_conflict_if_wrangler_toml_changes_the_account_before_the_write(tmp_path):
     folder = Case("").write_files(tmp_path)
     host, _ = find_destination(Case(""), folder, "production")
     (folder / "wrangler.toml").write_text(TOML.replace("top", "new"))
@@ -71,7 +71,7 @@ def test_an_account_that_changes_before_the_write_stops_it(tmp_path):
 
 
 @pytest.mark.parametrize(("arguments", "skipped"), [("", ["TOP"]), ("-e staging", ["OWN"]), ("--name other", [])])
-def test_a_plain_variable_of_the_worker_is_not_replaced(tmp_path, arguments, skipped):
+def test_push_skips_a_secret_whose_name_is_a_plain_var_in_wrangler_toml(tmp_path, arguments, skipped):
     config = 'name = "shop"\nvars = {TOP = "1", SECRET = "1"}\nenv.staging.vars = {OWN = "1"}'
     case = Case("", arguments, {"wrangler.toml": config})
     host, _ = find_destination(case, case.write_files(tmp_path), "production")
@@ -83,7 +83,7 @@ def test_a_plain_variable_of_the_worker_is_not_replaced(tmp_path, arguments, ski
     ("words", "variables", "expected"),
     [("", {}, ""), ("-e staging", {}, "-e staging"), ("", {"CLOUDFLARE_ENV": "staging"}, "--env staging")],
 )
-def test_an_old_wrangler_gets_the_options_as_they_were_typed(tmp_path, words, variables, expected):
+def test_wrangler_3_gets_no_options_beyond_the_environment_that_the_user_selected(tmp_path, words, variables, expected):
     """Wrangler 3.114 rejects --envFile, and takes `--env ""` for the Worker "shop-"."""
     case = Case("", words, variables=variables)
     host, _ = find_destination(case, case.write_files(tmp_path), "staging" if expected else "production", is_old=True)
@@ -99,7 +99,7 @@ def test_wrangler_environment_may_use_the_top_level_workers_name(tmp_path):
 
 
 @pytest.mark.parametrize("name", ["wrangler.toml", ".env"])
-def test_a_huge_file_is_rejected(tmp_path, name):
+def test_find_destination_raises_too_long_for_a_huge_wrangler_toml_or_dotenv_file(tmp_path, name):
     folder = Case("").write_files(tmp_path)
     with (folder / name).open("ab") as file:
         file.truncate(3 << 30)
@@ -108,7 +108,7 @@ def test_a_huge_file_is_rejected(tmp_path, name):
 
 
 @pytest.mark.external
-def test_only_wranglers_environment_may_be_empty(shop):
+def test_push_rejects_an_empty_option_value_except_for_wranglers_env_option(shop):
     assert "is empty" in shop.fw("push github --profile production --yes -- --env ''", 2)
     assert "exactly one value" in shop.fw("push cloudflare --profile production --yes -- --name ''", 2)
     shop.fw("push cloudflare --profile production --yes -- --env ''")
@@ -117,7 +117,7 @@ def test_only_wranglers_environment_may_be_empty(shop):
 
 @pytest.mark.long
 @pytest.mark.external
-def test_the_advice_for_dev_vars_leads_to_a_profile(empty):
+def test_push_works_after_renaming_dev_vars_files_to_dotenv_files_as_import_advises(empty):
     (empty.root / "wrangler.toml").write_text('name = "shop"\n')
     (empty.root / ".dev.vars").write_text(f"STRIPE_SECRET_KEY={TEST}\n")
     (empty.root / ".dev.vars.production").write_text(f"STRIPE_SECRET_KEY={LIVE}\nMAIL_PASSWORD={MAIL}\n")

@@ -52,7 +52,7 @@ def _drop_destinations(shop):
 
 
 @pytest.mark.parametrize("line", [GITHUB, f"{GITHUB} --force", "push --yes --force --prune", "push --check"])
-def test_another_destination_stops_the_push(pushed, line):
+def test_push_fails_without_writing_if_the_repository_differs_from_the_last_push(pushed, line):
     pushed.fw("set STRIPE_SECRET_KEY --profile production", stdin=NEW)
     before = _list_writes(pushed), pushed.record.read_text()
     said = pushed.fw(line, STOPPED, env=ELSEWHERE)
@@ -87,7 +87,7 @@ def test_command_shared_by_two_profiles_must_be_given_explicitly(shop):
 
 
 @pytest.mark.parametrize("host", ["github", "cloudflare"])
-def test_two_spellings_of_a_destination_share_their_push_state(shop, host):
+def test_pushes_to_one_destination_share_their_state_with_or_without_an_explicit_name(shop, host):
     plain = f"{host} --profile production --yes"
     spelled = f"{plain} -- {'--repo acme/shop' if host == 'github' else '--name shop'}"
     shop.fw(f"push {plain}")
@@ -118,7 +118,7 @@ def _run_in(shop, app, line, status=0):
 
 
 @pytest.mark.parametrize("host", ["github", "cloudflare"])
-def test_an_app_notices_that_another_overwrote_its_value(apps, host):
+def test_push_needs_force_after_another_monorepo_app_overwrote_the_value_on_the_host(apps, host):
     line = f"push {host} --profile production --yes"
     _run_in(apps, "api", line)
     _run_in(apps, "web", line, 22)
@@ -145,7 +145,7 @@ def test_push_adds_the_destination_to_a_record_that_lacks_one(pushed):
     pushed.fw("push --yes", STOPPED, env=ELSEWHERE)
 
 
-def test_an_earlier_record_is_not_taken_for_another_project(pushed):
+def test_push_record_without_a_destination_is_rejected_if_the_host_lacks_a_pushed_secret(pushed):
     _drop_destinations(pushed)
     pushed.set_on_host("MAIL_PASSWORD", None)
     pushed.set_on_host("STRIPE_SECRET_KEY", "theirs")
@@ -155,7 +155,7 @@ def test_an_earlier_record_is_not_taken_for_another_project(pushed):
     assert pushed.values == {"STRIPE_SECRET_KEY": "theirs"}
 
 
-def test_an_earlier_record_survives_a_teammates_push(pushed):
+def test_push_record_without_a_destination_still_works_after_a_teammate_changed_the_values(pushed):
     _drop_destinations(pushed)
     for name in PRODUCTION:
         pushed.set_on_host(name, "theirs")
@@ -163,13 +163,13 @@ def test_an_earlier_record_survives_a_teammates_push(pushed):
     assert pushed.values == PRODUCTION
 
 
-def test_other_spelling_of_a_target_warns_of_the_missing_scope(empty):
+def test_push_with_new_arguments_for_the_same_repository_warns_that_the_scope_is_omitted(empty):
     empty.write_manifest('[secrets.KEY]\n[secrets.OTHER]\n[scopes]\nci = ["KEY"]\n', KEY=MAIL, OTHER=LIVE)
     empty.fw("push github --profile default --scope ci --yes")
     assert "--scope ci" in empty.fw("push github --profile default --dry-run -- --repo acme/shop")
 
 
-def test_pruning_the_last_secret_removes_the_target(empty):
+def test_pruning_a_targets_last_secret_removes_the_targets_push_record(empty):
     empty.write_manifest("[secrets.KEY]\n", KEY=MAIL)
     empty.fw("push github --profile default --yes")
     empty.write_manifest("")

@@ -112,7 +112,7 @@ def test_a_flyctl_before_the_minimum_is_reported(shop):
 
 
 @pytest.mark.external
-def test_warnings_are_shown_once_whatever_the_apps_log_level(shop):
+def test_push_shows_each_flyctl_warning_once_even_if_log_level_is_set_to_error(shop):
     warnings = ["WARN WARNING the config file at 'fly.toml' is not valid", "! WARNING: There are active incidents."]
     shop.set_faults(fly_warnings=warnings)
     output = shop.fw(FLY, env={"LOG_LEVEL": "error"})
@@ -120,7 +120,7 @@ def test_warnings_are_shown_once_whatever_the_apps_log_level(shop):
 
 
 @pytest.mark.external
-def test_a_folder_without_an_app_sends_nothing(shop):
+def test_push_without_fly_toml_sends_nothing_until_the_app_option_is_given(shop):
     (shop.root / "fly.toml").unlink()
     assert "-- --app NAME" in shop.fw(FLY, 2)
     assert list_writes(shop) == []

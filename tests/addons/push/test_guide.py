@@ -39,7 +39,7 @@ def test_the_guide_shows_the_real_output(shop):
 
 
 @pytest.mark.parametrize(("answer", "message"), [("", "nothing was pushed"), ("y", "MAIL_PASSWORD just changed")])
-def test_a_secret_that_is_set_on_the_host_during_the_question_is_kept(shop, answer, message):
+def test_push_keeps_a_secret_that_is_set_on_the_host_during_the_confirmation_prompt(shop, answer, message):
     terminal = at_terminal(shop.command, "push", "vercel", "--profile", "production")
     terminal.expect("[y/N]")
     shop.set_on_host("MAIL_PASSWORD", "theirs")

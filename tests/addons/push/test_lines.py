@@ -61,7 +61,7 @@ def plan(shop, line="--prune --force"):
         ({".env": None, ".env.production": "URL=${KEY}@${HOST:-local}\n"}, "missing"),
     ],
 )
-def test_a_first_push_needs_the_files_that_may_set_a_part(shop, files, action):
+def test_first_push_skips_a_composed_value_if_a_dotenv_file_that_may_set_a_part_is_missing(shop, files, action):
     write_files(files)
     assert plan(shop) == action
     assert shop.host["KEY"] == "k"
@@ -73,14 +73,14 @@ def test_push_works_without_a_local_or_other_profiles_dotenv_file(shop):
     assert plan(shop) == "add"
 
 
-def test_an_inherited_value_needs_no_file_since_it_is_not_sent(shop):
+def test_push_reports_an_inherited_value_as_inherited_even_if_a_dotenv_file_is_missing(shop):
     shop.store(DEVELOPMENT, key="development")
     shop.delete("key")
     write_files(NO_PRODUCTION)
     assert shop.push() == {"KEY": "inherited", "URL": "inherited"}
 
 
-def test_an_inherited_default_needs_the_file_that_may_replace_it(shop, tmp_path):
+def test_push_skips_a_value_built_from_a_default_if_the_profiles_dotenv_file_is_missing(shop, tmp_path):
     shop.declare('KEY = {}\nPART = { secret = false, default = "local" }\nURL = { compose = "${KEY}@${PART}" }', DOTENV)
     write_files({".env": "", **NO_PRODUCTION})
     assert plan(shop) == "missing"
@@ -112,14 +112,14 @@ def test_lost_dotenv_file_or_typo_is_planned_as_missing_not_update(shop, files, 
     assert plan(shop) == action
 
 
-def test_a_typo_does_not_prune_a_declared_variable(shop):
+def test_push_plans_a_variable_as_missing_if_its_dotenv_line_has_a_mistyped_reference(shop):
     shop.declare("KEY = {}\nURL = {}", DOTENV)
     shop.push()
     write_files({".env": "URL=${KYE}@${HOST}\n"})
     assert plan(shop) == "missing"
 
 
-def test_a_file_that_the_last_push_lacked_is_not_needed(shop):
+def test_push_does_not_require_a_dotenv_file_that_was_also_missing_at_the_last_push(shop):
     write_files(NO_PRODUCTION)
     shop.push("--only URL")
     write_files({".env": f"HOST=new\n{LINE}"})
@@ -129,7 +129,7 @@ def test_a_file_that_the_last_push_lacked_is_not_needed(shop):
 @pytest.mark.parametrize(
     ("change", "action"), [("line", "older"), ("removed", "older"), ("secret", "update"), ("stored", "update")]
 )
-def test_only_the_checkout_that_pushed_the_lines_changes_them(shop, tmp_path, change, action):
+def test_push_skips_edited_or_removed_dotenv_lines_that_another_checkout_pushed(shop, tmp_path, change, action):
     shop.push()
     move_lines(shop, tmp_path)
     write_files({"line": EDITED, "secret": {}}.get(change, {".env": ""}))
@@ -140,7 +140,7 @@ def test_only_the_checkout_that_pushed_the_lines_changes_them(shop, tmp_path, ch
 
 
 @pytest.mark.parametrize("change", ["composed", "inherited"])
-def test_only_a_stored_value_replaces_another_checkouts_lines(shop, tmp_path, change):
+def test_composed_or_inherited_value_does_not_replace_a_dotenv_line_pushed_by_another_checkout(shop, tmp_path, change):
     shop.push()
     move_lines(shop, tmp_path)
     write_files({".env": ""})
@@ -151,7 +151,9 @@ def test_only_a_stored_value_replaces_another_checkouts_lines(shop, tmp_path, ch
 
 @pytest.mark.parametrize(("folder", "action"), [(".", "older"), ("gone", "update")])
 @pytest.mark.parametrize("value", ["k", "new"])
-def test_unchanged_lines_stay_owned_by_their_checkout_while_it_exists(shop, tmp_path, folder, action, value):
+def test_push_skips_edits_to_dotenv_lines_while_the_checkout_that_pushed_them_exists(
+    shop, tmp_path, folder, action, value
+):
     shop.push()
     move_lines(shop, tmp_path / folder)
     shop.store(key=value)
@@ -160,7 +162,7 @@ def test_unchanged_lines_stay_owned_by_their_checkout_while_it_exists(shop, tmp_
     assert plan(shop) == action
 
 
-def test_different_lines_with_the_same_value_do_not_transfer_ownership(shop, tmp_path):
+def test_pushing_an_equal_value_does_not_take_over_another_checkouts_dotenv_lines(shop, tmp_path):
     shop.push()
     move_lines(shop, tmp_path)
     write_files({".env": "URL=${KEY}@live\n"})
@@ -172,7 +174,7 @@ def test_different_lines_with_the_same_value_do_not_transfer_ownership(shop, tmp
     assert plan(shop) == "update"
 
 
-def test_a_new_line_comes_only_from_the_checkout_that_pushed(shop, tmp_path):
+def test_push_skips_new_dotenv_lines_if_another_checkout_pushed_the_existing_ones(shop, tmp_path):
     shop.push()
     move_lines(shop, tmp_path)
     shop.declare("KEY = {}\nMAIL = {}", DOTENV)
@@ -193,7 +195,9 @@ def test_a_new_line_comes_only_from_the_checkout_that_pushed(shop, tmp_path):
     ("files", "is_other", "action"),
     [(EDITED, False, "update"), (EDITED, True, "older"), (NO_PRODUCTION, False, "missing")],
 )
-def test_record_without_lines_is_owned_by_the_last_checkout_that_pushed(shop, tmp_path, files, is_other, action):
+def test_if_the_push_record_has_no_dotenv_lines_only_the_last_checkout_to_push_may_edit_them(
+    shop, tmp_path, files, is_other, action
+):
     shop.push()
     drop_lines(shop)
     if is_other:
@@ -217,7 +221,7 @@ def test_push_records_dotenv_lines_even_if_no_value_changed(shop):
 
 
 @pytest.mark.parametrize("table", [DOTENV, DOTENV.replace(', ".env.production"', "")], ids=["imported", "only loaded"])
-def test_lines_that_only_a_newer_branch_has_are_kept(shop, monkeypatch, table):
+def test_push_does_not_revert_a_value_built_from_a_newer_branchs_dotenv_lines(shop, monkeypatch, table):
     shop.declare("KEY = {}", table)
     git(".", "init -b main", "add -A", "commit -m first", "branch old")
     write_files(EDITED)

@@ -60,7 +60,9 @@ def write_project(shop, secrets="", production="", development="", tables=""):
         ("", "X=${HOST}", "HOST=local", None),
     ],
 )
-def test_a_value_with_only_the_profiles_own_secrets_is_sent(shop, secrets, production, development, sent):
+def test_push_sends_a_composed_value_whose_secrets_all_belong_to_the_pushed_profile(
+    shop, secrets, production, development, sent
+):
     write_project(shop, secrets, production, development)
     shop.push(status=None)
     assert shop.host.get("X") == sent
@@ -98,7 +100,7 @@ def test_a_value_with_only_the_profiles_own_secrets_is_sent(shop, secrets, produ
         ('MORE = { deliver = "get" }\nX = {}', "X=${OWN}:${MORE}", "", "withheld", 0),
     ],
 )
-def test_value_from_outside_the_profile_is_skipped_and_fails_if_needed(
+def test_push_skips_a_value_from_outside_the_profile_and_exits_22_if_the_profile_needs_it(
     shop, secrets, production, development, reason, status
 ):
     write_project(shop, secrets, production, development)
@@ -106,14 +108,16 @@ def test_value_from_outside_the_profile_is_skipped_and_fails_if_needed(
 
 
 @pytest.mark.parametrize(("name", "status"), [("own", 22), ("dev", 0)])
-def test_a_sample_line_fails_the_push_only_if_it_hides_a_value(shop, monkeypatch, name, status):
+def test_placeholder_dotenv_line_fails_the_push_only_if_it_hides_a_secret_of_the_profile(
+    shop, monkeypatch, name, status
+):
     write_project(shop, f'X = {{ name = "{name}" }}', "X=changeme")
     monkeypatch.setattr(DotenvLayout, "is_set_up", True)
     assert (shop.push("", status)["X"], shop.host) == ("dotenv", {"OWN": "own"})
 
 
 @pytest.mark.parametrize("line", [f"X={PLAIN}", "X=a:${OWN}:${MORE}"])
-def test_plaintext_or_withheld_part_is_not_sent_even_with_only(shop, monkeypatch, line):
+def test_push_with_only_option_still_sends_no_plaintext_dotenv_secret_or_withheld_secret(shop, monkeypatch, line):
     write_project(shop, f'X = {SHELL}\nMORE = {{ deliver = "never" }}', line)
     shop.store(more="m")
     monkeypatch.setenv("X", "shell")
@@ -122,13 +126,13 @@ def test_plaintext_or_withheld_part_is_not_sent_even_with_only(shop, monkeypatch
 
 
 @pytest.mark.parametrize(("path", "action"), [("shared.env", "inherited"), ("{profile}.env", "add")])
-def test_a_file_that_development_reads_too_is_inherited(shop, path, action):
+def test_push_skips_a_value_from_a_file_source_that_the_development_profile_shares(shop, path, action):
     write_project(shop, 'X = { chain = ["file"] }', tables=FILE.format(path))
     Path(path.format(profile="production")).write_text("X=from-file\n")
     assert shop.push()["X"] == action
 
 
-def test_scope_includes_a_dotenv_line_only_if_it_has_all_its_secrets(shop):
+def test_push_with_scope_includes_a_dotenv_line_only_if_all_its_secrets_are_in_the_scope(shop):
     lines = f"BOTH=${{OWN}}:${{MORE}}\nONE=a:${{OWN}}\nAPI_TOKEN={PLAIN}"
     write_project(
         shop, 'MORE = {}\nX = { compose = "a:${OWN}" }', lines, tables='[scopes]\nweb = ["OWN"]\njob = ["X"]\n'
@@ -139,14 +143,14 @@ def test_scope_includes_a_dotenv_line_only_if_it_has_all_its_secrets(shop):
     assert shop.push("--scope job", 22)["X"] == "add"
 
 
-def test_a_dollar_in_a_stored_part_arrives_unchanged(shop):
+def test_push_keeps_a_dollar_sign_in_a_secret_that_a_dotenv_line_references(shop):
     write_project(shop, "X = {}", "X=a:$OWN@b")
     shop.store(own="new$word")
     shop.push()
     assert shop.host["X"] == "a:new$word@b"
 
 
-def test_a_default_in_a_line_does_not_hide_a_locked_or_bad_part(shop):
+def test_push_validates_and_unlocks_a_referenced_secret_even_if_the_reference_has_a_default(shop):
     write_project(shop, 'COUNT = { type = "int" }\nMORE = {}', "X=${OWN}${MORE:-}:${COUNT:-0}")
     shop.store(count="many")
     shop.push("--only X", 14)
@@ -157,7 +161,7 @@ def test_a_default_in_a_line_does_not_hide_a_locked_or_bad_part(shop):
     assert (shop.push("--only X"), shop.push("--only X")) == ({"X": "update"}, {"X": "unchanged"})
 
 
-def test_part_from_the_shell_is_sent_only_with_the_only_option(shop, monkeypatch):
+def test_value_composed_from_a_shell_variable_is_pushed_only_with_the_only_option(shop, monkeypatch):
     write_project(shop, f'KEY = {SHELL}\nHOST = {{ secret = false }}\nX = {{ compose = "${{KEY}}@${{HOST}}" }}')
     shop.protect(key="stored")
     monkeypatch.setenv("KEY", "shell")
@@ -171,13 +175,13 @@ def test_part_from_the_shell_is_sent_only_with_the_only_option(shop, monkeypatch
     assert set(shop.push("--only KEY --only X").values()) == {"unchanged"}
 
 
-def test_a_protected_part_does_not_hide_a_missing_one(shop):
+def test_push_reports_a_missing_reference_in_a_value_that_also_uses_a_protected_secret(shop):
     write_project(shop, production="X=${OWN}@${NOWHERE}")
     shop.protect(own="locked")
     assert shop.push("", 22)["X"] == "missing"
 
 
-def test_shell_fills_an_unset_variable_but_does_not_override_a_default(shop, monkeypatch):
+def test_push_takes_a_referenced_variable_from_the_shell_only_if_it_has_no_default(shop, monkeypatch):
     write_project(shop, production="X=${OWN}@${HOST:-live}\nGAP=${OWN}@${PORT}\nHALF=${GAP}/${NOWHERE}")
     monkeypatch.setenv("HOST", "local")
     monkeypatch.setenv("PORT", "80")
@@ -195,7 +199,7 @@ def test_origin_is_environment_only_if_the_shell_changes_the_value(shop, monkeyp
     assert (shop.host, shop.records[0].secrets["DEV"].origin) == ({"DEV": value}, origin)
 
 
-def test_every_value_that_is_read_on_the_way_is_wiped(shop, monkeypatch):
+def test_push_wipes_every_resolved_secret_from_memory(shop, monkeypatch):
     def resolve_all(*arguments, **options):
         outcomes = yield from original(*arguments, **options)
         secrets.extend(each.value for each in outcomes.values() if each.value is not None)
@@ -251,7 +255,7 @@ def test_parts_of_a_value_are_classified_as_own_inherited_or_unset(shop):
     assert local.own_secrets == ["OWN"]
 
 
-def test_the_default_profile_owns_its_lines_and_inherits_nothing(shop):
+def test_default_profile_values_including_its_dotenv_lines_never_count_as_inherited(shop):
     secrets = 'HOST = { secret = false, default = "a" }\nX = { compose = "${DEV}${HOST}" }\nKEY = {}'
     write_project(shop, secrets, development=f"KEY={PLAIN}")
     values = read_values(["X", "KEY"], "default")
@@ -261,7 +265,7 @@ def test_the_default_profile_owns_its_lines_and_inherits_nothing(shop):
     assert values["KEY"].is_own is True
 
 
-def test_a_secret_that_only_this_profile_declares_is_its_own(shop):
+def test_secret_belongs_to_a_profile_if_only_that_profiles_manifest_declares_it(shop):
     shop.declare('OTHER = { required = ["staging"] }', "[profiles.staging]\n")
     Path("factorywager.production.toml").write_text("[secrets.X]\n")
     assert {name: each.is_own for name, each in read_values(["X", "OTHER"]).items()} == {"X": True, "OTHER": False}
@@ -288,7 +292,7 @@ def test_value_from_the_shell_or_a_shared_service_is_not_the_profiles_own(shop, 
 
 
 @pytest.mark.parametrize(("words", "origin"), [('"echo", "live"', "profile"), ('"true"', "inherited")])
-def test_a_command_without_a_value_leaves_the_inherited_one(shop, words, origin):
+def test_value_counts_as_inherited_if_the_profiles_command_source_prints_nothing(shop, words, origin):
     shop.declare('DEV = {}\nX = { compose = "a:${DEV}" }')
     Path("factorywager.production.toml").write_text(
         f'[sources.tool]\nkind = "command"\ncommand = [{words}]\n[secrets.DEV]\nchain = ["tool", "store"]\n'

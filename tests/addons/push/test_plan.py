@@ -137,7 +137,7 @@ def test_a_removed_secret_is_deleted_only_with_prune(local, host, flags, expecte
         ("optional", "missing", "missing"),
     ],
 )
-def test_an_excluded_value_is_not_sent_with_force(local, unnamed, named):
+def test_force_option_does_not_send_an_inherited_shell_plaintext_or_leased_value(local, unnamed, named):
     assert _plan(local, "empty", "") == unnamed
     assert _plan(local, "empty", "--force") == unnamed
     assert _plan(local, "empty", "--only") == named
@@ -147,12 +147,12 @@ def test_an_excluded_value_is_not_sent_with_force(local, unnamed, named):
 @pytest.mark.parametrize(
     ("host", "action"), [("attempted", "update"), ("attempted, absent", "add"), ("unconfirmed", "update")]
 )
-def test_an_unconfirmed_write_is_repeated_without_force(local, host, action):
+def test_plan_repeats_an_unconfirmed_write_without_requiring_force(local, host, action):
     step = _make_step(local, host, "")
     assert step.action == action
 
 
-def test_a_change_after_an_unconfirmed_write_needs_force():
+def test_plan_requires_force_if_the_hosts_value_changed_after_an_unconfirmed_write():
     assert _plan("same", "unconfirmed, changed", "") == "changed"
     assert _plan("same", "unconfirmed, changed", "--force") == "update"
 
@@ -169,7 +169,7 @@ def test_a_change_after_an_unconfirmed_write_needs_force():
         ("undeclared", "--prune --force --only", "delete"),
     ],
 )
-def test_an_older_value_needs_both_only_and_force(local, flags, expected):
+def test_value_from_an_older_branch_is_sent_only_with_both_the_only_and_force_options(local, flags, expected):
     assert _plan(local, "pushed", flags, "merge main") == expected
     assert _make_step(local, "pushed", flags, "merge main").is_outdated
 
@@ -189,7 +189,7 @@ def test_an_older_value_needs_both_only_and_force(local, flags, expected):
         ("needed", "from shell", True),
     ],
 )
-def test_a_skip_is_harmless_only_if_the_profile_has_no_such_secret(local, host, is_harmless):
+def test_skipped_secret_counts_as_outdated_unless_the_profile_has_no_such_secret(local, host, is_harmless):
     step = _make_step(local, host, "")
     assert step.action == "skip"
     assert step.is_outdated == (not is_harmless)
@@ -211,12 +211,14 @@ def test_a_skip_is_harmless_only_if_the_profile_has_no_such_secret(local, host, 
         ("file", "from shell", "", False, True),
     ],
 )
-def test_a_step_tells_whether_the_host_must_change(local, host, flags, is_change, is_outdated):
+def test_plan_step_sets_is_change_and_is_outdated_from_the_local_and_host_state(
+    local, host, flags, is_change, is_outdated
+):
     step = _make_step(local, host, flags)
     assert (step.is_change, step.is_outdated) == (is_change, is_outdated)
 
 
-def test_a_host_without_a_list_gets_a_new_secret():
+def test_new_secret_is_planned_as_add_if_the_host_cannot_list_its_secrets():
     assert _plan("new", "new, unlisted", "") == "add"
 
 

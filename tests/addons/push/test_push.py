@@ -39,7 +39,7 @@ def test_push_sends_nothing_without_confirmation(shop):
     assert "has not been pushed" in shop.fw("push --check", 3)
 
 
-def test_the_hosts_own_values_need_force(shop):
+def test_push_overwrites_a_value_that_was_set_directly_on_the_host_only_with_force(shop):
     shop.set_on_host("STRIPE_SECRET_KEY", "theirs")
     shop.set_on_host("OTHER", "theirs")
     assert shop.plan(VERCEL, 22)["STRIPE_SECRET_KEY"] == "exists"
@@ -50,7 +50,7 @@ def test_the_hosts_own_values_need_force(shop):
     assert shop.values == PRODUCTION | {"OTHER": "theirs"}
 
 
-def test_a_deleted_value_is_not_replaced_by_the_development_one(pushed):
+def test_push_does_not_replace_a_deleted_production_secret_with_the_development_value(pushed):
     assert "still has STRIPE_SECRET_KEY" in pushed.fw("delete STRIPE_SECRET_KEY --profile production")
     assert pushed.plan("--yes --force", 22)["STRIPE_SECRET_KEY"] == "removed"
     assert pushed.values == PRODUCTION
@@ -81,7 +81,7 @@ def test_inherited_value_is_pushed_only_with_the_only_option(pushed):
     pushed.fw("push --check")
 
 
-def test_a_target_keeps_its_selection_and_arguments(shop):
+def test_later_push_reuses_the_only_option_and_cli_arguments_of_the_first_push(shop):
     shop.fw("push github --profile production --only MAIL_PASSWORD --yes -- --repo acme/shop")
     assert shop.plan("--yes") == {"MAIL_PASSWORD": "unchanged"}
     assert {call["argv"][-1] for call in shop.calls if "secret" in call["argv"]} == {"github.com/acme/shop"}
@@ -132,12 +132,12 @@ def test_values_from_outside_the_profile_are_skipped(empty):
     assert "old value of OWN, OWN_URL" in empty.fw("set OWN --profile production", stdin=NEW)
 
 
-def test_a_lease_is_never_requested(empty):
+def test_push_skips_a_leased_secret_without_requesting_the_lease(empty):
     empty.write_manifest('[sources.temp]\nkind = "lease"\ncommand = ["false"]\n[secrets.TOKEN]\nchain = ["temp"]\n')
     assert empty.plan("github --yes --only TOKEN", 22) == {"TOKEN": "lease"}
 
 
-def test_the_hosts_token_goes_to_its_cli_only(empty):
+def test_vercel_token_is_passed_to_the_vercel_cli_but_not_pushed_as_a_secret(empty):
     empty.write_manifest("[secrets.VERCEL_TOKEN]\n[secrets.KEY]\n", VERCEL_TOKEN=SESSION, KEY=MAIL)
     empty.fw("push vercel --profile default --yes", 2)
     empty.fw("push vercel --profile default --environment development --yes")
@@ -145,7 +145,7 @@ def test_the_hosts_token_goes_to_its_cli_only(empty):
     assert "--sensitive" not in json.dumps(empty.calls)
 
 
-def test_a_denied_write_keeps_the_progress(shop):
+def test_push_after_a_denied_write_sends_only_the_secret_that_failed(shop):
     shop.set_faults(MAIL_PASSWORD="deny")
     said = shop.fw(f"push {VERCEL}", 17)
     assert "denied:" in said
@@ -160,7 +160,7 @@ def test_a_denied_write_keeps_the_progress(shop):
 
 
 @pytest.mark.parametrize("host", ["github", "vercel", "fly"])
-def test_exit_status_0_is_not_trusted(shop, host):
+def test_push_fails_if_the_hosts_cli_exits_0_but_the_secret_is_unchanged(shop, host):
     shop.fw(f"push {host} --profile production --yes")
     shop.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
     shop.set_faults(MAIL_PASSWORD="ignore")
@@ -187,7 +187,7 @@ def test_a_killed_push_can_be_repeated(shop, name, state):
         *(pytest.param(host, marks=pytest.mark.long) for host in ("github", "vercel", "fly")),
     ],
 )
-def test_a_rollback_after_an_unconfirmed_write_is_sent(shop, host, fault):
+def test_push_resends_the_restored_old_value_after_an_unconfirmed_write_of_a_new_one(shop, host, fault):
     shop.fw(f"push --profile production --yes {host}")
     shop.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
     shop.set_faults(MAIL_PASSWORD="late" if host.startswith("command") else fault)
@@ -236,7 +236,7 @@ def test_a_warning_is_passed_on_without_the_value(shop):
 
 
 @pytest.mark.long
-def test_a_killed_command_push_forgets_no_write(empty):
+def test_push_to_a_custom_command_remembers_the_writes_made_before_it_was_killed(empty):
     names = [f"TOKEN_{letter}" for letter in "ABCDEFGHIJKL"]  # too many for a save after each
     (empty.root / ".env").write_text("".join(f"{name}={LIVE}\n" for name in names))
     empty.fw("import .env")
@@ -306,7 +306,7 @@ def test_pushing_development_values_requires_an_explicit_profile(shop, line):
     assert shop.calls == []
 
 
-def test_a_hanging_cli_is_stopped_and_the_progress_kept(shop):
+def test_push_times_out_on_a_hanging_host_cli_and_the_next_push_sends_only_the_rest(shop):
     shop.set_faults(MAIL_PASSWORD="hang")
     for seconds in (5, 20):  # on a busy machine, an earlier call can time out
         output = shop.fw(f"push {VERCEL} --timeout {seconds}", 11)
@@ -319,7 +319,7 @@ def test_a_hanging_cli_is_stopped_and_the_progress_kept(shop):
     assert (plan["STRIPE_SECRET_KEY"], plan["MAIL_PASSWORD"], shop.values) == ("unchanged", "add", PRODUCTION)
 
 
-def test_a_value_that_overflows_the_error_output_is_masked(empty):
+def test_push_masks_a_secret_that_floods_the_host_clis_error_output(empty):
     empty.write_manifest("[secrets.KEY]\n", KEY="".join(f"{MAIL}{at}" for at in range(4000)))
     empty.set_faults(KEY="flood")
     assert MAIL not in empty.fw("push command --only KEY --yes -- deploy {name}", 17)
@@ -348,7 +348,7 @@ def test_target_is_remembered_for_a_profile_that_inherits_nothing(empty):
     assert "still has the old value" in empty.fw("set KEY --profile production", stdin=NEW)
 
 
-def test_a_secret_that_was_deleted_on_the_host_needs_force(pushed):
+def test_push_recreates_a_secret_that_was_deleted_on_the_host_only_with_force(pushed):
     pushed.set_on_host("MAIL_PASSWORD", None)
     assert pushed.plan("--yes", 22)["MAIL_PASSWORD"] == "changed"
     pushed.fw("push --yes --force")
@@ -357,7 +357,7 @@ def test_a_secret_that_was_deleted_on_the_host_needs_force(pushed):
 
 @pytest.mark.parametrize("line", [f"MAIL_PASSWORD={NEW}", "MAIL_PASSWORD=", r"# \g<0>"])
 @pytest.mark.parametrize("env", [{}, {"MAIL_PASSWORD": SESSION}])
-def test_an_edited_line_neither_deletes_nor_replaces_the_secret(pushed, line, env):
+def test_push_keeps_the_hosts_secret_if_its_dotenv_line_was_edited_or_commented_out(pushed, line, env):
     file = pushed.root / ".env.production"
     file.write_text(re.sub("MAIL_PASSWORD=.*", line, file.read_text()))
     assert pushed.plan("--yes --prune --force", 22, env=env)["MAIL_PASSWORD"] == "dotenv"

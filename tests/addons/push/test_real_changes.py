@@ -74,7 +74,7 @@ def test_a_change_on_the_host_needs_force(pushed: Deployment) -> None:
 
 
 @pytest.mark.parametrize("machine", ["cloudflare"], indirect=True)
-def test_force_resends_where_a_change_cannot_be_seen(pushed: Deployment) -> None:
+def test_push_force_resends_values_to_cloudflare_which_does_not_report_changes(pushed: Deployment) -> None:
     pushed.host.set_value("API_KEY", THEIRS)
     assert pushed.push("--yes", "--force").status == 0
     assert pushed.host.values == VALUES
@@ -91,7 +91,7 @@ def test_a_secret_deleted_on_the_host_needs_force(pushed: Deployment) -> None:
     assert pushed.host.values == VALUES
 
 
-def test_a_first_push_keeps_what_the_host_has(machine: Deployment) -> None:
+def test_first_push_overwrites_a_secret_that_exists_on_the_host_only_with_force(machine: Deployment) -> None:
     machine.host.set_value("API_KEY", THEIRS)
     done = machine.push("--yes", "--json")
     assert done.status == 22
@@ -154,7 +154,7 @@ def test_a_push_at_a_terminal_asks_first(machine: Deployment) -> None:
     assert machine.host.values == VALUES
 
 
-def test_the_projects_own_token_logs_in_and_is_not_pushed(machine: Deployment) -> None:
+def test_push_logs_in_with_the_projects_stored_host_token_and_does_not_push_that_token(machine: Deployment) -> None:
     """gh reads GH_TOKEN for github.com and *.ghe.com only, and GH_ENTERPRISE_TOKEN for other servers."""
     variable = {"github": "GH_ENTERPRISE_TOKEN", "vercel": "VERCEL_TOKEN", "cloudflare": "CLOUDFLARE_API_TOKEN"}
     machine.login.unlink()
@@ -164,7 +164,7 @@ def test_the_projects_own_token_logs_in_and_is_not_pushed(machine: Deployment) -
     assert machine.host.values == VALUES, done.err
 
 
-def test_output_settings_of_the_users_shell_do_not_matter(machine: Deployment) -> None:
+def test_push_works_with_color_tty_and_log_level_variables_set_in_the_shell(machine: Deployment) -> None:
     settings = {"CLICOLOR_FORCE": "1", "FORCE_COLOR": "1", "GH_FORCE_TTY": "1", "WRANGLER_LOG": "error"}
     done = machine.push("--yes", env=settings)
     assert done.status == 0, done.err
@@ -173,7 +173,9 @@ def test_output_settings_of_the_users_shell_do_not_matter(machine: Deployment) -
 
 @pytest.mark.parametrize("machine", ["vercel"], indirect=True)
 @pytest.mark.parametrize(("environment", "kind"), [("preview", "sensitive"), ("development", "encrypted")])
-def test_vercel_gets_the_chosen_environment(machine: Deployment, environment: str, kind: str) -> None:
+def test_push_to_vercel_writes_to_the_environment_given_by_the_environment_option(
+    machine: Deployment, environment: str, kind: str
+) -> None:
     assert isinstance(machine.host, Vercel)
     machine.host.environment = environment
     done = machine.push("--yes", "--environment", environment)
@@ -183,7 +185,7 @@ def test_vercel_gets_the_chosen_environment(machine: Deployment, environment: st
 
 
 @pytest.mark.parametrize("machine", ["github"], indirect=True)
-def test_arguments_select_the_repository(machine: Deployment) -> None:
+def test_repo_argument_selects_the_github_repository_if_there_is_no_git_remote(machine: Deployment) -> None:
     machine.check("git", "remote", "remove", "origin")
     done = machine.push("--yes", "--", "--repo", f"{machine.host.domain}/acme/shop")
     assert done.status == 0, done.err

@@ -84,7 +84,7 @@ def test_each_profile_reaches_only_its_own_worker(shop: Deployment) -> None:
     assert (shop.host.values, staging) == ({"API_KEY": LIVE}, {"API_KEY": TEST})
 
 
-def test_a_renamed_worker_or_another_account_gets_nothing(shop: Deployment) -> None:
+def test_push_writes_nothing_to_a_new_worker_or_account_after_wrangler_toml_changes(shop: Deployment) -> None:
     others = [shop.host.add_worker("store"), shop.host.add_worker("shop", "other")]
     assert '"shpo" not found' in _push(shop, "cloudflare --profile production --yes -- --name shpo", FAILED).err
 
@@ -119,7 +119,7 @@ def test_old_record_of_the_wrong_worker_fails_with_a_forget_hint(shop: Deploymen
     assert (shop.host.values, staging) == ({"API_KEY": LIVE}, {"API_KEY": NEW})
 
 
-def test_a_rollback_after_an_unconfirmed_write_is_sent(shop: Deployment) -> None:
+def test_push_resends_the_restored_old_value_after_an_unconfirmed_write_of_a_new_one(shop: Deployment) -> None:
     _push(shop, "cloudflare --profile production --yes")
     _set_live_key(shop, NEW)
     login = shop.login.read_text()

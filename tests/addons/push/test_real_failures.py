@@ -67,7 +67,7 @@ def test_a_rerun_continues_after_a_denied_write(machine: Deployment) -> None:
     assert (machine.host.written, machine.host.values) == (list(VALUES), VALUES)
 
 
-def test_success_without_a_write_is_a_failure(machine: Deployment) -> None:
+def test_push_fails_if_the_hosts_cli_reports_success_but_the_secret_was_not_added(machine: Deployment) -> None:
     machine.host.dropped.add("SECOND")
     _assert_failure(machine.push("--yes"), "reported success", "SECOND")
 
@@ -78,7 +78,7 @@ def test_success_without_a_write_is_a_failure(machine: Deployment) -> None:
 
 
 @pytest.mark.parametrize("machine", ["github", "vercel"], indirect=True)
-def test_a_lost_update_stays_out_of_date(machine: Deployment) -> None:
+def test_push_fails_and_push_check_exits_20_if_the_host_silently_drops_an_update(machine: Deployment) -> None:
     """Only the time of the last write shows this, and Cloudflare does not report it."""
     assert machine.push("--yes", "--only", "FIRST").status == 0
     machine.check("fw", "set", "FIRST", "--profile", "production", stdin=b"example-value-4")

@@ -41,7 +41,7 @@ def _change_key(machine: Deployment, profile: str = "production") -> dict[str, s
     return {"API_KEY": f"example-{profile}-2"}
 
 
-def test_a_changed_remote_or_variable_stops_the_push(machine: Deployment) -> None:
+def test_push_fails_if_the_git_remote_or_gh_repo_variable_now_names_another_repository(machine: Deployment) -> None:
     _expect(machine.push("--yes"), 0, SHOP)
     machine.check("gh", "secret", "set", "API_KEY", "--repo", "acme/blog", stdin=b"of-the-blog")
     changed = _change_key(machine)
@@ -90,7 +90,7 @@ def test_values_arrive_whole_in_an_environment_and_are_pruned_there(machine: Dep
     assert machine.host.values == {"PEM": "of-the-repository"}
 
 
-def test_a_token_without_graphql_needs_the_repositorys_name(machine: Deployment) -> None:
+def test_push_requires_gh_repo_if_the_token_cannot_use_the_graphql_api(machine: Deployment) -> None:
     machine.host.has_graphql = False
     _expect(machine.push("--yes"), PlatformError.exit_status, "set GH_REPO")
     _expect(machine.push("--yes", env={"GH_REPO": "acme/shop"}), 0, SHOP)
@@ -98,7 +98,7 @@ def test_a_token_without_graphql_needs_the_repositorys_name(machine: Deployment)
     assert machine.host.places == {"R_shop/actions": LIVE}
 
 
-def test_a_remote_that_changes_during_the_question_is_ignored(machine: Deployment) -> None:
+def test_push_goes_to_the_confirmed_repository_if_the_git_remote_changes_during_the_prompt(machine: Deployment) -> None:
     terminal = machine.open_terminal(*machine.build_push_command())
     terminal.expect(f"{SHOP}? [y/N]")
     machine.check("git", "remote", "set-url", "origin", f"{URL}/acme/blog.git")
@@ -162,7 +162,7 @@ def test_second_profile_is_rejected_however_the_repository_is_spelled(machine: D
         pytest.param("-u -r acme/shop", "user/codespaces", None, marks=pytest.mark.release),
     ],
 )
-def test_a_shared_secret_arrives_with_its_visibility(
+def test_push_sets_the_requested_visibility_of_a_secret_shared_by_repositories(
     machine: Deployment, arguments: str, place: str, visibility: str | None
 ) -> None:
     _expect(machine.push("--yes", "--", *arguments.split()), 0)
@@ -178,7 +178,7 @@ def test_a_push_does_not_reset_an_organizations_visibility(machine: Deployment) 
     )
 
 
-def test_a_secret_after_the_first_hundred_is_not_overwritten(machine: Deployment) -> None:
+def test_push_detects_an_existing_secret_beyond_the_first_100_and_requires_force(machine: Deployment) -> None:
     for name in (*(f"A_{number:03}" for number in range(120)), "API_KEY"):
         machine.host.set_value(name, "from-the-dashboard")
     _expect(machine.push("--yes"), 22)

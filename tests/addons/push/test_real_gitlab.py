@@ -73,7 +73,7 @@ def test_a_server_error_fails_and_the_next_push_repeats(machine: Deployment) -> 
         assert machine.host.values == {VARIABLE: value}
 
 
-def test_several_lines_arrive_only_without_masking(machine: Deployment) -> None:
+def test_multiline_value_is_pushed_only_without_glabs_masked_option(machine: Deployment) -> None:
     machine.create_project({"PEM_KEY": LINES, "STRIPE_KEY": FIRST})
     _assert_failed(machine, _push(machine), "is invalid")
     assert _push(machine, "--forget").status == 0

@@ -40,7 +40,9 @@ def _read_plan(done: Done) -> dict[str, str]:
     return {each["name"]: each["reason"] or each["action"] for each in target["secrets"]}
 
 
-def test_the_guides_example_works_until_a_relink(machine: Deployment, host: Vercel) -> None:
+def test_push_works_as_in_the_guide_and_fails_once_the_folder_links_to_another_project(
+    machine: Deployment, host: Vercel
+) -> None:
     machine.write_file("shop/package.json", '{"dependencies": {"next": "15"}}')
     machine.write_file("shop/.env", "API_KEY=example-dev-key-4f7d2b\nSESSION_SECRET=dev-9f8a7c6d5e4b\n")
     machine.write_file("shop/.env.production", f"API_KEY={KEY}\n")
@@ -64,7 +66,9 @@ def test_the_guides_example_works_until_a_relink(machine: Deployment, host: Verc
     assert host.rows == [theirs]
 
 
-def test_a_relink_during_a_push_changes_nothing(machine: Deployment, host: Vercel) -> None:
+def test_push_stays_on_its_project_if_the_folder_is_linked_to_another_project_midway(
+    machine: Deployment, host: Vercel
+) -> None:
     values = {"FIRST": KEY, "SECOND": f'"{NEW}" ', "THIRD": " padded "}
     machine.create_project(values)
     host.environment = "preview"
@@ -115,7 +119,9 @@ def test_custom_environment_name_and_id_are_the_same_destination(machine: Deploy
     assert "development, qa" in done.err, done.err
 
 
-def test_a_write_changes_one_value_in_one_environment(machine: Deployment, host: Vercel) -> None:
+def test_push_leaves_shared_managed_and_branch_specific_vercel_variables_unchanged(
+    machine: Deployment, host: Vercel
+) -> None:
     fields = {
         "SHARED": {},
         "WITH_QA": {"customEnvironmentIds": [Vercel.CUSTOM]},

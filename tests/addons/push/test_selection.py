@@ -46,7 +46,7 @@ def test_withheld_secrets_and_the_hosts_token_require_the_only_option(shop):
         (HOSTS["fly"], "FLY_API_TOKEN FLY_ACCESS_TOKEN"),
     ],
 )
-def test_no_host_gets_its_own_login_as_a_secret(shop, monkeypatch, host, names):
+def test_push_skips_the_variables_that_hold_the_hosts_own_login_token(shop, monkeypatch, host, names):
     monkeypatch.setattr(MemoryHost, "tokens", host.tokens)
     shop.declare("".join(f'{name} = {{ name = "token" }}\n' for name in names.split()))
     shop.store(token="t")
@@ -82,7 +82,7 @@ def test_a_secret_that_is_withheld_later_is_no_longer_updated(shop):
     assert shop.host == {"KEY": "k"}
 
 
-def test_a_scope_keeps_the_other_secrets_away(shop):
+def test_push_with_scope_option_neither_adds_nor_updates_secrets_outside_the_scope(shop):
     shop.declare("KEY = {}\nOLD = {}\nOTHER = {}", '[scopes]\nweb = ["KEY"]\n')
     shop.store(key="k", old="o", other="o")
     shop.push("--only OLD")
@@ -119,7 +119,7 @@ def test_the_cli_gets_the_projects_token_unless_the_shell_has_one(shop, monkeypa
     assert "Using" not in shop.messages
 
 
-def test_the_cli_gets_the_token_of_an_edited_line(shop):
+def test_hosts_cli_gets_the_login_token_from_an_edited_dotenv_line_instead_of_the_store(shop):
     shop.declare('HOST_TOKEN = { name = "token" }', DOTENV)
     Path(".env.production").write_text("HOST_TOKEN=edited\n")
     shop.store(token="stored")
@@ -150,7 +150,7 @@ def test_shell_overrides_only_an_inherited_value_selected_with_only(shop, monkey
     assert shop.host == {"KEY": "shell", "OWN": "o"}
 
 
-def test_one_prompt_unlocks_only_what_is_sent(shop):
+def test_push_asks_for_the_passphrase_once_and_only_for_protected_secrets_that_it_sends(shop):
     shop.declare('KEY = {}\nPART = {}\nURL = { compose = "app:${PART}" }\nHOST_TOKEN = { name = "token" }\nPLAIN = {}')
     shop.store(plain="p", token="t")
     shop.protect(key="k", part="p")
@@ -162,7 +162,7 @@ def test_one_prompt_unlocks_only_what_is_sent(shop):
     assert shop.host == {"KEY": "k", "PART": "p", "URL": "app:p", "PLAIN": "p"}
 
 
-def test_a_protected_token_is_unlocked_with_the_secrets(shop):
+def test_push_unlocks_a_protected_host_token_and_the_secrets_with_one_prompt(shop):
     shop.declare('KEY = {}\nHOST_TOKEN = { name = "token" }')
     shop.protect(key="k", token="t")
     shop.push()
@@ -176,7 +176,7 @@ def test_a_protected_value_is_validated_once_it_is_unlocked(shop):
     assert shop.host == {}
 
 
-def test_a_secret_that_is_deleted_before_the_prompt_stops_the_push(shop, monkeypatch):
+def test_push_fails_if_a_protected_secret_is_deleted_before_the_passphrase_prompt(shop, monkeypatch):
     shop.declare("PLAIN = {}\nKEY = {}")
     shop.store(plain="p")
     shop.protect(key="k")
@@ -186,7 +186,7 @@ def test_a_secret_that_is_deleted_before_the_prompt_stops_the_push(shop, monkeyp
     assert shop.host == {}
 
 
-def test_a_change_during_the_push_is_left_for_the_next_one(shop, monkeypatch):
+def test_secret_changed_during_a_push_is_sent_only_by_the_next_push(shop, monkeypatch):
     shop.declare("KEY = {}")
     shop.store(key="planned")
     monkeypatch.setattr(values.TargetValues, "read_tokens", lambda _: shop.store(key="changed"))
@@ -205,7 +205,7 @@ def test_the_values_are_wiped_after_the_push(shop, monkeypatch):
         variables["KEY"].outcome.value.reveal()
 
 
-def test_an_older_value_is_held_back_even_if_it_is_protected(shop, monkeypatch):
+def test_push_skips_an_outdated_local_value_even_if_it_is_passphrase_protected(shop, monkeypatch):
     def find_older_variables(resolver, variables, expected, purpose):
         replaced = [name for name, local in variables.items() if local.outcome.value == Secret("replaced")]
         return answer(dict.fromkeys([*replaced, *{"BRANCH", "NAMED"}.intersection(expected)], "merge main"))
@@ -222,7 +222,7 @@ def test_an_older_value_is_held_back_even_if_it_is_protected(shop, monkeypatch):
     assert shop.host == {"BRANCH": "b"}
 
 
-def test_a_line_is_neither_changed_nor_pruned_without_its_file(shop, monkeypatch):
+def test_push_neither_updates_nor_prunes_a_variable_whose_dotenv_file_is_missing(shop, monkeypatch):
     shop.declare("KEY = {}", DOTENV)
     Path(".env").write_text("DB_HOST=localhost\nURL=app:${KEY}@${DB_HOST}${SUFFIX}\n")
     Path(".env.production").write_text("DB_HOST=db.example\nSUFFIX=\n")

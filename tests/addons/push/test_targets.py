@@ -63,7 +63,7 @@ def test_record_without_a_destination_must_match_the_hosts_listing(stamps, listi
     assert destinations.is_plausible_destination(record, listing, force=force) == is_plausible
 
 
-def test_another_destination_of_the_same_name_gets_nothing(shop, monkeypatch):
+def test_push_fails_without_writing_if_the_same_target_now_leads_to_another_destination(shop, monkeypatch):
     shop.push()
     shop.store(key="new")
     monkeypatch.setenv("PLACE", "blog")
@@ -71,7 +71,7 @@ def test_another_destination_of_the_same_name_gets_nothing(shop, monkeypatch):
     assert shop.host == {"KEY": "live"}
 
 
-def test_a_record_without_a_destination_is_not_used_elsewhere(shop):
+def test_push_record_without_a_destination_is_rejected_if_the_host_has_none_of_its_secrets(shop):
     shop.push()
     shop.edit_record(destination=None)
     shop.host["KEY"] = "theirs"
@@ -107,7 +107,7 @@ def test_two_profiles_can_share_a_destination_if_their_secret_names_differ(shop)
     assert shop.host == {"KEY": "live", "TEST_KEY": "for tests"}
 
 
-def test_a_push_from_a_subfolder_continues_the_earlier_one(shop, monkeypatch):
+def test_push_from_a_subfolder_reuses_the_root_folders_record_for_the_same_destination(shop, monkeypatch):
     shop.declare("KEY = {}\nMAIL = {}", '[scopes]\nweb = ["KEY"]\n')
     shop.store(mail="m")
     shop.push("--scope web")
@@ -167,7 +167,7 @@ def test_explicit_push_warns_of_another_profile_if_the_host_cannot_list_secrets(
     assert shop.records[0].secrets != shop.records[1].secrets
 
 
-def test_fully_skipped_target_does_not_block_another_profile(shop):
+def test_push_that_skipped_every_secret_does_not_reserve_the_destination_for_its_profile(shop):
     shop.host["KEY"] = "theirs"
     shop.push("", 22)
     shop.fw("push --yes --force", 3)
@@ -187,7 +187,7 @@ def test_push_overwrites_only_values_pushed_to_the_same_destination(shop, target
     assert shop.host == {"KEY": "live" if status else "new"}
 
 
-def test_one_run_does_not_write_twice_to_one_destination(shop):
+def test_push_updates_a_secret_once_if_two_recorded_targets_share_a_destination(shop):
     shop.set_stamps("nothing")
     shop.push()
     shop.push("-- --to=shop")
@@ -227,14 +227,14 @@ def test_push_rejects_an_ambiguous_command_line_and_changes_nothing(shop, monkey
     assert (shop.host, shop.records) == ({"KEY": "live"}, before)
 
 
-def test_a_project_without_profiles_must_name_its_secrets(shop):
+def test_push_in_a_project_without_profiles_requires_the_only_option(shop):
     Path("factorywager.toml").write_text(f"{HEAD.partition('[profiles')[0]}[secrets.KEY]\n")
     shop.fw("push github --yes", 2)
     shop.fw("push github --yes --only KEY")
     assert shop.host == {"KEY": "test"}
 
 
-def test_a_target_keeps_its_scope_and_its_selection(shop):
+def test_later_push_reuses_the_scope_and_only_options_of_the_first_push(shop):
     shop.declare("KEY = {}\nMAIL = {}\nOTHER = {}", '[scopes]\nweb = ["KEY", "MAIL"]\n')
     shop.store(mail="m", other="o")
     shop.push("--scope web --only KEY")
@@ -291,7 +291,7 @@ def test_forget_drops_only_the_targets_that_match(shop, line, forgotten):
     assert {each.label for each in shop.records} == _TARGETS.keys() - set(forgotten.split())
 
 
-def test_the_hint_forgets_only_the_push_that_it_is_about(shop, monkeypatch):
+def test_suggested_push_forget_command_removes_only_the_record_of_the_failing_target(shop, monkeypatch):
     shop.push()
     for label, target in _TARGETS.items():
         PushRecords.locate("vault", DEVELOPMENT).save(shop.records[0]._replace(target=target, label=label))
@@ -319,7 +319,7 @@ def test_forget_marks_another_profiles_values_unknown_only_at_the_same_destinati
     assert (kept.secrets["KEY"].fingerprint == UNKNOWN) is is_doubted
 
 
-def test_forget_with_only_keeps_the_other_secrets(shop):
+def test_push_forget_with_only_option_drops_just_the_listed_secrets_from_the_record(shop):
     shop.declare("KEY = {}\nMAIL = {}\nONE = {}\nTWO = {}")
     shop.store(mail="m", one="1", two="2")
     shop.host |= {"ONE": "theirs", "TWO": "theirs"}

@@ -50,7 +50,7 @@ def add_bob(shop, as_bob):
 
 
 @pytest.mark.parametrize(("branch", "option"), [("old", ""), ("old", "--store team"), ("alone", "")])
-def test_a_branch_does_not_push_a_value_that_was_replaced(shop, branch, option):
+def test_push_from_an_old_branch_skips_a_value_that_the_team_file_has_since_replaced(shop, branch, option):
     git(".", "add -A", "commit -m team", "branch old")
     shop.store(key=NEW)
     shop.fw(f"team push KEY {PRODUCTION}")
@@ -71,7 +71,7 @@ def test_a_push_warns_of_a_value_that_a_removed_member_knows(shop, as_bob):
 
 
 @pytest.mark.parametrize("has_key", [True, False])
-def test_a_user_who_is_no_member_pushes_their_own_value(shop, as_bob, has_key):
+def test_user_outside_the_team_can_push_the_value_from_their_own_store(shop, as_bob, has_key):
     with as_bob():
         if has_key:
             shop.fw("team key")

@@ -116,7 +116,7 @@ def test_a_dollar_in_a_password_is_not_expanded_again(empty):
     assert empty.values["DATABASE_URL"] == "postgres://app:new$word-4f7d2b9c@db.example/shop"
 
 
-def test_a_line_is_sent_if_another_profile_has_stored_the_variable(empty):
+def test_push_sends_a_dotenv_lines_value_even_if_another_profile_stores_that_variable(empty):
     staging = {".env.staging": f"DATABASE_URL=postgres://app:{TEST}@staging.example/shop\n"}
     _import(empty, DEVELOPMENT + URL, f"DB_PASSWORD={MAIL}\n", _PYTHON | staging)
     assert "add: built from the inherited DB_HOST, dotenv line" in empty.fw(f"push {VERCEL}")
@@ -127,7 +127,7 @@ def test_a_line_is_sent_if_another_profile_has_stored_the_variable(empty):
     assert empty.values == {"DATABASE_URL": NEW}
 
 
-def test_a_protected_input_is_unlocked_only_to_be_sent(empty, tmp_path):
+def test_protected_secret_in_a_composed_value_is_unlocked_by_push_but_not_by_push_check(empty, tmp_path):
     prompts = tmp_path / "prompts"
     pinentry = empty.bin / "pinentry"
     answer = f'case $line in GETPIN) echo >> {prompts}; echo "D {PASSPHRASE}";; esac'
@@ -145,7 +145,7 @@ def test_a_protected_input_is_unlocked_only_to_be_sent(empty, tmp_path):
     assert "old value of DATABASE_URL" in empty.fw("set DB_PASSWORD --profile production", stdin=NEW)
 
 
-def test_the_shell_changes_neither_a_value_nor_the_verdict(empty):
+def test_shell_variables_change_neither_the_pushed_values_nor_the_result_of_push_check(empty):
     shell = {"DB_HOST": "127.0.0.1", "DB_PASSWORD": NEW, "DATABASE_URL": "sqlite://"}
     _import(empty, DEVELOPMENT + URL, PRODUCTION)
     empty.fw(f"push {VERCEL}", env=shell)
@@ -159,7 +159,7 @@ def test_the_shell_changes_neither_a_value_nor_the_verdict(empty):
     assert empty.values["DB_PASSWORD"] == LIVE
 
 
-def test_a_composed_value_takes_no_setting_from_the_shell(empty):
+def test_push_builds_a_composed_value_from_the_manifests_default_and_ignores_the_shell(empty):
     empty.write_manifest(COMPOSED.format('default = "db.example"'))
     empty.fw("set PASSWORD --profile production", stdin=MAIL)
     assert "built from the inherited DB_HOST" in empty.fw(f"push {VERCEL}", env={"DB_HOST": "127.0.0.1"})
@@ -188,7 +188,7 @@ def test_shell_value_selected_with_only_replaces_an_inherited_one(empty):
     assert empty.plan("--check", 20, env={"KEY": LIVE}) == {"KEY": "environment", "OWN": "unchanged"}
 
 
-def test_development_secrets_do_not_fail_an_ordinary_project(empty):
+def test_push_succeeds_and_skips_secrets_that_only_development_or_staging_has(empty):
     files = {
         ".env.staging": f"STRIPE_SECRET_KEY={NEW}\nSTAGING_PASSWORD={MAIL}\n",
         ".env.example": "STRIPE_SECRET_KEY=\nDB_PASSWORD=\nSENTRY_AUTH_TOKEN=\nSMTP_PASSWORD=\n",
@@ -239,7 +239,7 @@ def test_plan_lists_an_undeclared_secret_referenced_in_a_dotenv_file(pushed):
     assert pushed.plan("--check")["PAY_SECRET"] == "dotenv"
 
 
-def test_a_rejected_name_fails_until_a_scope_leaves_it_out(empty):
+def test_push_fails_on_a_name_that_github_reserves_until_a_scope_excludes_it(empty):
     _import(empty, DEVELOPMENT, f"{PRODUCTION}{URL}GITHUB_CLIENT_SECRET={LIVE}\nAUTH=id:${{GITHUB_CLIENT_SECRET}}\n")
     line = "push github --profile production --yes"
     assert "leave it out with --scope" in empty.fw(f"{line} --dry-run", 22)
@@ -248,7 +248,7 @@ def test_a_rejected_name_fails_until_a_scope_leaves_it_out(empty):
     assert empty.values == SENT
 
 
-def test_a_line_does_not_reveal_a_withheld_secret(empty):
+def test_push_does_not_send_a_dotenv_line_that_references_a_deliver_never_secret(empty):
     _import(empty, DEVELOPMENT, PRODUCTION + URL)
     manifest = empty.root / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("DB_PASSWORD = {}", 'DB_PASSWORD = { deliver = "never" }'))

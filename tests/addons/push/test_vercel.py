@@ -10,11 +10,11 @@ pytestmark = pytest.mark.external
 
 
 @pytest.mark.parametrize("arguments", ["--git-branch feature", "--debug feature"])
-def test_a_branch_is_rejected(shop, arguments):
+def test_push_rejects_vercels_git_branch_argument(shop, arguments):
     assert "branch variables are not supported" in shop.fw(f"push {VERCEL} -- {arguments}", 2)
 
 
-def test_force_does_not_follow_a_relink(pushed):
+def test_push_fails_even_with_force_if_the_vercel_project_differs_from_the_last_push(pushed):
     message = pushed.fw(f"push {VERCEL} --force", ConflictError.exit_status, env={"VERCEL_PROJECT_ID": "blog"})
     assert "now leads to Vercel project blog, production" in message
 

@@ -17,7 +17,7 @@ from .project import LIVE, MAIL, NEW, PRODUCTION, VERCEL
 pytestmark = pytest.mark.external
 
 
-def test_worktrees_share_a_target_and_its_folder(shop):
+def test_push_in_a_second_worktree_reuses_the_recorded_target_and_its_subfolder(shop):
     (shop.root / "worker").mkdir()
     (shop.root / "worker/wrangler.toml").write_text('name = "shop"\n')
     git = "git -c user.name=Ada -c user.email=ada@example.com"
@@ -32,7 +32,7 @@ def test_worktrees_share_a_target_and_its_folder(shop):
 
 
 @pytest.mark.parametrize("line", ["rotate MAIL_PASSWORD --driver generated", "set MAIL_PASSWORD"])
-def test_other_commands_report_the_hosts_with_an_old_value(pushed, line):
+def test_set_rotate_and_status_warn_that_a_host_still_has_the_old_value(pushed, line):
     warning, calls = (
         "Vercel project shop, production (profile production) still has the old value of MAIL_PASSWORD",
         pushed.calls,
@@ -54,7 +54,7 @@ def test_import_suggests_fw_push(empty):
     assert "use fw push instead, as fw help push explains." in (empty.root / ".env.production").read_text()
 
 
-def test_export_has_the_settings_of_the_production_file(shop):
+def test_export_for_production_includes_the_non_secret_settings_of_its_dotenv_file(shop):
     assert "REGION=" in shop.fw("export --secrets --format dotenv --profile production")
 
 
@@ -66,13 +66,13 @@ def test_the_leak_checklist_reports_a_project_that_is_gone(pushed):
     )
 
 
-def test_a_restored_version_is_up_to_date_again(pushed):
+def test_push_check_passes_after_the_pushed_version_of_a_secret_is_restored(pushed):
     pushed.fw("set MAIL_PASSWORD --profile production", stdin=NEW)
     assert "old value" not in pushed.fw("restore MAIL_PASSWORD 1 --profile production")
     pushed.fw("push --check")
 
 
-def test_a_restored_backup_overwrites_nothing_on_the_host(pushed, tmp_path):
+def test_push_after_restoring_an_old_backup_keeps_the_newer_value_on_the_host(pushed, tmp_path):
     key, backup = tmp_path / "key", tmp_path / "backup.age"
     key.write_text(str(private := PrivateKey(bytes(range(32)))))
     pushed.fw(f"vault backup {backup} --to {private.public}")
@@ -84,7 +84,7 @@ def test_a_restored_backup_overwrites_nothing_on_the_host(pushed, tmp_path):
     assert pushed.values["MAIL_PASSWORD"] == NEW
 
 
-def test_a_protected_value_is_unlocked_only_to_be_sent(shop, tmp_path):
+def test_push_asks_for_the_passphrase_only_if_it_must_send_a_protected_value(shop, tmp_path):
     prompts, pinentry = tmp_path / "prompts", shop.bin / "pinentry"
     answer = f'case $line in GETPIN) echo >> {prompts}; echo "D {PASSPHRASE}";; esac'
     pinentry.write_text(f"#!/bin/sh\necho OK\nwhile read -r line; do {answer}; echo OK; done\n")
@@ -106,7 +106,7 @@ def test_a_protected_value_is_unlocked_only_to_be_sent(shop, tmp_path):
     assert shop.values == PRODUCTION | {"MAIL_PASSWORD": NEW}
 
 
-def test_the_team_file_keeps_its_profiles_apart(shop, tmp_path):
+def test_push_sends_only_the_selected_profiles_values_from_the_team_file(shop, tmp_path):
     """A member who has no values of their own pushes the team's."""
     for line in ("team init ada", "allow"):
         shop.fw(line)

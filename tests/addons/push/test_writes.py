@@ -51,7 +51,7 @@ def test_a_push_without_yes_needs_the_users_consent(shop, reply, status):
     ("stamps", "name", "status"),
     [("times", "KEY", ConflictError.exit_status), ("names", "KEY", ConflictError.exit_status), ("times", "MAIL", 0)],
 )
-def test_a_change_on_the_host_during_the_question_is_kept(shop, stamps, name, status):
+def test_push_keeps_a_value_that_is_set_on_the_host_during_the_confirmation_prompt(shop, stamps, name, status):
     shop.set_stamps(stamps)
     shop.declare("KEY = {}\nMAIL = {}\nUPDATED = {}")
     shop.store(updated="u")
@@ -84,7 +84,7 @@ def test_change_that_the_host_does_not_support_is_skipped(shop, monkeypatch, che
     assert shop.host.items() <= PUSHED.items()
 
 
-def test_the_plan_shows_a_harmless_change_and_an_exposed_value(shop, monkeypatch):
+def test_push_plan_notes_values_that_the_host_will_trim_and_warns_of_exposed_secrets(shop, monkeypatch):
     shop.push("--only KEY")
     shop.store(key="new")
     monkeypatch.setattr(MemoryHost, "describe_loss", lambda *_: "trimmed")
@@ -127,7 +127,7 @@ def test_a_write_that_the_host_ignores_fails_and_is_repeated(shop, stamps, actio
         ("nothing", "late", "update"),
     ],
 )
-def test_the_old_value_is_sent_again_after_an_unconfirmed_write(shop, stamps, fault, action):
+def test_push_resends_the_restored_old_value_after_an_unconfirmed_write_of_a_new_one(shop, stamps, fault, action):
     shop.set_stamps(stamps)
     shop.push()
     shop.store(key="new")
@@ -140,7 +140,7 @@ def test_the_old_value_is_sent_again_after_an_unconfirmed_write(shop, stamps, fa
 
 @pytest.mark.parametrize("fault", ["deny", "late"])
 @pytest.mark.parametrize("is_new", [True, False])
-def test_a_failed_write_does_not_allow_overwriting_later(shop, fault, is_new):
+def test_push_after_a_failed_write_does_not_overwrite_a_value_since_set_on_the_host(shop, fault, is_new):
     shop.push("--only KEY" if is_new else "")
     shop.store(key="new", mail="new")
     shop.faults["MAIL"] = fault
@@ -165,7 +165,7 @@ def test_prune_fails_unless_the_host_confirms_the_deletion(shop, stamps):
 
 
 @pytest.mark.parametrize("case", ["force", "foreign", "unconfirmed", "protected"])
-def test_unchanged_digest_confirms_a_write_of_the_same_value(shop, case):
+def test_rewriting_the_same_value_counts_as_confirmed_if_the_hosts_digest_is_unchanged(shop, case):
     shop.set_stamps("digests")
     shop.push()
     if case == "protected":
@@ -188,7 +188,7 @@ def test_unchanged_digest_confirms_a_write_of_the_same_value(shop, case):
         ("nothing", 2, [[True, True], [True, True]]),
     ],
 )
-def test_each_write_is_on_record_before_it_is_made(shop, monkeypatch, stamps, checkpoints, expected):
+def test_push_records_each_write_as_an_attempt_before_sending_it(shop, monkeypatch, stamps, checkpoints, expected):
     def send(call, changes):
         attempts.append([each.is_attempt for each in shop.records[0].secrets.values()])
         return original(call, changes)
@@ -212,7 +212,7 @@ def test_record_drops_a_secret_only_when_it_is_gone_locally_and_on_the_host(shop
     assert list(shop.records[0].secrets) == ["KEY", "MAIL"]
 
 
-def test_the_record_has_the_secrets_that_the_host_keeps(shop):
+def test_push_record_lists_secrets_skipped_over_a_host_conflict_until_they_are_overwritten(shop):
     shop.declare("KEY = {}\nMAIL = {}\nLOCAL = {}\nLARGE = {}\nOLD = {}")
     shop.store(DEVELOPMENT, local="l")
     shop.store(old="o")
@@ -231,7 +231,7 @@ def test_the_record_has_the_secrets_that_the_host_keeps(shop):
     assert not shop.records[0].skipped
 
 
-def test_skipped_mark_is_cleared_once_the_hosts_value_is_restored_or_deleted(shop):
+def test_push_record_stops_listing_a_secret_as_skipped_once_the_host_conflict_is_gone(shop):
     shop.set_stamps("digests")
     shop.push("--only KEY")
     shop.host |= dict.fromkeys(PUSHED, "theirs")
@@ -250,7 +250,7 @@ def test_skipped_mark_is_cleared_once_the_hosts_value_is_restored_or_deleted(sho
         ("skip", 22, ["key", "other"]),
     ],
 )
-def test_the_record_has_each_entry_that_the_host_may_have(shop, case, status, entries):
+def test_push_record_keeps_a_variables_old_store_entry_until_the_new_value_is_confirmed(shop, case, status, entries):
     shop.push()
     shop.declare('KEY = { name = "other" }\nMAIL = {}')
     shop.store(other="k" if case == "same" else "o")
@@ -273,7 +273,9 @@ def test_the_record_has_each_entry_that_the_host_may_have(shop, case, status, en
         (".", None, "old", False),
     ],
 )
-def test_journal_adopts_a_sibling_targets_write_only_if_it_is_current(folder, listing, fingerprint, is_adopted):
+def test_push_adopts_a_write_by_another_target_at_the_same_destination_only_if_still_current(
+    folder, listing, fingerprint, is_adopted
+):
     journal = PushJournal(None, make_record("."), [make_record(folder, KEY="old")])
     journal.adopt_sibling_writes({"KEY": PushedSecret(fingerprint, None, "")} if fingerprint else {}, listing)
     assert bool(journal.secrets) == is_adopted
@@ -283,7 +285,9 @@ def test_journal_adopts_a_sibling_targets_write_only_if_it_is_current(folder, li
     ("folder", "written", "expected"),
     [(".", "new", "new"), (".", None, None), ("api", "old", "old"), ("api", "new", UNKNOWN), ("api", None, UNKNOWN)],
 )
-def test_write_updates_or_invalidates_the_record_of_a_sibling_target(tmp_path, folder, written, expected):
+def test_push_updates_or_invalidates_the_record_of_another_target_at_the_same_destination(
+    tmp_path, folder, written, expected
+):
     records = PushRecords(str(tmp_path / "pushes.json"))
     sibling = make_record(folder, "--debug", KEY="old", MAIL="kept")
     change = written and PushedSecret(written, "2", "profile")
@@ -299,7 +303,7 @@ def make_record(folder, *arguments, **fingerprints):
     return PushRecord(PushTarget("github", folder, (), "", arguments), "", "", None, is_complete=True, secrets=secrets)
 
 
-def test_a_target_that_cannot_be_read_does_not_stop_the_others(shop):
+def test_invalid_value_for_one_target_does_not_stop_the_push_to_the_other_targets(shop):
     shop.push("--only MAIL -- --to=blog")
     shop.push("--only KEY")
     shop.declare('KEY = {}\nMAIL = { type = "int" }')
@@ -308,7 +312,7 @@ def test_a_target_that_cannot_be_read_does_not_stop_the_others(shop):
     assert shop.host == PUSHED | {"KEY": "new"}
 
 
-def test_a_host_that_fails_does_not_stop_the_others(shop):
+def test_denied_write_for_one_target_does_not_stop_the_push_to_the_other_targets(shop):
     shop.push("--only MAIL -- --to=blog")
     shop.push("--only KEY")
     shop.store(key="new", mail="new")

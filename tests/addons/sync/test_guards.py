@@ -68,7 +68,7 @@ def test_a_transfer_discards_a_value_only_with_force_or_prune(source, target, ve
         assert [transfer.is_held_when_older("update") for transfer in transfers] == [True, False, True, False]
 
 
-def test_unreadable_and_rotating_secrets_are_held_back(machine):
+def test_sync_skips_secrets_that_are_unreadable_or_being_rotated(machine):
     assert not compare(SideState(unreadable=True), OLD).will_apply
     assert compare(OLD, ProtectedState(unreadable=True)).held == merging.PROTECTED
     assert merging.hold_back([compare(OLD, THEIRS)], machine.pairing, SyncConsent(), (), ["a"], 1)[0].held
@@ -81,14 +81,14 @@ def test_resolve_conflict_affects_only_conflicts_and_propagates_deletions():
     assert merging.resolve_conflict(compare(OURS, THEIRS), SyncConsent(newer=["a"]), {"a": 1}, {"a": 1}).held
 
 
-def test_a_variable_with_two_spellings_is_not_pushed():
+def test_sync_skips_a_variable_that_is_stored_under_two_spellings_of_its_name():
     project = spellings.ProjectNames({"a": "A"}, {"a": "A"})
     twins = spellings.pair_spellings(project, SideNames(["a", "A"]), SideNames([]), {}).twins
     assert spellings.withhold_duplicates(merging.merge({"a": OURS}, {}, {}), twins)[0].held
 
 
 @pytest.mark.parametrize("changed", ["source", "target", "nothing is written"])
-def test_a_store_without_revisions_is_checked_before_and_after_a_write(tmp_path, changed):
+def test_sync_detects_concurrent_changes_and_lost_writes_in_a_store_without_revisions(tmp_path, changed):
     other = UnversionedStore()
     machine = Machine(tmp_path / "home", other)
     fill(machine.store, {"a": "planned"})
@@ -103,7 +103,7 @@ def test_a_store_without_revisions_is_checked_before_and_after_a_write(tmp_path,
     assert held(other) == ({"a": "meanwhile"} if changed == "target" else {})
 
 
-def test_an_interrupted_undo_must_be_finished_first(machine, other):
+def test_sync_fails_until_an_interrupted_sync_undo_is_finished(machine, other):
     for value in ("1", "2"):
         fill(machine.store, {"a": value})
         machine.apply()
@@ -116,7 +116,7 @@ def test_an_interrupted_undo_must_be_finished_first(machine, other):
     assert (machine.undo(), held(other), machine.undo(), held(other)) == ({"a": True}, {"a": "1"}, {"a": True}, {})
 
 
-def test_equal_values_and_deletions_are_remembered(machine, other):
+def test_sync_records_equal_values_and_deletions_so_later_edits_are_not_conflicts(machine, other):
     for store in (machine.store, other):
         fill(store, {"a": "1", "b": "1"})
     machine.apply()
@@ -167,7 +167,7 @@ def test_a_sync_needs_trust_and_consent(secrets):
 @pytest.mark.external
 @pytest.mark.parametrize("error", [errors.TooLongError("example"), errors.UnavailableError("example")])
 @pytest.mark.parametrize("line", ["store sync", "team push OURS", "team push OURS --dry-run"])
-def test_a_failed_write_is_no_success(secrets, line, error):
+def test_sync_and_team_push_exit_with_the_stores_error_if_a_write_is_rejected(secrets, line, error):
     if "team" in line:
         declare("")
         fw("team init alice")
@@ -220,12 +220,12 @@ def test_team_push_rejects_ambiguous_options_and_names(secrets):
     assert "more than one name" in fw("team push OURS --force").err
 
 
-def test_value_synced_more_than_once_does_not_identify_a_common_state():
+def test_find_common_state_ignores_a_value_that_was_synced_more_than_once():
     first, second = ({"a": SyncedState(text, text, text)} for text in ("old", "ours"))
     assert history.find_common_state([first, second], first, {"a": OLD}, {"a": THEIRS}, history.RunsSeen(None, 2)) == {}
 
 
-def test_only_a_pull_by_name_restores_a_deleted_copy():
+def test_pull_restores_a_locally_deleted_secret_only_if_the_secret_is_named():
     assert Transfer(is_push=False, is_named=True).judge_change(compare(ABSENT, OLD)) == "add"
     assert Transfer(is_push=False).judge_change(compare(ABSENT, OLD)) == "behind"
     assert Transfer(is_push=False, is_named=True).judge_change(compare(OURS, OLD)) == "behind"
@@ -235,7 +235,7 @@ def test_only_a_pull_by_name_restores_a_deleted_copy():
     ("is_override", "is_outdated", "push", "pull"),
     [(False, False, "conflict", "conflict"), (True, False, "update", "behind"), (False, True, "behind", "update")],
 )
-def test_override_and_outdated_flags_affect_only_conflicts(is_override, is_outdated, push, pull):
+def test_judge_change_uses_is_override_and_is_outdated_only_to_resolve_conflicts(is_override, is_outdated, push, pull):
     known = {"is_override": is_override, "is_outdated": is_outdated}
     assert Transfer(is_push=True).judge_change(compare(OURS, THEIRS), **known) == push
     assert Transfer(is_push=False).judge_change(compare(OURS, THEIRS), **known) == pull
@@ -248,7 +248,7 @@ def test_an_entry_that_others_maintain_is_overwritten_only_with_adopt(machine, a
     assert change.will_apply is is_written
 
 
-def test_an_entry_that_an_undone_import_removed_is_not_deleted_on_the_remote(machine, monkeypatch):
+def test_sync_pulls_back_an_entry_removed_by_import_undo_instead_of_deleting_the_remote_copy(machine, monkeypatch):
     fill(machine.store, {"released": "1", "deleted": "1", "set-again": "1"})
     machine.apply()
     fill(machine.store, {"released": None, "deleted": None, "set-again": "2"})

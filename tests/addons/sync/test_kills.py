@@ -54,7 +54,7 @@ def test_undo_of_a_sync_killed_before_any_change_keeps_the_previous_sync(machine
     assert held(other) == {}
 
 
-def test_nothing_is_read_if_nothing_has_changed(
+def test_sync_plan_reads_no_secret_value_if_neither_store_has_changed(
     tmp_path: Path, company: OpenBaoStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     machine = Machine(tmp_path / "home", company)

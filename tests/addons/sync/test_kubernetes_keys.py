@@ -97,7 +97,9 @@ def test_project_reads_and_writes_a_secret_keyed_by_variable_names(
 
 
 @pytest.mark.parametrize("words", [("migrate", ".env", "--all"), ("import", "--all")], ids=lambda each: each[0])
-def test_a_dotenv_file_adds_no_second_key(command: CommandLine, live: LiveSecret, words: tuple[str, ...]) -> None:
+def test_import_and_migrate_reuse_the_existing_key_of_a_kubernetes_secret(
+    command: CommandLine, live: LiveSecret, words: tuple[str, ...]
+) -> None:
     command.env["FACTORYWAGER_STORE"] = "k8s"
     fw = VariableProject(command, "live")
     if words[0] == "import":
@@ -107,7 +109,7 @@ def test_a_dotenv_file_adds_no_second_key(command: CommandLine, live: LiveSecret
     assert (live.read(), fw.read_variables()) == ({"DB_PASSWORD": "old", "API_TOKEN": "token"}, "old token")
 
 
-def test_key_pulled_under_its_stored_name_is_still_matched(
+def test_sync_updates_the_existing_key_if_an_earlier_sync_pulled_it_under_the_raw_name(
     command: CommandLine, live: LiveSecret, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     fw = VariableProject(command, "live", _SYNC)
@@ -118,7 +120,9 @@ def test_key_pulled_under_its_stored_name_is_still_matched(
     assert live.read() == {"DB_PASSWORD": "new"}
 
 
-def test_an_earlier_push_keeps_its_key(command: CommandLine, live: LiveSecret, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sync_keeps_using_the_lowercase_key_that_an_earlier_sync_pushed(
+    command: CommandLine, live: LiveSecret, monkeypatch: pytest.MonkeyPatch
+) -> None:
     fw = VariableProject(command, "live", _SYNC)
     fw("set", "API_TOKEN", value="1")
     _sync_by_stored_names(command, monkeypatch)
@@ -130,7 +134,7 @@ def test_an_earlier_push_keeps_its_key(command: CommandLine, live: LiveSecret, m
     assert live.read() == {"DB_PASSWORD": "old", "api-token": "2"}
 
 
-def test_both_spellings_keep_their_values(
+def test_sync_keeps_both_values_and_warns_if_a_variable_is_stored_under_two_spellings(
     command: CommandLine, live: LiveSecret, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     fw = VariableProject(command, "live", _SYNC)

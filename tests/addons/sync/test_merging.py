@@ -19,7 +19,9 @@ from factorywager.stores.vault.store import VaultStore
 from .machines import ALL, SERVICE, Machine, fill, held
 
 
-def test_first_sync_overwrites_nothing(machine: Machine, other: VaultStore) -> None:
+def test_first_sync_copies_missing_entries_and_reports_differing_values_as_conflicts(
+    machine: Machine, other: VaultStore
+) -> None:
     fill(machine.store, {"same": "1", "here": "2", "both": "ours"})
     fill(other, {"same": "1", "there": "3", "both": "theirs"})
     assert machine.actions() == {"here": "push", "there": "pull", "both": "conflict"}
@@ -30,7 +32,7 @@ def test_first_sync_overwrites_nothing(machine: Machine, other: VaultStore) -> N
 
 
 @pytest.mark.parametrize("wins", ["here", "there"])
-def test_a_conflict_is_settled_by_name(machine: Machine, other: VaultStore, wins: str) -> None:
+def test_here_and_there_options_resolve_only_the_named_conflict(machine: Machine, other: VaultStore, wins: str) -> None:
     fill(machine.store, {"one": "ours", "two": "ours"})
     fill(other, {"one": "theirs", "two": "theirs"})
     machine.apply(SyncConsent(**{wins: ["one"]}))  # type: ignore[arg-type]
@@ -49,7 +51,7 @@ def test_conflict_options_reject_unknown_or_repeated_names(machine: Machine, oth
     assert (machine.entries(), held(other)) == ({"one": "ours"}, {"one": "theirs"})
 
 
-def test_changes_go_both_ways(machine: Machine, other: VaultStore) -> None:
+def test_sync_applies_updates_and_deletions_in_both_directions(machine: Machine, other: VaultStore) -> None:
     fill(machine.store, {"a": "1", "b": "1", "c": "1", "d": "1"})
     machine.apply()
     fill(machine.store, {"a": "2", "c": None})
@@ -60,7 +62,9 @@ def test_changes_go_both_ways(machine: Machine, other: VaultStore) -> None:
     assert machine.actions() == {}
 
 
-def test_deletions_need_prune_and_bulk_deletions_need_their_count(machine: Machine, other: VaultStore) -> None:
+def test_sync_deletes_only_with_prune_and_bulk_deletes_only_if_the_count_is_confirmed(
+    machine: Machine, other: VaultStore
+) -> None:
     fill(machine.store, {f"n{at}": "1" for at in range(6)})
     machine.apply()
     fill(other, {f"n{at}": None for at in range(4)})
@@ -72,7 +76,9 @@ def test_deletions_need_prune_and_bulk_deletions_need_their_count(machine: Machi
     assert machine.entries() == held(other) == {"n4": "1", "n5": "1"}
 
 
-def test_a_store_that_was_emptied_empties_no_other(machine: Machine, other: VaultStore) -> None:
+def test_sync_deletes_nothing_locally_without_the_deletions_option_if_the_remote_was_emptied(
+    machine: Machine, other: VaultStore
+) -> None:
     fill(machine.store, {"a": "1"})
     machine.apply()
     fill(other, {"a": None})
@@ -142,7 +148,7 @@ def test_changed_server_for_a_remote_is_treated_as_a_first_sync(tmp_path: Path) 
     assert moved.actions() == {"a": "conflict", "b": "delete-here"}
 
 
-def test_a_run_is_undone_except_for_what_was_changed_since(machine: Machine, other: VaultStore) -> None:
+def test_sync_undo_reverts_the_last_sync_except_for_entries_changed_since(machine: Machine, other: VaultStore) -> None:
     fill(machine.store, {"a": "1", "b": "1", "c": "1"})
     machine.apply()
     fill(machine.store, {"a": "2", "new": "1"})

@@ -298,7 +298,7 @@ def test_sync_invariants_hold_for_random_change_and_restore_histories(monkeypatc
             history(Path(place), meanwhile)
 
 
-def test_a_value_that_came_back_after_the_copy_is_not_overwritten(copies: Copies) -> None:
+def test_edit_in_a_restored_store_conflicts_if_the_remote_value_changed_and_changed_back(copies: Copies) -> None:
     for number, value in enumerate("121"):
         fill(copies.other, {"a": value})
         copies.machine.apply()

@@ -1,4 +1,4 @@
-"""Wishes of users beyond the merge: the newer value, renames as renames, and no surprise about rights."""
+"""Sync features beyond merging: preferring the newer value, showing renames, and reporting missing permissions."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def test_plan_shows_a_delete_and_add_of_one_value_as_a_rename(machine: Machine, 
     assert machine.entries() == held(other) == {"new": "1", "moved": "3"}
 
 
-def test_the_old_name_stays_if_the_new_one_cannot_be_written(
+def test_sync_of_a_rename_keeps_the_old_remote_entry_if_writing_the_new_name_fails(
     machine: Machine, other: VaultStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     fill(machine.store, {"old": "1"})
@@ -137,7 +137,7 @@ def test_saved_plan_is_applied_only_with_its_original_options(command: CommandLi
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_a_person_sees_the_rename_and_settles_the_conflict(command: CommandLine) -> None:
+def test_sync_plan_prints_a_rename_and_the_here_option_resolves_a_later_conflict(command: CommandLine) -> None:
     def do(*words: str, value: str = "") -> str:
         done = command(*words, stdin=value.encode())
         assert done.status == 0, done.err

@@ -146,7 +146,9 @@ def test_another_aws_account_gets_a_first_sync_after_an_upgrade(laptop, developm
     laptop.expect_first_sync()
 
 
-def test_the_account_is_known_after_a_sync_that_filled_it(laptop, moto, development, production):
+def test_switching_aws_accounts_is_detected_even_if_the_first_account_started_empty(
+    laptop, moto, development, production
+):
     Account(moto, laptop, "333333333333", None).log_in("work")
     for name, value in _DEVELOPMENT.items():
         laptop(f"set {name}", value)
@@ -231,7 +233,7 @@ def test_another_key_vault_gets_a_first_sync_if_its_secrets_date_from_the_same_s
         laptop.expect_first_sync()
 
 
-def test_openbao_is_known_at_a_new_address_and_another_namespace_is_not(laptop, server: Development):
+def test_sync_state_survives_a_new_openbao_address_but_resets_for_another_namespace(laptop, server: Development):
     server.cli("namespace", "create", laptop.service)
     server.cli("secrets", "enable", f"-namespace={laptop.service}", "-path=secret", "kv-v2")
     for namespace, values in (("", _DEVELOPMENT), (laptop.service, _PRODUCTION)):
@@ -273,7 +275,9 @@ def test_another_kubectl_context_gets_a_first_sync(laptop, api_server: ApiServer
 
 
 @pytest.mark.parametrize("is_upgrade", [False, True])
-def test_a_second_profile_is_refused_even_if_the_remote_has_changed(laptop, development, is_upgrade):
+def test_sync_rejects_a_second_profile_for_one_remote_even_if_the_remote_values_changed(
+    laptop, development, is_upgrade
+):
     _sync_as_version_1_8_2(laptop) if is_upgrade else laptop("store sync")
     changed = {"API_KEY": "changed"}
     development.write(changed)
@@ -282,7 +286,7 @@ def test_a_second_profile_is_refused_even_if_the_remote_has_changed(laptop, deve
     assert development.read() == changed
 
 
-def test_a_second_profile_is_refused_if_a_teammate_has_synced_the_first(laptop, development):
+def test_sync_rejects_a_second_profile_if_the_remote_holds_the_first_profiles_values(laptop, development):
     development.write({"API_KEY": "equal"})
     laptop("set API_KEY", "equal")
     laptop("set DB_PASSWORD --profile production", "production")
@@ -309,7 +313,7 @@ def test_two_profiles_may_pull_from_one_remote(laptop):
     laptop("store sync --profile production")
 
 
-def test_profiles_do_not_mix_if_the_remote_has_no_service(laptop, server: Development):
+def test_sync_keeps_profiles_apart_on_a_remote_declared_without_a_service(laptop, server: Development):
     laptop.export({"BAO_ADDR": server.address, "BAO_TOKEN": TOKEN})
     laptop.declare("openbao")
     laptop("set API_KEY", "development")

@@ -11,7 +11,7 @@ from harness.terminal import at_terminal
 
 
 @pytest.mark.external
-def test_only_a_terminal_gets_the_local_time(command: CommandLine) -> None:
+def test_sync_status_prints_local_time_on_a_terminal_and_iso_8601_otherwise(command: CommandLine) -> None:
     manifest = '[project]\nname = "p"\n[secrets.KEY]\n[sync.copy]\nstore = "vault"\nservice = "other"\n'
     (command.directory / "factorywager.toml").write_text(manifest)
     for words in (("allow",), ("set", "KEY"), ("store", "sync", "copy")):

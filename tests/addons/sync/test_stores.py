@@ -76,7 +76,9 @@ def machine(tmp_path: Path, shared: Store) -> Machine:
     return Machine(tmp_path / "home", shared)
 
 
-def test_changes_go_both_ways_and_conflicts_stay(machine: Machine, shared: Store) -> None:
+def test_sync_applies_changes_in_both_directions_and_leaves_conflicts_until_resolved(
+    machine: Machine, shared: Store
+) -> None:
     fill(machine.store, {"same": "1", "ours": "1", "gone/here": "1", "gone there": "1", "both": "1"})
     fill(shared, {"same": "1", "theirs": "1"})
     assert machine.apply().failed == {}
@@ -97,7 +99,7 @@ def test_changes_go_both_ways_and_conflicts_stay(machine: Machine, shared: Store
     assert (held(shared)["both"], machine.actions()) == ("ours", {})
 
 
-def test_nothing_is_read_if_nothing_has_changed(
+def test_sync_plan_reads_no_unchanged_remote_value_if_the_store_has_revisions(
     machine: Machine, shared: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     fill(machine.store, {"one": "1", "two": "1"})
@@ -157,7 +159,7 @@ def test_remote_change_between_plan_and_apply_is_not_overwritten(machine: Machin
 
 
 @not_slow
-def test_a_run_is_undone(machine: Machine, shared: Store) -> None:
+def test_sync_undo_restores_updated_and_deleted_remote_entries(machine: Machine, shared: Store) -> None:
     fill(machine.store, {"a": "1", "b": "1"})
     machine.apply()
     fill(machine.store, {"a": "2", "b": None})
@@ -168,7 +170,7 @@ def test_a_run_is_undone(machine: Machine, shared: Store) -> None:
 
 
 @not_slow
-def test_a_killed_run_is_continued(machine: Machine, shared: Store) -> None:
+def test_next_sync_completes_a_sync_that_was_killed(machine: Machine, shared: Store) -> None:
     fill(machine.store, {"a": "1", "b": "1"})
     fill(shared, {"c": "1"})
     assert machine.apply_and_die(12)

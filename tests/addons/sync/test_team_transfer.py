@@ -94,7 +94,7 @@ def bob(alice: Member, tmp_path_factory: pytest.TempPathFactory) -> Member:
 
 
 @pytest.mark.smoke
-def test_changes_go_both_ways(alice: Member, bob: Member) -> None:
+def test_team_push_and_pull_each_transfer_changes_only_in_their_own_direction(alice: Member, bob: Member) -> None:
     bob("set API_TOKEN", "from-bob")
     assert "`fw team push API_TOKEN --force`" in bob("run -- true").err
     assert bob.transfer("pull") == {"API_TOKEN": "behind", "DB_PASSWORD": "add"}
@@ -113,7 +113,7 @@ def test_changes_go_both_ways(alice: Member, bob: Member) -> None:
     ("has_copy", "choice", "kept"),
     [(True, 0, "from-bob"), pytest.param(False, 1, "from-alice", marks=pytest.mark.smoke)],
 )
-def test_a_conflict_changes_nothing_until_it_is_decided(
+def test_team_push_and_pull_keep_both_conflicting_values_until_the_user_picks_one(
     alice: Member, bob: Member, has_copy: bool, choice: int, kept: str
 ) -> None:
     if has_copy:
@@ -141,7 +141,9 @@ def test_a_merge_conflict_is_resolved_by_variable_name(alice: Member, bob: Membe
 
 
 @pytest.mark.smoke
-def test_a_deletion_needs_a_name_and_prune_and_is_not_reverted(alice: Member, bob: Member) -> None:
+def test_team_deletion_needs_the_name_and_prune_option_and_a_teammates_push_does_not_undo_it(
+    alice: Member, bob: Member
+) -> None:
     bob("team pull")
     alice("delete API_TOKEN --undeclare")
     output = alice("team push").err
@@ -177,7 +179,7 @@ def test_personal_and_undeclared_secrets_are_not_pushed(alice: Member) -> None:
 
 
 @pytest.mark.smoke
-def test_an_app_is_suggested_until_its_secrets_are_pushed(alice: Member) -> None:
+def test_team_push_lists_a_monorepo_app_as_not_pushed_until_its_secrets_are_pushed(alice: Member) -> None:
     (alice.clone / "web").mkdir()
     alice.append(f"WEB_TOKEN=web-{OLD}\n", "web/.env")
     alice("import web/.env")
@@ -200,7 +202,9 @@ def test_a_profile_is_pushed_only_when_selected(alice: Member) -> None:
     assert (alice.read("team"), alice.read("team --profile staging")) == (OLD, "newer")
 
 
-def test_an_inherited_copy_does_not_hide_the_value_of_a_profile(alice: Member, bob: Member) -> None:
+def test_profiles_team_value_wins_over_a_local_copy_inherited_from_the_default_profile(
+    alice: Member, bob: Member
+) -> None:
     alice.append("\n[profiles.staging]\ninherits = ['default']\n")
     alice("set API_TOKEN --profile staging", "staging-value")
     alice("team push API_TOKEN --profile staging")
@@ -221,7 +225,7 @@ def test_an_inherited_copy_does_not_hide_the_value_of_a_profile(alice: Member, b
 
 
 @pytest.mark.smoke
-def test_a_script_pushes_only_named_secrets_or_those_of_a_trusted_manifest(alice: Member) -> None:
+def test_noninteractive_team_push_requires_secret_names_or_a_trusted_manifest(alice: Member) -> None:
     before = (alice.clone / "factorywager.team").read_bytes()
     assert "would push API_TOKEN, DB_PASSWORD" in alice("team push", status=2).err
     alice("deny")
@@ -235,7 +239,7 @@ def test_a_script_pushes_only_named_secrets_or_those_of_a_trusted_manifest(alice
     assert alice.transfer("push --dry-run") == {"DB_PASSWORD": "add"}
 
 
-def test_a_script_pulls_only_named_secrets_or_those_of_a_trusted_manifest(bob: Member) -> None:
+def test_noninteractive_team_pull_requires_secret_names_or_a_trusted_manifest(bob: Member) -> None:
     bob("deny")
     bob("team pull", status=4)
     assert bob.transfer("pull API_TOKEN") == {"API_TOKEN": "add"}
@@ -276,7 +280,7 @@ def test_a_forced_pull_can_be_undone(alice: Member) -> None:
 
 
 @pytest.mark.smoke
-def test_the_manifest_s_remote_does_not_redirect_a_push(alice: Member) -> None:
+def test_team_push_writes_to_the_team_file_even_if_the_manifest_syncs_with_another_store(alice: Member) -> None:
     file = alice.clone / "factorywager.toml"
     file.write_text(file.read_text().replace('store = "team"', 'store = "vault"\nservice = "elsewhere"'))
     alice("allow")
@@ -327,7 +331,7 @@ def test_a_dry_run_and_a_declined_plan_change_nothing(alice: Member) -> None:
 
 
 @pytest.mark.smoke
-def test_a_value_that_changes_during_the_question_is_not_overwritten(alice: Member) -> None:
+def test_team_push_keeps_a_team_value_that_changes_during_the_confirmation_prompt(alice: Member) -> None:
     terminal = at_terminal(alice.command, "team", "push")
     terminal.expect("Push 2 changes")
     alice("set API_TOKEN --store team", "meanwhile")
@@ -346,11 +350,11 @@ def test_a_terminal_shows_each_change_once(alice: Member, words: tuple[str, str]
     assert alice.read("team") == OLD
 
 
-def test_a_sync_without_skipped_secrets_has_no_column_for_them(alice: Member) -> None:
+def test_sync_apply_prints_only_name_and_change_columns_if_no_secret_is_skipped(alice: Member) -> None:
     assert alice("sync apply").out.split() == b"NAME CHANGE API_TOKEN push DB_PASSWORD push".split()
 
 
-def test_only_the_list_is_a_table_at_a_terminal(alice: Member, bob: Member) -> None:
+def test_team_list_prints_a_table_while_team_add_and_remove_print_sentences(alice: Member, bob: Member) -> None:
     key = bob("team key").out.decode().strip()
     screens = []
     for line in ("remove bob", "list", f"add robert-the-second {key}"):

@@ -24,13 +24,13 @@ pytestmark = pytest.mark.external
 _NAMES = ProjectNames({"db-password": "DB_PASSWORD"}, {"db-password": "DB_PASSWORD"})
 
 
-def test_spellings_that_were_synced_separately_have_no_common_state() -> None:
+def test_pair_spellings_drops_the_sync_state_of_two_spellings_that_were_synced_separately() -> None:
     known = {"db-password": SyncedState("new", "1", "1"), "DB_PASSWORD": SyncedState("old", "1", "1")}
     found = pair_spellings(_NAMES, SideNames(["db-password"]), SideNames(["DB_PASSWORD"]), known)
     assert (found.known, found.there) == ({}, {"db-password": "DB_PASSWORD"})
 
 
-def test_an_entry_that_the_manifest_names_has_no_other_spelling(command: CommandLine) -> None:
+def test_variable_with_an_explicit_entry_name_ignores_an_entry_named_like_the_variable(command: CommandLine) -> None:
     fw = VariableProject(command, "shop", 'name = "staging-token"\n')
     fw("set", "DB_PASSWORD", value="a")
     with Secrets(service="shop") as secrets:  # `fw set` would write the entry that the manifest names
@@ -39,7 +39,7 @@ def test_an_entry_that_the_manifest_names_has_no_other_spelling(command: Command
 
 
 @pytest.mark.long
-def test_undeclared_names_are_paired_but_not_respelled(command: CommandLine) -> None:
+def test_sync_matches_spellings_of_undeclared_names_without_renaming_either_entry(command: CommandLine) -> None:
     fw = VariableProject(command, "shop", '[sync.other]\nstore = "vault"\nservice = "other"\nprefix = "APP_"\n')
     fw("set", "--service", "shop", "smtp-key", value="ours")
     fw("set", "--service", "other", "APP_SMTP_KEY", value="theirs")
@@ -75,7 +75,7 @@ def _serve(make: Callable[[Path], Place], command: CommandLine, home: Path) -> I
     ],
     ids=lambda value: value.__name__.removeprefix("start") if callable(value) else None,
 )
-def test_the_existing_name_is_updated(
+def test_sync_updates_a_cloud_secret_under_its_existing_name_instead_of_adding_a_duplicate(
     command: CommandLine,
     tmp_path: Path,
     store: str,
@@ -107,7 +107,7 @@ def test_the_existing_name_is_updated(
 
 
 @pytest.mark.long
-def test_a_json_secret_in_aws_is_a_service(command: CommandLine, tmp_path: Path) -> None:
+def test_sync_treats_the_fields_of_an_aws_json_secret_as_separate_secrets(command: CommandLine, tmp_path: Path) -> None:
     with _serve(start_aws, command, tmp_path) as place:
         aws = place.server.client("secretsmanager")
         aws.create_secret(Name="prod/web", SecretString=json.dumps({"DB_PASSWORD": "old", "port": 5432}))

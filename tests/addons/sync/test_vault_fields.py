@@ -118,7 +118,9 @@ def test_concurrent_writers_lose_no_field(server: Development, web: str) -> None
     assert _read(server, web) == {"DB_PASSWORD": "a", "API_TOKEN": "b"} | {name: name for name in names}
 
 
-def test_a_secret_at_its_own_path_stays_there(server: Development, command: CommandLine, web: str) -> None:
+def test_secret_at_its_own_path_takes_precedence_over_a_field_of_the_same_name(
+    server: Development, command: CommandLine, web: str
+) -> None:
     server.cli("kv", "put", f"secret/{web}/API_TOKEN", "value=beside")
     fw = VariableProject(command, web, _SYNC)
     assert "the field API_TOKEN" in fw("sync", "apply").err

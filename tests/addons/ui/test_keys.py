@@ -177,7 +177,7 @@ def _render(rows: list[ListRow], width: int) -> list[str]:
 
 @pytest.mark.parametrize("width", [45, 58, 64, 78])
 @pytest.mark.parametrize("is_leaked", [False, True])
-def test_long_names_are_neither_cut_nor_joined(width: int, is_leaked: bool) -> None:
+def test_long_secret_names_are_shown_in_full_and_apart_from_the_next_column(width: int, is_leaked: bool) -> None:
     variables = {Ref(SHOP, name.lower().replace("_", "-")): name for name in _VARIABLES}
     reason = "leaked on 2026-11-29 (packages/web/src/app/api/webhooks/stripe/route.test.ts:118)"
     found = overview(
@@ -213,7 +213,7 @@ def test_split_fix_ignores_commands_that_are_only_quoted_in_the_detail() -> None
 
 
 @pytest.mark.long
-def test_the_services_fill_their_pane_after_the_terminal_is_widened() -> None:
+def test_services_pane_shows_its_full_label_after_the_terminal_is_widened() -> None:
     app = screen()
 
     async def test(pilot: Pilot[Any]) -> None:

@@ -237,7 +237,7 @@ def test_a_crash_shows_no_value(capfd: pytest.CaptureFixture[str]) -> None:
     assert VALUE not in said.out + said.err
 
 
-def test_rows_stay_aligned_over_time() -> None:
+def test_secret_that_expires_soon_is_counted_as_needing_attention() -> None:
     """An entry that expires soon is marked also where nothing else is wrong."""
     infos = [Info(SHOP, "token", "vault", NOW, NOW, NOW + timedelta(days=1))]
     app = screen(overview(entries=infos, leaked={}, refused=[], unused={}))
@@ -293,7 +293,7 @@ def test_refresh_recovers_after_the_store_was_unavailable(tmp_path: Path, monkey
         driven(app, test)
 
 
-def test_a_protected_secret_is_marked(command: CommandLine) -> None:
+def test_list_labels_only_passphrase_protected_secrets_as_protected(command: CommandLine) -> None:
     for name in ("guarded", "plain"):
         assert command("set", name, stdin=b"example value").status == 0
     with closing(VaultStore()) as store:

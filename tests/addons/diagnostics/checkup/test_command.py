@@ -46,7 +46,9 @@ def test_checkup_changes_nothing_and_prints_no_secret(command: CommandLine, lapt
     assert _take_snapshot(laptop) == before
 
 
-def test_only_unprotected_secrets_are_counted(command: CommandLine, laptop: Path) -> None:
+def test_checkup_lists_only_stored_secrets_that_have_no_passphrase_protection(
+    command: CommandLine, laptop: Path
+) -> None:
     assert command("set", "open", "--service", "a", stdin=b"made-up").status == 0
     vault = VaultStore(command.env["FACTORYWAGER_HOME"])
     protect(vault, "a", "safe", "made-up")
@@ -57,7 +59,9 @@ def test_only_unprotected_secrets_are_counted(command: CommandLine, laptop: Path
 
 
 @pytest.mark.long
-def test_the_advice_works_for_a_file_whose_secret_is_protected(command: CommandLine, laptop: Path) -> None:
+def test_checkup_advice_clears_a_dotenv_file_whose_secret_is_already_stored_as_protected(
+    command: CommandLine, laptop: Path
+) -> None:
     (project := laptop / "shop").mkdir()
     (project / "factorywager.toml").write_text('[project]\nname = "shop"\nservice = "a"\n')
     (project / ".env").write_text(f"API_TOKEN={VALUE}\n")
@@ -86,7 +90,9 @@ def test_a_locked_store_is_reported(command: CommandLine, laptop: Path) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["it's $a (b) é", "new\nline\x1b"])
-def test_the_command_in_the_table_works_for_odd_paths(name: str, command: CommandLine, laptop: Path) -> None:
+def test_fix_command_printed_by_checkup_quotes_paths_with_special_characters(
+    name: str, command: CommandLine, laptop: Path
+) -> None:
     (laptop / name).mkdir()
     (laptop / name / ".env").write_text(f"API_TOKEN={VALUE}\n")
     fix = json.loads(command("checkup", "--json").out)["findings"][0]["command"]

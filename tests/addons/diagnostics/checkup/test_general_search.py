@@ -188,7 +188,9 @@ def test_public_values_and_other_peoples_files_are_no_findings(laptop: Path) -> 
     assert sorted(find_rows(laptop)) == []
 
 
-def test_settings_outside_the_home_directory_are_found(laptop: Path, tmp_path_factory: pytest.TempPathFactory) -> None:
+def test_checkup_finds_config_files_that_variables_locate_outside_the_home_directory(
+    laptop: Path, tmp_path_factory: pytest.TempPathFactory
+) -> None:
     away = tmp_path_factory.mktemp("away")
     write_files(away, {"config/doctl/config.yaml": "access-token: «a40»", "account.json": '{"client_secret": "«a24»"}'})
     variables = {"XDG_CONFIG_HOME": str(away / "config"), "GOOGLE_APPLICATION_CREDENTIALS": str(away / "account.json")}
@@ -196,7 +198,7 @@ def test_settings_outside_the_home_directory_are_found(laptop: Path, tmp_path_fa
 
 
 @pytest.mark.external  # git
-def test_only_the_users_own_files_of_a_clone_are_findings(laptop: Path) -> None:
+def test_checkup_ignores_secrets_that_other_authors_committed_to_a_cloned_repository(laptop: Path) -> None:
     write_files(laptop, {".gitconfig": "[user]\n\tname = Ada\n\temail = ada@shop.test"})
     committed = {".env": "API_TOKEN=«a32»", "deploy/key.pem": KEY, "tests/.env": "API_TOKEN=«a32»", "app.yml": "a: 1"}
     for name, author in (("theirs", "Bob <bob@shop.test>"), ("mine", "A. L. <Ada@shop.test>")):

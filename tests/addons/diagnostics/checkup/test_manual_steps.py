@@ -54,7 +54,7 @@ def run_line(command: CommandLine, line: str, given: str = "") -> subprocess.Com
         (".npm/old-npmrc", f"//npm.internal/:_authToken={VALUE}", "npm …", "NPM_TOKEN"),
     ],
 )
-def test_a_stored_secret_reaches_its_program_outside_a_project(
+def test_suggested_commands_store_a_secret_and_pass_it_to_a_program_outside_a_project(
     name: str, text: str, program: str, variable: str, command: CommandLine, laptop: Path
 ) -> None:
     """`printenv` stands in for the program."""
@@ -66,7 +66,7 @@ def test_a_stored_secret_reaches_its_program_outside_a_project(
     assert command("checkup").status == 0
 
 
-def test_deleting_the_listed_lines_cleans_a_history(command: CommandLine, laptop: Path) -> None:
+def test_checkup_passes_after_the_reported_shell_history_lines_are_deleted(command: CommandLine, laptop: Path) -> None:
     lines = ["ls", f"export API_TOKEN={VALUE}", "cd", f"mysql -p{VALUE}"]
     write_file(laptop / ".bash_history", "\n".join(lines))
     (listing,) = list_commands(command)
@@ -82,7 +82,7 @@ def test_suggested_protect_command_runs_as_printed(command: CommandLine, laptop:
     run_line(command, line.replace("SERVICE", "a.b").replace("NAME", "c") + " --dry-run")
 
 
-def test_rows_fit_and_each_note_is_printed_once(command: CommandLine, laptop: Path) -> None:
+def test_checkup_table_fits_80_columns_and_prints_each_note_once(command: CommandLine, laptop: Path) -> None:
     for name in (".config/doctl/config.yaml", ".config/hcloud/cli.toml", f".config/{'long' * 12}/config", ".zshrc"):
         write_file(laptop / name, f'api_token="{VALUE}"')
     write_file(laptop / ".config/gh/hosts.yml", f"github.com:\n  oauth_token: {VALUE}")
@@ -102,7 +102,7 @@ def test_a_clean_result_says_what_was_not_searched(command: CommandLine, laptop:
     assert "server.log" in run_line(command, line.replace("PATH", "shop") + " || true").stdout
 
 
-def test_git_keeps_its_login_in_the_store_after_the_steps(command: CommandLine, laptop: Path) -> None:
+def test_advice_for_a_password_in_a_git_remote_url_makes_git_use_the_store(command: CommandLine, laptop: Path) -> None:
     """`git credential` does what git does after a login, and before the next one."""
     run_line(command, f"git init -q shop && git -C shop remote add origin https://ada:{VALUE}@git.internal/shop")
     (line,) = list_commands(command)

@@ -62,14 +62,16 @@ def _write_file(path: Path, text: str = f"API_TOKEN={VALUE}") -> str:
     return str(path)
 
 
-def test_each_tools_own_folder_is_checked(laptop: Path) -> None:
+def test_search_finds_credentials_in_each_tools_windows_and_macos_folder(laptop: Path) -> None:
     expected = {_write_file(laptop / name, text): tool for name, (tool, text) in PLACES.items()}
     found = search_files([str(laptop)], {"ONEDRIVE": str(laptop / "OneDrive")}, 300, ignore_progress)
     assert {each.files[0]: each.tool or each.kind for each in found.exposures} == expected
 
 
 @pytest.mark.long
-def test_the_first_file_is_checked_if_the_detector_is_slow(laptop: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_search_does_not_skip_the_first_file_if_the_secret_detector_starts_slowly(
+    laptop: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     path = _write_file(laptop / "AppData/Roaming/uv/credentials/credentials.toml", f'password = "{VALUE}"')
     detector, is_compiled, waits = reading.SecretDetector(), threading.Event(), []
 
@@ -118,7 +120,7 @@ def test_a_key_on_a_windows_drive_gets_no_chmod(laptop: Path, monkeypatch: pytes
 
 @pytest.mark.long
 @pytest.mark.parametrize(("may_wait", "answers"), [(True, True), (True, False), (False, False)])
-def test_a_privacy_dialog_is_waited_for_but_not_forever(
+def test_search_waits_for_a_macos_privacy_dialog_and_reports_the_folder_on_timeout(
     may_wait: bool, answers: bool, laptop: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The dialog is a mock: a listing that blocks.  The answer comes after both time limits have passed."""

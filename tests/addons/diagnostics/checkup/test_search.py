@@ -89,7 +89,7 @@ def _list_kinds(found: CheckupSearchResult, home: Path) -> dict[str, str]:
 
 
 @pytest.mark.external  # git
-def test_every_kind_is_found_without_its_value(laptop: Path) -> None:
+def test_search_finds_every_kind_of_credential_file_and_returns_no_secret_value(laptop: Path) -> None:
     _write_files(laptop, {name: text for name, (_, text) in EXPOSED.items()})
     found = _search(laptop)
     assert _list_kinds(found, laptop) == {name: kind for name, (kind, _) in EXPOSED.items()}
@@ -97,19 +97,21 @@ def test_every_kind_is_found_without_its_value(laptop: Path) -> None:
     assert VALUE not in repr(found)
 
 
-def test_references_examples_and_ciphertext_are_no_findings(laptop: Path) -> None:
+def test_search_ignores_fw_references_example_values_and_ciphertext(laptop: Path) -> None:
     _write_files(laptop, HARMLESS)
     assert _search(laptop)[:2] == ([], [])
 
 
-def test_a_monorepo_is_one_row(laptop: Path) -> None:
+def test_search_groups_a_monorepos_dotenv_files_into_one_finding(laptop: Path) -> None:
     files = ("mono/.env", "mono/apps/api/.env.production", "mono/apps/web/.env.local")
     _write_files(laptop, {"mono/package.json": "{}", **dict.fromkeys(files, "API_TOKEN=@")})
     (row,) = _search(laptop).exposures
     assert (row.project, row.files) == (str(laptop / "mono"), tuple(str(laptop / file) for file in files))
 
 
-def test_the_tools_own_variables_are_followed(laptop: Path, tmp_path_factory: pytest.TempPathFactory) -> None:
+def test_search_reads_files_named_by_kubeconfig_and_cargo_home_variables(
+    laptop: Path, tmp_path_factory: pytest.TempPathFactory
+) -> None:
     away = tmp_path_factory.mktemp("away")
     kube = EXPOSED[".kube/config"][1]
     _write_files(away, {"one": kube, "two": kube, "c[1]/credentials.toml": '[registry]\ntoken = "@"'})
@@ -117,7 +119,7 @@ def test_the_tools_own_variables_are_followed(laptop: Path, tmp_path_factory: py
     assert [each.tool for each in found.exposures] == ["cargo", "kubectl", "kubectl"]
 
 
-def test_files_that_settings_point_to_are_read(laptop: Path) -> None:
+def test_search_reads_files_referenced_by_ssh_git_and_shell_configs(laptop: Path) -> None:
     key = "-----BEGIN RSA " + "PRIVATE KEY-----\n@\n-----END RSA PRIVATE KEY-----"
     pointed = {"my keys/work": key, "logins": "https://u:@@git.internal", ".secrets": "export API_TOKEN=@"}
     settings = {
@@ -163,7 +165,7 @@ def test_a_broken_file_is_searched_as_text_or_reported(laptop: Path) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize(("stall", "seconds", "why"), [(1, 30, "no response"), (30, 1, "timed out")])
-def test_a_dead_mount_is_reported(
+def test_search_reports_an_unresponsive_mount_as_not_searched(
     stall: float, seconds: float, why: str, laptop: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The mount is a mock: a listing that does not return."""
@@ -222,7 +224,7 @@ def test_a_cloud_folder_is_skipped_only_on_macos(
     assert result.gaps == ([] if files else [(str(laptop / "a"), search.CLOUD_ONLY_REASON)])
 
 
-def test_a_crowded_folder_is_read_only_near_the_top_or_for_likely_names() -> None:
+def test_search_reads_only_likely_file_names_in_a_nested_folder_with_over_200_files() -> None:
     assert FolderScope(depth=1).limit_size("notes.txt", neighbors=201)
     assert FolderScope(depth=2).limit_size("notes.txt", neighbors=200)
     assert FolderScope(depth=2).limit_size("credentials.json", neighbors=201)
@@ -239,7 +241,7 @@ def test_a_large_file_is_not_read(laptop: Path) -> None:
 
 
 @pytest.mark.skipif(os.name == "nt", reason="creating a link needs a privilege")
-def test_a_linked_folder_is_searched_only_at_the_top(laptop: Path) -> None:
+def test_search_follows_a_symlinked_folder_only_directly_below_the_search_root(laptop: Path) -> None:
     _write_files(laptop, {"one/.env": "API_TOKEN=@", "two/.env": "API_TOKEN=@", "a/deep/empty": ""})
     (laptop / "a/link").symlink_to(laptop / "one")
     (laptop / "a/deep/link").symlink_to(laptop / "two")

@@ -82,7 +82,7 @@ def test_overview_lists_the_projects_entries_and_missing_secrets(shop: CommandLi
     assert [info.name for info in _overview(everywhere=True).entries] == ["other", "api-token"]
 
 
-def test_no_value_is_read(shop: CommandLine) -> None:
+def test_status_all_reads_no_secret_value(shop: CommandLine) -> None:
     assert main(["audit", "on", "--quiet"]) == 0
     token = Ref(SERVICE, "api-token")
     with closing(Operations(VaultStore())) as operations:
@@ -157,7 +157,7 @@ def test_status_outside_a_project_reports_the_default_service(command: CommandLi
     ]
 
 
-def test_status_leads_with_the_result(shop: CommandLine) -> None:
+def test_status_prints_the_summary_of_secret_counts_first(shop: CommandLine) -> None:
     assert shop("status").err.splitlines() == [
         "shop: 1 secret, 1 missing.",
         "Missing: MISSING. Run `fw setup` to enter the values.",
@@ -185,6 +185,6 @@ def test_doctor_suggests_the_setting_that_was_meant(command: CommandLine) -> Non
 
 
 @pytest.mark.parametrize("variable", ["FACTORYWAGER_WATCHED", "FACTORYWAGER_BROKER_HOSTS"])
-def test_doctor_knows_the_variables_that_fw_sets(command: CommandLine, variable: str) -> None:
+def test_doctor_does_not_report_environment_variables_that_fw_itself_sets(command: CommandLine, variable: str) -> None:
     command.env[variable] = "1"
     assert variable.encode() not in command("doctor").out

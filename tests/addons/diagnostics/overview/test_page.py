@@ -40,7 +40,7 @@ def test_html_page_shows_the_status_and_suggested_commands() -> None:
     assert "<code>fw rotate GITHUB_TOKEN --leaked</code>" in page
 
 
-def test_the_page_loads_nothing() -> None:
+def test_html_page_has_no_scripts_or_external_resources() -> None:
     page = render_html(overview(), escape_text)
     assert not re.search(r"https?:|url\(|@import", page)
     names = {name for _, attributes in _Tags(page).tags for name in attributes}

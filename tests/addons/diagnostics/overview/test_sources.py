@@ -67,7 +67,7 @@ def test_status_and_check_agree_on_missing_secrets(command: CommandLine, declare
     assert ("no problems found" in command("status", env={"GIVEN": TOKEN}).err) is not bool(missing)
 
 
-def test_status_covers_other_profiles(command: CommandLine) -> None:
+def test_status_reports_an_expiring_secret_of_a_profile_that_is_not_selected(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(f"{PROJECT}[secrets.A]\n[profiles.staging]\n")
     staging = {"FACTORYWAGER_PROFILE": "staging"}
     assert command("set", "A", "--expires", "1d", stdin=TOKEN.encode(), env=staging).status == 0
@@ -77,7 +77,9 @@ def test_status_covers_other_profiles(command: CommandLine) -> None:
 
 @pytest.mark.long
 @pytest.mark.filterwarnings("ignore:no system keyring")
-def test_an_action_goes_to_the_store_of_its_row(shared: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ui_action_targets_the_store_that_holds_the_selected_secret(
+    shared: CommandLine, monkeypatch: pytest.MonkeyPatch
+) -> None:
     manifest = shared.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("API_TOKEN = {}", "API_TOKEN = {}\nGIVEN = {}"))
     monkeypatch.chdir(shared.directory)

@@ -69,7 +69,7 @@ def test_each_repository_keeps_its_account_if_git_asks_by_path(place: Place, set
 
 
 @pytest.mark.external
-def test_the_advised_git_command_asks_the_old_helper_first(place: Place) -> None:
+def test_git_command_suggested_by_integrate_gets_the_login_from_the_previous_helper(place: Place) -> None:
     """Otherwise git sends the revoked login, and then erases the working one with it."""
     old = place.helpers.path / "git-credential-old"
     old.write_text("#!/bin/sh\necho username=ada; echo password=working\n")
@@ -93,7 +93,7 @@ _BOTH = '[registry]\nglobal-credential-providers = ["cargo:token", "cargo-creden
         (_BOTH + '[registries.co]\ncredential-provider = "ours"\n', "co", "CARGO_REGISTRIES_CO_TOKEN", True),
     ],
 )
-def test_cargo_gets_no_stored_token_if_it_will_read_a_variable(
+def test_cargo_helper_skips_the_store_if_cargo_will_read_the_token_from_the_environment(
     tmp_path: Path, config: str, registry: str, variable: str, asks_store: bool
 ) -> None:
     (tmp_path / "config.toml").write_text(config)

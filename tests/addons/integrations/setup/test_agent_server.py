@@ -33,7 +33,7 @@ def _remove_package(place: Place, package: str) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("words", [["claude"], ["codex"], ["cursor", "--dry-run"]])
-def test_a_missing_extra_is_reported_with_the_command_that_installs_it(place: Place, words: list[str]) -> None:
+def test_integrate_fails_with_an_install_hint_if_the_agents_extra_is_missing(place: Place, words: list[str]) -> None:
     _remove_package(place, "h11")
     before = texts_of(place)
     done = integrate(place, *words)
@@ -47,7 +47,7 @@ def test_a_missing_extra_is_reported_with_the_command_that_installs_it(place: Pl
 
 
 @pytest.mark.long
-def test_an_existing_setup_is_not_reported_as_working_and_can_be_undone(place: Place) -> None:
+def test_integrate_list_reports_an_mcp_server_that_no_longer_starts_and_undo_still_works(place: Place) -> None:
     done_by(place, "claude")
     _remove_package(place, "h11")
     assert integrate(place, "claude").status == 10
@@ -68,7 +68,9 @@ def test_an_existing_setup_is_not_reported_as_working_and_can_be_undone(place: P
         ("#!/bin/sh\nexit 2\n", "mcp` exited with status 2"),  # as a version without the command
     ],
 )
-def test_a_command_that_is_missing_or_broken_is_reported(place: Place, script: str | None, said: str) -> None:
+def test_integrate_fails_if_the_factorywager_executable_is_missing_or_broken(
+    place: Place, script: str | None, said: str
+) -> None:
     program = place.helpers.path / "factorywager"
     place.helpers.env["PATH"] = str(place.helpers.path)
     if script is None:
@@ -90,7 +92,7 @@ def test_a_command_that_is_missing_or_broken_is_reported(place: Place, script: s
         ("codex", '[mcp_servers.factorywager]\ncommand = "factorywager"\nargs = ["mcp"]\nenabled = false\n'),
     ],
 )
-def test_an_entry_that_starts_no_server_is_a_conflict(tool: str, text: str) -> None:
+def test_integrate_raises_conflict_if_an_existing_fw_entry_does_not_start_the_mcp_server(tool: str, text: str) -> None:
     agent = AgentIntegration(tool)
     with pytest.raises(ConflictError):
         agent.change(agent.paths({}, "/p", lambda _: False), [text], (), "/bin/factorywager")

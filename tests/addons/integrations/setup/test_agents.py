@@ -48,7 +48,7 @@ def _changed(tool: str, text: str | None) -> str:
         ),
     ],
 )
-def test_other_servers_stay_byte_for_byte(before: str, after: str) -> None:
+def test_integrate_keeps_other_mcp_servers_in_the_config_byte_for_byte(before: str, after: str) -> None:
     assert _changed("claude", before.replace("OTHER", _OTHER)) == after.replace("OTHER", _OTHER)
 
 
@@ -70,7 +70,7 @@ def test_integrate_adds_its_server_to_any_json_config(text: str | None) -> None:
         assert json.loads(_changed(tool, text)) == {**before, "mcpServers": servers}
 
 
-def test_codex_gets_time_to_start_the_server() -> None:
+def test_integrate_codex_adds_the_mcp_server_with_a_30_second_startup_timeout() -> None:
     before = 'model = "x" # c\n\n[mcp_servers.a]\ncommand = "b"'
     after = _changed("codex", before)
     assert after.startswith(f"{before}\n\n[mcp_servers.factorywager]\n")
@@ -83,7 +83,9 @@ def test_codex_gets_time_to_start_the_server() -> None:
 @pytest.mark.parametrize(
     "listed", ["", 'env_vars = ["MINE"] # kept\n', 'env_vars = [\n  "FACTORYWAGER_HOME", "MINE",\n]\n']
 )
-def test_an_older_codex_entry_is_updated(listed: str, newline: str) -> None:
+def test_integrate_codex_adds_the_timeout_and_env_vars_to_an_outdated_mcp_server_entry(
+    listed: str, newline: str
+) -> None:
     entry = f'command = "factorywager"\nargs = ["mcp"]\nrequired = false\n{listed}'
     before = f"\ufeff[mcp_servers.factorywager]\n{entry}[other]\nx = 1".replace("\n", newline)
     after = _changed("codex", before)
@@ -104,19 +106,19 @@ def test_comments_and_trailing_commas_are_kept(tool: str, key: str) -> None:
     assert [*load_json(after)[key]] == ["factorywager", "a"]
 
 
-def test_opencode_gets_its_entry_in_the_file_that_exists_and_only_once() -> None:
+def test_integrate_opencode_uses_the_existing_config_file_and_adds_no_duplicate_server() -> None:
     agent = AgentIntegration("opencode")
     assert agent.paths({}, "/p", lambda path: path == "/p/opencode.jsonc") == ["/p/opencode.jsonc"]
     texts = ["{}", _changed("opencode", None)]
     assert [*agent.change(["/p/opencode.json", "/p/opencode.jsonc"], texts, (), "").texts] == texts
 
 
-def test_a_token_on_the_edited_line_is_not_shown() -> None:
+def test_config_diff_hides_another_mcp_servers_token_on_the_edited_line() -> None:
     before = '{"mcp": {"a": {"environment": {"TOKEN": "made-up-7Qb2"},}}} // one line'
     assert "7Qb2" not in "".join(format_diff(before, _changed("opencode", before)))
 
 
-def test_another_server_below_fw_run_is_not_our_entry() -> None:
+def test_mcp_server_wrapped_in_fw_run_is_not_mistaken_for_fws_own_server() -> None:
     text = '{"mcpServers": {"a": {"command": "factorywager", "args": ["run", "--", "a"]}}}'
     assert not AgentIntegration("gemini").has_entry(text, "settings.json")
     assert AgentIntegration("gemini").has_entry(_changed("gemini", text), "settings.json")
@@ -139,7 +141,7 @@ def test_integrate_rejects_a_conflicting_or_malformed_config(tool: str, text: st
 
 @pytest.mark.long  # starts the server
 @pytest.mark.smoke
-def test_each_project_is_set_up_and_restored_by_itself(
+def test_integrate_claude_and_its_undo_change_only_the_current_projects_config(
     helpers: Helpers, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     installed(helpers)

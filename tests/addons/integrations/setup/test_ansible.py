@@ -59,7 +59,9 @@ def test_the_stored_password_decrypts_an_ansible_vault_file(ansible: Ansible) ->
         ("multiline_value", "the value contains a newline"),
     ],
 )
-def test_without_a_password_ansible_says_why(ansible: Ansible, matrix: Matrix, column: str, said: str) -> None:
+def test_ansible_vault_shows_the_reason_if_the_password_is_locked_missing_or_multiline(
+    ansible: Ansible, matrix: Matrix, column: str, said: str
+) -> None:
     if column == "store_locked":
         ansible.helpers.lock()
     elif column == "secret_missing":

@@ -77,7 +77,7 @@ def _random_text(tool: str) -> str | None:
 
 @pytest.mark.external  # git
 @pytest.mark.parametrize("tool", INTEGRATION_TOOLS)
-def test_any_configuration_is_set_up_once_and_undone(tool: str) -> None:
+def test_integrate_is_idempotent_and_reversible_for_random_config_files(tool: str) -> None:
     module = registry.integration(tool)
     changed = 0
     tries = often(4000)
@@ -132,7 +132,7 @@ def in_memory(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 @pytest.mark.usefixtures("in_memory", "unasked")
 # an index on a host whose name is one letter
 @pytest.mark.filterwarnings("ignore:the service name:factorywager.errors.BestPracticeWarning")
-def test_the_files_of_any_configuration_come_back(place: Place) -> None:
+def test_integrate_undo_restores_random_config_files_exactly_even_after_a_kill(place: Place) -> None:
     """One change in ten is killed, at any line: then each file has one of its versions, and comes back too."""
     made, env = _integrations(place), place.helpers.env
     store = Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=60)

@@ -1,4 +1,4 @@
-"""ssh-add and git ask for a password without a terminal; nobody else's question is answered."""
+"""ssh-add and git get a password without a terminal; askpass answers no other prompt."""
 
 from __future__ import annotations
 
@@ -44,7 +44,9 @@ def test_ssh_add_opens_a_key_with_the_stored_passphrase(asking: Helpers, key: st
 
 
 @pytest.mark.parametrize("value", ["another", None])
-def test_ssh_add_ends_without_the_right_passphrase(asking: Helpers, key: str, value: str | None) -> None:
+def test_ssh_add_fails_instead_of_looping_if_the_stored_passphrase_is_wrong_or_missing(
+    asking: Helpers, key: str, value: str | None
+) -> None:
     if value:
         asking.set(f"ssh-key:{key}", value)
     done = _run(asking, "ssh-agent", "ssh-add", key)  # by itself it would ask for ever
@@ -112,7 +114,7 @@ def test_askpass_recognizes_localized_sudo_prompts(prompt: str) -> None:
         askpass.question([prompt.replace("alice", "alice-b")], b"", {"USER": "alice"})
 
 
-def test_a_key_is_found_whose_path_ssh_has_cut(asking: Helpers) -> None:
+def test_askpass_finds_the_passphrase_if_ssh_truncates_the_key_path_in_its_prompt(asking: Helpers) -> None:
     path = f"/home/carol/x{'ü' * 60}"
     asking.set(f"ssh-key:{path}", "made up")
     shown = path.encode()[:100]

@@ -121,7 +121,7 @@ def test_a_dotenv_file_in_the_home_gets_references_and_no_manifest(machine: Isol
     assert machine.check("bash", "-c", ". .bashrc.d/work; fw run -- printenv API_TOKEN") == f"{_TOKEN}b\n"
 
 
-def test_files_that_disagree_on_a_variable_keep_their_own_values(machine: Isolated) -> None:
+def test_checkup_advice_keeps_each_files_value_if_several_files_set_the_same_variable(machine: Isolated) -> None:
     folders = ["one/shop", "two/shop", "two/shop/tests"]
     write_files(machine, {f"{folder}/.env": f"API_TOKEN={_TOKEN}{at}\n" for at, folder in enumerate(folders)})
     for clone in folders[:2]:

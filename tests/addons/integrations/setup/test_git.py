@@ -97,7 +97,9 @@ def test_git_stores_a_password_and_reuses_it_for_the_next_clone(git: Git, server
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_refused_password_is_erased_and_a_newer_one_is_not(git: Git, server: GitServer) -> None:
+def test_git_erases_a_password_that_the_server_rejects_but_keeps_a_newer_stored_one(
+    git: Git, server: GitServer
+) -> None:
     name = f"git:http://alice@{server.host}"
     git.helpers.set(name, "refused")
     assert git("clone", "-q", server.url, "there").returncode == 128
@@ -209,8 +211,8 @@ def newer_git(git: Git) -> Git:
 
 
 @pytest.mark.long
-def test_a_newer_git_stores_nothing_that_came_from_the_store(newer_git: Git) -> None:
-    """The store is not even opened for it: it is locked by then, and nobody hears of that."""
+def test_helper_skips_storing_a_password_that_it_supplied_if_git_has_the_state_capability(newer_git: Git) -> None:
+    """The helper does not even open the store: it is locked by then, and no error is printed."""
     newer_git.helpers.set("git:https://alice@example.com", "made-up")
     asked = "capability[]=authtype\ncapability[]=state\nprotocol=https\nhost=example.com\n"
     filled = newer_git("credential", "fill", stdin=asked).stdout
@@ -281,7 +283,7 @@ def test_a_legacy_entry_with_a_token_in_its_name_is_still_found(git: Git) -> Non
     assert "password=x-oauth-basic\n" in git("credential", "fill", stdin=url).stdout
 
 
-def test_a_client_certificates_passphrase_has_no_user(git: Git, tmp_path: Path) -> None:
+def test_helper_returns_a_client_certificates_passphrase_without_a_username(git: Git, tmp_path: Path) -> None:
     git.helpers.set("git:cert:///home/me/client.pem", "phrase")
     done = git.helpers.command(
         "helper", "git", "get", stdin=b"protocol=cert\nhost=\npath=/home/me/client.pem\nusername=\n"

@@ -59,7 +59,7 @@ def _plan(tool: str, texts: list[str | None], *places: str) -> ToolChange:
 
 
 @pytest.mark.parametrize("tool", _TOOLS)
-def test_only_the_moved_value_passes_verification(tool: str) -> None:
+def test_integrate_verification_passes_only_if_the_tool_returns_exactly_the_moved_credential(tool: str) -> None:
     texts, answer = _TOOLS[tool]
     change = _plan(tool, texts, *["a.test"] * (tool == "bazel"))
     (login,) = (change.values or {change.entry: "made-up"}).items()
@@ -69,7 +69,7 @@ def test_only_the_moved_value_passes_verification(tool: str) -> None:
 
 
 @pytest.mark.parametrize("tool", ["aws", "cargo", "git", "npm", "terraform"])
-def test_undo_keeps_a_credential_that_was_written_since(tool: str) -> None:
+def test_integrate_undo_keeps_a_newer_credential_written_to_the_tools_file_after_setup(tool: str) -> None:
     texts, _ = _TOOLS[tool]
     change = _plan(tool, texts)
     edited = [old.replace("made-up", "newer") if old else new for old, new in zip(texts, change.texts, strict=True)]
@@ -95,7 +95,9 @@ def test_undo_keeps_a_credential_that_was_written_since(tool: str) -> None:
         ("pnpm", [_NPM + "//b.test/:_authToken=${kept}\n", None, None], []),
     ],
 )
-def test_a_credential_that_is_not_moved_stays(tool: str, texts: list[str | None], places: list[str]) -> None:
+def test_integrate_leaves_credentials_that_it_does_not_move_in_the_tools_file(
+    tool: str, texts: list[str | None], places: list[str]
+) -> None:
     change = _plan(tool, texts, *places)
     assert str(change.texts).count("kept") == str(texts).count("kept")
     assert ["made-up" in value for value in change.values.values()] == [True]
@@ -114,7 +116,9 @@ def test_a_credential_that_is_not_moved_stays(tool: str, texts: list[str | None]
         ("terraform", ['credentials "a.test" {}', None, None], "a.test", "made-up"),
     ],
 )
-def test_undo_writes_no_credential_where_it_does_not_belong(tool: str, texts: list, name: str, value: str) -> None:
+def test_integrate_undo_writes_back_no_stored_credential_that_the_config_does_not_use(
+    tool: str, texts: list, name: str, value: str
+) -> None:
     def revert(values: dict[tuple[str, str], str]) -> object:
         logins = StoredLogins({"PATH": "/example"}, None, values)
         return run(registry.integration(tool).revert(_name_files(texts), texts, logins))
@@ -122,13 +126,13 @@ def test_undo_writes_no_credential_where_it_does_not_belong(tool: str, texts: li
     assert revert({(SERVICE, f"{tool}:{name}"): value}) == revert({})
 
 
-def test_a_git_url_covers_only_its_scheme_user_host_and_path() -> None:
+def test_git_url_pattern_matches_only_if_scheme_user_host_and_path_all_match() -> None:
     url = "https://ada@x.a.test/team/shop"
     others = ["http://x.a.test", "https://bob@x.a.test", "https://*.test", "https://x.a.test/tea"]
     assert [pattern for pattern in [*others, "*.a.test/team"] if covers_url(pattern, url)] == ["*.a.test/team"]
 
 
-def test_a_new_file_is_private_and_an_edited_one_is_not_replaced(tmp_path: Path) -> None:
+def test_write_change_creates_a_0600_file_and_fails_if_the_file_was_edited_since_it_was_read(tmp_path: Path) -> None:
     file = tmp_path / "credentials"
     write_change(ChangedFile(str(file), None, b"edited"))
     with pytest.raises(FactoryWagerError):
@@ -144,7 +148,7 @@ def test_messages_quote_no_credential() -> None:
     assert "made-up" not in verification._explain_failure(result, ToolLogin("a", "made-up"), call)
 
 
-def test_an_unverified_move_needs_a_yes_at_a_terminal() -> None:
+def test_moving_an_unverified_credential_requires_confirmation_at_a_terminal() -> None:
     for has_terminal, answer in ((True, False), (False, True)):
         session = Mock(can_prompt_at_terminal=has_terminal, **{"prompts.confirm.return_value": answer})
         assert not make_unverified_prompt(session, "git")("a")
@@ -163,7 +167,7 @@ def _call(operations: Operations, name: str, word: str, text: str = "") -> str:
     return reply.data.decode()
 
 
-def test_git_changes_only_the_credential_that_it_means(operations: Operations) -> None:
+def test_git_helper_keeps_a_stored_login_on_unrelated_or_stale_store_and_erase_requests(operations: Operations) -> None:
     stored = "password=made-up oauth_refresh_token=new "
     for action, text in (
         ("store", "password=made-up oauth_refresh_token=old"),
@@ -191,7 +195,7 @@ def test_a_docker_login_replaces_only_that_of_its_registry(operations: Operation
     assert json.loads(_call(operations, "docker", "list")) == {"a.test": "eve", "https://a.test": "bob"}
 
 
-def test_different_places_do_not_share_a_credential() -> None:
+def test_credentials_for_different_urls_or_schemes_use_separate_store_entries() -> None:
     assert (
         len(_plan("pip", ["[global]\nextra-index-url = https://a:one@a.test/1 https://a:two@a.test/2", None]).passwords)
         == 2
@@ -200,13 +204,15 @@ def test_different_places_do_not_share_a_credential() -> None:
     assert registry.helper("bazel").question(["get"], b'{"uri": "http://a.test"}', {}).places == ("http://a.test",)
 
 
-def test_a_token_in_a_prompt_is_in_no_error(operations: Operations) -> None:
+def test_askpass_error_does_not_quote_a_token_from_the_prompts_url(operations: Operations) -> None:
     with pytest.raises(NotFoundError) as error:
         _call(operations, "askpass", f"Password for 'https://ghp_{'madeUp7Qb' * 4}@a.test': ")
     assert "madeUp" not in f"{error.value} {error.value.hint}"
 
 
-def test_under_the_broker_a_tool_gets_a_placeholder(operations: Operations, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_credential_helpers_return_a_placeholder_instead_of_the_password_under_the_broker(
+    operations: Operations, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def request_placeholder(*_: object) -> Flow[str]:
         yield from ()
         return "placeholder"
@@ -230,6 +236,8 @@ def test_under_the_broker_a_tool_gets_a_placeholder(operations: Operations, monk
         ("pnpm", ["//a.test/:tokenHelper=/example/other\n", None, None], "already uses the token helper"),
     ],
 )
-def test_a_credential_that_cannot_be_moved_stays_in_use(tool: str, texts: list[str | None], message: str) -> None:
+def test_integrate_fails_if_a_credential_is_malformed_or_already_comes_from_another_helper(
+    tool: str, texts: list[str | None], message: str
+) -> None:
     with pytest.raises(FactoryWagerError, match=message):
         _plan(tool, texts, "a.test")

@@ -59,7 +59,9 @@ def _ask_as_pip(place: Place, url: str) -> str:
         ("uv", 'constraint-dependencies = ["x @ git+https://ada:made-up@a.example/x"]\n'),
     ],
 )
-def test_a_password_that_the_tool_would_not_ask_for_stays(place: Place, tool: str, text: str) -> None:
+def test_integrate_keeps_and_reports_a_url_password_that_pip_or_uv_would_not_get_from_keyring(
+    place: Place, tool: str, text: str
+) -> None:
     file = place.write("pip.conf" if tool == "pip" else "uv.toml", text)
     said = done_by(place, tool)
     assert text.removeprefix("[global]\n") in file.read_text()
@@ -68,7 +70,7 @@ def test_a_password_that_the_tool_would_not_ask_for_stays(place: Place, tool: st
     assert "madeUp" not in said
 
 
-def test_a_password_ends_at_the_last_at_sign(place: Place) -> None:
+def test_integrate_pip_moves_the_whole_url_password_if_it_contains_an_at_sign(place: Place) -> None:
     file = _write_urls(place, _A.format(":head@tail"))
     assert "tail" not in done_by(place, "pip")
     assert _ask_as_pip(place, _A) == "head@tail"
@@ -76,7 +78,7 @@ def test_a_password_ends_at_the_last_at_sign(place: Place) -> None:
     assert _A.format(":head@tail") in file.read_text()
 
 
-def test_undo_rejoins_a_password_that_1_8_2_split_without_showing_it(place: Place) -> None:
+def test_integrate_undo_silently_rejoins_a_password_that_release_1_8_2_split_at_an_at_sign(place: Place) -> None:
     file = _write_urls(place, _A.format("@tail"))
     file.write_text(file.read_text() + "# factorywager answers as `keyring`\nkeyring-provider = subprocess\n")
     assert place.helpers.command("set", "--service", "tail@a.example", "ada", stdin=b"head").status == 0
@@ -84,7 +86,7 @@ def test_undo_rejoins_a_password_that_1_8_2_split_without_showing_it(place: Plac
     assert _A.format(":head@tail") in file.read_text()
 
 
-def test_a_second_index_on_a_host_leaves_the_first_its_password(place: Place) -> None:
+def test_integrate_pip_keeps_separate_passwords_for_two_indexes_on_one_host(place: Place) -> None:
     file = _write_urls(place, _A.format(":one"))
     done_by(place, "pip")
     file.write_text(f"{file.read_text()}    {_B.format(':two')}\n")
@@ -95,7 +97,7 @@ def test_a_second_index_on_a_host_leaves_the_first_its_password(place: Place) ->
     assert file.read_text().split()[-2:] == [_A.format(":one"), _B.format(":two")]
 
 
-def test_a_new_password_replaces_the_one_that_is_stored_for_its_url(place: Place) -> None:
+def test_rerunning_integrate_pip_replaces_only_the_stored_password_of_the_edited_url(place: Place) -> None:
     file = _write_urls(place, _A.format(":one"), _B.format(":two"))
     done_by(place, "pip")
     file.write_text(file.read_text().replace(_A.format(""), _A.format(":three")))
@@ -105,26 +107,26 @@ def test_a_new_password_replaces_the_one_that_is_stored_for_its_url(place: Place
 
 
 @pytest.mark.parametrize("login", ["made-up", "ada@corp.example:made-up"])
-def test_an_undo_shows_no_secret_that_has_stayed_in_a_url(place: Place, login: str) -> None:
+def test_integrate_undo_does_not_print_a_secret_that_was_left_in_an_index_url(place: Place, login: str) -> None:
     _write_urls(place, f"https://{login}@a.example/")
     done_by(place, "pip")
     assert "made-up" not in done_by(place, "pip", "--undo")
 
 
-def test_an_undo_names_a_stored_password_that_was_never_in_its_url(place: Place) -> None:
+def test_integrate_undo_lists_a_stored_password_as_omitted_if_the_url_never_had_it(place: Place) -> None:
     _write_urls(place, _A.format(""))
     done_by(place, "pip")
     assert place.helpers.command("set", "--service", "a.example", "ada", stdin=b"made-up").status == 0
     assert json.loads(integrate(place, "pip", "--undo", "--json").out)["omitted"] == ["ada of a.example"]
 
 
-def test_a_changed_line_shows_no_secret_of_its_other_url(place: Place) -> None:
+def test_integrate_output_hides_the_token_of_a_second_url_on_the_edited_config_line(place: Place) -> None:
     _write_urls(place, f"{_A.format(':one')} https://ghp_{'madeUp7Qb' * 4}@b.example/")
     assert "madeUp" not in done_by(place, "pip")
     assert "madeUp" not in done_by(place, "pip", "--undo")
 
 
-def test_pip_s_setup_says_that_the_server_must_answer_401(place: Place) -> None:
+def test_integrate_pip_notes_that_pip_asks_for_the_password_only_after_a_401_response(place: Place) -> None:
     _write_urls(place, _A.format(":one"))
     assert "only after a 401" in done_by(place, "pip")
 
@@ -138,7 +140,9 @@ def test_pip_s_setup_says_that_the_server_must_answer_401(place: Place) -> None:
         ("pip", "ada password one", False),
     ],
 )
-def test_a_setup_warns_if_netrc_wins(place: Place, tool: str, login: str, is_preferred: bool) -> None:
+def test_integrate_warns_if_pip_or_uv_would_prefer_a_different_login_from_netrc(
+    place: Place, tool: str, login: str, is_preferred: bool
+) -> None:
     place.helpers.env["NETRC"] = str(place.write("netrc", f"machine a.example login {login}\n"))
     _write_urls(place, _A.format(":one"))
     place.write("uv.toml", f'index-url = "{_A.format(":one")}"\n')
@@ -146,7 +150,7 @@ def test_a_setup_warns_if_netrc_wins(place: Place, tool: str, login: str, is_pre
 
 
 @pytest.mark.parametrize("fails", [False, True])
-def test_python_keyring_keeps_its_own_password(
+def test_integrate_pip_does_not_overwrite_a_password_stored_by_python_keyring(
     place: Place, keyring: GnomeKeyring, monkeypatch: pytest.MonkeyPatch, fails: bool
 ) -> None:
     from keyring.backends import SecretService

@@ -83,7 +83,7 @@ def test_the_diff_of_a_one_line_docker_config_shows_no_credentials(place: Place)
         assert not [each for each in (moved, stays, "made-up") if each in done.out.decode()]
 
 
-def test_a_line_that_moved_is_shown_without_its_value() -> None:
+def test_format_diff_hides_the_value_of_a_config_line_that_only_moved() -> None:
     assert format_diff("a = 1\nb = 2\n", "b = 2\na = 1\nc = 3\n") == ["+ b = …", "- b = …", "+ c = 3"]
 
 
@@ -100,7 +100,7 @@ def test_a_mistyped_tool_gets_a_suggestion_and_is_not_echoed(place: Place) -> No
     assert "hint: use one of: git, docker, " in integrate(place, "0123456789").err
 
 
-def test_ansible_takes_further_labels(place: Place) -> None:
+def test_integrate_ansible_appends_each_new_label_to_vault_identity_list(place: Place) -> None:
     before = "[defaults]\nvault_identity_list = a@~/one,a@~/two\n# mine\n"
     file = place.write("ansible.cfg", before)
     for label in ("dev", "prod", "prod"):
@@ -164,7 +164,7 @@ def test_undo_can_be_repeated_after_it_failed_to_remove_a_file(place: Place, mon
 
 
 @pytest.mark.external
-def test_a_change_of_our_lines_is_not_overwritten(place: Place) -> None:
+def test_integrate_undo_fails_if_the_user_edited_the_config_lines_that_fw_added(place: Place) -> None:
     file = place.write("gitconfig", "")
     done_by(place, "git")
     file.write_text("[credential]\n\thelper = factorywager --timeout 5\n")
@@ -226,7 +226,7 @@ def test_an_npmrc_from_an_earlier_version_works_and_is_updated() -> None:
     assert npm.change(paths, [listed, renewed], [], "factorywager").texts == (listed, renewed)
 
 
-def test_a_token_that_npm_wrote_later_wins_over_the_stored_one() -> None:
+def test_stored_npm_token_is_not_supplied_if_npmrc_has_a_newer_token_for_the_registry() -> None:
     listed, _ = npm.change(["list", ".npmrc"], [None, "//a.example/:_authToken=old\n"], [], "factorywager").texts
     assert list_missing_variables(listed or "", "//a.example/:_authToken=new\n") == {}
 

@@ -43,7 +43,7 @@ def _git(place: Place, request: str) -> str:
 
 
 @pytest.mark.parametrize("folder", ["programs", "my programs"])
-def test_git_finds_our_program_without_its_folder_in_path(place: Place, folder: str) -> None:
+def test_git_finds_the_fw_credential_helper_even_if_its_folder_is_not_in_path(place: Place, folder: str) -> None:
     """As in cron, and in an editor that the desktop has started."""
     require("git")
     ours = place.helpers.path.rename(place.home / folder)
@@ -75,7 +75,7 @@ def test_cargo_asks_the_store_for_every_registry(place: Place) -> None:
 
 
 @pytest.mark.long
-def test_ansible_asks_for_each_label(place: Place) -> None:
+def test_ansible_vault_uses_the_stored_password_of_an_integrated_label(place: Place) -> None:
     pytest.importorskip("ansible", reason="ansible-core is not installed")
     place.helpers.set("ansible:dev", "made-up")
     place.write("ansible.cfg", "[defaults]\n# mine\nnocows = true\n")
@@ -187,7 +187,7 @@ def test_run_gives_npm_the_token_that_was_in_its_file(place: Place, matrix: Matr
 
 
 @pytest.mark.long
-def test_npm_has_its_token_within_scripts_and_still_writes_its_own_file(place: Place) -> None:
+def test_fw_run_gives_npm_its_token_in_nested_scripts_and_npm_config_set_still_works(place: Place) -> None:
     """dash, which many scripts run in, drops variables whose names have slashes."""
     server = GuardedServer(lambda _: b'{"username":"alice"}')
     try:
@@ -217,7 +217,7 @@ def test_npm_has_its_token_within_scripts_and_still_writes_its_own_file(place: P
 
 
 @pytest.mark.long
-def test_ssh_finds_the_key_in_the_agent_before_it_connects(place: Place, matrix: Matrix) -> None:
+def test_integrate_ssh_makes_ssh_load_the_key_into_the_agent_before_connecting(place: Place, matrix: Matrix) -> None:
     require("ssh-keygen")
     directory = Path(place.helpers.env["HOME"]) / ".ssh"
     directory.mkdir()
@@ -314,7 +314,9 @@ def test_integrate_terraform_edits_tofurc_if_it_exists(place: Place) -> None:
 @pytest.mark.parametrize(
     ("tool", "variable", "file"), [("aws", "AWS_CONFIG_FILE", "own/config"), ("ansible", "ANSIBLE_CONFIG", "own.cfg")]
 )
-def test_a_variable_may_begin_with_the_home_directory(tool: str, variable: str, file: str, place: Place) -> None:
+def test_integrate_expands_a_tilde_in_the_variable_that_names_the_tools_config_file(
+    tool: str, variable: str, file: str, place: Place
+) -> None:
     place.helpers.env[variable] = f"~/{file}"
     done_by(place, tool)
     assert (Path(place.helpers.env["HOME"]) / file).exists()

@@ -69,7 +69,7 @@ def ask(operations: Operations, request: bytes = GIT, tool: str = "git") -> byte
 @pytest.mark.parametrize(
     ("tool", "name", "question"), [("git", ALICE, GIT), ("docker", "docker:alice@example.com", b"example.com")]
 )
-def test_one_match_takes_one_search_and_no_dates(
+def test_lookup_with_one_matching_entry_searches_the_keyring_once_and_reads_no_dates(
     raw: RawService, operations: Operations, calls: list[str], tool: str, name: str, question: bytes
 ) -> None:
     for other in (f"{name}:8443", f"{name}/team", "aws:work"):
@@ -82,7 +82,7 @@ def test_one_match_takes_one_search_and_no_dates(
 
 
 @pytest.mark.long
-def test_an_expiry_date_on_another_secret_costs_no_calls(
+def test_lookup_makes_no_extra_keyring_calls_if_an_unrelated_secret_has_an_expiry_date(
     raw: RawService, operations: Operations, calls: list[str]
 ) -> None:
     later = Options(datetime.now(UTC) + timedelta(days=9))
@@ -95,7 +95,7 @@ def test_an_expiry_date_on_another_secret_costs_no_calls(
 
 
 @pytest.mark.parametrize("latest", ["alice", "bob"])
-def test_the_latest_user_answers_and_only_matches_are_asked_for_dates(
+def test_lookup_returns_the_newest_users_login_and_reads_dates_only_of_matching_entries(
     raw: RawService, operations: Operations, calls: list[str], monkeypatch: pytest.MonkeyPatch, latest: str
 ) -> None:
     paths = {user: put(raw, f"git:https://{user}@example.com", user.encode()) for user in ("alice", "bob")}
@@ -112,7 +112,9 @@ def test_the_latest_user_answers_and_only_matches_are_asked_for_dates(
     assert (calls.count("SearchItems"), calls.count("GetAll")) == (1, 2)
 
 
-def test_duplicates_with_different_values_are_ambiguous(raw: RawService, operations: Operations) -> None:
+def test_lookup_raises_ambiguous_if_duplicate_keyring_entries_have_different_values(
+    raw: RawService, operations: Operations
+) -> None:
     put(raw, ALICE, b"one")
     put(raw, ALICE, b"two")
     with pytest.raises(AmbiguousError):
@@ -120,7 +122,7 @@ def test_duplicates_with_different_values_are_ambiguous(raw: RawService, operati
 
 
 @pytest.mark.parametrize("others", [0, 1])
-def test_a_lost_value_is_an_error_and_not_an_empty_password(
+def test_lookup_raises_corrupt_if_the_keyring_returns_an_empty_value(
     raw: RawService, operations: Operations, others: int
 ) -> None:
     put(raw, "git:https://example.com", b"")
@@ -131,7 +133,7 @@ def test_a_lost_value_is_an_error_and_not_an_empty_password(
 
 
 @pytest.mark.parametrize("change", ["renamed", "duplicated"])
-def test_a_change_between_listing_and_reading_is_noticed(
+def test_lookup_returns_no_login_if_the_keyring_entry_is_renamed_or_duplicated_midway(
     raw: RawService, operations: Operations, monkeypatch: pytest.MonkeyPatch, change: str
 ) -> None:
     path = put(raw, ALICE)

@@ -50,7 +50,9 @@ def test_kubectl_authenticates_with_a_stored_client_certificate(helpers: Helpers
 
 
 @pytest.mark.external
-def test_a_user_with_a_token_and_a_certificate_keeps_both(helpers: Helpers, tmp_path: Path) -> None:
+def test_integrate_moves_both_the_token_and_the_client_key_of_one_kubectl_user(
+    helpers: Helpers, tmp_path: Path
+) -> None:
     """`az aks get-credentials` writes such a user."""
     place = prepared(helpers, tmp_path)
     authority = Authority(tmp_path)
@@ -85,7 +87,7 @@ def test_a_certificate_without_its_key_is_refused(helpers: Helpers) -> None:
     assert "MADEUP" not in done.err
 
 
-def test_every_file_of_kubeconfig_is_set_up() -> None:
+def test_integrate_moves_tokens_from_every_file_in_the_kubeconfig_variable() -> None:
     """Kubectl reads them all; of two users of one name, the first file's."""
     text = "users:\n- name: {}\n  user:\n    token: {}\n"
     paths = kubectl_files.paths({"KUBECONFIG": ":/a:/b:/none"}, "/home/me", bool)

@@ -83,7 +83,7 @@ def _terraform(logins: dict[str, object]) -> str:
         ("terraform", "terraform:a.test", [_TERRAFORM.format(OTHER), None, _terraform({"a.test": {"token": USED}})]),
     ],
 )
-def test_a_second_value_for_one_entry_is_kept_as_a_previous_version(
+def test_integrate_keeps_a_shadowed_duplicate_credential_as_a_previous_version(
     place: Place, tool: str, name: str, texts: list
 ) -> None:
     _write(place, tool, texts)
@@ -111,7 +111,7 @@ def test_two_values_for_one_entry_are_rejected_without_version_history(
     done_by(place, "npm")
 
 
-def test_a_keyring_s_history_keeps_a_second_value(place: Place, keyring) -> None:
+def test_integrate_keeps_a_shadowed_duplicate_npm_token_in_the_keyrings_version_history(place: Place, keyring) -> None:
     address = keyring.start().bus.address
     for environment in (place.helpers.env, place.helpers.command.env):
         environment.update(FACTORYWAGER_STORE="secret-service", DBUS_SESSION_BUS_ADDRESS=address)
@@ -123,7 +123,7 @@ def test_a_keyring_s_history_keeps_a_second_value(place: Place, keyring) -> None
     assert OTHER.encode() in older.out
 
 
-def test_more_values_than_the_history_holds_stay_in_their_file(place: Place) -> None:
+def test_integrate_fails_if_npmrc_has_more_duplicate_tokens_than_the_version_history_holds(place: Place) -> None:
     files = _write(place, "npm", [None, "".join(_NPM.format(f"made-up-{number}") for number in range(11))])
     assert integrate(place, "npm").status == 12
     assert _read(files) == files
@@ -137,14 +137,16 @@ def test_a_terraform_login_without_a_token_does_not_block_the_undo(place: Place)
     assert USED in str(_read(files))
 
 
-def test_an_undo_leaves_only_the_token_that_npm_used(place: Place) -> None:
+def test_integrate_undo_writes_back_only_the_effective_one_of_two_duplicate_npm_tokens(place: Place) -> None:
     files = _write(place, "npm", _TWO_NPM_TOKENS)
     done_by(place, "npm")
     done_by(place, "npm", "--undo")
     assert list(_read(files).values()) == [_NPM.format(USED)]
 
 
-def test_a_dry_run_or_failure_stores_neither_value(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_dry_run_or_failed_integrate_stores_neither_of_two_duplicate_npm_tokens(
+    place: Place, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def fail(*_):
         raise PlatformError("no login")
 
@@ -164,7 +166,7 @@ def test_a_dry_run_or_failure_stores_neither_value(place: Place, monkeypatch: py
         ("terraform", [None, None, _terraform({"a.test": {"token": USED}, "b.test": {"org": "shop"}})]),
     ],
 )
-def test_an_undo_brings_back_every_field(place: Place, tool: str, texts: list) -> None:
+def test_integrate_undo_restores_every_field_of_a_moved_credential(place: Place, tool: str, texts: list) -> None:
     files = _write(place, tool, texts)
     done_by(place, tool)
     assert USED not in str(_read(files))
@@ -185,7 +187,9 @@ def test_an_undo_brings_back_every_field(place: Place, tool: str, texts: list) -
         ("pip", [f"[global]\nindex-url=https://ada:{USED}@a.test\n[install]\nindex-url=https://ada:{OTHER}@a.test\n"]),
     ],
 )
-def test_two_logins_that_are_both_in_use_are_rejected(place: Place, tool: str, texts: list) -> None:
+def test_integrate_fails_if_two_different_active_credentials_would_share_a_store_entry(
+    place: Place, tool: str, texts: list
+) -> None:
     files = _write(place, tool, texts)
     assert integrate(place, tool).status == 12
     assert _read(files) == files
@@ -193,7 +197,7 @@ def test_two_logins_that_are_both_in_use_are_rejected(place: Place, tool: str, t
     done_by(place, tool)
 
 
-def test_a_replaced_value_that_the_history_would_drop_stays_stored(place: Place) -> None:
+def test_integrate_fails_if_it_would_push_the_stored_value_out_of_the_version_history(place: Place) -> None:
     place.helpers.set("npm:a.test", OTHER)
     files = _write(place, "npm", [None, "".join(_NPM.format(f"made-up-{number}") for number in range(10))])
     assert integrate(place, "npm").status == 12
@@ -212,7 +216,7 @@ def test_a_replaced_value_that_the_history_would_drop_stays_stored(place: Place)
         ("npm", [None, _NPM.format(f"{USED} ; ghp_{'madeUp7Qb' * 4}")], 1),
     ],
 )
-def test_a_setup_fails_if_its_undo_would_lose_a_value(
+def test_integrate_fails_if_it_would_remove_a_value_that_undo_cannot_restore(
     place: Place, tool: str, texts: list, line: int, options: tuple[str, ...]
 ) -> None:
     files = _write(place, tool, texts)
@@ -244,7 +248,9 @@ def test_a_setup_fails_if_the_tool_s_parser_drops_a_part_of_a_value(
         ("git", [None, "".join(f"https://ghp_{'madeUp7Qb' * 4}{number}:@a.test\n" for number in (1, 2))]),
     ],
 )
-def test_a_remark_or_another_spelling_does_not_stop_a_setup(place: Place, tool: str, texts: list) -> None:
+def test_integrate_succeeds_if_a_credential_has_a_comment_or_an_alternative_syntax(
+    place: Place, tool: str, texts: list
+) -> None:
     _write(place, tool, texts)
     done_by(place, tool)
 
@@ -265,7 +271,7 @@ def test_a_kubectl_token_that_is_a_yaml_alias_stays_in_the_file(place: Place) ->
 
 
 @pytest.mark.parametrize("key", ["head,tail", "head;", "it's"])
-def test_an_aws_key_keeps_its_punctuation(place: Place, key: str) -> None:
+def test_aws_secret_key_with_punctuation_survives_integrate_and_undo(place: Place, key: str) -> None:
     files = _write(place, "aws", [None, _AWS.format(key)])
     done_by(place, "aws")
     assert json.loads(place.helpers.command("helper", "aws", "default").out)["SecretAccessKey"] == key
@@ -281,7 +287,7 @@ def test_an_undo_restores_aws_keys_beside_a_new_session_token(place: Place) -> N
     assert file.read_text() == _AWS.format(USED) + "aws_session_token = \n"
 
 
-def test_an_undo_completes_a_new_aws_secret_key(place: Place) -> None:
+def test_integrate_undo_writes_the_stored_aws_key_id_beside_a_newer_secret_key(place: Place) -> None:
     (file,) = _write(place, "aws", [None, _AWS.format(OTHER)])
     done_by(place, "aws")
     file.write_text(f"[default]\naws_secret_access_key = {USED}\n")
@@ -313,7 +319,9 @@ def test_a_setup_warns_of_a_token_that_stays_in_plaintext(place: Place, tool: st
         ("kubectl", [f"users:\n- name: a\n  user:\n    token: {USED}\n"], "    username: ada\n", "kubectl:a"),
     ],
 )
-def test_an_undo_names_the_login_that_it_skips(place: Place, tool: str, texts: list, edit: str, name: str) -> None:
+def test_integrate_undo_lists_a_credential_that_it_does_not_write_back(
+    place: Place, tool: str, texts: list, edit: str, name: str
+) -> None:
     (file,) = _write(place, tool, texts)
     done_by(place, tool)
     assert "Not written back" not in done_by(place, tool, "--undo", "--dry-run")
@@ -322,7 +330,9 @@ def test_an_undo_names_the_login_that_it_skips(place: Place, tool: str, texts: l
 
 
 @pytest.mark.parametrize("tokens", [(USED, "${TOKEN}"), ("${TOKEN}", USED)])
-def test_npm_s_setup_fails_if_a_registry_also_has_a_variable(place: Place, tokens: tuple[str, str]) -> None:
+def test_integrate_npm_fails_if_a_registry_has_both_a_token_and_a_variable_in_npmrc(
+    place: Place, tokens: tuple[str, str]
+) -> None:
     files = _write(place, "npm", [None, "".join(map(_NPM.format, tokens))])
     done = integrate(place, "npm")
     assert done.status == 12
@@ -330,7 +340,7 @@ def test_npm_s_setup_fails_if_a_registry_also_has_a_variable(place: Place, token
     assert _read(files) == files
 
 
-def test_npm_s_setup_fails_if_a_variable_hides_the_stored_token(place: Place) -> None:
+def test_integrate_npm_fails_if_a_variable_in_npmrc_would_override_the_stored_token(place: Place) -> None:
     place.helpers.set(f"npm:{npm.DEFAULT_REGISTRY}", USED)
     _write(place, "npm", [None, f"//{npm.DEFAULT_REGISTRY}/:_authToken=${{TOKEN}}\n"])
     assert integrate(place, "npm").status == 12
@@ -355,7 +365,7 @@ def test_each_token_of_a_docker_hub_session_has_its_own_entry(place: Place) -> N
     assert _read(files) == files
 
 
-def test_the_refresh_token_that_1_8_2_merged_returns_to_its_own_key(place: Place) -> None:
+def test_integrate_undo_restores_a_docker_hub_refresh_token_misfiled_by_release_1_8_2(place: Place) -> None:
     place.helpers.set("docker:ada@index.docker.io", USED)
     config = {"auths": {key: {} for key in _SESSION}, "credHelpers": {"index.docker.io": "factorywager"}}
     (file,) = _write(place, "docker", [json.dumps(config)])

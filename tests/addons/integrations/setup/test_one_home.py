@@ -16,7 +16,9 @@ from .programs import Place
 
 
 @pytest.mark.long
-def test_every_tool_works_from_one_store_and_its_files_come_back(helpers: Helpers, tmp_path: Path) -> None:
+def test_all_integrated_tools_log_in_from_one_store_and_undo_restores_their_files(
+    helpers: Helpers, tmp_path: Path
+) -> None:
     installed(helpers)
     place = Place(helpers, Path(helpers.env["HOME"]))
     home = Home(place, tmp_path / "servers")

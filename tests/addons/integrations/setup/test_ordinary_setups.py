@@ -48,7 +48,7 @@ def _kept_by_git(place: Place, text: str) -> Path:
 
 
 @pytest.mark.external
-def test_git_takes_the_same_one_of_two_accounts_as_before(place: Place) -> None:
+def test_git_picks_the_same_account_after_integrate_if_a_host_has_two_accounts(place: Place) -> None:
     place.write("gitconfig", "[credential]\n\thelper = store\n")
     _kept_by_git(place, "https://alice%40work:made-up-1@example.com\nhttps://bob:made-up-2@example.com\n")
     before = _git(place, "example.com")
@@ -119,7 +119,7 @@ def test_an_auth_that_docker_rejects_is_not_moved(auth: object) -> None:
         docker.change(["config.json"], [json.dumps({"auths": {"example.com": {"auth": auth}}})], [], "")
 
 
-def test_nuls_around_a_password_are_dropped_as_docker_does() -> None:
+def test_integrate_docker_strips_a_trailing_nul_byte_from_a_password_as_docker_does() -> None:
     config = json.dumps({"auths": {"example.com": {"auth": b64encode(b"carol:made-up\0").decode()}}})
     assert list(docker.change(["config.json"], [config], [], "").values.values()) == ["made-up"]
 
@@ -131,7 +131,7 @@ def test_a_kubectl_key_that_is_not_base64_is_not_moved(key: str) -> None:
 
 
 @pytest.mark.long
-def test_aws_takes_the_keys_of_every_profile(place: Place) -> None:
+def test_integrate_aws_moves_the_keys_of_every_aws_profile(place: Place) -> None:
     keys = "aws_access_key_id = AKIAMADEUP\naws_secret_access_key = made-up\n"
     credentials = place.write("aws/credentials", f"[work]\n{keys}[Company/Dev]\n{keys}")
     place.write("aws/config", "[profile other]\nregion = x\n")
@@ -143,7 +143,9 @@ def test_aws_takes_the_keys_of_every_profile(place: Place) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("tool", ["pip", "uv"])
-def test_a_user_with_two_passwords_on_one_host_keeps_both(place: Place, tool: str) -> None:
+def test_pip_and_uv_still_log_in_after_integrate_if_a_user_has_two_passwords_on_one_host(
+    place: Place, tool: str
+) -> None:
     index = Index("alice", "made-up-1")
     right, other = (index.url.replace("//", f"//alice:made-up-{number}@") for number in (1, 2))
     other = other.replace("simple", "other")
@@ -180,12 +182,12 @@ def test_a_comment_after_a_section_header_does_not_duplicate_the_section(
     assert len(parser[section]) == 2
 
 
-def test_a_comment_is_no_part_of_npm_s_token() -> None:
+def test_integrate_npm_strips_a_trailing_comment_and_quotes_from_a_token() -> None:
     text = '//a.example/:_authToken=made-up-1== ; of the team\n//b.example/:_authToken="made-up-2"\n'
     assert [*npm.change(["list", ".npmrc"], [None, text], [], "").values.values()] == ["made-up-1==", "made-up-2"]
 
 
-def test_a_registry_with_a_provider_of_its_own_keeps_its_token() -> None:
+def test_integrate_cargo_does_not_move_the_token_of_a_registry_with_its_own_provider() -> None:
     config = '[registries.a]\nindex = "sparse+https://a/"\ncredential-provider = "cargo:token"\n'
     tokens = '[registries.a]\ntoken = "made-up"\n'
     assert cargo.change(["config.toml", "credentials.toml"], [config, tokens], [], "").texts[1] == tokens
@@ -209,7 +211,7 @@ def test_kubectl_s_file_may_have_comments_and_spaces(name: str, lines: str, toke
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_tool_gets_the_value_where_migrate_has_left_a_reference(place: Place) -> None:
+def test_integrate_resolves_the_fw_references_that_migrate_left_in_a_tools_file(place: Place) -> None:
     files = {
         "git-credentials": _kept_by_git(place, "https://alice:made-up-1@example.com\n"),
         "aws": place.write("aws/credentials", "[default]\naws_access_key_id = A\naws_secret_access_key = made-up-2\n"),
@@ -232,7 +234,7 @@ def test_a_reference_used_as_a_kubectl_key_is_still_parsed_after_the_move() -> N
 
 
 @pytest.mark.external
-def test_an_entry_may_refer_to_another_one(place: Place) -> None:
+def test_git_helper_resolves_a_stored_fw_reference_and_does_not_overwrite_it(place: Place) -> None:
     stored = place.helpers.command("set", "--service", "com.example.shared", "token", stdin=b"made-up")
     assert stored.status == 0, stored.err
     place.helpers.set("git:https://alice@example.com", "fw://com.example.shared/token")
@@ -246,7 +248,7 @@ def test_an_entry_may_refer_to_another_one(place: Place) -> None:
 
 
 @pytest.mark.external
-def test_terraform_s_blocks_with_a_token_move_too(place: Place) -> None:
+def test_integrate_terraform_moves_tokens_from_credentials_blocks_in_terraformrc(place: Place) -> None:
     file = place.write(
         "terraformrc", 'credentials "app.terraform.io" {\n  token = "made-up"\n}\ndisable_checkpoint = true\n'
     )
@@ -267,7 +269,7 @@ def test_terraform_s_blocks_with_a_token_move_too(place: Place) -> None:
         "aws_access_key_id=AKIAMADEUP\naws_secret_access_key=made-up\naws_security_token=a\naws_session_token=b\n",
     ],
 )
-def test_aws_moves_what_botocore_reads(lines: str, tmp_path: Path) -> None:
+def test_integrate_aws_parses_the_credentials_file_as_botocore_does(lines: str, tmp_path: Path) -> None:
     from botocore.credentials import SharedCredentialProvider
 
     (file := tmp_path / "credentials").write_text(f"[work]\n{lines}")
@@ -278,7 +280,7 @@ def test_aws_moves_what_botocore_reads(lines: str, tmp_path: Path) -> None:
     assert parse_keys(change.values["aws:work"]) == expected
 
 
-def test_cargo_adds_its_provider_to_the_default_one() -> None:
+def test_integrate_cargo_appends_the_fw_provider_to_global_credential_providers() -> None:
     config = '[registry]\nglobal-credential-providers = ["cargo:token"]  # from the manual\n'
     change = cargo.change(["config", "credentials"], [config, '[registry]\ntoken = "made-up"\n'], (), cargo.PROGRAM)
     providers = tomllib.loads(change.texts[0] or "")["registry"]["global-credential-providers"]

@@ -60,7 +60,7 @@ def _configure(place: Place, level: str, text: str) -> Path:
 
 
 @pytest.mark.parametrize("level", ["system", "xdg", "gitconfig", "include", "conditional"])
-def test_git_names_the_helper_that_it_disables(place: Place, level: str) -> None:
+def test_integrate_git_reports_the_credential_helper_that_it_disables(place: Place, level: str) -> None:
     file = _configure(place, level, KEYCHAIN)
     assert _fill(place) == "of-osxkeychain"
     assert f"git no longer uses osxkeychain (set in {file})" in done_by(place, "git", "--dry-run")
@@ -71,7 +71,7 @@ def test_git_names_the_helper_that_it_disables(place: Place, level: str) -> None
     assert _fill(place) == "of-osxkeychain"
 
 
-def test_a_conditional_helper_is_reported_from_outside_its_repository(place: Place, monkeypatch) -> None:
+def test_integrate_git_reports_a_conditionally_included_helper_from_any_directory(place: Place, monkeypatch) -> None:
     _configure(place, "conditional", KEYCHAIN)
     monkeypatch.chdir("/")
     assert "git no longer uses osxkeychain" in done_by(place, "git")
@@ -85,7 +85,7 @@ def test_a_conditional_helper_is_reported_from_outside_its_repository(place: Pla
         "[credential]\n\thelper = osxkeychain\n\thelper =\n\thelper = mana\\\nger\n",
     ],
 )
-def test_git_s_syntax_is_read_as_git_reads_it(place: Place, text: str) -> None:
+def test_integrate_git_finds_the_active_helper_despite_unusual_gitconfig_syntax(place: Place, text: str) -> None:
     place.write("gitconfig", text)
     assert _fill(place) == "of-manager"
     said = done_by(place, "git")
@@ -93,7 +93,7 @@ def test_git_s_syntax_is_read_as_git_reads_it(place: Place, text: str) -> None:
     assert "osxkeychain" not in said
 
 
-def test_a_helper_that_was_already_reset_is_neither_reported_nor_reenabled(place: Place) -> None:
+def test_integrate_git_neither_reports_nor_reenables_a_helper_that_was_already_disabled(place: Place) -> None:
     place.write("system", KEYCHAIN + GH)
     file = place.write("gitconfig", "[credential]\n\thelper =\n")
     assert "no longer" not in done_by(place, "git")
@@ -101,7 +101,7 @@ def test_a_helper_that_was_already_reset_is_neither_reported_nor_reenabled(place
 
 
 @pytest.mark.parametrize("level", ["system", "xdg", "gitconfig", "include"])
-def test_a_host_keeps_its_helper(place: Place, level: str) -> None:
+def test_integrate_git_keeps_credential_helpers_configured_for_a_specific_host(place: Place, level: str) -> None:
     _configure(place, level, GH + '[credential "https://*.example.com/team"]\n\thelper = manager\n')
     urls = ("https://github.com", "https://git.example.com/team/app")
     assert [_fill(place, url) for url in urls] == ["of-gh", "of-manager"]
@@ -111,7 +111,7 @@ def test_a_host_keeps_its_helper(place: Place, level: str) -> None:
     assert "already" in done_by(place, "git")
 
 
-def test_integrating_one_host_names_only_its_helpers(place: Place) -> None:
+def test_integrate_git_for_one_host_reports_only_that_hosts_helpers_as_disabled(place: Place) -> None:
     place.write("system", KEYCHAIN + GH)
     said = done_by(place, "git", "github.com")
     assert "git no longer uses !gh auth git-credential (for https://github.com" in said
@@ -128,14 +128,14 @@ def test_a_password_in_a_helper_is_neither_shown_nor_copied(place: Place, sectio
     assert "made-up" not in said + (place.home / "gitconfig").read_text()
 
 
-def test_the_store_helper_is_reported_if_credentials_stay_in_its_file(place: Place) -> None:
+def test_integrate_reports_git_credential_store_as_disabled_if_logins_remain_in_its_file(place: Place) -> None:
     place.write("system", "[credential]\n\thelper = store\n")
     Path(place.helpers.env["HOME"], ".git-credentials").write_text("smtp://alice:made-up@example.com%3a587\n")
     assert _fill(place, "smtp://example.com:587") == "made-up"
     assert "git no longer uses store" in done_by(place, "git")
 
 
-def test_the_store_helper_is_reported_if_it_came_before_a_host_s_helper(place: Place) -> None:
+def test_integrate_reports_git_credential_store_as_disabled_if_it_preceded_a_per_host_helper(place: Place) -> None:
     place.write("gitconfig", '[credential]\n\thelper = store\n[credential "https://example.com"]\n\thelper = manager\n')
     Path(place.helpers.env["HOME"], ".git-credentials").write_text("https://alice:made-up@example.com\n")
     assert _fill(place) == "made-up"
@@ -167,7 +167,7 @@ def test_integrate_reports_an_additional_helper_configured_later(place: Place) -
 
 
 @pytest.mark.long
-def test_integrating_again_wins_over_a_helper_that_was_configured_since(place: Place) -> None:
+def test_rerunning_integrate_git_overrides_a_helper_that_was_configured_after_the_first_run(place: Place) -> None:
     place.helpers.set("git:https://alice@example.com", "of-the-store")
     done_by(place, "git")
     file = place.write("gitconfig", (place.home / "gitconfig").read_text() + "\thelper =\n\thelper = manager\n")
@@ -207,14 +207,14 @@ def test_without_git_the_other_helpers_are_reported_as_unknown(place: Place) -> 
         ),
     ],
 )
-def test_integrate_reports_the_helper_that_another_tool_no_longer_uses(
+def test_integrate_reports_the_helper_that_it_disables_for_tools_other_than_git(
     place: Place, tool: str, file: str, text: str, said: str
 ) -> None:
     place.write(file, text)
     assert said in done_by(place, tool)
 
 
-def test_bazel_names_the_helper_that_it_replaces(place: Place) -> None:
+def test_integrate_bazel_reports_the_credential_helper_that_it_replaces(place: Place) -> None:
     text = "build --credential_helper=/bin/tweag\ncommon --credential_helper=example.com=/bin/other\n"
     Path(place.helpers.env["HOME"], ".bazelrc").write_text(text)
     assert "bazel no longer uses /bin/tweag. " in done_by(place, "bazel")
@@ -227,14 +227,16 @@ def test_integrate_warns_of_a_variable_that_overrides_the_keyring_provider(place
 
 
 @pytest.mark.parametrize(("file", "section"), [("aws/credentials", "default"), ("aws/config", "profile default")])
-def test_aws_keeps_a_credential_process_wherever_it_is_set(place: Place, file: str, section: str) -> None:
+def test_integrate_aws_fails_if_either_aws_file_already_sets_a_credential_process(
+    place: Place, file: str, section: str
+) -> None:
     place.write(file, f"[{section}]\ncredential_process = aws-vault export work\n")
     done = integrate(place, "aws")
     assert done.status == ConflictError.exit_status
     assert file in done.err
 
 
-def test_terraform_keeps_a_helper_from_its_directory(place: Place) -> None:
+def test_integrate_terraform_fails_if_a_file_in_terraform_d_configures_another_helper(place: Place) -> None:
     del place.helpers.env["TF_CLI_CONFIG_FILE"]
     directory = Path(place.helpers.env["HOME"], ".terraform.d")
     directory.mkdir()
@@ -264,7 +266,9 @@ def _save_two_accounts(place: Place, level: str, text: str) -> None:
     ],
     ids=["own file", "BOM", "include", "conditional", "everywhere"],
 )
-def test_each_repository_keeps_its_account(place: Place, level: str, text: str) -> None:
+def test_each_git_repository_uses_the_same_account_after_integrate_and_after_undo(
+    place: Place, level: str, text: str
+) -> None:
     _save_two_accounts(place, level, text)
     urls = ["https://example.com/acme/r.git", "https://example.com/mia/r.git"]
     before = [_fill(place, url) for url in urls]
@@ -277,7 +281,7 @@ def test_each_repository_keeps_its_account(place: Place, level: str, text: str) 
     assert "= mia" not in (place.home / "gitconfig").read_text()
 
 
-def test_an_account_in_an_earlier_file_is_not_overridden(place: Place) -> None:
+def test_integrate_git_refuses_to_override_a_username_set_in_the_xdg_git_config(place: Place) -> None:
     _save_two_accounts(place, "xdg", WORK_ACCOUNT)
     assert "move that setting" in integrate(place, "git").err
     assert _fill(place, "https://example.com/acme/r.git") == "of-bob"

@@ -52,12 +52,12 @@ def test_each_tool_s_config_path_is_correct_on_macos(tool: str, there: str, firs
     assert _paths(tool, {}, there)[0] == first
 
 
-def test_opentofu_has_a_file_of_its_own_on_windows_too() -> None:
+def test_terraform_config_paths_include_tofu_rc_on_windows() -> None:
     assert "C:/roaming/tofu.rc" in _paths("terraform", WINDOWS, "C:/roaming/tofu.rc")
 
 
 @pytest.mark.parametrize("tool", ["terraform", "pip", "uv"])
-def test_integrate_on_windows_requires_the_helper_executable_in_place(tool: str) -> None:
+def test_integrate_on_windows_fails_until_the_helper_exe_is_copied_to_the_expected_path(tool: str) -> None:
     module = registry.integration(tool)
     paths = _paths(tool, WINDOWS)
     texts: list[str | None] = [None] * len(paths)

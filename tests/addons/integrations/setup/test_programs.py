@@ -53,7 +53,7 @@ def asking(request: pytest.FixtureRequest, helpers: Helpers, tmp_path: Path) -> 
     server.stop()
 
 
-def test_a_program_sends_what_is_stored(asking: Asking) -> None:
+def test_each_tool_authenticates_with_the_stored_credential(asking: Asking) -> None:
     asking.place.helpers.set(asking.entry, asking.program.value)
     said = asking.call()
     assert asking.program.sent in asking.sent(), said

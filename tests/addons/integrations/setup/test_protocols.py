@@ -96,7 +96,7 @@ def test_docker_and_podman_find_docker_hub_under_each_others_name() -> None:
     assert set(hub.places) == set(podman.places)
 
 
-def test_git_s_lines_may_end_as_on_windows() -> None:
+def test_git_helper_accepts_a_request_with_crlf_newlines() -> None:
     assert asked("git", "get", data="protocol=https\r\nhost=h\r\n\r\n") == asked(
         "git", "get", data="protocol=https\nhost=h\n\n"
     )
@@ -113,7 +113,7 @@ def test_a_malformed_request_is_rejected_without_quoting_it(tool: str) -> None:
 
 
 @pytest.mark.parametrize("place", ["https://me:made-up@example.com/a", "https://example.com/a?token=made-up"])
-def test_a_failure_is_noted_without_the_login_in_its_url(
+def test_record_failure_strips_credentials_from_the_recorded_url(
     place: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
@@ -121,7 +121,7 @@ def test_a_failure_is_noted_without_the_login_in_its_url(
     assert [each.place for each in read_recent_failures(5)] == ["https://example.com/a"]
 
 
-def test_doctor_shows_no_login_in_the_name_of_a_store(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_doctor_strips_credentials_from_the_store_url_that_it_shows(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_STORE", "openbao://me:made-up@example.com/secret")
     assert "openbao://example.com/secret" in [each.value for each in list_setting_origins(Settings.current())]
 
@@ -141,7 +141,7 @@ def test_the_aws_helper_accepts_json_and_ini_credentials(value: str) -> None:
     assert answered("aws", value, "work") == {"Version": 1, **_KEYS}
 
 
-def test_aws_is_not_given_what_has_expired() -> None:
+def test_aws_helper_rejects_credentials_with_a_past_or_invalid_expiration() -> None:
     for when, kind in (("2020-01-01T00:00:00Z", AuthenticationError), ("soon", CorruptError)):
         with pytest.raises(kind) as caught:
             answered("aws", json.dumps({**_KEYS, "Expiration": when}))
@@ -150,7 +150,7 @@ def test_aws_is_not_given_what_has_expired() -> None:
     assert answered("aws", json.dumps(later)) == {"Version": 1, **later}
 
 
-def test_bazel_sends_a_token_or_a_password() -> None:
+def test_bazel_helper_returns_a_bearer_header_for_a_token_and_basic_auth_for_a_password() -> None:
     question = asked("bazel", "get", data='{"uri":"https://example.com/a/b?c","more":1}')
     assert isinstance(question, CredentialRequest)
     assert question.places == ("https://example.com/a/b", "https://example.com/a", "https://example.com")
@@ -162,7 +162,7 @@ def test_bazel_sends_a_token_or_a_password() -> None:
     assert registry.helper("bazel").answer(question, None).data == b'{"headers":{}}\n'
 
 
-def test_cargo_knows_crates_io_by_both_indexes() -> None:
+def test_cargo_helper_maps_the_git_and_sparse_index_urls_to_crates_io() -> None:
     for index in ("https://github.com/rust-lang/crates.io-index", "sparse+https://index.crates.io/"):
         question = asked("cargo", data=json.dumps({"v": 1, "registry": {"index-url": index}, "kind": "get"}))
         assert isinstance(question, CredentialRequest)
@@ -183,12 +183,12 @@ def test_the_terraform_helper_parses_store_and_forget_requests() -> None:
     [("askpass", "x" * 2000), ("git", "x" * 70_000), ("git", "one\ntwo"), ("kubectl", "one\ntwo")],
     ids=["long for ssh", "long for git", "lines for git", "lines for kubectl"],
 )
-def test_a_tool_does_not_get_a_part_of_a_value(tool: str, value: str) -> None:
+def test_helper_raises_instead_of_truncating_an_oversized_or_multiline_value(tool: str, value: str) -> None:
     question = CredentialRequest(tool, "get", ("a.test",))
     with pytest.raises(CorruptError, match=r"exceeds|multiple lines"):
         registry.helper(tool).answer(question, FoundCredential("ada", Secret(value)))
 
 
-def test_git_gets_nothing_without_a_host() -> None:
+def test_git_helper_rejects_a_request_without_a_host_or_path() -> None:
     with pytest.raises(ArgumentValueError, match="a host or path"):
         asked("git", "get", data="protocol=https\n")

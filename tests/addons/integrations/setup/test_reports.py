@@ -90,7 +90,7 @@ def test_git_helper_keeps_and_erases_an_old_entry_with_a_token_in_its_name(helpe
 
 
 @pytest.mark.parametrize("tool", ["pip", "docker"])
-def test_a_token_that_is_the_username_stays_in_the_file_of_another_tool(place: Place, tool: str) -> None:
+def test_integrate_pip_or_docker_neither_moves_nor_prints_a_token_used_as_the_username(place: Place, tool: str) -> None:
     login = f"{PLAIN_TOKEN}:x-oauth-basic"
     written = {"pip": login, "docker": b64encode(login.encode()).decode()}[tool]
     texts = {
@@ -155,7 +155,9 @@ def test_kubectl_setup_names_a_user_that_it_skips(place: Place, text: str | byte
         ("npm", [None, "; mine\n_authToken=made-up\n"], ":2: this credential stays in plaintext"),
     ],
 )
-def test_setup_names_a_credential_that_stays(place: Place, tool: str, texts: list, warning: str) -> None:
+def test_integrate_warns_of_a_credential_that_stays_in_plaintext_without_printing_it(
+    place: Place, tool: str, texts: list, warning: str
+) -> None:
     _write_files(place, tool, *texts)
     output = done_by(place, tool)
     assert warning in output
@@ -177,7 +179,9 @@ def test_uv_setup_succeeds_after_following_the_hint_about_another_keyring(place:
     ("tool", "texts"),
     [("aws", [None, _AWS_KEYS.format("a")]), ("uv", ['index-url = "http://ada:made-up@localhost:8080/simple"\n'])],
 )
-def test_setup_does_not_warn_of_its_own_names_and_values(place: Place, tool: str, texts: list) -> None:
+def test_integrate_prints_no_warning_about_the_store_entries_that_it_creates(
+    place: Place, tool: str, texts: list
+) -> None:
     _write_files(place, tool, *texts)
     with warnings.catch_warnings():
         warnings.simplefilter("always")

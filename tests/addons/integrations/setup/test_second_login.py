@@ -90,7 +90,9 @@ def ask_botocore(place: Place, profile: str = "default") -> list[str]:
 
 
 @pytest.mark.parametrize("tool", _FILES)
-def test_a_second_configuration_is_refused_until_the_first_is_undone(place: Place, tool: str) -> None:
+def test_integrate_rejects_a_second_config_file_with_another_login_until_the_first_is_undone(
+    place: Place, tool: str
+) -> None:
     lab = configure(place, tool, "lab", LAB)
     plaintext = lab.read_text()
     done_by(place, tool)
@@ -104,7 +106,9 @@ def test_a_second_configuration_is_refused_until_the_first_is_undone(place: Plac
 
 
 @pytest.mark.parametrize("tool", ["kubectl", "aws", "docker", "npm"])
-def test_integrate_accepts_renewed_copied_and_successor_configurations(place: Place, tool: str) -> None:
+def test_integrate_accepts_a_renewed_token_a_copied_config_and_a_deleted_configs_replacement(
+    place: Place, tool: str
+) -> None:
     files = set()
     for folder, token in (("lab", LAB), ("lab", NEW), ("copy", NEW)):
         files.add(configure(place, tool, folder, token))
@@ -115,7 +119,7 @@ def test_integrate_accepts_renewed_copied_and_successor_configurations(place: Pl
     done_by(place, tool)
 
 
-def test_aws_folders_renew_a_shared_login_once_all_have_the_new_keys(place: Place) -> None:
+def test_integrate_aws_replaces_shared_keys_only_once_every_config_folder_has_the_new_ones(place: Place) -> None:
     for folder in ("a", "b", "c"):
         configure(place, "aws", folder, LAB)
         done_by(place, "aws")
@@ -127,7 +131,7 @@ def test_aws_folders_renew_a_shared_login_once_all_have_the_new_keys(place: Plac
     assert ask_botocore(place)[1] == NEW
 
 
-def test_a_shared_identity_token_is_renewed_only_once_both_folders_have_it(place: Place) -> None:
+def test_integrate_docker_replaces_a_shared_identity_token_only_once_both_configs_have_it(place: Place) -> None:
     for folder, token, status in (("a", LAB, 0), ("b", LAB, 0), ("b", NEW, 12), ("a", NEW, 0)):
         file = configure(place, "docker", folder, token)
         login = {"auths": {"a.test": {"identitytoken": token}}, "credHelpers": {"a.test": "factorywager"}}
@@ -136,12 +140,12 @@ def test_a_shared_identity_token_is_renewed_only_once_both_folders_have_it(place
 
 
 @pytest.mark.parametrize("field", ["certificate-authority: ca.crt", "proxy-url: http://{}.test", "tls-server-name: {}"])
-def test_clusters_at_one_address_differ_by_ca_proxy_or_tls_name(field: str) -> None:
+def test_clusters_at_one_address_count_as_different_if_ca_proxy_or_tls_name_differs(field: str) -> None:
     lab, prod = (f"server: https://k.test\n{field.format(name)}\n" for name in ("lab", "prod"))
     assert not accepts_renewal([lab], [prod], "kubectl:default", NEW)
 
 
-def test_docker_folders_renew_a_shared_login_of_the_same_user(place: Place) -> None:
+def test_integrate_docker_replaces_a_login_shared_by_two_configs_only_for_the_same_user(place: Place) -> None:
     for folder, token in (("a", LAB), ("b", LAB), ("b", NEW), ("a", NEW), ("a", LAB)):
         configure(place, "docker", folder, token)
         done_by(place, "docker")
@@ -152,7 +156,7 @@ def test_docker_folders_renew_a_shared_login_of_the_same_user(place: Place) -> N
 @pytest.mark.parametrize(
     ("host", "authority", "status"), [("lab", "QQ==", 0), ("prod", "QQ==", 12), ("lab", "Qg==", 12)]
 )
-def test_kubeconfigs_renew_a_shared_login_only_for_one_cluster(
+def test_integrate_kubectl_replaces_a_token_shared_by_two_configs_only_for_the_same_cluster(
     place: Place, host: str, authority: str, status: int
 ) -> None:
     def log_in(folder: str, token: str, host: str, authority: str) -> int:
@@ -167,7 +171,9 @@ def test_kubeconfigs_renew_a_shared_login_only_for_one_cluster(
     assert log_in("b", NEW, host, authority) == status
 
 
-def test_each_kubeconfig_sends_its_own_token(place: Place, cluster: GuardedServer) -> None:
+def test_integrate_kubectl_keeps_two_kubeconfigs_tokens_apart_by_requiring_distinct_user_names(
+    place: Place, cluster: GuardedServer
+) -> None:
     context = (
         f"current-context: c\nclusters:\n- name: k\n  cluster: {{server: '{cluster.url}', "
         "insecure-skip-tls-verify: true}\ncontexts:\n- name: c\n  context: {cluster: k, user: default}\n"
@@ -191,7 +197,7 @@ def test_each_kubeconfig_sends_its_own_token(place: Place, cluster: GuardedServe
         assert token not in file.read_text()
 
 
-def test_each_aws_folder_keeps_its_account(place: Place) -> None:
+def test_integrate_aws_rejects_a_second_account_with_the_same_profile_name_until_renamed(place: Place) -> None:
     configure(place, "aws", "lab", LAB)
     done_by(place, "aws")
     lab_environment = dict(place.helpers.env)
@@ -206,7 +212,7 @@ def test_each_aws_folder_keeps_its_account(place: Place) -> None:
     assert ask_botocore(place)[1] == LAB
 
 
-def test_a_later_docker_login_of_another_user_is_kept(place: Place) -> None:
+def test_integrate_docker_refuses_to_replace_another_users_login_saved_by_docker_login(place: Place) -> None:
     done_by(place, "docker", "example.com")
     login = {"ServerURL": "example.com", "Username": "alice", "Secret": LAB}
     assert place.helpers.command("helper", "docker", "store", stdin=json.dumps(login).encode()).status == 0
@@ -214,14 +220,14 @@ def test_a_later_docker_login_of_another_user_is_kept(place: Place) -> None:
     assert_refused(place, "docker")
 
 
-def test_a_token_that_was_never_in_a_file_is_kept(place: Place) -> None:
+def test_integrate_cargo_refuses_to_replace_a_token_that_was_stored_directly(place: Place) -> None:
     done_by(place, "cargo")
     place.helpers.set("cargo:crates.io", LAB)
     configure(place, "cargo", "prod", PROD)
     assert_refused(place, "cargo")
 
 
-def test_pip_and_uv_share_only_the_same_password_and_either_renews_it(place: Place) -> None:
+def test_integrate_uv_rejects_a_password_that_conflicts_with_pips_but_can_renew_a_shared_one(place: Place) -> None:
     configure(place, "pip", "lab", LAB)
     done_by(place, "pip")
     configure(place, "uv", "lab", PROD)
@@ -231,7 +237,7 @@ def test_pip_and_uv_share_only_the_same_password_and_either_renews_it(place: Pla
         done_by(place, "uv")
 
 
-def test_botocore_keeps_the_region_of_profile_default(place: Place) -> None:
+def test_integrate_aws_keeps_the_region_set_in_a_profile_default_section(place: Place) -> None:
     place.write("aws/config", "[profile default]\nregion = eu-west-1\n")
     configure(place, "aws", "aws", LAB)
     plaintext = texts_of(place)
@@ -242,7 +248,9 @@ def test_botocore_keeps_the_region_of_profile_default(place: Place) -> None:
 
 
 @pytest.mark.parametrize("sections", [("default", "profile default"), ("profile default", "default")])
-def test_of_two_default_sections_the_one_that_botocore_reads_is_set_up(tmp_path: Path, sections: tuple[str]) -> None:
+def test_integrate_aws_edits_the_default_section_that_botocore_reads_if_there_are_two(
+    tmp_path: Path, sections: tuple[str]
+) -> None:
     from botocore.configloader import load_config
 
     config = "".join(f"[{section}]\noutput = json\n" for section in sections)
@@ -269,7 +277,7 @@ def ask_git(place: Place, folder: str) -> str:
     return output.partition("password=")[2].strip()
 
 
-def test_the_warning_about_a_work_account_is_true_and_its_steps_work(place: Place) -> None:
+def test_integrate_git_warns_that_work_repos_would_use_the_personal_login_and_its_fix_works(place: Place) -> None:
     work = place.write("work-logins", f"https://worker:{PROD}@example.com\n")
     personal = configure_work_account(place, f"store --file {work}")
     assert (ask_git(place, "."), ask_git(place, "job")) == (LAB, PROD)
@@ -291,7 +299,7 @@ def test_the_warning_about_a_work_account_is_true_and_its_steps_work(place: Plac
     assert "username = alice" in config.read_text()
 
 
-def test_no_advice_saves_the_personal_token_in_another_helper_for_work(place: Place) -> None:
+def test_integrate_git_suggests_no_command_that_would_save_a_personal_token_as_the_work_login(place: Place) -> None:
     configure_work_account(place, "manager")
     output = done_by(place, "git")
     assert "git logs in with that one" in output

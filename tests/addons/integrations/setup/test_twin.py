@@ -80,7 +80,7 @@ def trial(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Trial]:
         yield Trial(machine, request.param)
 
 
-def test_tool_sends_the_login_of_its_twin_at_every_step(trial: Trial) -> None:
+def test_tool_sends_the_same_login_as_without_fw_after_integrate_a_new_login_and_undo(trial: Trial) -> None:
     case = trial.case
     expected = trial.ask_twin()
     assert trial.ask_user(is_set_up=False) == expected

@@ -79,7 +79,9 @@ def _list_set_up(place: Place) -> list[str]:
 
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
 @pytest.mark.parametrize("tool", INTEGRATION_TOOLS)
-def test_undo_needs_no_journal(place: Place, tool: str, newline: str) -> None:
+def test_integrate_undo_restores_the_tools_files_even_if_the_undo_journal_is_lost(
+    place: Place, tool: str, newline: str
+) -> None:
     file = _write(place, tool)
     before = {**texts_of(place), file: _FILES[tool][1].replace("\n", newline).encode()}
     done_by(place, tool)
@@ -96,7 +98,7 @@ def test_undo_needs_no_journal(place: Place, tool: str, newline: str) -> None:
 
 
 @pytest.mark.parametrize("tool", _WITH_CREDENTIAL)
-def test_a_newer_credential_is_noticed_moved_and_given_back(place: Place, tool: str) -> None:
+def test_new_plaintext_credential_is_detected_moved_by_integrate_and_restored_by_undo(place: Place, tool: str) -> None:
     file = _write(place, tool)
     done_by(place, tool)
     newer = _FILES[tool][1].replace("made-up-1", "made-up-2").replace(_AUTH, b64encode(b"ada:made-up-2").decode())
@@ -116,7 +118,7 @@ def test_a_newer_credential_is_noticed_moved_and_given_back(place: Place, tool: 
     assert _list_set_up(place) == []
 
 
-def test_a_failed_replacement_restores_the_stored_value(place: Place) -> None:
+def test_failed_integrate_restores_the_stored_credential_that_it_had_replaced(place: Place) -> None:
     place.helpers.set("docker:ada@a.example", "made-up-0")
     file = _write(place, "docker")
     with pytest.MonkeyPatch.context() as patch:
@@ -126,7 +128,7 @@ def test_a_failed_replacement_restores_the_stored_value(place: Place) -> None:
 
 
 @pytest.mark.parametrize("history", ["0", "1"])
-def test_a_keyring_value_is_replaced_only_if_history_keeps_it(place: Place, history: str) -> None:
+def test_integrate_replaces_a_keyring_credential_only_if_version_history_is_enabled(place: Place, history: str) -> None:
     with FakeSecretService() as keyring:
         place.helpers.env |= {"DBUS_SESSION_BUS_ADDRESS": keyring.address, "FACTORYWAGER_STORE": "secret-service"}
         _write(place, "npm")
@@ -142,7 +144,7 @@ def _interrupt(*_: object) -> None:
     raise KeyboardInterrupt
 
 
-def test_a_journal_names_its_entries_and_has_no_text_of_the_file(place: Place) -> None:
+def test_undo_journal_lists_the_moved_store_entries_but_holds_no_config_file_text(place: Place) -> None:
     other = b64encode(b"bob:made-up-stays").decode()
     file = _write(
         place, "docker", before := json.dumps({"auths": {"a.example": {"auth": _AUTH}, "b": {"auth": other}}})
@@ -163,7 +165,7 @@ def test_a_journal_names_its_entries_and_has_no_text_of_the_file(place: Place) -
     records.close()
 
 
-def test_a_file_that_a_variable_named_is_listed_and_undone_without_it(place: Place) -> None:
+def test_integrate_list_and_undo_find_a_kubeconfig_after_the_kubeconfig_variable_is_unset(place: Place) -> None:
     file = _write(place, "kubectl")
     done_by(place, "kubectl")
     del place.helpers.env["KUBECONFIG"]
@@ -181,14 +183,14 @@ def test_each_npm_token_returns_to_the_file_that_it_came_from(place: Place) -> N
     assert {name: (place.home / name).read_text() for name in texts} == texts
 
 
-def test_git_gets_no_plaintext_file_that_it_would_not_read(place: Place) -> None:
+def test_integrate_undo_creates_no_git_credentials_file_if_git_would_not_read_it(place: Place) -> None:
     done_by(place, "git")
     place.helpers.set("git:https://ada@a.example", "made-up")
     assert "cannot write git:https://ada@a.example back" in done_by(place, "git", "--undo")
     assert not Path(place.helpers.env["HOME"], ".git-credentials").exists()
 
 
-def test_a_login_that_git_stored_later_is_written_back_too(place: Place) -> None:
+def test_integrate_undo_also_writes_back_a_git_login_stored_after_the_setup(place: Place) -> None:
     place.write("gitconfig", "[credential]\n\thelper = store\n")
     file = _write(place, "git")
     done_by(place, "git")
@@ -197,7 +199,7 @@ def test_a_login_that_git_stored_later_is_written_back_too(place: Place) -> None
     assert sorted(file.read_text().split()) == ["https://ada:made-up-1@a.example", "https://bob:made-up-2@a.example"]
 
 
-def test_options_below_our_ssh_line_do_not_join_the_host_above(place: Place) -> None:
+def test_integrate_ssh_undo_keeps_options_added_later_out_of_the_preceding_host_block(place: Place) -> None:
     file = _write(place, "ssh")
     done_by(place, "ssh")
     file.write_text(f"{file.read_text()}Compression yes\n")
@@ -206,7 +208,7 @@ def test_options_below_our_ssh_line_do_not_join_the_host_above(place: Place) -> 
 
 
 @pytest.mark.parametrize("agent", registry.AGENTS)
-def test_an_agent_is_listed_and_undone_without_journal_or_manifest(
+def test_integrate_list_and_undo_work_for_a_coding_agent_without_journal_or_manifest(
     place: Place, agent: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(agents, "check_server", lambda _: (yield from ()))
@@ -228,7 +230,7 @@ def test_an_agent_is_listed_and_undone_without_journal_or_manifest(
 
 
 @pytest.mark.parametrize("tool", _WITH_CREDENTIAL)
-def test_only_a_file_that_gets_a_credential_becomes_private(place: Place, tool: str) -> None:
+def test_integrate_undo_makes_only_the_file_that_gets_a_credential_owner_only(place: Place, tool: str) -> None:
     place.write("gitconfig", "[credential]\n\thelper = store\n")
     file = _write(place, tool)
     done_by(place, tool)
@@ -239,7 +241,9 @@ def test_only_a_file_that_gets_a_credential_becomes_private(place: Place, tool: 
 
 
 @pytest.mark.parametrize("tool", _WITH_CREDENTIAL)
-def test_undo_follows_a_new_link_and_warns_that_git_tracks_it(place: Place, tool: str, tmp_path: Path) -> None:
+def test_integrate_undo_writes_through_a_new_symlink_and_warns_that_git_tracks_the_target(
+    place: Place, tool: str, tmp_path: Path
+) -> None:
     file = _write(place, tool)
     done_by(place, tool)
     dotfiles = tmp_path / "dotfiles"
@@ -251,7 +255,7 @@ def test_undo_follows_a_new_link_and_warns_that_git_tracks_it(place: Place, tool
     assert file.read_text() == _FILES[tool][1]
 
 
-def test_undo_takes_one_whole_tool_and_only_its_own_files(place: Place) -> None:
+def test_integrate_undo_rejects_a_host_argument_and_keeps_files_that_it_did_not_create(place: Place) -> None:
     docker, _ = _write(place, "docker", json.dumps({"auths": {"a.example": {"auth": _AUTH}}})), _write(place, "uv")
     before, keyring = docker.read_text(), place.helpers.install("keyring", "keyring")
     done_by(place, "docker")
@@ -269,7 +273,7 @@ def test_integrate_does_not_move_credentials_to_the_memory_store(place: Place) -
     assert "made-up-1" in file.read_text()
 
 
-def test_an_old_setup_is_not_undone_without_the_variable_for_its_file(place: Place) -> None:
+def test_undo_of_a_release_1_4_setup_fails_if_the_kubeconfig_variable_is_unset(place: Place) -> None:
     """The journal of 1.4.0 is a mock: a current one, read without its layouts."""
 
     def read_old_run(*arguments: Any) -> Any:

@@ -29,12 +29,14 @@ def _list_files_with_value(tool: str, texts: list[str | None], name: str, source
 
 
 @pytest.mark.parametrize(("source", "expected"), [("1", ["1"]), ("2", ["2"]), (None, [])])
-def test_a_git_login_returns_only_to_the_file_that_it_came_from(source: str | None, expected: list[str]) -> None:
+def test_undo_writes_a_git_login_only_to_the_file_that_it_came_from(source: str | None, expected: list[str]) -> None:
     assert _list_files_with_value("git", [_GIT, "", ""], "git:https://ada@a.test", source) == expected
 
 
 @pytest.mark.parametrize(("source", "expected"), [("0", ["0"]), (None, [])])
-def test_beside_a_creds_store_only_a_moved_docker_login_returns(source: str | None, expected: list[str]) -> None:
+def test_undo_writes_a_docker_login_beside_a_creds_store_only_if_it_came_from_that_file(
+    source: str | None, expected: list[str]
+) -> None:
     config = '{"credsStore": "pass", "credHelpers": {"a.test": "factorywager"}}'
     assert _list_files_with_value("docker", [config], "docker:%3Ctoken%3E@a.test", source) == expected
 
@@ -56,7 +58,7 @@ def test_undo_writes_a_pnpm_token_to_the_file_that_it_came_from(
     assert _list_files_with_value("pnpm", texts, "npm:a.test", source) == expected
 
 
-def test_a_second_git_token_without_a_user_stays_in_its_file() -> None:
+def test_integrate_git_leaves_a_hosts_second_token_without_a_username_in_the_file() -> None:
     """It would have the first one's entry, so no undo could bring it back."""
     first, second = (f"https://ghp_{'madeUp7Qb' * 4}{number}:@a.test\n" for number in (1, 2))
     change = git.change(["0", "1", "2"], [None, first, first + second], (), "factorywager")

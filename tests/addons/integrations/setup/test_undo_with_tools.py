@@ -40,7 +40,7 @@ def _doctor(machine: Isolated) -> str:
 
 @pytest.mark.release
 @pytest.mark.xdist_group("copies")
-def test_aws_keeps_its_regions_and_its_newest_keys(machine: Isolated) -> None:
+def test_integrate_aws_undo_keeps_the_regions_and_keys_set_after_the_setup(machine: Isolated) -> None:
     machine.env["AWS_EC2_METADATA_DISABLED"] = "true"
     aws = [*of_python("awscli", "newest", "aws").words, "configure"]
 
@@ -68,7 +68,7 @@ def test_aws_keeps_its_regions_and_its_newest_keys(machine: Isolated) -> None:
 
 
 @pytest.mark.smoke
-def test_git_keeps_its_settings_and_the_logins_that_it_learned(machine: Isolated) -> None:
+def test_integrate_git_undo_keeps_the_settings_and_logins_added_after_the_setup(machine: Isolated) -> None:
     require("git")
 
     def approve(host: str, password: str) -> None:
@@ -91,7 +91,7 @@ def test_git_keeps_its_settings_and_the_logins_that_it_learned(machine: Isolated
     assert not any(each["integrated"] for each in json.loads(machine.check("fw", "integrate", "--list", "--json")))
 
 
-def test_npm_keeps_its_settings_and_its_newest_tokens(machine: Isolated) -> None:
+def test_integrate_npm_undo_keeps_the_settings_and_tokens_set_after_the_setup(machine: Isolated) -> None:
     file = machine.home / ".npmrc"
     file.write_text(
         "//a.test/:_authToken=made-up-old\n  //b.test/:_authToken=made-up-b\n//c.test/:_authToken=made-up-c\n"
@@ -109,7 +109,7 @@ def test_npm_keeps_its_settings_and_its_newest_tokens(machine: Isolated) -> None
     assert sorted(file.read_text().splitlines()) == [*tokens, "fund=false"]
 
 
-def test_docker_keeps_the_logins_and_logouts_since(machine: Isolated) -> None:
+def test_integrate_docker_undo_keeps_the_logins_and_logouts_made_after_the_setup(machine: Isolated) -> None:
     (docker,) = require("docker")
     for host in ("a.test", "b.test", "c.test"):  # mock registries, which accept every login
         machine.serve(host, lambda connection: send_response(connection, b"{}"))
@@ -134,7 +134,9 @@ def test_docker_keeps_the_logins_and_logouts_since(machine: Isolated) -> None:
     assert logins == {"a.test": b"bob:made-up-new", "c.test": b"ada:made-up-c"}
 
 
-def test_kubectl_keeps_its_contexts_and_its_newest_credentials(machine: Isolated, tmp_path: Path) -> None:
+def test_integrate_kubectl_undo_keeps_the_contexts_and_tokens_set_after_the_setup(
+    machine: Isolated, tmp_path: Path
+) -> None:
     config = [kubectl_path(), "config"]
     certificate, key = map(Path, Authority(tmp_path).issue("client"))
     pem = [b64encode(each.read_bytes()).decode() for each in (certificate, key)]
@@ -161,7 +163,9 @@ def test_kubectl_keeps_its_contexts_and_its_newest_credentials(machine: Isolated
 
 
 @pytest.mark.parametrize("at_terminal", [True, pytest.param(False, marks=pytest.mark.smoke)])
-def test_a_protected_credential_returns_only_with_the_passphrase(machine: Isolated, at_terminal: bool) -> None:
+def test_integrate_undo_writes_back_a_protected_credential_only_with_the_passphrase(
+    machine: Isolated, at_terminal: bool
+) -> None:
     file, phrase = machine.home / ".npmrc", machine.home / "phrase"
     file.write_text(before := "fund=false\n//a.test/:_authToken=made-up-token\n")
     phrase.touch(0o600)

@@ -130,8 +130,10 @@ def test_a_tool_gets_its_login_from_the_store(tool: str, place: Place) -> None:
 @pytest.mark.parametrize(
     "tool", [pytest.param(tool, marks=[pytest.mark.smoke] * (tool in ("docker", "uv"))) for tool in INTEGRATION_TOOLS]
 )
-def test_a_login_that_a_tool_does_not_get_stays_where_it_was(tool: str, place: Place) -> None:
-    """Our programs are broken here: they end with an error of their own."""
+def test_integrate_fails_and_changes_nothing_if_the_tool_cannot_get_the_login_from_the_store(
+    tool: str, place: Place
+) -> None:
+    """The helper programs are broken here: they exit with an error of their own."""
     words = _with_login(place, tool)
     before, names = _everything(place), place.helpers.names()
     for program in place.helpers.path.iterdir():
@@ -286,7 +288,9 @@ def typed(place: Place) -> Callable[..., IntegrationOutcome]:
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_tool_that_cannot_be_asked_keeps_its_login(place: Place, typed: Callable[..., IntegrationOutcome]) -> None:
+def test_integrate_changes_nothing_if_the_user_declines_to_move_an_unverified_login(
+    place: Place, typed: Callable[..., IntegrationOutcome]
+) -> None:
     before = _everything(place)
     with pytest.raises(LockedError, match=r"cannot verify that docker can read docker:bob@ghcr.io"):
         typed(accept=False)
@@ -306,7 +310,7 @@ def test_the_user_can_confirm_moving_unverified_credentials(typed: Callable[...,
 
 @pytest.mark.long
 @pytest.mark.parametrize(("maker", "elsewhere"), [("venv", True), ("virtualenv", False)])  # pips of two versions
-def test_the_pip_of_our_own_environment_gets_its_password(
+def test_integrate_pip_in_fws_own_virtualenv_works_only_if_local_bin_is_in_path(
     maker: str, elsewhere: bool, place: Place, tmp_path: Path
 ) -> None:
     """It ignores a `keyring` in its own folder, so ours goes to ~/.local/bin if that is in PATH, or nothing changes."""

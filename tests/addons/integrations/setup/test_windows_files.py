@@ -19,7 +19,7 @@ WINDOWS = {"APPDATA": "C:/roaming"}
 
 
 @pytest.mark.long
-def test_ssh_and_sh_run_the_line_for_windows(helpers: Helpers, tmp_path: Path) -> None:
+def test_ssh_config_line_written_for_windows_loads_the_key_into_the_agent(helpers: Helpers, tmp_path: Path) -> None:
     """As the ssh of Git for Windows does.  Here, ``C:`` is a folder in the current directory."""
     require("ssh", "ssh-agent", "ssh-keygen")
     place = prepared(helpers, tmp_path)
@@ -43,7 +43,7 @@ def test_ssh_and_sh_run_the_line_for_windows(helpers: Helpers, tmp_path: Path) -
     "path",
     ["C:\\Users\\a b/.ssh/id", "c:\\\\Users\\\\a b\\\\.ssh\\\\id", "/c/Users/a b/.ssh/id", "C:/Users/a b/.ssh/id"],
 )
-def test_every_spelling_of_a_key_has_the_same_entry(path: str) -> None:
+def test_askpass_maps_every_windows_spelling_of_a_key_path_to_one_store_entry(path: str) -> None:
     question = askpass.question([f"Enter passphrase for key '{path}': "], b"", WINDOWS)
     assert question.places == ("C:/Users/a b/.ssh/id",)
 
@@ -54,7 +54,7 @@ def test_a_path_that_ssh_cannot_use_is_rejected(key: str, program: str) -> None:
         ssh.change(["config"], [None], [key], program)
 
 
-def test_files_in_which_a_backslash_is_an_escape_get_slashes() -> None:
+def test_bazel_pnpm_and_google_configs_get_the_helper_path_with_forward_slashes() -> None:
     program = "C:\\tools\\new.exe"
     assert "=C:/tools/new.exe\n" in bazel.change(["rc"], [None], (), program).texts[0]
     assert "=C:/tools/new.exe helper" in pnpm.change(["a", "b", "c"], [None] * 3, (), program).texts[0]
@@ -71,6 +71,8 @@ def test_files_in_which_a_backslash_is_an_escape_get_slashes() -> None:
         ("kubectl", {"HOME": "D:/own", "HOMEDRIVE": "H:", "HOMEPATH": "/a"}, "H:/a/.kube/config"),
     ],
 )
-def test_some_tools_prefer_another_home_to_the_profile(tool: str, variables: dict[str, str], path: str) -> None:
+def test_config_path_follows_home_variables_for_tools_that_prefer_them_to_userprofile(
+    tool: str, variables: dict[str, str], path: str
+) -> None:
     there = ("H:/a", "H:/a/.kube/config")
     assert path in registry.integration(tool).paths(WINDOWS | variables, "C:/profile", there.__contains__)

@@ -81,11 +81,11 @@ def user(tmp_path_factory):
 
 
 @pytest.mark.parametrize("way", _LINES)
-def test_program_gets_the_changed_value(user, twin, way):
+def test_value_changed_by_a_parent_process_reaches_the_program_as_it_does_without_fw(user, twin, way):
     assert user.collect(_LINES[way]) == twin.collect(_LINES[way])
 
 
-def test_agent_gets_no_value_that_was_built_from_a_secret(user):
+def test_fw_agent_run_does_not_pass_on_an_inherited_value_that_contains_a_secret(user):
     done = user.type("python parent.py .env.test 'fw agent run -- env'")
     assert done.status == 0, done.err
     assert PASSWORD.encode() not in done.out, done.err

@@ -95,7 +95,7 @@ def select_installs_in_node(commands, node):
 
 
 @pytest.mark.parametrize("select", [select_installs_in_node, select_installs_in_python], ids=["node", "python"])
-def test_only_a_command_that_does_nothing_else_is_an_install(node, monkeypatch, select):
+def test_command_counts_as_a_package_install_only_if_it_does_nothing_else(node, monkeypatch, select):
     for name in ("INSTALL_PATTERN", "MANAGER_PATTERN", "QUOTING_PATTERN"):
         monkeypatch.setattr(factorywager_start, name, getattr(programs, name))
     assert select([*_INSTALLS, *_OTHERS, *_LONG], node) == _INSTALLS
@@ -109,17 +109,17 @@ def start_child(hook, changes, command):
 
 
 @pytest.mark.parametrize("token", [TOKEN, f"{TOKEN}_2", "", None])
-def test_a_launcher_keeps_the_values_that_its_parent_set_or_removed(hook, token):
+def test_npm_run_child_keeps_a_variable_as_its_parent_set_or_removed_it(hook, token):
     given = start_child(hook, {"API_TOKEN": token}, "./npm run dev")
     assert (given.get("API_TOKEN"), given[MARK]) == (token, "on")
 
 
-def test_install_loses_the_loaded_variables_and_the_hooks(hook):
+def test_hook_removes_loaded_secrets_and_disables_itself_for_a_child_npm_install(hook):
     changes = {"API_TOKEN": f"{TOKEN}_2", "api_token": TOKEN, "PORT": "1"}  # Windows has them in any case
     assert start_child(hook, changes, "./npm install") == {"PORT": "1", MARK: OFF}
 
 
-def test_answer_of_the_released_fw_is_kept_from_an_install_too(hook):
+def test_hook_withholds_secrets_from_npm_install_with_an_older_fw_releases_response_too(hook):
     hook.answer_with(f"API_TOKEN={TOKEN}", f"{MARK}=API_TOKEN:0123abcd,{MARK}")
     assert start_child(hook, {}, "./npm install") == {MARK: OFF}
 
@@ -129,7 +129,7 @@ def test_node_gives_no_secret_to_a_step_of_any_install(node):
     assert "API_TOKEN" in start_child(node, {"npm_lifecycle_event": "dev"}, "./npm")
 
 
-def test_launcher_that_has_inherited_secrets_guards_its_installs(hook):
+def test_task_runner_does_not_pass_inherited_secrets_to_a_package_install(hook):
     hook.write({"shop/yarn": _REPORTER})
     starts = {"node": 'require("child_process").execSync("./yarn")', "python": "import os\nos.popen('./yarn').read()"}
     hook.write({"shop/nox": starts[hook.runtime]})
@@ -142,13 +142,13 @@ def test_launcher_that_has_inherited_secrets_guards_its_installs(hook):
     [("npm install", {}, True), ("app", {"PIP_BUILD_TRACKER": "/tracker"}, True), ("npm run dev", {}, False)],
     ids=["installer", "install", "launcher"],
 )
-def test_install_behind_a_shell_script_drops_what_it_inherits(hook, words, variables, is_install):
+def test_hook_removes_inherited_secrets_when_a_package_install_starts(hook, words, variables, is_install):
     environment = hook.start(*f"shop/{words}".split(), **_INHERITED, **variables)
     kept = [environment.get(name) for name in ("API_TOKEN", "DB_PASSWORD", "PORT", MARK)]
     assert kept == ([None, None, "1", OFF] if is_install else [TOKEN, "built", "1", "on"])
 
 
-def test_every_way_in_which_node_starts_an_install_is_guarded(node):
+def test_node_hook_withholds_secrets_from_installs_started_by_any_child_process_call(node):
     node.write({**_REPORTERS, "shop/calls.mjs": _NODE_CALLS})
     node.run("calls.mjs")
     expected = "none none,own none none none,own none,own none none none,own none,own none,own none,own none"
@@ -156,7 +156,7 @@ def test_every_way_in_which_node_starts_an_install_is_guarded(node):
 
 
 @pytest.mark.parametrize("earlier", ["", "import subprocess"])
-def test_every_way_in_which_python_starts_an_install_is_guarded(python, earlier):
+def test_python_hook_withholds_secrets_from_installs_started_by_any_subprocess_call(python, earlier):
     python.write({**_REPORTERS, "shop/calls.py": _PYTHON_CALLS, python.script.with_name("a.pth"): earlier})
     python.run("calls.py")
     expected = ["none", "none,own", "none", "none", "none", "none", "none,own"]

@@ -78,7 +78,7 @@ _MONOREPO = {
 
 
 @pytest.mark.parametrize("script", _SERVERS, ids=["Vite", "nodemon", "Next 15"])
-def test_server_sees_an_edited_setting_as_its_twin_does(tmp_path, script):
+def test_dev_server_picks_up_an_edited_dotenv_setting_as_it_does_without_fw(tmp_path, script):
     require("ip")
     dependencies = {"dotenv": "*", "next" if "concurrently" in script else script.split()[0]: "*"}
     package = format_package("shop", dependencies=dependencies, scripts={"dev": script})

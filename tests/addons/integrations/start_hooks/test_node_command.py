@@ -31,7 +31,7 @@ def read_state(user):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_an_open_shell_follows_integrate_node_and_its_undo(user):
+def test_integrate_node_and_its_undo_take_effect_in_an_already_open_shell(user):
     lines = ("fw integrate node", "node app.js", 'editor="$NODE_OPTIONS"', "fw integrate node --undo")
     done = user.type(*lines, 'NODE_OPTIONS="$editor" node bare.js && echo "${NODE_OPTIONS-unset}" >> ~/report')
     assert _SUCCESS in done.err
@@ -77,14 +77,14 @@ def test_integrate_node_prints_the_shell_hook_line_if_the_hook_is_missing(user, 
         ('mkdir ~/bin; ln -s "$(command -v fw)" ~/bin; PATH=~/bin', "It is not tested"),
     ],
 )
-def test_success_is_not_claimed_while_a_step_is_missing(user, before, note):
+def test_integrate_node_reports_a_missing_setup_or_secret_instead_of_success(user, before, note):
     done = user.type(before, "fw integrate node")
     assert done.status == 0
     assert note in done.err
     assert _SUCCESS not in done.err
 
 
-def test_hook_that_node_rejects_is_not_left_on(user):
+def test_integrate_node_fails_and_empties_the_hook_if_node_cannot_start_with_it(user):
     write_files(user.home, {"bin/node": '#!/bin/sh\n[ -z "$NODE_OPTIONS" ] || { echo SyntaxError >&2; exit 1; }\n'})
     done = user.fw("integrate node", PATH=f"{user.home}/bin:{user.env['PATH']}")
     assert done.status != 0
@@ -100,7 +100,9 @@ def test_hook_that_node_rejects_is_not_left_on(user):
         (r"function start\(\)", "function (", "Node does not start with its hook"),
     ],
 )
-def test_damage_is_found_and_repaired(user, monkeypatch, pattern, damage, problem):
+def test_check_hook_reports_a_damaged_hook_and_its_suggested_command_repairs_it(
+    user, monkeypatch, pattern, damage, problem
+):
     user.do("integrate node")
     monkeypatch.setenv("XDG_DATA_HOME", str(user.home / ".local/share"))
     assert check_hook() == []

@@ -96,7 +96,7 @@ def replace_fw(user, script, seconds=30):
 
 
 @pytest.mark.smoke
-def test_app_gets_the_secrets_and_its_installer_none(shared_user):
+def test_app_gets_the_secrets_but_a_package_manager_that_it_spawns_does_not(shared_user):
     write_files(shared_user.directory, {"both.js": f'{APP} require("child_process").execSync("bin/yarn >&2");'})
     done = shared_user.type("node both.js")
     assert done.status == 0
@@ -117,7 +117,7 @@ def test_inline_code_gets_no_secrets(each_node):
 
 
 @pytest.mark.parametrize(("program", "token"), [("bin/other", TOKEN), ("bin/yarn", "none")])
-def test_child_process_differs_only_in_what_installers_get(each_node, program, token):
+def test_hook_does_not_change_child_process_calls_except_to_withhold_secrets_from_installs(each_node, program, token):
     hooked = each_node.type(f"node children.mjs {program}")
     plain = each_node.type(f"NODE_OPTIONS= API_TOKEN={TOKEN} node children.mjs {program}")
     expected = json.loads(plain.out)
@@ -126,7 +126,7 @@ def test_child_process_differs_only_in_what_installers_get(each_node, program, t
     assert json.loads(hooked.out) == expected
 
 
-def test_installer_of_a_worker_or_fork_gets_nothing(each_node):
+def test_package_manager_spawned_by_a_worker_thread_or_fork_gets_no_secrets(each_node):
     files = {
         "install.js": 'require("child_process").execSync("bin/yarn >> ~/report");',
         "both.js": 'new (require("worker_threads").Worker)("./install.js"); require("child_process").fork("install");',
@@ -149,7 +149,7 @@ def test_value_that_the_program_sets_reaches_npm_run(shared_user, code):
 
 @pytest.mark.parametrize("password", ["test", "example-for-tests-3b7d1f9c"])
 @pytest.mark.parametrize("command", ["npm run dev", "./dev.sh"])
-def test_value_from_the_test_file_reaches_npm_run(tmp_path, password, command):
+def test_value_that_a_parent_loads_from_dotenv_test_reaches_its_npm_run_child(tmp_path, password, command):
     user = NodeUser(tmp_path)
     files = {
         ".env.test": f"DB_PASSWORD={password}\n",
@@ -164,19 +164,19 @@ def test_value_from_the_test_file_reaches_npm_run(tmp_path, password, command):
     assert user.collect("node prepare.js") == f"{TOKEN} {password}"
 
 
-def test_a_shell_variable_wins_and_stdin_is_not_consumed(shared_user):
+def test_hook_does_not_override_a_shell_variable_or_consume_stdin(shared_user):
     write_files(shared_user.directory, {"copy.js": f"{APP} process.stdin.pipe(process.stdout);"})
     done = shared_user.type("echo typed | API_TOKEN=mine node copy.js")
     assert (done.out, done.err, shared_user.read_report()) == (b"typed\n", "", f"mine {PASSWORD}")
 
 
-def test_fw_is_asked_once_and_not_for_a_global_tool(user):
+def test_hook_calls_fw_once_for_a_forking_app_and_never_for_a_global_tool(user):
     replace_fw(user, '#!/bin/sh\necho asked >> ~/report\nexec fw "$@"\n')
     write_files(user.home, {"tool.js": 'new (require("worker_threads").Worker)("./bare.js");'})
     assert user.collect("node fork.js", "npm -v", "node ~/tool.js").splitlines() == ["asked", BOTH, _NOTHING]
 
 
-def test_manifest_may_be_in_pyproject_or_on_another_branch(user):
+def test_hook_loads_secrets_if_the_manifest_is_in_pyproject_or_only_on_another_branch(user):
     manifest = user.directory / "factorywager.toml"
     tables = re.sub(r"(?m)^\[", "[tool.factorywager.", manifest.read_text())
     user.shell("git commit -q --allow-empty -m old; git branch old; git add factorywager.toml; git commit -qm new")
@@ -196,7 +196,7 @@ def test_the_hook_loads_no_secret_outside_the_checkout(user):
     assert user.read_report().splitlines() == [_NOTHING] * 3
 
 
-def test_clone_that_was_never_set_up_gets_nothing(user):
+def test_hook_loads_no_secrets_and_suggests_fw_setup_in_a_fresh_clone(user):
     user.shell("mkdir ~/clone; cp factorywager.toml bare.js ~/clone; git init -q ~/clone")
     done = user.type("cd ~/clone; node bare.js")
     assert done.status == 0
@@ -210,7 +210,7 @@ def test_a_package_linked_into_the_checkout_gets_the_secrets(shared_user):
     assert TOKEN in shared_user.collect("node node_modules/lint/lint.js")
 
 
-def test_missing_secret_is_shown_once_and_loads_nothing(user):
+def test_hook_reports_a_missing_secret_once_and_starts_the_program_without_any_secrets(user):
     user.do("delete --yes API_TOKEN")
     write_files(user.directory, {"fork.js": 'require("child_process").fork("bare.js");'})
     done = user.type("node fork.js")
@@ -231,7 +231,7 @@ def test_missing_secret_is_shown_once_and_loads_nothing(user):
         ("#!/bin/sh\nprintf 'FW_PRELOAD=/gone\\0TURBO_FW_STARTED=on\\0'\n", "the hook failed"),
     ],
 )
-def test_node_starts_whatever_fw_does(user, script, warning):
+def test_node_starts_with_a_warning_and_no_secrets_if_fw_is_missing_hangs_or_fails(user, script, warning):
     replace_fw(user, script, seconds=1 if "sleep" in script else 30)
     done = user.type("node bare.js")
     assert done.status == 0

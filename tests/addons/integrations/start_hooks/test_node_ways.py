@@ -122,7 +122,7 @@ def test_each_way_of_starting_node_gets_the_secrets(user, way):
     assert user.collect(line) == BOTH
 
 
-def test_script_that_overwrites_node_options_gets_nothing(user):
+def test_npm_script_that_overwrites_node_options_gets_no_secrets(user):
     enter_project(user, "web")
     assert user.collect("npm run large").startswith("undefined ")
 
@@ -144,12 +144,12 @@ def test_check_warns_of_cross_env_only_if_secrets_are_lost(user, script):
 
 
 @pytest.mark.parametrize("line", ["npm run dev", "npx nx run api:dev"])
-def test_except_still_holds_below_a_task_runner(user, line):
+def test_secret_excluded_by_fw_run_except_option_is_not_reloaded_below_a_task_runner(user, line):
     enter_project(user, "mono")
     assert user.collect(f"fw run --except API_TOKEN -- {line}") == PASSWORD
 
 
-def test_main_file_of_another_folder_gets_its_own_project(user):
+def test_script_started_from_outside_its_project_gets_that_projects_secrets(user):
     enter_project(user, "mono")
     write_files(user.directory, {"apps/api/bare.js": REPORT})
     assert user.collect("(cd ~ && node mono/apps/api/bare.js)") == BOTH

@@ -70,7 +70,7 @@ def test_dry_run_install_and_undo_change_only_the_environment(project):
 
 
 @pytest.mark.parametrize(("field", "flag"), [("st_flags", stat.UF_HIDDEN), ("st_file_attributes", 2)])
-def test_hidden_files_are_reported_and_refused(tmp_path, monkeypatch, field, flag):
+def test_install_hook_fails_if_the_hook_files_have_the_os_hidden_flag(tmp_path, monkeypatch, field, flag):
     """It imitates the flags of macOS and Windows."""
     hook = plant_python_hook(tmp_path / ".venv", tmp_path)
     monkeypatch.setattr(python, "current", Mock())
@@ -107,7 +107,7 @@ def test_the_hook_works_on_the_oldest_and_newest_python(tmp_path, version):
     [("/usr", "not a virtual environment"), (sys.prefix, "fw itself"), (".venv .venv", "only one")],
     ids=["system", "own", "two"],
 )
-def test_other_pythons_are_rejected(project, place, message):
+def test_integrate_python_rejects_the_system_python_fws_own_venv_and_multiple_venvs(project, place, message):
     done = project.fw(f"integrate python --dry-run {place}")
     assert done.status != 0
     assert message in done.err
@@ -143,7 +143,7 @@ def test_a_conda_environment_is_accepted_but_not_base(project):
 @pytest.mark.long
 @pytest.mark.smoke
 @pytest.mark.parametrize("was_on", [False, True])
-def test_python_that_skips_the_hook_is_an_error(project, was_on):
+def test_integrate_python_fails_if_the_interpreter_does_not_run_the_pth_file(project, was_on):
     if was_on:
         project.do("integrate python")
     project.python.unlink()
@@ -160,7 +160,7 @@ def test_python_that_skips_the_hook_is_an_error(project, was_on):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_second_run_repairs_the_hook(hooked):
+def test_rerunning_integrate_python_repairs_a_deleted_or_damaged_hook(hooked):
     environment = hooked.root / ".venv"
     assert check_hook(str(environment)) is None
     shutil.rmtree(environment)
@@ -177,7 +177,7 @@ def test_second_run_repairs_the_hook(hooked):
 
 
 @pytest.mark.long
-def test_shared_environment_is_silent_in_other_projects(hooked):
+def test_hook_in_a_shared_venv_silently_loads_no_secrets_in_a_project_that_is_not_integrated(hooked):
     other = clone(hooked, "other")
     (other / "test_app.py").write_text("def test_app():\n    import app\n")
     hooked.env["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
@@ -191,7 +191,7 @@ def test_shared_environment_is_silent_in_other_projects(hooked):
 
 
 @pytest.mark.long
-def test_inline_code_and_programs_elsewhere_get_nothing(hooked):
+def test_hook_loads_no_secrets_for_inline_code_installs_or_scripts_outside_the_project(hooked):
     hooked.write("../bare.py", RECORD)
     clone(hooked, "tool").rename(hooked.root / "tool")
     hooked.write("setup.py", "import os\nos.system('python app.py')")
@@ -223,7 +223,7 @@ def test_the_hook_works_from_a_subfolder_with_the_manifest_in_pyproject(project)
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_clone_is_recorded_only_by_a_real_run_that_succeeds(hooked):
+def test_dry_run_or_failed_integrate_python_does_not_authorize_a_new_clone(hooked):
     hooked.directory = clone(hooked, "other")
     assert hooked.fw("integrate python --dry-run ../shop/.venv", FACTORYWAGER_BROKER_ENV="1").status != 0
     hooked.do("integrate python --dry-run ../shop/.venv")
@@ -241,7 +241,7 @@ def test_clone_is_recorded_only_by_a_real_run_that_succeeds(hooked):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_undo_of_one_environment_leaves_the_other(hooked):
+def test_integrate_python_undo_for_one_venv_keeps_the_hook_in_another_venv(hooked):
     other = create_environment(hooked.home / "other")
     hooked.do("integrate python ../other")
     assert hooked.fw("integrate python --undo ../missing").status == 2
@@ -257,7 +257,7 @@ def test_python_before_3_10_is_rejected(project):
     assert not list(project.site_packages.glob("factorywager*"))
 
 
-def test_changed_service_is_not_recorded(project):
+def test_integrate_python_fails_if_the_manifests_service_has_changed(project):
     manifest = project.root / "factorywager.toml"
     manifest.write_text(re.sub(r'(?m)^service = ".*"', 'service = "com.example.other"', manifest.read_text()))
     done = project.fw("integrate python")
@@ -267,7 +267,7 @@ def test_changed_service_is_not_recorded(project):
 
 
 @pytest.mark.long
-def test_value_that_the_program_sets_survives_a_launcher(hooked):
+def test_variable_overridden_by_a_program_reaches_its_child_through_make_or_tox(hooked):
     hooked.write("Makefile", "test:\n\tpython app.py\n")
     hooked.write("test.sh", "#!/bin/sh\nexec python tox\n")
     hooked.write("tox", "import os\nos.system('python app.py')")
@@ -283,7 +283,7 @@ def test_value_that_the_program_sets_survives_a_launcher(hooked):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_moved_checkout_warns_and_can_be_undone(hooked):
+def test_hook_suggests_fw_setup_after_the_checkout_moves_and_undo_still_works(hooked):
     hooked.directory = hooked.root.rename(hooked.home / "moved")
     done = hooked.start(".venv/bin/python", "bare.py")
     assert done.status == 0
@@ -356,7 +356,7 @@ def test_hook_imports_nothing_heavy(project, folder):
 
 
 @pytest.mark.long
-def test_hook_runs_once(hooked):
+def test_hook_is_installed_once_even_if_site_packages_is_processed_twice(hooked):
     hooked.write(
         "finders.py", f"import site, sys\nsite.addsitedir({str(hooked.site_packages)!r})\nprint(sys.meta_path)"
     )

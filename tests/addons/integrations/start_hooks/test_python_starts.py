@@ -72,7 +72,7 @@ STARTS = {
 
 
 @pytest.mark.parametrize("way", STARTS)
-def test_program_gets_the_secrets(project, way):
+def test_each_way_of_starting_a_python_program_gets_the_secrets(project, way):
     require("git", "make")
     project.env["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
     project.expect_secrets(STARTS[way])
@@ -124,7 +124,7 @@ def test_every_form_of_popen_withholds_secrets_from_an_installer(project):
     project.expect_no_secrets(script)
 
 
-def test_other_children_inherit_and_fw_is_asked_once(project):
+def test_subprocesses_and_multiprocessing_workers_inherit_secrets_from_a_single_fw_call(project):
     project.write(
         "pool.py",
         "import multiprocessing, runpy, subprocess\n"
@@ -150,14 +150,14 @@ def test_flask_reloader_keeps_the_secrets(project):
 
 
 @pytest.mark.parametrize("prefix", ["", "API_TOKEN=mine"])
-def test_program_sees_what_it_would_under_fw_run(project, prefix):
+def test_hook_gives_a_program_the_same_environment_as_fw_run(project, prefix):
     (hooked, wrapped), _ = project.observe(f"{prefix} python app.py; {prefix} fw run -- python app.py")
     different = {name for name in {*hooked, *wrapped} if hooked.get(name) != wrapped.get(name)}
     assert different <= {"_", "SHLVL", MARK, LOADED, PLACE, "FACTORYWAGER_DELIVERED"}
     assert hooked["DATABASE_URL"] == SECRETS["DATABASE_URL"]
 
 
-def test_hook_adds_nothing_to_fw_run_except(project):
+def test_hook_does_not_reload_a_secret_excluded_by_fw_run_except_option(project):
     script = "fw run --except API_TOKEN -- python"
     environments, _ = project.observe(f"{script} bare.py; {script} -m pip --version; {script} tasks.py pass || true")
     assert TOKEN not in str(environments)
@@ -172,7 +172,7 @@ def test_hook_adds_nothing_to_fw_run_except(project):
         ("API_TOKEN=tokTest7c1d9e3b5a2f4Kq", "dotenv.load_dotenv('.env.test')", "tokTest7c1d9e3b5a2f4Kq"),
     ],
 )
-def test_program_below_a_launcher_gets_its_parents_choice(project, line, choice, expected):
+def test_program_started_through_make_gets_the_value_that_its_parent_process_set(project, line, choice, expected):
     """With a second file, only a reference delivers the secret, and the program's own loader sets the variable."""
     require("make")
     project.write(".env.test", f"{line}\n")
@@ -184,7 +184,7 @@ def test_program_below_a_launcher_gets_its_parents_choice(project, line, choice,
     assert child["API_TOKEN"] == expected
 
 
-def test_program_below_a_launcher_keeps_the_mode_of_pytest(project):
+def test_program_that_pytest_starts_through_make_gets_the_value_from_dotenv_test(project):
     """django-environ expands no reference, so fw chooses the test file's value from the command line."""
     require("make")
     require_package("environ")

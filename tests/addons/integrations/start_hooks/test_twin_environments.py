@@ -79,14 +79,14 @@ def scripted(tmp_path_factory, request):
 
 
 @pytest.mark.parametrize("way", _LINES)
-def test_program_gets_what_its_twin_gets(user, twin, way):
+def test_program_gets_the_same_values_as_without_fw_if_its_environment_is_cleared_or_rebuilt(user, twin, way):
     done = user.type(_LINES[way])
     report = user.read_report()
     assert report == twin.collect(_LINES[way]), done.err
     assert "warning" not in done.err, done.err
 
 
-def test_program_in_another_home_says_that_it_gets_nothing(user):
+def test_hook_warns_once_that_it_is_not_set_up_if_home_points_to_another_directory(user):
     done = user.type(f"HOME=~/other {_UV}")
     assert done.err.count("no start hook is set up in this home directory") == 1
 
@@ -101,6 +101,6 @@ def test_a_script_that_reads_dotenv_gets_a_warning_to_use_fw_run(scripted, twin,
 @pytest.mark.parametrize(
     "line", ["uv run --no-sync --env-file .env child.py bare", "node --env-file=.env child.js bare"]
 )
-def test_other_readers_get_the_secrets_without_a_warning(scripted, twin, line):
+def test_uv_and_node_with_env_file_option_get_the_secrets_without_a_warning(scripted, twin, line):
     assert scripted.type(line).err == ""
     assert scripted.read_report() == twin.collect(line)

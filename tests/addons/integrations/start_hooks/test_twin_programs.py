@@ -106,7 +106,7 @@ def user(tmp_path_factory, request):
 
 
 @pytest.mark.parametrize("way", _LINES)
-def test_program_gets_what_its_twin_gets(user, twin, way):
+def test_program_started_by_each_launcher_gets_the_same_values_as_without_fw(user, twin, way):
     done = user.type(_LINES[way])
     report = user.read_report()
     assert report == twin.collect(_LINES[way]), done.err
@@ -115,13 +115,13 @@ def test_program_gets_what_its_twin_gets(user, twin, way):
 
 
 @pytest.mark.parametrize("line", ["node app.js", "python shop.py"])
-def test_branch_from_before_the_import_gets_the_secrets(tmp_path, twin, line):
+def test_program_gets_the_secrets_on_a_git_branch_that_predates_fw_import(tmp_path, twin, line):
     user = create_projects(tmp_path, {}, ".env")
     user.shell("git add -A; git commit -qm import; git switch -q old")
     assert user.collect(line) == twin.collect(line)
 
 
-def test_line_in_the_test_file_keeps_a_secret_from_tests(tmp_path):
+def test_hook_does_not_give_pytest_a_secret_that_dotenv_test_overrides(tmp_path):
     user = create_projects(tmp_path, {}, ".env")
     assert user.collect("python -m pytest -q test_bare.py") == f"{TOKEN} {PASSWORD} None"
     write_files(user.directory, {".env.test": "DB_PASSWORD=test\n"})

@@ -56,7 +56,7 @@ def test_first_start_gets_the_secrets_and_replaces_every_hook(user, parent):
     assert (done.err, count_old_hooks(user)) == ("", 0)
 
 
-def test_turning_one_hook_on_again_replaces_the_others(user):
+def test_integrate_node_replaces_all_hooks_installed_by_an_older_release(user):
     user.shell("fw integrate node --dry-run")
     assert count_old_hooks(user) == 3
     user.shell("fw integrate node")

@@ -76,7 +76,7 @@ def test_a_debugger_s_launcher_clears_the_markers_so_its_program_calls_fw(python
     assert python.start("shop/launcher", **{PLACE: "shop|", LOADED: "API_TOKEN"}).keys().isdisjoint({PLACE, LOADED})
 
 
-def test_node_copies_the_selection_to_names_that_turborepo_keeps(node):
+def test_node_hook_copies_the_profile_and_store_variables_to_names_that_turborepo_keeps(node):
     environment = node.start("tool", folder=".", FACTORYWAGER_PROFILE="production", FACTORYWAGER_STORE="vault")
     assert [environment[f"TURBO_FW_{name}"] for name in ("PROFILE", "STORE")] == ["production", "vault"]
 
@@ -96,7 +96,7 @@ def test_the_python_hook_calls_fw_from_an_overlay_environment(python):
     assert python.find_asked_folder(python.start()) == "shop"
 
 
-def test_installer_leaves_the_hooks_off(hook):
+def test_hooks_stay_disabled_in_a_package_manager_that_inherits_the_off_marker(hook):
     assert hook.start("shop/npm", **{MARK: OFF})[MARK] == OFF
 
 
@@ -105,7 +105,7 @@ def test_installer_leaves_the_hooks_off(hook):
     [{"npm_lifecycle_event": "postinstall"}, {"PIP_BUILD_TRACKER": "/tracker"}, {"folder": "shop/node_modules/gyp"}],
     ids=["npm", "pip", "in a package"],
 )
-def test_install_gets_nothing_and_turns_the_hooks_off(hook, options):
+def test_package_install_step_does_not_call_fw_and_disables_the_hooks_for_its_children(hook, options):
     environment = hook.start(**options)
     assert (hook.find_asked_folder(environment), environment[MARK]) == (None, OFF)
 
@@ -119,19 +119,19 @@ def test_pnpm_preinstall_gets_nothing_from_the_node_hook(node):
     assert node.find_asked_folder(node.start(npm_lifecycle_event="pnpm:devPreinstall")) is None
 
 
-def test_launcher_gets_nothing_and_leaves_the_hooks_on(hook):
+def test_npm_run_does_not_call_fw_but_leaves_the_hooks_enabled_for_its_children(hook):
     environment = hook.start("shop/npm", "run", "dev")
     assert hook.find_asked_folder(environment) is None
     assert MARK not in environment
 
 
-def test_launchers_are_known_by_their_whole_name(python):
+def test_has_launcher_name_matches_only_whole_program_names(python):
     settings = runpy.run_path(python.script)
     names = [*_LAUNCHERS.split(), "turbo", "uvicorn", "my-npm", "app"]
     assert list(filter(settings["has_launcher_name"], names)) == _LAUNCHERS.split()
 
 
-def test_answer_is_applied_and_fw_gets_the_command_but_no_input(hook):
+def test_hook_passes_fw_the_command_line_but_no_stdin_and_applies_the_returned_variables(hook):
     hook.answer_with("KEY=a=b\nc", "EMPTY=", "STALE", f"{MARK}=KEY,{MARK}")
     environment = hook.start("shop/app", "--test", stdin="typed", STALE="old", KEY="")
     assert [environment.get(name) for name in ("KEY", "EMPTY", "STALE")] == ["a=b\nc", "", None]
@@ -155,7 +155,7 @@ def test_a_truncated_response_from_fw_loads_nothing_and_is_reported(hook, ending
     assert hook.errors
 
 
-def test_failure_of_the_hook_itself_is_reported(hook):
+def test_hook_prints_hook_failed_if_it_cannot_apply_fws_response(hook):
     hook.answer_with("=" if hook.runtime == "python" else f"{PRELOAD_VARIABLE}=/gone", f"{MARK}=on")
     hook.start()
     assert "hook failed" in hook.errors
@@ -204,7 +204,7 @@ def test_the_node_test_runner_calls_fw_on_behalf_of_its_test_files(node):
     assert " --test]" in node.run("--test")
 
 
-def test_large_answer_arrives_whole(hook):
+def test_hook_loads_every_variable_of_a_one_megabyte_response_from_fw(hook):
     names = [f"KEY_{number}" for number in range(11)]
     hook.answer_with(*(f"{name}={'x' * 100_000}" for name in names), f"{MARK}={MARK}")
     assert hook.start().keys() >= {*names}
@@ -243,13 +243,13 @@ def test_node_recognizes_a_project_by_its_files(node, name, text, asked):
     ],
     ids=["global tool", "home in git", "nearest project", "package with a manifest"],
 )
-def test_node_asks_for_the_project_of_the_main_file(node, folder, main, asked):
+def test_node_hook_calls_fw_in_the_project_that_contains_the_main_script(node, folder, main, asked):
     projects = ("notes", "shop/apps/api", "shop/node_modules/lint")
     node.write({".git/HEAD": "", **{f"{project}/factorywager.toml": "" for project in projects}})
     assert node.find_asked_folder(node.start(main, folder=folder)) == asked
 
 
-def test_node_runs_the_preload_with_the_secrets_also_in_a_worker(node):
+def test_node_hook_runs_the_preload_script_from_fw_with_secrets_in_main_and_worker_threads(node):
     app = 'const { Worker, isMainThread } = require("worker_threads"); if (isMainThread) new Worker(__filename);'
     node.write({"preload.cjs": 'require("fs").writeSync(1, `${process.env.API_TOKEN} `);', "shop/app": app})
     node.answer_with(f"API_TOKEN={TOKEN}", f"{PRELOAD_VARIABLE}={node.home}/preload.cjs", f"{MARK}=on")
@@ -286,7 +286,7 @@ def test_python_gives_nothing_to_a_build_or_inline_code(python, words, asked, ma
     ("name", "asked"),
     [(".git", None), ("factorywager.toml", None), ("pyproject.toml", None), ("README", "shop/.venv/bin")],
 )
-def test_python_tool_that_another_project_borrows_gets_nothing(python, name, asked):
+def test_venv_tool_run_from_another_projects_folder_does_not_call_fw(python, name, asked):
     python.write({f"blog/{name}": ""})
     assert python.find_asked_folder(python.start("shop/.venv/bin/pytest", folder="blog/tests")) == asked
 
@@ -296,7 +296,7 @@ def test_the_python_hook_calls_fw_for_a_folder_run_as_a_program(python):
     assert python.find_asked_folder(parse_environment(python.run("shop", folder="."))) == "shop"
 
 
-def test_python_without_a_record_starts_silently(python):
+def test_python_hook_does_not_call_fw_if_the_venvs_setup_record_is_missing(python):
     os.unlink(locate_record(str(python.home / "shop/.venv")))
     assert python.find_asked_folder(python.start()) is None
 
@@ -308,7 +308,7 @@ def test_python_reports_an_fw_that_cannot_start(python):
 
 
 @pytest.mark.parametrize(("mark", "expected"), [(f"{MARK}={MARK}", TOKEN), ("PORT=1", None)])
-def test_python_without_an_exit_status_needs_a_whole_answer(python, mark, expected):
+def test_python_hook_with_sigchld_ignored_loads_secrets_only_from_a_complete_fw_response(python, mark, expected):
     python.answer_with(f"API_TOKEN={TOKEN}", mark)
     assert python.start(shell="trap '' CHLD; exec \"$@\"").get("API_TOKEN") == expected
 
@@ -320,6 +320,6 @@ def test_python_with_closed_streams_gets_the_secrets(python):
 
 
 @pytest.mark.parametrize("status", [0, 1])
-def test_python_on_windows_uses_only_a_successful_answer(tmp_path, status):
+def test_python_hook_on_windows_discards_fws_output_if_fw_exits_nonzero(tmp_path, status):
     answer = factorywager_start.ask_on_windows(["sh", "-c", f"echo $A $PWD; exit {status}"], str(tmp_path), {"A": "a"})
     assert answer == (b"" if status else f"a {tmp_path}\n".encode())
