@@ -39,7 +39,7 @@ def test_setup_reports_that_it_copied_the_example_file(imported: CommandLine) ->
     assert said.endswith("\nNo required values are missing.\n")
 
 
-def test_setup_and_explain_recognize_a_dotenv_setting(imported: CommandLine) -> None:
+def test_setup_and_explain_report_that_a_non_secret_variable_comes_from_the_dotenv_file(imported: CommandLine) -> None:
     done = imported("setup", "PORT")
     assert done.status == 2
     assert "PORT is a setting in .env" in done.err
@@ -48,7 +48,7 @@ def test_setup_and_explain_recognize_a_dotenv_setting(imported: CommandLine) -> 
         assert "NOPE is not declared in the manifest" in imported(name, "NOPE").err
 
 
-def test_export_prints_settings_as_its_help_says(imported: CommandLine) -> None:
+def test_export_includes_non_secret_settings_with_and_without_the_secrets_flag(imported: CommandLine) -> None:
     assert imported("export", "--format", "dotenv").out == b"PORT=3000\n"
     assert b"PORT" in imported("export", "--secrets").out
     for form in ("json", "dotenv"):
@@ -61,17 +61,17 @@ def test_scan_reports_when_nothing_was_scanned(imported: CommandLine) -> None:
     assert done.err.endswith("Nothing was scanned (1 path skipped, see --verbose).\n")
 
 
-def test_rotation_commands_show_the_variable(imported: CommandLine) -> None:
+def test_revoke_and_rotate_status_show_a_secret_by_its_env_variable_name(imported: CommandLine) -> None:
     assert "`fw rotate API_TOKEN --leaked`" in imported("revoke", "API_TOKEN").err
     assert imported("rotate", "API_TOKEN", "--driver", "generated").status == 0
     assert imported("rotate", "--status").out.splitlines()[1].startswith(b"API_TOKEN ")
 
 
-def test_the_audit_log_is_not_called_a_store(command: CommandLine) -> None:
+def test_audit_show_error_for_a_missing_log_mentions_no_store(command: CommandLine) -> None:
     assert command("audit", "show").err.startswith("error: no audit log found\n")
 
 
-def test_a_code_that_the_message_quotes_is_not_repeated() -> None:
+def test_error_text_does_not_append_a_native_code_that_the_message_already_contains() -> None:
     error = AuthenticationError("TOKEN could not be read: rejected (code: UNAUTHENTICATED)", native="UNAUTHENTICATED")
     assert describe_error(error) == str(error) == error.message
 
@@ -125,7 +125,7 @@ def test_migrate_warns_if_a_new_manifest_uses_the_shared_service(command: Comman
     assert "the new manifest uses the shared service" in done.err, done.err
 
 
-def test_the_error_for_an_open_key_file_names_the_store_once(imported: CommandLine) -> None:
+def test_check_error_for_a_world_readable_vault_key_file_does_not_repeat_the_store_name(imported: CommandLine) -> None:
     assert imported("set", "MAIL_TOKEN", stdin=b"example-value").status == 0  # both are read in one call
     (key,) = Path(imported.env["FACTORYWAGER_HOME"]).glob("*.key")
     key.chmod(0o644)

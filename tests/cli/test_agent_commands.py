@@ -82,7 +82,7 @@ def test_disabled_commands_and_options_match_the_expected_list():
     assert options == {command: set(labels.split()) for command, labels in DISABLED_OPTIONS.items()}
 
 
-def test_the_list_has_only_commands_and_options_that_exist():
+def test_agent_allowlist_contains_only_existing_commands_and_options():
     labels = {}
     for command in set(SPELLINGS.values()):
         for field in load(command).Options.FIELDS:
@@ -127,7 +127,7 @@ def test_options_can_disable_an_otherwise_allowed_command(allowed, disabled):
 
 
 @pytest.mark.external
-def test_the_error_names_the_option_and_the_next_step(command):
+def test_error_under_agent_run_names_the_disabled_option_and_suggests_another_terminal(command):
     done = command("secret", "cp", "A", "--to-store", "team", env={BROKER_ENV: ""})
     assert done.status == 4
     assert done.out == b""
@@ -137,7 +137,7 @@ def test_the_error_names_the_option_and_the_next_step(command):
 
 
 @pytest.mark.long
-def test_audit_on_cannot_drop_an_option(command):
+def test_audit_on_under_agent_run_can_add_audit_options_but_not_remove_them(command):
     assert command("audit", "on", "--required", env={BROKER_ENV: ""}).status == 0
     assert command("audit", "on", env={BROKER_ENV: ""}).status == 4
     assert command("audit", "on", "--required", "--durable", env={BROKER_ENV: ""}).status == 0
@@ -250,7 +250,7 @@ DISABLED_LINES = f"""
 """
 
 
-def test_cases_cover_every_allowed_command():
+def test_every_command_allowed_under_agent_run_has_a_test_case():
     lines = [split_command_line(line.split()[1:]) for line in ALLOWED_LINES.strip().splitlines()]
     commands = {line.command for line in lines} | {"sync status", "sync plan", "sync apply", "sync undo"}
     assert {_find_command(key) for key in ALLOWED_COMMANDS} <= commands

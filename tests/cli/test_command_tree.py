@@ -25,7 +25,7 @@ def test_every_command_and_visible_group_is_described() -> None:
     assert GROUPS.isdisjoint(SPELLINGS)
 
 
-def test_common_options_may_stand_between_the_words_of_a_name() -> None:
+def test_global_options_are_accepted_between_the_words_of_a_subcommand() -> None:
     line = split_command_line(["--json", "store", "--store", "vault", "lease", "revoke", "x"])
     assert (line.command, line.typed, line.arguments) == (
         "lease revoke",
@@ -71,7 +71,9 @@ def test_disabled_commands_are_blocked_under_the_broker_by_any_alias(line: str, 
         ("sync undo", "store sync --undo"),
     ],
 )
-def test_store_sync_has_the_sync_commands(old: str, new: str, command: CommandLine) -> None:
+def test_store_sync_flags_are_equivalent_to_the_sync_status_plan_and_undo_commands(
+    old: str, new: str, command: CommandLine
+) -> None:
     pair(command)
     command("allow")
     command("set", "x", "--service", "p", stdin=b"example")
@@ -124,7 +126,7 @@ def test_agent_uninstall_undoes_agent_install(command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_agent_run_passes_a_placeholder(command: CommandLine) -> None:
+def test_agent_run_gives_the_command_a_placeholder_instead_of_the_secret(command: CommandLine) -> None:
     manifest = '[project]\nname = "p"\n[secrets.API_TOKEN]\nrequests = ["api.example.com"]\n'
     (command.directory / "factorywager.toml").write_text(manifest)
     command("set", "API_TOKEN", stdin=b"example-value-4711")

@@ -59,14 +59,14 @@ def _each_offers(lines: Sequence[str], command: CommandLine, **variables: str) -
 
 
 @pytest.mark.long
-def test_commands_are_offered(command: CommandLine) -> None:
+def test_tab_completes_command_and_subcommand_names(command: CommandLine) -> None:
     commands, below = _each_offers(["factorywager st", "factorywager vault re"], command)
     assert commands == {"store", "status"}
     assert below == {"rekey", "repair", "restore"}
 
 
 @pytest.mark.long
-def test_options_are_offered(command: CommandLine) -> None:
+def test_tab_completes_option_names_and_their_choices(command: CommandLine) -> None:
     wanted = {
         "factorywager migrate --f": {"--force", "--forget", "--format", "--from-env"},
         "factorywager get --store v": {"vault"},
@@ -106,7 +106,7 @@ def test_a_projects_own_entries_are_offered_before_the_shared_ones(command: Comm
 
 
 @pytest.mark.long
-def test_a_locked_vault_offers_no_names_and_asks_nothing(command: CommandLine) -> None:
+def test_tab_with_a_locked_vault_offers_only_manifest_variables_and_does_not_prompt(command: CommandLine) -> None:
     phrase = command.directory / "phrase"
     phrase.touch(0o600)
     phrase.write_text("made up")
@@ -266,7 +266,7 @@ def test_bash_completions_of_special_names_resolve_to_their_entries(command: Com
 
 
 @pytest.mark.long
-def test_a_name_like_an_option_is_offered_where_it_can_be_typed(command: CommandLine) -> None:
+def test_secret_name_starting_with_a_dash_is_completed_only_after_a_double_dash(command: CommandLine) -> None:
     assert command("set", "--", "-auth", stdin=b"made-up").status == 0
     assert "-auth" not in _offers("factorywager get ", command)
     assert "-auth" in _offers("factorywager get -- ", command)

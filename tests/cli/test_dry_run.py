@@ -322,7 +322,7 @@ def _error(done: Done) -> list[str]:
     return [line for line in done.err.splitlines() if line.startswith("error:")]
 
 
-def test_a_dry_run_makes_no_vault(command: CommandLine) -> None:
+def test_dry_run_does_not_create_the_vault_directory(command: CommandLine) -> None:
     home = Path(command.env["FACTORYWAGER_HOME"])
     for line in (("set", "x"), ("store-token",), ("generate-jwt",), ("vault", "init"), ("demo",)):
         done = command(*line, "--dry-run", stdin=b"made-up")
@@ -434,7 +434,7 @@ def test_a_dry_run_refuses_a_file_that_cannot_be_written(line: tuple[str, ...], 
 
 
 @pytest.mark.external
-def test_a_baseline_is_written_through_a_link(searched: CommandLine) -> None:
+def test_scan_write_baseline_writes_to_a_symlinks_target_and_keeps_the_symlink(searched: CommandLine) -> None:
     (searched.directory / "kept.json").write_text("{}")
     (searched.directory / "link.json").symlink_to("kept.json")
     assert searched("scan", ".", "--write-baseline", "link.json").status == 0

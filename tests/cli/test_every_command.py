@@ -264,7 +264,7 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
 }
 
 
-def test_cases_cover_every_command() -> None:
+def test_every_registered_command_has_a_middleware_test_case() -> None:
     assert set(COMMANDS) == set(NAMES)
 
 

@@ -159,7 +159,7 @@ AT_ROOT = {"NAME": "SHARED_TOKEN", "ENTRY": "shared-token", "VALUE": well_used.S
 IN_MEMBER = {"NAME": "API_TOKEN", "ENTRY": "api-token", "VALUE": well_used.API}
 
 
-def test_steps_cover_every_command():
+def test_every_registered_command_is_in_the_monorepo_scenario_or_listed_as_unaffected():
     assert {step.command for step in STEPS} | UNAFFECTED == set(NAMES)
 
 
@@ -195,7 +195,7 @@ def user(tmp_path):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_every_command_works_at_the_root(user):
+def test_every_command_works_at_a_monorepo_root(user):
     (user.home / "netrc").write_text(f"machine example.com login ada password {make_value('netrc')}\n")
     take_steps(user, STEPS, AT_ROOT)
     records = user.do("audit export ecs")
@@ -204,14 +204,14 @@ def test_every_command_works_at_the_root(user):
 
 
 @pytest.mark.long
-def test_every_command_of_a_project_works_in_an_app(user):
+def test_every_project_command_works_in_a_monorepo_apps_folder(user):
     user.directory /= well_used.MEMBER
     steps = [step for step in STEPS if not step.command.startswith(SAME_IN_ANY_FOLDER)]
     take_steps(user, steps, IN_MEMBER)
 
 
 @pytest.mark.long
-def test_a_restore_warns_only_of_what_it_changed(user):
+def test_store_restore_prints_no_warning_about_secrets_that_it_did_not_change(user):
     user.do(["delete", "api-token", "--service", "local.shop.apps.api", "--yes"])
     done = user.fw(f"store restore {user.home}/saved --key {user.home}/key")
     assert done.status == 0, done.err
@@ -226,7 +226,7 @@ def test_scan_and_export_include_the_projects_apps_and_profiles(user):
 
 
 @pytest.mark.long
-def test_the_root_forwards_a_command_source_that_it_trusts(user):
+def test_forward_at_a_monorepo_root_includes_a_secret_from_a_trusted_command_source(user):
     with (user.directory / "factorywager.toml").open("a") as manifest:
         manifest.write('[sources.tool]\nkind = "command"\ncommand = ["echo", "made-up"]\n')
         manifest.write('[secrets.TOOL_TOKEN]\nchain = ["tool"]\n')
@@ -238,7 +238,7 @@ def test_the_root_forwards_a_command_source_that_it_trusts(user):
 
 
 @pytest.mark.long
-def test_a_broken_manifest_of_an_app_is_named(user):
+def test_commands_at_a_monorepo_root_fail_and_name_the_app_whose_manifest_is_broken(user):
     (user.directory / "apps/web/factorywager.toml").write_text("<<<<<<< HEAD\n")
     for line, status in {
         "run -- true": 2,
@@ -252,7 +252,7 @@ def test_a_broken_manifest_of_an_app_is_named(user):
 
 
 @pytest.mark.external
-def test_scanning_staged_files_asks_for_a_repository(command):
+def test_scan_with_staged_flag_exits_with_2_outside_a_git_repository(command):
     done = command("scan", "--staged")
     assert done.status == 2, done.err
     assert "inside a git repository" in done.err, done.err

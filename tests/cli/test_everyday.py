@@ -26,7 +26,7 @@ def fw(command):
     return run
 
 
-def test_an_app_gets_an_imported_value_and_then_a_new_one(fw, tmp_path):
+def test_run_passes_the_imported_value_and_after_set_passes_the_new_value(fw, tmp_path):
     fw("import")
     assert OLD not in (tmp_path / ".env").read_text()
     assert fw("run -- printenv API_TOKEN PORT") == f"{OLD}\n3000"
@@ -34,7 +34,7 @@ def test_an_app_gets_an_imported_value_and_then_a_new_one(fw, tmp_path):
     assert fw("get API_TOKEN") == fw("run -- printenv API_TOKEN") == NEW
 
 
-def test_undo_restores_the_imported_file(fw, tmp_path):
+def test_import_undo_restores_the_original_dotenv_file(fw, tmp_path):
     fw("import")
     fw("import --undo")
     assert (tmp_path / ".env").read_text() == DOTENV
@@ -61,7 +61,7 @@ def test_token_db_and_jwt_commands_return_the_stored_values(fw):
     assert fw("generate-jwt --show") == fw("get jwt-signing-key")
 
 
-def test_an_app_that_parses_the_file_itself_is_recognized(fw, tmp_path):
+def test_import_records_in_the_manifest_that_the_app_calls_dotenv_parse(fw, tmp_path):
     (tmp_path / "package.json").write_text('{"dependencies": {"dotenv": "17"}}')
     (tmp_path / "a.js").write_text("require('dotenv').parse(fs.readFileSync('.env')).API_TOKEN\n")
     fw("import")

@@ -72,7 +72,7 @@ def test_fw_without_arguments_lists_commands_and_first_steps(command: CommandLin
 
 
 @pytest.mark.parametrize("name", ["store-token", "get-token", "store-db", "get-db", "generate-jwt", "migrate"])
-def test_help_names_the_commands_of_the_bun_guide(name: str, command: CommandLine) -> None:
+def test_help_lists_the_token_db_jwt_and_migrate_commands(name: str, command: CommandLine) -> None:
     assert name in re.split(r"[\s,.]+", command("help").out.decode())
     assert command("help", name).status == 0
 
@@ -85,7 +85,7 @@ def test_help_all_lists_exactly_the_visible_commands(command: CommandLine) -> No
 
 
 @pytest.mark.parametrize("name", sorted(GROUPS))
-def test_a_group_alone_prints_its_commands(name: str, command: CommandLine) -> None:
+def test_command_group_without_a_subcommand_prints_its_help_and_exits_with_2(name: str, command: CommandLine) -> None:
     alone = command(*name.split())
     assert alone.status == 2
     assert alone.out == b""
@@ -113,7 +113,7 @@ def test_each_example_is_a_valid_command_line(name: str) -> None:
     parse_options(load(name).Options, line.arguments, "fw")
 
 
-def test_help_for_a_mistyped_command_suggests_the_new_name(command: CommandLine) -> None:
+def test_help_for_a_mistyped_command_alias_suggests_the_full_command_name(command: CommandLine) -> None:
     done = command("help", "mirgate")
     assert done.status == 2
     assert "did you mean `fw help secret migrate`?" in done.err

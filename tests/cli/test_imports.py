@@ -352,7 +352,7 @@ def test_macos_and_windows_stores_load_no_heavy_module(store: str) -> None:
     assert _among(imported, DEAR | BUS | ENGINE | VAULT | CRYPTO | COMMANDS | CACHE | FACADES | WRITING_ONLY) == []
 
 
-def test_reaching_the_keychain_loads_no_checks_of_doctor() -> None:
+def test_connecting_to_the_keychain_does_not_import_its_diagnostics_module() -> None:
     code = """
 from factorywager.stores.keychain.store import KeychainStore
 KeychainStore._run_with_frameworks = lambda *_: ()
@@ -362,7 +362,7 @@ list(KeychainStore().reach(None))
 
 
 @pytest.mark.parametrize(("line", "commands"), [("fw ", []), ("fw get A", ["get"])])
-def test_tab_imports_only_the_command_on_the_line(line: str, commands: list[str]) -> None:
+def test_tab_completion_imports_only_the_module_of_the_typed_command(line: str, commands: list[str]) -> None:
     imported = _imported(f"from factorywager.cli.completion import build_line_parser\nbuild_line_parser({line!r})")
     assert [name for name in imported if ".commands." in name] == [find_module_name(name) for name in commands]
 
@@ -409,12 +409,12 @@ builtins.compile = watching
 """
 
 
-def test_no_annotation_is_compiled_on_the_way_to_a_secret_in_a_program(env: dict[str, str]) -> None:
+def test_library_get_compiles_no_type_annotations(env: dict[str, str]) -> None:
     _imported(_WATCHED + f"from factorywager.blocking import secrets\nassert secrets.get({SERVICE!r}, 'token')", **env)
 
 
 @pytest.mark.parametrize("name", KINDS)
-def test_no_annotation_is_compiled_on_the_way_to_a_secret(env: dict[str, str], name: str) -> None:
+def test_common_cli_commands_compile_no_type_annotations(env: dict[str, str], name: str) -> None:
     argv, _ = KINDS[name]
     if name == "get-token":
         _imported(_command("store-token", "--service", SERVICE), **env)

@@ -12,7 +12,7 @@ CHANGES_NO_VALUE = {
 }
 
 
-def test_every_command_that_changes_values_declares_its_intent():
+def test_every_command_that_changes_secrets_overrides_get_intent():
     options = {name: registry.load(name).Options for name in registry.NAMES}
     silent = {
         name

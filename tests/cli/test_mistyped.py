@@ -52,7 +52,7 @@ def test_a_mistyped_command_gets_a_suggestion(typed: str, meant: str) -> None:
 
 
 @pytest.mark.parametrize("typed", ["undelete", "unpurge", "reset", "team foo", TOKEN])
-def test_an_opposite_or_unrelated_word_gets_no_suggestion(typed: str) -> None:
+def test_unknown_command_that_is_unrelated_or_opposite_to_a_real_one_gets_no_suggestion(typed: str) -> None:
     error = make_unknown_command_error(typed)
     assert error.message == "unknown command"
     assert typed not in str(error.hint)
@@ -69,7 +69,7 @@ def test_help_for_a_mistyped_command_suggests_its_help() -> None:
     assert "did you mean `fw help delete`?" in str(make_unknown_command_error("delte", in_help=True))
 
 
-def test_every_synonym_leads_to_a_command() -> None:
+def test_every_synonym_in_the_suggestion_table_maps_to_a_visible_command() -> None:
     assert {each.partition(" --")[0] for each in mistyped._SYNONYMS.values()} <= set(VISIBLE)
     assert mistyped._SYNONYMS.keys().isdisjoint({*SPELLINGS, *GROUPS})
 
@@ -117,14 +117,14 @@ def test_a_missing_version_is_not_reported_as_a_missing_secret(shop: CommandLine
     assert done.err == f"error: API_TOKEN: version 9 not found (store: vault)\nhint: {hint}\n"
 
 
-def test_a_token_typed_as_a_name_is_not_repeated(command: CommandLine) -> None:
+def test_get_does_not_echo_a_token_that_was_typed_as_the_secret_name(command: CommandLine) -> None:
     done = command("get", TOKEN)
     assert done.status == 3
     assert "looks like a secret value" in done.err
     assert TOKEN not in done.err
 
 
-def test_a_missing_reference_keeps_its_status_with_a_bad_manifest(command: CommandLine) -> None:
+def test_get_of_a_missing_fw_reference_exits_with_3_even_if_the_manifest_is_invalid(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text("[project")
     assert command("get", "fw://com.example.tool/nothing").status == 3
 
@@ -140,7 +140,7 @@ def test_list_shows_variable_names_only_at_a_terminal(shop: CommandLine) -> None
     assert json.loads(shop("list", "--json").out)[0]["name"] == "api-token"
 
 
-def test_an_error_puts_the_store_and_the_code_last() -> None:
+def test_describe_error_puts_the_store_name_and_native_code_after_the_message() -> None:
     error = PlatformError("cannot connect", store="aws", service="s", name="n", native=5)
     assert describe_error(error) == "s/n: cannot connect (store: aws, code: 5)"
     assert str(error) == "aws: s/n: cannot connect (code: 5)"

@@ -55,7 +55,7 @@ def test_audit_show_has_one_line_for_each_use_of_a_secret(shop: CommandLine) -> 
     assert re.search(rf"exists +{_SERVICE}/stripe-secret-key", shop("audit", "show").out.decode())
 
 
-def test_audit_show_lists_a_request_for_an_internal_entry(shop: CommandLine) -> None:
+def test_audit_show_lists_an_attempt_to_read_a_secret_of_a_reserved_service(shop: CommandLine) -> None:
     shop("get", "records", "--service", "com.factorywager.vault", env={"FACTORYWAGER_REASON": "hint"})
     assert "records" in _show(shop, "audit", "show", "--service", "com.factorywager.vault")[1]
 
@@ -70,7 +70,7 @@ def test_audit_and_list_tables_fit_80_columns(shop: CommandLine, line: str, firs
     assert not any(each.startswith("TIME  ") for each in lines)  # as in a block of lines for each row
 
 
-def test_lists_mark_protected_secrets_under_their_variables(shop: CommandLine) -> None:
+def test_list_and_protect_tables_show_which_secrets_are_passphrase_protected(shop: CommandLine) -> None:
     with closing(VaultStore()) as store:
         protection.protect(store, _SERVICE, "stripe-secret-key", _VALUE)
     for scope in ((), ("--all",), ("--service", _SERVICE)):
@@ -82,7 +82,7 @@ def test_lists_mark_protected_secrets_under_their_variables(shop: CommandLine) -
 
 
 @pytest.mark.long
-def test_the_recovery_sheets_fit(shop: CommandLine) -> None:
+def test_recovery_key_sheets_of_protect_and_vault_backup_fit_80_columns(shop: CommandLine) -> None:
     (shop.directory / "phrase").touch(0o600)
     (shop.directory / "phrase").write_text("a passphrase of several words\n")
     lines = _show(shop, "protect", "STRIPE_SECRET_KEY", "--yes", "--passphrase-file", "phrase")
@@ -103,12 +103,12 @@ def test_checkup_breaks_a_command_so_that_it_can_be_pasted(command: CommandLine)
     assert shlex.split(shown[1].replace("\\\n", "")) == shlex.split(finding["command"])
 
 
-def test_copy_without_a_target_names_the_clipboard_command(shop: CommandLine) -> None:
+def test_copy_command_without_a_target_suggests_get_with_the_copy_flag(shop: CommandLine) -> None:
     assert "`fw get STRIPE_SECRET_KEY --copy`" in shop("copy", "STRIPE_SECRET_KEY").err
     assert "clipboard" not in shop("rename", "STRIPE_SECRET_KEY").err
 
 
-def test_a_rejected_commit_says_what_to_do(shop: CommandLine) -> None:
+def test_scan_pre_commit_hook_rejects_a_leak_and_explains_how_to_unstage_the_file(shop: CommandLine) -> None:
     (shop.directory / "leak.txt").write_text(f"STRIPE_SECRET_KEY{_VALUE}\n")
     commit = "git -c user.name=A -c user.email=a@example.com commit -qm message"
     done = shop.shell(f"git init -q && fw scan --install-hook && git add -A && {commit}")

@@ -14,7 +14,7 @@ from harness.parts import require
 
 
 @pytest.mark.parametrize("verb", ["scan", "prove"])
-def test_scan_and_prove_fail_if_only_matches_no_secret(verb: str, command: CommandLine) -> None:
+def test_scan_and_prove_exit_with_3_if_the_only_option_matches_no_secret(verb: str, command: CommandLine) -> None:
     command("set", "api-token", stdin=b"made_up_7Qb2aZ93kQ")
     (command.directory / "leak").write_text("made_up_7Qb2aZ93kQ")
     done = command(verb, "--only", "api-tokne", "leak")
@@ -54,7 +54,7 @@ def test_options_that_contradict_each_other_are_refused(line: str, pair: str, co
         ("prove --verify report --html --unknown", 0, "--unknown --html"),
     ],
 )
-def test_options_without_effect_are_accepted_where_version_1_3_took_them(
+def test_ineffective_scan_and_prove_options_that_release_1_3_accepted_only_cause_a_warning(
     line: str, status: int, idle: str, command: CommandLine
 ) -> None:
     command("set", "api-token", stdin=b"made_up_7Qb2aZ93kQ")
@@ -93,7 +93,7 @@ def test_option_without_effect_is_ignored_with_a_warning(line: str, warning: str
 
 
 @pytest.mark.parametrize("verb", ["scan", "prove", "migrate", "adopt"])
-def test_an_empty_argument_is_refused(verb: str, command: CommandLine) -> None:
+def test_scan_prove_migrate_and_adopt_exit_with_2_for_an_empty_string_argument(verb: str, command: CommandLine) -> None:
     """`prove "$FOLDER"` without that variable would search something else than was meant."""
     done = command(verb, "")
     assert done.status == 2
@@ -101,7 +101,7 @@ def test_an_empty_argument_is_refused(verb: str, command: CommandLine) -> None:
 
 
 @pytest.mark.parametrize("line", ["vault status", "vault init", "vault rekey", "vault lock"])
-def test_a_command_about_the_vault_warns_of_another_store(line: str, command: CommandLine) -> None:
+def test_vault_commands_warn_that_the_store_option_has_no_effect(line: str, command: CommandLine) -> None:
     command("set", "x", stdin=b"made-up")
     done = command(*line.split(), "--store", "memory")
     assert done.status == command(*line.split()).status
@@ -109,7 +109,7 @@ def test_a_command_about_the_vault_warns_of_another_store(line: str, command: Co
 
 
 @pytest.mark.parametrize("line", ["set {} github", "migrate --map API_TOKEN={}"])
-def test_a_secret_in_the_place_of_a_name_is_refused_and_not_repeated(line: str, command: CommandLine) -> None:
+def test_set_and_migrate_reject_a_token_given_as_a_name_without_echoing_it(line: str, command: CommandLine) -> None:
     token = "ghp_" + "a1B2c3D4e5F6" * 3
     (command.directory / ".env").write_text("API_TOKEN=made-up\n")
     done = command(*line.format(token).split())
@@ -122,7 +122,9 @@ def test_a_secret_in_the_place_of_a_name_is_refused_and_not_repeated(line: str, 
 @pytest.mark.parametrize(
     "line", ["set API_TOKEN=hunter2", "set api-token=hunter2", "migrate --map A=API_TOKEN=hunter2"]
 )
-def test_a_value_behind_an_equals_sign_does_not_become_part_of_a_name(line: str, command: CommandLine) -> None:
+def test_set_and_migrate_reject_name_equals_value_as_a_name_without_echoing_the_value(
+    line: str, command: CommandLine
+) -> None:
     (command.directory / ".env").write_text("A=made-up\n")
     done = command(*line.split(), stdin=b"made-up")
     assert done.status == 2

@@ -126,15 +126,15 @@ def test_library_fallback_warning_mentions_no_cli_option(monkeypatch: pytest.Mon
 
 
 @pytest.mark.long
-def test_no_hint_of_the_library_names_an_option() -> None:
+def test_library_messages_mention_no_cli_option() -> None:
     sentences = [(name, text) for name, text in _said() if re.search("[a-z] [a-z]", text)]
     sentences = [(name, text) for name, text in sentences if "(?:" not in text]  # not a regular expression
     assert [f"{name}: {text!r}" for name, text in sentences if _bare_options(text)] == []
 
 
 @pytest.mark.long
-def test_every_argument_that_a_hint_names_has_an_option() -> None:
-    """The command line would show it as it is."""
+def test_every_keyword_argument_in_a_library_hint_maps_to_a_cli_option() -> None:
+    """The command line would otherwise show the keyword argument unchanged."""
     named = {found for _, text in _said() if " (" in text for found in re.findall(r" \(([a-z_]+)=[^()]*\)", text)}
     assert {"force", "timeout", "without"} <= named
     assert named <= {spelling.partition("=")[0] for spelling in HINT_OPTIONS}
@@ -188,7 +188,7 @@ def test_rewrite_as_options_turns_library_hints_into_cli_options() -> None:
     assert set(HINT_OPTIONS.values()) <= _own()
 
 
-def test_a_hint_of_the_library_has_the_option_on_the_command_line(command: CommandLine) -> None:
+def test_cli_shows_a_library_hint_with_the_store_option_instead_of_an_env_variable(command: CommandLine) -> None:
     done = command("set", "x", "--store", "secret-service", "--expires", "1d", stdin=b"made-up")
     assert "(FACTORYWAGER" not in done.err
     assert "(--store vault)" in done.err

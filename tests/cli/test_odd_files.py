@@ -19,7 +19,9 @@ from harness.parts import require
 @pytest.mark.parametrize(
     ("name", "store", "limit"), [("factorywager.team", "team", 64 << 20), ("factorywager/stores.toml", "own", 1 << 20)]
 )
-def test_a_file_over_its_limit_is_called_too_large(command: CommandLine, name: str, store: str, limit: int) -> None:
+def test_oversized_team_file_or_stores_toml_is_rejected_with_its_size_limit(
+    command: CommandLine, name: str, store: str, limit: int
+) -> None:
     path = command.directory / name
     path.parent.mkdir(exist_ok=True)
     with path.open("wb") as file:
@@ -43,7 +45,7 @@ def test_cd_command_printed_by_checkup_works_in_every_shell(command: CommandLine
         assert subprocess.check_output([shell, "-c", script], env=command.env, text=True) == f"{folder}\n", shell
 
 
-def test_each_npm_setting_stays_one_setting_in_the_sandbox(tmp_path: Path) -> None:
+def test_npmrc_settings_with_special_characters_are_copied_unchanged_into_the_sandbox(tmp_path: Path) -> None:
     settings = {"message": "one\nignore-scripts=false", "tag": " a;b ", "init-license": "a\\\\b", "x\ny": '"1"'}
     (tmp_path / ".npmrc").write_text("".join(f"{json.dumps(a)}={json.dumps(b)}\n" for a, b in settings.items()))
     logins = StoredLogins(lambda _: None, lambda *_: None, lambda *_: None)

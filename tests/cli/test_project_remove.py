@@ -36,7 +36,7 @@ def test_project_remove_undoes_add_and_keeps_the_project_trusted(project: Comman
 
 
 @pytest.mark.long
-def test_values_remain_until_the_printed_commands_are_run(project: CommandLine) -> None:
+def test_project_remove_keeps_stored_values_and_prints_working_commands_to_delete_them(project: CommandLine) -> None:
     for options in ("", "--profile staging"):
         assert project.shell(f"printf {VALUE} | fw set API_TOKEN {options}").status == 0
     before = _read_manifest(project)
@@ -50,7 +50,7 @@ def test_values_remain_until_the_printed_commands_are_run(project: CommandLine) 
     assert b"api-token" not in project("list", "--all", "--json").out
 
 
-def test_an_unknown_or_referenced_variable_is_not_removed(project: CommandLine) -> None:
+def test_project_remove_rejects_an_undeclared_variable_or_one_that_another_variable_uses(project: CommandLine) -> None:
     with (project.directory / "factorywager.toml").open("a") as file:
         file.write('\n[secrets.HEADER]\ncompose = "Bearer ${API_TOKEN}"\n')
     before = _read_manifest(project)
@@ -62,7 +62,9 @@ def test_an_unknown_or_referenced_variable_is_not_removed(project: CommandLine) 
 
 
 @pytest.mark.parametrize("words", [("add",), ("project", "add"), ("project", "remove")])
-def test_an_assignment_is_rejected_without_showing_the_value(project: CommandLine, words: tuple[str, ...]) -> None:
+def test_project_add_and_remove_reject_name_equals_value_without_echoing_the_value(
+    project: CommandLine, words: tuple[str, ...]
+) -> None:
     done = project(*words, f"OTHER={VALUE}")
     assert done.status == 2
     assert VALUE not in done.err + done.out.decode() + _read_manifest(project)

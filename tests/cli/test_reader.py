@@ -43,7 +43,7 @@ def _read(*words: str) -> Options:
     return parse_options(Options, words, "fw any")
 
 
-def test_options_stand_before_between_and_after_arguments() -> None:
+def test_options_are_parsed_before_between_and_after_positional_arguments() -> None:
     for words in (
         ("--count", "3", "-k", "x", "y"),
         ("x", "--count=3", "y", "--quick"),

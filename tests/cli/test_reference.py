@@ -67,7 +67,7 @@ def test_generated_reference_and_schema_are_up_to_date(
         assert made == path.read_text(), f"{path} differs from the code; --write-pages writes it"
 
 
-def test_the_program_prints_the_schemas(command: CommandLine) -> None:
+def test_schema_command_with_documents_flag_prints_the_committed_schema_file(command: CommandLine) -> None:
     assert command("schema", "--documents").out == SCHEMA.read_bytes()
 
 

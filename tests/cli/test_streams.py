@@ -71,7 +71,7 @@ def test_large_values_survive_a_pipe(command: CommandLine) -> None:
 
 @pytest.mark.external
 @pytest.mark.unmeasured
-def test_nothing_slow_is_imported_on_the_way_to_a_secret(command: CommandLine) -> None:
+def test_get_command_imports_no_slow_module(command: CommandLine) -> None:
     remember_vault(Path(command.env["FACTORYWAGER_HOME"]))  # to look for a keyring takes sockets
     command("set", "x", "made-up")
     script = (
@@ -114,7 +114,9 @@ def test_internal_error_is_reported_without_secret_values(
     assert "of-a-secret" not in shown.replace('raise ValueError("the-value-of-a-secret")', "")
 
 
-def test_ctrl_c_ends_quietly(monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]) -> None:
+def test_ctrl_c_exits_with_130_and_prints_nothing(
+    monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+) -> None:
     def stopped(session: object, options: object) -> int:
         raise KeyboardInterrupt
 
@@ -124,7 +126,7 @@ def test_ctrl_c_ends_quietly(monkeypatch: pytest.MonkeyPatch, capfd: pytest.Capt
 
 
 @pytest.mark.long
-def test_a_hyphen_is_standard_input_where_a_file_is_read(command: CommandLine) -> None:
+def test_scan_baseline_and_prove_verify_options_read_stdin_for_a_dash(command: CommandLine) -> None:
     command("set", "a", stdin=b"made-up-value-of-a")
     (command.directory / "text").write_text("made-up-value-of-a\n")
     assert command("scan", "text").status == 20

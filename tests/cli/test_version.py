@@ -38,7 +38,7 @@ def _ask_build(package: Path, **variables: str) -> tuple[str | None, bool | None
     return document["commit"], document["modified"]
 
 
-def test_version_is_one_line_that_starts_like_the_flag(command: CommandLine) -> None:
+def test_version_command_prints_the_version_flags_output_followed_by_the_commit(command: CommandLine) -> None:
     short = command("--version").out.decode()
     assert re.fullmatch(r"factorywager \S+ \(Python [\d.]+, \w+\)\n", short)
     build = r" commit (unknown|[0-9a-f]{12}( with local changes)?), pure Python\n"
@@ -49,7 +49,9 @@ def test_version_is_one_line_that_starts_like_the_flag(command: CommandLine) -> 
     ("file", "is_change"),
     [("src/factorywager/__init__.py", True), ("src/factorywager/new.py", True), ("notes.txt", False)],
 )
-def test_a_checkout_reports_its_current_state(package: Path, file: str, is_change: bool) -> None:
+def test_build_info_in_a_git_checkout_has_the_commit_and_whether_the_source_is_modified(
+    package: Path, file: str, is_change: bool
+) -> None:
     commit = commit_all(package.parents[1])
     with (package.parents[1] / file).open("a") as opened:
         opened.write("# changed\n")

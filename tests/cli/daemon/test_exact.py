@@ -72,8 +72,8 @@ def test_plugin_that_reads_a_variable_on_import_bypasses_the_daemon(fresh: Ready
 
 
 @pytest.mark.parametrize("name", ["LD_PRELOAD", "LD_AUDIT"])
-def test_an_injected_library_gets_no_daemon(fresh: Ready, name: str) -> None:
-    """Such a library reads its own variables when it is loaded, as libfaketime reads FAKETIME."""
+def test_get_bypasses_the_daemon_if_ld_preload_or_ld_audit_is_set(fresh: Ready, name: str) -> None:
+    """An injected library reads its own variables when it is loaded, as libfaketime reads FAKETIME."""
     os.kill(fresh.start(), signal.SIGKILL)
     eventually(lambda: not fresh.servers, "the end of the server")
     (path,) = fresh.runtime.glob("factorywager/ready-*[!k]")
@@ -128,14 +128,18 @@ def _read_wait(ready: Ready, *words: str) -> int:
 
 
 @pytest.mark.parametrize("limit", [("--timeout", "1"), ("--timeout=1",)])
-def test_a_stopped_daemon_does_not_outlast_the_timeout(fresh: Ready, limit: tuple[str, ...]) -> None:
+def test_client_waits_for_a_suspended_daemon_no_longer_than_the_timeout_option(
+    fresh: Ready, limit: tuple[str, ...]
+) -> None:
     os.kill(fresh.start(), signal.SIGSTOP)
     fresh("get", "token", *limit)  # a waiting worker may answer this one
     assert _read_wait(fresh, "get", "token", *limit) <= 1000
     assert fresh.refused("get", "token", *limit).out == b"made-up-value\n"
 
 
-def test_a_frozen_keyring_costs_one_timeout(fresh: Ready, bus: Bus, keyring: GnomeKeyring) -> None:
+def test_time_spent_waiting_for_the_daemon_is_deducted_from_the_timeout_if_the_keyring_hangs(
+    fresh: Ready, bus: Bus, keyring: GnomeKeyring
+) -> None:
     """The client waits 5 s for the daemon, and the plain program deducts that from the timeout."""
     keyring.start()
     fresh.env |= {"DBUS_SESSION_BUS_ADDRESS": bus.address, "FACTORYWAGER_STORE": "secret-service"}
@@ -174,7 +178,7 @@ def test_helper_times_out_on_unclosed_stdin_with_and_without_the_daemon(ready: R
     assert b"was not closed within 1 s" in results[0][2]
 
 
-def test_run_repeats_its_warning_at_a_terminal_but_not_in_a_script(fresh: Ready) -> None:
+def test_run_repeats_the_dotenv_override_warning_at_a_terminal_but_not_in_a_script(fresh: Ready) -> None:
     """A script sees it once; a person at a terminal sees it each time."""
     (fresh.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_TOKEN]\n')
     fresh.plain("set", "API_TOKEN", stdin=b"made-up-token")
@@ -187,7 +191,7 @@ def test_run_repeats_its_warning_at_a_terminal_but_not_in_a_script(fresh: Ready)
     assert "warning" in terminal.screen
 
 
-def test_a_copy_of_the_client_finds_the_plain_program_on_the_path(fresh: Ready) -> None:
+def test_client_binary_copied_elsewhere_finds_the_python_cli_on_the_path(fresh: Ready) -> None:
     copy = fresh.home / "fw"
     copy.write_bytes((fresh.programs / "fw").read_bytes())
     copy.chmod(0o755)

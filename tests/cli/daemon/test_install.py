@@ -38,7 +38,7 @@ def _scripts(wheel: Path) -> tuple[set[str], set[str]]:
 
 
 @pytest.mark.long
-def test_a_wheel_that_is_made_without_a_compiler_has_only_python(tmp_path: Path) -> None:
+def test_wheel_built_without_a_c_compiler_is_pure_python(tmp_path: Path) -> None:
     wheel = _wheel(tmp_path, {"CC": "false"})
     programs, scripts = _scripts(wheel)
     assert wheel.name.endswith("-py3-none-any.whl")

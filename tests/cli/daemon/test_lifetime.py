@@ -39,7 +39,7 @@ echo $value
 
 
 @pytest.mark.parametrize("init", ["sh", "bash", "tini", "dumb-init", "catatonit"])
-def test_a_container_gets_a_daemon_and_ends_with_its_command(fresh: Ready, init: str) -> None:
+def test_daemon_starts_in_a_container_and_does_not_keep_the_container_running(fresh: Ready, init: str) -> None:
     container = [*require("unshare"), "--pid", "--fork", "--kill-child", "--mount-proc"]
     container += [] if os.geteuid() == 0 else ["--map-current-user"]
     if subprocess.run([*container, "true"], capture_output=True).returncode != 0:
@@ -50,8 +50,8 @@ def test_a_container_gets_a_daemon_and_ends_with_its_command(fresh: Ready, init:
     assert (done, fresh.servers) == ((0, b"made-up-value\n", ""), [])
 
 
-def test_an_unknown_first_process_gets_no_daemon(fresh: Ready) -> None:
-    """This one waits for orphans."""
+def test_no_daemon_starts_if_pid_1_is_an_unknown_program(fresh: Ready) -> None:
+    """The program that runs as PID 1 here waits for orphans."""
     script = "import os\nos.system('fw get token')\ntry:\n while True: os.wait()\nexcept ChildProcessError: pass"
     sandbox = [*require("bwrap"), "--dev-bind", "/", "/", "--unshare-pid", "--as-pid-1", "--proc", "/proc"]
     if subprocess.run([*sandbox, "true"], capture_output=True).returncode != 0:
@@ -60,7 +60,7 @@ def test_an_unknown_first_process_gets_no_daemon(fresh: Ready) -> None:
     assert list(fresh.runtime.iterdir()) == []
 
 
-def test_a_tracer_ends_with_its_command(fresh: Ready) -> None:
+def test_no_daemon_starts_under_strace(fresh: Ready) -> None:
     tracer = [*require("strace"), "-f", "-o", os.devnull, "-e", "trace=none"]
     assert fresh("get", "token", inside=tracer).out == b"made-up-value\n"
     assert list(fresh.runtime.iterdir()) == []
@@ -100,7 +100,7 @@ def _serve(ready: Ready, idle: float) -> subprocess.Popen[bytes]:
     return server
 
 
-def test_bare_connections_do_not_reset_the_idle_timeout(fresh: Ready) -> None:
+def test_connections_without_a_request_do_not_reset_the_daemons_idle_timeout(fresh: Ready) -> None:
     server = _serve(fresh, idle=3)
     eventually(lambda: not fresh.servers, "the end of the server")  # each look is a connection
     assert server.wait(WAIT_TIMEOUT) == 0
@@ -122,7 +122,7 @@ def test_exiting_old_daemon_does_not_remove_the_new_daemons_socket(fresh: Ready)
         old.kill()
 
 
-def test_doctor_knows_whether_the_daemon_runs(fresh: Ready) -> None:
+def test_doctor_reports_whether_the_daemon_is_running(fresh: Ready) -> None:
     def describe() -> str:
         return json.dumps(json.loads(fresh("doctor", "--all", "--json").out)["sections"])
 

@@ -63,7 +63,7 @@ def find_item(raw: RawService, name: str) -> str:
     return item
 
 
-def test_later_runs_read_without_searching(user: Ready, bus: Bus) -> None:
+def test_repeated_run_reads_keyring_items_by_cached_path_without_searching(user: Ready, bus: Bus) -> None:
     expected = user.plain(*SHOW)
     for _ in range(2):
         with record_calls(bus) as calls:
@@ -71,7 +71,9 @@ def test_later_runs_read_without_searching(user: Ready, bus: Bus) -> None:
         assert (calls.count("SearchItems"), calls.count("GetSecrets")) == (0, 1)
 
 
-def test_a_profile_with_few_values_costs_few_searches(user: Ready, bus: Bus, keyring: GnomeKeyring) -> None:
+def test_repeated_run_with_a_mostly_inherited_profile_searches_the_keyring_only_twice(
+    user: Ready, bus: Bus, keyring: GnomeKeyring
+) -> None:
     with keyring.raw() as raw:
         raw.create(bun_attributes(f"{SERVICE}/staging", "key-3"), b"made-up-staging")
     user.env["FACTORYWAGER_PROFILE"] = "staging"
@@ -157,7 +159,7 @@ def test_run_sees_a_restored_keyring_file_immediately(user: Ready, keyring: Gnom
     assert b"KEY_1=made-up-key-1\n" in done.out
 
 
-def test_concurrent_runs_agree_and_keep_the_paths(user: Ready, bus: Bus) -> None:
+def test_concurrent_runs_get_the_same_values_and_keep_keyring_item_paths_cached(user: Ready, bus: Bus) -> None:
     expected = user.plain(*SHOW)
     with ThreadPoolExecutor(4) as pool:
         assert list(pool.map(lambda _: user(*SHOW), range(12))) == [expected] * 12

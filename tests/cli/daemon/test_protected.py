@@ -11,7 +11,7 @@ from .conftest import Ready
 pytestmark = pytest.mark.long
 
 
-def test_daemon_leaves_protected_secrets_to_the_plain_program(fresh: Ready) -> None:
+def test_get_and_run_bypass_the_daemon_for_a_passphrase_protected_secret(fresh: Ready) -> None:
     (fresh.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.KEY]\n[secrets.PLAIN]\n')
     phrase = fresh.home / "phrase"
     phrase.touch(0o600)

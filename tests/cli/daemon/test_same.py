@@ -83,14 +83,14 @@ def test_credential_helper_output_is_the_same_with_and_without_the_daemon(
     assert shop.plain("get", program=f"{tool}-credential-factorywager", stdin=question) == plain
 
 
-def test_a_mistyped_name_gets_the_same_suggestion(shop: Ready) -> None:
+def test_get_of_a_mistyped_name_gives_the_same_suggestion_with_and_without_the_daemon(shop: Ready) -> None:
     plain = shop.plain("get", "API_TOKN")
     assert "did you mean API_TOKEN?" in plain.err
     assert shop.refused("get", "API_TOKN") == plain
 
 
-def test_reads_are_recorded_once(fresh: Ready) -> None:
-    """By the plain program, whose process the record names."""
+def test_get_writes_exactly_one_audit_record_while_the_daemon_is_running(fresh: Ready) -> None:
+    """The plain program writes the record, which names its process."""
     fresh.plain("audit", "on")
     fresh.start()
     before = json.loads(fresh.plain("audit", "show", "--json").out)[-1]["number"]
@@ -186,8 +186,8 @@ def test_shell_command_result_is_the_same_with_and_without_the_daemon(shop: Read
 
 
 @pytest.mark.long
-def test_an_unlocked_vault_is_open_to_its_session_only(fresh: Ready) -> None:
-    """Its key is in the session's keyring, which `run` does not leave to its command."""
+def test_daemon_does_not_expose_an_unlocked_vault_outside_the_session_that_unlocked_it(fresh: Ready) -> None:
+    """The vault's key is in the session's keyring, which `run` does not pass on to its command."""
     passphrase = fresh.home / "passphrase"
     passphrase.write_text("made-up passphrase\n")
     passphrase.chmod(0o600)

@@ -82,7 +82,7 @@ def test_different_locale_or_interpreter_variable_bypasses_the_daemon(ready: Rea
     assert ready.refused("get", "token", env={name: value}).out == b"made-up-value\n"
 
 
-def test_daemon_reads_the_service_variable_on_each_call(ready: Ready) -> None:
+def test_daemon_honours_each_clients_factorywager_service_variable(ready: Ready) -> None:
     """`FACTORYWAGER_SERVICE` changes the entry."""
     ready.plain("set", "--service", "com.example.other", "token", stdin=b"another-value")
     assert ready.served("get", "token", env={"FACTORYWAGER_SERVICE": "com.example.other"}).out == b"another-value\n"
@@ -102,7 +102,7 @@ def test_unsupported_commands_bypass_the_daemon(ready: Ready, words: tuple[str, 
     assert ready.plain(*words) == ready.refused(*words)
 
 
-def test_run_bypasses_the_daemon_when_npm_must_inherit_a_login_file(ready: Ready) -> None:
+def test_run_bypasses_the_daemon_if_it_must_pass_npm_credentials_in_an_open_file(ready: Ready) -> None:
     """`run` gives npm its logins in a file that is open, if there are any."""
     npm = ready.directory / "npm"
     npm.write_text('#!/bin/sh\n[ "$1" = config ] && echo /no/npmrc || cat "${npm_config_globalconfig-/dev/null}"\n')
@@ -114,7 +114,7 @@ def test_run_bypasses_the_daemon_when_npm_must_inherit_a_login_file(ready: Ready
     assert b"_authToken=" in ready.refused("run", "./npm", env=login).out
 
 
-def test_a_command_that_writes_is_left_to_the_plain_program(ready: Ready) -> None:
+def test_git_helper_store_bypasses_the_daemon_only_if_it_has_something_to_write(ready: Ready) -> None:
     login = b"protocol=https\nhost=a.example\nusername=b\npassword=made-up"
     assert ready.refused("helper", "git", "store", stdin=login).status == 0
     assert ready.served("helper", "git", "store", stdin=login).status == 0  # nothing is left to write

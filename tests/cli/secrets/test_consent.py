@@ -61,7 +61,7 @@ def test_delete_protect_and_copy_write_only_after_confirmation(store, monkeypatc
     assert store.access.stamp() != before
 
 
-def test_a_script_needs_yes_to_delete_the_targets_readable_versions(store):
+def test_copying_a_protected_secret_over_an_unprotected_one_requires_the_yes_flag(store):
     line = f"copy fw://{LOCKED} fw://{PLAIN}"
     assert fw(line).status == ConflictError.exit_status
     assert read_stored(store, *PLAIN) == "example"
@@ -72,7 +72,7 @@ def test_a_script_needs_yes_to_delete_the_targets_readable_versions(store):
 
 @pytest.mark.external
 @pytest.mark.parametrize("has_undo_data", [False, True])
-def test_a_script_needs_yes_to_delete_the_targets_undo_data(store, has_undo_data):
+def test_copying_a_protected_secret_requires_the_yes_flag_if_the_target_has_migration_undo_data(store, has_undo_data):
     Path(".env").write_text("API_TOKEN=example\n")
     line = "migrate .env --only API_TOKEN --service shop" if has_undo_data else "set fw://shop/api-token"
     assert fw(line, "example").status == 0
@@ -83,7 +83,7 @@ def test_a_script_needs_yes_to_delete_the_targets_undo_data(store, has_undo_data
 
 
 @pytest.mark.parametrize(("option", "read"), [("", []), ("--show", ["PLAIN"])])
-def test_list_reads_another_store_only_to_show_an_unprotected_value(store, monkeypatch, option, read):
+def test_list_reads_a_secondary_store_only_for_unprotected_values_with_the_show_flag(store, monkeypatch, option, read):
     MANIFEST.write_text(
         '[project]\nname = "shop"\n[sources.other]\nkind = "vault"\n'
         '[secrets.PLAIN]\nchain = ["other"]\n[secrets.LOCKED]\nchain = ["other"]\n'
@@ -97,7 +97,7 @@ def test_list_reads_another_store_only_to_show_an_unprotected_value(store, monke
     assert {row["name"]: row.get("value") for row in rows} == {"plain": "example" if read else None, "locked": None}
 
 
-def test_a_protected_copy_has_no_readable_version_and_can_be_repeated(store):
+def test_copying_a_protected_secret_twice_succeeds_and_leaves_every_target_version_encrypted(store):
     protect(store, *LOCKED, "newer")
     target = Ref("shop", "target")
     for _ in range(2):
@@ -109,7 +109,7 @@ def test_a_protected_copy_has_no_readable_version_and_can_be_repeated(store):
 
 
 @pytest.mark.parametrize(("decrypt", "expected"), [(False, None), (True, "example")])
-def test_a_protected_previous_version_is_decrypted_only_on_request(store, decrypt, expected):
+def test_find_previous_versions_decrypts_a_protected_version_only_if_decrypt_is_true(store, decrypt, expected):
     protect(store, *LOCKED, "newer")
     operations = Operations(store, unlocker=make_unlocker())
     no_leaks = Mock(LeakRecords, leaks=[], is_revoked=lambda _: False)
@@ -118,7 +118,9 @@ def test_a_protected_previous_version_is_decrypted_only_on_request(store, decryp
 
 
 @pytest.mark.parametrize(("option", "stays_declared"), [("", False), ("--yes", True)])
-def test_delete_of_the_last_value_undeclares_only_after_a_prompt(store, monkeypatch, option, stays_declared):
+def test_delete_removes_the_manifest_declaration_after_a_prompt_but_not_with_the_yes_flag(
+    store, monkeypatch, option, stays_declared
+):
     MANIFEST.write_text('[project]\nname = "shop"\n[secrets.PLAIN]\n')
     answer_at_terminal(monkeypatch, agrees=True)
     assert fw(f"delete PLAIN {option}").status == 0
@@ -127,7 +129,9 @@ def test_delete_of_the_last_value_undeclares_only_after_a_prompt(store, monkeypa
 
 @pytest.mark.external
 @pytest.mark.parametrize(("answer", "team_value"), [("mine", b"example"), ("team", b"")])
-def test_the_teams_value_is_deleted_only_if_the_user_says_so(store, monkeypatch, answer, team_value):
+def test_delete_removes_the_value_from_the_team_file_only_if_the_user_chooses_that(
+    store, monkeypatch, answer, team_value
+):
     MANIFEST.write_text('[project]\nname = "shop"\n[secrets.PLAIN]\n')
     for line in ("team init alice", "team push PLAIN --yes"):
         assert fw(line).status == 0
@@ -157,7 +161,7 @@ def test_rename_onto_an_existing_variable_keeps_its_other_profile_values(store, 
 
 @pytest.mark.external
 @pytest.mark.parametrize(("agrees", "team_name"), [(False, b"plain"), (True, b"new")])
-def test_the_teams_entry_is_renamed_only_if_the_user_agrees(store, monkeypatch, agrees, team_name):
+def test_rename_changes_the_name_in_the_team_file_only_if_the_user_confirms(store, monkeypatch, agrees, team_name):
     MANIFEST.write_text('[project]\nname = "shop"\n[secrets.PLAIN]\n')
     for line in ("team init alice", "team push PLAIN --yes"):
         assert fw(line).status == 0
@@ -181,7 +185,7 @@ def test_set_replaces_a_hand_edited_dotenv_line_only_after_confirmation(store, m
         assert ("t9Wm2RcY5hGa4eUf" not in dotenv.read_text()) == agrees
 
 
-def test_a_dry_run_does_not_trust_the_project(store):
+def test_project_allow_dry_run_does_not_mark_the_project_as_trusted(store):
     MANIFEST.write_text('[project]\nname = "shop"\n[secrets.PLAIN]\n')
     assert fw("project allow --dry-run").status == 0
     assert json.loads(fw("project allow --json").out)["changed"]

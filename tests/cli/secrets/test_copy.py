@@ -79,7 +79,9 @@ def _read(path: Path) -> bytes:
         return b""
 
 
-def test_the_value_is_on_the_clipboard_and_printed_nowhere(desktop: XDisplay | Sway, token: CommandLine) -> None:
+def test_get_with_copy_flag_puts_the_secret_on_the_clipboard_without_printing_it(
+    desktop: XDisplay | Sway, token: CommandLine
+) -> None:
     done = token("get", "token", "--copy")
     assert done.status == 0
     assert done.out == b""
@@ -149,7 +151,9 @@ def test_clear_0_never_clears_the_clipboard(desktop: XDisplay | Sway, token: Com
 
 
 @pytest.mark.unmeasured
-def test_the_process_that_empties_an_x11_clipboard_does_not_have_the_value(x: XDisplay, token: CommandLine) -> None:
+def test_background_process_that_clears_the_x11_clipboard_keeps_no_secret_in_memory(
+    x: XDisplay, token: CommandLine
+) -> None:
     token.env.update(x.variables)
     assert token("get", "token", "--clear", LATER).status == 0
     (keeper,) = _keepers()
@@ -169,7 +173,9 @@ def test_set_generate_and_otp_copy_instead_of_printing(x: XDisplay, token: Comma
 
 
 @pytest.mark.long
-def test_a_pass_entry_is_copied_as_pass_copies_it(x: XDisplay, token: CommandLine) -> None:
+def test_get_copy_puts_only_the_first_line_of_a_pass_style_entry_on_the_clipboard_by_default(
+    x: XDisplay, token: CommandLine
+) -> None:
     token.env.update(x.variables)
     entry, key = b"made-up\nlogin: alice\notpauth://totp/a?secret=JBSWY3DPEHPK3PXP", b"-----BEGIN X-----\nmade up"
     for value, more, copied, note in [
@@ -191,7 +197,9 @@ def test_wayland_copy_sets_the_password_manager_hint(sway: Sway, token: CommandL
     assert sway.paste("--list-types").splitlines()[0] == b"text/plain;charset=utf-8"
 
 
-def test_a_long_value_is_pasted_whole(sway: Sway, token: CommandLine) -> None:
+def test_get_with_copy_flag_puts_a_1_mb_secret_on_the_wayland_clipboard_untruncated(
+    sway: Sway, token: CommandLine
+) -> None:
     token.env.update(sway.variables)
     assert token("set", "long", stdin=b"x" * 1_000_000).status == 0
     assert token("get", "long", "--copy").status == 0
@@ -291,7 +299,7 @@ def test_copy_fails_if_no_clipboard_is_available(variables: dict[str, str], said
     assert _keepers() == []
 
 
-def test_a_generated_value_that_cannot_be_copied_is_stored(token: CommandLine) -> None:
+def test_set_generate_stores_the_value_even_if_copying_to_the_clipboard_fails(token: CommandLine) -> None:
     require("xclip")
     done = token("set", "new", "--generate", "--copy", env={"DISPLAY": ":9999"})
     assert done.status == 17
@@ -321,7 +329,7 @@ def test_copy_over_ssh_uses_osc_52(token: CommandLine) -> None:
     assert terminal.end() == 0
 
 
-def test_a_terminals_clipboard_is_emptied_whatever_it_holds(token: CommandLine) -> None:
+def test_osc_52_clipboard_is_cleared_unconditionally_after_the_timeout(token: CommandLine) -> None:
     shell = ["/bin/sh", "-c", '"$@"; read line', "sh", *_get("--clear", "1")]
     terminal = _at_terminal(token, *shell)
     terminal.expect(SEQUENCE)

@@ -36,7 +36,7 @@ def test_parse_url_rejects_other_schemes_queries_and_fragments(url: str) -> None
         parse_url(Secret(url))
 
 
-def test_a_url_is_stored_from_a_pipe(command: CommandLine) -> None:
+def test_store_db_reads_a_url_from_stdin_and_rejects_additional_arguments(command: CommandLine) -> None:
     url = b"postgresql://me:p%40ss@db.example:5433/shop\n"
     assert command("store-db", "-", stdin=url).status == 0
     assert command("get-db", "--url").out == url

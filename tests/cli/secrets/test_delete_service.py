@@ -24,7 +24,7 @@ def _count(command: CommandLine) -> int:
     return int(command("list", "--all", "--count").out)
 
 
-def test_only_the_named_service_is_deleted(filled: CommandLine) -> None:
+def test_delete_all_removes_only_the_secrets_of_the_given_service(filled: CommandLine) -> None:
     done = filled("delete", "--all", *SHOP, "--yes", "--json")
     assert done.status == 0
     assert json.loads(done.out)["names"] == ["a", "b"]
@@ -60,7 +60,9 @@ def test_deleting_an_internal_service_requires_the_internal_flag(command: Comman
 
 
 @pytest.mark.parametrize(("answer", "left"), [("y\n", 2), ("n\n", 4)])
-def test_a_terminal_shows_the_names_and_asks(filled: CommandLine, answer: str, left: int) -> None:
+def test_delete_all_at_a_terminal_lists_the_secret_names_and_asks_for_confirmation(
+    filled: CommandLine, answer: str, left: int
+) -> None:
     line = [sys.executable, "-m", "factorywager", "delete", "--all", *SHOP]
     terminal = Terminal(line, env={**filled.env, "NO_COLOR": "1"}, directory=filled.directory)
     terminal.expect("a, b?")

@@ -81,7 +81,9 @@ def homes(token: CommandLine) -> CommandLine:
     ("program", "keys"),
     [("vim", "yycc{}\x1b:wq\r"), ("vi", "yycc{}\x1b:w\r:wq\r"), ("nano", "\x0b{}\x18y\r")],
 )
-def test_a_real_editor_leaves_no_copy(program: str, keys: str, homes: CommandLine) -> None:
+def test_edit_with_vim_or_nano_stores_the_new_value_and_leaves_no_temporary_file(
+    program: str, keys: str, homes: CommandLine
+) -> None:
     (path,) = require(program)
     line = [sys.executable, "-m", "factorywager", "edit", "token"]
     terminal = Terminal(line, env={**homes.env, "TERM": "xterm", "EDITOR": path}, directory=homes.directory)
@@ -95,7 +97,7 @@ def test_a_real_editor_leaves_no_copy(program: str, keys: str, homes: CommandLin
     eventually(lambda: not _copies(), "the folder is gone")
 
 
-def test_the_editor_gets_a_private_folder(token: CommandLine) -> None:
+def test_edit_runs_the_editor_in_a_temporary_folder_and_leaves_no_copy_of_the_value(token: CommandLine) -> None:
     log = _editor(token, f"{NEW}\n")
     done = token("edit", "token")
     assert done.status == 0, done.err
@@ -136,14 +138,14 @@ def test_edit_strips_one_trailing_newline(text: str, stored: str, token: Command
     assert token("get", "-n", "token").out == stored.encode()
 
 
-def test_an_unchanged_text_is_not_stored(token: CommandLine) -> None:
+def test_edit_stores_no_new_version_if_the_text_is_unchanged(token: CommandLine) -> None:
     token.env["EDITOR"] = "true"
     done = token("edit", "token", "--json")
     assert json.loads(done.out)["outcome"] == "unchanged"
     assert len(json.loads(token("history", "token", "--json").out)) == 1
 
 
-def test_emptied_text_deletes_the_secret_only_with_yes(token: CommandLine) -> None:
+def test_edit_deletes_a_secret_whose_text_was_emptied_only_with_the_yes_flag(token: CommandLine) -> None:
     _editor(token, "")
     done = token("edit", "token")
     assert done.status == 2
@@ -220,7 +222,7 @@ def test_emptied_text_prompts_before_deleting_the_secret(token: CommandLine) -> 
     assert token("get", "token").status == 3
 
 
-def test_a_text_that_cannot_be_stored_is_not_lost(token: CommandLine) -> None:
+def test_edit_offers_to_reopen_the_editor_if_the_edited_text_cannot_be_stored(token: CommandLine) -> None:
     """The first time the editor leaves a NUL; then it finds that text again, and corrects it."""
     token.env["EDITOR"] = (
         f'sh -c \'if grep -q {OLD} $0; then printf "new\\0text" > $0; else tr -d "\\0" < $0 > x; cp x $0; fi\''
@@ -233,7 +235,7 @@ def test_a_text_that_cannot_be_stored_is_not_lost(token: CommandLine) -> None:
 
 
 @pytest.mark.external
-def test_an_editor_that_returns_at_once_is_reported(token: CommandLine) -> None:
+def test_edit_warns_and_suggests_a_wait_flag_if_the_editor_exits_immediately(token: CommandLine) -> None:
     # The clock is stopped, because even `true` can take seconds on a busy machine.
     code = "from factorywager.cli.secrets import editor; editor.monotonic = lambda: 0; import factorywager.__main__"
     done = token.shell(f'EDITOR=true "$PYTHON" -c "{code}" edit token')

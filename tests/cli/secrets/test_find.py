@@ -46,7 +46,7 @@ def test_get_set_history_and_delete_accept_the_printed_reference(filled: Command
     assert filled("delete", reference).status == 0
 
 
-def test_reference_includes_an_explicitly_selected_store(filled: CommandLine) -> None:
+def test_find_with_store_option_includes_the_store_in_the_printed_reference(filled: CommandLine) -> None:
     filled.env["FACTORYWAGER_STORE"] = "auto"
     done = filled("find", "smtp", "--store", "vault")
     assert done.out == b"fw://vault@com.example.blog/smtp\n"
@@ -68,6 +68,6 @@ def test_find_does_not_search_values_and_exits_3_without_a_match(filled: Command
 
 
 @pytest.mark.parametrize(("name", "text"), [("médico", "medico"), ("me\u0301dico", "MÉDICO"), ("Łódź-søk", "lodz_sok")])
-def test_accents_are_ignored(name: str, text: str, command: CommandLine) -> None:
+def test_find_ignores_accents_when_matching_names(name: str, text: str, command: CommandLine) -> None:
     assert command("set", name, stdin=b"made-up").status == 0
     assert [each["name"] for each in json.loads(command("find", text, "--json").out)] == [name]

@@ -30,7 +30,7 @@ def test_is_pass_entry_accepts_only_unambiguous_pass_format(value: bytes, expect
     assert is_pass_entry(Secret(value)) is expected
 
 
-def test_get_prints_every_line_unless_asked(command: CommandLine) -> None:
+def test_get_prints_a_whole_multiline_value_unless_the_lines_option_is_first(command: CommandLine) -> None:
     command("set", "a", stdin=b"made-up" + REST)
     assert command("get", "a").out == b"made-up" + REST + b"\n"
     assert command("get", "a", "--lines", "first").out == b"made-up\n"
@@ -45,7 +45,7 @@ def test_get_prints_every_line_unless_asked(command: CommandLine) -> None:
         (b"\nany text", ("--lines", "first"), b"\nany text", ""),
     ],
 )
-def test_generate_replaces_the_password(
+def test_set_generate_replaces_the_first_line_or_the_whole_value_by_format_and_lines_option(
     rest: bytes, more: tuple[str, ...], kept: bytes, note: str, command: CommandLine
 ) -> None:
     command("set", "a", stdin=b"made-up" + rest)
@@ -56,7 +56,7 @@ def test_generate_replaces_the_password(
     assert command("get", "a", "-n").out == done.out.strip() + kept
 
 
-def test_lines_requires_generate(command: CommandLine) -> None:
+def test_set_rejects_the_lines_option_without_the_generate_flag(command: CommandLine) -> None:
     done = command("set", "a", "--lines", "first", stdin=b"made-up")
     assert done.status == 2
     assert "add --generate" in done.err

@@ -25,7 +25,7 @@ def _value(command: CommandLine, *options: str) -> str:
     return value
 
 
-def test_by_default_there_are_32_letters_and_digits(command: CommandLine) -> None:
+def test_set_generate_defaults_to_32_random_letters_and_digits(command: CommandLine) -> None:
     value = _value(command, "--generate")
     assert len(value) == 32
     assert set(value) <= ALPHANUMERIC

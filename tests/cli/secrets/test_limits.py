@@ -48,7 +48,9 @@ def test_library_rejects_a_new_name_over_the_length_limit() -> None:
 
 
 @pytest.mark.long
-def test_an_entry_from_before_the_limit_stays_usable(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_existing_secret_with_a_name_over_the_length_limit_stays_usable(
+    command: CommandLine, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("factorywager.middleware.MAX_NAME_LENGTH", 1 << 20)  # in this process only, as in the releases
     with Secrets("vault") as secrets:
         secrets.set("com.factorywager.cli", LONG, "first")
@@ -64,7 +66,9 @@ def test_an_entry_from_before_the_limit_stays_usable(command: CommandLine, monke
 
 @pytest.mark.long
 @pytest.mark.parametrize(("pattern", "value"), [(SLOW, SLOW_VALUE), (".*.*.*.*.*.*.*.*.*.*.*!", "a1B2" * 50)])
-def test_a_slow_pattern_is_reported(pattern: str, value: str, command: CommandLine) -> None:
+def test_check_and_run_fail_if_a_manifest_validation_regex_takes_over_a_second(
+    pattern: str, value: str, command: CommandLine
+) -> None:
     _declare(command, pattern, value)
     for words in (("check",), ("run", "--", "true")):
         done = command(*words)
@@ -88,7 +92,7 @@ def test_pattern_with_nested_quantifiers_still_validates_values(value: str, stat
 
 
 @pytest.mark.long
-def test_advice_works_for_a_name_that_looks_like_an_option(command: CommandLine) -> None:
+def test_revoke_command_suggested_by_scan_works_for_a_name_starting_with_a_dash(command: CommandLine) -> None:
     command("set", "--", "-x", stdin=b"example_7Qb2aZ93kLm4")
     command("set", "--", "-x", stdin=b"example_8Rc3bY04pQn5")
     (command.directory / "notes").write_text("example_7Qb2aZ93kLm4\n")

@@ -26,7 +26,9 @@ def blog(command: CommandLine) -> CommandLine:
 
 
 @pytest.mark.parametrize("name", ["database-url", "DATABASE_URL"])
-def test_each_command_works_on_the_project_s_entry(name: str, blog: CommandLine) -> None:
+def test_commands_in_a_project_use_the_projects_secret_rather_than_a_shared_one_of_that_name(
+    name: str, blog: CommandLine
+) -> None:
     done = blog("get", name)
     assert done.out == b"postgres://blog\n"
     assert done.status == 0
@@ -44,7 +46,9 @@ def test_each_command_works_on_the_project_s_entry(name: str, blog: CommandLine)
 
 
 @pytest.mark.parametrize("verb", ["delete", "purge", "restore"])
-def test_a_shared_entry_is_never_changed_without_its_service(verb: str, blog: CommandLine) -> None:
+def test_commands_in_a_project_change_a_shared_secret_only_with_the_service_option(
+    verb: str, blog: CommandLine
+) -> None:
     assert blog("set", "database-url", *SHARED, stdin=b"postgres://shop2").status == 0
     assert blog("delete", "database-url").status == 0
     done = blog(verb, "database-url")
@@ -62,7 +66,9 @@ def test_list_shows_the_service_of_shared_entries(blog: CommandLine) -> None:
     assert b"com.factorywager.cli" not in blog("list", *SHARED).out
 
 
-def test_reads_fall_back_to_the_shared_service(blog: CommandLine) -> None:
+def test_get_history_and_list_fall_back_to_the_shared_service_if_the_project_lacks_the_secret(
+    blog: CommandLine,
+) -> None:
     blog("set", "npm-token", *SHARED, stdin=b"made-up")
     done = blog("get", "npm-token")
     assert done.out == b"made-up\n"
@@ -86,7 +92,7 @@ def test_get_of_a_declared_variable_prefers_the_environment_to_a_shared_entry(bl
     assert "which all projects share" in done.err
 
 
-def test_token_commands_use_the_project_entry_only_if_it_exists(blog: CommandLine) -> None:
+def test_get_token_and_store_token_use_the_projects_secret_if_it_exists_else_the_shared_one(blog: CommandLine) -> None:
     """`store-token` and `get-token` agree, in a project too."""
     blog("store-token", stdin=b"everybodys")
     assert blog("get-token").out == blog("get-token", *SHARED).out == b"everybodys\n"
@@ -97,7 +103,7 @@ def test_token_commands_use_the_project_entry_only_if_it_exists(blog: CommandLin
     assert blog("get-token", *SHARED).out == b"everybodys\n"
 
 
-def test_explicit_service_disables_the_project_lookup(blog: CommandLine) -> None:
+def test_get_with_an_explicit_service_ignores_the_projects_secrets(blog: CommandLine) -> None:
     assert blog("get", "database-url", env={"FACTORYWAGER_SERVICE": "com.example.none"}).status == 3
     assert blog("get", "DATABASE_URL", *SHARED).status == 3
 
@@ -123,7 +129,7 @@ def test_init_set_and_run_work_together(command: CommandLine) -> None:
     assert command("run", "--", "printenv", "STRIPE_KEY").out == b"made-up\n"
 
 
-def test_set_keeps_a_change_of_the_manifest_during_its_prompt(command: CommandLine) -> None:
+def test_set_preserves_a_manifest_edit_made_while_it_prompts_for_the_value(command: CommandLine) -> None:
     assert command("init").status == 0
     line = [sys.executable, "-m", "factorywager", "set", "STRIPE_KEY"]
     terminal = Terminal(line, env={**command.env, "NO_COLOR": "1"}, directory=command.directory)
@@ -167,7 +173,7 @@ def test_empty_list_suggests_all_if_other_services_have_secrets(command: Command
     assert "Run `fw list --all`" in command("list").err
 
 
-def test_the_same_name_elsewhere_is_a_better_hint_than_a_similar_one(command: CommandLine) -> None:
+def test_not_found_hint_prefers_the_same_name_in_another_service_to_a_similar_name(command: CommandLine) -> None:
     command("set", "token-x", stdin=b"made-up")
     assert command("init").status == 0
     command("set", "token-y", stdin=b"made-up")

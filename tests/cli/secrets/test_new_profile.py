@@ -42,7 +42,9 @@ def create_profile(command: CommandLine, name: str = "qa") -> None:
         ("pyproject.toml", f"{PYPROJECT}\n# Style.\n[tool.ruff]\nline-length = 99\n"),
     ],
 )
-def test_set_creates_the_profile_and_keeps_every_line(command: CommandLine, name: str, text: str) -> None:
+def test_set_with_a_new_profile_creates_it_and_keeps_all_existing_manifest_lines(
+    command: CommandLine, name: str, text: str
+) -> None:
     file = command.directory / name
     file.write_bytes(text.encode())
     command("set", "TOKEN", stdin=b"for-development")
@@ -66,7 +68,9 @@ def test_new_profile_in_a_monorepo_app_leaves_the_root_manifest_unchanged(comman
 
 
 @pytest.mark.parametrize("answer", ["\n", pytest.param("\x04", marks=pytest.mark.long)])
-def test_a_typo_gets_a_suggestion_and_creates_nothing(command: CommandLine, manifest, answer: str) -> None:
+def test_set_with_a_mistyped_profile_suggests_the_right_one_and_creates_none_by_default(
+    command: CommandLine, manifest, answer: str
+) -> None:
     terminal = at_terminal(command, "set", "TOKEN", "--profile", "stagin")
     terminal.expect("only default, staging. Did you mean staging? Create stagin? [y/N]: ")
     terminal.type(answer)
@@ -89,7 +93,9 @@ def test_a_typo_gets_a_suggestion_and_creates_nothing(command: CommandLine, mani
         ("import --undo --profile qa", {}),
     ],
 )
-def test_unknown_profile_is_an_error_when_no_prompt_applies(command: CommandLine, manifest, line, variables) -> None:
+def test_unknown_profile_is_a_usage_error_in_modes_that_do_not_offer_to_create_it(
+    command: CommandLine, manifest, line, variables
+) -> None:
     terminal = at_terminal(command, *line.split(), **variables)
     assert terminal.end() == USAGE_ERROR
     assert "unknown profile" in terminal.screen
@@ -103,7 +109,7 @@ def test_unknown_profile_error_lists_the_profiles_and_how_to_add_one(command: Co
 
 
 @pytest.mark.long
-def test_a_piped_import_asks_on_the_terminal(command: CommandLine, manifest) -> None:
+def test_import_from_stdin_asks_on_the_terminal_before_creating_a_profile(command: CommandLine, manifest) -> None:
     script = f"echo TOKEN=Zq81mmTTa0291kkP | {sys.executable} -m factorywager import - --profile qa"
     terminal = Terminal(["/bin/sh", "-c", script], env=command.env, directory=command.directory)
     terminal.expect("Create qa? [y/N]: ")
@@ -121,7 +127,9 @@ def test_status_lists_the_profiles(command: CommandLine, manifest) -> None:
     ]
 
 
-def test_check_names_the_inherited_secrets(command: CommandLine, manifest) -> None:
+def test_check_lists_the_secrets_that_a_profile_inherits_from_the_default_profile(
+    command: CommandLine, manifest
+) -> None:
     manifest.write_text(MANIFEST.replace("staging = {}", 'staging = { inherits = ["default"] }'))
     for line in ("set TOKEN", "set OTHER", "set TOKEN --profile staging"):
         command(*line.split(), stdin=b"made-up")

@@ -18,7 +18,9 @@ def migrated(command: CommandLine) -> CommandLine:
 
 
 @pytest.mark.parametrize("line", ["get {}", "delete {}", "history {}", "get {} --version 1"])
-def test_variable_name_gets_its_entry_name_as_a_suggestion(line: str, migrated: CommandLine) -> None:
+def test_not_found_error_for_an_env_style_or_mistyped_name_suggests_the_stored_name(
+    line: str, migrated: CommandLine
+) -> None:
     for typed in ("DATABASE_PASSWORD", "database_password", "database-pasword"):
         done = migrated(*line.format(typed).split(), "--service", "local.shop")
         assert done.status == 3
@@ -72,7 +74,7 @@ def test_get_resolves_variables_declared_in_the_manifest(project: CommandLine) -
 
 
 @pytest.mark.long
-def test_reversible_commands_accept_a_project_variable_name(project: CommandLine) -> None:
+def test_set_history_restore_rotate_and_delete_accept_a_manifest_variable_name(project: CommandLine) -> None:
     assert "Stored API_TOKEN" in project("set", "API_TOKEN", stdin=b"made-up-token-2").err
     shown = project("run", "--only", "API_TOKEN", "--", "printenv", "API_TOKEN", env={"ABSENT": "x"})
     assert shown.out == b"made-up-token-2\n"
@@ -84,7 +86,9 @@ def test_reversible_commands_accept_a_project_variable_name(project: CommandLine
 
 
 @pytest.mark.long
-def test_references_resolve_and_qualified_names_get_a_service_hint(migrated: CommandLine) -> None:
+def test_commands_accept_fw_references_and_suggest_the_service_of_a_name_stored_elsewhere(
+    migrated: CommandLine,
+) -> None:
     """Files contain references, and messages contain qualified names."""
     for name in ("api-token", "API_TOKEN", "local.shop/api-token"):
         assert "did you mean --service local.shop api-token?" in migrated("get", name, "--service", "com.example.x").err

@@ -130,7 +130,7 @@ def test_otp_prints_the_current_code(command: CommandLine) -> None:
     assert 1 <= document["valid"] <= 30
 
 
-def test_an_error_names_the_entry_and_not_the_value(command: CommandLine) -> None:
+def test_otp_error_for_an_invalid_seed_names_the_secret_without_showing_its_value(command: CommandLine) -> None:
     assert command("set", "example", stdin=b"hunter2!").status == 0
     done = command("otp", "example")
     assert done.status == 14
@@ -153,7 +153,7 @@ def test_all_steam_notations_parse_like_keepassxcs(value: str) -> None:
     assert Totp.parse(value) == Totp.parse(f"{URL}&encoder=steam&digits=5")
 
 
-def test_a_password_that_happens_to_be_base32_gets_a_warning(command: CommandLine) -> None:
+def test_otp_warns_if_a_base32_value_is_too_short_to_be_a_setup_key(command: CommandLine) -> None:
     assert command("set", "example", stdin=b"hunter22").status == 0
     done = command("otp", "example")
     assert done.status == 0

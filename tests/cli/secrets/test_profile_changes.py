@@ -53,7 +53,9 @@ def _read(shop: CommandLine, reference: str) -> bytes:
         "rotate SESSION_KEY",
     ],
 )
-def test_an_inherited_value_is_not_changed(shop: CommandLine, line: str) -> None:
+def test_commands_under_a_profile_do_not_change_a_value_inherited_from_the_default_profile(
+    shop: CommandLine, line: str
+) -> None:
     reference = "shop/" + line.split()[1].lower().replace("_", "-")
     _store(shop, reference, b"made-up-first", b"made-up-dev")
     done = shop(*line.split(), env=_STAGING)
@@ -73,7 +75,9 @@ def test_an_inherited_value_is_not_changed(shop: CommandLine, line: str) -> None
         ("generate-jwt --force", "jwt-signing-key"),
     ],
 )
-def test_a_new_value_goes_to_the_selected_profile(shop: CommandLine, line: str, name: str) -> None:
+def test_commands_under_a_profile_store_new_values_in_that_profile_only(
+    shop: CommandLine, line: str, name: str
+) -> None:
     _store(shop, f"shop/{name}", b"made-up-dev")
     editor = {"VISUAL": "sh -c 'echo made-up-staging > \"$0\"'"}
     done = shop(*line.split(), stdin=b"made-up-staging", env=_STAGING | editor)
@@ -83,7 +87,7 @@ def test_a_new_value_goes_to_the_selected_profile(shop: CommandLine, line: str, 
 
 
 @pytest.mark.long
-def test_a_profile_s_own_value_is_changed(shop: CommandLine) -> None:
+def test_restore_and_delete_under_a_profile_change_that_profiles_own_value(shop: CommandLine) -> None:
     _store(shop, "shop/api-key", b"made-up-first", b"made-up-dev")
     for value in (b"made-up-staging", b"made-up-later"):
         assert shop("set", "API_KEY", stdin=value, env=_STAGING).status == 0
@@ -105,7 +109,7 @@ def test_rotate_plan_and_undo_do_not_change_an_inherited_value(shop: CommandLine
     assert _read(shop, "shop/session-key") == rotated
 
 
-def test_a_reference_still_reaches_the_inherited_value(shop: CommandLine) -> None:
+def test_delete_by_fw_reference_removes_a_value_that_the_selected_profile_inherits(shop: CommandLine) -> None:
     _store(shop, "shop/api-key", b"made-up-dev")
     assert shop("delete", "fw://shop/api-key", env=_STAGING).status == 0
     assert _read(shop, "shop/api-key") == b""

@@ -29,7 +29,9 @@ def _follow_advice(command: CommandLine, message: str) -> None:
 
 
 @pytest.mark.parametrize("options", [(), ("--json",), ("--dry-run",)])
-def test_missing_ok_warns_while_the_shared_entry_has_the_value(options: tuple[str, ...], shop: CommandLine) -> None:
+def test_delete_with_missing_ok_flag_warns_if_the_shared_service_still_has_the_secret(
+    options: tuple[str, ...], shop: CommandLine
+) -> None:
     shop("set", "key", *SHARED, stdin=b"leaked-value")
     done = shop("delete", "--missing-ok", "key", *options)
     assert done.status == 0
@@ -39,7 +41,9 @@ def test_missing_ok_warns_while_the_shared_entry_has_the_value(options: tuple[st
     assert shop("delete", "--missing-ok", "key").status == 0
 
 
-def test_missing_ok_warns_while_the_migrated_name_has_the_value(command: CommandLine) -> None:
+def test_delete_with_missing_ok_flag_warns_if_the_secret_remains_under_its_kebab_case_name(
+    command: CommandLine,
+) -> None:
     command("set", "api-token", stdin=b"leaked-value")
     assert command("get", "API_TOKEN").out == b"leaked-value\n"
     done = command("delete", "--missing-ok", "API_TOKEN")
@@ -49,7 +53,7 @@ def test_missing_ok_warns_while_the_migrated_name_has_the_value(command: Command
 
 
 @pytest.mark.long
-def test_missing_ok_warns_while_the_team_file_has_the_value(shop: CommandLine) -> None:
+def test_delete_with_missing_ok_flag_warns_if_the_team_file_still_has_the_secret(shop: CommandLine) -> None:
     _extend_manifest(shop, '[sources.team]\nkind = "team"\n[secrets.TOKEN]\nchain = ["store", "team"]\n')
     assert shop("team", "init", "alice").status == 0
     shop("allow")
@@ -70,7 +74,7 @@ def test_deleting_a_project_entry_warns_that_the_shared_one_remains(verb: str, s
     assert "key still has a value in the vault (com.factorywager.cli/key)" in done.err
 
 
-def test_removing_a_profile_s_entry_warns_of_the_inherited_one(shop: CommandLine) -> None:
+def test_delete_under_a_profile_warns_that_an_inherited_value_remains(shop: CommandLine) -> None:
     _extend_manifest(shop, '[profiles.ci]\ninherits = ["default"]\n[secrets.TOKEN]\n')
     ci = {"FACTORYWAGER_PROFILE": "ci"}
     shop("set", "TOKEN", stdin=b"default")
@@ -80,7 +84,9 @@ def test_removing_a_profile_s_entry_warns_of_the_inherited_one(shop: CommandLine
 
 
 @pytest.mark.parametrize("fault", ["mistake", "writable by all"])
-def test_broken_manifest_blocks_only_names_that_may_be_the_projects(fault: str, shop: CommandLine) -> None:
+def test_get_with_a_broken_manifest_fails_only_for_names_that_may_belong_to_the_project(
+    fault: str, shop: CommandLine
+) -> None:
     shop("set", "key", *SHARED, stdin=b"shared")
     shop("set", "API_TOKEN", *SHARED, stdin=b"shared")
     shop("set", "API_TOKEN", stdin=b"own")

@@ -66,7 +66,7 @@ def _follow(shop: CommandLine, message: str) -> Done:
         (("STRIPE_KEY",), {"FACTORYWAGER_SERVICE": "local.shop"}),
     ],
 )
-def test_every_spelling_resolves_to_the_same_entry(
+def test_env_style_snake_case_and_reference_forms_of_a_name_address_the_same_secret(
     shop: CommandLine, words: tuple[str, ...], env: dict[str, str]
 ) -> None:
     assert shop("set", *words, stdin=b"example-new", env=env).status == 0
@@ -87,7 +87,9 @@ def test_value_set_in_a_profiles_service_is_used_by_run(shop: CommandLine) -> No
 
 
 @pytest.mark.parametrize("target", [("STRIPE_KEY", *SHOP), ("fw://local.shop/STRIPE_KEY",)])
-def test_copy_to_another_spelling_creates_no_duplicate(shop: CommandLine, target: tuple[str, ...]) -> None:
+def test_copy_to_an_env_style_name_overwrites_the_kebab_case_secret_instead_of_duplicating_it(
+    shop: CommandLine, target: tuple[str, ...]
+) -> None:
     shop("set", "other", stdin=b"example-new")
     assert shop("copy", "other", *target, "--yes").status == 0
     assert (_run(shop), _list_all(shop)) == ("example-new", ["local.shop/other", "local.shop/stripe-key"])
@@ -141,7 +143,7 @@ def test_service_outside_a_project_matches_names_exactly(shop: CommandLine) -> N
     assert shop("get", "HF_TOKEN", *tool).out == b"example-one\n"
 
 
-def test_patterns_match_either_spelling(shop: CommandLine) -> None:
+def test_list_and_audit_show_patterns_match_both_env_style_and_kebab_case_names(shop: CommandLine) -> None:
     assert shop("audit", "on").status == 0
     shop("get", "STRIPE_KEY")
     for pattern in ("STRIPE_KEY", "STRIPE_*", "stripe-key", "stripe_key"):
@@ -149,7 +151,7 @@ def test_patterns_match_either_spelling(shop: CommandLine) -> None:
         assert b"local.shop/stripe-key" in shop("audit", "show", pattern).out
 
 
-def test_purge_finds_a_deleted_variable(shop: CommandLine) -> None:
+def test_delete_with_missing_ok_flag_reports_the_kebab_case_name_of_a_deleted_variable(shop: CommandLine) -> None:
     shop("delete", "STRIPE_KEY")
     assert json.loads(shop("delete", "STRIPE_KEY", "--missing-ok", "--json").out)["name"] == "stripe-key"
 
@@ -165,7 +167,7 @@ def test_jwt_signing_key_is_the_same_entry_for_every_command(shop: CommandLine) 
     assert _list_all(shop) == ["local.shop/stripe-key"]
 
 
-def test_get_prints_what_run_delivers(shop: CommandLine) -> None:
+def test_get_prints_the_same_value_that_fw_run_passes_for_file_and_json_field_sources(shop: CommandLine) -> None:
     _extend(
         shop,
         '[sources.local]\nkind = "file"\npath = "local.env"\n[secrets.FIRST]\nchain = ["local", "store"]\n'
@@ -180,7 +182,7 @@ def test_get_prints_what_run_delivers(shop: CommandLine) -> None:
     assert shop("get", "STRIPE_KEY", env={"STRIPE_KEY": "example-exported"}).out == b"example-old\n"
 
 
-def test_set_warns_if_run_does_not_read_the_store(shop: CommandLine) -> None:
+def test_set_warns_if_the_manifest_makes_fw_run_read_the_variable_from_another_source(shop: CommandLine) -> None:
     _extend(shop, '[secrets.FROM_CI]\nchain = ["env"]\n')
     assert "`fw run` does not read local.shop/from-ci" in shop("set", "FROM_CI", stdin=b"example-value").err
 

@@ -73,7 +73,7 @@ def test_limit_error_lists_every_rejected_entry_without_values() -> None:
     )
 
 
-def test_a_name_over_the_general_limit_is_rejected() -> None:
+def test_require_within_limits_rejects_a_name_longer_than_4096_characters() -> None:
     with pytest.raises(ArgumentValueError, match="4,096"):
         run(
             require_within_limits(
@@ -87,7 +87,9 @@ def test_dry_run_rejects_a_value_over_the_limit() -> None:
         run(DryRunOperations(SmallStore()).set(Ref("com.example.tool", "name"), Secret("made-up-value")))
 
 
-def test_a_dry_run_of_a_restore_names_what_does_not_fit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_backup_restore_dry_run_lists_the_secrets_that_are_too_long_for_the_store(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path))  # so that it is restored
     old = Computer(tmp_path / "old")
     old.put("long", "made-up-value")
@@ -109,7 +111,9 @@ def test_sync_predicts_and_skips_values_over_the_limit(tmp_path: Path, monkeypat
 
 
 @pytest.mark.parametrize("facts", [Facts(), Facts(overlap=True, mints=True)], ids=["generated", "made by the target"])
-def test_rotate_keeps_the_old_value_valid(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, facts: Facts) -> None:
+def test_rotate_keeps_the_old_credential_valid_if_the_new_one_is_too_long_for_the_store(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, facts: Facts
+) -> None:
     door = Door(tmp_path / "door", facts)
     first = door.renew()
     ref = store("login", first)
@@ -124,13 +128,13 @@ def test_rotate_keeps_the_old_value_valid(tmp_path: Path, monkeypatch: pytest.Mo
     assert run(rotations(door.make).journals()) == []
 
 
-def test_the_vault_checks_its_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_check_limits_rejects_a_value_over_the_vaults_maximum_size(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(entries, "MAX_VALUE_SIZE", 8)
     with pytest.raises(TooLongError):
         check_limits(VaultStore(os.environ["FACTORYWAGER_HOME"]), Ref("service", "name"), Secret("made-up-value"))
 
 
-def test_adopt_writes_nothing_if_one_value_does_not_fit() -> None:
+def test_adopt_writes_nothing_if_one_value_is_too_long_for_the_store() -> None:
     small = SmallStore()
     adoptions = [
         adopt.Adoption(

@@ -59,7 +59,7 @@ def assert_finished(person, members):
     assert (team["conflicts"], team["damaged"], team["older"]) == ([], [], None)
 
 
-def test_a_killed_restriction_is_finished_by_the_same_command(team):
+def test_team_restrict_killed_at_any_write_completes_when_rerun(team):
     alice, bob, carol = team
     alice.do("set API_KEY --profile production --yes", NEW)
     for number in iterate_kills(alice, "team restrict production bob"):
@@ -76,7 +76,7 @@ def test_a_killed_restriction_is_finished_by_the_same_command(team):
 
 
 @pytest.mark.parametrize("line", ["team remove bob", "team remove bob --profile production"])
-def test_a_killed_removal_is_finished_by_the_same_command(restricted, line):
+def test_team_remove_killed_at_any_write_completes_when_rerun(restricted, line):
     alice, bob, _ = restricted
     alice.push_value("known6Hj7Kl8Zx9")
     alice.do("set API_KEY --profile production --yes", NEW)
@@ -96,7 +96,7 @@ def test_a_killed_removal_is_finished_by_the_same_command(restricted, line):
         assert read_as(bob, alice) == "", number
 
 
-def test_a_killed_addition_is_finished_by_the_same_command(restricted, tmp_path):
+def test_team_add_killed_at_any_write_completes_when_rerun(restricted, tmp_path):
     alice, bob, carol = restricted
     dave = Colleague(tmp_path, "dave")
     line = f"team add dave {dave.do('team key')} --profile production"
@@ -107,7 +107,7 @@ def test_a_killed_addition_is_finished_by_the_same_command(restricted, tmp_path)
         assert [read_as(person, alice) for person in (bob, carol, dave)] == [LIVE, "", LIVE], number
 
 
-def test_a_killed_resolution_is_finished_by_the_same_command(team):
+def test_team_resolve_killed_at_any_write_completes_when_rerun(team):
     alice, bob, carol = team
     alice.do("team restrict production bob")
     alice.share()
@@ -129,7 +129,7 @@ def resolve_late_push(person):
     person.do("team resolve API_KEY alice --profile production")
 
 
-def test_a_push_in_the_middle_of_a_restriction_is_a_conflict(team):
+def test_team_push_during_team_restrict_leaves_a_resolvable_conflict(team):
     alice, bob, _ = team
     alice.do("set API_KEY --profile production --yes", NEW)
     states = iterate_fresh_states(alice)

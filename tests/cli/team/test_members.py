@@ -28,7 +28,7 @@ def list_members(person):
     return [member["name"] for member in team["members"]], team["profiles"][0]["members"]
 
 
-def test_team_add_grants_a_profile_only_with_an_explicit_option(restricted, tmp_path):
+def test_team_add_grants_access_to_a_restricted_profile_only_with_the_profile_option(restricted, tmp_path):
     alice, _, _ = restricted
     dave = Colleague(tmp_path, "dave")
     done = alice.fw(f"team add dave {dave.do('team key')}", FACTORYWAGER_PROFILE="production")
@@ -43,7 +43,7 @@ def test_team_add_grants_a_profile_only_with_an_explicit_option(restricted, tmp_
     assert dave.do(GET) == f"{LIVE}\n"
 
 
-def test_a_new_member_is_added_to_both_files(restricted, tmp_path):
+def test_team_add_with_profile_option_adds_a_new_member_to_the_team_and_the_profile(restricted, tmp_path):
     alice, _, carol = restricted
     line = f"team add dave {Colleague(tmp_path, 'dave').do('team key')} --profile production"
     for person, words, status in (
@@ -61,7 +61,7 @@ def test_a_new_member_is_added_to_both_files(restricted, tmp_path):
     assert list_members(alice) == (["alice", "bob", "carol", "dave"], ["alice", "bob", "dave"])
 
 
-def test_a_member_is_removed_from_every_file(restricted):
+def test_team_remove_revokes_access_to_the_team_and_its_restricted_profiles(restricted):
     alice, bob, _ = restricted
     before = alice.read_files()
     assert "Would remove bob from the team and from production." in alice.fw("team remove bob --dry-run").err
@@ -76,7 +76,7 @@ def test_a_member_is_removed_from_every_file(restricted):
     assert [bob.fw(line).out for line in (GET, "get API_KEY")] == [b"", b""]
 
 
-def test_a_member_is_removed_from_one_profile(restricted):
+def test_team_remove_with_profile_option_revokes_access_to_that_profile_only(restricted):
     alice, bob, _ = restricted
     assert "Removed bob from production. Commit" in alice.fw("team remove bob --profile production").err
     alice.push_value(NEW)
@@ -94,7 +94,7 @@ def test_team_remove_rejects_a_profile_that_has_no_member_list(restricted, profi
     assert alice.read_files() == before
 
 
-def test_profile_option_is_ignored_with_a_warning_if_unrestricted(team, tmp_path):
+def test_team_add_and_remove_warn_that_the_profile_option_is_ignored_for_an_unrestricted_profile(team, tmp_path):
     alice, _, _ = team
     assert alice.fw("team remove bob --profile prodution").status == 2
     for words in ("remove bob", f"add dave {Colleague(tmp_path, 'dave').do('team key')}"):
@@ -104,7 +104,7 @@ def test_profile_option_is_ignored_with_a_warning_if_unrestricted(team, tmp_path
     assert [member["name"] for member in alice.read_team()["members"]] == ["alice", "carol", "dave"]
 
 
-def test_removal_by_a_non_member_of_the_profile_lists_who_must_finish_it(restricted):
+def test_team_remove_by_someone_outside_a_restricted_profile_names_who_must_finish_the_removal(restricted):
     alice, _, carol = restricted
     for _ in range(2):
         done = carol.fw("team remove bob")
@@ -134,7 +134,7 @@ def test_profile_conflict_is_resolved_by_the_command_that_list_prints(restricted
 
 
 @pytest.mark.parametrize("damage", ["deleted", "empty", "line"])
-def test_the_file_of_a_profile_is_repaired(restricted, damage):
+def test_team_repair_restores_a_damaged_or_deleted_team_file_of_a_restricted_profile(restricted, damage):
     _, bob, carol = restricted
     for person in (bob, carol):
         file = person.directory / PROFILE_FILE
@@ -152,7 +152,7 @@ def test_the_file_of_a_profile_is_repaired(restricted, damage):
     carol.do("team repair")  # an outsider can still repair what she has
 
 
-def test_a_file_that_a_commit_deleted_is_restored(restricted):
+def test_team_repair_restores_a_profiles_team_file_that_a_git_commit_deleted(restricted):
     alice, _, _ = restricted
     alice.git(f"rm -q {PROFILE_FILE}", "commit -qm mistake")
     done = alice.fw("team remove bob")
@@ -175,7 +175,7 @@ def test_team_repair_reports_a_profile_file_that_was_never_committed(team):
     assert "The removal is not finished" in done.err
 
 
-def test_the_last_member_of_a_profile_can_hand_it_over(restricted):
+def test_last_member_of_a_restricted_profile_can_be_readded_to_the_team_to_grant_access(restricted):
     alice, _, carol = restricted
     alice.do("team remove bob --profile production")
     assert "did you mean" not in alice.fw("team remove bob --profile production").err
@@ -188,7 +188,7 @@ def test_the_last_member_of_a_profile_can_hand_it_over(restricted):
     alice.do("team add carol --profile production")
 
 
-def test_trust_asks_at_a_terminal(command):
+def test_team_trust_asks_for_confirmation_at_a_terminal(command):
     begin(command)
     turn_back(command)
     for answer, status in (("n", 6), ("y", 0)):
@@ -200,7 +200,7 @@ def test_trust_asks_at_a_terminal(command):
         assert command("set", "token", "--store", "team", stdin=b"other").status == (12 if status else 0)
 
 
-def test_an_older_checkout_is_listed_and_can_be_trusted(restricted):
+def test_team_file_older_than_another_branchs_blocks_team_push_until_team_trust(restricted):
     alice, _, _ = restricted
     assert "nothing to reset" in alice.fw("team trust").err
     alice.git("switch -qc abandoned")
@@ -219,7 +219,7 @@ def test_an_older_checkout_is_listed_and_can_be_trusted(restricted):
     assert alice.read_team()["older"] is None
 
 
-def test_a_replaced_file_is_rejected_until_it_is_trusted(team, tmp_path):
+def test_team_file_replaced_by_an_unrelated_one_is_rejected_until_team_trust(team, tmp_path):
     alice, _, _ = team
     stranger = Colleague(tmp_path, "mallory")
     stranger.do("team init mallory")

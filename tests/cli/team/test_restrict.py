@@ -47,7 +47,7 @@ def create_team(root, files):
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_only_the_listed_members_read_the_profile(team):
+def test_team_restrict_makes_a_profile_readable_only_by_the_caller_and_the_listed_members(team):
     alice, bob, carol = team
     alice.do("allow")
     assert alice.fw("team restrict production bob").err.splitlines() == [
@@ -71,7 +71,7 @@ def test_only_the_listed_members_read_the_profile(team):
 
 
 @pytest.mark.long
-def test_a_dry_run_reports_the_same_and_writes_nothing(team):
+def test_team_restrict_dry_run_reports_the_same_result_as_a_real_run_and_writes_nothing(team):
     alice, _, _ = team
     before = alice.read_files()
     planned = json.loads(alice.do("team restrict production bob alice bob --dry-run --json"))
@@ -81,7 +81,7 @@ def test_a_dry_run_reports_the_same_and_writes_nothing(team):
 
 
 @pytest.mark.long
-def test_a_rejected_restriction_changes_no_file(team):
+def test_team_restrict_with_an_invalid_profile_or_member_fails_and_changes_no_file(team):
     alice, _, _ = team
     before = alice.read_files()
     for words, message in {
@@ -97,7 +97,7 @@ def test_a_rejected_restriction_changes_no_file(team):
 
 
 @pytest.mark.long
-def test_a_file_that_git_ignores_is_rejected(team):
+def test_team_restrict_fails_with_a_working_hint_if_git_would_ignore_the_profiles_team_file(team):
     alice, _, _ = team
     ignored = alice.directory / ".gitignore"
     ignored.write_text(".env*\n*.production.*\n")
@@ -122,7 +122,7 @@ def test_repeated_restrict_does_not_change_the_members(restricted):
 @pytest.mark.parametrize(
     ("before", "after"), [("", ">=1.6"), ("requires = '>=1.4'  # old", ">=1.6"), ('requires = ">= 1.6.0"', ">= 1.6.0")]
 )
-def test_restrict_raises_the_required_version_and_never_lowers_it(tmp_path, before, after):
+def test_team_restrict_raises_the_manifests_minimum_fw_version_only_if_it_is_too_low(tmp_path, before, after):
     text = re.sub(r"(?m)^\[", "[tool.factorywager.", format_manifest(project=before))
     text = f'[project]\nname = "app"\n\n{text}'.replace("\n", "\r\n")
     alice = create_team(tmp_path, {"pyproject.toml": text})
@@ -133,7 +133,7 @@ def test_restrict_raises_the_required_version_and_never_lowers_it(tmp_path, befo
 
 
 @pytest.mark.long
-def test_the_root_manages_a_profile_that_only_an_app_has(tmp_path):
+def test_team_commands_at_a_monorepo_root_manage_a_profile_declared_only_by_an_app(tmp_path):
     alice = create_team(tmp_path, {"web/factorywager.toml": format_manifest("web")})
     alice.do("team restrict production")
     (alice.directory / "factorywager.toml").write_text('[project]\nname = "root"\n')
@@ -173,7 +173,7 @@ def test_restrict_sets_the_required_version_in_every_project_of_the_team(tmp_pat
     ],
     ids=["one service", "the project's service", "a service for production"],
 )
-def test_entries_that_would_stay_in_the_main_file_are_rejected(tmp_path, text):
+def test_team_restrict_fails_if_the_profiles_secrets_would_stay_in_the_main_team_file(tmp_path, text):
     alice = create_team(tmp_path, {"factorywager.toml": text})
     before = alice.read_files()
     done = alice.fw("team restrict production")

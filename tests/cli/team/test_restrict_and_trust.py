@@ -78,7 +78,7 @@ def add_project(team, folder: str, text: str) -> Path:
         pytest.param("production", "[secrets.", f"{LIVE_SERVICE}[secrets.", 2, id="a service for production"),
     ],
 )
-def test_a_restriction_that_would_not_work_changes_no_file(shop, words, old, new, status):
+def test_team_restrict_changes_no_file_if_it_is_rejected_or_a_dry_run(shop, words, old, new, status):
     shop.manifest.write_text(shop.manifest.read_text().replace(old, new))
     before = read_files(shop)
     assert shop.alice.fw(f"team restrict {words}").status == status
@@ -103,7 +103,7 @@ def test_no_secret_moves_if_the_manifest_cannot_be_written(shop, owner, check, o
         assert read_files(shop) == before
 
 
-def test_another_project_s_entries_must_be_restricted_too(shop):
+def test_team_restrict_fails_if_another_projects_secrets_would_stay_unrestricted(shop):
     add_project(shop, "web", shop.manifest.read_text() + LIVE_SERVICE)
     assert shop.alice.fw(RESTRICT).status == 2
 
@@ -137,14 +137,14 @@ def test_restrict_locks_out_other_members_and_reports_remaining_exposure(shop):
         (damage_record, "carol"),
     ],
 )
-def test_trust_shows_each_difference_before_it_asks(tmp_path_factory, step, named):
+def test_team_trust_shows_how_the_team_file_differs_before_asking_for_confirmation(tmp_path_factory, step, named):
     alice = load_team(tmp_path_factory, step).alice
     done = alice.answer("team trust --quiet", "n")
     assert done.status == 6
     assert named in done.err
 
 
-def test_a_checkout_is_trusted_only_after_a_yes(tmp_path_factory):
+def test_team_trust_accepts_an_outdated_team_file_only_after_confirmation(tmp_path_factory):
     alice = load_team(tmp_path_factory, remove_bob_on_branch).alice
     done = [alice.fw("team trust"), alice.fw("team trust --dry-run"), alice.answer("team trust", "n")]
     assert [(each.status, "bob" in each.err) for each in done] == [(2, True), (0, True), (6, True)]
@@ -153,7 +153,7 @@ def test_a_checkout_is_trusted_only_after_a_yes(tmp_path_factory):
     assert alice.fw(f"set API_KEY {IN_TEAM}", NEW).status == 0
 
 
-def test_a_file_that_changes_during_the_question_is_not_trusted(tmp_path_factory):
+def test_team_trust_fails_if_the_team_file_changes_during_the_prompt(tmp_path_factory):
     team = load_team(tmp_path_factory, remove_bob_on_branch)
     assert team.alice.answer("team trust", lambda: replace_file(team), "y").status == CONFLICT
 

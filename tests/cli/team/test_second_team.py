@@ -25,7 +25,7 @@ def pair(tmp_path):
     return alice, bob
 
 
-def test_init_and_push_name_the_branch_that_has_the_team(pair):
+def test_team_init_and_push_name_the_unmerged_git_branch_that_already_has_a_team_file(pair):
     _, bob = pair
     bob.git("fetch -q")
     before = bob.read_files()
@@ -53,14 +53,14 @@ def test_team_init_works_after_the_team_file_was_deleted(pair):
     assert [member["name"] for member in alice.read_team()["members"]] == ["alice"]
 
 
-def test_force_ignores_an_abandoned_branch(pair):
+def test_team_init_with_force_flag_succeeds_although_another_branch_has_a_team_file(pair):
     _, bob = pair
     bob.git("fetch -q")
     bob.do("team init bob --force")
 
 
 @pytest.mark.parametrize("is_in_both", [False, True])
-def test_two_merged_teams_are_reported_and_repaired(pair, is_in_both):
+def test_git_merge_of_two_unrelated_team_files_is_reported_and_team_repair_fixes_it(pair, is_in_both):
     alice, bob = pair
     bob.do("team init bob")
     bob.do("set API_KEY --store team", "bobs4Rt5Yu6Io7P")
@@ -83,7 +83,7 @@ def test_two_merged_teams_are_reported_and_repaired(pair, is_in_both):
     assert bob.do("get API_KEY --store team") == f"{DEVELOPMENT}\n"
 
 
-def test_only_the_first_team_repairs_the_merged_file(pair, tmp_path):
+def test_team_repair_of_two_merged_team_files_requires_a_member_of_the_original_team(pair, tmp_path):
     alice, _ = pair
     carol = Colleague(tmp_path, "carol")
     carol.clone()

@@ -29,7 +29,7 @@ def start(command: CommandLine) -> Start:
     return partial(at_terminal, command)
 
 
-def test_a_secret_is_asked_for_and_not_shown(start: Start, command: CommandLine) -> None:
+def test_store_token_prompts_for_the_value_without_echoing_it(start: Start, command: CommandLine) -> None:
     terminal = start("store-token")
     terminal.expect("Value for tier-api-token: ")
     assert not terminal.echoes
@@ -47,7 +47,9 @@ def test_set_with_a_dash_prompts_at_a_terminal(start: Start, command: CommandLin
     assert command("get", "x").out == b"typed\n"
 
 
-def test_ctrl_c_ends_a_question_and_restores_the_terminal(start: Start, command: CommandLine) -> None:
+def test_ctrl_c_at_the_value_prompt_exits_with_130_and_restores_the_terminal(
+    start: Start, command: CommandLine
+) -> None:
     terminal = start("set", "x", TERM="dumb")
     terminal.expect("Value for x: ")
     assert not terminal.edits
@@ -112,7 +114,7 @@ def test_prompt_rejects_several_lines_without_bracketed_paste(pasted: str, start
     assert command("get", "x").status == 3
 
 
-def test_a_pem_block_that_is_cut_off_is_refused(start: Start, command: CommandLine) -> None:
+def test_value_prompt_rejects_a_pem_block_without_an_end_line(start: Start, command: CommandLine) -> None:
     terminal = start("set", "x", TERM="dumb")
     terminal.expect("Value for x: ")
     terminal.type("-----BEGIN PRIVATE KEY-----\nTWFk\n\x04")
@@ -121,7 +123,7 @@ def test_a_pem_block_that_is_cut_off_is_refused(start: Start, command: CommandLi
     assert command("get", "x").status == 3
 
 
-def test_the_rest_of_a_refused_paste_is_not_left_to_the_shell(command: CommandLine) -> None:
+def test_rejected_multiline_paste_at_a_prompt_leaves_no_input_for_the_shell(command: CommandLine) -> None:
     program = f"{sys.executable} -m factorywager"
     terminal = Terminal(
         ["/bin/sh", "-c", f'{program} set x; echo asks; read rest; echo "left: $rest."'],
@@ -136,7 +138,7 @@ def test_the_rest_of_a_refused_paste_is_not_left_to_the_shell(command: CommandLi
     assert terminal.end() == 0
 
 
-def test_a_hidden_answer_can_be_edited(start: Start, command: CommandLine) -> None:
+def test_hidden_value_prompt_supports_backspace_and_other_line_editing_keys(start: Start, command: CommandLine) -> None:
     terminal = start("set", "x")
     terminal.expect("Value for x: ")
     terminal.type("gone\x15one two\x17drei\x7f\x7f\x7f\x7f\u00e9\x7f\x1b[Dx\x16\x17\n")
@@ -229,7 +231,9 @@ def test_changing_a_sealed_vaults_key_requires_confirmation(start: Start, comman
 
 
 @pytest.mark.parametrize("line", [["store-token"], ["generate-jwt"], ["store-db", "h", "1", "u", "-", "d"]])
-def test_a_hint_names_no_option_that_the_command_lacks(line: list[str], command: CommandLine) -> None:
+def test_reserved_service_error_omits_the_internal_flag_for_commands_that_lack_it(
+    line: list[str], command: CommandLine
+) -> None:
     done = command(*line, "--service", "com.factorywager.vault", stdin=b"made up")
     assert done.status == 2
     assert "reserved for FactoryWager's internal use" in done.err
@@ -245,7 +249,7 @@ def test_set_fails_instead_of_prompting_in_non_interactive_mode(silent: str, sta
     assert "Value for x:" not in terminal.screen
 
 
-def test_the_question_goes_to_the_terminal_when_stdout_does_not(start: Start, command: CommandLine) -> None:
+def test_set_prompts_on_the_terminal_when_stdout_and_stderr_are_redirected(start: Start, command: CommandLine) -> None:
     program = f"{sys.executable} -m factorywager"
     terminal = Terminal(
         ["/bin/sh", "-c", f"{program} set x --json > out 2> err"],
@@ -347,7 +351,9 @@ def test_migrate_does_not_prompt_if_no_value_looks_like_a_secret(start: Start, c
 
 
 @pytest.mark.parametrize("half", ["", "all", "LOG_"])
-def test_end_of_file_takes_no_default_and_changes_nothing(half: str, start: Start, command: CommandLine) -> None:
+def test_ctrl_d_at_the_migrate_prompt_cancels_and_changes_nothing(
+    half: str, start: Start, command: CommandLine
+) -> None:
     text = "DATABASE_HOST=db\nLOG_LEVEL=debug\nSTRIPE_KEY=rk_made_up_17_aZ93kQ\n"
     (command.directory / ".env").write_text(text)
     terminal = start("migrate", "--replace")
@@ -358,7 +364,7 @@ def test_end_of_file_takes_no_default_and_changes_nothing(half: str, start: Star
     assert json.loads(command("list", "--all", "--json").out) == []
 
 
-def test_white_space_is_an_empty_answer(start: Start, command: CommandLine) -> None:
+def test_whitespace_answer_at_the_migrate_prompt_selects_the_default(start: Start, command: CommandLine) -> None:
     (command.directory / ".env").write_text("DATABASE_HOST=db\nLOG_LEVEL=debug\n")
     terminal = start("migrate")
     terminal.expect("Migrate which?")
@@ -379,7 +385,7 @@ def test_migrate_warns_about_affected_tools_before_prompting(start: Start, comma
     assert (command.directory / ".git-credentials").read_text() == "https://bob:made-up-1@example.com\n"
 
 
-def test_a_question_escapes_what_could_move_the_cursor(start: Start) -> None:
+def test_value_prompt_escapes_control_characters_in_the_secret_name(start: Start) -> None:
     terminal = start("set", "x\x1b[2Jy\u202ez", TERM="dumb")
     terminal.expect(r"Value for x\x1b[2Jy\u202ez: ")
     terminal.type("\x03")

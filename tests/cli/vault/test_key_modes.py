@@ -38,7 +38,9 @@ def test_an_unlocked_vault_is_open_to_other_processes_until_it_is_locked(
 
 
 @pytest.mark.long
-def test_a_sealed_vault_opens_with_the_keyring_and_not_without(command: CommandLine, keyring: GnomeKeyring) -> None:
+def test_vault_in_sealed_mode_opens_only_while_the_keyring_is_unlocked(
+    command: CommandLine, keyring: GnomeKeyring
+) -> None:
     keyring.start()
     command.env.update(keyring.bus.variables, FACTORYWAGER_STORE="vault")
     assert command("vault", "init", "--mode", "sealed").status == 0
