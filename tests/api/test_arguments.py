@@ -164,7 +164,7 @@ def test_extra_or_misspelled_arguments_raise_type_error() -> None:
         Secrets("memory").get(servise="com.example", name="n")
 
 
-def test_no_message_holds_the_value() -> None:
+def test_argument_errors_of_set_do_not_contain_the_secret_value() -> None:
     for wrong in ({**ENTRY, "value": "hush-hush\0"}, {**ENTRY, "value": "hush-hush", "persist": "x"}):
         with pytest.raises(ArgumentError) as caught:
             Secrets("memory").set(wrong)

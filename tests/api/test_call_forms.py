@@ -66,7 +66,7 @@ def _is_fine(argument: str, wrong: Any) -> bool:
     ("verb", "argument"), [(verb, argument) for verb, right in RIGHT.items() for argument in right]
 )
 @pytest.mark.parametrize("bound", [None, SERVICE])
-def test_wrong_arguments_are_errors_at_the_call(
+def test_every_method_raises_argument_error_immediately_for_an_invalid_argument(
     make: Callable[..., Any], verb: str, argument: str, bound: str | None
 ) -> None:
     method = getattr(make(service=bound), verb)
@@ -111,7 +111,7 @@ def test_every_method_uses_the_bound_service(make: Callable[..., Any]) -> None:
     assert run(facade.get_many("com.example.another")) == {"z": "26"}
 
 
-def test_methods_have_their_public_names() -> None:
+def test_api_methods_expose_public_qualnames_and_return_annotations() -> None:
     kinds = ((Secrets, False), (AsyncSecrets, True), (blocking.HybridConfig, False), (aio.SecretsManager, True))
     for kind, awaited in kinds:
         for name in ("get", "set", "get_many", "resolve", "safe_get"):
@@ -213,7 +213,7 @@ def test_database_user_and_password_are_read_from_one_snapshot() -> None:
     assert config.get_database_url() == "postgresql://old:old@db:1/shop"
 
 
-def test_missing_values_are_reported_in_one_error() -> None:
+def test_hybrid_config_reports_all_missing_values_in_one_not_found_error() -> None:
     config = blocking.HybridConfig(Secrets(MemoryStore(), service=SERVICE, interactive=False))
     with pytest.raises(NotFoundError, match="5 values are missing") as caught:
         config.get_database_url()
@@ -278,7 +278,7 @@ def test_passing_a_name_as_the_service_warns(make, verb: str, arguments: tuple[s
 
 
 @pytest.mark.filterwarnings("error", "ignore::ResourceWarning")  # the garbage of other tests
-def test_a_read_from_another_service_does_not_warn(make) -> None:
+def test_get_from_an_explicit_service_other_than_the_bound_one_does_not_warn(make) -> None:
     secrets = make(service="own")
     with pytest.warns(BestPracticeWarning, match="too generic"):
         _settle(secrets.set("other", "token", "stored"))

@@ -64,7 +64,7 @@ def test_finalizer_at_exit_can_read_a_previously_read_secret(tmp_path: Path) -> 
 
 
 @pytest.mark.parametrize("verb", ["get", "delete", "exists", "safe_get"])
-def test_a_first_call_in_a_finalizer_says_that_python_is_ending(verb: str, tmp_path: Path) -> None:
+def test_first_library_call_during_interpreter_shutdown_raises_unavailable_error(verb: str, tmp_path: Path) -> None:
     (said,) = _run(f'{_AT_THE_END}\nsys.modules["last"] = Last(secrets.{verb})', tmp_path / "vault")
     assert said.startswith("UnavailableError: ")
     assert "Python is shutting down" in said

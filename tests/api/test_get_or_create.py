@@ -61,7 +61,7 @@ def test_concurrent_threads_create_the_value_once() -> None:
 
 
 @pytest.mark.parametrize("function", ["__call__", "awaited"])
-def test_tasks_get_one_value(function: str) -> None:
+def test_concurrent_asyncio_tasks_create_the_value_once(function: str) -> None:
     secrets, maker = AsyncSecrets(Slow(), service=SERVICE), Maker()
     make: Callable[[], Any] = getattr(maker, function)
 
@@ -72,7 +72,7 @@ def test_tasks_get_one_value(function: str) -> None:
     assert len(maker.made) == 1
 
 
-def test_threads_and_tasks_get_one_value() -> None:
+def test_concurrent_threads_and_asyncio_tasks_together_create_the_value_once() -> None:
     store, maker = Slow(), Maker()
 
     async def main() -> list[str]:
@@ -176,7 +176,7 @@ def test_get_or_create_works_with_an_unwritable_state_directory(monkeypatch: pyt
     assert secrets.get_or_create("key", lambda: "made") == secrets.get("key") == "made"
 
 
-def test_a_task_that_is_canceled_gives_its_turn_to_the_next() -> None:
+def test_waiting_task_creates_the_value_if_the_creating_task_is_canceled() -> None:
     async def main() -> str:
         secrets, entered = AsyncSecrets(Slow(), service=SERVICE), asyncio.Event()
 

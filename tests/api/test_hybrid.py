@@ -14,7 +14,7 @@ from factorywager.stores.memory import MemoryStore
 REF = Ref("com.example.chain", "token")
 
 
-def test_an_empty_variable_counts_as_not_set(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_hybrid_config_treats_an_empty_env_variable_as_unset(monkeypatch: pytest.MonkeyPatch) -> None:
     config = HybridConfig(Secrets(MemoryStore()), service=REF.service)
     monkeypatch.setenv("TOKEN", "")
     with pytest.raises(NotFoundError, match="not found in the store or the environment variable TOKEN"):
@@ -24,7 +24,9 @@ def test_an_empty_variable_counts_as_not_set(monkeypatch: pytest.MonkeyPatch) ->
 
 
 @pytest.mark.parametrize(("stored", "in_environment"), list(product([False, True], repeat=2)))
-def test_hybrid_asks_the_store_first(stored: bool, in_environment: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_hybrid_config_prefers_the_store_to_the_environment(
+    stored: bool, in_environment: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
     secrets = Secrets(MemoryStore(), service=REF.service)
     config = HybridConfig(secrets, service=REF.service)
     if stored:

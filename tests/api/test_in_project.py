@@ -9,7 +9,9 @@ from harness.in_process import run_in_process
 
 
 @pytest.mark.parametrize(("delivery", "has_broker"), [("get", False), ("never", False), ("get", True)])
-def test_a_variable_is_resolved_only_if_it_may_be_delivered(tmp_path, monkeypatch, delivery, has_broker):
+def test_hybrid_config_raises_not_found_if_the_manifest_or_broker_withholds_the_secret(
+    tmp_path, monkeypatch, delivery, has_broker
+):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     (tmp_path / "factorywager.toml").write_text(

@@ -27,7 +27,7 @@ def test_a_byte_order_mark_is_skipped(tmp_path):
     assert os.environ["SHOP_REGION"] == "north"
 
 
-def test_a_file_without_a_manifest_is_reported_until_it_is_loaded(tmp_path):
+def test_load_warns_about_a_dotenv_file_without_a_manifest_unless_it_was_already_loaded(tmp_path):
     with pytest.warns(BestPracticeWarning, match="no factorywager.toml"):
         assert not factorywager.load()
     assert "SHOP_REGION" not in os.environ
@@ -37,13 +37,13 @@ def test_a_file_without_a_manifest_is_reported_until_it_is_loaded(tmp_path):
     assert not shown
 
 
-def test_the_report_does_not_stop_a_program_whose_warnings_are_errors():
+def test_missing_manifest_warning_of_load_does_not_raise_when_warnings_are_errors():
     with warnings.catch_warnings(action="error", record=True) as shown:
         assert not factorywager.load()
     assert [warning.category for warning in shown] == [BestPracticeWarning]
 
 
-def test_a_file_beside_the_program_is_reported(tmp_path, monkeypatch):
+def test_load_warns_about_a_dotenv_file_without_a_manifest_in_the_calling_scripts_folder(tmp_path, monkeypatch):
     (tmp_path / "app.py").touch()
     (tmp_path / "elsewhere").mkdir()
     monkeypatch.chdir("elsewhere")
@@ -51,6 +51,6 @@ def test_a_file_beside_the_program_is_reported(tmp_path, monkeypatch):
         exec(compile("factorywager.load()", tmp_path / "app.py", "exec"))
 
 
-def test_a_file_as_the_argument_gets_a_hint():
+def test_load_rejects_a_dotenv_file_path_and_points_to_contrib_dotenv():
     with pytest.raises(ArgumentValueError, match=r"contrib\.dotenv"):
         factorywager.load(".env")

@@ -66,7 +66,9 @@ def test_migration_uses_the_service_of_the_given_secrets_object(monkeypatch: pyt
 
 
 @pytest.mark.external
-def test_a_replaced_value_in_the_keyring_is_kept_as_a_version(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_migrate_from_env_file_keeps_an_overwritten_keyring_value_as_a_previous_version(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     with FakeSecretService() as fake:
         monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", fake.address)
         monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")
@@ -79,7 +81,9 @@ def test_a_replaced_value_in_the_keyring_is_kept_as_a_version(monkeypatch: pytes
             assert secrets.get_version("tier-api-token", number=1) == "old"
 
 
-def test_a_dotenv_file_that_was_not_loaded_is_pointed_out(secrets, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_migrate_from_env_file_warns_if_the_dotenv_file_was_not_loaded_first(
+    secrets, monkeypatch: pytest.MonkeyPatch
+) -> None:
     Path(".env").write_text("TIER_API_TOKEN=made-up\n")
     with pytest.warns(BestPracticeWarning, match="load .env first"):
         assert blocking.migrate_from_env_file(secrets) == {}
@@ -87,7 +91,9 @@ def test_a_dotenv_file_that_was_not_loaded_is_pointed_out(secrets, monkeypatch: 
     assert blocking.migrate_from_env_file(secrets) == {"TIER_API_TOKEN": "tier-api-token"}
 
 
-def test_a_value_that_is_not_text_stops_the_whole_migration(secrets, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_migrate_from_env_file_stores_nothing_if_one_value_is_not_valid_utf8(
+    secrets, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("TIER_API_TOKEN", "made-up")
     monkeypatch.setenv("JWT_SECRET", "\udcff")
     with pytest.raises(ArgumentValueError):
@@ -96,7 +102,7 @@ def test_a_value_that_is_not_text_stops_the_whole_migration(secrets, monkeypatch
 
 
 @pytest.mark.parametrize("path", [".env", Path(".env")])
-def test_a_path_is_rejected(path) -> None:
+def test_migrate_from_env_file_rejects_a_path_argument_and_suggests_the_cli_command(path) -> None:
     with pytest.raises(ArgumentTypeError) as caught:
         blocking.migrate_from_env_file(path)
     assert "fw secret migrate" in caught.value.hint

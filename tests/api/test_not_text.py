@@ -70,7 +70,7 @@ class TextStore(MemoryStore):
 
 
 @pytest.mark.parametrize("verb", ["set", "set_many", "get_or_create"])
-def test_a_store_of_text_refuses_bytes_before_anything_is_written(verb: str) -> None:
+def test_text_only_store_rejects_a_binary_value_before_writing_anything(verb: str) -> None:
     with Secrets(TextStore(), service=SERVICE, interactive=False) as secrets:
         calls = {
             "set": lambda: secrets.set("bytes", Secret(b"\xff")),
@@ -167,7 +167,7 @@ def test_an_expired_value_warns_at_the_line_that_reads_it() -> None:
     assert [(each.filename, each.lineno) for each in caught] == [(__file__, line)]
 
 
-def test_a_missing_entry_still_raises_not_found(secrets: Secrets) -> None:
+def test_hybrid_config_raises_not_found_for_a_missing_secret(secrets: Secrets) -> None:
     with pytest.raises(NotFoundError):
         blocking.HybridConfig(secrets, service=SERVICE).resolve("nowhere-at-all")
 

@@ -77,13 +77,13 @@ def _error(call: Callable[[], Any]) -> BaseException:
 
 
 @pytest.mark.parametrize("verb", _calls(None))
-def test_no_frame_shows_the_value(verb: str) -> None:
+def test_traceback_locals_of_a_failed_blocking_call_do_not_contain_the_secret(verb: str) -> None:
     facade = Secrets(Failing(), service=SERVICE, interactive=False)
     assert _shown(_error(_calls(facade)[verb])) == []
 
 
 @pytest.mark.parametrize("verb", _calls(None))
-def test_no_frame_shows_the_value_in_asyncio(verb: str) -> None:
+def test_traceback_locals_of_a_failed_async_call_do_not_contain_the_secret(verb: str) -> None:
     facade = AsyncSecrets(Failing(), service=SERVICE, interactive=False)
 
     async def main() -> None:
@@ -92,14 +92,14 @@ def test_no_frame_shows_the_value_in_asyncio(verb: str) -> None:
     assert _shown(_error(lambda: asyncio.run(main()))) == []
 
 
-def test_no_frame_shows_a_rejected_value_of_get_or_create() -> None:
+def test_traceback_locals_of_a_failed_get_or_create_do_not_contain_the_created_value() -> None:
     facade = Secrets(MemoryStore(), interactive=False)
     assert _shown(_error(lambda: facade.get_or_create(SERVICE, "n", lambda: VALUE + "\0"))) == []
     failing = Secrets(Failing(), interactive=False)
     assert _shown(_error(lambda: failing.get_or_create(SERVICE, "n", lambda: VALUE))) == []
 
 
-def test_no_frame_of_a_helper_class_shows_the_value() -> None:
+def test_traceback_locals_of_secrets_manager_and_hybrid_config_do_not_contain_the_secret() -> None:
     facade = Secrets(Failing(), service=SERVICE, interactive=False)
     assert _shown(_error(lambda: SecretsManager(facade).store_securely("n", VALUE))) == []
     assert _shown(_error(lambda: SecretsManager(facade).store_securely("", VALUE))) == []
@@ -126,14 +126,14 @@ def unreachable(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.usefixtures("unreachable")
-def test_no_frame_shows_a_server_token() -> None:
+def test_traceback_locals_of_a_failed_blocking_get_do_not_contain_the_openbao_token() -> None:
     error = _error(lambda: Secrets("openbao", service=SERVICE, interactive=False).get("n"))
     assert isinstance(error, UnavailableError)
     assert _shown(error) == []
 
 
 @pytest.mark.usefixtures("unreachable")
-def test_no_frame_shows_a_server_token_in_asyncio() -> None:
+def test_traceback_locals_of_a_failed_async_get_do_not_contain_the_openbao_token() -> None:
     async def main() -> None:
         await AsyncSecrets("openbao", service=SERVICE, interactive=False).get("n")
 
@@ -142,7 +142,7 @@ def test_no_frame_shows_a_server_token_in_asyncio() -> None:
     assert _shown(error) == []
 
 
-def test_a_decode_error_with_the_value_is_not_chained() -> None:
+def test_get_of_a_binary_secret_does_not_chain_the_unicode_error_that_holds_its_bytes() -> None:
     """A `UnicodeDecodeError` has all the bytes."""
     facade = Secrets(MemoryStore(), service=SERVICE, interactive=False)
     facade.set("n", Secret(VALUE.encode() + b"\xff"))
@@ -188,7 +188,7 @@ def test_the_callers_own_exception_stays_in_the_traceback() -> None:
     assert "the program's own" in "".join(traceback.format_exception(_error(caller)))
 
 
-def test_a_deferred_error_of_get_many_does_not_show_the_value() -> None:
+def test_traceback_for_an_unreadable_get_many_item_does_not_contain_the_secret() -> None:
     facade = Secrets(MemoryStore(), service=SERVICE, interactive=False)
     facade.set("n", Secret(VALUE.encode() + b"\xff"))
     with pytest.warns(UnreadableWarning):

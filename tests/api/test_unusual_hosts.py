@@ -76,7 +76,7 @@ def test_calls_work_with_closed_missing_or_custom_standard_streams(
 @pytest.mark.external
 @pytest.mark.skipif(os.name == "nt", reason="descriptors are inherited in another way there")
 @pytest.mark.parametrize("closed", ["<&-", ">&-", "2>&-", "<&- >&-", "<&- >&- 2>&-"])
-def test_a_value_never_goes_into_a_file_that_got_a_standard_descriptor(closed: str, tmp_path: Path) -> None:
+def test_get_and_set_with_closed_standard_streams_leave_the_vault_files_unchanged(closed: str, tmp_path: Path) -> None:
     """The vault's database, or the bus's socket, would be descriptor 1."""
     home = tmp_path / "vault"
     env = {"PATH": os.environ["PATH"], "FACTORYWAGER_STORE": "vault", "FACTORYWAGER_HOME": str(home)}
@@ -119,7 +119,9 @@ def test_an_unusable_home_falls_back_to_the_passwd_entry(home: str | None, monke
         default_vault_directory()
 
 
-def test_a_tilde_that_no_shell_expanded_is_the_home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_tilde_in_factorywager_home_expands_to_the_home_directory(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     move_home(monkeypatch, tmp_path)
     monkeypatch.setenv("FACTORYWAGER_HOME", "~/mine")
     assert default_vault_directory() == os.path.realpath(tmp_path / "mine")
@@ -219,7 +221,7 @@ def test_secret_service_works_without_select_poll_as_under_eventlet(
         ("com.acme.api", "tier-api-token", "TIER_API_TOKEN"),
     ],
 )
-def test_hybrid_config_chooses_the_variable_by_service(
+def test_hybrid_config_maps_a_secret_name_to_an_env_variable_depending_on_the_service(
     service: str, name: str, variable: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for each in ("DATABASE_HOST", "DB_HOST", "DATABASE_NAME", "DB_DATABASE", "JWT_SECRET", "JWT_SIGNING_KEY"):
@@ -236,7 +238,7 @@ def test_names_in_hints_are_quoted_for_the_shell() -> None:
     assert f"fw set --service {SERVICE} -- -auth" in (caught.value.hint or "")
 
 
-def test_the_credentials_of_a_database_may_be_references() -> None:
+def test_database_load_resolves_an_fw_reference_as_password_and_rejects_a_circular_one() -> None:
     operations = Operations(MemoryStore())
     given = database.DatabaseCredentials("db.example", "5432", "me", Secret("fw://com.example.other/password"), "app")
     run(database.store(operations, SERVICE, given))
@@ -276,7 +278,9 @@ def test_missing_lock_support_is_not_blamed_on_another_process() -> None:
 
 
 @pytest.mark.skipif(os.name == "nt", reason="files have other owners there")
-def test_root_is_not_advised_to_take_a_users_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ownership_error_does_not_advise_root_to_chown_another_users_vault(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     found = tmp_path.stat()
     monkeypatch.setattr(os, "geteuid", lambda: 0 if found.st_uid else 12345)
     with pytest.raises(StoreError) as caught:
@@ -290,7 +294,7 @@ def test_root_is_not_advised_to_take_a_users_files(tmp_path: Path, monkeypatch: 
     assert "as user 1000" in (caught.value.hint or "")
 
 
-def test_two_dashes_end_the_options_wherever_they_stand(capfd: pytest.CaptureFixture[str]) -> None:
+def test_double_dash_ends_option_parsing_before_or_after_the_command_name(capfd: pytest.CaptureFixture[str]) -> None:
     from factorywager.stores.memory import get_process_store
 
     store = ["--store", "memory", "--quiet"]

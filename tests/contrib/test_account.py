@@ -77,7 +77,7 @@ def test_ctrl_c_at_the_login_prompt_shows_no_traceback(vault: Path, tmp_path: Pa
 
 
 @pytest.mark.long
-def test_a_token_can_be_piped_in(tool: Path, run: Callable[..., CompletedProcess[str]]) -> None:
+def test_login_reads_the_token_from_piped_stdin(tool: Path, run: Callable[..., CompletedProcess[str]]) -> None:
     assert run("python", "tool.py", "login", stdin=f"{TOKEN}\n").returncode == 0
     assert run("python", "tool.py", "whoami").stdout == "alice\n"
 
@@ -93,7 +93,7 @@ def _refuse(token: str) -> str:
     raise click.ClickException("the token was refused")
 
 
-def test_a_refused_token_is_not_kept(isolated_secrets: IsolatedSecrets) -> None:
+def test_login_does_not_store_a_token_that_the_identify_callback_rejects(isolated_secrets: IsolatedSecrets) -> None:
     cli = click.Group()
     cli.command()(Account("com.example.tool", identify=_refuse).login)
     done = CliRunner().invoke(cli, ["login"], input=f"{TOKEN}\n")

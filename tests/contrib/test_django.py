@@ -140,7 +140,7 @@ def test_secret_settings_work_wherever_django_expects_a_string(vault: Path, djan
 
 
 @pytest.mark.long
-def test_an_image_is_built_without_any_secret(django: Run) -> None:
+def test_collectstatic_succeeds_without_any_stored_secret(django: Run) -> None:
     done = django("-m", "django", "collectstatic", "--noinput", DATABASE_URL="sqlite://:memory:")
     assert done.returncode == 0, done.stderr
 
@@ -163,7 +163,9 @@ def test_invalid_database_url_is_not_shown_in_the_error(vault: Path, django: Run
 
 
 @pytest.mark.external
-def test_a_missing_secret_of_a_service_does_not_become_none(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_lazy_secret_with_a_service_raises_improperly_configured_until_it_is_stored(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     from django.core.exceptions import ImproperlyConfigured
 
     from factorywager.contrib.django import secret

@@ -32,7 +32,7 @@ def test_signatures_match_python_dotenv() -> None:
     assert find_dotenv is dotenv.find_dotenv
 
 
-def test_only_references_are_replaced(file: Path) -> None:
+def test_dotenv_values_matches_python_dotenv_except_that_it_resolves_fw_references(file: Path) -> None:
     theirs = dotenv.dotenv_values(file)
     assert theirs["TOKEN"] == "fw://com.example.shop/token"
     assert dotenv_values(file) == {**theirs, "TOKEN": "made up $PLAIN 密码"}
@@ -60,8 +60,10 @@ def test_load_dotenv_does_not_resolve_a_variable_that_is_already_set(
 
 
 @pytest.mark.external
-def test_a_reference_that_flask_has_set_is_followed(file: Path, run, isolated_secrets: IsolatedSecrets) -> None:
-    """It reads the same file before it imports the application, as editors, Pipenv and uvicorn's --env-file do."""
+def test_load_dotenv_resolves_an_fw_reference_that_flask_already_put_in_the_environment(
+    file: Path, run, isolated_secrets: IsolatedSecrets
+) -> None:
+    """Flask reads the same file before it imports the app, as editors, Pipenv and uvicorn's --env-file do."""
     require_package("flask")
     isolated_secrets.children().set("com.example.shop", "token", "made up")
     (file.parent / "app.py").write_text(
@@ -73,7 +75,7 @@ def test_a_reference_that_flask_has_set_is_followed(file: Path, run, isolated_se
 
 
 @pytest.mark.external
-def test_the_file_beside_the_program_is_found(file: Path, tmp_path: Path, run) -> None:
+def test_load_dotenv_finds_the_dotenv_file_in_the_calling_scripts_folder(file: Path, tmp_path: Path, run) -> None:
     """As python-dotenv finds it: beside the file that calls, wherever the program was started."""
     (tmp_path / "elsewhere").mkdir()
     (tmp_path / "program.py").write_text(
@@ -86,20 +88,20 @@ def test_the_file_beside_the_program_is_found(file: Path, tmp_path: Path, run) -
         assert run("python", "program.py").stdout == "True two\n"
 
 
-def test_a_reference_within_a_text_is_refused(isolated_secrets: IsolatedSecrets) -> None:
+def test_dotenv_values_rejects_an_fw_reference_embedded_in_a_longer_value(isolated_secrets: IsolatedSecrets) -> None:
     with pytest.raises(ArgumentValueError, match="URL"):
         dotenv_values(stream=io.StringIO("URL=postgres://u:fw://com.example.shop/token@h"))
 
 
 @pytest.mark.external
-def test_references_are_not_followed_past_a_broken_manifest(file: Path) -> None:
+def test_dotenv_values_raises_if_the_file_has_fw_references_and_the_manifest_is_invalid(file: Path) -> None:
     file.with_name("factorywager.toml").write_text("[project")
     with pytest.raises(FactoryWagerError, match=r"factorywager\.toml"):
         dotenv_values(file)
 
 
 @pytest.mark.external
-def test_a_reference_replaces_another_projects_value_but_a_plain_line_does_not(
+def test_load_dotenv_overrides_a_secret_from_another_project_only_with_an_fw_reference(
     file: Path, isolated_secrets: IsolatedSecrets, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(os, "environ", dict(os.environ))
@@ -122,7 +124,7 @@ def test_a_reference_replaces_another_projects_value_but_a_plain_line_does_not(
 
 @pytest.mark.parametrize(("override", "expected"), [(False, "mine"), (True, "north")])
 @pytest.mark.external
-def test_a_projects_setting_replaces_the_callers_only_with_override(
+def test_load_dotenv_in_a_project_replaces_an_existing_variable_only_with_override(
     file: Path, monkeypatch: pytest.MonkeyPatch, override: bool, expected: str
 ) -> None:
     monkeypatch.setattr(os, "environ", {**os.environ, "REGION": "mine"})
@@ -134,7 +136,7 @@ def test_a_projects_setting_replaces_the_callers_only_with_override(
 
 @pytest.mark.parametrize(("before", "expected"), [("", "made up"), ("mine", "mine")])
 @pytest.mark.external
-def test_an_imported_secret_replaces_only_an_empty_variable(
+def test_load_dotenv_fills_an_empty_variable_with_its_secret_but_keeps_a_nonempty_one(
     file: Path, isolated_secrets: IsolatedSecrets, monkeypatch: pytest.MonkeyPatch, before: str, expected: str
 ) -> None:
     """REGION shows that something has read the file before, and so has expanded the reference to nothing."""
@@ -156,7 +158,9 @@ def _load_shop(file: Path, declarations: str = "") -> None:
 
 
 @pytest.mark.external
-def test_a_stream_is_loaded_after_a_projects_file(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_load_dotenv_accepts_a_stream_after_a_projects_dotenv_file_was_loaded(
+    file: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(os, "environ", dict(os.environ))
     _load_shop(file)
     load_dotenv(stream=io.StringIO("FROM_STREAM=yes\n"))
@@ -165,7 +169,7 @@ def test_a_stream_is_loaded_after_a_projects_file(file: Path, monkeypatch: pytes
 
 @pytest.mark.parametrize(("declarations", "expected"), [("", "other"), ("TOKEN = {}", "made up $PLAIN 密码")])
 @pytest.mark.external
-def test_a_reference_replaces_only_an_undeclared_variable(
+def test_fw_reference_in_a_second_dotenv_file_overrides_only_variables_not_in_the_manifest(
     file: Path, isolated_secrets: IsolatedSecrets, monkeypatch: pytest.MonkeyPatch, declarations: str, expected: str
 ) -> None:
     monkeypatch.setattr(os, "environ", dict(os.environ))

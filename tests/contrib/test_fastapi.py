@@ -62,7 +62,7 @@ def test_secret_in_a_response_is_masked() -> None:
 
 
 @pytest.mark.parametrize("cache", [None, 60])
-def test_a_background_task_is_awaited(cache: float | None) -> None:
+def test_async_secrets_set_works_as_a_starlette_background_task(cache: float | None) -> None:
     """Starlette would otherwise call the verb on a thread, and drop the coroutine."""
     secrets = AsyncSecrets("memory", cache=cache)
 

@@ -39,13 +39,15 @@ def _greenlets(cache: int | None, **env: str) -> None:
 
 @pytest.mark.parametrize("cache", [None, 60])
 @pytest.mark.parametrize("store", ["vault", "secret-service", "memory"])
-def test_greenlets_share_a_store(store: str, cache: int | None, request: pytest.FixtureRequest, vault: Path) -> None:
+def test_concurrent_greenlets_can_use_the_same_local_store(
+    store: str, cache: int | None, request: pytest.FixtureRequest, vault: Path
+) -> None:
     if store == "secret-service":
         enter_bus(request.getfixturevalue)
     _greenlets(cache, FACTORYWAGER_STORE=store)
 
 
-def test_greenlets_share_a_server(tmp_path: Path) -> None:
+def test_concurrent_greenlets_can_use_the_same_openbao_store_over_http_and_tls(tmp_path: Path) -> None:
     server = Development(tmp_path)
     try:
         at: Mapping[str, str] = {"FACTORYWAGER_STORE": "openbao", "BAO_TOKEN": TOKEN}

@@ -80,7 +80,7 @@ def test_backend_accepts_none_as_the_username(theirs: SecretService.Keyring) -> 
         assert backend.get_password(f"{service}.none", None) is None
 
 
-def test_a_password_has_one_entry_however_often_the_backend_changes(
+def test_set_and_delete_password_also_remove_the_entry_written_by_python_keyrings_backend(
     theirs: SecretService.Keyring,
 ) -> None:
     ours = Keyring()
@@ -99,7 +99,7 @@ def test_a_password_has_one_entry_however_often_the_backend_changes(
 # --- failures ---------------------------------------------------------------------------------
 
 
-def test_a_locked_keyring_is_not_a_missing_password(
+def test_get_set_and_delete_password_raise_if_the_keyring_is_locked(
     theirs: SecretService.Keyring, keyring: GnomeKeyring, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("FACTORYWAGER_INTERACTIVE", "0")
@@ -163,7 +163,7 @@ def test_twine_uploads_with_the_password_of_the_repository(vault: Path, index: I
     assert index.uploads == 1, done.stdout + done.stderr
 
 
-def test_poetry_finds_no_password_that_it_has_not_stored(vault: Path) -> None:
+def test_get_password_returns_none_for_the_dummy_usernames_that_poetry_looks_up(vault: Path) -> None:
     """The calls that poetry 2.5 makes, seen with a backend that records them.
 
     It uses whatever comes back for its made-up user as the password of an empty one.

@@ -83,14 +83,16 @@ def test_records_without_secrets_are_unchanged(log: tuple[logging.Logger, io.Str
     assert stream.getvalue().endswith("ValueError: nothing secret\n")
 
 
-def test_wrong_arguments_are_reported_without_values(capsys: pytest.CaptureFixture[str]) -> None:
+def test_logging_error_report_for_mismatched_format_arguments_masks_secrets(capsys: pytest.CaptureFixture[str]) -> None:
     handler = logging.StreamHandler()
     handler.addFilter(RedactingFilter(VALUES))
     handler.handle(logging.makeLogRecord({"msg": "token %s %s", "args": (TOKEN,)}))
     assert "('[masked:API_TOKEN]',)" in capsys.readouterr().err
 
 
-def test_a_failing_handler_is_reported_without_values(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+def test_logging_error_report_for_a_failing_handler_masks_secrets(
+    capsys: pytest.CaptureFixture[str], tmp_path: Path
+) -> None:
     """`Handler.handleError` prints the exception that is being handled, which is the one to be logged."""
     handler = logging.FileHandler(tmp_path / "log", encoding="ascii")
     handler.addFilter(RedactingFilter(VALUES))
@@ -108,7 +110,7 @@ def test_a_failing_handler_is_reported_without_values(capsys: pytest.CaptureFixt
     assert TOKEN not in report
 
 
-def test_the_projects_secrets_are_hidden_and_its_other_values_are_not(
+def test_redacting_filter_masks_the_manifests_secrets_but_not_its_non_secret_settings(
     isolated_secrets: IsolatedSecrets,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -177,7 +179,7 @@ def test_masking_works_with_every_formatter_style(style: str, form: str) -> None
     assert plain == f"sent {logs.TOKEN} {PIN}\n"
 
 
-def test_a_traceback_is_written_as_without_the_filter() -> None:
+def test_redacting_filter_changes_a_logged_traceback_only_by_masking_secrets() -> None:
     plain, clean = both(streaming(), fail)
     assert clean == masked(plain) != plain
 
@@ -190,7 +192,7 @@ def test_a_traceback_is_written_as_without_the_filter() -> None:
     assert clean.count("\n") == 2
 
 
-def test_other_handlers_get_the_record_as_it_is() -> None:
+def test_handlers_without_the_redacting_filter_get_the_unmodified_record() -> None:
     """On every version of Python: mail to the admins, or Sentry's handler."""
     logger, records = logging.Logger("com.example.tool"), []
     first, second = logging.StreamHandler(io.StringIO()), logging.Handler()
@@ -223,7 +225,7 @@ def test_later_filters_see_the_masked_record() -> None:
     assert clean == "[masked:API_TOKEN] [masked:OTHER] [MASKED:API_TOKEN] ANOTHER-VALUE\n"
 
 
-def test_queues_and_buffers_hold_no_value() -> None:
+def test_queue_handler_and_memory_handler_receive_masked_records() -> None:
     queue: SimpleQueue[logging.LogRecord] = SimpleQueue()
     both(lambda out: logging.handlers.QueueHandler(queue), fail)
     plain, clean = queue.get(), queue.get()
@@ -248,7 +250,7 @@ def test_filter_on_a_logger_masks_its_handlers_output() -> None:
     assert out.getvalue() == "sent [masked:API_TOKEN]\n"
 
 
-def test_names_of_threads_and_loggers_are_hidden() -> None:
+def test_secrets_in_thread_and_logger_names_are_masked() -> None:
     formatter = logging.Formatter("%(name)s %(threadName)s %(message)s")
 
     def write(logger: logging.Logger) -> None:

@@ -41,7 +41,7 @@ def test_object_without_a_secret_is_passed_through_unchanged() -> None:
         assert walk(harmless) is harmless
 
 
-def test_items_and_enum_values_are_masked_although_no_text_shows_them() -> None:
+def test_redactor_masks_mapping_items_and_enum_values_that_repr_does_not_show() -> None:
     redactor = Redactor({"TOKEN": TOKEN})
     assert redactor.within(Headers(token=TOKEN))["token"] == redactor.text(TOKEN)
     assert redactor.within(Key.LIVE).value == redactor.text(TOKEN)

@@ -67,7 +67,9 @@ def server_url():
     ],
     ids=["django", "fastapi", "django-helpers", "project-source"],
 )
-def test_a_recipe_uses_the_right_database(server_url, tmp_path, page, introduction, program):
+def test_documented_recipe_connects_to_the_dev_test_or_live_database_as_configured(
+    server_url, tmp_path, page, introduction, program
+):
     ada, bob, server = (User(tmp_path / name) for name in ("ada", "bob", "server"))
     ada.shell("git init -q -b main shop; echo .env > shop/.gitignore")
     ada.directory = shop = ada.home / "shop"

@@ -109,7 +109,7 @@ def test_str_repr_and_format_of_a_redacted_object_are_masked(redactor: Redactor,
     pickle.loads(pickle.dumps(clean))  # a QueueHandler may send it to another process
 
 
-def test_fields_that_no_text_shows_are_hidden_too(redactor: Redactor) -> None:
+def test_redactor_masks_fields_that_str_and_repr_do_not_show(redactor: Redactor) -> None:
     login = Login("alice", TOKEN)
     assert asdict(redactor.within(login)) == {"user": "alice", "password": "[masked:API_TOKEN]"}
     assert login.password == TOKEN
@@ -135,7 +135,7 @@ def test_redacted_number_still_accepts_numeric_formats(redactor: Redactor) -> No
     "value",
     [None, True, 3, 2.5, "a text", b"bytes", ("a", 1), {"a": [1, {2}]}, Login("a", "b"), ValueError("a"), iter("ab")],
 )
-def test_an_object_without_values_is_returned_itself(redactor: Redactor, value: Any) -> None:
+def test_redactor_returns_the_same_object_if_it_contains_no_secret(redactor: Redactor, value: Any) -> None:
     assert redactor.within(value) is value
 
 
@@ -205,7 +205,9 @@ def test_large_and_deeply_nested_structures_are_masked(redactor: Redactor) -> No
         deep = deep[0] if isinstance(deep[0], list) else []
 
 
-def test_the_environment_is_not_changed(redactor: Redactor, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_redacting_os_environ_does_not_modify_the_real_environment(
+    redactor: Redactor, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("TOKEN", TOKEN)
     assert TOKEN not in str(redactor.within(os.environ))
     assert os.environ["TOKEN"] == TOKEN
@@ -257,7 +259,7 @@ def test_redacted_traceback_differs_only_in_masked_values(redactor: Redactor, fa
     assert clean[0].__qualname__ == info[0].__qualname__  # type: ignore[union-attr]
 
 
-def test_a_line_of_source_is_hidden(redactor: Redactor, tmp_path: Any) -> None:
+def test_secret_in_a_source_line_is_masked_only_in_the_redacted_traceback(redactor: Redactor, tmp_path: Any) -> None:
     """Only in this traceback: the file's lines stay as they are for everybody else."""
     source = tmp_path / "program.py"
     source.write_text(f"def f():\n    raise ValueError('''{TOKEN}''')\n")
@@ -273,7 +275,7 @@ def test_a_line_of_source_is_hidden(redactor: Redactor, tmp_path: Any) -> None:
     assert "".join(traceback.format_exception(*info)) == plain
 
 
-def test_variables_are_read_when_a_formatter_asks_for_them(redactor: Redactor) -> None:
+def test_redacted_traceback_masks_frame_locals_lazily_on_access(redactor: Redactor) -> None:
     asked = []
 
     class Query:
@@ -337,7 +339,7 @@ def test_secret_split_by_colour_codes_is_masked(redactor: Redactor, write: Calla
     assert text.endswith(" to alice")
 
 
-def test_threads_share_a_redactor(redactor: Redactor) -> None:
+def test_redactor_masks_correctly_when_used_by_concurrent_threads(redactor: Redactor) -> None:
     barrier, wrong = Barrier(8), []
 
     def work(number: int) -> None:

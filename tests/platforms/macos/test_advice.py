@@ -19,13 +19,13 @@ DOTENV = "API_TOKEN=made-up-9f8Qz7Lk2Xw4\n"
 
 
 @pytest.mark.long
-def test_bash_users_are_sent_to_the_file_of_a_login_shell(mac: Mac) -> None:
+def test_integrate_node_tells_bash_users_to_edit_bash_profile(mac: Mac) -> None:
     done = mac("env", "SHELL=/bin/bash", "fw", "integrate", "node")
     assert "~/.bash_profile" in done.stdout + done.stderr
 
 
 @pytest.mark.long
-def test_the_lines_for_completion_work_in_a_new_zsh(mac: Mac) -> None:
+def test_zsh_setup_lines_in_help_completion_enable_completion_in_a_fresh_zsh(mac: Mac) -> None:
     lines = re.search(r"For zsh.*?\n\n(.*?)\n\n", mac("fw", "help", "completion").stdout, re.S)[1]
     done = mac("zsh", "-fc", f"{lines}\necho $+_comps[fw]")
     assert (done.stdout, done.stderr) == ("1\n", "")

@@ -63,7 +63,7 @@ def _check(mac: Mac, denied: list[str], *paths: str) -> CompletedProcess[str]:
     return mac("python", "-c", _MACOS, json.dumps(denied), "fw", "checkup", "--json", *paths)
 
 
-def test_following_the_advice_leaves_a_clean_mac(mac: Mac, tmp_path: Path) -> None:
+def test_checkup_exits_with_0_after_its_suggested_fix_is_run(mac: Mac, tmp_path: Path) -> None:
     _write_files(tmp_path, "Documents/it's my $shop/.env", *(f"{name}/settings.json" for name in PRIVATE))
     done = _check(mac, PRIVATE)
     (finding,) = json.loads(done.stdout)["findings"]
@@ -73,7 +73,7 @@ def test_following_the_advice_leaves_a_clean_mac(mac: Mac, tmp_path: Path) -> No
     assert _check(mac, PRIVATE).returncode == 0
 
 
-def test_a_denied_folder_says_how_to_allow_it(mac: Mac, tmp_path: Path) -> None:
+def test_checkup_points_to_the_privacy_settings_if_macos_denies_access_to_a_folder(mac: Mac, tmp_path: Path) -> None:
     _write_files(tmp_path, "Documents/shop/.env")
     done = _check(mac, ["Documents"])
     (gap,) = json.loads(done.stdout)["unchecked"]

@@ -31,7 +31,7 @@ def pasteboard(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Pasteboard:
 
 
 @pytest.mark.long
-def test_a_copy_is_concealed_and_cleared_later(mac: Mac, tmp_path: Path) -> None:
+def test_copied_secret_is_marked_as_concealed_and_cleared_after_the_timeout(mac: Mac, tmp_path: Path) -> None:
     pasteboard = Pasteboard(tmp_path)
     mac("fw", "set", "token", stdin=VALUE)
     done = mac("fw", "get", "token", "--clear", "0")

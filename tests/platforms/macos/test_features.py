@@ -72,7 +72,7 @@ def test_push_calls_a_mock_of_the_host_s_cli(host: str, program: str, mac: Mac, 
     assert json.loads(state.read_text())["secrets"]["API_TOKEN"]["value"] == SECRET
 
 
-def test_an_agent_uses_a_token_that_it_does_not_have(mac: Mac, tmp_path: Path) -> None:
+def test_agent_run_authenticates_requests_while_the_command_sees_only_a_placeholder(mac: Mac, tmp_path: Path) -> None:
     (tmp_path / "shop/factorywager.toml").write_text(PROJECT)
     _read(mac, "sh", "-ec", "fw set GITHUB_TOKEN; fw allow", stdin=TOKEN)
     services = Services(tmp_path)
@@ -102,7 +102,9 @@ anyio.run(main)
     assert SECRET not in listing
 
 
-def test_a_home_without_secrets_gets_forwarded_ones(mac: Mac, shop: Path, tmp_path: Path) -> None:
+def test_project_forward_serves_secrets_over_a_socket_to_a_process_with_an_empty_home(
+    mac: Mac, shop: Path, tmp_path: Path
+) -> None:
     with TemporaryDirectory() as sockets:  # a socket's path must be short
         elsewhere = f"HOME={tmp_path}/box FACTORYWAGER_SOCKET={sockets}/socket fw get API_TOKEN"
         assert _read(mac, "fw", "project", "forward", sockets, "sh", "-c", elsewhere).strip() == SECRET
@@ -132,7 +134,7 @@ def test_the_shell_hook_loads_and_unloads(shell: str, mac: Mac, shop: Path) -> N
     assert _read(mac, *shell.split(), stdin=typed).split() == [f"[{SECRET}]", "[]"]
 
 
-def test_a_variable_is_completed(mac: Mac, shop: Path) -> None:
+def test_bash_completion_offers_a_project_variable_name(mac: Mac, shop: Path) -> None:
     script = """eval "$(fw completion bash)"
     COMP_LINE="fw get API" COMP_POINT=10 COMP_WORDS=(fw get API) COMP_CWORD=2
     $(complete -p fw | sed 's/.*-F //') API get

@@ -12,7 +12,9 @@ from harness.platforms.darwin_like import DarwinLike
 pytestmark = pytest.mark.long
 
 
-def test_vault_unlock_names_a_step_that_works(darwin_like: DarwinLike, tmp_path: Path) -> None:
+def test_vault_unlock_fails_on_macos_and_suggests_a_working_alternative(
+    darwin_like: DarwinLike, tmp_path: Path
+) -> None:
     (tmp_path / "passphrase").write_text("a made-up passphrase of some length")
     (tmp_path / "passphrase").chmod(0o600)
     env = {"HOME": str(tmp_path), "FACTORYWAGER_STORE": "vault"}

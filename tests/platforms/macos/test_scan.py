@@ -76,7 +76,7 @@ def test_scan_accepts_the_full_places_list_of_earlier_releases(mac: Mac) -> None
     assert mac("fw", "scan", "--places", "git,archive,history,editor,log,process,journal", ".").returncode == 0
 
 
-def test_protected_folders_are_named_with_the_fix(mac: Mac, tmp_path: Path) -> None:
+def test_scan_lists_folders_that_macos_blocks_and_suggests_full_disk_access(mac: Mac, tmp_path: Path) -> None:
     trash, container = tmp_path / ".Trash", tmp_path / "Library/Containers/org.p0deje.Maccy"
     for folder in (trash, container):
         folder.mkdir(parents=True)

@@ -40,7 +40,9 @@ def _read(mac: Mac, script: str) -> str:
     return done.stdout
 
 
-def test_a_hook_that_icloud_hides_is_reported_and_not_installed_again(mac: Mac, shop: Path, tmp_path: Path) -> None:
+def test_check_reports_and_integrate_python_fails_if_icloud_hides_the_python_start_hook(
+    mac: Mac, shop: Path, tmp_path: Path
+) -> None:
     (tmp_path / "sitecustomize.py").write_text(_ICLOUD)
     in_icloud = ("env", f"PYTHONPATH={tmp_path}", "fw")
     (shop / "app.py").write_text("import os; print(os.environ['API_TOKEN'])")
@@ -54,7 +56,7 @@ def test_a_hook_that_icloud_hides_is_reported_and_not_installed_again(mac: Mac, 
     assert _read(mac, "venv/bin/python app.py") == f"{SECRET}\n"
 
 
-def test_only_a_script_that_has_read_the_file_causes_a_warning(mac: Mac, shop: Path) -> None:
+def test_node_start_hook_warns_only_if_a_shell_script_already_sourced_the_dotenv_file(mac: Mac, shop: Path) -> None:
     (shop / "package.json").write_text('{"scripts": {"start": "node --env-file=.env app.js"}}')
     (shop / "app.js").write_text("console.log(process.env.API_TOKEN, process.env.PORT);")
     (shop / "start.sh").write_text("#!/bin/sh\nset -a\n. ./.env\nnode app.js\n")

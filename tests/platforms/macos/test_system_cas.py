@@ -56,7 +56,7 @@ def _list_trusted(context: ssl.SSLContext) -> list[str]:
     return [certificate["subject"][0][0][1] for certificate in context.get_ca_certs()]
 
 
-def test_the_bundle_of_the_system_is_found(connect: Connect) -> None:
+def test_system_ca_bundle_is_trusted_if_python_has_no_ca_certificates(connect: Connect) -> None:
     assert _list_trusted(connect(None)) == ["system"]
 
 

@@ -47,7 +47,9 @@ def find_block(language: str, containing: str) -> str:
     return str(block).replace("    image: my-app\n", f"    image: my-app\n{OFFLINE}")
 
 
-def test_a_mounted_project_and_its_tests_keep_their_values(shop: Shop, engine: Engine) -> None:
+def test_bind_mounted_app_and_its_tests_get_the_same_variables_after_following_import_advice(
+    shop: Shop, engine: Engine
+) -> None:
     files = {**APP, "compose.yaml": MOUNTING, ".env.test": "DATABASE_URL=postgres://db/test\nMAIL=memory\n"}
     files[".env"] = f"{TOKEN['.env']}DATABASE_URL=postgres://app:{OTHER}@db/dev\n"
     advice = import_files(shop, files)
@@ -64,7 +66,7 @@ def test_a_mounted_project_and_its_tests_keep_their_values(shop: Shop, engine: E
     assert shop.read_values()[0]["API_TOKEN"] is None
 
 
-def test_a_changed_and_a_new_secret_reach_a_mounted_project(shop: Shop, engine: Engine) -> None:
+def test_changed_and_newly_set_secrets_reach_a_container_that_mounts_the_project(shop: Shop, engine: Engine) -> None:
     files = {**APP, **TOKEN, "compose.yaml": MOUNTING}
     shop.list_secrets(import_files(shop, files))
     assert shop("set", "API_TOKEN", stdin=AWKWARD.encode()).status == 0
@@ -90,7 +92,7 @@ def test_run_warns_if_a_mounted_project_would_miss_a_profiles_settings(shop):
     assert "warning:" not in done.err
 
 
-def test_a_build_in_stages_keeps_its_values(shop: Shop, engine: Engine) -> None:
+def test_container_from_a_multi_stage_build_gets_the_same_variables_after_import(shop: Shop, engine: Engine) -> None:
     files = {**APP, **TOKEN, "compose.yaml": SERVICE.replace("image: my-app", "build: .")}
     files["Dockerfile"] = "FROM my-app AS builder\nCOPY . /src/out\nFROM my-app\nCOPY --from=builder /src/out /app\n"
     shop.list_secrets(import_files(shop, files))
@@ -112,7 +114,7 @@ def test_compose_without_fw_run_fails_and_the_database_keeps_its_password(shop: 
     assert (answers[0], answers[-1]) == ("NOAUTH", "PONG")
 
 
-def test_another_env_file_does_not_delete_the_projects_volume(shop: Shop) -> None:
+def test_compose_down_with_a_different_env_file_under_fw_run_keeps_the_default_projects_volume(shop: Shop) -> None:
     files = {".env": f"{TOKEN['.env']}COMPOSE_PROJECT_NAME=dev\n", ".env.ci": "API_TOKEN=x\n"}
     import_files(shop, {**files, "compose.yaml": f"{SERVICE}    volumes: ['data:/data']\nvolumes:\n  data:\n"})
     shop.check("fw run -- docker compose create")
@@ -151,7 +153,7 @@ def test_a_compose_secret_changes_when_the_container_is_recreated(shop: Shop) ->
 
 
 @pytest.mark.long
-def test_docker_run_gets_a_secret_that_another_file_sets(shop: Shop) -> None:
+def test_suggested_docker_run_command_passes_a_secret_that_env_test_also_defines(shop: Shop) -> None:
     files = {**APP, **TOKEN, ".env.test": "API_TOKEN=\n", "README.md": "docker run --env-file .env my-app\n"}
     assert "README.md (docker run)" in import_files(shop, files)
     [advice] = re.findall(r"`(fw run .*) …`", import_files(shop, {}, "--dry-run"))

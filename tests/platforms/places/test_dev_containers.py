@@ -126,7 +126,7 @@ def test_dev_container_gets_the_same_values_after_import_and_undo(engine, tmp_pa
     assert user.run_app_and_tests() == before
 
 
-def test_an_import_inside_needs_a_vault_on_a_volume(engine, tmp_path):
+def test_import_in_a_dev_container_warns_of_losing_the_vault_unless_it_is_on_a_volume(engine, tmp_path):
     build_image_with_fw(Shop(engine))
     mounts = {"workspaceMount": "source=work,target=/app,type=volume", "mounts": ["source=fw,target=/data,type=volume"]}
     user = Workspace(engine, {**IMAGE, **mounts, "image": "my-dev-image", "workspaceFolder": "/app"}, tmp_path)

@@ -141,7 +141,9 @@ def test_the_scan_finds_a_secret_in_the_history(laptop: CommandLine, team: bool,
 
 
 @pytest.mark.parametrize(("content", "status"), [("nothing", 0), (TOKEN, 20)], ids=["clean", "leaked"])
-def test_the_scan_needs_no_key_for_an_unused_team_file(laptop: CommandLine, content: str, status: int) -> None:
+def test_scan_step_works_without_a_team_key_if_ci_does_not_use_the_team_file(
+    laptop: CommandLine, content: str, status: int
+) -> None:
     _share_with_ci(laptop, team=False)
     _run_on_laptop(laptop, f"fw team init alice && fw team push API_TOKEN && echo {content} > notes.txt && {_COMMIT}")
     done = _run_job(laptop, team=False)["Scan for leaked secrets"]
@@ -155,11 +157,11 @@ def test_a_missing_repository_secret_fails_the_job(laptop: CommandLine) -> None:
     assert "API_TOKEN" in done.err
 
 
-def test_the_check_for_forks_needs_no_secret(laptop: CommandLine) -> None:
+def test_offline_check_for_pull_requests_from_forks_prints_the_documented_output(laptop: CommandLine) -> None:
     check_transcripts(PAGE, laptop.shell)
 
 
-def test_only_the_deployment_key_reads_production(laptop: CommandLine) -> None:
+def test_ci_job_reads_the_restricted_production_profile_only_with_the_deployment_key(laptop: CommandLine) -> None:
     manifest = laptop.directory / "factorywager.toml"
     manifest.write_text(f'{manifest.read_text()}\n[profiles.production]\ninherits = ["default"]\n')
     _share_with_ci(laptop, team=True)

@@ -118,7 +118,7 @@ def test_other_hosts_are_tunneled_or_rejected_and_plain_http_gets_no_value(shop:
     assert "refused" in unreachable[1]
 
 
-def test_the_bundle_has_windows_own_roots_and_no_file_of_unix(shop: WindowsShop) -> None:
+def test_broker_ca_bundle_has_windows_trusted_roots_and_no_unix_ca_files(shop: WindowsShop) -> None:
     company = ssl.PEM_cert_to_DER_cert(shop.services.authority.file.read_text())
     install = (
         "import ctypes, sys\n"
@@ -145,7 +145,7 @@ def test_the_bundle_has_windows_own_roots_and_no_file_of_unix(shop: WindowsShop)
         assert has_key is False, store
 
 
-def test_variables_are_replaced_whatever_their_case(shop: WindowsShop) -> None:
+def test_broker_replaces_existing_proxy_variables_case_insensitively(shop: WindowsShop) -> None:
     (shop.root / "other.env").write_text("Https_Proxy=http://127.0.0.1:1\nNo_Proxy=example.test\nGrpc_Proxy=x\n")
     code = (
         "names = subprocess.run('set', shell=True, capture_output=True).stdout.decode('latin-1').upper().splitlines()\n"
@@ -176,7 +176,7 @@ def test_clients_that_reset_do_not_stop_the_broker_or_show_in_the_output(shop: W
     assert drop_wine_notices(done.err) == ""
 
 
-def test_the_bundle_is_removed_when_run_is_killed(shop: WindowsShop) -> None:
+def test_broker_ca_bundle_file_is_deleted_when_run_is_killed(shop: WindowsShop) -> None:
     program = "import os, sys; print(os.environ['SSL_CERT_FILE'], flush=True); sys.stdin.read()"
     code = (
         "run = start(stdin=PIPE, stdout=PIPE)\n"
@@ -188,7 +188,7 @@ def test_the_bundle_is_removed_when_run_is_killed(shop: WindowsShop) -> None:
     assert shop.drive(code, "run", "--broker", "--", *shop.script(program)).split() == ["True", "True"]
 
 
-def test_failures_before_the_command_starts_leave_no_file(shop: WindowsShop) -> None:
+def test_broker_run_that_fails_before_starting_the_command_leaves_no_temporary_file(shop: WindowsShop) -> None:
     assert shop.fw("run", "--broker", "--", "no-such-command").status == 127
     done = shop.behind("", HTTPS_PROXY="socks5://127.0.0.1:1")
     assert done.status == 2, done

@@ -113,14 +113,14 @@ def _list_rejected(lines: list[str], folder: Path) -> list[str]:
     return done.stdout.splitlines()
 
 
-def test_a_clean_profile_exits_with_0(wine: Wine, tmp_path: Path) -> None:
+def test_checkup_exits_with_0_for_a_windows_user_folder_without_secrets(wine: Wine, tmp_path: Path) -> None:
     names = ["Cookies/a", "My Documents/a", "AppData/Local/Application Data/a", "ntuser.dat.LOG1"]
     _write_files(tmp_path, dict.fromkeys(names, "a"))
     done = _run(wine, tmp_path, "checkup")
     assert done.status == 0, done
 
 
-def test_the_logins_of_uv_are_found(wine: Wine, tmp_path: Path) -> None:
+def test_checkup_finds_uv_credential_files_in_appdata(wine: Wine, tmp_path: Path) -> None:
     login = f'[[credential]]\nservice = "https://pkgs.example.com/"\nusername = "ada"\npassword = "{VALUE}"\n'
     names = [f"AppData/Roaming/uv/{folder}/credentials.toml" for folder in ("credentials", "data/credentials")]
     _write_files(tmp_path, dict.fromkeys(names, login))
@@ -128,7 +128,7 @@ def test_the_logins_of_uv_are_found(wine: Wine, tmp_path: Path) -> None:
     assert {file for each in findings for file in each["files"]} == {wine.path(tmp_path / name) for name in names}
 
 
-def test_junctions_are_followed_only_at_the_top(wine: Wine, tmp_path: Path) -> None:
+def test_checkup_follows_only_junctions_directly_in_the_home_folder(wine: Wine, tmp_path: Path) -> None:
     _write_files(tmp_path, {"linked/.env": LINE, "shop/linked/.env": LINE})
     (finding,) = _list_findings(_run(wine, tmp_path, "checkup", "--json"))
     assert finding["files"] == [wine.path(tmp_path / "linked/.env")]
@@ -145,7 +145,7 @@ def test_scan_enters_no_junction_and_downloads_nothing(wine: Wine, tmp_path: Pat
         assert "only in the cloud" in done.out.decode() + done.err
 
 
-def test_windows_powershell_accepts_the_advice(wine: Wine, tmp_path: Path) -> None:
+def test_commands_suggested_by_checkup_and_import_are_valid_in_windows_powershell(wine: Wine, tmp_path: Path) -> None:
     local = {"command": "node", "env": {"API_TOKEN": VALUE}}
     remote = {"url": "https://mcp.test/", "headers": {"Authorization": f"Bearer {VALUE}"}}
     files = {f"{folder}/.env": LINE for folder in FOLDERS} | {
@@ -179,7 +179,7 @@ def test_windows_powershell_accepts_the_examples_in_the_docs(tmp_path: Path) -> 
 
 
 @pytest.mark.parametrize("shell", ["powershell", "cmd"])
-def test_a_chain_runs_in_its_folder_and_stops_at_a_failure(
+def test_chain_commands_output_runs_in_the_given_folder_and_stops_at_the_first_failure(
     shell: str, wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / "mark.py").write_text("import os, sys; open(sys.argv[1], 'w').write(os.environ['NAME']); sys.exit(1)")

@@ -82,7 +82,7 @@ def test_sealed_vault_stores_a_value_too_long_for_credential_manager(wine: Wine)
     assert [entry["name"].startswith(identity) for entry in listed].count(True) == 1
 
 
-def test_a_home_with_a_tilde_is_the_user_s(wine: Wine) -> None:
+def test_tilde_in_factorywager_home_expands_to_the_windows_user_folder(wine: Wine) -> None:
     code = (
         "import os; from factorywager.model.home import default_vault_directory; "
         "print(default_vault_directory() == os.path.realpath("
@@ -111,7 +111,7 @@ def test_secret_prompt_fails_without_a_console(wine: Wine) -> None:
     assert done.out.strip() == b"refused", done
 
 
-def test_a_value_is_typed_at_a_console_unseen(wine: Wine, tmp_path: Path) -> None:
+def test_set_reads_a_value_at_a_windows_console_without_echoing_it(wine: Wine, tmp_path: Path) -> None:
     console = wine.console(wine.launcher, "set", "typed", env=STORE, directory=tmp_path)
     console.expect(":")  # the question comes sign by sign, each with its own movements of the cursor
     console.type("made ux\x7fp\r")

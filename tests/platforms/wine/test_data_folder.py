@@ -69,14 +69,16 @@ def _store(project: WindowsProject, value: str, version: str | None = None, **en
     return folder
 
 
-def test_a_new_vault_survives_uninstalling_the_stores_python(project: WindowsProject) -> None:
+def test_vault_created_by_microsoft_store_python_survives_uninstalling_that_python(project: WindowsProject) -> None:
     _store(project, "made-up-new", MOCK_STORE="1")
     shutil.rmtree(project.local / "Packages", ignore_errors=True)
     assert project.fw("get", "-n", "token") == (0, b"made-up-new", "")
 
 
 @pytest.mark.parametrize("python", ["", "1"], ids=["other-python", "store-python"])
-def test_a_private_copy_is_moved_once_by_several_processes(project: WindowsProject, python: str) -> None:
+def test_concurrent_processes_move_the_vault_out_of_microsoft_store_pythons_private_folder(
+    project: WindowsProject, python: str
+) -> None:
     copy = _store(project, "made-up-old", "3.13")
     driver = "for run in [start(stdout=PIPE, stderr=STDOUT) for _ in range(3)]: print(run.communicate()[0].decode())"
     assert project.drive(driver, "get", "-n", "token", MOCK_STORE=python).split() == ["made-up-old"] * 3
@@ -84,7 +86,7 @@ def test_a_private_copy_is_moved_once_by_several_processes(project: WindowsProje
     assert (project.local / "factorywager/vault.header").exists() is True
 
 
-def test_two_vaults_are_reported_and_neither_is_replaced(project: WindowsProject) -> None:
+def test_get_warns_and_keeps_both_vaults_if_microsoft_store_python_has_its_own(project: WindowsProject) -> None:
     copy = _store(project, "made-up-private", "3.13")
     copy.rename(project.root / "aside")
     real = _store(project, "made-up-real")

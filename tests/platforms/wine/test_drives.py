@@ -80,7 +80,7 @@ def computer(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Ite
 
 
 @pytest.mark.smoke
-def test_commands_agree_on_a_project_whatever_its_path(computer: Computer) -> None:
+def test_commands_treat_linked_and_differently_cased_paths_as_the_same_project(computer: Computer) -> None:
     blog = computer.create_project("Blog")
     api = computer.create_project("Api")
     linked = r"C:\Code\Blog"
@@ -110,7 +110,9 @@ def test_commands_agree_on_a_project_whatever_its_path(computer: Computer) -> No
 
 
 @pytest.mark.parametrize("typed", [r"c:\code\{}", r"d:\code\{}"], ids=["link", "case"])
-def test_trusted_key_recorded_by_1_5_under_another_path_spelling_is_found(computer: Computer, typed: str) -> None:
+def test_team_key_that_release_1_5_trusted_under_a_linked_or_lower_case_path_still_applies(
+    computer: Computer, typed: str
+) -> None:
     name = f"Shop{typed[0].upper()}"
     real = rf"D:\Code\{name}"
     shop = computer.create_project(name)
@@ -150,7 +152,7 @@ def test_commands_accept_files_on_another_drive(computer: Computer) -> None:
     assert (computer.code / "Store" / ".env").read_text() == DOTENV
 
 
-def test_a_shown_path_leads_to_its_file(computer: Computer) -> None:
+def test_format_path_prints_a_relative_path_only_if_it_resolves_from_a_linked_directory(computer: Computer) -> None:
     r"""Windows applies ``..`` to the typed directory, so from a link it misses the real parent."""
     (computer.code / "Mono" / "web").mkdir(parents=True)
     link = computer.root / "web"
@@ -167,7 +169,7 @@ def test_a_shown_path_leads_to_its_file(computer: Computer) -> None:
     assert shown == [[".env", r"..\.env"], [".env", paths[1]], paths]
 
 
-def test_a_folder_keeps_its_service_behind_a_link(computer: Computer) -> None:
+def test_service_recorded_for_a_folder_is_found_through_a_link_to_another_drive(computer: Computer) -> None:
     """One record is under the real path. The other is from before the folder moved to ``D:`` and left a link."""
     for name in ("Real", "Moved"):
         (computer.code / name).mkdir()

@@ -58,7 +58,7 @@ def test_edit_writes_no_temporary_file_without_consent(project: WindowsProject) 
     assert not (project.local / "factorywager" / "temp").exists()
 
 
-def test_the_default_is_notepad_and_its_failure_changes_nothing(project: WindowsProject) -> None:
+def test_edit_defaults_to_notepad_and_changes_nothing_if_the_editor_fails(project: WindowsProject) -> None:
     Path("notepad.cmd").write_text("@echo %~nx1\r\n@exit /b 1\r\n")  # the real one needs a display
     driver = "os.environ['PATH'] = os.getcwd(); print(start(stdout=PIPE, stderr=STDOUT).communicate()[0].decode())"
     shown = project.drive(driver, "edit", "AUX", "--allow-disk")

@@ -107,7 +107,7 @@ def test_scan_and_prove_find_leaked_values_in_files_and_archives(wine: Wine, tmp
     assert wine.factorywager("prove", "--verify", wine.path(report), env=env).status not in (0, 70)
 
 
-def test_a_pack_without_an_index_is_searched(wine: Wine, tmp_path: Path) -> None:
+def test_scan_finds_a_secret_in_a_git_packfile_that_has_no_index(wine: Wine, tmp_path: Path) -> None:
     """There is no git under Wine, so the search of what git does not read is called by itself."""
     git = ["git", "-C", str(tmp_path)]
     (tmp_path / "file").write_bytes(f"\x1a {VALUE}\r\n".encode())

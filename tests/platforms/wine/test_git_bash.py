@@ -70,14 +70,14 @@ def project(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Bash
 
 
 @pytest.mark.smoke
-def test_a_bash_script_starts_the_app_as_before_the_import(project: BashProject) -> None:
+def test_app_started_by_a_bash_script_under_fw_run_gets_the_same_values_as_before_import(project: BashProject) -> None:
     twin = json.loads(project.run_bash(". ./start.sh"))
     assert twin == EXPECTED
     project.run_import()
     assert project.start_through("run") == twin
 
 
-def test_every_kind_of_run_keeps_the_values(project: BashProject) -> None:
+def test_git_bash_does_not_convert_path_like_values_in_any_mode_of_fw_run(project: BashProject) -> None:
     project.run_import()
     assert project.start_through("run", "--", project.wine.launcher, "run") == EXPECTED
     assert project.start_through("run", "--mask")["BASE_PATH"] == "/api"
@@ -93,14 +93,16 @@ def test_every_kind_of_run_keeps_the_values(project: BashProject) -> None:
 @pytest.mark.parametrize(
     "loading", ["import factorywager as fw; fw.load()", "from factorywager.contrib.dotenv import *; load_dotenv()"]
 )
-def test_a_script_that_python_starts_keeps_loaded_values(project: BashProject, loading: str) -> None:
+def test_git_bash_does_not_convert_path_like_values_set_by_load_or_load_dotenv(
+    project: BashProject, loading: str
+) -> None:
     project.run_import()
     code = f"{loading}\nimport subprocess\nsubprocess.run([{project.bash!r}, 'start.sh'])"
     done = project.wine.run(project.script(code), env=project.env)
     assert json.loads(done.out) == EXPECTED, done
 
 
-def test_exports_keep_the_values(project: BashProject) -> None:
+def test_git_bash_does_not_convert_path_like_values_set_by_fw_export(project: BashProject) -> None:
     project.run_import()
     assert project.start_after(project.fw("export", "--secrets").out) == EXPECTED
     assert project.fw("export", "--secrets", "--format", "github", "-o", "github.env").status == 0
@@ -109,13 +111,13 @@ def test_exports_keep_the_values(project: BashProject) -> None:
     assert json.loads(project.run_bash(". ./start.sh", **variables)) == EXPECTED
 
 
-def test_export_keeps_a_value_that_was_never_imported(project: BashProject) -> None:
+def test_git_bash_does_not_convert_an_exported_secret_that_was_never_in_a_dotenv_file(project: BashProject) -> None:
     Path(".env").unlink()
     project.declare("[secrets.AWS_SECRET_ACCESS_KEY]\n", AWS_SECRET_ACCESS_KEY=KEY)
     assert project.start_after(project.fw("export", "--secrets").out)["AWS_SECRET_ACCESS_KEY"] == KEY
 
 
-def test_the_hook_loads_and_unloads_the_values(project: BashProject) -> None:
+def test_shell_hook_sets_variables_inside_the_project_and_unsets_them_on_leaving(project: BashProject) -> None:
     project.run_import()
     assert project.fw("allow", "--shell").status == 0
     update = f"exec '{project.wine.launcher}' hook bash --update"
@@ -125,7 +127,7 @@ def test_the_hook_loads_and_unloads_the_values(project: BashProject) -> None:
     assert left == b"MINE,,\n"
 
 
-def test_set_warns_of_an_argument_that_was_converted(project: BashProject) -> None:
+def test_set_warns_if_git_bash_converted_the_value_argument_to_a_windows_path(project: BashProject) -> None:
     def store(value: str) -> str:
         script = f"exec '{project.wine.launcher}' set key --yes {value}"
         return project.wine.run([project.bash, "-c", script], env=project.env | {"MSYSTEM": "MINGW64"}).err
@@ -135,7 +137,7 @@ def test_set_warns_of_an_argument_that_was_converted(project: BashProject) -> No
 
 
 @pytest.mark.smoke
-def test_the_hook_unloads_and_restores_names_in_lower_case(project: BashProject) -> None:
+def test_shell_hook_unsets_or_restores_mixed_case_variables_on_leaving_the_project(project: BashProject) -> None:
     names = ("TF_VAR_db_password", "TF_VAR_api_token", "TF_VAR_mail_token")
     Path(".env").write_text("".join(f"{name}=prod-8Kq2Zx9Lm4{name[7]}\n" for name in names))
     project.run_import()

@@ -68,7 +68,7 @@ def test_fw_is_suggested_only_to_those_who_typed_it(wine: Wine, tmp_path: Path, 
     assert set(re.findall(r"\b(fw|factorywager) (?:run|import|get|list)", text)) == {shown}
 
 
-def test_a_file_is_stored_with_the_suggested_command(wine: Wine, tmp_path: Path) -> None:
+def test_cmd_command_that_migrate_suggests_for_a_pem_file_stores_the_file(wine: Wine, tmp_path: Path) -> None:
     pem = "-----BEGIN PRIVATE KEY-----\nTWFkZSB1cA==\n-----END PRIVATE KEY-----"
     (tmp_path / "key.pem").write_text(pem)
     done = run_as(wine, "factorywager", tmp_path, "migrate", "key.pem")
@@ -85,7 +85,7 @@ def test_a_utf16_file_gets_no_advice_about_iconv(wine: Wine) -> None:
     assert "iconv" not in done.err
 
 
-def test_vault_unlock_names_a_step_that_works(wine: Wine, tmp_path: Path) -> None:
+def test_vault_unlock_fails_on_windows_and_suggests_a_working_alternative(wine: Wine, tmp_path: Path) -> None:
     (tmp_path / "passphrase").write_text("a made-up passphrase of some length")
     env = {"FACTORYWAGER_HOME": wine.path(tmp_path / "home"), "FACTORYWAGER_STORE": "vault"}
     known = {**env, "FACTORYWAGER_VAULT_PASSPHRASE_FILE": wine.path(tmp_path / "passphrase")}

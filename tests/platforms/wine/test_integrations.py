@@ -130,7 +130,7 @@ def test_ssh_match_exec_line_works_under_cmd(user: User) -> None:
     assert "already" in user.fw("integrate", "ssh").err
 
 
-def test_terraform_gets_a_copy_of_the_helper(user: User) -> None:
+def test_integrate_terraform_installs_the_credentials_helper_and_undo_removes_it(user: User) -> None:
     tokens = {"credentials": {"tf.example.com": {"token": "made-up-tf"}}}
     user.write("AppData/Roaming/terraform.d/credentials.tfrc.json", json.dumps(tokens))
     done = user.fw("integrate", "terraform")
@@ -140,7 +140,7 @@ def test_terraform_gets_a_copy_of_the_helper(user: User) -> None:
     assert not list((user.home / "AppData/Roaming/terraform.d/plugins").iterdir())
 
 
-def test_pip_and_uv_share_a_copy_of_keyring(user: User) -> None:
+def test_keyring_exe_stays_installed_until_both_pip_and_uv_integrations_are_undone(user: User) -> None:
     user.write("AppData/Roaming/pip/pip.ini", "[global]\r\nindex-url = https://bob:made-up-pip@a.example/simple\r\n")
     user.fw("integrate", "pip")
     user.fw("integrate", "uv")
@@ -161,7 +161,7 @@ def test_integrate_moves_git_docker_aws_cargo_kubectl_and_pnpm_credentials(user:
         assert " from the store" in user.fw("integrate", tool).err, tool
 
 
-def test_a_task_is_registered_and_makes_a_backup(user: User) -> None:
+def test_vault_backup_install_timer_writes_a_scheduled_task_that_creates_a_backup(user: User) -> None:
     folder = user.home / "OneDrive - R&D (Zürich)" / "Backups"
     folder.mkdir(parents=True)
     user.env["FACTORYWAGER_HOME"] = user.wine.path(user.home / "my vault")
@@ -183,7 +183,7 @@ def test_a_task_is_registered_and_makes_a_backup(user: User) -> None:
     assert len(list(folder.iterdir())) == 1, ran
 
 
-def test_rotate_gets_a_task_and_no_systemd_units(user: User) -> None:
+def test_rotate_install_timer_accepts_task_scheduler_and_rejects_systemd(user: User) -> None:
     rejected = user.run(["factorywager", "rotate", "--install-timer", "systemd"])
     assert rejected.status == 10
     assert "to use task-scheduler" in rejected.err

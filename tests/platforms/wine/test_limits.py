@@ -92,7 +92,9 @@ def test_import_succeeds_after_the_suggested_move_to_the_vault(project: Project,
     assert key in project.file.read_text()
 
 
-def test_a_project_in_the_vault_is_found_after_the_advice(project: Project, key: str) -> None:
+def test_project_imported_into_the_vault_is_readable_after_the_suggested_move_projects_command(
+    project: Project, key: str
+) -> None:
     assert project.run("set", "other", "--service", "com.example.other", stdin=b"made-up").status == 0
     assert project.run("store", "init", "--mode", "sealed").status == 0
     assert project.run("import", "--store", "vault").status == 0
@@ -102,7 +104,7 @@ def test_a_project_in_the_vault_is_found_after_the_advice(project: Project, key:
     assert project.run("get", "-n", "JWT_PRIVATE_KEY").out == key.encode()
 
 
-def test_team_pull_leaves_the_value_in_the_team_file(project: Project, key: str) -> None:
+def test_team_pull_leaves_a_value_too_long_for_credential_manager_in_the_team_file(project: Project, key: str) -> None:
     project.python = install_newest_python()  # which has the `team` extra
     project.file.unlink()
     (project.folder / "factorywager.toml").write_text('[project]\nname = "com.example.large"\n[secrets.KEY]\n')
@@ -121,7 +123,7 @@ def test_team_pull_leaves_the_value_in_the_team_file(project: Project, key: str)
     assert done.status == 0, done
 
 
-def test_a_long_name_is_rejected_before_anything_is_stored(project: Project) -> None:
+def test_migrate_stores_nothing_if_one_name_is_too_long_for_credential_manager(project: Project) -> None:
     project.file.write_text("API_TOKEN=made-up-token-1234\nDB_PASSWORD=made-up-5678\n")
     done = project.run("migrate", "--replace", "--service", "com.example.long", "--map", f"DB_PASSWORD={'n' * 514}")
     assert done.status == 15, done

@@ -59,7 +59,9 @@ def shop(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterato
         services.stop()
 
 
-def test_an_agent_starts_the_written_command_and_uses_every_tool(shop: WindowsShop, tmp_path: Path) -> None:
+def test_mcp_client_can_use_every_tool_of_the_server_that_integrate_claude_configures(
+    shop: WindowsShop, tmp_path: Path
+) -> None:
     write_launchers(tmp_path / "Scripts", shop.python)
     done = shop.fw("integrate", "claude")
     assert done.status == 0, done

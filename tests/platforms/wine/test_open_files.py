@@ -14,7 +14,9 @@ pytestmark = pytest.mark.long  # Windows starts slowly
 TOKEN = "made-up-9f8Qz7Lk2Xw4"
 
 
-def test_import_works_once_the_file_is_closed(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_import_asks_to_close_an_open_dotenv_file_and_succeeds_once_it_is_closed(
+    wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     project = WindowsProject(wine, tmp_path, monkeypatch)
     Path(".env").write_text(f"API_TOKEN={TOKEN}\n")
     holding = "with open('.env'): print(start(stdout=PIPE, stderr=STDOUT).communicate()[0].decode())"

@@ -27,12 +27,12 @@ def test_completion_needs_neither_bash_nor_extra_descriptors(wine: Wine) -> None
     assert _complete(wine, "run", "--env-file", "C:\\") == ([], True)
 
 
-def test_doctor_prints_the_hooks_line_until_it_has_run(wine: Wine) -> None:
+def test_doctor_suggests_the_powershell_hook_only_if_it_is_not_loaded(wine: Wine) -> None:
     assert HOOK_LINE.encode() in wine.factorywager("doctor").out
     assert b"PowerShell" not in wine.factorywager("doctor", env={"FACTORYWAGER_POWERSHELL": "1"}).out
 
 
-def test_integrate_node_prints_the_hooks_line_until_it_has_run(wine: Wine) -> None:
+def test_integrate_node_suggests_the_powershell_hook_only_if_it_is_not_loaded(wine: Wine) -> None:
     for env in ({}, {"FACTORYWAGER_POWERSHELL": "1"}):
         done = wine.factorywager("integrate", "node", env=env)
         assert wine.factorywager("integrate", "node", "--undo").status == 0

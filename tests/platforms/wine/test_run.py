@@ -41,7 +41,7 @@ def test_references_are_replaced_whatever_the_case_of_their_names(token: Wine, t
     assert hidden.out.split() == [b"False"], hidden
 
 
-def test_standard_streams_and_all_32_bits_of_the_status_are_the_commands(token: Wine) -> None:
+def test_run_passes_through_standard_streams_and_the_full_32_bit_exit_status(token: Wine) -> None:
     inner = "import ctypes, sys; print(sys.stdin.read(), flush=True); ctypes.windll.kernel32.ExitProcess(0xC0000005)"
     outer = (
         "import json, subprocess, sys\n"
@@ -90,7 +90,7 @@ def test_the_command_ends_when_run_is_killed(token: Wine, tmp_path: Path) -> Non
     assert done.out.split() == [b"0"], done
 
 
-def test_ctrl_c_reaches_the_command_once_and_run_ends_as_it_does(token: Wine, tmp_path: Path) -> None:
+def test_ctrl_c_reaches_the_command_once_and_run_exits_with_the_commands_status(token: Wine, tmp_path: Path) -> None:
     code = (
         "import ctypes\n"
         "try:\n"

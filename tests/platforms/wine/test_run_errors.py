@@ -36,7 +36,9 @@ def project(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Wind
         (["URL=https://made-up-Qz7Lk2", "npm", "start"], 127, "`$env:URL = 'VALUE'` in PowerShell, `set URL=VALUE`"),
     ],
 )
-def test_the_hint_names_what_is_missing(project: WindowsProject, words: list[str], status: int, hint: str) -> None:
+def test_run_error_for_an_unstartable_command_suggests_the_missing_shell_or_interpreter(
+    project: WindowsProject, words: list[str], status: int, hint: str
+) -> None:
     done = project.fw("run", "--", *words)
     assert done.status == status, done
     assert hint in done.err, done
@@ -44,7 +46,9 @@ def test_the_hint_names_what_is_missing(project: WindowsProject, words: list[str
 
 
 @pytest.mark.parametrize("words", [["echo", "hi"], ["echo hi"], ["./start.py"], ["gradlew", "hi"]])
-def test_the_hint_works_as_printed(project: WindowsProject, words: list[str]) -> None:
+def test_command_suggested_by_run_for_a_shell_builtin_or_script_succeeds(
+    project: WindowsProject, words: list[str]
+) -> None:
     failed = project.fw("run", "--", *words)
     advice = re.search("hint: .*(put|write) `(.*)`", failed.err)
     assert advice, failed

@@ -39,7 +39,7 @@ def project(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Wind
     return project
 
 
-def test_consent_is_needed_and_a_console_asks_for_it(project: WindowsProject) -> None:
+def test_run_writes_a_secret_file_to_disk_only_after_confirmation_or_with_allow_disk(project: WindowsProject) -> None:
     command = project.script("print('started')")
     done = project.fw("run", "--", *command)
     assert done.status == 17, done
@@ -54,7 +54,7 @@ def test_consent_is_needed_and_a_console_asks_for_it(project: WindowsProject) ->
     assert console.end() == 0
 
 
-def test_the_file_is_private_and_deleted(project: WindowsProject) -> None:
+def test_secret_file_is_not_readable_by_everyone_and_is_deleted_after_run(project: WindowsProject) -> None:
     done = project.fw("run", "--", *project.script(ACCESS), FACTORYWAGER_ALLOW_DISK="1")
     content, *access = done.out.decode().splitlines()
     assert content == f"key.pem {VALUE.encode()}", done
@@ -63,7 +63,7 @@ def test_the_file_is_private_and_deleted(project: WindowsProject) -> None:
     assert project.list_temporary_files() == []
 
 
-def test_c_and_node_can_open_the_file(project: WindowsProject) -> None:
+def test_c_and_node_programs_can_read_the_secret_file_that_run_creates(project: WindowsProject) -> None:
     Path("reader.c").write_text(READER)
     compile_windows(Path("reader.c"), Path("reader.exe"))
     node = [project.wine.path(install_windows_node() / "node.exe"), "-p"]
@@ -73,7 +73,9 @@ def test_c_and_node_can_open_the_file(project: WindowsProject) -> None:
         assert shown.split() == VALUE.split()
 
 
-def test_the_file_is_deleted_when_run_is_killed_but_not_by_another_run(project: WindowsProject) -> None:
+def test_secret_file_survives_a_concurrent_run_and_is_deleted_when_its_own_run_is_killed(
+    project: WindowsProject,
+) -> None:
     driver = (
         "run = start(stdin=PIPE, stdout=PIPE); path = run.stdout.readline().decode().strip()\n"
         "other = start(stdin=PIPE, stdout=PIPE); other.communicate()\n"
@@ -94,7 +96,7 @@ def test_run_deletes_secret_files_left_by_a_power_failure(project: WindowsProjec
     assert project.list_temporary_files() == []
 
 
-def test_a_file_that_stays_open_is_emptied_and_reported(project: WindowsProject) -> None:
+def test_run_truncates_and_reports_a_secret_file_that_another_process_keeps_open(project: WindowsProject) -> None:
     code = (
         "import os, subprocess, sys\n"
         "file = open(os.environ['Key_Path']); print(file.name, flush=True)\n"
@@ -114,7 +116,7 @@ def test_a_file_that_stays_open_is_emptied_and_reported(project: WindowsProject)
     ]
 
 
-def test_a_name_that_windows_reserves_is_rejected(project: WindowsProject) -> None:
+def test_run_rejects_a_secret_file_name_that_windows_reserves(project: WindowsProject) -> None:
     project.declare(DECLARED.replace("key.pem", "aux.pem"))
     done = project.fw("run", "--allow-disk", "--", *project.script("print('started')"))
     assert (done.out, project.list_temporary_files()) == (b"", [])

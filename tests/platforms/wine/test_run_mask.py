@@ -24,7 +24,7 @@ def project(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Wind
     return project
 
 
-def test_both_streams_are_masked_and_other_bytes_and_the_status_stay(project: WindowsProject) -> None:
+def test_run_masks_stdout_and_stderr_and_preserves_binary_output_and_the_exit_status(project: WindowsProject) -> None:
     code = (
         "os.write(1, bytes(range(256)) * 2000 + value.encode() + b'\\n')\n"
         "os.write(2, b'oops ' + value.encode() + b'\\n')\n"
@@ -38,7 +38,7 @@ def test_both_streams_are_masked_and_other_bytes_and_the_status_stay(project: Wi
     assert "left a background process" not in done.err
 
 
-def test_a_prompt_appears_at_once_and_a_split_value_is_masked(project: WindowsProject) -> None:
+def test_run_flushes_partial_output_promptly_and_masks_a_secret_split_across_writes(project: WindowsProject) -> None:
     code = (
         "os.write(1, b'm'); input()\n"  # may be the beginning of the value
         "os.write(1, b'!' + value[:9].encode()); input()\n"
@@ -83,7 +83,7 @@ def test_run_exits_even_if_a_background_process_holds_the_pipe(project: WindowsP
     assert "its further output cannot be masked" in shown
 
 
-def test_a_reader_that_starts_after_the_commands_end_loses_nothing(project: WindowsProject) -> None:
+def test_masked_output_is_complete_if_the_pipe_is_read_only_after_the_command_exits(project: WindowsProject) -> None:
     code = "os.write(1, b'x' * 60_000); os.write(1, b'y' * 60_000); os.write(2, b'written')"
     driver = (
         "run = start(stdout=PIPE, stderr=PIPE); run.stderr.read(1)\n"
@@ -120,7 +120,7 @@ def test_console_output_is_masked_and_ctrl_c_reaches_the_command(project: Window
     assert console.end() == 7
 
 
-def test_a_missing_command_is_reported(project: WindowsProject) -> None:
+def test_run_with_mask_flag_exits_with_127_if_the_command_is_not_found(project: WindowsProject) -> None:
     done = project.fw("run", "--mask", "--", "no-such-command")
     assert done.status == 127, done
     assert "command not found" in done.err, done

@@ -36,7 +36,7 @@ def test_inherited_declared_and_file_names_keep_their_case(project: WindowsProje
     assert json.loads(done.out) == {}, done
 
 
-def test_two_values_for_one_variable_are_rejected(project: WindowsProject) -> None:
+def test_run_rejects_two_declared_variables_that_differ_only_in_case(project: WindowsProject) -> None:
     project.declare("[secrets.Mode]\ndefault = 'a'\n[secrets.MODE]\ndefault = 'b'\n")
     done = project.fw("run", "--", *project.script("print('started')"))
     assert done.out == b"", done
@@ -55,7 +55,7 @@ def test_imported_secrets_keep_their_case_under_run_and_load(project: WindowsPro
     assert json.loads(project.drive(code, TF_VAR_region="eu")) == expected
 
 
-def test_helper_programs_inherit_the_case(project: WindowsProject) -> None:
+def test_project_command_runner_preserves_the_case_of_env_variable_names(project: WindowsProject) -> None:
     """`ProjectCommandRunner` runs the commands of sources and leases; stores start theirs through the same `start`."""
     code = (
         "from factorywager.flow import Deadline\n"

@@ -25,7 +25,7 @@ def project(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Wind
     return WindowsProject(wine, tmp_path, monkeypatch)
 
 
-def test_a_change_in_the_store_or_a_file_restarts_the_whole_tree(project: WindowsProject) -> None:
+def test_run_watch_restarts_the_process_tree_when_a_secret_or_env_file_changes(project: WindowsProject) -> None:
     project.declare("[secrets.KEY]\nas = { file = 'key' }\n", KEY="first")
     Path("more.env").write_text("Mode=a\n")
     driver = (
@@ -43,7 +43,7 @@ def test_a_change_in_the_store_or_a_file_restarts_the_whole_tree(project: Window
     assert project.list_temporary_files() == []
 
 
-def test_signal_watch_and_env_file_fail_with_a_hint(project: WindowsProject) -> None:
+def test_watch_in_signal_mode_and_the_env_file_command_exit_with_17_and_a_hint(project: WindowsProject) -> None:
     project.declare("[commands.dev]\nrun = ['cmd']\nwatch = 'signal'\n")
     assert project.fw("allow").status == 0
     for words, hint in [

@@ -113,7 +113,9 @@ def test_a_program_gets_the_same_names_and_values_as_from_plaintext(user: User, 
         ("python", f"{PYTHON} words.py"),
     ],
 )
-def test_an_install_does_not_inherit_the_secrets(user: User, runtime: str, program: str) -> None:
+def test_npm_install_and_uv_sync_do_not_inherit_secrets_loaded_by_a_start_hook(
+    user: User, runtime: str, program: str
+) -> None:
     user.turn_on(runtime)
     assert f"clientSecret={SECRET}" in user.read(rf'{program} "mocks\npm.cmd run dev"')
     for install in (r"mocks\npm.cmd install", r"mocks\UV.CMD sync"):
@@ -122,7 +124,7 @@ def test_an_install_does_not_inherit_the_secrets(user: User, runtime: str, progr
         assert "made-up" not in variables, install
 
 
-def test_npm_drops_the_secrets_if_its_parent_did_not_see_the_install(user: User) -> None:
+def test_npm_install_inside_a_compound_shell_command_does_not_keep_the_secrets(user: User) -> None:
     user.turn_on("node")
     control, installed = user.read('node exec.js "set && echo NEXT_COMMAND && npm install"').split("NEXT_COMMAND")
     assert SECRET in control
@@ -130,7 +132,7 @@ def test_npm_drops_the_secrets_if_its_parent_did_not_see_the_install(user: User)
     assert "made-up" not in installed
 
 
-def test_a_hidden_hook_is_reported_and_repaired(user: User) -> None:
+def test_check_reports_a_hidden_pth_hook_file_and_integrate_python_repairs_it(user: User) -> None:
     user.turn_on("python")
     user.read(rf"attrib +h {SITE_PACKAGES}\factorywager_start.pth")
     assert json.loads(user.read(f"{PYTHON} app.py")) == {}
@@ -140,7 +142,7 @@ def test_a_hidden_hook_is_reported_and_repaired(user: User) -> None:
     assert json.loads(user.read(f"{PYTHON} app.py")) == SECRETS
 
 
-def test_a_hidden_site_packages_gets_no_hook(user: User) -> None:
+def test_integrate_python_fails_and_writes_nothing_if_site_packages_is_hidden(user: User) -> None:
     user.turn_on()
     user.read(f"""{PYTHON} -c "import ctypes; ctypes.windll.kernel32.SetFileAttributesW(r'{SITE_PACKAGES}', 2)" """)
     assert user.start("fw integrate python").status != 0

@@ -66,7 +66,7 @@ def test_the_unit_and_vault_suites_pass(wine: Wine, tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-def test_the_conformance_suite_passes_on_the_other_stores(wine: Wine, tmp_path: Path) -> None:
+def test_conformance_suite_passes_for_stores_other_than_credential_manager(wine: Wine, tmp_path: Path) -> None:
     suite = wine.path(ROOT / "tests/stores/conformance/test_stores.py")
     passed = _run(wine, tmp_path, suite, "-k", "not [credential and not passphrase")
     assert passed["test_stores"] > 380

@@ -97,7 +97,7 @@ def test_migrate_takes_every_matching_file(wine: Wine, tmp_path: Path) -> None:
     assert [wine.factorywager("get", "-n", f"{n}-token", env=ENV).out for n in ("first", "second")] == [b"one", b"two"]
 
 
-def test_no_match_is_an_error(wine: Wine, tmp_path: Path) -> None:
+def test_scan_exits_with_3_if_a_wildcard_matches_no_file(wine: Wine, tmp_path: Path) -> None:
     done = wine.factorywager("scan", wine.path(tmp_path / "*.log"), env=ENV)
     assert done.status == 3
     assert "no file matches" in done.err

@@ -138,14 +138,14 @@ def test_workflow_step_passes_in_the_emulated_runner(runner: Runner, step: str) 
 @pytest.mark.long
 @pytest.mark.release
 @pytest.mark.parametrize("job", ["macos"])
-def test_second_python_step_passes_after_the_readme_journey(runner: Runner) -> None:
+def test_macos_job_step_that_reads_with_a_second_python_passes_after_the_readme_steps(runner: Runner) -> None:
     runner.run_step(JOURNEY)
     runner.run_step("Read with the second Python")
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("job", EMULATED)
-def test_a_job_collects_its_tests_with_the_system_store(runner: Runner, job: str) -> None:
+def test_ci_job_collects_conformance_tests_for_the_real_os_store_rather_than_a_mock(runner: Runner, job: str) -> None:
     options = f"{runner.env.get('PYTEST_ADDOPTS', '')} --collect-only"
     suite = runner.run_step(CONFORMANCE, PYTEST_ADDOPTS=f"{options} -v")
     assert suite.count(f"[{SYSTEM_STORES[job]}") > 140
@@ -156,7 +156,7 @@ def test_a_job_collects_its_tests_with_the_system_store(runner: Runner, job: str
 
 @pytest.mark.long
 @pytest.mark.parametrize("job", ["macos"])
-def test_a_job_cannot_pass_by_skipping(runner: Runner, tmp_path: Path) -> None:
+def test_ci_conformance_step_fails_if_its_tests_are_skipped(runner: Runner, tmp_path: Path) -> None:
     (tmp_path / "skip_all.py").write_text("import pytest\ndef pytest_runtest_setup(): pytest.skip('no store')\n")
     options = f"{runner.env['PYTEST_ADDOPTS']} -x -p skip_all"
     with pytest.raises(AssertionError, match="in CI nothing may be"):
