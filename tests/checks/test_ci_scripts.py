@@ -37,7 +37,7 @@ def test_the_files_and_folders_of_the_mutation_tests_exist() -> None:
     assert [path for path in paths if not path.exists()] == []
 
 
-def test_the_readme_is_followed_with_the_oldest_and_newest_python() -> None:
+def test_ci_runs_the_readme_steps_on_the_oldest_and_newest_supported_python() -> None:
     versions = re.findall(r"Python :: (3\.\d+)", (ROOT / "pyproject.toml").read_text())
     runs = re.findall(r'(?m)^\.ci/stranger (.*?) "', (ROOT / ".ci/run").read_text())
     assert runs == [f"--lived-in {versions[0]}.0", versions[-1]]
@@ -75,7 +75,7 @@ def _read_results(checkout: Path) -> list[str]:
 
 
 @pytest.mark.external
-def test_full_status_needs_every_stage_to_pass_on_this_commit(checkout: Path) -> None:
+def test_ci_full_status_succeeds_only_if_every_stage_passed_on_the_current_commit(checkout: Path) -> None:
     assert _run_full(checkout, "status") == 1
     assert _run_full(checkout, *STAGES[:-1]) == 0
     assert _run_full(checkout, "status") == 1
@@ -86,7 +86,7 @@ def test_full_status_needs_every_stage_to_pass_on_this_commit(checkout: Path) ->
 
 
 @pytest.mark.external
-def test_full_runs_the_long_tests_of_each_folder_once(checkout: Path) -> None:
+def test_ci_full_runs_the_long_tests_of_each_folder_exactly_once(checkout: Path) -> None:
     assert _run_full(checkout, stage='echo "$@" >> arguments.log') == 0
     runs = [line.split() for line in (checkout / "arguments.log").read_text().splitlines()]
     for file in (*ROOT.glob("tests/*/test_*.py"), *ROOT.glob("tests/*/*/test_*.py"), ROOT / "tests/new/test_new.py"):
@@ -96,7 +96,7 @@ def test_full_runs_the_long_tests_of_each_folder_once(checkout: Path) -> None:
 
 
 @pytest.mark.long
-def test_full_stops_at_a_failure_which_replaces_an_earlier_pass(checkout: Path) -> None:
+def test_ci_full_stops_at_a_failing_stage_and_records_the_failure_over_an_earlier_pass(checkout: Path) -> None:
     assert _run_full(checkout) == 0
     assert _run_full(checkout, "run", "mistyped") == 2
     assert _run_full(checkout, "services", "lowest", stage="test $0 != .ci/databases") == 1
@@ -106,7 +106,9 @@ def test_full_stops_at_a_failure_which_replaces_an_earlier_pass(checkout: Path) 
 
 @pytest.mark.long
 @pytest.mark.parametrize("is_changed_before", [True, False])
-def test_full_does_not_count_a_run_with_uncommitted_changes(checkout: Path, is_changed_before: bool) -> None:
+def test_ci_full_status_ignores_a_stage_that_ran_with_uncommitted_changes(
+    checkout: Path, is_changed_before: bool
+) -> None:
     assert _run_full(checkout, *STAGES[1:]) == 0
     if is_changed_before:
         (checkout / "new.py").touch()

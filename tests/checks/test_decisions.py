@@ -54,7 +54,7 @@ def test_complexity_counter_counts_every_kind_of_branch(code: str, decisions: in
 
 
 @pytest.mark.external  # parsing every file takes seconds
-def test_only_the_listed_functions_have_too_many_decisions() -> None:
+def test_only_allowlisted_functions_exceed_the_branch_complexity_limit() -> None:
     too_large = [
         f"{path.relative_to(SOURCE).as_posix()}:{node.name}"
         for path in SOURCE.rglob("*.py")

@@ -138,7 +138,7 @@ def test_hint_check_detects_an_invalid_command(command):
     assert find_mistake(command)
 
 
-def test_commands_that_name_a_secret_come_from_the_builder():
+def test_suggested_commands_that_name_a_secret_are_built_by_the_hint_helpers():
     """Use `format_entry_command` or `format_command` of cli/secrets/hints.py, or project/hints.py below `cli`."""
     allowed = {file for files in EXCEPTIONS.values() for file in files}
     found = [(file, line) for file, line, text in list_messages() if HAND_MADE.search(text)]

@@ -88,7 +88,7 @@ def test_only_the_listed_modules_use_fork_functions() -> None:
     assert {name for name, tree in trees(IMPORTS_OS).items() if calls(tree, FORK_CALLS)} == MAY_FORK
 
 
-def test_the_search_detects_a_violation() -> None:
+def test_boundary_check_detects_direct_os_file_calls_and_subprocess_imports() -> None:
     for text in ("import os\nos.open('x', 0)", "from os import replace", "import os\nf = os.fsync", "os.O_RDWR"):
         assert calls(ast.parse(text), FILE_CALLS), text
     for text in ("import subprocess", "from subprocess import run", "if 1:\n import subprocess as s"):

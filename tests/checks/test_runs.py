@@ -89,7 +89,7 @@ def _run(directory: Path, *options: str, module: str = MODULE, statuses: tuple[i
 
 
 @pytest.mark.long
-def test_all_processes_draw_from_the_seed_that_is_printed(tmp_path: Path) -> None:
+def test_all_xdist_workers_use_the_random_seed_that_pytest_prints(tmp_path: Path) -> None:
     printed = _run(tmp_path, "-n2")
     (seed,) = set((tmp_path / "seeds").read_text().split())
     assert f"--seed {seed}`" in printed
@@ -130,7 +130,7 @@ def test_tests_and_fixtures_inherit_only_listed_variables(tmp_path: Path, monkey
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_test_sees_no_warning_about_the_garbage_of_another(tmp_path: Path) -> None:
+def test_garbage_left_by_one_test_causes_no_warning_in_a_later_test(tmp_path: Path) -> None:
     assert "3 passed" in _run(tmp_path, "test_made.py", module=LITTERING)
 
 

@@ -30,7 +30,7 @@ IMPORTING_MODULE = "import the_moon.craters\ndef test_it(): pass\n"
         ("hidden_by_the_test", None),
     ],
 )
-def test_only_an_absent_package_is_a_reason_to_skip(
+def test_import_error_is_a_skip_reason_only_for_an_uninstalled_third_party_package(
     module: str, reason: str | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(sys.modules, "hidden_by_the_test", None)

@@ -102,7 +102,7 @@ def test_every_file_starts_with_a_docstring() -> None:
     assert [str(path) for path in SOURCES if not path.read_text().startswith(('"""', 'r"""'))] == []
 
 
-def test_only_the_listed_modules_import_a_flow_driver() -> None:
+def test_only_allowlisted_modules_import_the_blocking_or_asyncio_flow_runner() -> None:
     """Code that drove a flow itself would block the loop of a program that runs it in asyncio."""
     module = r"\b(?:blocking|asynchronous)\b"
     drivers = re.compile(rf"^\s*(?:from|import)\b.*{module}|{module}\.run\b", re.MULTILINE)
@@ -117,7 +117,7 @@ def test_only_the_listed_modules_import_a_flow_driver() -> None:
     assert [str(path) for path in below if drivers.search(path.read_text())] == []
 
 
-def test_paths_are_compared_by_identity() -> None:
+def test_source_compares_paths_with_the_paths_module_rather_than_resolve_or_abspath() -> None:
     """What ruff's list of banned functions cannot express; `model/paths.py` has the replacements."""
     banned = re.compile(r"\.resolve\(\)|\.relative_to\(|\babspath\([^()]*\) (?:[=!]=|in) |[=!]= os\.path\.abspath\(")
     checked = [path for path in SOURCES if path != ROOT / "src/factorywager/model/paths.py"]

@@ -25,7 +25,7 @@ def find_test_imports(text):
         "import rules.test_a",
     ],
 )
-def test_each_form_of_import_is_found(statement):
+def test_find_test_imports_detects_every_form_of_import_statement(statement):
     assert find_test_imports(f"import pytest\n{statement}\n") == [statement]
 
 

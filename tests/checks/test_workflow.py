@@ -67,7 +67,9 @@ def test_matrix_uses_the_oldest_and_newest_supported_python() -> None:
 
 
 @pytest.mark.parametrize(("job", "language", "other"), [("macos", "sh", ""), ("windows", "powershell", "python3 ")])
-def test_a_job_follows_the_readme(job: str, language: str, other: str) -> None:
+def test_macos_and_windows_jobs_run_every_getting_started_command_of_the_readme(
+    job: str, language: str, other: str
+) -> None:
     """Every command up to the tests'. ``other`` begins the lines that are for another system."""
     text = (ROOT / "README.md").read_text().partition("## Everyday commands")[0]
     blocks = re.findall(rf"^```(?:sh|{language})\n(.*?)^```", text, re.M | re.S)
@@ -100,8 +102,8 @@ def test_release_steps_use_existing_scripts_and_lock_files(job: str, line: str) 
             assert os.access(ROOT / program, os.X_OK)
 
 
-def test_the_keychain_is_created_with_commands_of_security() -> None:
-    """Those of security(1). No emulation has that program."""
+def test_workflow_uses_only_the_expected_subcommands_of_the_macos_security_tool() -> None:
+    """The subcommands are those of security(1). No emulation has that program."""
     used = {line.split()[1] for _, line in _list_lines(JOBS) if line.startswith("security ")}
     assert used == {"create-keychain", "default-keychain", "list-keychains", "set-keychain-settings", "unlock-keychain"}
 

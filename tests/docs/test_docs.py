@@ -39,7 +39,7 @@ def _examples() -> list[object]:
 
 @pytest.mark.long
 @pytest.mark.parametrize("example", _examples())
-def test_example_runs(example: str, tmp_path: Path) -> None:
+def test_python_example_in_the_docs_runs_without_errors_or_warnings(example: str, tmp_path: Path) -> None:
     environment = {
         "PATH": os.environ["PATH"],
         "HOME": str(tmp_path),
@@ -60,7 +60,7 @@ def _concrete(kind: type[errors.FactoryWagerError]) -> list[type[errors.FactoryW
 
 
 @pytest.mark.parametrize("kind", _concrete(errors.FactoryWagerError), ids=lambda kind: kind.__name__)
-def test_error_is_documented(kind: type[errors.FactoryWagerError]) -> None:
+def test_every_error_class_is_documented_with_its_code_and_exit_status(kind: type[errors.FactoryWagerError]) -> None:
     page = (ROOT / "docs/reference/errors.md").read_text()
     assert f"\n| {kind.exit_status} | `{kind.code}` | `{kind.__name__}`" in page
     drawn = [line for line in (errors.__doc__ or "").splitlines() if f"─ {kind.__name__} " in line]
@@ -97,7 +97,7 @@ def test_stores_are_documented() -> None:
 
 
 @pytest.mark.parametrize("page", PAGES + _APPENDICES, ids=lambda page: str(page.relative_to(ROOT)))
-def test_links_lead_somewhere(page: Path) -> None:
+def test_relative_links_in_the_docs_point_to_existing_files(page: Path) -> None:
     for target in re.findall(r"\]\(([^)#]+)(?:#[^)]*)?\)", page.read_text()):
         if "://" not in target:
             assert (page.parent / target).exists(), target

@@ -54,10 +54,12 @@ def test_commands_are_read_with_their_output_and_prompts() -> None:
         ("warning\ntoken is 3 days old\n", True, False),
     ],
 )
-def test_only_the_declared_differences_are_accepted(shown: str, continues: bool, matches: bool) -> None:
+def test_documented_output_may_differ_from_real_output_only_in_parts_marked_as_varying(
+    shown: str, continues: bool, matches: bool
+) -> None:
     assert Command("fw status", "token is 3 days old\n", ("3 days",), continues).matches(shown) is matches
 
 
-def test_a_comment_about_text_that_is_gone_is_rejected() -> None:
+def test_read_steps_rejects_a_varies_comment_whose_text_is_not_in_the_example() -> None:
     with pytest.raises(AssertionError, match="'4 days' is not in this block"):
         read_steps(PAGE.replace("varies: 3", "varies: 4"))

@@ -70,7 +70,9 @@ def _save_and_follow(text: str, shell: Shell, directory: Path) -> None:
 
 
 @pytest.mark.parametrize("page", ["concepts.md", "reference/environment.md"])
-def test_a_page_that_shows_several_services(page: str, shell: Shell, shop: Path) -> None:
+def test_terminal_examples_of_the_concepts_and_environment_pages_match_real_output(
+    page: str, shell: Shell, shop: Path
+) -> None:
     _type(shell, "printf example-token | fw set HF_TOKEN")
     _type(shell, "printf example-token | fw set --service com.example.deploy api-token")
     _import(_DOTENV, shell, shop)
@@ -78,7 +80,9 @@ def test_a_page_that_shows_several_services(page: str, shell: Shell, shop: Path)
 
 
 @pytest.mark.parametrize("page", ["stores/index.md", "reference/errors.md", "reference/formats.md"])
-def test_the_opening_example(page: str, shell: Shell, shop: Path) -> None:
+def test_first_example_of_the_stores_errors_and_formats_pages_matches_real_output(
+    page: str, shell: Shell, shop: Path
+) -> None:
     (shop / ".pypirc").write_text("[pypi]\nusername = __token__\npassword = Xk29fjq8ZmRk3vQ9xLm2\n")
     _type(shell, "fw store init")
     follow(parts(DOCS / page)[""], shell)
@@ -101,7 +105,9 @@ def test_the_library_loads_an_imported_project(shell: Shell, shop: Path) -> None
     _save_and_follow(parts(DOCS / "guides/library.md")["Load a project's variables"], shell, shop)
 
 
-def test_django_runs_on_a_laptop_a_server_and_in_a_build(shell: Shell, shop: Path, tmp_path: Path) -> None:
+def test_django_guide_examples_work_in_development_production_and_an_image_build(
+    shell: Shell, shop: Path, tmp_path: Path
+) -> None:
     require_package("django")
     development, production, build = parts(DOCS / "guides/frameworks.md")["Django"].split("\n### ")
     (shop / "manage.py").write_text(_MANAGE)

@@ -100,7 +100,7 @@ def test_a_secret_is_protected_used_and_unprotected(imported: Shell, home: Path)
     assert run_line(imported, "fw get STRIPE_KEY --no-input") == STRIPE_KEY
 
 
-def test_scan_finds_a_copy_and_its_hook_rejects_another(imported: Shell) -> None:
+def test_scan_guide_finds_a_leaked_secret_and_its_pre_commit_hook_blocks_a_new_leak(imported: Shell) -> None:
     page = read_sections("scan.md")
     run_line(imported, f"echo {SESSION_KEY} > notes.txt && chmod 644 notes.txt")
     run_line(imported, "git add notes.txt && git commit -qm Notes && chmod -R go+rX .")
@@ -115,7 +115,7 @@ def test_a_scan_is_incomplete_until_a_short_value_is_excluded(imported: Shell) -
     follow(read_sections("../reference/scanning.md")["Incomplete scans"], imported, statuses={"fw scan .": 21})
 
 
-def test_a_rotation_is_made_undone_and_scheduled(imported: Shell, home: Path) -> None:
+def test_rotate_guide_examples_rotate_undo_and_schedule_a_secret(imported: Shell, home: Path) -> None:
     page, manifest = read_sections("rotate.md"), home / "shop/factorywager.toml"
     follow(page["Rotate a secret"], imported)
     assert run_line(imported, "fw get SESSION_KEY") != SESSION_KEY

@@ -29,13 +29,13 @@ PARAGRAPHS = re.findall(r"^- (.*)", UNPROTECTED, re.MULTILINE)
 LEADS = [re.sub(r"\.$", "", lead[1]) for lead in map(re.compile(r"\*\*(.+?)\*\*").match, PARAGRAPHS) if lead]
 
 
-def test_every_claim_has_a_line_and_no_line_is_left_over() -> None:
+def test_claims_in_security_md_match_the_rows_of_security_tests_md_one_to_one() -> None:
     assert len(LEADS) == len(PARAGRAPHS)  # each paragraph begins with what it is about
     assert len(CLAIMS) > 15
     assert sorted([*CLAIMS, *LEADS]) == sorted(TABLE)
 
 
-def test_whatever_is_protected_is_shown_by_a_test() -> None:
+def test_every_protection_claimed_in_security_md_cites_a_test() -> None:
     assert [claim for claim in CLAIMS if TABLE[claim] == NOTHING] == []
     assert [claim for claim, shown in TABLE.items() if shown != NOTHING and not _tests(shown)] == []
 
@@ -44,7 +44,7 @@ def _tests(shown: str) -> list[str]:
     return re.findall(r"`(tests/[\w/]+\.py::\w+)`", shown)
 
 
-def test_the_tests_that_are_named_are_there() -> None:
+def test_every_test_cited_in_security_tests_md_exists() -> None:
     named = sorted({test for shown in TABLE.values() for test in _tests(shown)})
     assert len(named) > 50
     files = {path: (ROOT / path).read_text() for path in {test.partition("::")[0] for test in named}}

@@ -42,7 +42,9 @@ def test_the_listed_cryptographic_modules_exist() -> None:
 @pytest.mark.long
 @pytest.mark.smoke
 @pytest.mark.unmeasured
-def test_a_keyring_get_loads_the_listed_packages(request: pytest.FixtureRequest, tmp_path: Path) -> None:
+def test_security_md_lists_the_packages_and_line_counts_that_a_keyring_get_loads(
+    request: pytest.FixtureRequest, tmp_path: Path
+) -> None:
     page = (ROOT / "SECURITY.md").read_text()
     address = enter_bus(request.getfixturevalue).bus.address
     environment = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "DBUS_SESSION_BUS_ADDRESS": address}

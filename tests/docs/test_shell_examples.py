@@ -171,13 +171,13 @@ def test_shell_examples_run(page: Path, shell: dict[str, str]) -> None:
         assert done.returncode in _STATUSES.get(line, {0}), f"{line}\n{done.stdout}{done.stderr}"
 
 
-def test_what_is_not_typed_is_still_there() -> None:
+def test_lists_of_skipped_and_failing_shell_examples_have_no_stale_entries() -> None:
     lines = [" ".join(line.split()) for page in _WITH_EXAMPLES for block in _shell_blocks(page) for line in block]
     for start in [*_UNTYPED, *_STATUSES]:
         assert any(line.startswith(start) for line in lines), start
 
 
-def test_every_block_says_what_it_is() -> None:
+def test_every_code_block_in_the_docs_is_fenced_with_a_known_language() -> None:
     """A block without a language, or an indented one, would escape every test of examples."""
     for page in PAGES:
         text = page.read_text()
@@ -195,13 +195,13 @@ def test_every_block_says_what_it_is() -> None:
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
-def test_examples_show_only_what_a_terminal_shows(page: Path) -> None:
+def test_doc_examples_contain_no_enter_key_symbol_or_ellipsis_line(page: Path) -> None:
     """No mark for the Enter key, and no ellipsis in place of output. `harness.pages.journey` needs neither."""
     assert re.findall(r"^.*⏎.*$|^ *…$", page.read_text(), re.M) == []
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
-def test_no_command_has_a_comment(page: Path) -> None:
+def test_shell_commands_in_the_docs_contain_no_hash_comments(page: Path) -> None:
     """At the prompts of zsh and cmd.exe, a pasted `#` starts no comment."""
     text = page.read_text()
     blocks = re.findall(r"^ *```(?:sh|powershell)\n(?!#!)(.*?)^ *```", text, re.M | re.S)
@@ -221,7 +221,7 @@ def _command_lines() -> list[object]:
 
 @pytest.mark.parametrize("span", _command_lines())
 @pytest.mark.external
-def test_a_command_line_in_the_prose_can_be_typed(span: str) -> None:
+def test_inline_fw_commands_in_the_docs_use_existing_commands_and_options(span: str) -> None:
     """Its command and its options exist; what stands for something (NAME, …) is taken as it is."""
     words = [word for word in span.replace("…", "").split()[1:] if word not in ("|", ">")]
     line = split_command_line([word.strip("'\"") for word in words])

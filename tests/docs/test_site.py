@@ -55,14 +55,14 @@ def _rows(page: str) -> str:
     return "".join(re.findall(r"^\|.*\n", (ROOT / "docs/reference" / page).read_text(), re.M))
 
 
-def test_each_tool_and_each_format_has_its_row() -> None:
+def test_docs_tables_list_every_integration_tool_and_file_format() -> None:
     tools, files = _rows("../guides/integrate.md"), _rows("formats.md")
     assert [name for name in INTEGRATION_TOOLS if f"`{name}`" not in tools] == []
     assert [name for name in INTEGRATION_TOOLS if f"`{name}`" not in _rows("integrate.md")] == []
     assert [name for name in formats.NAMES if f"`{name}`" not in files] == []
 
 
-def test_each_tool_has_the_oldest_version_that_is_tested() -> None:
+def test_platforms_page_lists_the_oldest_tested_version_of_each_integrated_tool() -> None:
     # the table's names with spaces are further cases of a tool
     tested = re.findall(r"^\| ([\w-]+) \| (\d[\w.]+)", helper_matrix.PAGE.read_text(), re.M)
     page = (ROOT / "docs/reference/platforms.md").read_text()

@@ -51,8 +51,8 @@ def test_wheel_records_the_commit_and_uncommitted_changes(tmp_path: Path) -> Non
     assert read_record(_build(source, "wheel")) == {"commit": commit, "modified": True, "native_client": False}
 
 
-def test_the_source_archive_passes_on_its_commit_and_links(tmp_path: Path) -> None:
-    """It is unpacked and patched in another repository, as a distribution's packager would do."""
+def test_wheel_built_from_the_sdist_keeps_the_original_commit_and_repository_links(tmp_path: Path) -> None:
+    """The sdist is unpacked and patched in another repository, as a distribution's packager would do."""
     commit = commit_all(copy_project(tmp_path / "clone"))
     with tarfile.open(_build(tmp_path / "clone", "sdist", FACTORYWAGER_BUILD_REPOSITORY=REPOSITORY)) as archive:
         archive.extraction_filter = getattr(tarfile, "data_filter", None)  # since Python 3.11.4
@@ -79,7 +79,9 @@ def test_a_platform_wheel_is_never_built_without_the_client(tmp_path: Path, comp
 
 
 @pytest.mark.parametrize("repository", ["", REPOSITORY])
-def test_the_index_page_has_no_dead_links(repository: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pypi_description_has_only_https_links_and_valid_anchors(
+    repository: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("FACTORYWAGER_BUILD_REPOSITORY", repository)
     page = _render_description()
     anchors = {f"#{name}" for name in re.findall(r'id="([^"]*)"', page)}
@@ -91,7 +93,7 @@ def test_the_index_page_has_no_dead_links(repository: str, monkeypatch: pytest.M
     assert ("<img" in page) == bool(repository)
 
 
-def test_links_lead_to_the_files_of_the_commit(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pypi_description_links_point_to_repository_files_at_the_built_commit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_BUILD_REPOSITORY", f"{REPOSITORY}.git")
     commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=ROOT, text=True).strip()
     targets = _list_targets(_render_description())

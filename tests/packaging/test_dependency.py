@@ -29,11 +29,11 @@ def run_script(home, script):
     return done.stdout.strip()
 
 
-def test_a_lock_for_all_platforms_downgrades_nothing(tmp_path):
+def test_adding_factorywager_to_an_apps_cross_platform_lock_file_downgrades_no_package(tmp_path):
     run_script(tmp_path, shlex.join([str(ROOT / ".ci/wheels"), "--apps"]))
 
 
-def test_an_app_runs_for_its_author_a_teammate_and_in_an_image(tmp_path):
+def test_app_depending_on_the_library_gets_its_secret_locally_in_a_clone_and_when_deployed(tmp_path):
     section = (ROOT / "docs/installation.md").read_text().partition("## Use the library")[2].partition("\n## ")[0]
     adding, deploying = re.findall(r"```sh\n(.*?)```", section, re.DOTALL)
     export, install = deploying.splitlines()

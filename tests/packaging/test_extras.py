@@ -198,7 +198,7 @@ def test_each_extra_declares_every_package_that_it_imports(
 
 @pytest.mark.release
 @pytest.mark.long
-def test_an_extra_works_where_nothing_else_is_installed(wheel: Path, directory: Path) -> None:
+def test_each_extra_works_when_installed_alone_in_a_fresh_environment(wheel: Path, directory: Path) -> None:
     """One environment for each, with the locked versions."""
     uv = [sys.executable, "-m", "uv", "--quiet"]
     for extra, program in PROGRAMS.items():

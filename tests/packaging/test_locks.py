@@ -79,8 +79,8 @@ def test_lowest_lock_pins_the_declared_lower_bounds() -> None:
         assert version.release[: len(Version(bound.version).release)] == Version(bound.version).release, wanted
 
 
-def test_the_base_package_has_no_upper_limit() -> None:
-    """Even one with a marker reaches every platform, through an app's lock file."""
+def test_required_dependencies_have_no_upper_version_bound() -> None:
+    """Even an upper bound with a marker affects every platform, through an app's lock file."""
     for wanted in _wanted(*SETTINGS["project"]["dependencies"]):
         assert [bound.operator for bound in wanted.specifier] == [">="], wanted
 

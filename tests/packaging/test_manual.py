@@ -85,7 +85,7 @@ def test_the_overview_names_every_command() -> None:
 
 
 @pytest.mark.long
-def test_the_wheel_has_one_page_under_both_names(wheel: Path) -> None:
+def test_wheel_contains_man_pages_for_both_fw_and_factorywager(wheel: Path) -> None:
     names = zipfile.ZipFile(wheel).namelist()
     pages = {name.rpartition("/")[2] for name in names if ".data/data/share/man/man1/" in name}
     assert pages == {"factorywager.1", "fw.1"}

@@ -86,7 +86,7 @@ def test_installed_fw_version_reports_the_wheels_build_record(installed: Path, w
 
 
 @pytest.mark.long
-def test_the_commands_of_the_installed_demo_find_the_program(installed: Path) -> None:
+def test_demo_command_works_when_installed_from_the_wheel(installed: Path) -> None:
     assert "API_TOKEN = made-up-to…" in _run(installed, "factorywager", "--store", "vault", "demo")
 
 

@@ -138,7 +138,7 @@ def runtime(tmp_path: Path) -> Iterator[Path]:
 @pytest.mark.settings("bash")
 @pytest.mark.parametrize("source", ["native", "pure", "git"])
 @pytest.mark.parametrize("installer", INSTALLERS)
-def test_an_installation_follows_the_readme(
+def test_readme_steps_work_after_installing_with_each_installer_from_each_source(
     installer: str, source: str, release: Release, machine: Machine, runtime: Path, tmp_path: Path
 ) -> None:
     installation = Installation(installer, release, tmp_path / "installed")
@@ -189,7 +189,9 @@ def test_a_wheel_runs_without_being_installed(installer: str, source: str, relea
         *((each, PURE) for each in ("manylinux2014_x86_64", "musllinux_1_2_x86_64", "macosx_14_0_arm64", "win_amd64")),
     ],
 )
-def test_each_system_gets_its_wheel(system: str, wheel: str, release: Release, tmp_path: Path) -> None:
+def test_pip_selects_the_native_or_pure_python_wheel_according_to_the_platform(
+    system: str, wheel: str, release: Release, tmp_path: Path
+) -> None:
     options = ("--no-index", "--no-deps", "--only-binary", ":all:", "--platform", system, "--find-links", release.dist)
     _run(sys.executable, "-m", "pip", "download", *options, "-d", tmp_path, "factorywager")
     assert [path.name for path in tmp_path.iterdir()] == [wheel]

@@ -29,7 +29,7 @@ def _assert_short(text: str, line: str, limit: int = 3) -> None:
 
 
 @pytest.mark.external
-def test_a_python_tool_keeps_its_user_s_token(machine: Machine, tmp_path: Path) -> None:
+def test_library_guide_example_stores_and_reuses_a_users_token(machine: Machine, tmp_path: Path) -> None:
     text = parts("../guides/library.md")["Keep a token in a Python tool"]
     program = tmp_path / "ada" / "shipit.py"
     shown = follow(text, machine("ada"), secret="ada-made-up-17", edit=lambda _, block: program.write_text(block))
@@ -51,13 +51,15 @@ def _follow_project_page(title: str, line: str, shell: Shell, until: str | None 
 
 
 @pytest.mark.long
-def test_a_node_project_leaves_its_env_file(machine: Machine, tmp_path: Path) -> None:
+def test_node_guide_moves_a_projects_secrets_out_of_its_dotenv_file(machine: Machine, tmp_path: Path) -> None:
     projects.node(tmp_path / "ada" / "shop")
     _follow_project_page("Node", "fw run -- npm start", machine("ada", "shop"))
 
 
 @pytest.mark.long
-def test_a_django_project_leaves_its_env_file(machine: Machine, setting: str, tmp_path: Path) -> None:
+def test_django_guide_moves_a_projects_secrets_out_of_its_dotenv_file(
+    machine: Machine, setting: str, tmp_path: Path
+) -> None:
     projects.django(tmp_path / "ada" / "shop")
     line = "fw run -- python manage.py runserver"
     status = int(setting == "powershell")  # it counts Ctrl-C as a failure
@@ -66,7 +68,7 @@ def test_a_django_project_leaves_its_env_file(machine: Machine, setting: str, tm
 
 @pytest.mark.long
 @pytest.mark.settings("bash", "powershell", "darwin")  # the tests have no Compose for Windows
-def test_a_compose_project_leaves_its_env_file(machine: Machine, tmp_path: Path) -> None:
+def test_docker_compose_guide_moves_a_projects_secrets_out_of_its_dotenv_file(machine: Machine, tmp_path: Path) -> None:
     projects.compose(tmp_path / "ada" / "shop")
     _follow_project_page("docker compose", "fw run -- docker compose up", machine("ada", "shop"))
 
@@ -98,7 +100,7 @@ def _hand_over(author: Shell, colleague: Shell) -> None:
 
 
 @pytest.mark.long
-def test_a_colleague_s_machine_runs_the_program(machine: Machine, tmp_path: Path) -> None:
+def test_teams_guide_lets_a_colleague_run_the_app_without_a_team_file(machine: Machine, tmp_path: Path) -> None:
     text = parts("../guides/teams.md")["Without a team file"]
     alice, nina = machine("alice"), machine("nina")
     projects.repository(tmp_path / "alice" / "shop", tmp_path / "remotes" / "shop.git")
@@ -122,7 +124,9 @@ def test_the_everyday_commands_store_and_read_a_secret(machine: Machine) -> None
 
 
 @pytest.mark.long
-def test_a_leaked_token_is_replaced_and_revoked(machine: Machine, setting: str, tmp_path: Path, github: GitHub) -> None:
+def test_rotate_guide_replaces_and_revokes_a_leaked_github_token(
+    machine: Machine, setting: str, tmp_path: Path, github: GitHub
+) -> None:
     page, home = parts("../guides/rotate.md"), tmp_path / "ada"
     old, new = (f"ghp_MadeUp{word}MadeUpMadeUpMadeUpMadeUp12Ab" for word in ("Old", "New"))
     github.valid.add(old)
@@ -148,7 +152,7 @@ def test_a_leaked_token_is_replaced_and_revoked(machine: Machine, setting: str, 
 
 
 @pytest.mark.long
-def test_a_new_laptop_has_what_the_old_one_had(machine: Machine, tmp_path: Path) -> None:
+def test_backup_guide_moves_the_secrets_to_a_new_laptop(machine: Machine, tmp_path: Path) -> None:
     saving, restoring = parts("../guides/backup.md")["Move to a new laptop"].split("On the new laptop")
     old, new = machine("ada", "shop"), machine("adas-new")
     projects.node(tmp_path / "ada" / "shop")
@@ -164,7 +168,7 @@ def test_a_new_laptop_has_what_the_old_one_had(machine: Machine, tmp_path: Path)
 
 
 @pytest.mark.long
-def test_whoever_leaves_keeps_the_values_and_nothing_else(machine: Machine, tmp_path: Path) -> None:
+def test_leave_guide_restores_the_dotenv_file_and_exports_the_secrets(machine: Machine, tmp_path: Path) -> None:
     page, home = parts("leave.md"), tmp_path / "ada"
     projects.node(home / "shop")
     shell = machine("ada", "shop")
@@ -218,7 +222,7 @@ def _imported(shell: Shell) -> None:
 
 
 @pytest.mark.long
-def test_a_job_in_ci_has_its_values_from_the_environment(machine: Machine, tmp_path: Path) -> None:
+def test_ci_guide_job_takes_secrets_from_env_variables_and_masks_them(machine: Machine, tmp_path: Path) -> None:
     folder = tmp_path / "runner" / "shop"
     projects.node(tmp_path / "ada" / "shop")
     _imported(machine("ada", "shop"))
@@ -266,7 +270,9 @@ def test_only_gitlab_s_deployment_key_reads_production(machine: Machine, tmp_pat
 
 @pytest.mark.long
 @pytest.mark.settings("bash")
-def test_a_server_s_file_is_replaced_only_by_a_whole_export(machine: Machine, tmp_path: Path) -> None:
+def test_deploy_guide_command_keeps_the_servers_dotenv_file_if_the_export_fails(
+    machine: Machine, tmp_path: Path
+) -> None:
     blocks = re.findall(r"^```sh\n(.*?)^```", parts("../guides/deploy.md")["Your own server"], re.M | re.S)
     line = "; ".join(block.strip() for block in blocks)
     shell, env_file = machine("ada", "shop"), tmp_path / "server" / "shop" / ".env"

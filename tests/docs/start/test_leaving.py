@@ -43,7 +43,7 @@ def read_files(home: Path) -> dict[str, bytes]:
 @pytest.mark.long
 @pytest.mark.settings("bash")
 @pytest.mark.parametrize("has_records", [True, False], ids=["the next day", "after 30 days"])
-def test_everything_is_as_it_was(machine, tmp_path, has_records):
+def test_following_the_leave_guide_restores_every_file_in_the_home_folder(machine, tmp_path, has_records):
     home, shell, page = tmp_path / "ada", machine("ada"), parts("leave.md")
 
     def do(line):

@@ -43,13 +43,13 @@ def _find_env_file(when: str) -> str:
 
 
 @pytest.mark.smoke
-def test_a_project_is_imported_run_and_restored(machine: Machine, tmp_path: Path) -> None:
+def test_readme_import_run_and_undo_commands_work_on_a_project(machine: Machine, tmp_path: Path) -> None:
     check_import_run_and_undo(machine, tmp_path)
 
 
 @pytest.mark.smoke
 @pytest.mark.settings("zsh")
-def test_an_app_with_dotenv_gets_the_file_shown(machine: Machine, tmp_path: Path) -> None:
+def test_import_rewrites_a_node_apps_dotenv_file_as_the_readme_shows(machine: Machine, tmp_path: Path) -> None:
     folder = tmp_path / "ada" / "shop"
     projects.node(folder)
     package = {"name": "shop", "scripts": {"start": "node server.js"}, "dependencies": {"dotenv": "*"}}
@@ -69,7 +69,7 @@ def test_an_app_with_dotenv_gets_the_file_shown(machine: Machine, tmp_path: Path
 
 @pytest.mark.smoke
 @pytest.mark.settings("zsh")
-def test_make_a_shell_and_compose_keep_working_with_a_reference(machine: Machine, tmp_path: Path) -> None:
+def test_make_sh_and_compose_get_the_same_values_under_fw_run_after_import(machine: Machine, tmp_path: Path) -> None:
     require("make")
     folder = tmp_path / "ada" / "shop"
     projects.compose(folder)
@@ -87,7 +87,7 @@ def test_make_a_shell_and_compose_keep_working_with_a_reference(machine: Machine
 
 @pytest.mark.smoke
 @pytest.mark.settings("zsh")
-def test_the_everyday_commands_do_what_the_table_says(machine: Machine, tmp_path: Path) -> None:
+def test_commands_in_the_readmes_everyday_table_work_as_described(machine: Machine, tmp_path: Path) -> None:
     folder = tmp_path / "ada" / "shop"
     projects.node(folder)
     shell = machine("ada", "shop")
@@ -105,7 +105,9 @@ def test_the_everyday_commands_do_what_the_table_says(machine: Machine, tmp_path
 
 @pytest.mark.smoke
 @pytest.mark.settings("zsh")
-def test_a_project_is_shared_and_deployed(machine: Machine, tmp_path: Path) -> None:
+def test_readme_share_and_deploy_commands_deliver_secrets_to_a_teammate_and_vercel(
+    machine: Machine, tmp_path: Path
+) -> None:
     folder = tmp_path / "alice" / "shop"
     alice, nina = machine("alice", "shop"), machine("nina")
     projects.repository(folder, tmp_path / "remotes" / "shop.git")
@@ -143,7 +145,7 @@ def test_a_project_is_shared_and_deployed(machine: Machine, tmp_path: Path) -> N
 @pytest.mark.release
 @pytest.mark.settings("zsh")
 @pytest.mark.timeout(900)
-def test_the_pasted_commands_install_import_and_run(
+def test_readme_install_section_installs_fw_imports_secrets_and_runs_the_app(
     machine: Machine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("harness.terminal.WAIT_TIMEOUT", 600)  # compiling the bytecode takes a while
@@ -172,7 +174,7 @@ def test_the_library_and_the_command_line_share_an_entry(machine: Machine, tmp_p
     check_library_example(machine, tmp_path)
 
 
-def test_a_value_is_replaced(machine: Machine) -> None:
+def test_set_overwrites_an_existing_secret_with_a_non_ascii_value(machine: Machine) -> None:
     """The previous version goes into a vault, which once did not open on Windows with Python 3.12 or later."""
     shell = machine("ada")
     for value in ("made-up-first", "Paßwort-für-€"):
