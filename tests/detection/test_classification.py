@@ -48,7 +48,7 @@ def test_every_token_pattern_is_detected_and_contains_its_marker(token: TokenKin
         ("GOOGLE_APPLICATION_CREDENTIALS", "gcp_key.json"),
     ],
 )
-def test_a_setting_about_a_secret_is_no_secret(name: str, value: str) -> None:
+def test_token_duration_or_credentials_file_name_is_not_flagged_as_a_secret(name: str, value: str) -> None:
     assert find_suspicion(name, value) is None
 
 
@@ -144,7 +144,7 @@ def test_token_names_are_unique_and_revoke_hints_are_sentences() -> None:
         ("THING", "kX9v2LmQ8rTz4WbN7yPd", "random"),
     ],
 )
-def test_secrets_are_proposed(key: str, value: str, reason: str) -> None:
+def test_find_suspicion_flags_secret_values_with_the_expected_reason(key: str, value: str, reason: str) -> None:
     suspicion = find_suspicion(key, value)
     assert suspicion is not None
     assert suspicion.reason == reason
@@ -356,7 +356,7 @@ def test_secret_resembling_a_reference_is_still_flagged(value: str) -> None:
         "mysql --defaults-extra-file=<(printf '[client]\npassword=%s' \"$DB_PASSWORD\")",
     ],
 )
-def test_a_command_that_only_refers_to_a_secret_stays(value: str) -> None:
+def test_shell_command_that_reads_a_password_from_a_variable_or_file_is_not_flagged(value: str) -> None:
     judgement = judge_value("healthcheck.test[1]", value)
     assert judgement.suspicion is None
     assert judgement.must_stay == ("defaults-extra" not in value)
@@ -422,5 +422,5 @@ def test_a_webhook_with_its_key_in_the_path_is_a_secret(url: str) -> None:
         "https://github.com/shop/hooks/commit/9f2c47e1b08d35a6c4e7f1092b8d3a5c6e4f7a10",
     ],
 )
-def test_a_webhook_without_a_key_is_a_setting(url: str) -> None:
+def test_webhook_url_without_a_real_key_is_not_flagged_as_a_secret(url: str) -> None:
     assert find_suspicion("TARGET_URL", url) is None

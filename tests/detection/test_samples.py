@@ -22,7 +22,7 @@ JWT = f"eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.eyJyb2xlIjoiYW5vbiIsImlzcyI6InNob3A
         (RANDOM, False),
     ],
 )
-def test_only_a_real_token_of_an_issuer_counts_as_issued(text: str, expected: bool) -> None:
+def test_has_issued_token_accepts_real_provider_tokens_but_not_placeholders_or_jwts(text: str, expected: bool) -> None:
     assert has_issued_token(text) == expected
 
 
@@ -42,5 +42,5 @@ def test_only_a_real_token_of_an_issuer_counts_as_issued(text: str, expected: bo
         (f"postgres://app:postgres@db/shop?token={RANDOM}", False),
     ],
 )
-def test_a_default_password_is_the_whole_value_or_of_a_local_url(text: str, expected: bool) -> None:
+def test_is_default_password_matches_a_well_known_password_alone_or_in_a_local_url(text: str, expected: bool) -> None:
     assert is_default_password(text) == expected

@@ -30,7 +30,7 @@ def test_a_value_that_would_be_read_back_changed_is_not_written(kind: str, raw: 
         rewrite_values(raw, [(found, value)])
 
 
-def test_a_keepass_url_part_with_escapes_is_not_guessed() -> None:
+def test_keepass_url_placeholder_with_percent_escapes_raises_unresolved_error() -> None:
     fields = {"URL": "https://example.test/?key=made%2Dup", "Title": "{URL:HOST}", "Password": "{URL:QUERY}"}
     entry = EntryFields("0" * 32, fields)
     placeholders = KeePassPlaceholders([entry])

@@ -55,7 +55,7 @@ MISPLACED = {
 
 
 @pytest.mark.parametrize(("form", "text"), MISPLACED.values(), ids=MISPLACED)
-def test_a_secret_is_no_part_of_a_key(form: str, text: str) -> None:
+def test_secret_in_the_position_of_a_key_is_hidden_in_the_parsed_key_name(form: str, text: str) -> None:
     found_values = read(form, text)
     assert found_values
     for found in found_values:
@@ -104,7 +104,7 @@ def test_value_without_a_name_is_rejected_without_being_shown(form: str, text: s
         ("yaml", "a: &hunter2 x\nb: *hunter2\n"),
     ],
 )
-def test_a_remark_shows_no_part_of_a_value(form: str, text: str) -> None:
+def test_parser_warnings_contain_no_part_of_a_secret_value(form: str, text: str) -> None:
     for found in read(form, text):
         assert not [remark for remark in found.remarks if "hunter2" in remark or PAT in remark]
 
@@ -137,13 +137,13 @@ def test_ordinary_keys_are_not_mistaken_for_secrets(key: str) -> None:
     assert not may_be_secret(key)
 
 
-def test_hidden_key_numbering_does_not_depend_on_order() -> None:
+def test_make_display_keys_numbers_redacted_keys_independently_of_input_order() -> None:
     keys = [f"a.{HEX}.b", f"{PAT}", "hidden-1"]
     assert make_display_keys(keys) == dict(zip(keys, ["a.hidden-2.b", "hidden-3", "hidden-1"], strict=True))
     assert make_display_keys(reversed(keys)) == make_display_keys(keys)
 
 
-def test_a_repeated_name_is_reported_with_its_lines() -> None:
+def test_duplicate_json_key_gets_a_warning_with_its_line_numbers() -> None:
     (found,) = read("json", '{"a": "1", "a": "2"}')
     assert found.remarks[0] == "set 2 times on line 1; the last one is used"
     (found,) = read("json", '{"a": "1",\n"a": "2"}')

@@ -77,7 +77,7 @@ def test_every_rewritable_format_is_compared_with_its_own_tool() -> None:
 
 
 @pytest.mark.parametrize("character", ["\u00a0", "\u200b", "\ufeff"])
-def test_a_value_with_an_invisible_character_has_a_remark(character: str) -> None:
+def test_dotenv_value_with_an_invisible_character_gets_a_warning(character: str) -> None:
     raw = f"A_TOKEN='made{character}up'\nB_TOKEN=made up\n".encode()
     remarks = {found.key: found.remarks for found in by_name("dotenv").read(raw, ".env", {})}
     assert any("invisible" in remark for remark in remarks["A_TOKEN"])

@@ -131,7 +131,9 @@ def secrets(found_values: list[FoundValue]) -> dict[str, str]:
 
 @pytest.mark.parametrize(("text", "expected"), TABLES.values(), ids=TABLES)
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
-def test_a_column_with_passwords_is_enough(text: str, expected: Mapping[str, str], encoding: str) -> None:
+def test_csv_with_a_password_column_is_read_and_rewritten_in_any_layout_and_encoding(
+    text: str, expected: Mapping[str, str], encoding: str
+) -> None:
     raw = text.encode(encoding)
     found_values = registry.by_name("csv").read(raw, "a.csv", {})
     assert secrets(found_values) == expected

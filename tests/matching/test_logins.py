@@ -23,7 +23,7 @@ OLD, NEW = "made-up-4711", "made-up-4712"
         ('{{"api_key": "{}"}}', "Authorization: Bearer {}"),
     ],
 )
-def test_password_is_found_and_replaced_in_another_format(old: str, text: str) -> None:
+def test_apply_secret_change_replaces_a_password_embedded_in_a_differently_formatted_value(old: str, text: str) -> None:
     first, last = old.format(OLD), old.format(NEW)
     assert contains_secret(text.format(OLD), list_contained_secrets(first))
     assert apply_secret_change(text.format(OLD), first, last) == text.format(NEW)
@@ -60,12 +60,12 @@ def test_find_logins_extracts_hosts_with_their_ports(text: str, hosts: str) -> N
     assert (access.hosts, access.login.password) == (tuple(hosts.split()), OLD)
 
 
-def test_a_password_that_begins_with_a_digit_keeps_its_quotes() -> None:
+def test_apply_secret_change_keeps_the_quotes_if_the_new_password_starts_with_a_digit() -> None:
     text = "USER=app\nPASSWORD='{}'\n"
     assert apply_secret_change(text.format(OLD), OLD, "7720madeup") == text.format("7720madeup")
 
 
-def test_secret_change_also_updates_an_alternating_user_name() -> None:
+def test_apply_secret_change_also_replaces_the_user_name_if_it_changed_with_the_password() -> None:
     text = '{"main": "postgres://a:x-4711@db/shop", "user": "a", "password": "x-4711", "admin_password": "x-4711"}'
     after = apply_secret_change(text, "postgres://a:x-4711@db/shop", "postgres://b:x-4712@db/shop")
     assert after is not None

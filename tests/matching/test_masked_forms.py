@@ -62,7 +62,7 @@ def test_a_token_is_masked_wherever_a_terminal_wraps_it() -> None:
         assert masker.mask_text(value[:at] + b"\n" + value[at:]) == _MASK, at
 
 
-def test_a_value_with_two_names_is_masked_with_the_first() -> None:
+def test_mask_label_uses_the_first_name_if_two_secrets_have_the_same_value() -> None:
     forms = list_masked_forms({"B": b"made-up-1", "A": b"made-up-1"})
     assert Masker(forms, PurePythonFinder).mask_text(b"made-up-1") == b"[masked:B]"
 
@@ -90,7 +90,7 @@ _SPELLINGS = {
 
 
 @pytest.mark.parametrize(("value", "written"), _SPELLINGS.values(), ids=_SPELLINGS)
-def test_no_byte_of_an_encoding_is_written_before_its_mask(value: bytes, written: bytes) -> None:
+def test_masker_emits_no_byte_of_an_encoded_secret_that_arrives_byte_by_byte(value: bytes, written: bytes) -> None:
     """With only the forms that match, so that no other form holds the bytes back for them."""
     forms = [
         form
@@ -107,14 +107,14 @@ def test_no_byte_of_an_encoding_is_written_before_its_mask(value: bytes, written
     "public",
     [b"", b"redis://", b"redis://app:", b"ghp_", b"eyJhbGciOiJIUzI1NiJ9.", b"-----BEGIN PRIVATE KEY-----\n"],
 )
-def test_a_pause_shows_the_public_part_and_at_most_three_more_bytes(public: bytes) -> None:
+def test_pause_flushes_a_secrets_public_prefix_and_at_most_three_more_bytes(public: bytes) -> None:
     masker = _masker(public + b"q7Zw-4711@x")
     assert b"".join([*masker.feed(public + b"q7Z"), *masker.pause()]) == public + b"q7Z"
     assert [*masker.feed(b"w"), *masker.pause()] == []
     assert b"".join(masker.end()) == _MASK
 
 
-def test_four_hex_digits_of_a_value_are_not_shown_at_a_pause() -> None:
+def test_pause_does_not_flush_the_first_four_hex_digits_of_a_hex_encoded_secret() -> None:
     masker = _masker(_VALUE)
     assert [*masker.feed(_VALUE[:2].hex().encode()), *masker.pause()] == []
 

@@ -128,7 +128,7 @@ def test_masking_is_independent_of_chunking_and_pauses_in_a_long_run() -> None:
 
 
 @given(st.data())
-def test_bytes_that_are_no_values_pass_unchanged(data: st.DataObject) -> None:
+def test_output_without_secrets_passes_through_the_masker_unchanged(data: st.DataObject) -> None:
     texts = list_masked_forms({"TOKEN": b"sk_live_made_up_0123456789", "WORD": b"dev12"})
     pieces = data.draw(st.lists(st.binary(max_size=40), max_size=8))
     whole = b"".join(pieces)
@@ -158,13 +158,15 @@ def test_bytes_that_are_no_values_pass_unchanged(data: st.DataObject) -> None:
         ({"T": b"p@ss w\xf6rd"}, b"p@ss w\xf6rd", b"[masked:T]"),  # not UTF-8
     ],
 )  # fmt: skip
-def test_the_mask_stands_for_the_whole_value(texts: dict[str, bytes], text: bytes, masked: bytes) -> None:
+def test_secrets_and_their_embedded_parts_get_the_expected_masks_at_any_chunk_size(
+    texts: dict[str, bytes], text: bytes, masked: bytes
+) -> None:
     for size in range(1, len(text) + 1):
         pieces = [text[at : at + size] for at in range(0, len(text), size)]
         assert _through(_masker(list_masked_forms(texts)), pieces, [False] * len(pieces)) == masked
 
 
-def test_a_prompt_is_shown_although_a_value_begins_with_its_last_letter() -> None:
+def test_pause_flushes_a_held_back_letter_that_could_start_a_secret() -> None:
     masker = _masker(list_masked_forms({"A": b"y0123456789", "B": b"sk_live_made_up_0123456789"}))
     assert b"".join(masker.feed(b"ready")) == b"read"
     assert masker.has_buffered
@@ -181,7 +183,7 @@ def test_pause_flushes_the_public_prefix_and_at_most_three_secret_bytes() -> Non
     assert b"".join(masker.end()) == b"[masked:URL]"
 
 
-def test_encodings_are_hidden() -> None:
+def test_url_hex_and_base64_encodings_of_a_secret_are_masked() -> None:
     value = b"p@ss/w+rd=made&up"
     masker = _masker(list_masked_forms({"V": value}))
     for form in (b"p%40ss%2Fw%2Brd%3Dmade%26up", value.hex().encode(), b"cEBzcy93K3JkPW1hZGUmdX"):
@@ -219,7 +221,7 @@ def test_an_escaped_value_is_hidden_however_the_stream_is_cut(written: bytes) ->
         assert _through(_masker(values), pieces, [False, False]) == whole
 
 
-def test_a_text_that_python_prints_in_several_lines_is_hidden() -> None:
+def test_secret_that_pprint_wraps_across_lines_is_masked() -> None:
     phrase = "correct horse & battery <staple>"
     printed = pformat({"a": phrase}, width=20)
     assert printed.count("\n") > 2

@@ -129,14 +129,14 @@ def test_the_finder_finds_overlapping_occurrences() -> None:
 
 
 @pytest.mark.parametrize("order", [1, -1])
-def test_a_word_does_not_release_a_value_that_begins_like_it(order: int) -> None:
+def test_long_secret_is_masked_even_if_a_whole_word_secret_is_its_prefix(order: int) -> None:
     forms = [MaskedForm(b"made", "PIN", is_word=True), MaskedForm(b"made-up", "KEY")]
     masker = Masker(forms[::order], PurePythonFinder)
     assert _feed(masker, b"xm", b"a", b"de-up xm", b"a", b"de.") == b"x[masked:KEY] xmade."
 
 
 @pytest.mark.parametrize("order", [1, -1])
-def test_a_prefix_that_is_secret_in_one_of_two_values_is_masked(order: int) -> None:
+def test_prefix_shared_by_two_secrets_is_masked_if_it_is_public_in_only_one(order: int) -> None:
     forms = [MaskedForm(b"made-up-1", "URL", public_length=8), MaskedForm(b"made-up-2", "KEY")]
     masker = Masker(forms[::order], PurePythonFinder)
     assert _feed(masker, b"made-") + b"".join([*masker.pause(), *masker.end()]) == b"[masked:KEY]"
@@ -160,7 +160,7 @@ def test_a_long_value_is_held_back_wherever_it_is_split() -> None:
         (b"de\x1b[1mv12", b"de\x1b[1mv12"),
     ],
 )
-def test_a_color_code_is_no_part_of_a_word(text: bytes, masked: bytes) -> None:
+def test_ansi_color_codes_are_ignored_when_matching_a_secret_as_a_whole_word(text: bytes, masked: bytes) -> None:
     forms = [MaskedForm(b"dev1", "PIN", is_word=True)]
     assert Masker(forms, PurePythonFinder).mask_text(text) == masked
     for at in range(len(text)):
@@ -187,7 +187,7 @@ def test_endless_escape_sequences_do_not_block_the_output() -> None:
     assert _feed(Masker([MaskedForm(b"made-up", "KEY")], PurePythonFinder), text) == text
 
 
-def test_a_masker_starts_afresh_after_the_end_or_a_whole_text() -> None:
+def test_masker_resets_its_buffer_after_end_or_mask_text() -> None:
     masker = Masker([MaskedForm(b"made-up", "KEY"), MaskedForm(b"dev1", "PIN", is_word=True)], PurePythonFinder)
     assert _feed(masker, b"made") + b"".join(masker.end()) == b"[masked:KEY]"
     assert not masker.has_buffered
@@ -203,6 +203,6 @@ def test_overlapping_values_keep_utf_16_aligned(codec: str) -> None:
     assert masker.mask_text("<é€яé€яé€я>".encode(codec)).decode(codec) == "<[masked:KEY]>"
 
 
-def test_the_mask_in_utf_16_is_ascii_by_default() -> None:
+def test_secret_in_utf_16_output_is_replaced_with_an_ascii_mask_by_default() -> None:
     masker = Masker(list_masked_forms({"KEY": b"made-up-1"}), PurePythonFinder)
     assert masker.mask_text("made-up-1".encode("utf-16-le")) == b"[masked:KEY]"

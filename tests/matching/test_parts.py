@@ -84,7 +84,7 @@ FORMS = {
 
 
 @pytest.mark.parametrize("form", FORMS)
-def test_the_secret_is_found_and_replaced(form: str) -> None:
+def test_embedded_secret_is_found_and_replaced_in_every_supported_format(form: str) -> None:
     text = FORMS[form]
     found = {part.text for part in find_secret_parts(text)}
     assert SECRET in found

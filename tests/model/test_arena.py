@@ -121,7 +121,7 @@ def test_arena_is_zeroed_at_exit_and_on_garbage_collection(kind: str) -> None:
 @pytest.mark.external
 @needs_linux
 @pytest.mark.parametrize("before", [0, 3])
-def test_a_cache_goes_on_where_the_kernel_refuses_further_hidden_pages(before: int) -> None:
+def test_cache_keeps_working_after_rlimit_memlock_is_exhausted(before: int) -> None:
     """With Linux 7.3, SIGBUS ended the process.  Earlier kernels look at the limit only when the pages are mapped."""
     out = run_python(
         f"""

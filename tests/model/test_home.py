@@ -24,7 +24,7 @@ USUAL, FORMER = "AppData/Local/factorywager", "factorywager"
         ([f"{FORMER}/vault.header", f"{USUAL}/vault.header"], USUAL),
     ],
 )
-def test_the_usual_folder_is_used_unless_only_the_former_has_a_vault(
+def test_windows_data_folder_is_the_default_one_unless_only_the_legacy_folder_has_a_vault(
     files: list[str], chosen: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     move_home(monkeypatch, tmp_path)

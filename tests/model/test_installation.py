@@ -59,7 +59,9 @@ PIP = f"run: {shlex.quote(sys.executable)} -m pip install"
         ("uv-receipt.toml", "run: uv tool install --compile-bytecode --force"),
     ],
 )
-def test_the_hint_names_the_installer_that_owns_the_environment(place: Path, owner: str | None, install: str) -> None:
+def test_install_hint_uses_pip_pipx_or_uv_tool_according_to_how_fw_was_installed(
+    place: Path, owner: str | None, install: str
+) -> None:
     if owner is not None:
         (place.parent / owner).touch()
     clone = place.parent / "the clone"
@@ -86,7 +88,9 @@ def test_the_hint_names_the_installer_that_owns_the_environment(place: Path, own
 @pytest.mark.parametrize(
     "said", [None, "", "{", "[]", '{"url": 1}', '{"url": "file:///no/such/clone", "dir_info": {}}']
 )
-def test_without_a_source_only_the_missing_packages_are_named(place: Path, said: str | None) -> None:
+def test_install_hint_names_only_the_missing_dependencies_if_the_install_source_is_unknown(
+    place: Path, said: str | None
+) -> None:
     if said is not None:
         (place / "direct_url.json").write_text(said)
     assert installation.format_extra_hint("scan") == f"{PIP} 'hyperscan>=0.9.1' 'zstandard>=0.23'"
@@ -95,7 +99,9 @@ def test_without_a_source_only_the_missing_packages_are_named(place: Path, said:
     assert installation.format_extra_hint("team") == expected
 
 
-def test_the_cli_extra_stands_for_those_that_it_includes(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_install_hint_names_the_cli_extra_instead_of_the_extras_that_it_includes(
+    place: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     included = "".join(f"Requires-Dist: {name}; extra == 'cli'\n" for name in ("pyrage", "hyperscan", "zstandard"))
     (place / "METADATA").write_text(f"{METADATA}{included}Requires-Dist: pykeepass; extra == 'keepass'\n")
     (place.parent / "uv-receipt.toml").touch()
@@ -104,15 +110,17 @@ def test_the_cli_extra_stands_for_those_that_it_includes(place: Path, monkeypatc
     assert "'factorywager[cli,keepass] @ " in installation.format_extra_hint("keepass")
 
 
-def test_pipx_and_uv_tool_get_the_extras_that_are_there_too(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """They make the environment anew."""
+def test_reinstall_hint_for_uv_tool_keeps_the_extras_that_are_already_installed(
+    place: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """pipx and `uv tool` recreate the environment."""
     (place.parent / "uv-receipt.toml").touch()
     _came(place, url="https://example.com/a.whl", archive_info={})
     monkeypatch.setattr(installation, "_is_installed", lambda package: package == "pyrage")
     assert "'factorywager[scan,team] @ " in installation.format_extra_hint("scan")
 
 
-def test_an_environment_without_pip_is_filled_by_uv(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_install_hint_uses_uv_pip_if_the_environment_has_no_pip(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(installation, "_has_pip", lambda: False)
     python = shlex.quote(sys.executable)
     assert installation.format_extra_hint("team") == f"run: uv pip install --python {python} 'pyrage>=1.2.1'"
@@ -138,7 +146,7 @@ def test_hint_for_an_externally_managed_python_does_not_use_pip(place: Path, mon
     )
 
 
-def test_no_hint_installs_the_package_without_its_source() -> None:
+def test_no_source_file_suggests_installing_factorywager_by_name_from_an_index() -> None:
     source = Path(installation.__file__).parents[1]
     for path in source.rglob("*.py"):
         text = path.read_text()
@@ -146,7 +154,7 @@ def test_no_hint_installs_the_package_without_its_source() -> None:
         assert "install factorywager`" not in text, path
 
 
-def test_the_global_install_hint_uses_the_same_source(place: Path) -> None:
+def test_global_install_hint_names_the_path_that_the_package_was_installed_from(place: Path) -> None:
     assert installation.format_global_install_hint() == "install factorywager with pipx or `uv tool install`"
     _came(place, url=place.parent.as_uri(), dir_info={})
     path = shlex.quote(f"{place.parent}[cli]")

@@ -23,6 +23,6 @@ from factorywager.model import msys
         ("", {"KEY": "made+up=", "OUT": "./dist", "A;B": "/api"}, None),
     ],
 )
-def test_a_value_that_looks_like_a_path_is_excluded(monkeypatch, before, values, after):
+def test_variable_with_a_path_like_value_is_excluded_from_msys_path_conversion(monkeypatch, before, values, after):
     monkeypatch.setattr(msys, "os", SimpleNamespace(name="nt"))
     assert msys.build_msys_exclusions({msys.EXCLUSIONS.lower(): before}, values).get(msys.EXCLUSIONS) == after

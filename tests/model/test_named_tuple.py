@@ -104,7 +104,7 @@ class Long(NamedTuple):
     l: int = 12  # noqa: E741
 
 
-def test_there_is_no_limit_for_fields() -> None:
+def test_named_tuple_supports_twelve_fields() -> None:
     assert Long(*range(11)) == (*range(11), 12)
     assert Long(*range(10), l=1, k=2) == (*range(10), 2, 1)
     assert list(inspect.signature(Long).parameters) == list("abcdefghijkl")
@@ -115,7 +115,7 @@ def test_replace_rejects_an_unknown_field() -> None:
         Ours(1)._replace(z=3)  # type: ignore[call-arg]
 
 
-def test_patterns_match_its_fields_in_order() -> None:
+def test_match_statement_binds_named_tuple_fields_in_declaration_order() -> None:
     match Ours(1, 3):
         case Ours(x, y, None):
             assert (x, y) == (1, 3)
@@ -123,12 +123,12 @@ def test_patterns_match_its_fields_in_order() -> None:
             pytest.fail("no match")
 
 
-def test_a_subclass_makes_instances_of_its_own() -> None:
+def test_named_tuple_subclass_constructor_returns_an_instance_of_the_subclass() -> None:
     assert type(Narrower(1)) is Narrower
     assert Narrower(1).sum == 3
 
 
-def test_a_wrong_call_names_the_fields() -> None:
+def test_wrong_constructor_arguments_raise_a_type_error_that_lists_the_fields() -> None:
     for values, named in [((), {}), ((1, 2, "here", 4), {}), ((1,), {"z": 3}), ((1,), {"x": 3})]:
         with pytest.raises(TypeError, match="Ours takes one value for each of its fields: x, y, label"):
             Ours(*values, **named)  # type: ignore[arg-type]

@@ -51,7 +51,7 @@ class Entry(str, Enum):  # noqa: UP042 - a `StrEnum` is formatted as its text
     NAME = "api-token"
 
 
-def test_a_member_of_an_enum_names_the_entry_of_its_text() -> None:
+def test_string_enum_member_used_as_a_service_or_name_is_converted_to_its_value() -> None:
     """Stores and hints format names, and such a member is formatted as `Entry.NAME`."""
     ref = read_ref("get", Entry.SERVICE, Entry.NAME)
     assert str(ref) == encode_variable_id(ref) == "com.example.tool/api-token"

@@ -20,7 +20,7 @@ def test_the_program_s_own_services_are_reserved(service: str) -> None:
     assert not reserved.is_reserved(f"{service}.more")
 
 
-def test_a_throwaway_service_is_reserved_with_its_family() -> None:
+def test_temporary_service_names_are_unique_and_reserved_including_their_subservices() -> None:
     first, second = (
         reserved.make_temporary_service(reserved.BENCH_SERVICE),
         reserved.make_temporary_service(reserved.BENCH_SERVICE),

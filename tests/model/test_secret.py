@@ -79,7 +79,7 @@ def test_formatting_never_shows_the_value(show) -> None:
     assert "*****" in shown
 
 
-def test_pydantic_reads_text_and_secrets() -> None:
+def test_pydantic_secret_field_accepts_str_and_secret_and_rejects_a_number() -> None:
     assert Model.model_validate({"token": VALUE}).token.reveal() == VALUE
     secret = Secret(VALUE)
     assert Model(token=secret).token is secret
@@ -94,13 +94,13 @@ def test_pickling_is_refused() -> None:
             pickle.dumps(Secret(VALUE), protocol)
 
 
-def test_json_is_refused_without_a_default() -> None:
+def test_json_dumps_of_a_secret_raises_type_error_without_showing_the_value() -> None:
     with pytest.raises(TypeError) as caught:
         json.dumps({"token": Secret(VALUE)})
     assert VALUE not in str(caught.value)
 
 
-def test_copies_are_the_secret_itself() -> None:
+def test_copy_and_deepcopy_return_the_same_secret_object() -> None:
     secret = Secret(VALUE)
     assert copy.copy(secret) is secret
     assert copy.deepcopy([secret])[0] is secret
@@ -122,7 +122,7 @@ def test_reveal_returns_the_original_value(value: str, form) -> None:
     assert secret.empty is (value == "")
 
 
-def test_the_lease_is_read_only_and_wipes() -> None:
+def test_lease_yields_a_read_only_view_and_wipes_the_secret_on_exit() -> None:
     secret = Secret(VALUE)
     with secret.lease() as view:
         assert bytes(view) == VALUE.encode()
@@ -152,7 +152,7 @@ def test_invalid_utf8_cannot_be_revealed_but_can_be_leased() -> None:
         assert bytes(view) == b"\xff\xfe"
 
 
-def test_a_lone_surrogate_is_refused_without_showing_the_rest() -> None:
+def test_secret_rejects_a_lone_surrogate_without_showing_the_value_in_the_traceback() -> None:
     with pytest.raises(ArgumentValueError) as caught:
         Secret(VALUE + "\ud800")
     shown = "".join(traceback.format_exception(caught.value))
@@ -161,7 +161,7 @@ def test_a_lone_surrogate_is_refused_without_showing_the_rest() -> None:
 
 
 @pytest.mark.parametrize("value", [None, 5, ["a"], object()])
-def test_other_types_are_refused(value: object) -> None:
+def test_secret_constructor_rejects_none_numbers_and_other_non_text_types(value: object) -> None:
     with pytest.raises(ArgumentTypeError):
         Secret(value)
 
@@ -189,7 +189,7 @@ def _flags_of(buffer: LockedBuffer) -> set[str]:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux has these flags, and /proc")
-def test_the_kernel_locks_hides_and_wipes_on_fork() -> None:
+def test_locked_buffer_pages_are_locked_excluded_from_dumps_and_wiped_on_fork() -> None:
     buffer = LockedBuffer(100)
     flags = _flags_of(buffer)
     assert buffer.locked
@@ -213,7 +213,7 @@ def test_shrink_zeroes_what_it_cuts_off() -> None:
     assert bytes(whole) == b"123\0\0\0\0\0"
 
 
-def test_a_forked_child_sees_nothing() -> None:
+def test_reveal_in_a_forked_child_raises_secret_released_error() -> None:
     secret = Secret(VALUE)
     reading, writing = os.pipe()
     child = os.fork()
@@ -272,7 +272,7 @@ def test_narrow_zeroes_the_bytes_outside_the_range() -> None:
     assert bytes(whole) == bytes(2) + b"345" + bytes(3)
 
 
-def test_a_lease_that_something_still_uses_is_zeroed_all_the_same() -> None:
+def test_lease_is_zeroed_on_exit_even_if_its_buffer_is_still_exported() -> None:
     secret = Secret("made-up-needle")
     with secret.lease() as view:
         used = pickle.PickleBuffer(view)  # as ctypes and numpy do, it keeps the view from being released

@@ -251,7 +251,7 @@ def test_unused_slabs_are_unmapped_except_for_one_spare(fresh: None) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("size", [1, 4096, 16_384])
-def test_a_slot_is_used_again_and_is_zero(fresh: None, size: int) -> None:
+def test_wiped_slot_is_reused_by_the_next_buffer_and_starts_zeroed(fresh: None, size: int) -> None:
     first = _written(b"n" * size)
     slot = _slot(first)
     first.wipe()
@@ -271,7 +271,7 @@ def test_a_slot_is_used_again_right_after_a_lease(fresh: None) -> None:
 
 
 @pytest.mark.long
-def test_shrinking_leaves_nothing_behind_what_is_kept(fresh: None) -> None:
+def test_shrink_zeroes_the_slots_bytes_beyond_the_new_length(fresh: None) -> None:
     buffer = _written(b"value" + b"padding" * 5)
     slab, offset = buffer._slab, buffer._offset
     buffer.shrink(5)
@@ -335,7 +335,7 @@ def test_write_through_a_stale_view_does_not_reach_a_reused_slot(fresh: None) ->
 
 
 @pytest.mark.long
-def test_wiping_twice_gives_a_slot_back_once(fresh: None) -> None:
+def test_wiping_a_buffer_twice_frees_its_slot_only_once(fresh: None) -> None:
     buffer = _written(b"needle")
     slab, offset = buffer._slab, buffer._offset
     buffer.wipe()
@@ -350,7 +350,7 @@ def test_wiping_twice_gives_a_slot_back_once(fresh: None) -> None:
 
 @pytest.mark.long
 @needs_linux
-def test_a_child_uses_none_of_its_parents_slots(fresh: None) -> None:
+def test_forked_child_cannot_read_or_reuse_the_parents_locked_memory_slots(fresh: None) -> None:
     """Locks are not inherited: mlock(2)."""
     held = _written(b"needle")
     _written(b"other").wipe()
@@ -407,7 +407,7 @@ def test_threads_never_share_a_slot(fresh: None, impatient: None) -> None:
 
 
 @pytest.mark.long
-def test_threads_never_share_a_slot_for_long(fresh: None, impatient: None) -> None:
+def test_threads_never_share_a_slot_in_a_long_run(fresh: None, impatient: None) -> None:
     for first in range(0, often(40) * 6, 6):  # in rounds: `in_threads` gives up on a thread after two minutes
         _threads(100, first)
     _nothing_is_lost()
@@ -422,7 +422,7 @@ def _nothing_is_lost() -> None:
 
 
 @pytest.mark.long
-def test_a_wipe_by_threads_at_once_gives_a_slot_back_once(fresh: None, impatient: None) -> None:
+def test_concurrent_wipes_of_one_buffer_free_its_slot_only_once(fresh: None, impatient: None) -> None:
     for _ in range(300):
         buffer = _written(b"needle")
         slab, offset = buffer._slab, buffer._offset

@@ -17,6 +17,6 @@ def test_the_closest_candidate_is_suggested_in_its_own_spelling(word: str, expec
     assert suggest_name(word, iter(NAMES)) == expected
 
 
-def test_a_higher_cutoff_suggests_less() -> None:
+def test_suggest_name_returns_none_if_the_best_match_is_below_the_cutoff() -> None:
     assert suggest_name("foo", ["color"], cutoff=0.5) == "color"
     assert suggest_name("foo", ["color"], cutoff=0.66) is None

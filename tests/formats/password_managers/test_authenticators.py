@@ -73,7 +73,7 @@ def _read(raw: bytes, file: str) -> list[FoundValue]:
 
 @pytest.mark.external
 @pytest.mark.parametrize("file", EXPORTS)
-def test_an_export_gives_oathtool_s_code(file: str) -> None:
+def test_seed_from_an_authenticator_export_gives_the_same_totp_code_as_oathtool(file: str) -> None:
     period = 30 if file == "google.txt" else 60  # its format has no other
     argv = [*require("oathtool"), "--totp=sha256", "-d8", f"-s{period}", "--now=@1700000000", RAW.hex()]
     code = subprocess.run(argv, capture_output=True, text=True, check=True, timeout=60).stdout.strip()
@@ -111,7 +111,7 @@ def test_utf_16_url_list_is_read_and_trashed_accounts_are_excluded() -> None:
     assert stays == {"trash.Shop.otp": "in the trash", "Shop.otp": ""}
 
 
-def test_missing_qr_codes_are_reported() -> None:
+def test_google_authenticator_export_with_missing_qr_codes_gets_a_warning() -> None:
     first, second = _google(b"\x18\x02\x20\x00"), _google(b"\x18\x02\x20\x01")
     assert _read(first.encode(), "a")[0].remarks == ("the file has only 1 of this export's 2 QR codes",)
     assert [found.remarks for found in _read(f"{first}\n{second}".encode(), "a")] == [(), ()]

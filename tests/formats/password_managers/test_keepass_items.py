@@ -103,14 +103,18 @@ def test_a_password_is_what_keepassxc_shows(title: str, database: Path, found_va
 
 
 @pytest.mark.parametrize("title", UNRESOLVED)
-def test_a_password_without_a_fixed_value_is_skipped(title: str, found_values: dict[str, FoundValue]) -> None:
+def test_keepass_password_with_an_unresolvable_placeholder_is_excluded_with_a_reason(
+    title: str, found_values: dict[str, FoundValue]
+) -> None:
     judgement = judge_found_value(found_values[f"{title}.Password"])
     assert judgement.must_stay
     assert UNRESOLVED[title][1] in judgement.exclusion_reason
 
 
 @pytest.mark.parametrize("title", SEEDS)
-def test_a_seed_gives_keepassxc_s_code(title: str, database: Path, found_values: dict[str, FoundValue]) -> None:
+def test_totp_seed_from_a_keepassxc_database_gives_the_same_code_as_keepassxc_cli(
+    title: str, database: Path, found_values: dict[str, FoundValue]
+) -> None:
     codes = Totp.parse((found_values.get(f"{title}.otp") or found_values[f'{title}."TOTP Seed"']).value)
     before = time.time()
     shown = _run_cli("show", "-q", "--totp", database, title).strip()
@@ -118,7 +122,9 @@ def test_a_seed_gives_keepassxc_s_code(title: str, database: Path, found_values:
 
 
 @pytest.mark.parametrize("suffix", NATIVE)
-def test_a_seed_of_keepass_2_gives_oathtool_s_code(suffix: str, found_values: dict[str, FoundValue]) -> None:
+def test_totp_seed_in_keepass_2_fields_gives_the_same_code_as_oathtool(
+    suffix: str, found_values: dict[str, FoundValue]
+) -> None:
     argv = [*require("oathtool"), "--totp=sha256", "-d8", "-s60", "--now=@1700000000", RAW.hex()]
     code = subprocess.run(argv, capture_output=True, text=True, check=True, timeout=60).stdout.strip()
     assert Totp.parse(found_values[f"native{suffix}.TimeOtp-Secret{suffix}"].value).code_at(1_700_000_000) == code

@@ -65,7 +65,9 @@ def test_keepass_entries_are_read_and_recycle_bin_and_history_are_excluded(datab
 
 @pytest.mark.long
 @pytest.mark.parametrize("password", ["wrong", None])
-def test_a_wrong_password_is_its_own_error(database: bytes, password: str | None) -> None:
+def test_keepass_unlock_raises_authentication_error_for_a_wrong_or_missing_password(
+    database: bytes, password: str | None
+) -> None:
     with pytest.raises(AuthenticationError):
         keepass.unlock(database, "any.kdbx", password)
 

@@ -107,7 +107,7 @@ def test_csv_exports_yield_the_expected_secrets(text: str, expected: dict[str, s
     assert _read_values(text) == expected
 
 
-def test_a_password_is_not_taken_for_a_header() -> None:
+def test_csv_without_a_header_row_is_rejected_even_if_a_cell_contains_the_word_password() -> None:
     with pytest.raises(CorruptError, match="no header row"):
         _read_values("github,bob,MyPassword\n")
 
@@ -181,7 +181,7 @@ def _migrate(command: CommandLine, *rows: str) -> tuple[int, list[str]]:
 
 
 @pytest.mark.long
-def test_a_later_export_adds_only_its_new_accounts(command: CommandLine) -> None:
+def test_migrating_a_newer_export_adds_new_accounts_without_renaming_existing_ones(command: CommandLine) -> None:
     alice, bob, carol = (f"mail,,{user},pw-of-{user}" for user in ("alice", "bob", "carol"))
     assert _migrate(command, alice) == (0, ["mail.password"])
     assert _migrate(command, bob, alice) == (0, ["mail.bob.password", "mail.password"])
@@ -190,7 +190,7 @@ def test_a_later_export_adds_only_its_new_accounts(command: CommandLine) -> None
 
 
 @pytest.mark.long
-def test_numbered_entries_of_an_earlier_release_are_kept(command: CommandLine) -> None:
+def test_migrate_reuses_the_numbered_secret_names_that_an_earlier_release_created(command: CommandLine) -> None:
     alice, bob, carol = (f"mail,,{user},pw-of-{user}" for user in ("alice", "bob", "carol"))
     numbered = ["mail[0].password", "mail[1].password"]
     for name, value in zip(numbered, (b"pw-of-alice", b"pw-of-bob"), strict=True):

@@ -28,12 +28,14 @@ _TEXT = """\
         (("a", "b", "c"), 2, '"a": {\n', '"a": {\n        "b": {\n            "c": 2\n        },\n'),
     ],
 )
-def test_a_value_is_set(newline: str, path: tuple[str | int, ...], value: object, old: str, new: str) -> None:
+def test_set_value_changes_only_the_text_of_the_target_value(
+    newline: str, path: tuple[str | int, ...], value: object, old: str, new: str
+) -> None:
     assert set_value(_TEXT.replace("\n", newline), path, value) == _TEXT.replace(old, new).replace("\n", newline)
 
 
 @pytest.mark.parametrize("text", ["{}", "{ }\n", "{ // note\n}", "{/* a */}", '{"b":1}', '{"a":1,"a":{"z":0}}'])
-def test_a_member_is_inserted_into_any_object(text: str) -> None:
+def test_set_value_inserts_a_nested_key_into_empty_commented_or_duplicate_key_objects(text: str) -> None:
     before = load_json(text)
     assert load_json(set_value(text, ("a", "k"), [1])) == {**before, "a": {**before.get("a", {}), "k": [1]}}
 
@@ -47,17 +49,17 @@ def test_a_member_is_inserted_into_any_object(text: str) -> None:
         ('{"a":1 /*,*/,"b":2,"a":3}', ("a",), '{/*,*/"b":2}'),
     ],
 )
-def test_a_value_is_deleted_with_its_comma(text: str, path: tuple[str | int, ...], left: str) -> None:
+def test_delete_value_removes_the_value_and_its_comma(text: str, path: tuple[str | int, ...], left: str) -> None:
     assert delete_value(text, path) == left
 
 
 @pytest.mark.parametrize("path", [("url", "x"), ("a", "args", 2), ("a", 0), ("new", 0)])
-def test_a_path_that_does_not_fit_is_rejected(path: tuple[str | int, ...]) -> None:
+def test_set_value_and_delete_value_raise_lookup_error_for_an_invalid_json_path(path: tuple[str | int, ...]) -> None:
     with pytest.raises(LookupError):
         set_value(_TEXT, path, 1)
     with pytest.raises(LookupError):
         delete_value(_TEXT, path)
 
 
-def test_a_comment_after_the_brace_stays_there() -> None:
+def test_set_value_inserts_a_key_below_a_comment_that_follows_the_opening_brace() -> None:
     assert set_value('{ // mine\n  "a": 1\n}', ("b",), 2) == '{ // mine\n  "b": 2,\n  "a": 1\n}'

@@ -86,7 +86,7 @@ def test_lines_that_the_client_would_ignore_or_misread_are_rejected(name: str, t
         by_name(name).read(text.encode(), "file", {})
 
 
-def test_files_of_other_names_are_recognized() -> None:
+def test_pgpass_format_is_detected_from_content_under_a_nonstandard_file_name() -> None:
     from factorywager.formats.recognition import detect_format
 
     raw = (Path(__file__).parent.with_name("samples") / "pgpass-1").read_bytes()

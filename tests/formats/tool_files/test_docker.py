@@ -97,7 +97,9 @@ DECODED = {
 
 
 @pytest.mark.parametrize(("auth", "password"), DECODED.values(), ids=DECODED)
-def test_the_password_is_what_docker_sends(docker: Docker, auth: str, password: str) -> None:
+def test_password_parsed_from_docker_config_matches_what_docker_sends_to_the_registry(
+    docker: Docker, auth: str, password: str
+) -> None:
     raw, key = configuration(docker, auth)
     assert docker.account(raw) == sent(password)
     found = {found.key: found for found in by_name("docker").read(raw, "config.json", {})}

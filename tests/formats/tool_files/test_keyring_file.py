@@ -17,7 +17,9 @@ FILE = "keyring_pass.cfg"
 TEXT = (SAMPLES / "keyring-1").read_text()  # as keyrings.alt 5 writes it
 
 
-def test_each_password_goes_to_its_service(command: CommandLine) -> None:
+def test_migrate_of_a_multi_service_keyring_file_moves_only_the_selected_services_passwords(
+    command: CommandLine,
+) -> None:
     file = command.directory / FILE
     file.write_text(TEXT)
     refused = command("migrate", "--secrets", FILE)
@@ -42,13 +44,13 @@ def test_each_password_goes_to_its_service(command: CommandLine) -> None:
     assert file.read_text() == TEXT
 
 
-def test_a_file_with_one_service_needs_no_option(command: CommandLine) -> None:
+def test_migrate_of_a_single_service_keyring_file_needs_no_service_option(command: CommandLine) -> None:
     (command.directory / FILE).write_text(TEXT.partition("[com_2Eb]")[0])
     assert command("migrate", "--secrets", FILE).status == 0
     assert command("get", "-n", "--service", "com.a", "bob").out == b"bobpw-991xyz"
 
 
-def test_the_encrypted_file_is_refused() -> None:
+def test_encrypted_python_keyring_file_is_rejected_with_a_hint_to_use_keyring_get() -> None:
     sealed = base64.b64encode(b'{"salt": "x", "IV": "y", "password_encrypted": "z"}').decode()
     raw = f"[com_2Ea]\nbob = \n\t{sealed}\n".encode()
     with pytest.raises(CorruptError, match="encrypted") as caught:

@@ -50,7 +50,9 @@ def test_real_program_reads_the_rewritten_values(program: Program, place: Place)
 
 @pytest.mark.long
 @pytest.mark.parametrize("program", PROGRAMS.values(), ids=PROGRAMS)
-def test_the_program_still_reads_the_rest_of_the_file(program: Program, place: Place) -> None:
+def test_real_program_reads_the_remaining_secrets_unchanged_after_one_is_rewritten(
+    program: Program, place: Place
+) -> None:
     """One secret after the other goes; what the program reads for the others is what it read before."""
     raw = program.sample.replace("{port}", str(place.registry.port)).encode()
     secrets = program.read(place, raw)

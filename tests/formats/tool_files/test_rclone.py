@@ -12,7 +12,7 @@ from harness.command_line import CommandLine
 
 # `rclone obscure potato`, with the random beginnings of rclone's own tests
 @pytest.mark.parametrize("written", ["YWFhYWFhYWFhYWFhYWFhYXMaGgIlEQ", "YmJiYmJiYmJiYmJiYmJiYp3gcEWbAw"])
-def test_a_password_is_what_rclone_sends(written: str) -> None:
+def test_rclone_obscured_value_is_decoded_only_in_password_fields(written: str) -> None:
     raw = f"[dav]\ntype = webdav\npass = {written}\n[x]\ntype = drive\nsecret = {written}\n".encode()
     found_values = detect_format(raw, "rclone.conf").read(raw, "rclone.conf", {})
     assert {found.key: found.value for found in found_values if judge_found_value(found).suspicion} == {
