@@ -29,7 +29,7 @@ def _begun(command: CommandLine, text: str) -> CommandLine:
     return command
 
 
-def test_setup_asks_for_what_a_groups_rule_demands(command: CommandLine) -> None:
+def test_setup_prompts_for_the_secrets_of_an_exactly_one_group_until_one_is_set(command: CommandLine) -> None:
     _begun(command, _GROUP)
     done = command("check")
     assert done.status == 3
@@ -50,7 +50,7 @@ def test_setup_asks_for_what_a_groups_rule_demands(command: CommandLine) -> None
     }
 
 
-def test_a_prompted_value_is_missing_for_run_but_not_for_check(command: CommandLine) -> None:
+def test_prompted_secret_passes_check_but_fails_run_without_a_terminal(command: CommandLine) -> None:
     _begun(command, _GROUP.partition("[groups]")[0].replace("[secrets.TOKEN]\n[secrets.KEY]\n", ""))
     assert command("check").status == 0
     done = command("run", "--", "true")

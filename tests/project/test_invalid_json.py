@@ -29,6 +29,6 @@ def test_a_truncated_cache_of_the_manifest_is_ignored(command, tmp_path):
         ('{"scripts": {"start": "NODE_ENV=production a', set()),
     ],
 )
-def test_scripts_are_read_from_any_package_json_that_runs(tmp_path, text, modes):
+def test_find_modes_reads_the_scripts_of_a_package_json_that_is_not_strict_json(tmp_path, text, modes):
     (tmp_path / "package.json").write_text(text)
     assert find_modes(["bun", "run", "start"], {}, str(tmp_path)) == modes

@@ -263,7 +263,7 @@ def _read_until(stream: IO[str] | None, text: str) -> None:
         seen += character
 
 
-def test_the_node_debugger_attaches(reader: CommandLine) -> None:
+def test_node_debugger_attaches_to_an_app_started_as_documented_and_sees_its_secret(reader: CommandLine) -> None:
     (reader.directory / "app.js").write_text("console.log('started')")
     with _start_debuggee(reader, 9229) as (app, port):
         _read_until(app.stdout, "Debugger listening")
@@ -284,7 +284,7 @@ def _try_to_connect(port: int) -> socket.socket | None:
         return None
 
 
-def test_debugpy_attaches(reader: CommandLine) -> None:
+def test_debugpy_attaches_to_an_app_started_as_documented_and_the_app_gets_its_secret(reader: CommandLine) -> None:
     (reader.directory / "app.py").write_text("import os\nprint('key:', os.environ['API_KEY'], flush=True)\n")
     pytest.importorskip("debugpy")
     with (

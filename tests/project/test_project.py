@@ -71,7 +71,7 @@ def test_a_file_above_the_repository_is_never_read(repository: Path) -> None:
     assert _names(repository) == ["A"]
 
 
-def test_a_file_that_says_root_ends_the_search(repository: Path) -> None:
+def test_manifest_with_root_true_does_not_inherit_from_parent_folders(repository: Path) -> None:
     _write(repository / "factorywager.toml", _HEAD + "[secrets.A]\n")
     _write(repository / "own/factorywager.toml", '[project]\nname = "own"\nroot = true\n[secrets.B]\n')
     assert _names(repository / "own") == ["B"]
@@ -84,7 +84,7 @@ def test_outside_a_repository_only_the_nearest_manifest_is_read(home: Path) -> N
     assert _names(home / "a/b/c") == ["B"]
 
 
-def test_profiles_have_files_of_their_own_and_local_files_win(repository: Path) -> None:
+def test_profile_manifest_overrides_the_main_one_and_the_local_manifest_overrides_both(repository: Path) -> None:
     _write(
         repository / "factorywager.toml", _HEAD + '[profiles.dev]\ninherits = ["default"]\n[secrets.A]\ndefault = "0"\n'
     )
@@ -138,7 +138,7 @@ def test_extends_accepts_a_sibling_folder_but_not_one_outside_the_repository(rep
     assert str(caught.value).count("which is outside") == 1
 
 
-def test_a_path_is_in_the_directory_of_the_file_that_names_it(repository: Path, home: Path) -> None:
+def test_file_source_path_is_relative_to_the_manifest_that_declares_it(repository: Path, home: Path) -> None:
     _write(repository / "factorywager.toml", _HEAD + "[secrets.A]\n")
     source = '[sources.mine]\nkind = "file"\npath = "mine.env"\n[defaults]\nchain = ["mine"]\n'
     _write(repository / "api/factorywager.toml", source)
@@ -173,7 +173,7 @@ def test_subprojects_share_the_root_s_entries_but_not_each_other_s(repository: P
     assert resolve("SHARED", directory=repository / "web", secrets=store) == "of all"
 
 
-def test_a_profile_file_replaces_the_service(repository: Path) -> None:
+def test_profile_manifest_can_override_the_project_s_service_name(repository: Path) -> None:
     _write(repository / "factorywager.toml", _HEAD + "[profiles.dev]\n[secrets.A]\n")
     _write(repository / "factorywager.dev.toml", '[project]\nservice = "org.p"\n')
     manifest = _load(repository, "dev").manifest
@@ -223,7 +223,7 @@ def test_a_file_that_others_own_or_may_write_is_refused_in_a_shared_folder(repos
         _load(repository)
 
 
-def test_a_users_own_file_gives_sources_to_every_project(repository: Path, home: Path) -> None:
+def test_user_level_manifest_sets_the_default_source_chain_of_a_project(repository: Path, home: Path) -> None:
     _write(home / "config/factorywager/factorywager.toml", '[defaults]\nchain = ["env"]\n')
     _write(repository / "factorywager.toml", _HEAD + "[secrets.A]\n")
     environment = {"XDG_CONFIG_HOME": str(home / "config")}

@@ -45,7 +45,9 @@ _GOOD = {
 }
 
 
-def test_converted_values_are_as_the_schema_says(tmp_path: Path, own_environment: None) -> None:
+def test_values_schema_accepts_correctly_converted_values_and_rejects_wrong_ones(
+    tmp_path: Path, own_environment: None
+) -> None:
     (tmp_path / "factorywager.toml").write_text(_FILE)
     manifest = load_project(str(tmp_path), (), {}, "1.4.0").manifest
     schema = build_values_schema(manifest)

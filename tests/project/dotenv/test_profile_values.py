@@ -93,7 +93,7 @@ def test_run_warns_if_a_profile_s_stored_value_may_not_reach_the_app(
         ({**COMMENT, ".env.test": "PORT=80", "web/.env": "PORT=80"}, "production", True, False),
     ],
 )
-def test_a_profile_s_missing_file_is_reported_if_other_settings_apply(
+def test_selected_profile_s_missing_dotenv_file_is_reported_if_another_file_has_settings(
     shop: Checkout, files: Files, profile: str, missing: bool, is_named: bool
 ) -> None:
     shop.add({**files, ".env.production": "KEY=live # comment"})
@@ -104,7 +104,9 @@ def test_a_profile_s_missing_file_is_reported_if_other_settings_apply(
 
 
 @pytest.mark.parametrize("needs_reason", [False, True])
-def test_the_file_of_a_profile_that_needs_a_reason_is_skipped(shop: Checkout, needs_reason: bool) -> None:
+def test_run_skips_env_production_if_its_profile_requires_a_reason_and_none_is_given(
+    shop: Checkout, needs_reason: bool
+) -> None:
     shop.add({**REFERENCE, ".env.production": "KEY=live # reference"}, NEXT)
     manifest = shop.root / "factorywager.toml"
     if needs_reason:
@@ -114,7 +116,7 @@ def test_the_file_of_a_profile_that_needs_a_reason_is_skipped(shop: Checkout, ne
     assert ("--reason" in str(delivered.messages)) == needs_reason
 
 
-def test_an_apps_typed_value_is_left_to_its_file_in_a_profile(shop: Checkout) -> None:
+def test_run_with_a_profile_at_the_root_does_not_export_an_app_s_plaintext_dotenv_value(shop: Checkout) -> None:
     shop.add({".env": "A=a # comment"}, PYTHON, members=["web"], toml=PRODUCTION)
     shop.add({".env": "KEY=typed"}, PYTHON, folder="web", declare={"KEY": ""}, toml=PRODUCTION)
     assert shop.deliver("app", profiles="production").variables == {"A": "a"}
@@ -124,6 +126,8 @@ def test_an_apps_typed_value_is_left_to_its_file_in_a_profile(shop: Checkout) ->
     ("makefile", "message"),
     [("include .env", "warning: make takes PORT"), ("include .env .env.production", "note: *only if it loads")],
 )
-def test_make_does_not_load_the_file_that_next_chooses(shop: Checkout, makefile: str, message: str) -> None:
+def test_run_with_a_profile_warns_if_the_makefile_does_not_include_the_profile_s_dotenv_file(
+    shop: Checkout, makefile: str, message: str
+) -> None:
     shop.add({".env": "PORT=80", ".env.production": "PORT=81", "Makefile": makefile}, f"{NEXT} make", toml=PRODUCTION)
     shop.deliver("make", profiles="production").assert_messages(message)

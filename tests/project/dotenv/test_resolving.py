@@ -50,7 +50,7 @@ def _reveal(outcome: ValueOutcome) -> str | None:
         ("A=a # comment\nB=${A}b\nKEY=${B}c", "abc", "abc"),
     ],
 )
-def test_a_program_follows_the_file_and_get_follows_the_store(
+def test_dotenv_edits_override_the_stored_secret_for_run_but_not_for_get(
     shop: Checkout, text: str, for_program: str | None, for_get: str | None
 ) -> None:
     shop.add({".env": text}, declare={"KEY": ""})
@@ -67,14 +67,16 @@ def test_a_program_follows_the_file_and_get_follows_the_store(
         ({".env": "KEY=dev # deleted"}, "dotenv-override", "mine"),
     ],
 )
-def test_the_shell_wins_unless_the_loader_preferred_the_file(
+def test_shell_variable_overrides_the_stored_secret_unless_the_loader_is_in_override_mode(
     shop: Checkout, files: Files, loader: str, expected: str
 ) -> None:
     shop.add(files, loader)
     assert _reveal(_resolve(shop, {"KEY": "mine"}, callers_first=True)) == expected
 
 
-def test_the_search_for_other_files_ends_at_the_repository(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_parent_folder_s_dotenv_files_are_considered_only_inside_a_git_repository(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch
+) -> None:
     shop.add(REFERENCE, PYTHON, folder="web")
     shop.write(TEST_FILE)
     monkeypatch.chdir("web")
@@ -83,7 +85,7 @@ def test_the_search_for_other_files_ends_at_the_repository(shop: Checkout, monke
     assert shop.deliver().variables["KEY"] == "dev"
 
 
-def test_the_shell_wins_over_a_typed_value(shop: Checkout) -> None:
+def test_shell_variable_overrides_a_plaintext_dotenv_value(shop: Checkout) -> None:
     shop.add({".env": "KEY=typed"}, declare={"KEY": ""})
     assert _reveal(_resolve(shop, {"KEY": "mine"}, files_first=True)) == "mine"
 
@@ -96,7 +98,7 @@ def test_an_unexpanded_reference_in_the_shell_resolves_to_the_stored_value(
     assert _reveal(_resolve(shop, {"KEY": value.replace("%s", shop.find_variable(".env:KEY"))})) == expected
 
 
-def test_a_value_that_is_passed_as_a_file_ignores_its_line(shop: Checkout) -> None:
+def test_secret_delivered_as_a_file_ignores_its_dotenv_line_and_the_shell_variable(shop: Checkout) -> None:
     shop.add({".env": "KEY=dev # deleted\nKEY=typed"}, declare={"KEY": "as = { file = 'key.pem' }"})
     assert _reveal(_resolve(shop, {"KEY": "mine"}, callers_first=True, files_first=True)) == "dev"
 
@@ -111,7 +113,7 @@ def test_a_value_that_is_passed_as_a_file_ignores_its_line(shop: Checkout) -> No
         ("KEY=typed", {}, True, False),
     ],
 )
-def test_values_of_the_shell_and_the_file_do_not_count_as_stored(
+def test_is_stored_is_false_for_a_value_from_the_shell_or_a_dotenv_file(
     shop: Checkout, text: str, environment: Files, callers_first: bool, is_stored: bool
 ) -> None:
     shop.add({".env": text}, declare={"KEY": ""})
@@ -131,7 +133,7 @@ def test_values_of_the_shell_and_the_file_do_not_count_as_stored(
         ({".env": "KEY=a # shadowed comment", ".env.local": "KEY= # disabled"}, True, "out in .env.local:3"),
     ],
 )
-def test_a_variable_is_optional_if_the_file_does_without_it(
+def test_missing_secret_is_optional_if_its_dotenv_line_is_empty_or_commented_out(
     shop: Checkout, files: Files, is_set_up: bool, reason: str | None
 ) -> None:
     shop.add(files, declare={"KEY": ""}, is_set_up=is_set_up)
@@ -154,7 +156,7 @@ def test_an_empty_line_switches_off_even_a_required_variable(shop: Checkout) -> 
         ({".env": "A=a\nKEY=${A}"}, ("a", ".env")),
     ],
 )
-def test_a_value_that_is_left_to_the_loader_has_its_file_as_source(
+def test_predict_run_names_the_dotenv_file_as_the_source_of_a_value_that_the_loader_sets(
     shop: Checkout, files: Files, expected: tuple[str | None, str]
 ) -> None:
     shop.add(files, NEXT, declare={"KEY": ""})
@@ -178,7 +180,7 @@ _PROFILES = f'{PRODUCTION}[profiles.eu]\ninherits = ["production"]'
         ({**COMMENT, ".env.production": "KEY=typed"}, "shop/eu", "stored"),
     ],
 )
-def test_an_entry_of_a_profile_overrides_the_lines_of_weaker_ones(
+def test_profile_s_stored_secret_overrides_the_dotenv_lines_of_inherited_profiles(
     shop: Checkout, files: Files, service: str, expected: str | None
 ) -> None:
     shop.add(files, declare={"KEY": ""}, toml=_PROFILES)
@@ -195,7 +197,7 @@ def test_an_entry_of_a_profile_overrides_the_lines_of_weaker_ones(
         ({".env": "KEY=typed"}, "shop/key", "stored"),
     ],
 )
-def test_get_prefers_the_line_of_a_profile_to_an_inherited_entry(
+def test_get_prefers_a_profile_s_dotenv_value_to_an_inherited_stored_secret(
     shop: Checkout, files: Files, entry: str, expected: str
 ) -> None:
     shop.add(files, declare={"KEY": ""}, toml=PRODUCTION)
@@ -224,7 +226,7 @@ def test_a_failing_store_does_not_give_a_profile_development_values(
         assert shop.deliver(profiles=profiles).variables == {"KEY": "typed"}
 
 
-def test_tests_with_their_own_value_start_although_the_store_fails(shop: Checkout) -> None:
+def test_run_starts_pytest_despite_an_unreachable_store_if_env_test_has_the_value(shop: Checkout) -> None:
     shop.add(COMMENT | TEST_FILE)
     shop.operations = Operations(_UnreachableStore())
     assert shop.deliver("pytest").variables == {}
@@ -232,7 +234,7 @@ def test_tests_with_their_own_value_start_although_the_store_fails(shop: Checkou
         shop.deliver("./app")
 
 
-def test_a_locked_secret_is_an_error_although_tests_have_a_value(shop: Checkout) -> None:
+def test_run_of_pytest_fails_on_a_locked_secret_even_if_env_test_has_a_value(shop: Checkout) -> None:
     shop.add({".env": "KEY= # comment", **TEST_FILE})
     store = VaultStore(os.environ["FACTORYWAGER_HOME"])
     protect(store, "shop", "key", "made-up")
@@ -262,7 +264,7 @@ def test_a_stored_template_is_filled_in_from_its_parts(
     assert _reveal(_resolve(shop, environment, callers_first=callers_first)) == expected
 
 
-def test_other_stored_values_are_never_expanded(shop: Checkout) -> None:
+def test_stored_value_is_expanded_only_once_and_only_if_declared_with_expand(shop: Checkout) -> None:
     shop.add({".env": "HOST=db\nA=${HOST} # comment\nKEY=${A}/shop # comment"}, declare={"KEY": "expand = true"})
     assert shop.deliver().variables == {"HOST": "db", "A": "${HOST}", "KEY": "${HOST}/shop"}
 
@@ -274,12 +276,12 @@ def test_a_template_with_a_missing_part_is_invalid(shop: Checkout) -> None:
     assert outcome.value is None
 
 
-def test_a_line_that_uses_a_composed_variable_is_left_to_the_loader(shop: Checkout) -> None:
+def test_resolver_returns_no_value_for_a_dotenv_line_that_uses_a_composed_variable(shop: Checkout) -> None:
     shop.add({".env": "A=a # comment\nKEY=${B}/shop"}, declare={"KEY": "", "B": "compose = '${A}'"})
     assert _resolve(shop, files_first=True).value is None  # the loader builds it
 
 
-def test_the_template_and_its_parts_are_wiped(shop: Checkout) -> None:
+def test_expanding_a_stored_template_wipes_the_template_and_its_inputs_from_memory(shop: Checkout) -> None:
     shop.add({".env": "A= # comment\nKEY= # comment"}, declare={"KEY": "expand = true"})
     resolver = shop.open()
     declarations = resolver.manifest.declarations
@@ -298,7 +300,7 @@ def test_the_template_and_its_parts_are_wiped(shop: Checkout) -> None:
             secret.reveal()
 
 
-def test_a_locked_part_does_not_count_as_unset(shop: Checkout) -> None:
+def test_locked_secret_in_a_template_does_not_fall_back_to_the_template_s_default(shop: Checkout) -> None:
     store = VaultStore(os.environ["FACTORYWAGER_HOME"])
     protect(store, "shop", "password", "made-up")
     text = "PASSWORD= # comment\nURL=${PASSWORD:-none}@db # comment\nKEY=${URL}/shop\nHOST=db"
@@ -311,7 +313,7 @@ def test_a_locked_part_does_not_count_as_unset(shop: Checkout) -> None:
     assert _reveal(outcomes["HOST"]) == "db"
 
 
-def test_an_unreadable_part_does_not_count_as_unset(shop: Checkout) -> None:
+def test_unreachable_secret_in_a_dotenv_line_fails_instead_of_using_the_line_s_default(shop: Checkout) -> None:
     shop.add({".env": "A=a # comment\nKEY=${A:-none}/shop"}, declare={"KEY": ""})
     shop.operations = Operations(_UnreachableStore())
     outcome = _resolve(shop, files_first=True)

@@ -62,7 +62,7 @@ def test_a_profile_overrides_declarations_and_inherits_from_other_profiles() -> 
     assert _manifest(EXAMPLE, named=("dev", "test")).services == ["shop-api/test", "shop-api/dev", "shop-api"]
 
 
-def test_a_profile_without_settings_has_only_its_own_service_and_can_require_a_secret() -> None:
+def test_empty_profile_table_inherits_no_service_and_can_be_named_in_required() -> None:
     alone = _manifest(
         '[project]\nname = "p"\n[profiles]\nprod = {}\n[secrets.A]\nrequired = ["prod"]\n', named=("prod",)
     )
@@ -70,7 +70,7 @@ def test_a_profile_without_settings_has_only_its_own_service_and_can_require_a_s
     assert alone.declarations["A"].required is True
 
 
-def test_each_delivery_level_gets_the_right_secrets() -> None:
+def test_allows_delivery_follows_each_secret_s_deliver_key() -> None:
     manifest = _manifest(
         '[project]\nname = "p"\n'
         + "".join(f'[secrets.{d.upper()}]\ndeliver = "{d}"\n' for d in ("shell", "run", "broker", "get", "never"))
@@ -87,7 +87,7 @@ def test_each_delivery_level_gets_the_right_secrets() -> None:
     }
 
 
-def test_a_later_file_wins_key_by_key_and_a_table_replaces() -> None:
+def test_merging_manifests_overrides_key_by_key_but_replaces_an_inline_table_whole() -> None:
     manifest = _manifest(
         ("root/factorywager.toml", "project", '[project]\nname = "p"\n[secrets.A]\nabout = "1"\ndefault = "1"\nas = { file = "f", mode = "0440" }\n[secrets.B]\n'),
         ("factorywager.toml", "project", '[secrets.A]\ndefault = "2"\nas = { file = "g" }\n[secrets.B]\nabsent = true\n'),
@@ -155,7 +155,7 @@ def test_a_local_manifest_can_change_sources_but_not_weaken_rules() -> None:
         assert "a local manifest" in problems[0].message
 
 
-def test_a_local_file_removes_what_is_optional() -> None:
+def test_local_manifest_can_remove_an_optional_secret_with_absent_true() -> None:
     base: tuple[str, LayerRole, str] = ("f.toml", "project", '[project]\nname = "p"\n[secrets.A]\nrequired = false\n')
     assert not _manifest(base, ("factorywager.local.toml", "local", "[secrets.A]\nabsent = true\n")).declarations
 
@@ -238,7 +238,7 @@ def test_a_manifest_that_requires_a_newer_version_is_rejected() -> None:
     ]
 
 
-def test_a_version_may_be_a_whole_number() -> None:
+def test_requires_key_accepts_a_version_without_a_minor_number() -> None:
     assert _problems('[project]\nname = "p"\nrequires = ">=1"\n') == []
 
 
@@ -278,7 +278,7 @@ def test_find_violated_groups_enforces_each_group_rule(rule: str, right: list[st
     assert manifest.find_violated_groups(["A"], visible=["A"]) == []
 
 
-def test_the_schema_accepts_the_example_and_refuses_what_the_check_refuses() -> None:
+def test_json_schema_accepts_the_example_manifest_and_rejects_invalid_ones() -> None:
     validator = jsonschema.Draft202012Validator(build_manifest_schema())
     validator.check_schema(build_manifest_schema())
     assert list(validator.iter_errors(tomllib.loads(EXAMPLE))) == []
@@ -355,6 +355,6 @@ def test_a_misspelled_attribute_of_a_declaration_is_an_error() -> None:
         _ = declaration.rotate_aftr
 
 
-def test_the_attributes_of_a_declaration_are_keys_of_the_grammar() -> None:
+def test_every_optional_attribute_of_declaration_is_a_valid_manifest_key() -> None:
     names = {name for name, value in vars(Declaration).items() if isinstance(value, _OptionalKey)}
     assert names - SECRET.keys() == set()

@@ -29,14 +29,14 @@ def test_the_documented_tables_match_the_manifest_grammar(request: pytest.Fixtur
 
 
 @pytest.mark.parametrize("issuer", LEASES)
-def test_the_leases_page_has_each_key_of_an_issuer(issuer: str) -> None:
+def test_leases_page_documents_every_manifest_key_of_each_lease_issuer(issuer: str) -> None:
     sections = PATH.with_name("leases.md").read_text().split("\n## ")
     (section,) = [each for each in sections if f"\n{issuer} = {{" in each]
     documented = {*re.findall(r"`(\w+)`", section), *re.findall(r"(\w+) = ", section)}
     assert set(LEASES[issuer]) <= documented
 
 
-def test_the_short_example_needs_one_secret(command: CommandLine) -> None:
+def test_documented_short_manifest_has_one_required_and_one_optional_secret(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(SHORT_EXAMPLE)
     assert _statuses(command) == {"STRIPE_KEY": "missing_required", "SENTRY_DSN": "missing_optional"}
 

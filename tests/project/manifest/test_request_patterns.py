@@ -18,7 +18,9 @@ from factorywager.project.manifest.requests import describe_as_rule, is_ambiguou
         ("aexample.test", 8443, False),
     ],
 )
-def test_a_wildcard_host_has_one_domain_and_one_port(host: str, port: int, expected: bool) -> None:
+def test_wildcard_host_rule_matches_only_subdomains_of_its_domain_on_its_port(
+    host: str, port: int, expected: bool
+) -> None:
     assert parse_request_rule("*.example.test:8443").matches_server(host, port) is expected
 
 
@@ -26,7 +28,7 @@ def test_a_wildcard_host_has_one_domain_and_one_port(host: str, port: int, expec
     ("allowed", "sent", "expected"),
     [("HEAD", "HEAD", True), ("HEAD", "GET", False), ("GET", "head", True), ("POST", "HEAD", False)],
 )
-def test_get_includes_head_but_not_the_reverse(allowed: str, sent: str, expected: bool) -> None:
+def test_rule_for_get_also_allows_head_requests_but_not_the_reverse(allowed: str, sent: str, expected: bool) -> None:
     assert parse_request_rule(f"{allowed} a.test").allows(sent, "a.test", 443, "/") is expected
 
 
@@ -43,7 +45,7 @@ def test_get_includes_head_but_not_the_reverse(allowed: str, sent: str, expected
         pytest.param("a.test/".ljust(500, "x"), id="500 characters"),
     ],
 )
-def test_a_rule_is_printed_as_it_was_written(text: str) -> None:
+def test_str_of_a_parsed_request_rule_equals_its_original_text(text: str) -> None:
     assert str(parse_request_rule(text)) == text
 
 
@@ -66,19 +68,19 @@ def test_an_invalid_rule_is_rejected(text: str, problem: str) -> None:
 
 
 @pytest.mark.parametrize("text", ["GET a.test", "a.test/", "a.test?key", "[::1]x", "[::2]"])
-def test_a_host_entry_has_only_a_name_and_a_port(text: str) -> None:
+def test_parse_host_rejects_anything_but_a_host_name_and_port(text: str) -> None:
     with pytest.raises(InvalidValueError):
         parse_host(text)
 
 
 @pytest.mark.parametrize("path", ["/a/%2E", "/a%5cb", "/a%25", "/a%00", "/a\\b", "/a//b", "/./a", "/a/..", "/..;/a"])
-def test_an_ambiguous_path_matches_only_a_rule_without_a_path(path: str) -> None:
+def test_url_path_with_dot_segments_or_odd_escapes_matches_only_a_rule_without_a_path(path: str) -> None:
     assert not parse_request_rule("a.test/**").allows("GET", "a.test", 443, path)
     assert parse_request_rule("a.test").allows("GET", "a.test", 443, path)
 
 
 @pytest.mark.parametrize("path", ["/.well-known/a", "/a..b", "/.../a", "/a%20b", "/a%2Fb", "/a/"])
-def test_ordinary_dots_and_escapes_are_not_ambiguous(path: str) -> None:
+def test_is_ambiguous_path_is_false_for_ordinary_dots_and_percent_escapes(path: str) -> None:
     assert not is_ambiguous_path(path)
 
 
@@ -93,12 +95,14 @@ def test_ordinary_dots_and_escapes_are_not_ambiguous(path: str) -> None:
         ("GET", 443, "/a**b/c#d/é f", "", "GET a.test/a*b/c*d/*f"),
     ],
 )
-def test_the_suggested_rule_is_the_narrowest(method: str, port: int, path: str, parameter: str, rule: str) -> None:
+def test_describe_as_rule_returns_the_narrowest_rule_that_allows_the_request(
+    method: str, port: int, path: str, parameter: str, rule: str
+) -> None:
     assert describe_as_rule(method, "a.test", port, path, parameter) == rule
     assert parse_request_rule(rule).allows(method, "a.test", port, path, parameter)
 
 
-def test_a_long_path_is_cut_after_the_last_segment_that_fits() -> None:
+def test_describe_as_rule_shortens_a_path_by_whole_segments_to_fit_500_characters() -> None:
     fits = "/a/".ljust(500 - len("GET a.test/**"), "x")
     assert describe_as_rule("GET", "a.test", 443, fits) == f"GET a.test{fits}"
     assert describe_as_rule("GET", "a.test", 443, f"{fits}/more") == f"GET a.test{fits}/**"
@@ -106,6 +110,6 @@ def test_a_long_path_is_cut_after_the_last_segment_that_fits() -> None:
     assert describe_as_rule("GET", "a.test", 443, "/" + "x" * 500) == "GET a.test/**"
 
 
-def test_a_parameter_that_fills_the_rule_leaves_no_path() -> None:
+def test_describe_as_rule_uses_a_wildcard_path_if_the_query_parameter_has_500_characters() -> None:
     parameter = "k" * 500
     assert describe_as_rule("GET", "a.test", 443, "/a/b", parameter) == f"GET a.test/**?{parameter}"

@@ -63,7 +63,9 @@ def test_the_agents_table_is_parsed(tmp_path: Path) -> None:
         ('[agents]\nfile = ["~/.agent"]\n', "6:1: unknown key 'file' in [agents]"),
     ],
 )
-def test_an_error_has_its_position(tmp_path: Path, text: str, problem: str) -> None:
+def test_invalid_requests_or_agents_value_is_reported_with_its_line_and_column(
+    tmp_path: Path, text: str, problem: str
+) -> None:
     with pytest.raises(ArgumentValueError) as caught:
         _project(tmp_path, text)
     assert f"factorywager.toml:{problem}" in str(caught.value)
@@ -110,7 +112,7 @@ _NEW = "POST b.test/x"
         ('[secrets.A]\r\nabout = "x"\r\n', f'[secrets.A]\r\nabout = "x"\r\nrequests = ["{_NEW}"]\r\n'),
     ],
 )
-def test_the_first_request_is_added_and_nothing_else_changes(before: str, after: str) -> None:
+def test_plan_request_rule_adds_a_requests_key_and_keeps_the_rest_of_the_manifest(before: str, after: str) -> None:
     change = ManifestFile("/p/factorywager.toml", (), before.encode()).plan_request_rule("A", _NEW)
     assert change.after.decode() == after
 
@@ -127,18 +129,18 @@ def test_the_first_request_is_added_and_nothing_else_changes(before: str, after:
     ],
 )
 @pytest.mark.parametrize("key", ["requests", "profile.prod.requests"])
-def test_another_request_is_added_to_the_list(before: str, after: str, key: str) -> None:
+def test_plan_request_rule_appends_to_an_existing_requests_list(before: str, after: str, key: str) -> None:
     file = ManifestFile("/p/factorywager.toml", (), f"[secrets.A]\n{key} = {before}\n".encode())
     at = f"2:{len(key) - len('requests') + 1}"
     assert file.plan_request_rule("A", _NEW, at).after.decode() == f"[secrets.A]\n{key} = {after}\n"
 
 
-def test_a_rule_is_added_to_a_declaration_of_one_line() -> None:
+def test_plan_request_rule_edits_a_secret_declared_as_an_inline_table() -> None:
     file = ManifestFile("/p/factorywager.toml", (), b"[secrets]\nA = {}\nB = {}\n")
     assert file.plan_request_rule("A", _NEW).after.decode() == f'[secrets]\nA = {{ requests = ["{_NEW}"] }}\nB = {{}}\n'
 
 
-def test_a_nested_inline_table_must_be_edited_by_hand() -> None:
+def test_plan_request_rule_raises_conflict_error_for_a_nested_inline_table() -> None:
     file = ManifestFile("/p/factorywager.toml", (), b"secrets = { A = { tags = [] } }\n")
     with pytest.raises(ConflictError, match="cannot edit the file automatically") as caught:
         file.plan_request_rule("A", _NEW)

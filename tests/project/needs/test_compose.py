@@ -208,7 +208,7 @@ def test_reported_columns_count_characters_not_bytes() -> None:
     assert [use[:3] for use in find_reads(text)] == [("ONE", 5, 15), ("ONE", 6, 8), ("TWO", 7, 23)]
 
 
-def test_an_invalid_file_is_reported(command: CommandLine) -> None:
+def test_init_and_check_report_an_invalid_compose_file_without_quoting_its_values(command: CommandLine) -> None:
     (command.directory / "compose.yaml").write_text(_WEB + "   environment: [made-up-Token-123]\n")
     (command.directory / "app.py").write_text("import os\nos.environ['ONE']\n")
     named = command("init", "--from", "compose.yaml")

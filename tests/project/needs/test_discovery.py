@@ -17,7 +17,7 @@ def _list_names(folder: Path) -> list[str]:
     return [os.path.basename(path) for path in _list_candidate_files(str(folder))]
 
 
-def test_manifests_come_before_examples_and_values(tmp_path: Path) -> None:
+def test_discovery_lists_env_schema_then_env_example_then_dotenv_files(tmp_path: Path) -> None:
     expected = [".env.schema", ".env.example", ".env", ".env.local", ".envrc"]
     for name in (*expected, ".env.bak", "notes.txt"):
         (tmp_path / name).touch()
@@ -25,13 +25,15 @@ def test_manifests_come_before_examples_and_values(tmp_path: Path) -> None:
 
 
 @pytest.mark.skipif(os.name == "nt", reason="creating a symlink needs a privilege")
-def test_a_symlink_is_not_read(tmp_path: Path) -> None:
+def test_discovery_skips_a_dotenv_file_that_is_a_symlink(tmp_path: Path) -> None:
     (tmp_path / ".env").touch()
     (tmp_path / ".env.local").symlink_to(".env")
     assert _list_names(tmp_path) == [".env"]
 
 
-def test_undeclared_and_unused_variables_are_found(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_compare_with_code_finds_undeclared_and_unused_variables(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.chdir(tmp_path)
     secrets = 'URL = { compose = "db://${PASSWORD}" }\nPASSWORD = {}\nOLD_KEY = {}\n'
     Path("factorywager.toml").write_text(f'[project]\nname = "shop"\n[secrets]\n{secrets}')

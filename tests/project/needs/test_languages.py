@@ -345,7 +345,7 @@ def test_the_readers_of_other_languages_find_each_variable_that_is_read(file: st
     assert _uses(file, text) == expected
 
 
-def test_a_notebooks_cells_have_the_lines_of_the_file() -> None:
+def test_variable_read_in_a_notebook_cell_is_reported_with_its_line_in_the_ipynb_file() -> None:
     cells = [
         {"cell_type": "markdown", "source": ["os.environ['PROSE']"]},
         {"cell_type": "code", "source": ["%pip install x\n", "import os\n", "os.environ['CELL']"]},

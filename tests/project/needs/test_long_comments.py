@@ -16,6 +16,6 @@ from factorywager.project.needs.env_reads.languages import find_reader
         ("a.rb", 'ENV["A"]; ENV.fetch'),
     ],
 )
-def test_a_read_before_a_long_comment_is_found(file: str, code: str) -> None:
+def test_source_scanner_finds_a_variable_before_a_very_long_comment_without_hanging(file: str, code: str) -> None:
     comment = ("#" if file == "a.rb" else "//") + "x" * 2000 + "\n"
     assert len(list(find_reader(file, "")(f"{code}\n{comment * 100}end\n"))) == 1

@@ -40,14 +40,14 @@ def _count_calls(action: Callable[[], object]) -> int:
 
 
 @pytest.mark.parametrize("order", [1, -1], ids=["inputs first", "inputs last"])
-def test_a_chain_resolves_in_linear_time(order: int) -> None:
+def test_chain_of_composed_variables_resolves_in_linear_time(order: int) -> None:
     small, large = (Shop(_make_chain(size, order=order)) for size in (50, 200))
     assert set(small.values().values()) == set(large.values().values()) == {"value"}
     assert _count_calls(large.outcomes) < 4.2 * _count_calls(small.outcomes)
 
 
 @pytest.mark.long
-def test_a_chain_may_be_longer_than_the_recursion_limit() -> None:
+def test_chain_of_composed_variables_may_be_longer_than_the_recursion_limit() -> None:
     size = sys.getrecursionlimit() + 100
     assert Shop(_make_chain(size, order=-1)).values(f"V{size}") == {f"V{size}": "value"}
 

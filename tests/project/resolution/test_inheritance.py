@@ -58,7 +58,7 @@ def _classify(inherited: InheritedEnvironment, name: str = "KEY") -> str:
         ({"store": "vault"}, "shop", {"store": "memory"}, REPLACED),
     ],
 )
-def test_outer_run_values_are_kept_in_the_project_until_another_profile_is_selected(
+def test_nested_run_replaces_outer_values_in_another_project_or_with_another_profile(
     projects, outer, folder, inner, expected
 ) -> None:
     enter_run(projects.open("shop", **outer), {"KEY": "outer", "OTHER": "outer"})
@@ -66,13 +66,13 @@ def test_outer_run_values_are_kept_in_the_project_until_another_profile_is_selec
     assert [_classify(inherited, name) for name in ("KEY", "OTHER")] == [expected, expected]
 
 
-def test_the_outer_profile_lasts_through_a_run_that_selects_none(projects: Repository) -> None:
+def test_outer_profile_s_value_is_kept_through_two_nested_runs_that_select_no_profile(projects: Repository) -> None:
     enter_run(projects.open("shop", "production"), {"KEY": "outer"})
     enter_run(projects.open("shop"), {"KEY": "outer"})
     assert _classify(projects.open("shop").inheritance) == OWN
 
 
-def test_keeping_an_outer_profile_s_value_does_not_keep_another_project_s_value(projects: Repository) -> None:
+def test_nested_run_keeps_its_project_s_outer_value_but_replaces_another_project_s(projects: Repository) -> None:
     enter_run(projects.open("shop", "production"), {"KEY": "shop's"})
     enter_run(projects.open("blog"), {"OTHER": "blog's"})
     inherited = projects.open("shop").inheritance
@@ -91,7 +91,9 @@ def test_keeping_an_outer_profile_s_value_does_not_keep_another_project_s_value(
         ("blog", {}, REPLACED),
     ],
 )
-def test_a_step_keeps_an_export_unless_it_selects_a_profile(projects: Repository, folder, inner, expected) -> None:
+def test_ci_step_keeps_an_earlier_step_s_export_unless_it_selects_a_profile(
+    projects: Repository, folder, inner, expected
+) -> None:
     earlier = projects.open("shop", "production", "vault")
     enter_run(earlier, {"KEY": "exported"}, step=describe_step(earlier.manifest, earlier.settings))
     assert _classify(projects.open(folder, **inner).inheritance) == expected
@@ -99,14 +101,18 @@ def test_a_step_keeps_an_export_unless_it_selects_a_profile(projects: Repository
 
 
 @pytest.mark.parametrize(("folder", "expected"), [("shop", OWN), ("blog", REPLACED)])
-def test_the_values_of_an_env_file_stay_within_their_project(projects: Repository, folder, expected) -> None:
+def test_nested_run_keeps_a_value_from_the_env_file_option_only_in_the_same_project(
+    projects: Repository, folder, expected
+) -> None:
     record = encode_delivery_record({b"KEY": b"given"}, {b"KEY": (KIND_EXPLICIT, "shop", "", 0)})
     os.environ.update({"KEY": "given", DELIVERED_VARIABLE: record[DELIVERED_VARIABLE.encode()].decode()})
     assert _classify(projects.open(folder, "test").inheritance) == expected
 
 
 @pytest.mark.parametrize(("profile", "expected"), [("", OWN), ("production", OWN), ("test", REPLACED)])
-def test_only_another_profile_replaces_what_a_loader_has_set(projects: Repository, profile, expected) -> None:
+def test_value_set_by_a_dotenv_loader_is_replaced_only_if_a_different_profile_is_selected(
+    projects: Repository, profile, expected
+) -> None:
     record = encode_delivery_record({b"KEY": b"loaded"}, {b"KEY": (KIND_EXPECTED, "", "production", 1)})
     os.environ.update({"KEY": "loaded", DELIVERED_VARIABLE: record[DELIVERED_VARIABLE.encode()].decode()})
     assert _classify(projects.open("shop", profile).inheritance) == expected
@@ -172,7 +178,9 @@ def test_a_value_expanded_by_a_loader_is_replaced_only_if_a_profile_is_selected(
 
 
 @pytest.mark.parametrize(("profile", "stays"), [("", True), ("production", False)])
-def test_a_step_that_selects_the_profile_again_replaces_a_loaded_value(projects: Repository, profile, stays) -> None:
+def test_ci_step_that_selects_a_profile_replaces_a_value_set_by_a_dotenv_loader(
+    projects: Repository, profile, stays
+) -> None:
     earlier = projects.open("shop", "production")
     step = describe_step(earlier.manifest, earlier.settings)
     record = encode_delivery_record({b"KEY": b"loaded"}, {b"KEY": (KIND_EXPECTED, "", step, 1)})
@@ -180,12 +188,12 @@ def test_a_step_that_selects_the_profile_again_replaces_a_loaded_value(projects:
     assert ("KEY" in projects.open("shop", profile).inheritance.caller_variables) == stays
 
 
-def test_a_value_from_outside_of_any_project_is_only_a_fallback(projects: Repository) -> None:
+def test_value_from_an_outer_run_without_a_project_is_only_a_fallback(projects: Repository) -> None:
     enter_run(None, {"KEY": "given"})
     assert _classify(projects.open("shop", "test").inheritance) == REUSABLE
 
 
-def test_an_app_shares_only_the_variables_that_it_inherits(repo: Repository) -> None:
+def test_nested_run_in_an_app_can_reuse_only_the_root_s_secrets_that_the_app_inherits(repo: Repository) -> None:
     repo.add("[secrets.KEY]\n[secrets.OTHER]")
     repo.add("[secrets.OTHER]\nown = true", None, "web", "shop.web")
     enter_run(repo.open(), {"KEY": "root's", "OTHER": "root's", "PORT": "3000"})
@@ -193,14 +201,14 @@ def test_an_app_shares_only_the_variables_that_it_inherits(repo: Repository) -> 
     assert [_classify(inherited, name) for name in ("KEY", "OTHER", "PORT")] == [REUSABLE, REPLACED, REPLACED]
 
 
-def test_one_projects_value_never_ends_up_in_another(projects: Repository) -> None:
+def test_nested_run_does_not_resolve_a_secret_from_another_project_s_outer_run(projects: Repository) -> None:
     enter_run(projects.open("shop"), {"KEY": "shop's"})
     assert reveal(projects.open("blog").resolve_for_program(["KEY"])) == {"KEY": "<missing_required>"}
     os.environ["KEY"] = "changed by the user"
     assert reveal(projects.open("blog").resolve_for_program(["KEY"])) == {"KEY": "changed by the user"}
 
 
-def test_only_variables_that_the_project_mentions_are_removed(repo: Repository) -> None:
+def test_list_replaced_returns_only_outer_variables_that_the_inner_project_also_defines(repo: Repository) -> None:
     repo.add("", None, "blog", "blog")
     repo.add(
         'members = ["web"]\n[secrets]\nKEY = {}\nCERT = { as = { file = "c", variable = "C_PATH" } }', None, "shop"
@@ -227,7 +235,7 @@ def test_the_delivery_record_omits_variables_that_the_caller_set_or_extended(pro
     assert origins["OTHER"][0] != KIND_SETTING
 
 
-def test_a_variable_that_was_unset_leaves_the_record(projects: Repository) -> None:
+def test_nested_run_drops_an_unset_variable_from_the_record_of_delivered_variables(projects: Repository) -> None:
     enter_run(projects.open("shop"), {"KEY": "shop's"})
     blog = projects.open("blog")
     del os.environ["KEY"]
@@ -262,7 +270,9 @@ def _load_with_hook(resolver: Resolver, values: dict[str, str], former: dict[str
         ({"my_key": "loaded"}, "shop", "loaded"),
     ],
 )
-def test_a_value_that_the_hook_replaced_returns_in_other_projects(projects, former, folder, expected) -> None:
+def test_user_s_value_that_the_shell_hook_replaced_applies_again_in_another_project(
+    projects, former, folder, expected
+) -> None:
     _load_with_hook(projects.open("shop"), {"my_key": "loaded"}, former)
     own = InheritedEnvironment(os.environ).caller_variables if folder is None else projects.open(folder).environment
     assert own.get("my_key") == expected
@@ -276,7 +286,7 @@ def test_a_variable_changed_after_the_hook_loaded_it_is_not_replaced(projects: R
     assert [_classify(inherited, name) for name in ("KEY", "OTHER", "NODE_OPTIONS")] == [REPLACED, OWN, OWN]
 
 
-def test_the_hooks_values_stay_replaceable_below_a_run(projects: Repository) -> None:
+def test_value_loaded_by_the_shell_hook_is_still_replaced_inside_a_nested_run(projects: Repository) -> None:
     _load_with_hook(projects.open("shop"), {"KEY": "loaded"}, {})
     enter_run(projects.open("blog"), {"OTHER": "blog's"})
     del os.environ[HOOK_STATE]
@@ -293,7 +303,9 @@ def test_every_variable_counts_as_the_caller_s_if_the_record_key_is_missing(
     assert InheritedEnvironment(os.environ).caller_variables == dict(os.environ)
 
 
-def test_windows_compares_names_in_any_case(repo: Repository, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_inherited_variable_names_are_compared_case_insensitively_on_windows(
+    repo: Repository, monkeypatch: pytest.MonkeyPatch
+) -> None:
     repo.add("[secrets.my_key]")
     _load_with_hook(repo.open(), {"MY_KEY": "loaded"}, {})
     os.environ["OTHER"] = "the user's"

@@ -34,7 +34,7 @@ def test_entries_are_read_by_name_if_listing_is_denied(repo: Repository, monkeyp
     assert _list_places(repo) == [("KEY", "store", True), ("KEY", "env", False)]
 
 
-def test_a_variable_that_is_not_forwarded_is_listed_from_the_environment(
+def test_inventory_lists_a_variable_under_env_if_the_forwarded_store_lacks_it(
     repo: Repository, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     repo.add("[secrets.KEY]\n[secrets.OTHER]")

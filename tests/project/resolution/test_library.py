@@ -127,7 +127,7 @@ def test_resolve_reads_from_the_secrets_object_that_is_passed(project: Path, cal
     secrets.delete("com.example.shop", "database-url")
 
 
-def test_a_reason_is_demanded_and_reaches_the_observers(
+def test_resolve_enforces_a_profile_s_required_reason_and_passes_it_to_observers(
     project: Path, call: Call, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     path = project / "factorywager.toml"
@@ -188,7 +188,7 @@ def test_load_replaces_the_callers_value_only_with_override(project: Path, call:
     assert os.environ["DATABASE_URL"] == _URL
 
 
-def test_load_follows_a_reference_that_another_reader_has_set(project: Path, call: Call) -> None:
+def test_load_resolves_an_fw_reference_that_is_already_in_os_environ(project: Path, call: Call) -> None:
     """Flask, editors and Pipenv set what a .env file has, and a program cannot use a reference."""
     os.environ["DATABASE_URL"] = "fw://com.example.shop/database-url"
     assert call("load") is True
@@ -201,7 +201,7 @@ def test_load_returns_false_without_a_project_like_load_dotenv(tmp_path: Path, c
     assert call("load", tmp_path) is load_dotenv(tmp_path / ".env") is False
 
 
-def test_load_sets_all_or_nothing(project: Path, call: Call) -> None:
+def test_load_sets_no_variable_if_a_required_secret_is_missing(project: Path, call: Call) -> None:
     with blocking.Secrets("vault") as vault:
         vault.delete("com.example.shop", "database-url")
     with pytest.raises(
@@ -216,7 +216,7 @@ def test_load_sets_all_or_nothing(project: Path, call: Call) -> None:
 
 @pytest.mark.skipif(sys.platform != "linux", reason="a file in memory is Linux's")
 @pytest.mark.parametrize("has_memfd", [True, False], ids=["usual", "conda-forge"])
-def test_load_delivers_files_in_memory(
+def test_load_sets_a_file_secret_s_variable_to_a_path_that_child_processes_can_read(
     project: Path, call: Call, has_memfd: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     if not has_memfd:
@@ -299,14 +299,14 @@ class ModelOfAnyType(Settings, BaseModel):
 
 
 @pytest.mark.parametrize("kind", [OfAnyType, ModelOfAnyType])
-def test_fields_may_be_of_the_standard_library_s_types(project: Path, kind: Any) -> None:
+def test_settings_load_converts_enum_decimal_tuple_uuid_and_timedelta_fields(project: Path, kind: Any) -> None:
     (project / "factorywager.toml").write_text(_OF_ANY_TYPE)
     config = kind.load()
     assert (config.color, config.rate, config.ports) == (Color.RED, Decimal("0.10"), (80, 443))
     assert (config.id, config.patience) == (UUID("12345678123456781234567812345678"), timedelta(seconds=90))
 
 
-def test_a_field_allows_what_its_annotation_says(project: Path) -> None:
+def test_settings_load_rejects_a_value_outside_a_field_s_enum_or_literal_choices(project: Path) -> None:
     (project / "factorywager.toml").write_text(_OF_ANY_TYPE.replace('default = "red"', 'default = "green"'))
     for annotation, says in (
         (Color, "cannot be converted to Color"),
@@ -494,7 +494,7 @@ def test_project_source_fills_a_class_as_pydantic_s_env_source_does(
     assert found.model_dump() == made().model_dump()
 
 
-def test_case_sensitive_settings_prefer_an_exact_match(project: Path) -> None:
+def test_project_source_prefers_the_exact_case_name_if_case_sensitive_is_set(project: Path) -> None:
     class Config(pydantic_settings.BaseSettings):
         model_config = pydantic_settings.SettingsConfigDict(case_sensitive=True)
         database_url: Secret
@@ -523,7 +523,7 @@ class _Database(BaseModel):
 
 @pytest.mark.parametrize("source", ["environment", "project"])
 @pytest.mark.filterwarnings("ignore:.*looks like a JSON document")
-def test_models_within_models_are_filled_as_from_the_environment(
+def test_project_source_fills_nested_pydantic_models_like_the_env_source(
     project: Path, monkeypatch: pytest.MonkeyPatch, source: str
 ) -> None:
     class Config(pydantic_settings.BaseSettings):

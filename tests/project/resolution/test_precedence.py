@@ -55,7 +55,7 @@ def test_shell_dotenv_line_and_store_follow_the_order_of_precedence(
     assert reveal(repo.open().resolve_all(**options)) == {"KEY": expected}
 
 
-def test_the_shell_wins_over_the_line_of_a_profile(repo: Repository) -> None:
+def test_shell_variable_overrides_a_profile_s_dotenv_value_for_run_and_scan(repo: Repository) -> None:
     repo.add(PROFILES + "[secrets.KEY]", {".env": STORED_LINE, ".env.production": "KEY=typed"})
     repo.set("shop/key", "stored")
     os.environ["KEY"] = "shell"
@@ -75,7 +75,7 @@ def test_an_empty_line_makes_a_variable_optional_only_in_resolve_for_program(rep
     assert reveal(repo.open().resolve_for_program(["KEY"])) == {"KEY": "<missing_optional>"}
 
 
-def test_a_program_gets_the_shells_value_only_on_request(repo: Repository) -> None:
+def test_resolve_for_program_prefers_the_shell_s_value_only_with_callers_first(repo: Repository) -> None:
     repo.add("[secrets.KEY]", {".env": STORED_LINE})
     repo.set("shop/key", "stored")
     os.environ["KEY"] = "shell"
@@ -83,7 +83,7 @@ def test_a_program_gets_the_shells_value_only_on_request(repo: Repository) -> No
     assert reveal(repo.open().resolve_for_program(["KEY"], callers_first=True)) == {"KEY": "shell"}
 
 
-def test_a_program_causes_no_prompt_or_new_value_unless_asked(repo: Repository) -> None:
+def test_resolve_for_program_prompts_or_generates_only_with_ask_or_mint(repo: Repository) -> None:
     repo.add('[secrets.KEY]\ngenerate = { kind = "hex" }\n[secrets.OTHER]\nchain = ["prompt"]')
     resolver = repo.open(ask=lambda _: Secret("typed"))
     names = ["KEY", "OTHER"]
@@ -92,7 +92,7 @@ def test_a_program_causes_no_prompt_or_new_value_unless_asked(repo: Repository) 
     assert values == {"KEY": run(repo.operations.require(Ref("shop", "key"))).reveal(), "OTHER": "typed"}
 
 
-def test_a_dangerous_variable_needs_permission_by_default(repo: Repository) -> None:
+def test_ld_preload_resolves_only_if_the_project_is_trusted(repo: Repository) -> None:
     repo.add('[secrets.LD_PRELOAD]\ndefault = "example.so"')
     assert reveal(repo.open().resolve_all()) == {"LD_PRELOAD": "<failed>"}
     assert reveal(repo.open(allowed=lambda: True).resolve_all()) == {"LD_PRELOAD": "example.so"}
@@ -104,7 +104,7 @@ def test_a_dangerous_variable_is_not_generated_without_permission(repo: Reposito
     assert run(repo.operations.list("shop")) == []
 
 
-def test_a_missing_value_does_not_end_the_checks_of_the_others(repo: Repository) -> None:
+def test_resolve_all_still_denies_ld_preload_if_another_secret_is_missing(repo: Repository) -> None:
     repo.add('[secrets.KEY]\n[secrets.LD_PRELOAD]\ndefault = "example.so"')
     assert reveal(repo.open().resolve_all()) == {"KEY": "<missing_required>", "LD_PRELOAD": "<failed>"}
 
@@ -128,12 +128,12 @@ def test_a_variable_must_be_text_without_nul(repo: Repository, stored: bytes, ex
     assert reveal(repo.open().resolve_all()) == {"KEY": expected}
 
 
-def test_a_default_is_not_decoded(repo: Repository) -> None:
+def test_declared_encoding_is_not_applied_to_a_default_value(repo: Repository) -> None:
     repo.add('[secrets.KEY]\nencoding = "hex"\ndefault = "6869"')
     assert reveal(repo.open().resolve_all()) == {"KEY": "6869"}
 
 
-def test_a_secret_has_no_default_in_production(repo: Repository) -> None:
+def test_secret_s_default_value_is_ignored_if_the_production_profile_is_selected(repo: Repository) -> None:
     repo.add(PROFILES + '[secrets.KEY]\ndefault = "example"')
     assert reveal(repo.open(profile="test").resolve_all()) == {"KEY": "example"}
     assert reveal(repo.open(profile="production,test").resolve_all()) == {"KEY": "<missing_required>"}
@@ -146,7 +146,9 @@ def test_a_composed_variable_ignores_a_stored_value(repo: Repository) -> None:
     assert reveal(repo.open().resolve_all(["OTHER", "URL"])) == {"URL": "db://key", "OTHER": "<missing_required>"}
 
 
-def test_values_that_are_not_returned_are_wiped(repo: Repository, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_resolve_all_wipes_stored_values_that_it_reads_but_does_not_return(
+    repo: Repository, monkeypatch: pytest.MonkeyPatch
+) -> None:
     repo.add('[secrets]\nURL = { compose = "db://${KEY}" }\nKEY = {}\nPORT = { type = "int" }\nOTHER = { line = 1 }')
     stored = {"key": Secret("input"), "port": Secret("invalid"), "other": Secret("part\nrest")}
 
@@ -173,7 +175,9 @@ def test_values_that_are_not_returned_are_wiped(repo: Repository, monkeypatch: p
         ("KEY=typed", None, "typed", ".env"),
     ],
 )
-def test_a_prediction_has_the_value_and_source_of_a_run(repo: Repository, line, shell, value, source) -> None:
+def test_predict_run_returns_the_value_and_source_that_run_would_use(
+    repo: Repository, line, shell, value, source
+) -> None:
     repo.add('[secrets.KEY]\nencoding = "hex"', {".env": line})
     repo.set("shop/key", b"stored".hex())
     if shell is not None:
@@ -183,7 +187,7 @@ def test_a_prediction_has_the_value_and_source_of_a_run(repo: Repository, line, 
     assert outcome.source.removeprefix(f"{repo.root}{os.sep}") == source
 
 
-def test_a_prediction_checks_the_shells_value(repo: Repository) -> None:
+def test_predict_run_reports_a_shell_value_of_the_wrong_type_as_invalid(repo: Repository) -> None:
     repo.add('[secrets.KEY]\ntype = "int"', {".env": STORED_LINE})
     os.environ["KEY"] = "ten"
     assert reveal(repo.open().predict_run(["KEY"])) == {"KEY": "<invalid>"}
@@ -192,7 +196,7 @@ def test_a_prediction_checks_the_shells_value(repo: Repository) -> None:
 # --- settings -------------------------------------------------------------------------------
 
 
-def test_settings_come_from_the_file_unless_the_caller_is_first(repo: Repository) -> None:
+def test_read_settings_prefers_the_dotenv_file_to_the_shell_unless_callers_first_is_set(repo: Repository) -> None:
     repo.add("[secrets.KEY]", {".env": "KEY=typed\nPORT=3000\nOTHER=1"})
     repo.set("shop/key", "stored")
     os.environ["PORT"] = "4000"
@@ -204,7 +208,7 @@ def test_settings_come_from_the_file_unless_the_caller_is_first(repo: Repository
         run(resolver.read_variables(["UNKNOWN"]))
 
 
-def test_protected_secrets_are_unlocked_unless_that_is_declined(repo: Repository) -> None:
+def test_resolver_prompts_for_protected_secrets_unless_unlock_is_false(repo: Repository) -> None:
     repo.use_vault()
     repo.add("[secrets.KEY]", {".env": f"{STORED_LINE}\nURL=db://${{KEY}}"})
     protect(repo.store, "shop", "key", "stored")
@@ -218,7 +222,7 @@ def test_protected_secrets_are_unlocked_unless_that_is_declined(repo: Repository
 # --- other machines and the team ------------------------------------------------------------
 
 
-def test_a_forwarded_value_is_checked_but_not_decoded_again(repo: Repository) -> None:
+def test_value_from_the_forwarded_store_is_type_checked_but_not_decoded_again(repo: Repository) -> None:
     repo.add('[secrets.KEY]\nencoding = "hex"\n[secrets.PORT]\ntype = "int"\n[secrets.OTHER]\ndefault = "local"')
     service = format_variables_service(["shop"])
     for name, value in {"KEY": "6869", "PORT": "ten"}.items():
@@ -230,7 +234,9 @@ def test_a_forwarded_value_is_checked_but_not_decoded_again(repo: Repository) ->
 
 @pytest.mark.external
 @pytest.mark.parametrize("is_nested", [False, True])
-def test_a_team_value_wins_over_an_inherited_value_but_not_the_profile_s_own(repo: Repository, is_nested: bool) -> None:
+def test_team_file_overrides_a_secret_of_an_inherited_profile_but_not_of_the_selected_one(
+    repo: Repository, is_nested: bool
+) -> None:
     identity = repo.root / "identity"
     identity.touch(0o600)
     identity.write_text(str(pyrage.x25519.Identity.generate()))
@@ -254,7 +260,9 @@ def test_a_team_value_wins_over_an_inherited_value_but_not_the_profile_s_own(rep
 
 
 @pytest.mark.external
-def test_a_development_value_does_not_replace_an_unreadable_team_file(repo: Repository) -> None:
+def test_production_secret_fails_instead_of_using_the_default_profile_if_the_team_file_is_damaged(
+    repo: Repository,
+) -> None:
     sources = '[sources.team]\nkind = "team"\n[defaults]\nchain = ["store", "team", "env"]\n'
     repo.add(PROFILES + sources + "[secrets.KEY]\n[secrets.OTHER]")
     repo.write("factorywager.team", "damaged")

@@ -37,7 +37,7 @@ def test_list_inputs_replaces_a_composed_variable_with_its_inputs(repo: Reposito
         repo.open().list_inputs(["UNKNOWN"])
 
 
-def test_the_entries_of_a_variable_are_those_of_the_selected_store(repo: Repository) -> None:
+def test_list_entries_returns_only_a_variable_s_entries_in_the_selected_store(repo: Repository) -> None:
     repo.add(_SOURCES)
     resolver = repo.open()
     assert resolver.list_entries(["HOST", "GIT", "UNKNOWN"]) == []
@@ -45,7 +45,7 @@ def test_the_entries_of_a_variable_are_those_of_the_selected_store(repo: Reposit
     assert {Ref("shop/second", "key"), Ref("shop", "key")} <= set(resolver.list_entries(["URL"]))
 
 
-def test_a_new_value_goes_to_the_first_store_of_the_chain(repo: Repository) -> None:
+def test_find_writable_store_returns_the_first_store_in_a_secret_s_source_chain(repo: Repository) -> None:
     repo.add(_SOURCES)
     resolver = repo.open()
     key = resolver.manifest.declarations["KEY"]
@@ -58,7 +58,7 @@ def test_a_new_value_goes_to_the_first_store_of_the_chain(repo: Repository) -> N
     ]
 
 
-def test_the_dates_of_a_value_are_those_of_its_entry(repo: Repository) -> None:
+def test_find_info_and_find_due_dates_use_the_resolved_secret_s_store_entry(repo: Repository) -> None:
     repo.add('[secrets.KEY]\nrotate_after = "90d"\n[secrets.OTHER]')
     repo.set("shop/key", "stored")
     resolver = repo.open()
@@ -67,7 +67,7 @@ def test_the_dates_of_a_value_are_those_of_its_entry(repo: Repository) -> None:
     assert list(run(resolver.find_due_dates(outcomes))) == ["KEY"]
 
 
-def test_a_setting_is_rejected_with_the_name_of_its_file(repo: Repository) -> None:
+def test_check_names_rejects_a_non_secret_setting_and_names_its_dotenv_file(repo: Repository) -> None:
     repo.add("[secrets.KEY]", {".env": f"{STORED_LINE}\nPORT=3000"})
     resolver = repo.open()
     resolver.check_names(["KEY"])
@@ -78,7 +78,7 @@ def test_a_setting_is_rejected_with_the_name_of_its_file(repo: Repository) -> No
         resolver.check_names(["UNKNOWN"])
 
 
-def test_a_limited_environment_hides_the_other_variables(repo: Repository) -> None:
+def test_limit_environment_hides_the_process_s_variables_from_the_resolver(repo: Repository) -> None:
     repo.add('[sources]\napp = { kind = "env", prefix = "APP_" }\n[secrets]\nKEY = {}\nOTHER = { chain = ["app"] }')
     os.environ["KEY"] = "shell"
     resolver = repo.open()
@@ -104,7 +104,7 @@ def test_exclude_served_file_ignores_the_lines_of_a_dotenv_file(repo: Repository
     assert reveal(resolver.resolve_for_program(["KEY"])) == {"KEY": "stored"}
 
 
-def test_values_are_cached_only_for_a_command_that_may_write(repo: Repository) -> None:
+def test_file_source_with_max_age_is_cached_only_when_resolving_with_mint(repo: Repository) -> None:
     repo.add('[sources]\nlocal = { kind = "file", path = "a.env", max_age = "1h" }\n[secrets.KEY]\nchain = ["local"]')
     repo.write("a.env", "KEY=0")
     run(take_inventory(repo.open())).close()
@@ -114,7 +114,9 @@ def test_values_are_cached_only_for_a_command_that_may_write(repo: Repository) -
 
 
 @pytest.mark.parametrize("is_nested", [False, True])
-def test_the_store_of_a_source_is_closed_with_the_resolver(repo: Repository, monkeypatch, is_nested: bool) -> None:
+def test_closing_the_resolver_closes_the_stores_that_it_opened_for_sources(
+    repo: Repository, monkeypatch, is_nested: bool
+) -> None:
     repo.add('[sources]\nvault = { kind = "vault" }\n[secrets.KEY]\nchain = ["vault"]')
     if is_nested:
         enter_run(repo.open(), {"KEY": "outer"})
@@ -136,7 +138,7 @@ def test_the_store_of_a_source_is_closed_with_the_resolver(repo: Repository, mon
 # --- apps and profiles ----------------------------------------------------------------------
 
 
-def test_the_members_are_the_imported_apps_that_exist(repo: Repository) -> None:
+def test_open_members_skips_monorepo_apps_that_are_missing_or_not_imported(repo: Repository) -> None:
     repo.add(f'members = ["web", "plain", "absent"]\n{PROFILES}[secrets.KEY]', {".env": STORED_LINE})
     repo.add("[secrets.OTHER]", {".env": "OTHER=typed"}, "web", "shop.web")
     repo.add("[secrets.URL]", None, "plain", "shop.plain")
@@ -145,7 +147,7 @@ def test_the_members_are_the_imported_apps_that_exist(repo: Repository) -> None:
     assert "test" in member.manifest.profiles
 
 
-def test_the_error_of_a_member_names_its_folder(repo: Repository) -> None:
+def test_error_in_a_monorepo_app_s_manifest_names_the_app_s_folder(repo: Repository) -> None:
     repo.add('members = ["web"]')
     repo.add("[secrets.KEY]\nunknown = 1", None, "web", "shop.web")
     with pytest.raises(ArgumentValueError) as caught:
@@ -157,14 +159,16 @@ def test_the_error_of_a_member_names_its_folder(repo: Repository) -> None:
     ("folder", "profile", "expected"),
     [("shop", None, "production"), ("shop", "test", "test"), ("shop", "", "default"), ("blog", None, "default")],
 )
-def test_another_folder_keeps_the_profile_if_it_has_it(repo: Repository, folder, profile, expected) -> None:
+def test_open_directory_keeps_the_selected_profile_if_the_target_project_defines_it(
+    repo: Repository, folder, profile, expected
+) -> None:
     repo.add(PROFILES, None, "shop")
     repo.add("", None, "blog", "blog")
     other = repo.open("shop", "production").open_directory(folder, profile)
     assert other.manifest.profiles[-1] == expected
 
 
-def test_an_isolated_profile_of_another_folder_inherits_nothing(repo: Repository) -> None:
+def test_open_directory_does_not_give_a_non_inheriting_profile_the_default_secrets(repo: Repository) -> None:
     repo.add(PROFILES, None, "shop")
     repo.add("[profiles.production]\n[secrets.KEY]", None, "blog", "blog")
     repo.set("blog/key", "development")
@@ -172,7 +176,7 @@ def test_an_isolated_profile_of_another_folder_inherits_nothing(repo: Repository
     assert reveal(blog.resolve_all()) == {"KEY": "<missing_required>"}
 
 
-def test_another_folder_needs_its_own_permission(repo: Repository) -> None:
+def test_open_directory_does_not_extend_the_current_project_s_trust_to_the_target(repo: Repository) -> None:
     repo.add("", None, "shop")
     repo.add('[secrets.LD_PRELOAD]\ndefault = "example.so"', None, "blog", "blog")
     blog = repo.open("shop", allowed=lambda: True).open_directory("blog", None)

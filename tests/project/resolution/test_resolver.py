@@ -55,7 +55,7 @@ def test_a_source_without_the_value_is_skipped() -> None:
     assert (outcome.value, list(map(str, outcome.tried))) == (Secret("3"), ["store (memory: shop/a) has no value"])
 
 
-def test_a_failed_source_stops_the_search() -> None:
+def test_locked_source_fails_the_secret_instead_of_falling_through_to_the_next_source() -> None:
     shop = Shop("[secrets.A]\n", {}, {"A": "3"}, store=Locked())
     (outcome,) = shop.outcomes().values()
     assert outcome.status == "failed"
@@ -65,7 +65,7 @@ def test_a_failed_source_stops_the_search() -> None:
         shop.resolver.require(shop.outcomes())
 
 
-def test_a_failed_source_is_skipped_if_the_chain_allows_it() -> None:
+def test_failed_source_is_skipped_with_a_warning_if_on_failure_is_next() -> None:
     text = '[secrets.A]\nchain = [{ source = "store", on_failure = "next" }, "env"]\n'
     shop = Shop(text, {}, {"A": "3"}, store=Locked())
     with pytest.warns(UnreadableWarning, match="A: skipped store .*, which failed"):
@@ -80,7 +80,7 @@ def test_an_empty_variable_counts_as_set() -> None:
     assert shop.values("B", "C") == {"B": "", "C": ""}
 
 
-def test_a_profile_overrides_an_inherited_profile_entry_by_entry() -> None:
+def test_profile_uses_its_own_stored_secrets_and_inherits_the_missing_ones() -> None:
     text = '[profiles.dev]\ninherits = ["default"]\n[secrets.A]\n[secrets.B]\n'
     shop = Shop(text, {"shop/dev/a": "dev", "shop/a": "default", "shop/b": "below"}, named=["dev"])
     assert shop.values() == {"A": "dev", "B": "below"}
@@ -95,7 +95,7 @@ def test_all_variables_are_read_from_a_source_in_one_batch() -> None:
     assert store.reads == [("shop", ["a", "b", "d"]), ("shop", ["D"])]  # what is missing, by its variable's name
 
 
-def test_a_source_that_nothing_needs_is_not_asked() -> None:
+def test_later_source_is_not_read_if_an_earlier_one_has_the_value() -> None:
     shop = Shop('[secrets.A]\nchain = ["env", "store"]\n', {}, {"A": "3"}, store=Locked())
     assert shop.values() == {"A": "3"}
 
@@ -173,7 +173,7 @@ def test_a_validation_error_names_the_rule_and_not_the_value(said: str, stored: 
     assert "hunter2" not in f"{caught.value} {caught.value.hint}"
 
 
-def test_a_file_holds_any_bytes() -> None:
+def test_secret_delivered_as_a_file_may_contain_nul_and_non_utf8_bytes() -> None:
     shop = Shop('[secrets.A]\nas = { file = "a.bin" }\nencoding = "hex"\n', {"a": "00ff"})
     (outcome,) = shop.outcomes().values()
     assert outcome.value is not None
@@ -213,7 +213,7 @@ def test_required_can_be_true_false_or_a_list_of_profiles() -> None:
         ('{ kind = "uuid" }', "^[0-9a-f]{8}-[0-9a-f]{4}-4"),
     ],
 )
-def test_a_value_is_generated_only_if_asked_and_stored_at_once(generate: str, pattern: str) -> None:
+def test_secret_is_generated_only_with_mint_and_is_then_stored_and_reused(generate: str, pattern: str) -> None:
     shop = Shop(f"[secrets.A]\ngenerate = {generate}\npattern = '{pattern}'\n")
     assert shop.statuses() == {"A": "would_generate"}
     assert shop.stored("a") is None
@@ -250,7 +250,7 @@ def test_an_invalid_generated_value_is_not_stored() -> None:
     assert shop.stored("a") is None
 
 
-def test_composed_values_need_no_delivery_of_their_inputs() -> None:
+def test_composed_value_resolves_even_if_its_inputs_have_deliver_never() -> None:
     text = (
         '[secrets.C]\ncompose = "x${B}"\n[secrets.B]\ndeliver = "never"\ncompose = "u:${A|percent}@$$"\n'
         '[secrets.A]\ndeliver = "never"\n'
@@ -271,7 +271,7 @@ def test_a_composed_value_inherits_the_status_of_its_inputs(inner: str, status: 
     assert Shop(f'[secrets.C]\ncompose = "x${{A}}"\n[secrets.A]\n{inner}\n').statuses("C") == {"C": status}
 
 
-def test_members_of_a_group_are_required_by_its_rule_alone() -> None:
+def test_exactly_one_group_passes_with_one_secret_set_and_fails_with_none_or_both() -> None:
     text = "[secrets.A]\n[secrets.B]\n[groups.g]\nexactly_one = ['A', 'B']\n"
     shop = Shop(text, {"a": "1"})
     shop.resolver.require(shop.outcomes())
@@ -394,7 +394,7 @@ def test_an_unknown_scope_or_name_is_rejected_with_a_hint(more: Mapping[str, obj
 
 
 @pytest.mark.parametrize(("text", "hint"), [(_LEVELS, "choose from: web"), ("", "does not declare any")])
-def test_without_a_similar_scope_the_hint_has_the_choices(text: str, hint: str) -> None:
+def test_unknown_scope_error_lists_the_declared_scopes_if_none_is_similar(text: str, hint: str) -> None:
     with pytest.raises(ArgumentValueError) as caught:
         list_deliverable(manifest(text), "run", scope="production")
     assert hint in str(caught.value.hint)

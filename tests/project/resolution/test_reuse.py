@@ -43,7 +43,7 @@ def _run_again(repo: Repository, folder: str = "") -> str:
         ('chain = ["prompt"]\ndefault = "default"', None, "typed"),
     ],
 )
-def test_a_nested_run_reuses_a_value_only_to_avoid_a_prompt_or_lease_after_env(
+def test_nested_run_reuses_the_outer_value_only_instead_of_prompting_or_requesting_a_lease(
     repo: Repository, keys, stored, expected
 ) -> None:
     repo.add(f"{_LEASE}[secrets.KEY]\n{keys}")
@@ -61,7 +61,7 @@ def test_a_nested_run_reuses_a_value_only_to_avoid_a_prompt_or_lease_after_env(
         ('chain = ["store"]', {".env": STORED_LINE}, "outer"),
     ],
 )
-def test_a_locked_store_falls_back_to_the_outer_value_if_the_shell_may_set_it(
+def test_nested_run_with_a_locked_store_reuses_the_outer_value_if_env_is_a_permitted_source(
     repo: Repository, keys, dotenvs, expected
 ) -> None:
     repo.add(f"[secrets.KEY]\n{keys}", dotenvs)
@@ -70,7 +70,7 @@ def test_a_locked_store_falls_back_to_the_outer_value_if_the_shell_may_set_it(
     assert _run_again(repo) == expected
 
 
-def test_a_locked_store_shows_no_dialog_and_gives_a_reason(repo: Repository) -> None:
+def test_nested_run_with_a_locked_store_reuses_the_outer_value_without_an_unlock_dialog(repo: Repository) -> None:
     repo.add("[secrets.KEY]")
     repo.set("shop/key", "stored")
     enter_run(repo.open(), {"KEY": "outer"}, timestamp=1)  # before the entry was changed
@@ -82,7 +82,7 @@ def test_a_locked_store_shows_no_dialog_and_gives_a_reason(repo: Repository) -> 
     assert repo.store.dialogs == 0
 
 
-def test_reused_and_other_values_keep_the_manifests_order(repo: Repository) -> None:
+def test_nested_run_returns_reused_and_newly_resolved_values_in_manifest_order(repo: Repository) -> None:
     repo.add('[secrets]\nOTHER = { default = "other" }\nKEY = { chain = ["env", "prompt"] }\nURL = {}')
     enter_run(repo.open(), {"KEY": "outer"})
     values = reveal(repo.open().resolve_for_program(["KEY", "OTHER"]))
@@ -99,7 +99,9 @@ def test_a_dotenv_line_wins_over_the_outer_run_s_value(repo: Repository) -> None
 
 
 @pytest.mark.parametrize(("stored", "expected"), [(None, "given"), ("stored", "stored")])
-def test_a_value_from_a_run_without_a_project_is_used_if_none_is_stored(repo: Repository, stored, expected) -> None:
+def test_nested_run_uses_the_value_of_a_projectless_outer_run_only_if_none_is_stored(
+    repo: Repository, stored, expected
+) -> None:
     repo.add("[secrets.KEY]")
     enter_run(None, {"KEY": "given"})
     if stored is not None:
@@ -107,7 +109,7 @@ def test_a_value_from_a_run_without_a_project_is_used_if_none_is_stored(repo: Re
     assert _run_again(repo) == expected
 
 
-def test_a_file_is_reused_while_it_exists(repo: Repository) -> None:
+def test_nested_run_with_a_locked_store_reuses_the_outer_secret_file_while_it_exists(repo: Repository) -> None:
     repo.add('[secrets.KEY]\nas = { file = "key.pem", variable = "key_path" }')
     path = repo.root / "key.pem"
     path.write_text("outer" * 10_000)
@@ -119,7 +121,7 @@ def test_a_file_is_reused_while_it_exists(repo: Repository) -> None:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
-def test_a_file_in_memory_is_reused(repo: Repository) -> None:
+def test_nested_run_with_a_locked_store_reuses_the_outer_in_memory_secret_file(repo: Repository) -> None:
     repo.add('[secrets.KEY]\nas = { file = "key.pem" }')
     with open(create_memory_file("key.pem"), "wb", buffering=0) as file:
         file.write(b"outer")
@@ -144,7 +146,9 @@ def test_a_protected_secret_prompts_only_if_it_has_changed(repo: Repository, del
 
 
 @pytest.mark.parametrize(("service", "expected"), [("shop", "outer"), ("shop.web", "stored")])
-def test_an_app_reuses_a_protected_secret_unless_it_has_its_own(repo: Repository, service, expected) -> None:
+def test_nested_run_in_an_app_reuses_the_root_s_protected_secret_unless_the_app_has_its_own(
+    repo: Repository, service, expected
+) -> None:
     repo.use_vault()
     repo.add("[secrets.KEY]")
     repo.add("", None, "web", "shop.web")

@@ -56,7 +56,7 @@ def _failure(shop: Shop) -> FactoryWagerError:
     return outcome.error
 
 
-def test_each_source_may_have_a_name_of_its_own_for_a_value(tmp_path: Path) -> None:
+def test_chain_item_can_override_the_name_looked_up_in_a_store_env_or_file_source(tmp_path: Path) -> None:
     places = {"store": ("x/y", "of the store"), "env": ("OTHER", "of the environment"), "team": ("B", "of the file")}
     (tmp_path / "team.env").write_text("A=wrong\nB=of the file\n")
     for source, (name, found) in places.items():
@@ -109,7 +109,7 @@ def test_a_missing_source_file_falls_through_to_the_next_source(tmp_path: Path) 
     assert str(_one(shop).tried[0]) == f"team ({tmp_path}{os.sep}team.env) does not exist"
 
 
-def test_a_files_path_has_the_profile(tmp_path: Path) -> None:
+def test_file_source_replaces_the_profile_placeholder_in_its_path(tmp_path: Path) -> None:
     (tmp_path / "team.dev.env").write_text("A=dev")
     text = "[profiles.dev]\ninherits = ['default']\n" + _FILE.replace("team.env", "team.{profile}.env")
     assert Shop(text, root=str(tmp_path), named=["dev"]).values() == {"A": "dev"}
@@ -191,7 +191,7 @@ def _program(code: str, *arguments: str) -> str:
 
 
 @pytest.mark.external
-def test_a_program_runs_only_if_the_project_is_allowed(tmp_path: Path) -> None:
+def test_command_source_runs_only_if_the_project_is_trusted(tmp_path: Path) -> None:
     code = "import os, sys; open('ran', 'w'); print(sys.argv[1] + '|' + os.environ['B'])"
     text = _program(code, "{name}; $B")
     assert isinstance(_failure(Shop(text, {}, {"A": "env", "B": "b"}, root=str(tmp_path))), AccessDeniedError)
@@ -236,7 +236,7 @@ def test_a_hanging_program_fails_at_the_timeout(tmp_path: Path) -> None:
 
 
 @pytest.mark.external
-def test_a_value_is_generated_by_a_program_only_if_allowed(tmp_path: Path) -> None:
+def test_generator_command_runs_only_if_the_project_is_trusted(tmp_path: Path) -> None:
     argv = [sys.executable, "-c", "print('made')"]
     text = f"[secrets.A]\ngenerate = {{ kind = 'command', command = {argv} }}\n"
     assert Shop(text, root=str(tmp_path)).statuses(mint=True) == {"A": "failed"}
@@ -247,7 +247,7 @@ def test_a_value_is_generated_by_a_program_only_if_allowed(tmp_path: Path) -> No
 # --- further stores -------------------------------------------------------------------------
 
 
-def test_a_source_can_be_another_store() -> None:
+def test_vault_source_reads_from_the_vault_instead_of_the_selected_store() -> None:
     vault = Secrets("vault")
     vault.set("shop", "a", "of the vault")
     vault.close()
@@ -256,7 +256,7 @@ def test_a_source_can_be_another_store() -> None:
     shop.resolver.close()
 
 
-def test_an_unknown_store_is_a_failure() -> None:
+def test_unusable_store_source_fails_only_the_secrets_that_use_it() -> None:
     shop = Shop(
         '[sources.x]\nkind = "openbao"\n[secrets.A]\nchain = ["x", "env"]\n[secrets.B]\n', {"b": "1"}, {"A": "e"}
     )
@@ -276,12 +276,12 @@ def test_an_unknown_store_is_a_failure() -> None:
         ("no reference: sfw://x", "no reference: sfw://x"),
     ],
 )
-def test_references_in_the_environment_are_replaced_once(text: str, value: str) -> None:
+def test_fw_references_in_an_environment_variable_are_resolved_but_not_recursively(text: str, value: str) -> None:
     entries = {"token": "p/w", "alias": "fw://shop/token", "doc": '{"k": "part"}'}
     assert Shop("[secrets.A]\nchain = ['env']\n", entries, {"A": text}).values() == {"A": value}
 
 
-def test_an_entry_can_be_a_reference_as_a_whole() -> None:
+def test_stored_value_is_resolved_as_an_fw_reference_only_if_it_contains_nothing_else() -> None:
     shop = Shop("[secrets.A]\n[secrets.B]\n", {"a": "fw://shop/token", "b": "see fw://shop/token", "token": "t"})
     assert shop.values() == {"A": "t", "B": "see fw://shop/token"}
 
@@ -323,7 +323,7 @@ def _together(flows: Sequence[Flow[str]], seconds: float) -> Flow[list[FlowResul
 
 
 @pytest.mark.parametrize("world", ["blocking", "asyncio"])
-def test_flows_run_concurrently(world: str) -> None:
+def test_concurrent_source_lookups_overlap_in_blocking_and_asyncio_mode(world: str) -> None:
     both = threading.Barrier(2, timeout=30)
 
     def meets(name: str) -> Flow[str]:
@@ -334,7 +334,7 @@ def test_flows_run_concurrently(world: str) -> None:
 
 
 @pytest.mark.parametrize("world", ["blocking", "asyncio"])
-def test_a_failed_or_slow_flow_does_not_affect_the_others(world: str) -> None:
+def test_failed_or_slow_source_lookup_does_not_affect_concurrent_lookups(world: str) -> None:
     def fails() -> Flow[str]:
         yield Pause(0)
         raise LockedError("locked")
@@ -361,7 +361,7 @@ def test_a_failed_or_slow_flow_does_not_affect_the_others(world: str) -> None:
 
 
 @pytest.mark.parametrize("world", ["blocking", "asyncio"])
-def test_an_unexpected_exception_propagates(world: str) -> None:
+def test_unexpected_exception_in_a_concurrent_source_lookup_propagates(world: str) -> None:
     def breaks() -> Flow[str]:
         yield Pause(0)
         raise ZeroDivisionError

@@ -93,7 +93,7 @@ def test_is_own_project_ignores_a_checkout_record_made_by_an_agent(monkeypatch: 
     assert is_own_project(load("shop"))
 
 
-def test_an_imported_checkout_is_trusted_without_a_second_record() -> None:
+def test_imported_checkout_is_trusted_by_start_hooks_without_a_separate_checkout_record() -> None:
     create("shop=shop", records="shop=shop", kind=MIGRATED)
     assert is_own_project(load("shop"))
     assert plan_checkout_record(locate("shop"), "shop") is None
@@ -123,7 +123,7 @@ def test_is_in_own_checkout_is_true_only_for_a_recorded_project() -> None:
     assert [folder for folder in folders if is_in_own_checkout(locate(folder))] == ["shop", "old/api", "tool"]
 
 
-def test_member_that_is_not_checked_out_is_ignored() -> None:
+def test_is_own_project_ignores_a_monorepo_app_whose_folder_is_missing() -> None:
     create(_MONOREPO, records="shop=shop")
     shutil.rmtree(locate("shop/api"))
     assert is_own_project(load("shop"))

@@ -21,12 +21,12 @@ from .hook_files import plant_environment, plant_python_hook
 
 
 @pytest.mark.posix("file modes")
-def test_record_is_private(tmp_path: Path) -> None:
+def test_python_hook_s_record_file_and_its_folder_are_accessible_only_to_the_owner(tmp_path: Path) -> None:
     record = Path(locate_record(plant_python_hook(tmp_path / ".venv", tmp_path).environment))
     assert [path.stat().st_mode & 0o777 for path in (record, record.parent)] == [0o600, 0o700]
 
 
-def test_shared_hook_is_turned_off_for_one_project_at_a_time(tmp_path: Path) -> None:
+def test_remove_python_hooks_keeps_a_shared_venv_s_hook_until_its_last_project_is_removed(tmp_path: Path) -> None:
     shop, blog = tmp_path / "shop", tmp_path / "blog"
     hook = plant_python_hook(shop / ".venv", shop, blog)
     assert remove_python_hooks(str(tmp_path)) == []
@@ -41,7 +41,7 @@ def test_shared_hook_is_turned_off_for_one_project_at_a_time(tmp_path: Path) -> 
 
 
 @pytest.mark.parametrize("extension", ["py", "pth"])
-def test_hook_needs_both_of_its_files(tmp_path: Path, extension: str) -> None:
+def test_has_files_is_false_if_the_hook_s_py_or_pth_file_is_missing(tmp_path: Path, extension: str) -> None:
     hook = plant_python_hook(tmp_path / ".venv", tmp_path)
     Path(hook.site_packages, f"factorywager_start.{extension}").unlink()
     assert not hook.has_files
@@ -56,7 +56,9 @@ def test_hook_needs_both_of_its_files(tmp_path: Path, extension: str) -> None:
         ("2 /venv /site /fw /shop ", UnavailableError),
     ],
 )
-def test_damaged_or_later_record_is_an_error(tmp_path: Path, fields: str, error: type[Exception]) -> None:
+def test_read_record_rejects_a_damaged_record_or_a_newer_format(
+    tmp_path: Path, fields: str, error: type[Exception]
+) -> None:
     record = locate_record(plant_python_hook(tmp_path / ".venv", tmp_path).environment)
     Path(record).write_text(fields.replace(" ", "\0"))
     with pytest.raises(error):
@@ -74,7 +76,7 @@ def test_damaged_or_later_record_is_an_error(tmp_path: Path, fields: str, error:
         ("conda/conda-meta/history conda/condabin/conda", None),
     ],
 )
-def test_environment_is_the_projects_own_or_the_active_one(
+def test_find_environment_prefers_the_project_s_venv_to_the_activated_one(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, paths: str, found: str | None
 ) -> None:
     for path in paths.split():
@@ -85,7 +87,7 @@ def test_environment_is_the_projects_own_or_the_active_one(
     assert find_environment(str(tmp_path / "shop")) == (found and str(tmp_path / found))
 
 
-def test_hook_without_a_record_is_found(tmp_path: Path) -> None:
+def test_find_unrecorded_environment_finds_a_venv_whose_hook_has_lost_its_record(tmp_path: Path) -> None:
     plant_environment(tmp_path / "blog/.venv")
     hook = plant_python_hook(tmp_path / "shop/.venv", tmp_path / "shop")
     assert [find_unrecorded_environment(str(tmp_path / name)) for name in ("blog", "shop")] == [None, None]

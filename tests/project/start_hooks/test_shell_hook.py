@@ -9,7 +9,7 @@ import pytest
 from factorywager.project.start_hooks.node_hook import has_shell_hook
 
 
-def test_powershells_hook_is_seen_before_the_node_hook_is_on(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_has_shell_hook_is_true_if_factorywager_powershell_is_set(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("FACTORYWAGER_POWERSHELL", raising=False)
     assert not has_shell_hook(os.getpid())
     monkeypatch.setenv("FACTORYWAGER_POWERSHELL", "4242")  # on Windows, the parent is a launcher with another PID

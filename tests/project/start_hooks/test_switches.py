@@ -21,7 +21,9 @@ from factorywager.project.start_hooks.switches import (
 @pytest.mark.parametrize(
     ("before", "after"), [("HOOK", None), ("HOOK --own", b"--own"), ("--own HOOK", b"--own"), ("", b"")]
 )
-def test_command_gets_the_hooks_off_and_keeps_its_own_options(before: str, after: bytes | None) -> None:
+def test_turn_off_hooks_removes_the_hook_from_node_options_and_keeps_the_user_s_options(
+    before: str, after: bytes | None
+) -> None:
     options = before.replace("HOOK", format_node_option()).encode()
     variables = turn_off_hooks({b"NODE_OPTIONS": options, MARK.encode(): b"API_TOKEN"})
     assert (variables[MARK.encode()], variables.get(b"NODE_OPTIONS")) == (OFF.encode(), after)

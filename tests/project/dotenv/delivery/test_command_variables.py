@@ -25,7 +25,9 @@ _WARNING = "warning: KEY is not set for this command line*`--only NAME`"
         "npm run later",
     ],
 )
-def test_a_command_that_uses_a_withheld_secret_gets_a_warning(shop: Checkout, command: str) -> None:
+def test_run_warns_if_the_command_line_uses_a_secret_that_only_the_dotenv_loader_will_set(
+    shop: Checkout, command: str
+) -> None:
     scripts = {"call": "curl -u $KEY", "later": "true", "prelater": "echo $KEY"}
     shop.add(REFERENCE | TEST_FILE | {"package.json": json.dumps({"scripts": scripts})}, PYTHON)
     shop.deliver(command).assert_messages(_WARNING)
@@ -50,22 +52,24 @@ def test_a_command_that_uses_a_withheld_secret_gets_a_warning(shop: Checkout, co
         "KEY=mine sh -c echo $KEY",
     ],
 )
-def test_a_command_gets_no_warning_if_it_has_the_value_or_does_not_need_it(shop: Checkout, command: str) -> None:
+def test_run_does_not_warn_if_the_command_line_gets_the_variable_or_does_not_need_it(
+    shop: Checkout, command: str
+) -> None:
     shop.add(REFERENCE | TEST_FILE, PYTHON)
     shop.deliver(command).assert_messages()
 
 
-def test_a_secret_that_the_user_has_excluded_gets_no_warning(shop: Checkout) -> None:
+def test_run_does_not_warn_if_the_command_line_uses_a_secret_that_the_user_excluded(shop: Checkout) -> None:
     shop.add(REFERENCE | TEST_FILE, PYTHON)
     shop.deliver("sh -c echo $KEY", excluded=["KEY"]).assert_messages()
 
 
-def test_a_command_that_uses_a_withheld_setting_gets_a_warning(shop: Checkout) -> None:
+def test_run_warns_if_the_command_line_uses_a_setting_that_only_the_dotenv_loader_will_set(shop: Checkout) -> None:
     shop.add({".env": "KEY=1", **TEST_FILE}, PYTHON)
     shop.deliver("sh -c echo $KEY").assert_messages(_WARNING)
 
 
-def test_a_command_at_the_root_that_uses_an_app_s_secret_gets_a_warning(shop: Checkout) -> None:
+def test_run_at_a_monorepo_root_warns_if_the_command_line_uses_an_app_s_unset_secret(shop: Checkout) -> None:
     shop.add({}, members=["web"])
     shop.add(REFERENCE, NEXT, folder="web")
     shop.deliver("sh -c echo $KEY").assert_messages(_WARNING)

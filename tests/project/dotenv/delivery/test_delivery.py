@@ -26,7 +26,7 @@ Files = dict[str, str]
     ("only", "excluded", "is_scoped", "expected"),
     [([], [], False, "KEY A B"), ([], ["A"], False, "KEY B"), (["A"], [], False, "KEY A"), ([], [], True, "KEY")],
 )
-def test_only_except_and_scope_filter_undeclared_variables(
+def test_name_filter_applies_only_except_and_scope_options_to_undeclared_variables(
     shop: Checkout, only: list[str], excluded: list[str], is_scoped: bool, expected: str
 ) -> None:
     shop.add({}, declare={"KEY": "", "HIDDEN": ""})
@@ -49,7 +49,7 @@ def test_only_except_and_scope_filter_undeclared_variables(
         ({".env": "KEY=${UNSET}"}, "", "./app", {}, None),
     ],
 )
-def test_a_program_starts_without_a_value_that_it_did_not_have(
+def test_run_starts_the_program_if_a_secret_is_empty_disabled_or_absent_in_the_dotenv_file(
     shop: Checkout, files: Files, keys: str, command: str, expected: Files, message: str | None
 ) -> None:
     shop.add(files, declare={"KEY": keys})
@@ -76,17 +76,17 @@ def test_a_missing_secret_stops_a_program_that_needs_it(
         shop.deliver("./app")
 
 
-def test_an_unset_member_of_a_satisfied_group_gets_no_note(shop: Checkout) -> None:
+def test_run_prints_no_note_for_an_unset_secret_whose_exactly_one_group_is_satisfied(shop: Checkout) -> None:
     shop.add(COMMENT, declare={"A": ""}, toml="[groups.keys]\nexactly_one = ['KEY', 'A']")
     shop.deliver().assert_messages()
 
 
-def test_an_empty_line_is_left_to_the_loader(shop: Checkout) -> None:
+def test_run_does_not_set_a_variable_that_is_empty_in_a_file_that_the_app_loads(shop: Checkout) -> None:
     shop.add({".env": "KEY="}, PYTHON, declare={"KEY": ""})
     assert shop.deliver().variables == {}
 
 
-def test_a_variable_outside_the_table_ignores_the_files(shop: Checkout) -> None:
+def test_run_ignores_dotenv_lines_of_a_secret_missing_from_the_manifest_s_variables_list(shop: Checkout) -> None:
     shop.add({".env": "KEY=typed\nA=a # comment", **TEST_FILE}, declare={"KEY": ""}, toml="variables = ['A']")
     with pytest.raises(NotFoundError, match="KEY is missing"):
         shop.deliver("pytest")
@@ -97,7 +97,7 @@ def test_a_variable_outside_the_table_ignores_the_files(shop: Checkout) -> None:
 # --- the caller's variables ----------------------------------------------------------------------
 
 
-def test_the_shell_wins_unless_it_is_not_inherited(shop: Checkout) -> None:
+def test_shell_variables_override_stored_and_dotenv_values_only_with_callers_first(shop: Checkout) -> None:
     shop.add({".env": "KEY=dev # reference\nA=a # comment\nPORT=80", **TEST_FILE}, PYTHON)
     command = "KEY=mine A=mine PORT=1 python"
     assert shop.deliver(command).variables == {"KEY": "mine", ".env:KEY": "dev", "A": "mine"}
@@ -106,7 +106,7 @@ def test_the_shell_wins_unless_it_is_not_inherited(shop: Checkout) -> None:
 
 
 @pytest.mark.parametrize(("other", "expected"), [({}, "dev"), (TEST_FILE, None)])
-def test_a_reference_that_the_shell_expanded_to_empty_is_replaced_or_unset(
+def test_run_replaces_or_unsets_a_variable_whose_reference_the_shell_expanded_to_empty(
     shop: Checkout, other: Files, expected: str | None
 ) -> None:
     shop.add(REFERENCE | other, PYTHON)
@@ -139,7 +139,7 @@ def test_a_nested_run_replaces_an_outdated_value_from_the_outer_run(shop: Checko
 
 
 @pytest.mark.parametrize("form", ["comment", "uncommented"])
-def test_a_command_gets_the_secrets_of_the_mode_that_it_runs_in(shop: Checkout, form: str) -> None:
+def test_run_delivers_the_secrets_of_env_test_only_to_a_test_command(shop: Checkout, form: str) -> None:
     shop.add({**COMMENT, ".env.test": f"KEY=test # {form}\nA=a # shadowed comment\nPORT=81"})
     in_tests = shop.deliver("pytest")
     assert in_tests.variables == {"KEY": "test"}
@@ -158,7 +158,7 @@ def test_the_selected_profile_wins_over_the_mode_of_the_command(shop: Checkout) 
     assert delivered.delivery.modes == set()
 
 
-def test_a_file_that_nothing_loads_gives_no_secret(shop: Checkout) -> None:
+def test_run_delivers_the_secrets_of_env_production_only_in_production_mode(shop: Checkout) -> None:
     shop.add({".env.production": "KEY=live # reference\nA=a # comment\nPORT=80"}, PYTHON)
     delivered = shop.deliver("python")
     assert delivered.variables == {".env.production:KEY": ""}
@@ -168,13 +168,15 @@ def test_a_file_that_nothing_loads_gives_no_secret(shop: Checkout) -> None:
 
 
 @pytest.mark.parametrize(("code", "expected"), [("", {}), ("load_dotenv('.env.production')", {"KEY": "live"})])
-def test_a_mode_selects_a_file_only_if_the_code_loads_it(shop: Checkout, code: str, expected: Files) -> None:
+def test_app_env_selects_a_dotenv_file_only_if_the_app_s_code_loads_that_file(
+    shop: Checkout, code: str, expected: Files
+) -> None:
     shop.add({".env.production": "KEY=live # comment", "app.py": code}, PYTHON)
     assert shop.deliver("APP_ENV=production python").variables == expected
     assert shop.deliver("python").variables == {}
 
 
-def test_read_file_returns_the_secrets_of_just_that_file(shop: Checkout) -> None:
+def test_read_file_returns_only_the_secrets_that_the_given_dotenv_file_refers_to(shop: Checkout) -> None:
     shop.add({**COMMENT, ".env.test": "KEY=test # reference\nA=a # comment\nPORT=81", ".env.ci": "KEY=ci"}, PYTHON)
     delivered = shop.deliver()
     delivered.messages.clear()
@@ -205,26 +207,26 @@ def test_one_prompt_names_all_protected_secrets_that_are_read(
 # --- settings and profiles -----------------------------------------------------------------------
 
 
-def test_a_file_sets_no_variable_that_decides_what_runs(shop: Checkout) -> None:
+def test_run_ignores_ld_preload_and_factorywager_profile_in_a_dotenv_file(shop: Checkout) -> None:
     shop.add({".env": "LD_PRELOAD=./a.so\nFACTORYWAGER_PROFILE=production\nPORT=80"})
     delivered = shop.deliver(only=["LD_PRELOAD", "PORT"])
     assert delivered.variables == {"PORT": "80"}
     delivered.assert_messages("advice: `fw` ignores FACTORYWAGER_PROFILE in .env")
 
 
-def test_run_only_sets_a_setting_even_if_another_file_defines_it(shop: Checkout) -> None:
+def test_run_with_only_option_sets_a_setting_that_two_dotenv_files_define(shop: Checkout) -> None:
     shop.add({".env": "KEY=1\nPORT=80\nA=a", ".env.test": "KEY=2\nPORT=81"}, PYTHON)
     assert shop.deliver(only=["KEY"]).variables == {"KEY": "1", "A": "a"}
 
 
-def test_a_profile_line_that_loaders_parse_differently_is_left_unset_with_a_note(shop: Checkout) -> None:
+def test_run_notes_and_skips_a_profile_s_dotenv_line_that_loaders_parse_differently(shop: Checkout) -> None:
     shop.add({".env": "PORT=3000", ".env.production": "PORT=80\nKEY='${PORT}'"}, NEXT, toml=PRODUCTION)
     delivered = shop.deliver("jest", profiles="production")
     assert delivered.variables == {"PORT": "80"}
     delivered.assert_messages("note: your app gets KEY from .env.production only if")
 
 
-def test_a_profile_line_with_an_unset_variable_gets_a_warning(shop: Checkout) -> None:
+def test_run_warns_if_a_profile_s_dotenv_line_expands_an_unset_variable(shop: Checkout) -> None:
     shop.add({".env.production": "KEY=${UNSET}"}, declare={"KEY": ""}, toml=PRODUCTION)
     shop.deliver(profiles="production").assert_messages("warning: *the profile's KEY: dotenv loaders differ")
 
@@ -258,7 +260,7 @@ def test_run_warns_if_the_loader_overrides_a_value_of_the_profile(
         ("KEY=dev # comment", f"{PYTHON} turbo", "warning: Turborepo does not get KEY from .env*`fw import`"),
     ],
 )
-def test_a_stored_value_that_does_not_reach_the_app_is_noted(
+def test_run_reports_a_stored_secret_that_the_dotenv_file_keeps_from_reaching_the_app(
     shop: Checkout, text: str, loaders: str, message: str
 ) -> None:
     shop.add({".env": text}, loaders)
@@ -267,13 +269,13 @@ def test_a_stored_value_that_does_not_reach_the_app_is_noted(
     shop.deliver("KEY=mine").assert_messages()
 
 
-def test_a_typed_value_that_breaks_an_earlier_line_is_reported(shop: Checkout) -> None:
+def test_run_warns_if_a_plaintext_dotenv_line_may_empty_a_secret_in_an_earlier_line(shop: Checkout) -> None:
     shop.add({".env": "KEY=dev # reference\nURL=${KEY}@db\nKEY=changeme"}, PYTHON)
     shop.deliver(excluded=["KEY"]).assert_messages("warning: URL may get an empty KEY, because .env:5")
     shop.deliver(mention=None).assert_messages()
 
 
-def test_a_line_that_a_profile_comments_out_does_not_fall_back(shop: Checkout) -> None:
+def test_secret_commented_out_in_a_profile_s_dotenv_file_does_not_get_the_default_value(shop: Checkout) -> None:
     shop.add({**COMMENT, ".env.production": "KEY= # disabled\nA=a # disabled"})
     delivered = shop.deliver(profiles="production")
     assert delivered.variables == {}
@@ -284,7 +286,7 @@ def test_a_line_that_a_profile_comments_out_does_not_fall_back(shop: Checkout) -
     ("address", "is_own"),
     [("fw://shop/key", True), ("'fw://vault@shop/key'", True), ("fw://shop/a", False), ("fw://bank/key", False)],
 )
-def test_an_fw_url_in_the_file_resolves_only_if_it_names_its_own_secret(
+def test_fw_url_in_a_dotenv_line_resolves_only_if_it_names_that_variable_s_secret(
     shop: Checkout, address: str, is_own: bool
 ) -> None:
     shop.add({".env": f"KEY={address}\nKEY=dev # deleted\nA=a # comment"})
@@ -304,7 +306,7 @@ def test_an_fw_url_in_the_file_resolves_only_if_it_names_its_own_secret(
         ("python-dotenv-override make", "python app.py", "python-dotenv with override"),
     ],
 )
-def test_the_copied_example_warning_names_only_loaders_that_the_command_uses(
+def test_warning_about_a_placeholder_in_dotenv_names_only_loaders_that_the_command_uses(
     shop: Checkout, loaders: str, command: str, reader: str | None
 ) -> None:
     shop.add({".env": "KEY=changeme"}, loaders, declare={"KEY": ""}, is_set_up=False)
@@ -313,12 +315,16 @@ def test_the_copied_example_warning_names_only_loaders_that_the_command_uses(
 
 
 @pytest.mark.parametrize(("line", "kind"), [("KEY=changeme", "warning"), ("KEY=dummy", "note")])
-def test_a_typed_placeholder_gets_a_note_and_a_copied_one_a_warning(shop: Checkout, line: str, kind: str) -> None:
+def test_dotenv_placeholder_gets_a_warning_if_copied_from_env_example_and_otherwise_a_note(
+    shop: Checkout, line: str, kind: str
+) -> None:
     shop.add({".env": f"{line}\nA=a # comment\nKEY=dev # deleted", ".env.example": "KEY=changeme"}, PYTHON)
     shop.deliver().assert_messages(f"{kind}: KEY is set in .env:3")
 
 
 @pytest.mark.parametrize(("keys", "message"), [("", "note: using the plaintext"), ("secret = false", None)])
-def test_a_variable_that_is_not_secret_may_stay_in_the_file(shop: Checkout, keys: str, message: str | None) -> None:
+def test_run_notes_a_plaintext_dotenv_value_unless_it_is_declared_non_secret(
+    shop: Checkout, keys: str, message: str | None
+) -> None:
     shop.add({".env": "KEY=Vx8Rm2Kq9TzLw4aa"}, PYTHON, declare={"KEY": keys})
     shop.deliver().assert_messages(message)

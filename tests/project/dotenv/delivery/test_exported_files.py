@@ -9,7 +9,9 @@ from ..checkout import Checkout
 
 @pytest.mark.parametrize("path", ["prod.env", "deploy/prod.env", ".env-prod"])
 @pytest.mark.parametrize("code", ["process.env.PORT", "import.meta.env.PORT", "os.environ['PORT']"])
-def test_an_app_keeps_its_settings_beside_an_exported_file(shop: Checkout, path: str, code: str) -> None:
+def test_run_delivers_dotenv_settings_if_nothing_loads_a_file_such_as_prod_env(
+    shop: Checkout, path: str, code: str
+) -> None:
     shop.add({".env": "PORT=3000", "app.js": code, path: "PORT=80"})
     assert shop.deliver("node app.js").variables == {"PORT": "3000"}
 
@@ -23,7 +25,7 @@ def test_an_app_keeps_its_settings_beside_an_exported_file(shop: Checkout, path:
         ({"start.sh": "node --env-file=$1.env app.js"}, "sh start.sh prod"),
     ],
 )
-def test_a_setting_is_left_unset_if_the_other_file_may_be_loaded(
+def test_run_leaves_a_setting_unset_if_the_command_may_load_it_from_prod_env(
     shop: Checkout, files: dict[str, str], command: str
 ) -> None:
     shop.add({".env": "PORT=3000", "prod.env": "PORT=80", **files})

@@ -42,7 +42,7 @@ def deliver(shop: Checkout, command: str, **options: str) -> Delivered:
         ("PORT=80", "KEY= PORT=80 pytest", "test"),
     ],
 )
-def test_stale_variable_gets_the_value_of_the_file_that_was_read(
+def test_start_hook_replaces_an_unresolved_variable_with_the_secret_of_its_dotenv_file(
     shop: Checkout, test_file: str, line: str, expected: str
 ) -> None:
     shop.add({".env": _BASE, ".env.test": f"KEY=test # reference\n{test_file}"}, PYTHON)
@@ -51,22 +51,22 @@ def test_stale_variable_gets_the_value_of_the_file_that_was_read(
     assert delivered.delivery.unset == []
 
 
-def test_variable_that_is_not_stale_is_left_to_the_loader(shop: Checkout) -> None:
+def test_start_hook_leaves_an_unset_variable_for_the_dotenv_loader_to_set(shop: Checkout) -> None:
     shop.add({".env": _BASE, ".env.test": "KEY=test # reference"}, PYTHON)
     assert "KEY" not in deliver(shop, "python").environment
 
 
-def test_empty_variable_gets_the_value_of_the_local_file(shop: Checkout) -> None:
+def test_start_hook_fills_an_empty_variable_from_env_local_rather_than_env(shop: Checkout) -> None:
     shop.add({".env": "KEY=dev # shadowed reference\nPORT=80", ".env.local": "KEY=mine # reference\nA=1"}, PYTHON)
     assert deliver(shop, "KEY= PORT=80 python").environment["KEY"] == "mine"
 
 
-def test_withheld_variable_is_not_built_again(shop: Checkout) -> None:
+def test_start_hook_does_not_rebuild_a_variable_declared_with_deliver_never(shop: Checkout) -> None:
     shop.add({".env": _BUILT}, PYTHON, declare={"URL": 'deliver = "never"'})
     assert "URL" not in deliver(shop, "KEY= URL=db://@local PORT=80 python").variables
 
 
-def test_selected_profile_wins_over_the_file_that_was_read(shop: Checkout) -> None:
+def test_start_hook_prefers_the_selected_profile_s_secret_to_that_of_the_loaded_dotenv_file(shop: Checkout) -> None:
     shop.add({".env": _BASE, ".env.test": "KEY=test # reference\nPORT=81"}, PYTHON, toml=PRODUCTION)
     shop.store("shop/production/key", "live")
     assert deliver(shop, "KEY= PORT=81 python", profiles="production").environment["KEY"] == "live"
@@ -81,7 +81,7 @@ def test_selected_profile_wins_over_the_file_that_was_read(shop: Checkout) -> No
         ("KEY= LD_PRELOAD=/lib/", "LD_PRELOAD", "/lib/"),
     ],
 )
-def test_stale_setting_is_built_again_unless_it_runs_code(
+def test_start_hook_rebuilds_a_setting_that_lacks_its_secret_unless_it_can_run_code(
     shop: Checkout, caller: str, name: str, expected: str
 ) -> None:
     shop.add({".env": _BUILT, ".env.test": "KEY=test # reference"}, PYTHON)
@@ -89,7 +89,9 @@ def test_stale_setting_is_built_again_unless_it_runs_code(
 
 
 @pytest.mark.parametrize(("other", "expected"), [("same", "same"), ("other", None)])
-def test_variable_that_differs_between_apps_is_not_guessed(shop: Checkout, other: str, expected: str | None) -> None:
+def test_start_hook_reports_and_skips_a_variable_whose_value_differs_between_apps(
+    shop: Checkout, other: str, expected: str | None
+) -> None:
     shop.add({".env": "PORT=80"}, PYTHON, members=["api", "web"])
     for folder, value in (("api", "same"), ("web", other)):
         shop.add({".env": f"KEY={value} # reference\nURL=db://${{KEY}}\nPORT=80"}, PYTHON, folder=folder)
@@ -99,7 +101,9 @@ def test_variable_that_differs_between_apps_is_not_guessed(shop: Checkout, other
 
 
 @pytest.mark.parametrize(("loader", "own"), [(PYTHON, set()), ("python-dotenv-override", {"URL"})])
-def test_variables_that_a_loader_may_give_a_secret_are_listed(shop: Checkout, loader: str, own: set[str]) -> None:
+def test_loader_secrets_lists_the_variables_that_a_dotenv_loader_may_fill_with_a_secret(
+    shop: Checkout, loader: str, own: set[str]
+) -> None:
     files = {".env": f"{_BUILT}\nGONE=x # deleted", ".env.test": "TEST_KEY=test # reference"}
     shop.add(files, loader, declare={"TEST_KEY": None})
     listed = deliver(shop, "URL=mine python").delivery.loader_secrets
@@ -107,6 +111,8 @@ def test_variables_that_a_loader_may_give_a_secret_are_listed(shop: Checkout, lo
 
 
 @pytest.mark.parametrize(("is_set_up", "message"), [(True, "note: using the plaintext"), (False, None)])
-def test_plaintext_is_not_mentioned_after_an_undo(shop: Checkout, is_set_up: bool, message: str | None) -> None:
+def test_start_hook_notes_a_plaintext_secret_only_if_the_checkout_is_set_up(
+    shop: Checkout, is_set_up: bool, message: str | None
+) -> None:
     shop.add({".env": "KEY=Vx8Rm2Kq9TzLw4aa"}, PYTHON, declare={"KEY": ""}, is_set_up=is_set_up)
     deliver(shop, "python").assert_messages(message)

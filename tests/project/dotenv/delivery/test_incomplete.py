@@ -32,7 +32,9 @@ argument:
         ("reference", "shell", "KEY= DB=test URL=db://app:@host/test app"),
     ],
 )
-def test_a_value_without_its_secret_gets_a_warning(shop: Checkout, form: str, loader: str, command: str) -> None:
+def test_run_warns_of_a_url_that_make_or_a_script_built_without_its_password(
+    shop: Checkout, form: str, loader: str, command: str
+) -> None:
     shop.add({".env": f"KEY=dev # {form}\nDB=shop\nURL=db://app:${{KEY}}@host/${{DB}}"}, loader)
     delivered = shop.deliver(command, mention=None)
     delivered.assert_messages(_WARNING)
@@ -48,7 +50,9 @@ def test_a_value_without_its_secret_gets_a_warning(shop: Checkout, form: str, lo
         "KEY= DB=shop migrate db://app:@host/shopping",
     ],
 )
-def test_a_value_gets_no_warning_if_it_is_complete_or_the_caller_s_own(shop: Checkout, command: str) -> None:
+def test_run_does_not_warn_of_a_url_from_make_that_is_complete_or_set_by_the_caller(
+    shop: Checkout, command: str
+) -> None:
     shop.add({".env": "KEY=dev # reference\nDB=shop\nURL=db://app:${KEY}@host/${DB}"}, "make")
     shop.deliver(f"MAKELEVEL=1 {command}", mention=None).assert_messages()
 
@@ -56,7 +60,7 @@ def test_a_value_gets_no_warning_if_it_is_complete_or_the_caller_s_own(shop: Che
 @pytest.mark.posix("make")
 @pytest.mark.long
 @pytest.mark.parametrize(("goal", "database"), [("variable DB=test", "test"), ("target", "test"), ("argument", "shop")])
-def test_the_real_make_gets_the_warning_and_then_the_password_as_advised(
+def test_make_gets_a_missing_password_warning_and_fw_run_make_supplies_the_password(
     command: CommandLine, goal: str, database: str
 ) -> None:
     require("make")

@@ -32,7 +32,7 @@ def _read_with_pydantic(environment: dict[str, str]) -> str:
 )
 @pytest.mark.external
 @pytest.mark.posix("names that differ in case")
-def test_a_variable_that_competes_with_the_caller_s_gets_a_warning(
+def test_run_warns_if_pydantic_may_prefer_its_variable_to_the_caller_s_in_another_case(
     shop: Checkout, line: str, name: str, callers_name: str
 ) -> None:
     shop.add({".env": line}, _PYDANTIC)
@@ -48,6 +48,8 @@ def test_a_variable_that_competes_with_the_caller_s_gets_a_warning(
 @pytest.mark.parametrize(
     ("loader", "caller"), [(PYTHON, "API_KEY=mine"), (_PYDANTIC, "API_KEY=dev"), (_PYDANTIC, "API_KEY=a api_key=b")]
 )
-def test_a_variable_gets_no_warning_if_the_caller_s_value_is_safe(shop: Checkout, loader: str, caller: str) -> None:
+def test_run_does_not_warn_about_letter_case_if_the_caller_s_value_cannot_be_overridden(
+    shop: Checkout, loader: str, caller: str
+) -> None:
     shop.add({".env": "api_key=dev # comment"}, loader)
     shop.deliver(f"{caller} python").assert_messages()

@@ -17,7 +17,7 @@ from ..checkout import PYTHON, REFERENCE, Checkout
 @pytest.mark.parametrize(
     ("is_hook", "skipped", "unlock"), [(False, None, True), (False, [], False), (True, None, False)]
 )
-def test_a_shell_hook_or_an_unneeded_file_unlocks_nothing(
+def test_protected_secrets_are_not_unlocked_for_the_shell_hook_or_an_unneeded_dotenv_file(
     shop: Checkout, is_hook: bool, skipped: list[str] | None, unlock: bool
 ) -> None:
     shop.add(REFERENCE, PYTHON)

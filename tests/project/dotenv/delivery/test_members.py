@@ -22,7 +22,9 @@ def _add_monorepo(shop: Checkout, root: str, loader: str, toml: str = "", **apps
 
 
 @pytest.mark.parametrize("loader", [PYTHON, NODE])
-def test_each_app_gets_its_own_value_through_its_reference(shop: Checkout, loader: str) -> None:
+def test_run_at_a_monorepo_root_sets_a_separate_reference_variable_for_each_app_s_secret(
+    shop: Checkout, loader: str
+) -> None:
     _add_monorepo(shop, "", loader, api="KEY=a # reference", web="KEY=w # reference")
     delivered = shop.deliver()
     assert bool(delivered.variables.pop("NODE_OPTIONS", None)) == (loader == NODE)
@@ -42,7 +44,7 @@ def test_each_app_gets_its_own_value_through_its_reference(shop: Checkout, loade
         ("KEY=a # comment", "KEY=setting", None, "api"),
     ],
 )
-def test_a_plain_variable_is_set_only_if_all_apps_agree(
+def test_run_at_a_monorepo_root_sets_a_variable_only_if_all_apps_have_the_same_value(
     shop: Checkout, api: str, web: str, expected: str | None, named: str | None
 ) -> None:
     _add_monorepo(shop, "", PYTHON, api=api, web=web)
@@ -51,7 +53,7 @@ def test_a_plain_variable_is_set_only_if_all_apps_agree(
     delivered.assert_messages(named and _DIFFERENT.format(named))
 
 
-def test_a_disagreement_does_not_affect_other_variables(shop: Checkout) -> None:
+def test_run_omits_a_variable_that_differs_between_apps_but_sets_their_remaining_secrets(shop: Checkout) -> None:
     _add_monorepo(shop, "ROOT=r # comment", "", api="A=a # comment\nKEY=a # comment\nB=b # comment", web="KEY=w")
     delivered = shop.deliver()
     assert delivered.variables == {"ROOT": "r", "A": "a", "B": "b"}
@@ -74,7 +76,7 @@ def test_a_disagreement_does_not_affect_other_variables(shop: Checkout) -> None:
         ("KEY=w # comment", PYTHON, _DIFFERENT),
     ],
 )
-def test_the_root_keeps_its_value_and_warns_of_apps_with_another_value(
+def test_run_delivers_the_monorepo_root_s_value_and_warns_of_apps_with_a_different_value(
     shop: Checkout, web: str, loader: str, message: str | None
 ) -> None:
     _add_monorepo(shop, "KEY=root # comment", loader, web=web)
@@ -84,12 +86,12 @@ def test_the_root_keeps_its_value_and_warns_of_apps_with_another_value(
     delivered.assert_messages(message and message.format("web"))
 
 
-def test_the_warning_names_every_app_with_its_own_value(shop: Checkout) -> None:
+def test_conflict_warning_lists_every_app_whose_value_differs_from_the_monorepo_root_s(shop: Checkout) -> None:
     _add_monorepo(shop, "KEY=root # comment", PYTHON, api="KEY=a # reference", docs="", web="KEY=w # comment")
     shop.deliver("make dev").assert_messages(_DIFFERENT.format("web or api"))
 
 
-def test_an_app_file_listed_in_hides_gets_no_conflict_warning(shop: Checkout) -> None:
+def test_run_gives_no_conflict_warning_for_an_app_s_dotenv_file_in_the_manifest_s_hides_list(shop: Checkout) -> None:
     _add_monorepo(shop, "KEY=root # comment", PYTHON, "hides = ['web/.env']", web="KEY=w # reference")
     delivered = shop.deliver("make dev")
     assert delivered.variables["KEY"] == "root"
@@ -107,7 +109,7 @@ def test_an_app_file_listed_in_hides_gets_no_conflict_warning(shop: Checkout) ->
         ("KEY=a # comment", "KEY=w # reference", PYTHON, None, _DIFFERENT.format("api")),
     ],
 )
-def test_a_command_that_starts_only_apps_leaves_each_its_own_value(
+def test_run_of_turbo_does_not_override_an_app_s_own_secret_with_the_monorepo_root_s(
     shop: Checkout, api: str, web: str, loader: str, expected: str | None, message: str | None
 ) -> None:
     _add_monorepo(shop, "ALL=all # comment\nKEY=root # comment", loader, api=f"ALL=all\n{api}", web=web)
@@ -117,7 +119,7 @@ def test_a_command_that_starts_only_apps_leaves_each_its_own_value(
     delivered.assert_messages(message)
 
 
-def test_a_shell_variable_or_only_sets_the_plain_variable_despite_an_app_s_value(shop: Checkout) -> None:
+def test_run_sets_a_variable_that_an_app_overrides_if_the_shell_or_only_option_gives_it(shop: Checkout) -> None:
     _add_monorepo(shop, "KEY=root # comment", PYTHON, web="KEY=w # reference")
     from_shell = shop.deliver("KEY=mine turbo run dev")
     assert from_shell.variables == {"KEY": "mine", "web/.env:KEY": "w"}
@@ -125,24 +127,24 @@ def test_a_shell_variable_or_only_sets_the_plain_variable_despite_an_app_s_value
     assert shop.deliver("turbo run dev", only=["KEY"]).variables["KEY"] == "root"
 
 
-def test_the_shell_wins_over_the_secret_of_an_app(shop: Checkout) -> None:
+def test_shell_variable_overrides_an_app_s_secret_at_the_monorepo_root(shop: Checkout) -> None:
     _add_monorepo(shop, "", PYTHON, web="KEY=w # comment\nB=b # comment")
     assert shop.deliver("KEY=mine make").environment == {"KEY": "mine", "B": "b"}
 
 
-def test_only_sets_the_secrets_of_an_app_directly(shop: Checkout) -> None:
+def test_run_with_only_option_sets_an_app_s_secrets_under_their_own_names(shop: Checkout) -> None:
     _add_monorepo(shop, "", PYTHON, web="A=a # comment\nKEY=w # reference\nB=b # comment")
     assert shop.deliver(only=["KEY", "B"]).variables == {"KEY": "w", "web/.env:KEY": "w", "B": "b"}
 
 
-def test_an_app_s_value_does_not_replace_a_disabled_secret_of_the_root(shop: Checkout) -> None:
+def test_run_does_not_fill_a_secret_disabled_at_the_monorepo_root_with_an_app_s_value(shop: Checkout) -> None:
     _add_monorepo(shop, "KEY=root # disabled", PYTHON, web="KEY=w # comment")
     delivered = shop.deliver()
     assert delivered.variables == {}
     delivered.assert_messages(_DIFFERENT.format("web"))
 
 
-def test_an_app_whose_loader_expands_nothing_gets_the_plain_variable(shop: Checkout) -> None:
+def test_run_sets_an_app_s_secret_directly_if_its_loader_cannot_expand_references(shop: Checkout) -> None:
     shop.add({}, members=["web"])
     shop.add(REFERENCE | TEST_FILE, f"{PYTHON} {DJANGO}", folder="web")
     assert shop.deliver("make").variables["KEY"] == "dev"
@@ -150,7 +152,9 @@ def test_an_app_whose_loader_expands_nothing_gets_the_plain_variable(shop: Check
 
 
 @pytest.mark.parametrize(("level", "expected"), [("run", {"KEY": "w", "B": "b"}), ("shell", {"B": "b"})])
-def test_an_app_decides_where_its_secrets_may_go(shop: Checkout, level: str, expected: Files) -> None:
+def test_deliver_key_in_an_app_s_manifest_applies_at_the_monorepo_root(
+    shop: Checkout, level: str, expected: Files
+) -> None:
     shop.add({}, members=["web"])
     shop.add({".env": "KEY=w # comment\nB=b # comment"}, folder="web", declare={"B": "deliver = 'shell'"})
     delivered = shop.deliver(level=level)
@@ -183,7 +187,7 @@ def test_an_app_without_a_stored_value_does_not_stop_the_command(
     delivered.assert_messages(message)
 
 
-def test_a_profile_replaces_the_line_of_an_app_but_not_its_settings(shop: Checkout) -> None:
+def test_run_with_a_profile_at_the_root_delivers_an_app_s_secret_but_warns_of_its_settings(shop: Checkout) -> None:
     shop.add({}, members=["web"], toml=PRODUCTION)
     files = {".env": "KEY=typed\nPORT=3000", ".env.production": "PORT=80"}
     shop.add(files, PYTHON, folder="web", declare={"KEY": ""})
@@ -194,7 +198,9 @@ def test_a_profile_replaces_the_line_of_an_app_but_not_its_settings(shop: Checko
 
 
 @pytest.mark.parametrize(("form", "expected"), [("reference", {"web/.env:KEY": "w"}), ("comment", {"KEY": "w"})])
-def test_an_app_gets_a_secret_from_another_branch(shop: Checkout, form: str, expected: Files) -> None:
+def test_run_delivers_a_secret_that_an_app_s_dotenv_file_refers_to_but_no_manifest_declares(
+    shop: Checkout, form: str, expected: Files
+) -> None:
     shop.add({}, members=["web"])
     shop.add({".env": f"KEY=w # {form}\nB=b # comment"}, PYTHON, folder="web", declare={"KEY": None, "B": None})
     assert shop.deliver().variables == {**expected, "B": "b"}
@@ -211,7 +217,7 @@ def test_an_app_gets_a_secret_from_another_branch(shop: Checkout, form: str, exp
         ("KEY=${KEY}", "", "dev"),
     ],
 )
-def test_in_an_app_only_a_typed_value_replaces_the_shared_one(
+def test_app_s_dotenv_line_overrides_the_root_s_secret_unless_empty_or_a_placeholder(
     shop: Checkout, monkeypatch: pytest.MonkeyPatch, line: str, toml: str, expected: str
 ) -> None:
     shop.add(COMMENT, members=["web"], toml=toml)
@@ -220,7 +226,9 @@ def test_in_an_app_only_a_typed_value_replaces_the_shared_one(
     assert shop.deliver(only=["KEY"]).variables == {"KEY": expected}
 
 
-def test_in_an_app_the_reference_of_the_root_keeps_its_value(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_app_s_dotenv_override_does_not_change_the_root_s_reference_variable(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch
+) -> None:
     shop.add(REFERENCE, PYTHON, members=["web"])
     shop.add({".env": "KEY=typed"}, folder="web")
     monkeypatch.chdir("web")

@@ -53,7 +53,7 @@ def _format_package(**scripts: str) -> dict[str, str]:
         ("other", "node_modules/.bin/next dev"),
     ],
 )
-def test_next_dev_gets_only_the_settings_that_it_reads_before_the_file(
+def test_next_dev_gets_only_the_settings_that_it_needs_before_loading_the_dotenv_file(
     shop: Checkout, script: str, command: str
 ) -> None:
     shop.add({".env": _DOTENV, **_format_package(dev=script)}, NEXT)
@@ -78,14 +78,16 @@ def test_next_dev_gets_only_the_settings_that_it_reads_before_the_file(
         ({}, ""),
     ],
 )
-def test_a_command_gets_all_settings_if_it_may_run_anything_else(
+def test_run_delivers_all_dotenv_settings_if_the_script_may_run_more_than_next_dev(
     shop: Checkout, scripts: dict[str, str], command: str
 ) -> None:
     shop.add({".env": _DOTENV, **_format_package(**scripts)}, NEXT)
     assert shop.deliver(command).variables == _SETTINGS | _EARLY_SETTINGS
 
 
-def test_next_dev_gets_the_settings_of_a_folder_above(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_next_dev_gets_the_settings_of_a_parent_folder_s_dotenv_file(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch
+) -> None:
     shop.add({".env": "SHARED=1"}, f"{NEXT} {NODE}", members=["web"])
     shop.add({".env": "API_URL=one"}, NEXT, folder="web")
     monkeypatch.chdir("web")

@@ -31,7 +31,7 @@ def _list_values(delivered: Delivered) -> set[str]:
         (f"{NEXT} turbo", "turbo run deploy", "staging"),
     ],
 )
-def test_production_s_line_gets_the_profile_s_value_where_a_loader_would_take_it(
+def test_staging_build_gets_the_staging_secret_for_a_reference_in_production_s_dotenv_file(
     shop: Checkout, loaders: str, command: str, value: str
 ) -> None:
     shop.add(_FILES, loaders)
@@ -43,7 +43,7 @@ def test_production_s_line_gets_the_profile_s_value_where_a_loader_would_take_it
 
 
 @pytest.mark.parametrize("command", ["npm run build -w web", "sh release.sh"])
-def test_an_app_gets_the_profile_s_value_if_it_is_started_from_the_root(shop: Checkout, command: str) -> None:
+def test_staging_build_from_the_monorepo_root_gives_an_app_no_production_secret(shop: Checkout, command: str) -> None:
     shop.add({}, members=["web"], toml='[profiles.staging]\ninherits = ["default"]')
     shop.add(_FILES, NEXT, folder="web")
     delivered = shop.deliver(command, profiles="staging")
@@ -70,7 +70,7 @@ def test_a_build_gets_no_production_value_if_the_caller_sets_the_secret(shop: Ch
         ({}, "sh release.sh"),
     ],
 )
-def test_production_s_line_keeps_its_value_if_a_script_may_want_it(
+def test_staging_run_passes_production_s_secret_if_a_script_may_load_its_dotenv_file(
     shop: Checkout, files: dict[str, str], command: str
 ) -> None:
     shop.add(_FILES | files, NEXT)
@@ -88,7 +88,7 @@ def test_a_build_gets_production_s_value_with_a_note_if_the_profile_has_none(sho
 
 
 @pytest.mark.parametrize(("command", "message"), [("next dev", _NOTICE), ("next build", None)])
-def test_run_without_a_profile_notes_production_s_secret_except_for_a_build(
+def test_run_without_a_profile_notes_that_it_passes_a_production_secret_except_in_a_build(
     shop: Checkout, command: str, message: str | None
 ) -> None:
     shop.add(_FILES, NEXT)
@@ -98,7 +98,7 @@ def test_run_without_a_profile_notes_production_s_secret_except_for_a_build(
 
 
 @pytest.mark.parametrize("mode", ["test", "development"])
-def test_the_files_of_tests_and_development_keep_their_values(shop: Checkout, mode: str) -> None:
+def test_agent_gets_the_secrets_of_env_test_and_env_development(shop: Checkout, mode: str) -> None:
     shop.add({".env": "KEY=dev # reference", f".env.{mode}": "KEY=own # reference"}, NEXT)
     delivered = shop.deliver("next dev", is_for_agent=True)
     assert delivered.variables[f".env.{mode}:KEY"] == "own"
@@ -128,7 +128,7 @@ def test_an_agent_needs_the_profile_for_a_secret_that_only_production_has(shop: 
 
 
 @pytest.mark.posix("a shell script")
-def test_the_commands_keep_production_s_secret_from_an_agent_and_an_exported_file(command: CommandLine) -> None:
+def test_agent_run_and_staging_export_to_a_file_omit_the_production_secret(command: CommandLine) -> None:
     live, staging = workshop.OTHER, "Zt5Mv8Qa1Kd4Xw7Hc3Ns"
     values = {".env.local": workshop.SECRET, ".env.production.local": live, ".env.staging": staging}
     files = {name: f"API_TOKEN={value}\n" for name, value in values.items()}

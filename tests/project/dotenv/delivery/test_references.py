@@ -13,7 +13,7 @@ from ..checkout import COMMENT, DJANGO, NEXT, NODE, PYTHON, REFERENCE, TEST_FILE
 Files = dict[str, str]
 
 
-def test_the_reference_of_a_withheld_secret_is_empty_except_in_a_shell(shop: Checkout) -> None:
+def test_excluded_secret_s_reference_variable_is_empty_under_run_and_unset_in_the_shell_hook(shop: Checkout) -> None:
     shop.add({**REFERENCE, ".env.test": "KEY=test # reference"}, DJANGO)
     delivered = shop.deliver(excluded=["KEY"])
     assert delivered.variables == {".env:KEY": "", ".env.test:KEY": ""}
@@ -21,7 +21,7 @@ def test_the_reference_of_a_withheld_secret_is_empty_except_in_a_shell(shop: Che
     assert shop.deliver(excluded=["KEY"], is_hook=True).variables == {}
 
 
-def test_a_shadowed_reference_keeps_its_own_value(shop: Checkout) -> None:
+def test_references_in_env_and_env_local_for_one_name_each_get_their_own_secret(shop: Checkout) -> None:
     shop.add({".env": "KEY=team # shadowed reference", ".env.local": "KEY=dev # reference"}, NEXT)
     assert shop.deliver("jest").variables == {".env:KEY": "team", ".env.local:KEY": "dev"}
 
@@ -32,7 +32,7 @@ def test_a_reference_in_an_inherited_profile_gets_the_selected_profile_s_value(s
     assert shop.deliver(profiles="eu").variables == {"KEY": "eu", ".env.production:KEY": "eu"}
 
 
-def test_a_dollar_sign_is_escaped_for_a_loader_that_expands_it(shop: Checkout) -> None:
+def test_run_escapes_a_secret_s_dollar_sign_for_a_dotenv_loader_that_would_expand_it(shop: Checkout) -> None:
     shop.add({".env": "KEY=pa$s # reference\nA=a # reference"}, NEXT)
     delivered = shop.deliver()
     assert delivered.variables == {".env:KEY": r"pa\$s", "A": "a", ".env:A": "a"}
@@ -61,7 +61,7 @@ def test_a_value_that_the_loader_would_alter_is_rejected(shop: Checkout, value: 
         ({".env": "KEY=ends\\ # reference", **TEST_FILE}, NODE, "jest", False),  # the script cannot quote it
     ],
 )
-def test_node_gets_the_preload_script_only_if_it_needs_it(
+def test_run_adds_the_preload_script_to_node_options_only_if_needed(
     shop: Checkout, files: Files, loaders: str, command: str, has_preload: bool
 ) -> None:
     shop.add(files, loaders)
@@ -86,13 +86,15 @@ def test_a_value_that_the_preload_script_cannot_quote_is_rejected(shop: Checkout
         (".env", "KEY=dev # shadowed reference\nKEY=mine # deleted"),
     ],
 )
-def test_a_reference_that_the_loader_cannot_expand_is_reported(shop: Checkout, named: str, text: str) -> None:
+def test_run_warns_if_django_environ_cannot_expand_a_reference_in_a_dotenv_file(
+    shop: Checkout, named: str, text: str
+) -> None:
     shop.add({named: text}, DJANGO)
     frozen = "warning: * to what .env.local used to override" if "shadowed" in text else None
     shop.deliver().assert_messages(frozen, f"warning: django-environ cannot expand the reference for KEY in {named},")
 
 
-def test_compose_gets_the_variable_of_its_guard(shop: Checkout) -> None:
+def test_run_sets_the_fw_run_variable_that_the_compose_guard_in_dotenv_requires(shop: Checkout) -> None:
     shop.add(REFERENCE, "compose")
     shop.write({".env": (shop.root / ".env").read_text().rstrip() + GUARD})
     assert shop.deliver().variables == {"KEY": "dev", ".env:KEY": "dev", "FW_RUN": ""}

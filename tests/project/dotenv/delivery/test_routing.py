@@ -41,7 +41,7 @@ Files = dict[str, str]
         (COMMENT | _LARAVEL, "symfony", "php artisan test", True),
     ],
 )
-def test_a_secret_is_set_unless_the_loader_may_pick_another_file_s_value(
+def test_run_sets_a_secret_unless_the_loader_may_take_its_value_from_another_dotenv_file(
     shop: Checkout, files: Files, loader: str, command: str, is_set: bool
 ) -> None:
     shop.add(files, loader)
@@ -62,7 +62,7 @@ def test_a_secret_is_set_unless_the_loader_may_pick_another_file_s_value(
         ({".env": "KEY=dev # deleted"} | TEST_FILE, DJANGO, "pytest", ".env.test"),
     ],
 )
-def test_a_command_that_uses_another_value_does_not_get_the_secret(
+def test_run_withholds_a_stored_secret_and_warns_if_a_test_file_sets_the_variable(
     shop: Checkout, files: Files, loader: str, command: str, winner: str
 ) -> None:
     shop.add(files, loader)
@@ -95,7 +95,7 @@ def test_a_command_gets_the_secret_with_a_note_if_another_file_also_sets_it(
     delivered.assert_messages(message)
 
 
-def test_the_advice_names_the_profile_if_a_stored_value_overrides_the_only_imported_file(shop: Checkout) -> None:
+def test_run_suggests_the_profile_option_if_a_default_entry_overrides_an_imported_mode_file(shop: Checkout) -> None:
     shop.add({".env.development.local": "KEY=dev # reference"}, NEXT)
     shop.store("shop/key", "second")
     shop.deliver("next dev").assert_messages("advice: *`fw delete NAME` and `fw set NAME --profile development`")
@@ -104,7 +104,7 @@ def test_the_advice_names_the_profile_if_a_stored_value_overrides_the_only_impor
 @pytest.mark.parametrize(
     ("files", "hidden"), [(COMMENT, ".env.test"), (REFERENCE, ".env.test"), (COMMENT, ".env.local")]
 )
-def test_a_file_listed_in_hides_overrides_the_secret_only_in_its_own_mode(
+def test_dotenv_file_in_the_hides_list_overrides_a_stored_secret_only_in_its_own_mode(
     shop: Checkout, files: Files, hidden: str
 ) -> None:
     shop.add(files | {hidden: "KEY=other"}, PYTHON, toml=f"hides = ['{hidden}']")
@@ -123,7 +123,7 @@ def test_a_file_listed_in_hides_overrides_the_secret_only_in_its_own_mode(
         ("docs/.env", "KEY=team", True, True),
     ],
 )
-def test_the_committed_value_is_back_when_the_local_line_is_gone(
+def test_run_omits_a_secret_deleted_from_env_local_if_env_has_a_value_for_it(
     shop: Checkout, other: str, text: str, is_set_up: bool, is_set: bool
 ) -> None:
     shop.add({".env.local": "KEY=dev # deleted"}, is_set_up=is_set_up)
@@ -131,7 +131,7 @@ def test_the_committed_value_is_back_when_the_local_line_is_gone(
     assert shop.deliver().variables == ({"KEY": "dev"} if is_set else {})
 
 
-def test_the_tests_of_a_ci_job_get_the_stored_value(shop: Checkout) -> None:
+def test_run_in_a_fresh_checkout_prefers_the_stored_secret_to_a_conftest_default(shop: Checkout) -> None:
     shop.add({".env": "KEY=", **TEST_DEFAULT}, PYTHON, declare={"KEY": ""}, is_set_up=False)
     shop.store("shop/key", "of-ci")
     delivered = shop.deliver("pytest")
@@ -140,7 +140,9 @@ def test_the_tests_of_a_ci_job_get_the_stored_value(shop: Checkout) -> None:
 
 
 @pytest.mark.parametrize(("loader", "value"), [(NEXT, "pass"), (PYTHON, "pa$s"), (NEXT, "pa$s")])
-def test_a_stored_value_replaces_a_sample_unless_it_would_be_altered(shop: Checkout, loader: str, value: str) -> None:
+def test_stored_secret_overrides_a_dotenv_placeholder_unless_the_loader_would_alter_it(
+    shop: Checkout, loader: str, value: str
+) -> None:
     shop.add({".env": "KEY=changeme"}, loader, declare={"KEY": ""}, is_set_up=False)
     shop.store("shop/key", value)
     if loader == NEXT and "$" in value:
@@ -152,7 +154,7 @@ def test_a_stored_value_replaces_a_sample_unless_it_would_be_altered(shop: Check
         delivered.assert_messages()
 
 
-def test_a_comment_delivers_a_dollar_sign_to_any_loader(shop: Checkout) -> None:
+def test_secret_linked_by_a_dotenv_comment_is_delivered_with_its_dollar_sign_unescaped(shop: Checkout) -> None:
     shop.add({".env": "KEY=pa$s # comment"}, NEXT)
     assert shop.deliver().variables == {"KEY": "pa$s"}
 
@@ -184,7 +186,7 @@ _BUILT = "HOST=db\nKEY=${HOST}/shop"
         ({".env": "KEY=${HOST:-db}/shop"}, NEXT, "jest", True),
     ],
 )
-def test_the_value_of_a_line_is_set_only_if_all_loaders_agree(
+def test_run_sets_an_interpolated_dotenv_value_only_if_all_loaders_would_expand_it_alike(
     shop: Checkout, files: Files, loader: str, command: str, is_set: bool
 ) -> None:
     shop.add(files, loader, declare={"KEY": "chain = ['store']"})
@@ -193,7 +195,7 @@ def test_the_value_of_a_line_is_set_only_if_all_loaders_agree(
 
 @pytest.mark.parametrize("declare", [{"KEY": ""}, {}], ids=["declared", "setting"])
 @pytest.mark.parametrize(("default", "expected"), [({}, "live/shop"), (TEST_DEFAULT, None)])
-def test_a_line_is_built_from_the_values_of_the_profile(
+def test_run_expands_a_dotenv_line_with_the_selected_profile_s_values(
     shop: Checkout, declare: Files, default: Files, expected: str | None
 ) -> None:
     files = {".env": _BUILT, ".env.production": "HOST=live", **default}
@@ -215,7 +217,7 @@ def test_a_line_is_built_from_the_values_of_the_profile(
         ({".env": "KEY=k3Jd8sLq0Z"}, "docker-env-file", "", False),  # an import would not move it
     ],
 )
-def test_a_secret_that_is_back_in_plaintext_is_noted(
+def test_run_suggests_import_if_a_secret_is_in_plaintext_in_a_dotenv_file_again(
     shop: Checkout, files: Files, loader: str, keys: str, is_noted: bool
 ) -> None:
     shop.add(files, loader, declare={"KEY": keys})
@@ -225,7 +227,7 @@ def test_a_secret_that_is_back_in_plaintext_is_noted(
 
 
 @pytest.mark.parametrize(("other", "expected"), [({}, {"KEY": "local"}), (TEST_FILE, {})])
-def test_a_plaintext_optional_variable_is_delivered_like_a_setting(
+def test_run_sets_a_plaintext_optional_variable_unless_env_test_also_defines_it(
     shop: Checkout, other: Files, expected: Files
 ) -> None:
     shop.add({".env": "KEY=local", **other}, PYTHON, declare={"KEY": "required = false"})
@@ -236,7 +238,9 @@ def test_a_plaintext_optional_variable_is_delivered_like_a_setting(
     ("line", "message"),
     [("KEY=live # comment", None), ("KEY=live", "note: *plaintext value of KEY in .env.production")],
 )
-def test_the_selected_profile_wins_even_in_tests(shop: Checkout, line: str, message: str | None) -> None:
+def test_selected_profile_s_secret_overrides_env_test_under_pytest(
+    shop: Checkout, line: str, message: str | None
+) -> None:
     files = {**REFERENCE, **TEST_FILE, ".env.production": line}
     shop.add(files, PYTHON, toml="" if "#" in line else PRODUCTION)
     delivered = shop.deliver("pytest", profiles="production")
@@ -268,19 +272,19 @@ def test_the_selected_profile_wins_even_in_tests(shop: Checkout, line: str, mess
         ({".env": _BUILT, ".env.local": "HOST=mine"}, "", "./app", {}),
     ],
 )
-def test_a_setting_is_set_only_if_no_loader_could_give_it_another_value(
+def test_run_sets_a_dotenv_setting_only_if_no_loader_could_give_it_a_different_value(
     shop: Checkout, files: Files, loader: str, command: str, expected: Files
 ) -> None:
     shop.add(files, loader)
     assert shop.deliver(command).variables == expected
 
 
-def test_a_setting_of_the_profile_wins_over_a_default_for_tests(shop: Checkout) -> None:
+def test_selected_profile_s_setting_overrides_a_conftest_default_under_pytest(shop: Checkout) -> None:
     shop.add({".env.production": "KEY=live", **TEST_DEFAULT}, PYTHON, toml=PRODUCTION)
     assert shop.deliver("pytest", profiles="production").variables == {"KEY": "live"}
 
 
-def test_the_settings_of_wrangler_stay_in_its_file(shop: Checkout) -> None:
+def test_run_does_not_export_the_settings_in_wrangler_s_dev_vars_file(shop: Checkout) -> None:
     shop.add({".dev.vars": "PORT=80"}, "wrangler")
     manifest = shop.root / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("'.env'", "'.dev.vars'"))
@@ -389,7 +393,7 @@ def test_a_missing_profile_file_gets_a_warning_in_every_kind_of_checkout(
 
 
 @pytest.mark.parametrize("line", ["KEY=changeme", "KEY=''"])
-def test_a_new_worktree_silently_gets_the_stored_value_for_its_sample(
+def test_run_in_a_new_worktree_overrides_a_dotenv_placeholder_without_a_warning(
     shop: Checkout, tmp_path_factory: pytest.TempPathFactory, line: str
 ) -> None:
     shop.add({".env": line}, declare={"KEY": ""}, is_set_up=False)

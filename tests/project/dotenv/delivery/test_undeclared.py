@@ -43,7 +43,7 @@ def test_an_undeclared_secret_gets_no_warning_if_the_shell_sets_it(shop: Checkou
     delivered.assert_messages()
 
 
-def test_a_shadowed_or_test_only_line_does_not_read_an_undeclared_secret(shop: Checkout) -> None:
+def test_run_does_not_read_an_undeclared_secret_for_a_shadowed_or_env_test_line(shop: Checkout) -> None:
     files = {".env": "A=team # shadowed reference\nPORT=80", ".env.test": "B=test # reference"}
     shop.add(files, PYTHON, declare={"A": None, "B": None})
     for entry in ("shop/a", "shop/b", "shop/port"):
@@ -51,7 +51,7 @@ def test_a_shadowed_or_test_only_line_does_not_read_an_undeclared_secret(shop: C
     assert shop.deliver().variables == {".env:A": "", ".env.test:B": "", "PORT": "80"}
 
 
-def test_an_undeclared_line_finds_an_entry_under_its_own_name(shop: Checkout) -> None:
+def test_fw_url_of_an_undeclared_variable_resolves_to_the_entry_with_the_variable_s_name(shop: Checkout) -> None:
     shop.add({".env": "# KEY=fw://shop/KEY"})
     shop.store("shop/KEY", "dev")
     assert shop.deliver("KEY=mine", callers_first=False).variables == {"KEY": "dev"}
@@ -69,7 +69,7 @@ def test_an_undeclared_line_finds_an_entry_under_its_own_name(shop: Checkout) ->
         ("# KEY=fw://shop/key", {"is_hook": True}, True),
     ],
 )
-def test_an_undeclared_line_reaches_no_other_secret(
+def test_dotenv_line_of_an_undeclared_variable_cannot_read_a_foreign_or_withheld_secret(
     shop: Checkout, line: str, options: dict[str, object], is_advised: bool
 ) -> None:
     shop.add({".env": line}, declare={"hidden": "deliver = 'never'"})
@@ -80,7 +80,7 @@ def test_an_undeclared_line_reaches_no_other_secret(
     delivered.assert_messages("advice: *but not declared*`fw import`" if is_advised else None)
 
 
-def test_undeclared_lines_without_a_value_do_not_stop_the_others(shop: Checkout) -> None:
+def test_locked_or_missing_undeclared_secret_does_not_block_delivery_of_the_rest(shop: Checkout) -> None:
     text = "# A=fw://bank/a\nLOCKED= # comment\nMISSING= # reference\nKEY= # comment"
     shop.add({".env": text}, PYTHON, declare=dict.fromkeys(["LOCKED", "MISSING", "KEY"]))
     store = VaultStore(os.environ["FACTORYWAGER_HOME"])

@@ -26,7 +26,7 @@ GUARDED = f"KEY=${{{VARIABLE}}}{GUARD}\nOTHER=${{FW_OTHER_7F3A9C1E}}"
         (".env", ["compose"], "start.sh", set()),
     ],
 )
-def test_a_default_gets_a_guard_only_if_compose_alone_reads_the_file(
+def test_variable_with_a_compose_default_is_guarded_only_if_just_compose_reads_the_dotenv_file(
     shop: Checkout, name: str, loaders: list[str], other: str, expected: set[str]
 ) -> None:
     shop.write({other: COMPOSE if "compose" in other else "export KEY=${KEY:-default}"})
@@ -46,7 +46,7 @@ def test_a_default_gets_a_guard_only_if_compose_alone_reads_the_file(
     ],
     ids=["delivered", "inherited", "missing", "one is missing", "another loader", "overridden", "no guard"],
 )
-def test_guards_are_lifted_only_if_each_secret_is_delivered(
+def test_lift_guards_lets_compose_start_only_if_every_guarded_secret_is_delivered(
     shop: Checkout,
     text: str,
     loaders: str,

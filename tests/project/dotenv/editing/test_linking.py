@@ -32,7 +32,7 @@ def _list_edited_files(shop: Checkout, files: dict[str, str], **options: Any) ->
         ("KEY=dev # disabled", {"replaces_samples": True}, []),
     ],
 )
-def test_a_line_is_replaced_only_on_request(
+def test_plan_links_replaces_an_existing_dotenv_line_only_if_an_option_allows_it(
     shop: Checkout, line: str, options: dict[str, Any], edited: list[str]
 ) -> None:
     assert _list_edited_files(shop, {".env": line}, **options) == edited
@@ -47,7 +47,7 @@ def test_a_line_is_replaced_only_on_request(
         ("KEY=h5Tn9cVb30", ["KEY"], [".env.local"]),
     ],
 )
-def test_an_overridden_line_is_replaced_only_if_no_value_is_lost(
+def test_plan_links_replaces_a_line_that_env_local_overrides_only_if_no_value_is_lost(
     shop: Checkout, base_line: str, agreed: list[str], edited: list[str]
 ) -> None:
     files = {

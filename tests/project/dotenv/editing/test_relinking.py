@@ -23,7 +23,7 @@ def _set_committed(monkeypatch: pytest.MonkeyPatch, contents: bytes | None) -> N
 
 
 @pytest.mark.parametrize("folder", ["", "web"])
-def test_a_comment_becomes_a_reference_when_another_file_sets_it(
+def test_run_rewrites_a_secret_s_comment_as_a_reference_once_env_test_sets_the_variable(
     shop: Checkout, monkeypatch: pytest.MonkeyPatch, folder: str
 ) -> None:
     _set_committed(monkeypatch, None)
@@ -51,7 +51,7 @@ def test_a_comment_becomes_a_reference_when_another_file_sets_it(
         ({".env": "KEY=dev # deleted", **TEST_FILE}, PYTHON, "", {}),
     ],
 )
-def test_a_comment_stays_if_a_reference_would_not_help(
+def test_run_leaves_dotenv_files_unchanged_if_a_reference_would_not_resolve_the_conflict(
     shop: Checkout, monkeypatch: pytest.MonkeyPatch, files: Files, loader: str, toml: str, options: dict[str, object]
 ) -> None:
     _set_committed(monkeypatch, None)
@@ -61,7 +61,9 @@ def test_a_comment_stays_if_a_reference_would_not_help(
     assert [(shop.root / name).read_text() for name in files] == before
 
 
-def test_a_shadowed_comment_is_not_rewritten(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_run_does_not_rewrite_a_secret_s_comment_in_env_that_env_local_overrides(
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch
+) -> None:
     _set_committed(monkeypatch, None)
     shop.add({".env": "KEY=team # shadowed comment", ".env.local": "KEY=dev # comment", **TEST_FILE}, PYTHON)
     shop.deliver(may_edit=True).assert_messages("warning: *so .env.local was updated")
@@ -69,7 +71,7 @@ def test_a_shadowed_comment_is_not_rewritten(shop: Checkout, monkeypatch: pytest
 
 
 @pytest.mark.parametrize(("committed", "options"), [(b"", {"may_edit": True}), (None, {})])
-def test_a_file_is_rewritten_only_on_request_and_if_git_lacks_it(
+def test_run_rewrites_a_dotenv_file_only_if_editing_is_allowed_and_it_is_not_committed(
     shop: Checkout, monkeypatch: pytest.MonkeyPatch, committed: bytes | None, options: dict[str, bool]
 ) -> None:
     _set_committed(monkeypatch, committed)

@@ -25,18 +25,20 @@ LONG = "u8Kq2Zr7Lx9Vb3Nc6Kd1Wm5Tg4Hs0Jp2Ye7A" * 3
     ],
     ids=range(9),
 )
-def test_an_example_must_have_the_same_name_and_value(example: str, written: str, is_public: bool) -> None:
+def test_find_example_matches_only_an_env_example_line_with_the_same_name_and_value(
+    example: str, written: str, is_public: bool
+) -> None:
     examples = CommittedExamples({".env.example": example.encode()})
     assert examples.find_example("KEY", written, ".env") == (".env.example" if is_public else None)
 
 
-def test_only_a_whole_line_of_an_example_is_public() -> None:
+def test_has_line_matches_only_a_whole_line_of_env_example() -> None:
     examples = CommittedExamples({".env.example": b"  # password: sample\r\n"})
     lines = (b"# password: sample\n", b"# password: sample2", b"sample")
     assert [examples.has_line(line) for line in lines] == [True, False, False]
 
 
-def test_only_random_secrets_of_an_example_are_possible_keys() -> None:
+def test_list_possible_keys_returns_only_random_looking_secrets_of_env_example() -> None:
     text = f"API_TOKEN={RANDOM}\n# OLD_TOKEN={RANDOM}\nDB_PASSWORD=minioadmin\nBUILD=a1b2c3x9z\n"
     assert CommittedExamples({".env.example": text.encode()}).list_possible_keys() == ["API_TOKEN", "OLD_TOKEN"]
 
@@ -55,7 +57,7 @@ def test_only_random_secrets_of_an_example_are_possible_keys() -> None:
     ],
     ids=range(8),
 )
-def test_a_value_that_looks_generated_may_be_real(value: str, expected: bool) -> None:
+def test_may_be_real_is_true_for_values_that_look_randomly_generated(value: str, expected: bool) -> None:
     assert may_be_real(value) == expected
 
 

@@ -60,16 +60,20 @@ def test_code_that_may_load_the_file_of_a_mode_is_found(shop: Checkout, name: st
     ],
     ids=str,
 )
-def test_other_mentions_do_not_make_a_profiles_file_a_loaded_one(shop: Checkout, files: dict[str, str]) -> None:
+def test_dotenv_file_mentioned_only_in_docs_comments_or_build_output_is_not_seen_as_loaded(
+    shop: Checkout, files: dict[str, str]
+) -> None:
     assert not is_loaded(shop, files)
 
 
 @pytest.mark.parametrize(("folder", "name"), [("lib", "src/settings.py"), ("config", "a.py")])
-def test_likely_files_are_read_first_in_a_large_project(shop: Checkout, folder: str, name: str) -> None:
+def test_search_for_dotenv_loading_code_reads_likely_files_first_in_a_large_project(
+    shop: Checkout, folder: str, name: str
+) -> None:
     assert is_loaded(shop, {**{f"{folder}/{number}.py": "" for number in range(300)}, name: LOAD})
 
 
-def test_each_kind_of_code_and_script_is_searched_for_defaults() -> None:
+def test_may_set_defaults_accepts_source_files_and_scripts_but_not_dockerfile_or_readme() -> None:
     assert [name for name in [*SOURCES, "Dockerfile", "README.md"] if may_set_defaults(name)] == SOURCES
 
 
@@ -79,7 +83,7 @@ def test_dependencies_and_build_output_are_not_searched() -> None:
     assert list(filter(should_search_folder, [*own, *others, ".git"])) == own
 
 
-def test_a_source_that_cannot_be_read_is_empty(shop: Checkout) -> None:
+def test_read_source_returns_an_empty_string_for_an_unreadable_path(shop: Checkout) -> None:
     assert [read_source(path) for path in ("missing.py", ".git", "a\0.py")] == [""] * 3
 
 
