@@ -12,7 +12,9 @@ from factorywager.running.agent_variables import pack_variables, restore_variabl
 
 
 @pytest.mark.parametrize(("is_brokered", "token"), [(False, "made-up"), (True, None)])
-def test_a_stores_token_is_restored_only_without_a_broker(is_brokered: bool, token: str | None) -> None:
+def test_restore_variables_restores_vault_token_only_if_the_agent_has_no_broker(
+    is_brokered: bool, token: str | None
+) -> None:
     agent = {"VAULT_TOKEN": "made-up"}
     if is_brokered:
         agent[BROKER_ENV] = pack_variables({b"API_KEY": b"placeholder"}, ()).decode()

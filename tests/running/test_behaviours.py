@@ -52,7 +52,7 @@ def test_mask_hides_secrets_on_stdout_stderr_and_a_terminal(command: CommandLine
     assert mixed.stdout == b"[masked:TOKEN]\n" * 2
 
 
-def test_the_report_says_what_was_hidden_where_and_how_often(command: CommandLine) -> None:
+def test_mask_report_counts_each_masked_secret_per_output_stream(command: CommandLine) -> None:
     assert command("set", "token", stdin=VALUE.encode()).status == 0
     env = {"TOKEN": "fw://com.factorywager.cli/token"}
     script = "echo $TOKEN; echo $TOKEN $TOKEN; echo $TOKEN >&2"
@@ -83,7 +83,7 @@ def test_run_mask_exits_126_or_127_if_the_command_cannot_start(command: CommandL
 
 
 @pytest.mark.external
-def test_without_the_engine_values_are_masked_too(command: CommandLine) -> None:
+def test_run_mask_works_without_the_hyperscan_module(command: CommandLine) -> None:
     lines = []
     for number in range(6):
         assert command("set", f"t{number}", stdin=f"{VALUE}{number}".encode()).status == 0

@@ -75,7 +75,7 @@ def _declare_script(command: CommandLine, kind: str, script: str) -> None:
     assert command("allow").status == 0
 
 
-def test_a_source_gets_signals_when_a_watch_rereads_it(command, start):
+def test_source_command_can_receive_signals_when_run_watch_reruns_it(command, start):
     _declare_script(command, "command", "cat value")
     (command.directory / "value").write_text("first")
     (command.directory / "more.env").touch()
@@ -90,7 +90,7 @@ def test_a_source_gets_signals_when_a_watch_rereads_it(command, start):
 
 
 @pytest.mark.parametrize("options", [[], ["--link"]], ids=["pipe", "link"])
-def test_a_source_gets_signals_when_it_is_served_as_a_file(command, start, options):
+def test_source_command_can_receive_signals_when_env_file_runs_it(command, start, options):
     _declare_script(command, "command", "echo made-up")
     process = start("project", "env-file", "served.env", *options)
 
@@ -98,7 +98,7 @@ def test_a_source_gets_signals_when_it_is_served_as_a_file(command, start, optio
     assert (command.directory / "served.env").read_text() == "TOKEN=made-up\n"
 
 
-def test_a_lease_script_gets_signals_when_it_renews(command, start):
+def test_lease_script_can_receive_signals_when_run_renews_the_lease(command, start):
     _declare_script(command, "lease", _LEND)
 
     start("run", "sleep", "600")
@@ -143,7 +143,9 @@ def test_a_masked_run_can_be_terminated_after_its_command_has_exited(command, st
     [("exit 0", True, 0), ("-", False, -signal.SIGTERM)],
     ids=["the command handles the signal", "only the command is terminated"],
 )
-def test_a_late_reader_gets_all_output_unless_fw_is_terminated(command, start, trap, is_sent_to_fw, status):
+def test_masked_run_delivers_all_output_to_a_slow_reader_after_the_command_gets_sigterm(
+    command, start, trap, is_sent_to_fw, status
+):
     script = f"trap '{trap}' TERM; {_WRITE}; while :; do sleep 0.1; done"
     process, app = _start_unread(command, start, script)
 

@@ -90,7 +90,7 @@ def test_changes_returns_what_run_sets_but_only_once_hooks_are_on(user):
     assert different - {"LC_CTYPE"} == {LOADED, "FACTORYWAGER_DELIVERED"}
 
 
-def test_a_variable_made_of_a_reference_gets_its_value(shop):
+def test_run_changes_fills_in_variables_that_were_loaded_with_unresolved_references(shop):
     append(shop, ".env", "REPLICA_URL=postgres://app:${DB_PASSWORD}@replica/app\n")
     references = {name: read_reference(shop, name) for name in ("API_KEY", "DB_PASSWORD")}
     for password, stale in (("", dict.fromkeys(references, "")), ("${DB_PASSWORD}", references)):  # uv, and Node
@@ -102,7 +102,7 @@ def test_a_variable_made_of_a_reference_gets_its_value(shop):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_variable_made_of_the_test_file_gets_that_files_value(user):
+def test_run_changes_gives_a_variable_loaded_from_env_test_the_secret_of_env_test(user):
     turn_on_hooks(import_project(user, SHOP, ".env", ".env.test"))
     assert ask(user, API_KEY=read_reference(user, "API_KEY", ".env.test"))["API_KEY"] == OTHER_KEY
     assert ask(user, API_KEY="", PORT="3001")["API_KEY"] == OTHER_KEY
@@ -123,7 +123,7 @@ def test_run_says_once_that_it_replaces_an_empty_variable(shop):
     assert "ignoring" not in second.err
 
 
-def test_the_loaded_list_includes_loader_set_secrets_but_not_the_caller_s(shop):
+def test_run_changes_marks_delivered_and_loader_set_variables_as_secret_but_not_the_caller_s(shop):
     append(shop, ".env", "REPLICA_URL=${DATABASE_URL}-replica\n")
     given = ask(shop)
     listed = list_marked(given)
@@ -148,7 +148,7 @@ def test_changes_at_a_monorepo_root_covers_the_secrets_of_its_apps(user):
     assert "API_KEY" not in ask(user, API_KEY="")
 
 
-def test_many_missing_values_make_a_short_error(shop):
+def test_run_changes_reports_many_missing_secrets_as_a_count(shop):
     append(shop, "factorywager.toml", "".join(f"TOKEN_{number} = {{ required = true }}\n" for number in range(9)))
     check_nothing_is_loaded(shop, "9 variables are missing", "setup")
 
@@ -161,7 +161,7 @@ def test_a_protected_value_brings_up_no_prompt(shop):
     check_nothing_is_loaded(shop, "API_KEY could not be read: this secret is protected", "run")
 
 
-def test_no_lease_is_requested_even_for_an_optional_value(shop):
+def test_run_changes_fails_on_an_optional_leased_secret_without_requesting_the_lease(shop):
     lease = '[sources.lender]\nkind = "lease"\ncommand = ["touch", "asked"]\n'
     append(shop, "factorywager.toml", f'TOKEN = {{ chain = ["lender"], required = false }}\n{lease}')
     shop.do("allow")
@@ -169,7 +169,7 @@ def test_no_lease_is_requested_even_for_an_optional_value(shop):
     assert not (shop.directory / "asked").exists()
 
 
-def test_a_file_is_an_error_once_it_has_a_value(shop):
+def test_run_changes_fails_once_an_optional_file_secret_has_a_value(shop):
     append(shop, "factorywager.toml", 'TLS_KEY = { as = { file = "key.pem" }, required = false }\n')
     assert ask(shop)["DATABASE_URL"] == URL
     shop.do("set TLS_KEY", OTHER_KEY)
@@ -199,7 +199,7 @@ def test_changes_returns_nothing_in_an_unrecorded_checkout(shop):
     assert shop.fw(ASK) == (1, b"", "")
 
 
-def test_a_start_follows_a_new_dotenv_file_as_run_does(user):
+def test_run_changes_updates_the_dotenv_file_once_a_new_env_test_sets_the_same_secret(user):
     turn_on_hooks(import_project(user, {**SHOP, ".env": f"SESSION_SECRET={KEY}\n"}))
     append(user, ".env.test", "SESSION_SECRET=test\n")
     first = user.fw(ASK)
@@ -228,7 +228,7 @@ def test_changes_fails_below_a_run_even_if_its_marker_variable_is_unset(shop, ou
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_nested_run_treats_the_answer_like_an_outer_run(shop):
+def test_run_treats_variables_from_a_start_hook_like_those_from_an_outer_run(shop):
     outer = parse_environment(shop.do("run -- env -0"))
     given = ask(shop)
     shop.do("set DB_PASSWORD", OTHER_KEY)
@@ -245,18 +245,18 @@ def test_a_nested_run_treats_the_answer_like_an_outer_run(shop):
     ("variables", "is_below"),
     [({MARK: "off"}, True), ({BROKER: "1"}, True), ({BROKER_ENV: "1"}, True), ({MARK: "offline_key"}, False)],
 )
-def test_a_process_that_started_with_the_hooks_off_is_recognized(variables, is_below):
+def test_is_below_run_detects_a_process_started_with_hooks_off_or_under_the_broker(variables, is_below):
     with subprocess.Popen(["cat"], env=variables, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:
         process.stdin.write(b".")
         process.stdout.read(1)  # /proc has its environment only once it runs
         assert _is_below_run(process.pid) == is_below
 
 
-def test_an_agent_gets_no_answer(shop):
+def test_run_changes_exits_with_1_and_prints_nothing_under_an_agent(shop):
     assert shop.fw(ASK, **{BROKER_ENV: "1"}) == (1, b"", "")
 
 
-def test_the_answer_is_not_printed_at_a_terminal(shop):
+def test_run_changes_exits_with_2_if_stdout_is_a_terminal(shop):
     ours, terminal = os.openpty()
     with open(ours, "rb"), open(terminal, "wb") as output:
         words = [sys.executable, "-m", "factorywager", *ASK.split()]
@@ -292,7 +292,7 @@ def test_settings_are_left_to_the_loader_unless_a_profile_is_selected(blog):
     assert "TITLE" not in blog.do(ASK, **outer | {MARK: "on"}).split("\0")
 
 
-def test_only_another_profile_replaces_what_the_loader_has_set(blog):
+def test_variables_that_the_dotenv_loader_set_are_replaced_only_if_a_profile_is_selected(blog):
     loaded = ask(blog) | {"API_KEY": KEY, "TITLE": "blog", "PORT": "3000"}
     assert {"API_KEY", "TITLE", "PORT"}.isdisjoint(blog.do("run --changes -- jest", **loaded).split("\0"))
     assert "TITLE" not in list_marked(loaded | ask(blog, **loaded))
@@ -301,13 +301,13 @@ def test_only_another_profile_replaces_what_the_loader_has_set(blog):
     assert blog.do(line, **loaded | {"PORT": "1"}).split() == [OTHER_KEY, "1"]
 
 
-def test_a_secret_that_was_emptied_below_a_hook_stays_empty(blog):
+def test_run_changes_does_not_refill_a_secret_emptied_after_an_earlier_start_hook(blog):
     done = blog.fw(ASK, **ask(blog) | {"API_KEY": "", "TITLE": "blog", "PORT": "3000"})
     assert done.err == ""
     assert b"\0API_KEY=" not in b"\0" + done.out
 
 
-def test_a_secret_that_was_removed_below_a_hook_stays_removed(shop):
+def test_run_changes_does_not_restore_a_secret_unset_after_an_earlier_start_hook(shop):
     given = ask(shop)
     assert given.pop("DATABASE_URL") == URL
     assert "DATABASE_URL" not in ask(shop, **given)
@@ -325,7 +325,7 @@ def test_turbo_fw_profile_selects_the_profile_only_in_a_turborepo_task(blog):
     assert "API_KEY" not in ask(blog, **copied, TURBO_HASH="1", FACTORYWAGER_PROFILE="default")
 
 
-def test_the_node_hook_gets_the_preload_without_a_second_option(blog):
+def test_run_changes_does_not_add_the_preload_to_node_options_if_the_node_hook_is_on(blog):
     script = blog.home / HOOKS / "start.cjs"
     hooked = {"NODE_OPTIONS": f'--require "{script}"', PLACE: "blog|"}
     assert PRELOAD in ask(blog, **hooked)["NODE_OPTIONS"]  # it is off
@@ -336,19 +336,19 @@ def test_the_node_hook_gets_the_preload_without_a_second_option(blog):
         assert PRELOAD in ask(blog, **{name: hooked[name]})["NODE_OPTIONS"]
 
 
-def test_a_dotenv_file_cannot_steer_the_hooks(user):
+def test_run_changes_ignores_hook_control_variables_in_a_dotenv_file(user):
     lines = "".join(f"{name}=./x\n" for name in (PRELOAD_VARIABLE, "TURBO_FW_PROFILE", "TURBO_FW_STORE", "TITLE"))
     given = ask(turn_on_hooks(import_project(user, {".env": f"API_KEY={KEY}\n{lines}"})))
     assert [name for name in given if given[name] == "./x"] == ["TITLE"]
 
 
-def test_a_withheld_variable_is_removed_but_no_setting_of_fw(shop):
+def test_run_changes_unsets_a_deliver_never_secret_but_not_factorywager_passphrase(shop):
     append(shop, "factorywager.toml", 'DEPLOY_KEY = { deliver = "never", required = false }\n')
     entries = shop.do(ASK, DEPLOY_KEY=KEY, FACTORYWAGER_PASSPHRASE="example").split("\0")[:-1]
     assert [entry for entry in entries if "=" not in entry] == ["DEPLOY_KEY"]
 
 
-def test_a_script_that_has_read_the_file_gets_a_warning(user):
+def test_run_changes_warns_if_a_shell_script_sourced_the_dotenv_file_without_secrets(user):
     turn_on_hooks(import_project(user, {".env": f"API_KEY={KEY}\nPORT=3000\n", "start.sh": "source .env\n"}))
     read = {"API_KEY": "", "PORT": "3000"}
     assert "API_KEY" in user.fw(ASK, **read).err

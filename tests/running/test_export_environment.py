@@ -45,7 +45,7 @@ def shop(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Checkout:
 @pytest.mark.parametrize(
     ("caller", "kept"), [({"KEY": "mine", "LEVEL": "1", "PORT": "1"}, ["LEVEL", "PORT"]), ({"OTHER": "1"}, [])]
 )
-def test_callers_settings_are_kept_and_its_secrets_are_not(
+def test_list_callers_settings_returns_the_caller_s_non_secret_variables_only(
     shop: Checkout, caller: dict[str, str], kept: list[str]
 ) -> None:
     resolver = shop.open(caller)
@@ -61,7 +61,7 @@ def test_callers_settings_are_kept_and_its_secrets_are_not(
         ("", "KEY", True, "LEVEL LIVE_KEY PORT REGION"),
     ],
 )
-def test_only_the_projects_selected_variables_are_replaced(
+def test_list_earlier_variables_returns_only_this_project_s_variables_in_the_selection(
     shop: Checkout, monkeypatch: pytest.MonkeyPatch, only: str, excluded: str, with_secrets: bool, replaced: str
 ) -> None:
     origins = {name.encode(): (kind, service, "", 0) for name, (kind, service) in _EARLIER.items()}

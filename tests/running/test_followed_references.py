@@ -22,7 +22,7 @@ from factorywager.stores.memory import MemoryStore
         (EnvironmentRequest(), DeclaredValues({}, [], {}, withheld=[b"KEY"]), None),
     ],
 )
-def test_a_secret_is_read_only_if_the_program_may_see_it(
+def test_prepare_environment_resolves_an_fw_reference_only_if_the_program_may_receive_it(
     choice: EnvironmentRequest, project: DeclaredValues | None, value: bytes | None
 ) -> None:
     operations = Operations(MemoryStore())

@@ -71,14 +71,14 @@ def count_programs_with_key(done):
         "agent run --sandbox",
     ],
 )
-def test_a_hook_adds_nothing_to_a_run(shop, outer):
+def test_start_hooks_do_not_deliver_a_secret_that_run_or_agent_run_withheld(shop, outer):
     if "--sandbox" in outer:
         require("bwrap")
     assert count_programs_with_key(shop.start(*BOTH)) == 2
     assert count_programs_with_key(shop.fw([*outer.split(), "--", *BOTH])) == 0
 
 
-def test_turborepo_keeps_the_hooks_off(shop):
+def test_start_hooks_do_not_deliver_a_withheld_secret_to_turborepo_tasks_under_run(shop):
     turbo = ["node", str(MODULES / "turbo/bin/turbo"), "run", "show"]
     assert count_programs_with_key(shop.start(*turbo)) == 2
     for outer in ("run --except API_KEY", "agent run"):

@@ -101,7 +101,9 @@ def test_closing_the_terminal_ends_the_server_under_make(shop: CommandLine, wind
 
 @_WRAPPERS
 @pytest.mark.parametrize("name", ["TERM", "USR1"])
-def test_a_signal_for_the_job_reaches_a_scripts_child(window: Window, wrapper: str, name: str) -> None:
+def test_signal_to_the_process_group_reaches_a_child_of_the_masked_script(
+    window: Window, wrapper: str, name: str
+) -> None:
     script = f"trap : {name}; sh -c 'echo child=$$; read x < gate'; echo status=$?"
     window.type(f"{wrapper} sh -c {shlex.quote(script)}\n")
     window.read_number("child")
@@ -110,7 +112,9 @@ def test_a_signal_for_the_job_reaches_a_scripts_child(window: Window, wrapper: s
 
 
 @_WRAPPERS
-def test_closing_the_terminal_ends_a_read_that_survives_sighup(window: Window, wrapper: str) -> None:
+def test_closing_the_terminal_ends_a_command_that_ignores_sighup_and_waits_for_input(
+    window: Window, wrapper: str
+) -> None:
     code = "import signal; signal.signal(signal.SIGHUP, signal.SIG_IGN); signal.alarm(100); input('reader=%d\\n' % 1)"
     window.type(f"{wrapper} {shlex.join([sys.executable, '-c', code])}\n")
     window.read_number("reader")
@@ -121,7 +125,9 @@ def test_closing_the_terminal_ends_a_read_that_survives_sighup(window: Window, w
 
 @_WRAPPERS
 @pytest.mark.parametrize("status", [0, 3])
-def test_a_background_process_survives_its_script(window: Window, gate: int, wrapper: str, status: int) -> None:
+def test_background_process_outlives_the_masked_script_and_its_output_stays_masked(
+    window: Window, gate: int, wrapper: str, status: int
+) -> None:
     window.type(f"{wrapper} sh -c '(read x < gate; echo late=$x $API_TOKEN.) & exit {status}'; echo status=$?\n")
     assert window.read_number("status") == status
     os.write(gate, b"7\n")
@@ -129,7 +135,7 @@ def test_a_background_process_survives_its_script(window: Window, gate: int, wra
 
 
 @_WRAPPERS
-def test_a_background_process_ends_with_the_calling_job(window: Window, wrapper: str) -> None:
+def test_background_process_of_a_finished_run_ends_when_the_terminal_closes(window: Window, wrapper: str) -> None:
     script = f"{wrapper} sh -c 'cat gate >/dev/null 2>&1 & echo server=$!'; echo status=$?; read x"
     window.type(f"sh -c {shlex.quote(script)}\n")
     window.read_number("status")
@@ -140,7 +146,7 @@ def test_a_background_process_ends_with_the_calling_job(window: Window, wrapper:
 
 
 @_WRAPPERS
-def test_a_background_process_ends_with_a_terminal_that_has_no_shell(
+def test_background_process_ends_when_run_exits_as_the_terminal_s_session_leader(
     shop: CommandLine, gate: int, wrapper: str
 ) -> None:
     argv = ["/bin/sh", "-c", f"exec {wrapper} sh -c 'cat gate & echo server=$!'"]
@@ -151,7 +157,7 @@ def test_a_background_process_ends_with_a_terminal_that_has_no_shell(
 
 
 @_WRAPPERS
-def test_unread_input_does_not_keep_the_job(window: Window, gate: int, wrapper: str) -> None:
+def test_run_exits_with_its_command_even_if_terminal_input_is_unread(window: Window, gate: int, wrapper: str) -> None:
     window.type(f"{wrapper} sh -c 'stty -echo; echo reader=$$; read x; echo got=$x; read x < gate'\n")
     window.read_number("reader")
     window.type("1\n")
@@ -163,7 +169,7 @@ def test_unread_input_does_not_keep_the_job(window: Window, gate: int, wrapper: 
 
 
 @_WRAPPERS
-def test_a_long_paste_arrives_whole(window: Window, wrapper: str) -> None:
+def test_masked_command_receives_all_of_a_long_terminal_paste(window: Window, wrapper: str) -> None:
     window.type(f"{wrapper} sh -c 'stty -echo; read x; echo got=$x; echo size=$(wc -c)'\n1\n")
     window.read_number("got")
     window.type("123456789\n" * 20_000 + "\x04")
@@ -176,7 +182,7 @@ def test_a_long_paste_arrives_whole(window: Window, wrapper: str) -> None:
     ["cat gate >/dev/null 3>&-", "(read x < gate; exec cat gate >/dev/null 3>&-)"],
     ids=["at once", "later"],
 )
-def test_a_reader_does_not_wait_for_a_redirected_process(
+def test_run_s_output_pipe_closes_even_if_a_redirected_background_process_lives_on(
     shop: CommandLine, gate: int, wrapper: str, background: str
 ) -> None:
     script = f"{wrapper} sh -c '{background} & echo started' 3>&1 2>/dev/null; echo > gate"
@@ -185,7 +191,9 @@ def test_a_reader_does_not_wait_for_a_redirected_process(
 
 
 @_WRAPPERS
-def test_a_background_writer_does_not_keep_the_job(shop: CommandLine, gate: int, wrapper: str) -> None:
+def test_run_exits_with_its_command_even_if_a_background_process_keeps_writing(
+    shop: CommandLine, gate: int, wrapper: str
+) -> None:
     argv = [*shlex.split(wrapper), "sh", "-c", "yes & read x < gate"]
     with subprocess.Popen(argv, env=shop.env, cwd=shop.directory, stdout=subprocess.PIPE, bufsize=0) as process:
         line(process)

@@ -71,7 +71,7 @@ def test_each_mode_accepts_exactly_the_expected_options() -> None:
 
 
 @pytest.mark.parametrize("mode", _MODES)
-def test_a_new_option_is_an_error_in_each_mode(mode: str) -> None:
+def test_each_run_mode_rejects_an_option_that_it_does_not_explicitly_allow(mode: str) -> None:
     class Extended(Options):
         new: bool = flag("--new", help="an option that no mode knows")
 
@@ -79,7 +79,7 @@ def test_a_new_option_is_an_error_in_each_mode(mode: str) -> None:
         parse_options(Extended, [mode, "--new", "true"], "fw run").check()
 
 
-def test_a_new_option_is_an_error_in_an_export_of_the_store() -> None:
+def test_export_all_rejects_an_option_that_it_does_not_explicitly_allow() -> None:
     class Extended(export.Options):
         new: bool = flag("--new", help="an option that would limit a project's export")
 

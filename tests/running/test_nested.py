@@ -51,7 +51,7 @@ def show(command: CommandLine, *options: str, env: dict[str, str] | None = None)
     return command("run", *options, "--", *SHOW.split(), env=env).out.decode().strip()
 
 
-def test_another_project_gets_its_own_values(projects: CommandLine) -> None:
+def test_nested_run_in_another_project_gets_that_project_s_values_and_not_the_outer_ones(projects: CommandLine) -> None:
     enter(projects)
     move(projects, "blog")
     assert projects("run", "--", "printenv", "DATABASE_URL", "PORT").out.decode().split() == [BLOG, "4000"]
@@ -61,7 +61,7 @@ def test_another_project_gets_its_own_values(projects: CommandLine) -> None:
     assert [projects(*line.split()).status for line in lines] == [3] * 4
 
 
-def test_a_variable_that_is_left_to_the_loader_is_removed(projects: CommandLine) -> None:
+def test_nested_run_unsets_an_outer_variable_that_the_inner_project_s_dotenv_loader_sets(projects: CommandLine) -> None:
     enter(projects)
     write(projects, {f"../wiki/{name}": text for name, text in NEXT.items()})
     write(projects, {"../wiki/.env": f"DATABASE_URL={NEW}\nPORT=1\n", "../wiki/.env.test": "DATABASE_URL=a\nPORT=2\n"})
@@ -70,7 +70,9 @@ def test_a_variable_that_is_left_to_the_loader_is_removed(projects: CommandLine)
     assert projects("run", "--", "printenv", "DATABASE_URL", "PORT").out == b""
 
 
-def test_the_same_project_follows_the_store(projects: CommandLine) -> None:
+def test_nested_run_in_the_same_project_sees_a_secret_changed_or_deleted_since_the_outer_run(
+    projects: CommandLine,
+) -> None:
     enter(projects)
     assert projects("set", "DATABASE_URL", stdin=NEW.encode()).status == 0
     assert show(projects) == NEW
@@ -78,7 +80,7 @@ def test_the_same_project_follows_the_store(projects: CommandLine) -> None:
     assert projects("run", "--", "true").status == 3
 
 
-def test_a_value_that_passes_through_another_run_stays_replaceable(projects: CommandLine) -> None:
+def test_outer_value_is_replaced_in_another_project_even_after_an_intermediate_run(projects: CommandLine) -> None:
     enter(projects)
     move(projects, ".")
     enter(projects)
@@ -127,7 +129,9 @@ def test_another_project_gets_its_own_values_without_a_writable_home(
     assert show(projects) == BLOG
 
 
-def test_the_record_depends_on_the_users_key(projects: CommandLine, tmp_path: Path) -> None:
+def test_record_of_delivered_variables_differs_between_users_with_different_keys(
+    projects: CommandLine, tmp_path: Path
+) -> None:
     records = [
         projects(
             "run", "--", "printenv", DELIVERED_VARIABLE, env={"XDG_STATE_HOME": str(tmp_path / name)}
@@ -178,7 +182,7 @@ def test_explain_and_check_name_the_source_that_run_uses(projects: CommandLine) 
     assert projects("check").status == projects("run", "--", "true").status == 0
 
 
-def test_export_all_has_the_team_files_secrets(command: CommandLine) -> None:
+def test_export_all_includes_secrets_stored_in_the_team_file(command: CommandLine) -> None:
     write(command, {".env": f"DATABASE_URL={SHOP}\n"})
     assert [command(*line.split()).status for line in ("team init me", "import --store team")] == [0, 0]
     done = command("export", "--all", "--format", "bitwarden")

@@ -21,7 +21,7 @@ _FILES = {"factorywager.toml": '[project]\nname = "shop"\nservice = "shop"\n', "
     [(True, {}, True), (False, {}, False), (True, {MARK: OFF}, False), (True, {BROKER_ENV: "1"}, False)],
     ids=["on", "off", "below run", "below an agent"],
 )
-def test_option_is_added_only_while_the_hook_may_ask(
+def test_shell_hook_sets_node_options_only_if_the_node_hook_is_on_and_outside_run_or_an_agent(
     command: CommandLine, is_on: bool, variables: dict[str, str], is_added: bool
 ) -> None:
     write(command, _FILES)
@@ -34,7 +34,9 @@ def test_option_is_added_only_while_the_hook_may_ask(
     assert list_hook_files() == [locate_node_hook()] * is_on
 
 
-def test_checkout_without_a_record_gets_a_warning_and_no_option(command: CommandLine) -> None:
+def test_shell_hook_suggests_setup_and_omits_the_node_hook_in_a_checkout_that_is_not_set_up(
+    command: CommandLine,
+) -> None:
     write(command, _FILES)
     plant_node_hook()
     done = command("hook", "bash", "--update")
@@ -43,12 +45,12 @@ def test_checkout_without_a_record_gets_a_warning_and_no_option(command: Command
 
 
 @pytest.mark.parametrize(("before", "after"), [("OURS", {}), ("OURS --own", {"NODE_OPTIONS": "--own"})])
-def test_removing_the_option_keeps_the_users_own(before: str, after: dict[str, str]) -> None:
+def test_remove_start_hook_keeps_the_user_s_own_node_options(before: str, after: dict[str, str]) -> None:
     assert remove_start_hook({"NODE_OPTIONS": before.replace("OURS", format_node_option())}) == after
 
 
 @pytest.mark.parametrize("before", ["OURS --own", "--own OURS"])
-def test_removing_the_preload_keeps_the_users_own_option(before: str) -> None:
+def test_remove_preload_keeps_the_user_s_own_node_options(before: str) -> None:
     variables = {"NODE_OPTIONS": before.replace("OURS", build_node_options({}))}
     remove_preload(variables)
     assert variables == {"NODE_OPTIONS": "--own"}

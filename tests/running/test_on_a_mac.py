@@ -30,7 +30,7 @@ def _calls() -> list[str]:
 
 
 @pytest.mark.parametrize("is_old", [False, True])
-def test_a_value_is_a_file_on_a_volume_in_memory(project: CommandLine, is_old: bool) -> None:
+def test_run_puts_a_file_secret_on_a_ram_disk_and_ejects_it_afterwards(project: CommandLine, is_old: bool) -> None:
     if is_old:
         Path(os.environ["HOME"], "diskutil.old").touch()
     project.env["TMPDIR"] = os.environ["HOME"]

@@ -56,7 +56,7 @@ def project(command: CommandLine) -> CommandLine:
     return command
 
 
-def test_a_command_gets_what_is_delivered_to_it_and_nothing_else(project: CommandLine) -> None:
+def test_run_passes_deliverable_variables_and_removes_inherited_undeliverable_ones(project: CommandLine) -> None:
     outer = {"BOOTSTRAP": "b", "BY_NAME": "n", "DB_HOST": "db.example.com"}
     assert project("run", *_SHOW, env=outer).out.decode() == f"{TOKEN},db.example.com,,\n"
     assert project("run", *_SHOW).out.decode() == f"{TOKEN},localhost,,\n"
@@ -79,7 +79,9 @@ def test_an_excluded_variable_is_removed_even_if_the_caller_sets_it(
         ("run --scope web --only API_TOKEN true", "skipped API_TOKEN, because it is not in the scope web"),
     ],
 )
-def test_only_says_why_a_variable_is_withheld(project: CommandLine, line: str, reason: str) -> None:
+def test_only_option_reports_why_it_skips_a_variable_that_may_not_be_delivered(
+    project: CommandLine, line: str, reason: str
+) -> None:
     done = project(*line.split())
     assert done.status == 0, done.err
     assert reason in done.err, done.err
@@ -175,7 +177,7 @@ def with_key(project: CommandLine) -> CommandLine:
 
 
 @pytest.mark.parametrize("where", ["memory", "folder"])
-def test_a_value_is_a_private_file_while_the_command_runs(with_key: CommandLine, where: str) -> None:
+def test_run_delivers_a_file_secret_with_mode_400_and_deletes_it_afterwards(with_key: CommandLine, where: str) -> None:
     script = 'cat "$TLS_KEY"; echo; stat -L -c %a "$TLS_KEY"; echo "$TLS_KEY"; echo "$TLS_KEY" >&2; exit 5'
     done = with_key("run", "--files", where, "sh", "-c", script)
     assert done.status == 5
@@ -196,7 +198,9 @@ def test_a_memory_file_cannot_be_modified(with_key: CommandLine) -> None:
 
 
 @pytest.mark.parametrize("where", ["memory", "folder"])
-def test_openssh_reads_a_key_that_was_typed(with_key: CommandLine, where: str) -> None:
+def test_ssh_keygen_reads_a_delivered_key_file_that_was_stored_without_its_final_newline(
+    with_key: CommandLine, where: str
+) -> None:
     """A prompt and a shell take the end of the last line away, and OpenSSH reads no key without it."""
     (keygen,) = require("ssh-keygen")
     file = with_key.directory / "id"
@@ -234,7 +238,9 @@ def test_node_can_resolve_the_path_of_a_file(with_key: CommandLine) -> None:
 
 
 @pytest.mark.parametrize("mount", ["ro", "size=4k"], ids=["read-only", "full"])
-def test_without_a_usable_folder_a_memory_file_is_passed(with_key: CommandLine, mount: str) -> None:
+def test_run_passes_a_file_secret_as_a_proc_path_if_dev_shm_is_full_or_read_only(
+    with_key: CommandLine, mount: str
+) -> None:
     script = f"mount -t tmpfs -o {mount} t /dev/shm || exit; echo >/dev/shm/x; $0 -m factorywager run printenv TLS_KEY"
     argv = [*require("unshare"), "-rm", "sh", "-c", script, sys.executable]
     env = with_key.env | {"XDG_RUNTIME_DIR": ""}
@@ -301,12 +307,12 @@ def _killed_at_random(project: CommandLine, count: int) -> None:
 
 
 @pytest.mark.long
-def test_a_kill_at_any_moment_leaves_no_trace(with_key: CommandLine) -> None:
+def test_run_killed_at_a_random_moment_leaves_no_secret_file(with_key: CommandLine) -> None:
     _killed_at_random(with_key, 10)
 
 
 @pytest.mark.long
-def test_many_kills_leave_no_trace(with_key: CommandLine) -> None:
+def test_run_killed_at_many_random_moments_leaves_no_secret_file(with_key: CommandLine) -> None:
     _killed_at_random(with_key, often(500))
 
 

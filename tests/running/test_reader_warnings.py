@@ -35,7 +35,7 @@ def list_names(warnings: Iterable[str]) -> list[str]:
 @pytest.mark.parametrize(
     ("caller", "named"), [("KEY= PORT=81", ["KEY"]), (_READ, []), ("KEY=", []), ("TOKEN= CI=1", []), ("PORT= CI=1", [])]
 )
-def test_an_empty_variable_that_may_be_the_caller_s_gets_a_warning(
+def test_empty_variable_is_warned_of_if_it_is_unclear_whether_the_caller_or_dotenv_set_it(
     shop: Checkout, caller: str, named: list[str]
 ) -> None:
     assert list_names(describe_ignored_variables(open_resolver(shop, PYTHON, caller))) == named

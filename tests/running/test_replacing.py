@@ -40,7 +40,7 @@ def test_references_in_files_and_in_the_environment_become_values(stored: Comman
     assert done.out.decode() == f"{VALUE}|x y|second|zwei €|"
 
 
-def test_only_and_except_hide_variables(stored: CommandLine) -> None:
+def test_run_with_only_or_except_option_filters_the_variables_of_an_env_file(stored: CommandLine) -> None:
     (stored.directory / ".env").write_text("A=fw://com.example.a/token\nB=fw://com.example.a/nothing\nC=c\n")
     show = ("--", "sh", "-c", 'printf "%s|" "$A" "$B" "$C"')
     assert stored("run", "--env-file", ".env", "--only", "A", *show).out.decode() == f"{VALUE}|||"
@@ -132,7 +132,7 @@ def test_a_too_large_environment_fails_and_names_the_largest_variables(command: 
 
 
 @pytest.mark.external
-def test_an_environment_that_is_not_text_arrives_as_it_is(command: CommandLine) -> None:
+def test_run_passes_non_utf8_environment_variables_unchanged(command: CommandLine) -> None:
     code = "import os, sys; os.write(1, os.environb[b'RAW'])"
     env = {os.fsencode(name): os.fsencode(value) for name, value in command.env.items()}
     done = subprocess.run(

@@ -49,7 +49,7 @@ program()
     ],
     ids=["the command ends", "terminated", "interrupted"],
 )
-def test_fw_ends_as_its_command_does(command, event, number):
+def test_run_mask_dies_of_the_command_s_signal_even_if_a_second_thread_receives_signals(command, event, number):
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_TOKEN]\n')
     assert command("set", "API_TOKEN", stdin=b"made-up-1").status == 0
     done = subprocess.run(

@@ -92,7 +92,9 @@ def _ends(process: subprocess.Popen[bytes]) -> tuple[int, str]:
 
 @pytest.mark.long
 @pytest.mark.parametrize("options", [[], ["--mask-with", "*"]], ids=["plain", "masked"])
-def test_a_command_starts_again_with_what_has_changed(project: CommandLine, start: Start, options: list[str]) -> None:
+def test_watch_restarts_the_command_when_the_store_env_file_or_manifest_changes(
+    project: CommandLine, start: Start, options: list[str]
+) -> None:
     (project.directory / ".env").write_text("PLAIN=a\n")
     process = start("--watch", "--env-file", ".env", *options, sys.executable, "program.py")
     token = (lambda text: "*") if options else (lambda text: text)
@@ -114,7 +116,7 @@ def test_a_command_starts_again_with_what_has_changed(project: CommandLine, star
     assert said.count("because its variables changed") == 3
 
 
-def test_a_file_that_is_a_source_is_watched(project: CommandLine, start: Start) -> None:
+def test_watch_restarts_the_command_when_a_file_source_changes(project: CommandLine, start: Start) -> None:
     source = '[sources.dotenv]\nkind = "file"\npath = ".env"\n[secrets.PLAIN]\nchain = ["dotenv"]\n'
     (project.directory / "factorywager.toml").write_text(_FILE + source)
     (project.directory / ".env").write_text("PLAIN=a\n")
@@ -187,7 +189,9 @@ def test_a_command_can_get_a_signal_instead_of_a_restart(project: CommandLine, s
         assert _says(process) == [pid, f"new-in-{where}"] != [pid, value]
 
 
-def test_a_new_command_that_cannot_start_leaves_the_old_one(project: CommandLine, start: Start) -> None:
+def test_watch_restarts_the_previous_command_if_the_edited_command_cannot_start(
+    project: CommandLine, start: Start
+) -> None:
     text = _FILE + f'[commands]\nweb = {{ run = ["{sys.executable}", "program.py"], watch = "restart" }}\n'
     path = project.directory / "factorywager.toml"
     path.write_text(text)

@@ -64,7 +64,9 @@ def _change(shop: CommandLine) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("fw", [pytest.param(_FW, marks=pytest.mark.smoke), ON_A_MAC], ids=["linux", "mac"])
-def test_npm_restarts_and_ends_with_its_server(shop: CommandLine, start: Start, fw: Sequence[str]) -> None:
+def test_watch_kills_the_server_under_npm_on_restart_and_on_sigterm(
+    shop: CommandLine, start: Start, fw: Sequence[str]
+) -> None:
     npm, dash = require("npm", "dash")
     (port,) = free_ports(1)
     shop.env |= {"PORT": str(port), "npm_config_update_notifier": "false"}
@@ -84,7 +86,9 @@ def test_npm_restarts_and_ends_with_its_server(shop: CommandLine, start: Start, 
 
 
 @pytest.mark.parametrize("job", ["sleep 600", "env -i sleep 600", "timeout 600 sleep 600"])
-def test_a_restart_ends_a_job_whose_parent_has_exited(shop: CommandLine, start: Start, job: str) -> None:
+def test_watch_restart_kills_an_orphaned_background_process_of_the_command(
+    shop: CommandLine, start: Start, job: str
+) -> None:
     process = start(*_FW, "run", "--watch", "sh", "-c", f"({job} & echo $!); exec sleep 600")
     first = int(line(process))
     _change(shop)
@@ -95,7 +99,7 @@ def test_a_restart_ends_a_job_whose_parent_has_exited(shop: CommandLine, start: 
     assert not lives(second)
 
 
-def test_other_processes_of_the_job_and_daemons_get_no_signal(shop: CommandLine, start: Start) -> None:
+def test_watch_restart_does_not_kill_sibling_processes_or_detached_daemons(shop: CommandLine, start: Start) -> None:
     daemon = "setsid sh -c 'echo $$; exec sleep 600 > /dev/null' & wait"
     run = shlex.join([*_FW, "run", "--watch", "sh", "-c", f'[ "$API_TOKEN" = made-up-2 ] && exit; {daemon}'])
     process = start("sh", "-c", f"sleep 600 > /dev/null & echo $!; exec {run}")
@@ -108,7 +112,7 @@ def test_other_processes_of_the_job_and_daemons_get_no_signal(shop: CommandLine,
         os.kill(others[1], signal.SIGKILL)
 
 
-def test_a_script_that_kills_its_group_on_exit_is_restarted(shop: CommandLine, start: Start) -> None:
+def test_watch_restarts_a_script_that_kills_its_process_group_on_sigterm(shop: CommandLine, start: Start) -> None:
     script = "trap 'trap - TERM; kill 0' TERM; sleep 600 & echo $API_TOKEN; wait"
     process = start(*_FW, "run", "--watch", "sh", "-c", script)
     line(process)
@@ -137,7 +141,9 @@ def test_a_watched_command_reads_the_terminal_and_ctrl_c_ends_its_jobs(shop: Com
 @pytest.mark.parametrize(
     ("shell", "inner"), [("bash", ()), ("dash", ()), ("bash", (*_FW, "run", "--mask"))], ids=["bash", "dash", "nested"]
 )
-def test_ctrl_c_under_mask_ends_the_script(shop: CommandLine, shell: str, inner: Sequence[str]) -> None:
+def test_ctrl_c_during_run_mask_also_ends_the_calling_shell_script(
+    shop: CommandLine, shell: str, inner: Sequence[str]
+) -> None:
     terminal = _start_script(shop, shell, "--mask", *inner, "sh", "-c", 'read -r a; echo "got $a"; read -r a')
     terminal.type("this\n")
     terminal.expect("got this")
@@ -165,7 +171,7 @@ program()
 """
 
 
-def test_ctrl_c_ends_the_script_if_the_command_dies_first(shop):
+def test_ctrl_c_ends_the_script_around_run_even_if_the_command_dies_before_fw_sees_sigint(shop):
     """On a busy machine, fw can see the command's status before its own signal."""
     job = "nohup sleep 600 > /dev/null 2>&1 & echo $! > pid; echo asking; read -r a"
     line = shlex.join([sys.executable, "-c", _LATE_SUPERVISOR, "run", "--watch", "sh", "-c", job])

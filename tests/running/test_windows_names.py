@@ -10,7 +10,9 @@ from project.resolution.projects import Shop
 pytestmark = pytest.mark.external
 
 
-def test_neither_of_two_values_for_one_variable_is_delivered(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_variables_that_differ_only_in_case_raise_conflict_error_if_their_values_differ(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(declared, "encode_name", lambda name: name.upper().encode())
     shop = Shop("[secrets]\nMode = { default = 'a' }\nMODE = { default = 'b' }\nmode = { default = 'a' }\n")
     assert run(declared.resolve_declared(shop.resolver, ["Mode", "mode"], ask=False)).values == {b"MODE": b"a"}

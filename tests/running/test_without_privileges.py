@@ -53,7 +53,7 @@ def test_a_non_root_command_cannot_read_the_memory_or_environment_of_run(project
     assert _as_a_user(project, f"$0 -m factorywager run --files memory sh -c '{look}'") == "closed\n0\n"
 
 
-def test_a_program_reads_the_link_of_env_file(project: CommandLine) -> None:
+def test_non_root_program_can_read_the_symlink_that_env_file_serves(project: CommandLine) -> None:
     (project.directory / "factorywager.toml").write_text(_PROJECT)
     serve = "sh -c 'echo $$; exec $0 -m factorywager env-file .env --link 2>&1' $0"
     assert _as_a_user(project, f"{serve} | (read pid; read note; cat .env; kill $pid)") == f"KEY={_VALUE}\n"
@@ -62,7 +62,7 @@ def test_a_program_reads_the_link_of_env_file(project: CommandLine) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("option", ["", "--mask"])
-def test_npm_reads_its_login(project: CommandLine, option: str) -> None:
+def test_npm_run_by_a_non_root_user_gets_its_registry_token(project: CommandLine, option: str) -> None:
     (project.directory / "factorywager.toml").unlink()
     node_home()
     project.env["PATH"] = f"{os.path.dirname(sys.executable)}{os.pathsep}{project.env['PATH']}"

@@ -105,7 +105,9 @@ def drive(command: CommandLine, tmp_path: Path) -> Iterator[Path]:
 
 @pytest.mark.long
 @pytest.mark.release  # needs /dev/fuse and a loop device, which containers lack
-def test_a_project_on_a_windows_drive_works_in_any_case(command: CommandLine, drive: Path) -> None:
+def test_project_on_a_windows_drive_works_if_its_path_is_typed_in_a_different_letter_case(
+    command: CommandLine, drive: Path
+) -> None:
     _import_project(command)
     assert command("allow", "--shell").status == 0
     command.directory = drive / "shop"

@@ -75,7 +75,9 @@ def _read(project: CommandLine, *argv: str | Path, env: dict[str, str] | None = 
     return done.stdout
 
 
-def test_each_reader_gets_the_values_of_that_moment(project: CommandLine, served: subprocess.Popen[str]) -> None:
+def test_each_read_of_the_served_env_file_returns_the_current_values(
+    project: CommandLine, served: subprocess.Popen[str]
+) -> None:
     path = project.directory / ".env"
     assert stat.S_IMODE(path.stat().st_mode) == 0o600
     assert path.read_text() == f"A='{_VALUE}'\nB=b\n"
@@ -120,7 +122,9 @@ def test_a_reader_gets_an_error_comment_if_a_value_is_missing(
     assert "cannot provide values to a process that opened" in served.stderr.readline()
 
 
-def test_a_warning_about_a_value_is_printed_once(project: CommandLine, served: subprocess.Popen[str]) -> None:
+def test_env_file_warns_of_an_unportable_value_only_once_across_several_reads(
+    project: CommandLine, served: subprocess.Popen[str]
+) -> None:
     _set(project, "it's $x")  # which only some readers understand
     for _ in range(3):
         assert (project.directory / ".env").read_text().startswith("A=")
@@ -151,7 +155,9 @@ def test_the_linked_file_is_read_only_and_updates_when_values_change(
 
 @linked
 @needs_memory_files
-def test_bun_reads_a_link_by_itself(project: CommandLine, served: subprocess.Popen[str]) -> None:
+def test_bun_loads_the_env_file_automatically_if_it_is_served_as_a_symlink(
+    project: CommandLine, served: subprocess.Popen[str]
+) -> None:
     (bun,) = require("bun")
     assert _read(project, bun, "-p", "process.env.B") == "b\n"
 

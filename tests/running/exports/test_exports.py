@@ -44,7 +44,7 @@ def _in_shell(argv: list[str], script: str, names: list[str]) -> dict[str, str |
 
 @pytest.mark.external
 @pytest.mark.parametrize(("shell", "form"), list(_SHELLS.items()))
-def test_a_shell_exports_exactly_these_values(shell: str, form: str) -> None:
+def test_each_shell_format_sets_and_unsets_the_exact_values_in_the_real_shell(shell: str, form: str) -> None:
     argv = in_shell(shell)
     script = EXPORTS[form].write(VALUES)
     assert _in_shell(argv, script, list(VALUES)) == VALUES
@@ -56,7 +56,7 @@ def test_a_shell_exports_exactly_these_values(shell: str, form: str) -> None:
 @pytest.mark.long
 @settings(max_examples=25, suppress_health_check=[HealthCheck.too_slow])
 @given(st.lists(_TEXT, min_size=1, max_size=20))
-def test_shells_export_any_text(texts: list[str]) -> None:
+def test_sh_and_fish_formats_round_trip_any_text(texts: list[str]) -> None:
     values = {f"V{at}": text for at, text in enumerate(texts)}
     for shell, form in (("bash", "sh"), ("fish", "fish")):
         assert _in_shell(in_shell(shell), EXPORTS[form].write(values), list(values)) == values
@@ -70,7 +70,7 @@ def test_json_and_yaml_exports_round_trip_any_text(values: Mapping[str, str]) ->
 
 
 @pytest.mark.external
-def test_kubectl_reads_an_env_file(tmp_path: Path) -> None:
+def test_kubectl_reads_the_exact_values_from_the_docker_format(tmp_path: Path) -> None:
     from base64 import b64decode
 
     (kubectl,) = require("kubectl")

@@ -98,7 +98,9 @@ true
     assert "global" not in errors
 
 
-def test_a_hook_leaves_out_the_names_that_the_shell_keeps(command: CommandLine, project: Path) -> None:
+def test_shell_hook_skips_and_reports_a_variable_name_reserved_by_the_shell(
+    command: CommandLine, project: Path
+) -> None:
     with (project / "factorywager.toml").open("a") as file:
         file.write('[secrets.UID]\nsecret = false\ndefault = "1"\ndeliver = "shell"\n')
     shown, errors = run_with_hook("zsh", command, "cd work/p; FW allow 2> /dev/null; prompt; show; id -u\n")
@@ -123,7 +125,9 @@ FW deny 2> /dev/null; prompt; show
 
 
 @pytest.mark.long
-def test_a_new_value_is_there_at_the_next_prompt(shell: str, command: CommandLine, project: Path) -> None:
+def test_shell_hook_loads_a_value_changed_with_fw_set_at_the_next_prompt(
+    shell: str, command: CommandLine, project: Path
+) -> None:
     script = """cd work/p; FW allow 2> /dev/null; prompt; show
 echo new | FW set --quiet --service com.example.p a; prompt; show
 prompt; cd ../..; prompt; show
@@ -132,7 +136,9 @@ prompt; cd ../..; prompt; show
 
 
 @pytest.mark.long
-def test_a_new_value_in_a_file_is_there_at_the_next_prompt(command: CommandLine, project: Path) -> None:
+def test_shell_hook_loads_a_value_changed_in_a_file_source_at_the_next_prompt(
+    command: CommandLine, project: Path
+) -> None:
     source = '[sources.dotenv]\nkind = "file"\npath = ".env"\n[secrets.A]\nchain = ["dotenv"]\ndeliver = "shell"\n'
     (project / "factorywager.toml").write_text(f'[project]\nname = "com.example.p"\n{source}')
     (project / ".env").write_text("A=one\n")
@@ -143,7 +149,7 @@ echo A=two > .env; touch -d '+2 seconds' .env; prompt; show
 
 
 @pytest.mark.long
-def test_values_are_there_at_the_next_prompt_once_the_vault_is_open(command: CommandLine, project: Path) -> None:
+def test_shell_hook_loads_secrets_at_the_next_prompt_after_vault_unlock(command: CommandLine, project: Path) -> None:
     phrase = command.directory / "phrase"
     phrase.touch(0o600)
     phrase.write_text("made up of several words\n")
@@ -170,7 +176,7 @@ cd ..; prompt; show
 
 
 @pytest.mark.long
-def test_the_selected_profile_is_loaded_and_the_users_value_is_kept(
+def test_shell_hook_follows_profile_changes_but_keeps_a_variable_that_the_user_set(
     shell: str, command: CommandLine, project: Path
 ) -> None:
     (project / "factorywager.toml").write_text(MANIFEST + "[profiles.production]\n")
@@ -192,7 +198,9 @@ cd ..; prompt; show
 
 
 @pytest.mark.long
-def test_another_store_is_read_at_the_next_prompt(command: CommandLine, project: Path) -> None:
+def test_shell_hook_reloads_at_the_next_prompt_after_factorywager_store_changes(
+    command: CommandLine, project: Path
+) -> None:
     script = "cd work/p; FW allow; prompt\n"
     script += "for name in memory vault misspelled; do export FACTORYWAGER_STORE=$name; prompt; show; done"
     assert run_with_hook("bash", command, script)[0] == [f"A={value} B=unset" for value in ("unset", VALUE, "unset")]
@@ -248,7 +256,7 @@ echo -n two | {program} store --label=x xdg:schema {BUN_SCHEMA} service com.exam
     assert run_with_hook("bash", command, script)[0] == ["A=one B=unset", "A=two B=unset"]
 
 
-def test_the_state_holds_no_value(command: CommandLine, project: Path) -> None:
+def test_shell_hook_s_state_variable_contains_no_plaintext_value(command: CommandLine, project: Path) -> None:
     shown, _ = run_with_hook(
         "bash", command, f"export A=mine; cd work/p; FW allow 2> /dev/null; prompt; printenv {HOOK_STATE}; printenv\n"
     )
@@ -270,7 +278,9 @@ _AT_TERMINAL = {
 
 @pytest.mark.long
 @pytest.mark.parametrize("shell", _AT_TERMINAL)
-def test_ctrl_c_leaves_no_other_project_s_values(shell: str, command: CommandLine, project: Path) -> None:
+def test_ctrl_c_while_the_hook_loads_a_project_still_unloads_the_previous_project(
+    shell: str, command: CommandLine, project: Path
+) -> None:
     slow = command.directory / "slow"
     slow.mkdir()
     source = '[sources.slow]\nkind = "command"\ncommand = ["sh", "-c", "touch asked; exec sleep 1000"]\n'
@@ -295,7 +305,7 @@ def test_ctrl_c_leaves_no_other_project_s_values(shell: str, command: CommandLin
     at.end()
 
 
-def test_an_exported_prompt_is_quiet_in_a_shell_without_the_hook(command: CommandLine) -> None:
+def test_exported_prompt_command_prints_no_error_in_a_subshell_without_the_hook(command: CommandLine) -> None:
     (bash,) = require("bash")
     command.env["PROMPT_COMMAND"] = "echo mine"
     inner = f"""{bash} --norc --noprofile -c 'eval "$PROMPT_COMMAND"'"""

@@ -55,7 +55,7 @@ def test_allow_shell_is_remembered_when_a_changed_manifest_is_allowed_again(comm
 
 
 @pytest.mark.long
-def test_a_new_test_file_is_noticed_at_the_next_prompt(command: CommandLine) -> None:
+def test_shell_hook_unloads_a_setting_once_a_new_env_test_file_defines_it(command: CommandLine) -> None:
     import_files(command, {**_FILES, "requirements.txt": "python-dotenv\n"})
     command("allow", "--shell")
     done = _run_shell(command, "bash", f"{_SHOW}echo PORT=4000 > .env.test; {_SHOW}")
@@ -63,7 +63,7 @@ def test_a_new_test_file_is_noticed_at_the_next_prompt(command: CommandLine) -> 
 
 
 @pytest.mark.long
-def test_a_new_test_file_with_the_secret_keeps_its_own_value(command: CommandLine) -> None:
+def test_shell_hook_unloads_a_secret_once_a_new_env_test_file_defines_it(command: CommandLine) -> None:
     import_files(command, {**_FILES, "requirements.txt": "python-dotenv\n"})
     command("allow", "--shell")
     done = _run_shell(command, "bash", f"{_SHOW}echo API_TOKEN=dummy > .env.test; {_SHOW}{_SHOW}env")
@@ -73,7 +73,9 @@ def test_a_new_test_file_with_the_secret_keeps_its_own_value(command: CommandLin
 
 @pytest.mark.long
 @pytest.mark.parametrize("value", ["", "dummy"])
-def test_an_edited_line_wins_at_the_next_prompt(command: CommandLine, value: str) -> None:
+def test_shell_hook_loads_a_value_appended_to_the_dotenv_file_at_the_next_prompt(
+    command: CommandLine, value: str
+) -> None:
     import_files(command, _FILES)
     command("allow", "--shell")
     done = _run_shell(command, "bash", f"{_SHOW}echo API_TOKEN={value} >> .env; prompt; printenv API_TOKEN")
@@ -81,7 +83,7 @@ def test_an_edited_line_wins_at_the_next_prompt(command: CommandLine, value: str
 
 
 @pytest.mark.long
-def test_one_command_covers_the_apps_of_a_monorepo(command: CommandLine) -> None:
+def test_allow_shell_at_a_monorepo_root_also_enables_the_hook_for_its_apps(command: CommandLine) -> None:
     _run(command, *require("git"), "init", "-q")
     files = {".env": f"DB_PASSWORD={OTHER}\n", "web/.env": f"API_TOKEN={SECRET}\n"}
     import_files(command, files, *files)
@@ -90,7 +92,7 @@ def test_one_command_covers_the_apps_of_a_monorepo(command: CommandLine) -> None
 
 
 @pytest.mark.long
-def test_the_users_variables_survive_a_new_secret(command: CommandLine) -> None:
+def test_shell_hook_keeps_the_user_s_variables_when_it_loads_a_newly_set_secret(command: CommandLine) -> None:
     import_files(command, {".env": f"API_TOKEN={SECRET}\nPORT=3000\nSITE=localhost:${{PORT}}\n"})
     command("allow", "--shell")
     script = "prompt; export API_TOKEN=mine PORT=1; printf made-up | FW set MAIL_TOKEN --quiet\n"
@@ -108,7 +110,7 @@ def test_a_misspelled_store_unloads_the_values(command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_a_quiet_hook_prints_nothing(command: CommandLine) -> None:
+def test_shell_hook_with_quiet_flag_loads_and_unloads_without_messages(command: CommandLine) -> None:
     import_files(command, _FILES)
     command("allow", "--shell")
     done = _run_shell(command, "bash", f'eval "$(FW hook bash --quiet)"; {_SHOW}cd /; {_SHOW}')
@@ -116,7 +118,7 @@ def test_a_quiet_hook_prints_nothing(command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_a_new_worktree_says_once_why_nothing_is_loaded(command: CommandLine) -> None:
+def test_shell_hook_suggests_allow_shell_only_once_in_a_new_worktree(command: CommandLine) -> None:
     import_files(command, _FILES)
     commit(command, "factorywager.toml")
     command("allow", "--shell")

@@ -68,7 +68,9 @@ def _run_shell(command: CommandLine, script: str, shell: str = "bash") -> tuple[
 
 
 @pytest.mark.parametrize("shell", ["bash", *(pytest.param(each, marks=pytest.mark.long) for each in ("zsh", "fish"))])
-def test_the_option_is_added_inside_and_only_it_is_removed(command: CommandLine, shell: str) -> None:
+def test_shell_hook_adds_the_node_hook_to_node_options_in_a_project_and_removes_it_outside(
+    command: CommandLine, shell: str
+) -> None:
     import_files(command, _FILES)
     _turn_on(command)
     script = (
@@ -88,7 +90,9 @@ def _is_answered(command: CommandLine, before: str, options: str = "") -> bool:
 
 @pytest.mark.long
 @_SHELLS
-def test_an_open_shell_follows_import_integrate_and_each_undo(command: CommandLine, shell: str) -> None:
+def test_open_shell_updates_node_options_after_import_integrate_node_and_their_undo(
+    command: CommandLine, shell: str
+) -> None:
     write(command, _FILES)
     steps = ["import", "integrate node", "integrate node --undo", "integrate node", "import --undo", "import"]
     script = _SHOW + "".join(f"FW {step} >/dev/null; {_SHOW}" for step in steps)
@@ -97,7 +101,9 @@ def test_an_open_shell_follows_import_integrate_and_each_undo(command: CommandLi
 
 @pytest.mark.long
 @_SHELLS
-def test_allow_shell_and_the_option_leave_the_users_value(command: CommandLine, shell: str) -> None:
+def test_shell_hook_keeps_the_user_s_own_node_options_across_load_reload_and_unload(
+    command: CommandLine, shell: str
+) -> None:
     files = {**_FILES, ".env.test": "API_TOKEN=dummy\n", "package.json": '{"dependencies": {"dotenv": "16"}}'}
     import_files(command, files)
     command("allow", "--shell")
@@ -112,7 +118,7 @@ def test_allow_shell_and_the_option_leave_the_users_value(command: CommandLine, 
 
 
 @pytest.mark.long
-def test_an_empty_value_and_a_subshell_are_restored(command: CommandLine) -> None:
+def test_leaving_the_project_restores_an_empty_node_options_also_in_a_subshell(command: CommandLine) -> None:
     import_files(command, _FILES)
     _turn_on(command)
     subshell = f"bash -c '{_START['bash'][1]}cd /; {_SHOW}'"
@@ -120,7 +126,7 @@ def test_an_empty_value_and_a_subshell_are_restored(command: CommandLine) -> Non
 
 
 @pytest.mark.long
-def test_the_shell_holds_no_secret_and_calls_fw_once(command: CommandLine) -> None:
+def test_node_hook_puts_no_secret_in_the_shell_and_needs_no_update_at_the_next_prompt(command: CommandLine) -> None:
     import_files(command, _FILES)
     _turn_on(command)
     lines, _ = _run_shell(command, "prompt; set; _factorywager_changed || echo unchanged")
@@ -128,14 +134,16 @@ def test_the_shell_holds_no_secret_and_calls_fw_once(command: CommandLine) -> No
     assert lines[-1] == "unchanged"
 
 
-def test_a_hook_that_is_off_does_not_watch_the_variable(command: CommandLine) -> None:
+def test_shell_hook_ignores_changes_to_node_options_while_the_node_hook_is_off(command: CommandLine) -> None:
     script = "prompt; export NODE_OPTIONS=--own; _factorywager_changed || echo unchanged"
     assert _run_shell(command, script)[0] == ["unchanged"]
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("runner", ["run", "agent run"])
-def test_a_shell_below_run_gets_no_option(command: CommandLine, runner: str) -> None:
+def test_shell_under_run_or_agent_run_does_not_get_the_node_hook_in_node_options(
+    command: CommandLine, runner: str
+) -> None:
     import_files(command, _FILES)
     _turn_on(command)
     write(command, {"inner.sh": (_START["bash"][1] + _SHOW).replace("FW", _FW)})
@@ -144,21 +152,21 @@ def test_a_shell_below_run_gets_no_option(command: CommandLine, runner: str) -> 
 
 
 @pytest.mark.long
-def test_an_agents_setup_records_no_checkout(command: CommandLine) -> None:
+def test_setup_run_by_an_agent_does_not_give_the_node_hook_access_to_secrets(command: CommandLine) -> None:
     write(command, {"factorywager.toml": '[project]\nname = "com.example.shop"\n'})
     _turn_on(command)
     assert not _is_answered(command, "FW agent run -- FW setup || exit")
 
 
 @pytest.mark.long
-def test_a_deleted_script_is_removed_at_the_next_prompt(command: CommandLine) -> None:
+def test_node_options_is_unset_at_the_next_prompt_after_the_hook_script_is_deleted(command: CommandLine) -> None:
     import_files(command, _FILES)
     _turn_on(command)
     assert _run_shell(command, f"{_SHOW}rm '{_locate_script(command)}'; {_SHOW}")[0] == ["OURS", "unset"]
 
 
 @pytest.mark.long
-def test_the_option_is_set_in_the_whole_repository_but_not_in_a_nested_one(command: CommandLine) -> None:
+def test_node_options_is_set_in_the_whole_repository_but_not_in_a_nested_repository(command: CommandLine) -> None:
     write(command, _APPS)
     _turn_on(command)
     script = f"git init -q; git init -q nested; cd apps/api; FW import >&2; cd ../..; {_SHOW}cd nested; {_SHOW}"
@@ -168,7 +176,7 @@ def test_the_option_is_set_in_the_whole_repository_but_not_in_a_nested_one(comma
 
 @pytest.mark.long
 @pytest.mark.parametrize("start", ["", "git init -q ~; "], ids=["no git", "home in git"])
-def test_a_project_below_home_does_not_cover_its_neighbors(command: CommandLine, start: str) -> None:
+def test_node_options_is_set_in_a_project_but_not_in_a_sibling_folder_or_home(command: CommandLine, start: str) -> None:
     _turn_on(command)
     script = f"{start}mkdir -p ~/a/src ~/b; cd ~/a; echo API_TOKEN={SECRET} > .env; FW import >&2\n"
     visits = "".join(f"cd ~/{folder}; {_SHOW}" for folder in ("a/src", "b", ""))
@@ -177,7 +185,7 @@ def test_a_project_below_home_does_not_cover_its_neighbors(command: CommandLine,
 
 @pytest.mark.long
 @pytest.mark.parametrize("has_dotenv", [True, False], ids=["imported", "no dotenv file"])
-def test_a_new_worktree_suggests_setup_once_and_gets_the_option_after_it(
+def test_new_worktree_suggests_setup_once_and_gets_node_options_after_setup(
     command: CommandLine, has_dotenv: bool
 ) -> None:
     if has_dotenv:
@@ -198,7 +206,7 @@ def test_a_new_worktree_suggests_setup_once_and_gets_the_option_after_it(
 
 
 @pytest.mark.long
-def test_an_import_under_a_team_manifest_adds_the_option_until_it_is_undone(command: CommandLine) -> None:
+def test_import_with_an_existing_manifest_sets_node_options_and_undo_unsets_it(command: CommandLine) -> None:
     write(command, {**_FILES, "factorywager.toml": f'{_MANIFEST}[dotenv]\nfiles = [".env"]\n'})
     _turn_on(command)
     script = f"{_SHOW}FW import >&2; {_SHOW}FW import --undo >&2; {_SHOW}"
@@ -240,7 +248,9 @@ def test_the_hook_gets_no_secrets_after_a_monorepo_s_service_changes(
 
 
 @pytest.mark.long
-def test_a_new_app_may_not_name_an_unrelated_service(command: CommandLine) -> None:
+def test_node_hook_gets_no_secrets_in_a_new_subfolder_whose_manifest_names_another_project(
+    command: CommandLine,
+) -> None:
     _run_shell(command, "git init -q")
     import_files(command, _FILES)
     _turn_on(command)
@@ -258,7 +268,7 @@ def test_the_hook_gets_a_changed_service_s_secrets_after_setup(command: CommandL
 
 
 @pytest.mark.long
-def test_another_repository_at_a_recorded_path_gets_nothing(command: CommandLine) -> None:
+def test_node_hook_is_off_in_a_different_repository_cloned_to_an_imported_project_s_path(command: CommandLine) -> None:
     write(command, {"README": "shop"})
     commit(command, "README")
     import_files(command, _FILES)
@@ -268,7 +278,7 @@ def test_another_repository_at_a_recorded_path_gets_nothing(command: CommandLine
 
 
 @pytest.mark.long
-def test_powershell_adds_and_removes_the_option(command: CommandLine) -> None:
+def test_powershell_hook_adds_and_removes_the_node_hook_in_node_options(command: CommandLine) -> None:
     import_files(command, _FILES)
     _turn_on(command)
     steps = ["", "cd /", "cd -", "$env:NODE_OPTIONS = '--own'", "cd /"]
@@ -279,7 +289,7 @@ def test_powershell_adds_and_removes_the_option(command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_nushell_adds_and_removes_the_option(command: CommandLine) -> None:
+def test_nushell_hook_adds_and_removes_the_node_hook_in_node_options(command: CommandLine) -> None:
     import_files(command, _FILES)
     _turn_on(command)
     steps = ["source hook.nu", "cd /", "cd -", "$env.NODE_OPTIONS = '--own'", "cd /"]
@@ -290,7 +300,7 @@ def test_nushell_adds_and_removes_the_option(command: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_direnv_adds_and_removes_the_option(command: CommandLine) -> None:
+def test_direnv_adds_and_removes_the_node_hook_in_node_options(command: CommandLine) -> None:
     (direnv,) = require("direnv")
     import_files(command, _FILES)
     _turn_on(command)

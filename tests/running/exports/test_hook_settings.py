@@ -51,7 +51,7 @@ def test_failed_command_does_not_end_a_shell_with_errexit(shell: str, command: C
 
 
 @pytest.mark.parametrize("shell", _STRICT)
-def test_empty_watch_lists_are_no_change(shell: str, command: CommandLine) -> None:
+def test_shell_hook_under_set_u_reports_no_change_if_it_watches_nothing(shell: str, command: CommandLine) -> None:
     script = f'set -u; eval "$(factorywager hook {shell})"; _factorywager_at=$PWD; _factorywager_changed || echo same'
     assert _run_shell(command, [*require(shell), "-f", "-c", script]) == "same\n"
 

@@ -55,7 +55,7 @@ def _exported(command: CommandLine, form: str, file: str) -> Path:
     return path
 
 
-def test_keepass_s_xml_has_every_entry(full: CommandLine) -> None:
+def test_keepass_xml_export_contains_every_entry(full: CommandLine) -> None:
     root = ElementTree.parse(_exported(full, "keepass", "all.xml")).getroot()
     found = {}
     for group in root.findall("Root/Group/Group"):
@@ -66,7 +66,7 @@ def test_keepass_s_xml_has_every_entry(full: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_keepassxc_makes_a_database_of_it(full: CommandLine) -> None:
+def test_keepassxc_imports_the_keepass_export_with_all_entries_and_expiry_dates(full: CommandLine) -> None:
     (program,) = require("keepassxc-cli")
     file, database = _exported(full, "keepass", "all.xml"), full.directory / "all.kdbx"
     argv = [program, "import", "--set-password", "--decryption-time", "100", str(file), str(database)]
@@ -76,7 +76,7 @@ def test_keepassxc_makes_a_database_of_it(full: CommandLine) -> None:
     assert [entry.expiry_time for entry in entries if entry.expires] == [_SOON]
 
 
-def test_bitwarden_s_form_is_read_back(full: CommandLine) -> None:
+def test_bitwarden_json_export_contains_every_entry_with_its_folder(full: CommandLine) -> None:
     raw = _exported(full, "bitwarden", "all.json").read_bytes()
     values = bitwarden.read_values(raw, "bitwarden.json", {})
     assert {value for key, value in values.items() if key.endswith("login.password")} == {*_ENTRIES.values()}
@@ -86,7 +86,7 @@ def test_bitwarden_s_form_is_read_back(full: CommandLine) -> None:
     assert items == _ENTRIES
 
 
-def test_1password_s_table_is_read_back(full: CommandLine) -> None:
+def test_csv_export_for_1password_contains_every_entry_and_notes_expiry_dates(full: CommandLine) -> None:
     with _exported(full, "1password", "all.csv").open(newline="", encoding="utf-8") as file:
         rows = list(csv.DictReader(file))
     assert {row["Title"]: row["Password"] for row in rows} == {str(ref): value for ref, value in _ENTRIES.items()}

@@ -79,7 +79,7 @@ def _read_variable(shell: PowerShell, name: str = "A") -> str | None:
 
 @pytest.mark.parametrize("alias", ["", _ALIAS_OF_5_1], ids=["7", "5.1"])
 @pytest.mark.parametrize("call", [HOOK_LINE, "./outer.ps1"], ids=["directly", "nested script"])
-def test_hook_removes_the_builtin_alias_in_every_scope(command: CommandLine, alias: str, call: str) -> None:
+def test_hook_removes_powershell_s_builtin_fw_alias_in_every_scope(command: CommandLine, alias: str, call: str) -> None:
     (command.directory / "outer.ps1").write_text("function setup { ./inner.ps1 }; setup; (Get-Command fw).CommandType")
     (command.directory / "inner.ps1").write_text(f"$WhatIfPreference = $true\n{_HOOK}(Get-Command fw).CommandType")
     kinds = _run_script(command, f"{_STRICT}{alias}(Get-Command fw).CommandType; {call}; (Get-Command fw).CommandType")
@@ -87,7 +87,7 @@ def test_hook_removes_the_builtin_alias_in_every_scope(command: CommandLine, ali
     assert (before, set(after)) == ("Alias", {"Application"})
 
 
-def test_constrained_language_mode_gets_the_name_and_a_warning(command: CommandLine) -> None:
+def test_hook_in_constrained_language_mode_warns_but_makes_the_fw_command_work(command: CommandLine) -> None:
     script = f"$ExecutionContext.SessionState.LanguageMode = 'ConstrainedLanguage'\n{_HOOK}fw version"
     warning, version = _run_script(command, script).splitlines()
     assert "cannot load variables" in warning
@@ -107,7 +107,7 @@ def test_values_load_and_unload_under_strict_settings(start: Start) -> None:
     assert shell.type("$Error.Count").text == "0\n"
 
 
-def test_the_selected_profile_is_loaded_and_the_users_value_is_kept(
+def test_hook_follows_profile_changes_but_keeps_a_variable_that_the_user_set(
     start: Start, command: CommandLine, project: Path
 ) -> None:
     (project / "factorywager.toml").write_text(_MANIFEST + "[profiles.production]\n")
@@ -121,7 +121,7 @@ def test_the_selected_profile_is_loaded_and_the_users_value_is_kept(
     assert _read_variable(shell) == "mine"
 
 
-def test_reloading_the_profile_keeps_the_previous_value(start: Start) -> None:
+def test_hook_restores_the_user_s_value_on_leaving_even_after_the_powershell_profile_is_reloaded(start: Start) -> None:
     shell = start(_STRICT + _HOOK)
     shell.type("$env:A = 'before'; cd p")
     assert shell.type(". $PROFILE") == ("", 0)
@@ -135,7 +135,7 @@ def test_reloading_the_profile_keeps_the_previous_value(start: Start) -> None:
     [_PROMPT + _HOOK, _HOOK + _PROMPT, _HOOK + _MODULE_PROMPT, _PROMPT + _HOOK + _WRAPPER + _HOOK],
     ids=["before", "after", "module", "wrapped"],
 )
-def test_prompt_sees_the_status_of_the_users_command(start: Start, profile: str) -> None:
+def test_hook_preserves_the_last_exit_status_for_the_user_s_prompt_function(start: Start, profile: str) -> None:
     shell = start(f"Set-StrictMode -Version Latest\n{profile}")
     assert shell.type("sh -c 'exit 7'") == ("[False 7]", 7)
     assert shell.type("cd p; sh -c 'exit 5'") == ("factorywager: loaded A\n[False 5]", 5)
@@ -144,7 +144,7 @@ def test_prompt_sees_the_status_of_the_users_command(start: Start, profile: str)
     assert shell.type("$Error.Count").text == "0\n[True 4]"
 
 
-def test_prompt_shows_why_nothing_is_loaded(start: Start, command: CommandLine) -> None:
+def test_hook_reports_an_untrusted_project_on_entering_it(start: Start, command: CommandLine) -> None:
     assert command.shell("cd p && factorywager deny").status == 0
     assert "not trusted yet" in start(_STRICT + _HOOK).type("cd p").text
 
@@ -178,7 +178,7 @@ def test_the_hook_keeps_working_in_a_location_outside_the_file_system(start: Sta
     assert _read_variable(shell) == "new"
 
 
-def test_names_that_differ_in_case_get_their_own_values_back(start: Start, project: Path) -> None:
+def test_hook_restores_variables_whose_names_differ_only_in_case_separately(start: Start, project: Path) -> None:
     with (project / "factorywager.toml").open("a") as file:
         for name in ("HTTP_PROXY", "http_proxy"):
             file.write(f'[secrets.{name}]\nsecret = false\ndefault = "proxy"\nchain = ["store"]\ndeliver = "shell"\n')
@@ -189,7 +189,7 @@ def test_names_that_differ_in_case_get_their_own_values_back(start: Start, proje
     assert shell.type("$env:HTTP_PROXY, $env:http_proxy").text == "upper\nlower\n"
 
 
-def test_change_behind_a_symbolic_link_is_noticed(start: Start, project: Path) -> None:
+def test_hook_reloads_a_file_source_when_its_symlink_target_changes(start: Start, project: Path) -> None:
     source = '[sources.f]\nkind = "file"\npath = "values"\n[secrets.A]\nchain = ["f"]\ndeliver = "shell"\n'
     (project / "factorywager.toml").write_text(f'[project]\nname = "com.example.p"\n{source}')
     (project / "shared").write_text("A=one\n")
@@ -216,7 +216,7 @@ def test_ctrl_c_unloads_the_previous_project(start: Start, command: CommandLine)
     assert _read_variable(shell) is None
 
 
-def test_hook_leaves_no_stamp_files(start: Start, command: CommandLine) -> None:
+def test_hook_leaves_no_per_session_files_in_its_state_folder(start: Start, command: CommandLine) -> None:
     start(_HOOK).type("cd p")
     assert sorted(os.listdir(Path(command.env["HOME"], ".local/state/factorywager/hook"))) == ["changes", "key"]
 
@@ -230,7 +230,7 @@ factorywager export --secrets --format powershell | Invoke-Expression; {show}
     assert [json.loads(line) for line in _run_script(command, script).splitlines()] == [_VALUE, None, 0]
 
 
-def test_doctor_prints_the_line_until_the_hook_has_run(command: CommandLine) -> None:
+def test_doctor_prints_the_hook_setup_command_only_in_a_session_without_the_hook(command: CommandLine) -> None:
     assert "PowerShell" not in command("doctor", "--all").out.decode()
     assert HOOK_LINE in _run_script(command, "factorywager doctor")
     after = _run_script(command, f"{_HOOK}fw doctor")
@@ -239,18 +239,20 @@ def test_doctor_prints_the_line_until_the_hook_has_run(command: CommandLine) -> 
     assert HOOK_LINE in _run_script(command, f"{_HOOK}{install_powershell()} -NoProfile -Command 'factorywager doctor'")
 
 
-def test_doctor_does_not_break_the_line_on_a_terminal(start: Start) -> None:
+def test_doctor_does_not_wrap_the_hook_setup_command_at_a_terminal(start: Start) -> None:
     assert HOOK_LINE in start("").type("factorywager doctor").text
 
 
 @pytest.mark.parametrize("words", ["@dev", "@dev --port 3000"])
-def test_run_explains_an_unquoted_command_name(command: CommandLine, words: str) -> None:
+def test_run_suggests_quotes_if_powershell_swallows_an_unquoted_at_command_name(
+    command: CommandLine, words: str
+) -> None:
     done = run_powershell(f"cd p; factorywager run {words}", command.env, command.directory)
     assert "run '@dev'" in done.stderr
     assert "PowerShell" not in command("run").err
 
 
-def test_documented_quoting_reaches_the_command(command: CommandLine) -> None:
+def test_run_receives_arguments_unchanged_with_the_documented_powershell_quoting(command: CommandLine) -> None:
     script = """cd p; factorywager run '@dev'
 function start-it { factorywager run @args }
 start-it echo '--' 'a,b' '{{ A }}' '-x.y'"""

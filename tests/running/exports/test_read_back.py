@@ -71,7 +71,7 @@ def test_every_dotenv_reader_gets_the_exact_values_or_export_warns() -> None:
 
 
 @pytest.mark.long
-def test_next_vite_and_bun_get_the_values_of_their_own_form() -> None:
+def test_next_vite_and_bun_read_the_exact_values_from_the_dotenv_expand_format() -> None:
     _check_expanding(VALUES)
     assert _writable("dotenv-expand", VALUES).keys() == VALUES.keys()
 
@@ -102,7 +102,7 @@ def test_export_warns_of_a_dollar_sign_and_suggests_dotenv_expand(command: Comma
 
 
 @pytest.mark.external
-def test_terraform_reads_its_variables(tmp_path: Path) -> None:
+def test_terraform_reads_the_exact_values_from_the_tfvars_format(tmp_path: Path) -> None:
     (terraform,) = require("terraform")
     values = {
         name.lower(): value for name, value in {**VALUES, "USER": "CORP\\bob", "CONTROLS": "\b\f\x1b\x7f"}.items()
@@ -135,7 +135,7 @@ def _by_gitlab(report: str) -> dict[str, str]:
     }
 
 
-def test_gitlab_keeps_the_values_of_a_report() -> None:
+def test_gitlab_s_dotenv_parser_reads_the_exact_values_from_the_gitlab_format() -> None:
     values = _writable("gitlab", VALUES)
     assert values.keys() == ONE_LINE.keys() - {"SPACES", "SPACE"}
     assert _by_gitlab(EXPORTS["gitlab"].write(values)) == values
@@ -151,7 +151,7 @@ def _by_github(text: str) -> dict[str, str]:
     return read
 
 
-def test_github_keeps_the_values_of_its_file() -> None:
+def test_github_s_env_file_parser_reads_the_exact_values_from_the_github_format() -> None:
     assert _by_github(github.format_variables(VALUES, "fw-0123")) == VALUES
 
 

@@ -28,7 +28,7 @@ _NUMBER = "1000"  # some variables take nothing else
 
 @pytest.mark.long
 @pytest.mark.parametrize("shell", _ASKED)
-def test_a_shell_sets_every_name_that_is_not_left_out(shell: str, tmp_path: Path) -> None:
+def test_export_can_set_every_shell_variable_that_is_not_listed_as_reserved(shell: str, tmp_path: Path) -> None:
     argv = in_shell(shell)
     env = {"PATH": "/usr/bin:/bin", "HOME": str(tmp_path), "LC_ALL": "C.UTF-8", "TERM": "dumb"}
 

@@ -29,7 +29,7 @@ OTHERS = {"plain": SEED, "counted": URL.replace("totp", "hotp"), "braces": "x{a}
 ENTRIES = [ExportedEntry("s", name, value) for name, value in (SEEDS | OTHERS).items()]
 
 
-def test_bitwarden_has_a_totp_field() -> None:
+def test_bitwarden_export_puts_a_totp_seed_in_the_totp_field() -> None:
     items = {item["name"]: item for item in json.loads(MANAGERS["bitwarden"].write(ENTRIES))["items"]}
     fields = {name: (item["login"]["password"], item["login"]["totp"], item["notes"]) for name, item in items.items()}
     assert fields["url"] == (None, URL, None)
@@ -45,7 +45,7 @@ def test_the_1password_export_puts_a_seed_in_the_otpauth_column() -> None:
     assert [entry.name for entry in ENTRIES if MANAGERS["1password"].explain_change(entry)] == ["game"]
 
 
-def test_pass_gets_a_line_with_the_url() -> None:
+def test_pass_export_converts_a_totp_line_to_an_otpauth_url() -> None:
     assert _convert_seed(Ref("s", "a"), Secret(SEEDS["entry"]))[0].reveal() == SEEDS["entry"]
     written = _convert_seed(Ref("s", "a"), Secret(f"made-up\ntotp: {SEED}\nmore"))[0].reveal()
     assert written == f"made-up\notpauth://totp/a?secret={SEED}&algorithm=SHA1&digits=6&period=30\nmore"

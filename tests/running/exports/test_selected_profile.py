@@ -47,7 +47,7 @@ def _run_step(shop: CommandLine, options: str = "", **env: str) -> Done:
 
 
 @pytest.mark.long
-def test_a_step_keeps_the_export_unless_it_selects_a_profile(shop: CommandLine) -> None:
+def test_run_in_a_later_ci_step_keeps_exported_values_unless_it_selects_a_profile(shop: CommandLine) -> None:
     script = "SHOW; fw run -- SHOW; fw run --profile production -- SHOW"
     _run_step(shop)
     assert _run_script(shop, script) == [_DEVELOPMENT, _DEVELOPMENT, _PRODUCTION]
@@ -66,7 +66,7 @@ def test_a_later_export_does_not_mix_two_profiles(shop: CommandLine) -> None:
     assert [shop.env[name] for name in _NAMES[:3]] == _DEVELOPMENT[:3]
 
 
-def test_a_job_replaces_what_it_would_leave_to_the_loader(command: CommandLine) -> None:
+def test_second_export_in_a_ci_job_updates_a_setting_edited_in_the_dotenv_file(command: CommandLine) -> None:
     files = {".env": f"API_TOKEN={SECRET}\nSITE=local\n", ".env.production": "SITE=live\n"}
     import_files(command, {**files, "requirements.txt": "python-dotenv\n"})
     _run_step(command, "--only SITE")
@@ -75,7 +75,7 @@ def test_a_job_replaces_what_it_would_leave_to_the_loader(command: CommandLine) 
     assert command.env["SITE"] == "edited"
 
 
-def test_later_steps_need_not_have_the_store(shop: CommandLine) -> None:
+def test_run_in_a_later_ci_step_uses_exported_values_without_access_to_their_store(shop: CommandLine) -> None:
     _run_step(shop, "--profile production --store vault")
     assert b"vault".hex() not in shop.env[DELIVERED_VARIABLE]  # the runner prints the variable
     shop.env["FACTORYWAGER_STORE"] = "memory"
@@ -96,13 +96,13 @@ def test_run_with_a_profile_replaces_an_exported_team_value_without_an_import(co
 
 
 @pytest.mark.long
-def test_a_second_export_replaces_the_first(shop: CommandLine) -> None:
+def test_second_export_in_a_shell_replaces_the_previous_profile_s_values(shop: CommandLine) -> None:
     exports = [f'eval "$(fw export --secrets {options})"; SHOW\n' for options in ("", "--profile production", "")]
     assert _run_script(shop, "".join(exports)) == [_DEVELOPMENT, _PRODUCTION, _DEVELOPMENT]
 
 
 @pytest.mark.long
-def test_an_export_removes_nothing_that_it_does_not_select(shop: CommandLine) -> None:
+def test_export_keeps_previously_exported_variables_outside_its_selection(shop: CommandLine) -> None:
     script = 'eval "$(fw export --secrets --profile production)"\n'
     script += 'eval "$(fw export --only DB_HOST)"; SHOW; eval "$(fw export)"; SHOW'
     after_one, after_settings = _run_script(shop, script)
@@ -112,13 +112,13 @@ def test_an_export_removes_nothing_that_it_does_not_select(shop: CommandLine) ->
 
 @pytest.mark.long
 @pytest.mark.parametrize("options", ["--secrets", ""])
-def test_the_callers_setting_survives_in_a_shell(shop: CommandLine, options: str) -> None:
+def test_shell_export_keeps_a_non_secret_setting_that_the_caller_has_set(shop: CommandLine, options: str) -> None:
     script = f'export DB_HOST=ci-db; fw run -- SHOW; eval "$(fw export {options})"; SHOW'
     with_run, with_export = _run_script(shop, script)
     assert with_run[1:3] == with_export[1:3] == ["ci-db", "ci-db:5432"]
 
 
-def test_the_callers_setting_survives_in_ci_and_not_in_a_file(shop: CommandLine) -> None:
+def test_export_keeps_the_caller_s_setting_in_ci_formats_but_ignores_it_in_json_and_docker(shop: CommandLine) -> None:
     shop.env["DB_HOST"] = "ci-db"
     assert b"DB_HOST" not in shop("export", "--format", "gitlab").out
     assert json.loads(shop("export", "--json").out) == {"DB_HOST": "localhost", "DB_ADDRESS": "localhost:5432"}
@@ -127,7 +127,7 @@ def test_the_callers_setting_survives_in_ci_and_not_in_a_file(shop: CommandLine)
     assert (shop.env["DB_HOST"], shop.env["DB_ADDRESS"]) == ("ci-db", "ci-db:5432")
 
 
-def test_replacing_the_callers_secret_is_reported(shop: CommandLine) -> None:
+def test_export_warns_if_it_overrides_the_caller_s_own_value_of_a_secret(shop: CommandLine) -> None:
     assert "your own value of API_TOKEN" in shop("export", "--secrets", env={"API_TOKEN": "mine"}).err
     assert shop("export", "--secrets", env={"API_TOKEN": SECRET}).err == ""
 
