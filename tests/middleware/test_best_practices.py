@@ -15,14 +15,14 @@ def _advice(service: str, value: str) -> list[str]:
 
 
 @pytest.mark.parametrize("service", ["api", "app", "test", "mytool", "my-tool", "用户"])
-def test_a_service_of_one_word_is_too_generic(service: str) -> None:
+def test_one_word_service_name_gets_advice_to_use_a_reverse_domain(service: str) -> None:
     (sentence,) = _advice(service, "v")
     assert service in sentence
     assert "com.example.tool" in sentence
 
 
 @pytest.mark.parametrize("service", ["com.factorywager.cli", "example.tool"])
-def test_a_reverse_domain_is_fine(service: str) -> None:
+def test_reverse_domain_service_name_gets_no_advice(service: str) -> None:
     assert _advice(service, "v") == []
 
 
@@ -69,7 +69,7 @@ def test_credentials_get_no_configuration_advice(value: str) -> None:
     assert _advice("com.example", value) == []
 
 
-def test_a_long_document_is_judged_by_its_beginning() -> None:
+def test_configuration_advice_examines_only_the_beginning_of_a_long_value() -> None:
     """So that a value of many megabytes does not hold up an event loop for seconds."""
     (sentence,) = _advice("com.example", "name: value\n" * 20_000 + "the end, which is no line of YAML\n")
     assert "YAML" in sentence

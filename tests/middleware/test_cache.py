@@ -23,7 +23,7 @@ def _cache(secrets: Caller) -> Cache:
     return cache
 
 
-def test_a_value_is_read_once(secrets: Caller, store: Watched) -> None:
+def test_repeated_gets_read_the_store_only_once(secrets: Caller, store: Watched) -> None:
     for _ in range(3):
         assert secrets.get(SERVICE, "token") == "one"
         assert secrets.get(service=SERVICE, name="token") == "one"
@@ -92,7 +92,7 @@ def test_get_many_caches_all_values_with_one_read(secrets: Caller, store: Watche
     assert store.reads == reads + 1
 
 
-def test_a_list_of_names_alone_is_served_from_the_cache(store: Watched, open_secrets) -> None:
+def test_get_many_with_a_default_service_is_served_from_the_cache(store: Watched, open_secrets) -> None:
     bound = open_secrets(store, service=SERVICE, cache=60)
     assert bound.get_many(["token"]) == {"token": "one"}
     reads = store.reads
@@ -305,7 +305,7 @@ def test_expired_value_is_wiped_without_another_read(store: Watched) -> None:
         eventually(lambda: not any(_kept(cache)), "the arena is wiped")  # noqa: B023
 
 
-def test_every_way_of_losing_a_value_wipes_it(store: Watched, clock: Clock) -> None:
+def test_cached_value_is_wiped_from_memory_on_clear_write_expiry_and_close(store: Watched, clock: Clock) -> None:
     secrets = Secrets(store, cache=60)
     cache = secrets.operations.cache
     assert cache is not None
@@ -345,7 +345,7 @@ def test_cached_get_many_returns_the_same_type_as_an_uncached_one(secrets: Calle
     assert kept.unreadable == {}
 
 
-def test_a_value_is_kept_until_it_expires_at_most(open_secrets, store: Watched) -> None:
+def test_secret_past_its_expiry_date_is_not_served_from_the_cache(open_secrets, store: Watched) -> None:
     secrets = open_secrets(store, service=SERVICE, cache=60)
     secrets.set("token", "one", expires=datetime.now(UTC) - timedelta(days=1))
     for _ in range(2):

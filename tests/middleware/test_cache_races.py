@@ -77,12 +77,12 @@ def _hammer(turns: int) -> None:
     assert hits
 
 
-def test_no_thread_is_given_another_entrys_value(impatient: None) -> None:
+def test_concurrent_cached_reads_never_return_the_wrong_entry_s_value(impatient: None) -> None:
     _hammer(3_000)
 
 
 @pytest.mark.long
-def test_no_thread_is_given_another_entrys_value_for_long(impatient: None) -> None:
+def test_concurrent_cached_reads_never_return_the_wrong_entry_s_value_in_a_long_stress_run(impatient: None) -> None:
     for _ in range(10):
         _hammer(often(20_000))
 

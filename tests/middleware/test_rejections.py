@@ -23,19 +23,19 @@ class _ForgetfulStore(MemoryStore):
         pass
 
 
-def test_an_empty_value_does_not_become_the_generated_secret():
+def test_get_or_create_rejects_an_empty_generated_value():
     secrets = Secrets(MemoryStore(), service=SERVICE)
     with pytest.raises(ArgumentValueError, match="not empty"):
         secrets.get_or_create("key", make=lambda: "")
     assert secrets.get("key") is None
 
 
-def test_a_generated_value_that_the_store_drops_is_not_returned():
+def test_get_or_create_raises_if_the_store_keeps_losing_the_generated_value():
     with pytest.raises(PlatformError, match="disappeared each time"):
         Secrets(_ForgetfulStore(), service=SERVICE).get_or_create("key", make=lambda: "made-up")
 
 
-def test_an_audit_checkpoint_does_not_replace_a_secret():
+def test_saving_an_audit_checkpoint_to_openbao_refuses_to_overwrite_a_secret():
     server = Secrets(MemoryStore(), service=SERVICE)
     server.set("key", "made-up")
     with pytest.raises(ConflictError, match="something other than a checkpoint"):
@@ -44,7 +44,7 @@ def test_an_audit_checkpoint_does_not_replace_a_secret():
 
 
 @pytest.mark.linux("/dev/fd")
-def test_protection_does_not_rely_on_an_identity_that_can_be_read_only_once():
+def test_wrap_to_key_file_rejects_an_identity_file_that_is_a_pipe():
     reader, writer = os.pipe()
     os.write(writer, f"{KEY}\n".encode())
     os.close(writer)

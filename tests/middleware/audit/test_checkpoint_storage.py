@@ -86,7 +86,9 @@ def test_checkpoint_fails_if_the_timestamp_authority_rejects_the_request(capfd: 
 
 
 @pytest.mark.parametrize("algorithm", ["sha1", "sha256"])
-def test_a_repository_keeps_checkpoints_beside_its_branches(capfd: pytest.CaptureFixture[str], algorithm: str) -> None:
+def test_audit_checkpoint_with_git_option_commits_to_a_separate_ref_and_not_to_a_branch(
+    capfd: pytest.CaptureFixture[str], algorithm: str
+) -> None:
     (git,) = require("git")
 
     def run(*words: str) -> str:

@@ -58,7 +58,7 @@ def test_merkle_roots_match_certificate_transparency_test_vectors(size: int) -> 
     assert grown.root.hex() == ROOTS[8]
 
 
-def test_a_note_is_signed_as_go_signs_it() -> None:
+def test_format_signed_note_matches_go_s_signed_note_test_vector() -> None:
     signer = Signer(Secret(base64.b64decode(GO_KEY)[1:].hex()))
     signature = bytes.fromhex(signer.sign(GO_TEXT.encode()))
     assert note.format_signed_note(GO_TEXT, "PeterNeumann", signer.public.raw, signature) == GO_NOTE
@@ -78,7 +78,7 @@ def compare(text: str, directory: Path, key: VerifyingKey | None = None) -> None
     checkpoints.compare(signed, key or run(signing.get_or_create(vault)).public, state().log_id, tree)
 
 
-def test_a_log_is_compared_with_an_earlier_checkpoint() -> None:
+def test_compare_accepts_a_grown_log_but_rejects_an_altered_or_wrongly_signed_checkpoint() -> None:
     directory = turned_on()
     write(20)
     kept = checkpoint(directory)
@@ -108,7 +108,7 @@ def test_log_rewritten_with_the_key_does_not_match_the_checkpoint() -> None:
         compare(kept, directory)
 
 
-def test_a_log_that_is_off_records_that_it_was_pruned(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_log_pruned_while_auditing_is_off_still_verifies(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
     directory = turned_on()
     write(40)
@@ -135,7 +135,9 @@ def test_a_compressed_log_is_checked_and_read_as_before(monkeypatch: pytest.Monk
     assert ["missing" in str(fault) for fault in verdict().faults] == [True]
 
 
-def test_a_dry_run_names_the_segments_and_compresses_none(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_compress_segments_dry_run_lists_the_log_segments_without_compressing_them(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
     directory = turned_on()
     write(40)

@@ -31,7 +31,7 @@ def event(end: str = "ok", name: str = HARD) -> AuditEvent:
 
 
 @pytest.mark.external
-def test_rsyslog_reads_every_part(tmp_path: Path) -> None:
+def test_rsyslog_parses_every_field_of_the_syslog_format(tmp_path: Path) -> None:
     (rsyslogd,) = require("rsyslogd")
     socket, out = tmp_path / "socket", tmp_path / "out"
     configuration = tmp_path / "rsyslog.conf"
@@ -76,7 +76,7 @@ def send(path: Path, message: bytes) -> None:
 
 
 @pytest.mark.external
-def test_the_journal_reads_every_field(tmp_path: Path) -> None:
+def test_journalctl_reads_the_fields_of_the_journal_format(tmp_path: Path) -> None:
     remote, journalctl = require("/lib/systemd/systemd-journal-remote", "journalctl")
     journal = tmp_path / "one.journal"
     messages = FORMATTERS["journal"](event(), "laptop") + FORMATTERS["journal"](event("missing", "plain"), "laptop")
@@ -91,7 +91,7 @@ def test_the_journal_reads_every_field(tmp_path: Path) -> None:
     assert plain["FW_END"] == "missing"
 
 
-def test_cef_escapes_what_would_begin_another_field() -> None:
+def test_cef_format_escapes_equals_signs_backslashes_and_newlines_in_values() -> None:
     text = FORMATTERS["cef"](event(), "laptop").decode()
     assert text.count("\n") == 1
     assert r'cs2=a "name"] with \= \\ | and\nlines é' in text
@@ -125,13 +125,13 @@ def test_ecs_event_type_is_valid_for_each_of_its_categories(op: str) -> None:
 
 
 @pytest.mark.parametrize("form", ["ecs", "ocsf", "otlp"])
-def test_documents_are_one_line_each_and_identify_the_record(form: str) -> None:
+def test_ecs_ocsf_and_otlp_formats_write_one_json_line_with_the_record_s_id(form: str) -> None:
     line = FORMATTERS[form](event("ERR_SECRETS_LOCKED"), "laptop")
     assert line.count(b"\n") == 1
     assert "7c1e55d09ab24f36-17" in json.dumps(json.loads(line))
 
 
-def test_a_cursor_goes_on_where_the_last_run_ended(command: CommandLine) -> None:
+def test_audit_export_with_cursor_option_resumes_after_the_last_exported_record(command: CommandLine) -> None:
     assert command("audit", "on").status == 0
     assert command("set", "one", "made-up").status == 0
     first = command("audit", "export", "ecs", "--cursor", "cursor")

@@ -51,14 +51,14 @@ def test_advance_to_derives_the_same_keys_as_repeated_next_step() -> None:
         step = next_step(step)
 
 
-def test_a_used_key_is_erased() -> None:
+def test_advancing_the_key_chain_discards_the_previous_record_s_key() -> None:
     step = first_step(SEED)
     key = step.key
     assert key not in next_step(step).keys
     assert key not in advance_to(step, 40).keys
 
 
-def test_names_are_read_with_the_key_and_not_without() -> None:
+def test_secret_names_in_an_audit_record_are_readable_only_with_the_audit_key() -> None:
     hidden = made(1)[0]
     assert b"entry-0" not in hidden
     assert decode_record(hidden, first_step(SEED)).members["of"]["names"] == ["entry-0"]
@@ -77,7 +77,7 @@ def test_every_flipped_bit_is_found() -> None:
         assert checked(bytes(flipped))[0][2] == number, f"bit {place}"
 
 
-def test_each_check_reads_every_segment(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_verify_rereads_every_log_segment_and_finds_damage_in_an_old_one(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
     directory = turned_on()
     write(40)
@@ -115,7 +115,7 @@ def test_removed_inserted_swapped_and_repeated_lines_are_found() -> None:
         )
 
 
-def test_records_after_the_damage_are_still_good() -> None:
+def test_check_segment_accepts_the_records_after_a_tampered_one() -> None:
     changed = made(60)
     changed[20] = changed[20].replace(b'"ok"', b'"no"')
     found = check_segment(b"\n".join(changed) + b"\n", RecordPosition(first_step(SEED), INITIAL_MAC), 60)
@@ -192,7 +192,7 @@ def test_verify_reports_a_deleted_log(capfd: pytest.CaptureFixture[str]) -> None
 
 
 @pytest.mark.parametrize("kept", [None, 30])
-def test_a_known_fault_is_recorded_and_only_a_new_one_is_reported(
+def test_audit_verify_passes_after_accept_flag_and_fails_again_on_new_damage(
     capfd: pytest.CaptureFixture[str], kept: int | None
 ) -> None:
     directory = turned_on()
@@ -249,7 +249,7 @@ def test_store_anchor_detects_a_rollback_after_more_records_were_written(monkeyp
 
 
 @pytest.mark.external  # many containers have no kernel keyring
-def test_the_tests_leave_no_key_in_the_kernel() -> None:
+def test_remove_audit_keys_test_helper_clears_the_log_s_anchor_from_the_kernel_keyring() -> None:
     with remove_audit_keys():
         turned_on()
         write(1)

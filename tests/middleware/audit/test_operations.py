@@ -105,7 +105,7 @@ def test_cached_reads_are_counted() -> None:
     assert counted.members["of"]["reads"] == [[SERVICE, "token", 9]]
 
 
-def test_asyncio_records_and_a_canceled_read_is_recorded_too(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_async_reads_are_logged_including_a_canceled_one(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("factorywager.middleware.audit.log._LOCK_TIMEOUT", 60)
     turned_on()
 
@@ -179,7 +179,7 @@ def test_set_succeeds_if_anchoring_the_log_times_out(monkeypatch: pytest.MonkeyP
 
 
 @pytest.mark.parametrize("result", [KeyRecords([object()], [], ["damaged"]), None, True, [1], iter([b""])])
-def test_no_result_of_a_custom_action_is_taken_for_names(result: object) -> None:
+def test_administer_does_not_log_its_action_s_return_value_as_secret_names(result: object) -> None:
     def act(store: object, terms: object) -> Flow[object]:
         yield from ()
         return result
@@ -193,7 +193,7 @@ def test_no_result_of_a_custom_action_is_taken_for_names(result: object) -> None
     assert [names for _, names, _ in told()] == [[]] * len(Verb.ALL)
 
 
-def test_lists_that_1_5_0_wrote_in_place_of_names_are_skipped() -> None:
+def test_audit_event_skips_the_nested_lists_that_release_1_5_0_logged_as_names() -> None:
     record = LogRecord(1, 1, "get_many", {"of": {"service": SERVICE, "names": [[], [], ["damaged"]]}})
     event = AuditEvent("log", record, {})
     assert (event.names, event.refs, event.entries_label) == ([], [], SERVICE)

@@ -53,7 +53,7 @@ def test_review_flags_a_tampered_record() -> None:
     assert [each.reason for each in find_unusual_events([(event(NOON), False)], 0)] == [UnusualReason.DAMAGED]
 
 
-def test_report_counts_a_record_under_every_matching_clause() -> None:
+def test_audit_report_counts_a_record_under_every_compliance_clause_that_it_matches() -> None:
     read, failed, written = (
         count_by_clause([event(NOON)]),
         count_by_clause([event(NOON, end="failed")]),
@@ -100,7 +100,7 @@ def test_record_with_a_faked_time_is_still_shown_and_flagged(
     assert [each.event for each in found] == [faked]
 
 
-def test_reads_that_a_cache_answered_are_found_by_their_service(capfd: pytest.CaptureFixture[str]) -> None:
+def test_audit_show_with_service_option_includes_that_service_s_cached_reads(capfd: pytest.CaptureFixture[str]) -> None:
     turned_on()
     secrets = Secrets("vault", cache=60)
     secrets.set(SERVICE, "token", "made-up")

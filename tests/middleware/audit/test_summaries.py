@@ -130,7 +130,7 @@ def test_only_new_records_are_decoded(history: History) -> None:
         assert history.compare() == number + heads
 
 
-def test_the_window_moves_with_the_clock(history: History) -> None:
+def test_cached_summaries_match_a_full_read_for_any_time_window_without_decoding_records(history: History) -> None:
     history.decoded.clear()
     for later in (-30 * DAY, timedelta(seconds=-1), timedelta(0), timedelta(seconds=1), DAY / 2, 100 * DAY):
         for length in (8 * DAY, 60 * DAY, 120 * DAY):
@@ -169,7 +169,9 @@ def test_summaries_use_the_latest_description_of_a_process(history: History) -> 
 
 
 @pytest.mark.parametrize("cut", [1, 40])
-def test_a_torn_last_line_is_read_again(history: History, cut: int) -> None:
+def test_summaries_match_a_full_read_after_a_partly_written_last_record_is_completed(
+    history: History, cut: int
+) -> None:
     history.write(draft_record("get", {"who": "test"}, {"service": SERVICE, "names": ["z"]}))
     last = history.list_files()[-1]
     whole = last.read_bytes()
@@ -225,7 +227,7 @@ def test_summaries_of_another_log_are_rebuilt(history: History) -> None:
     assert history.compare() > 56
 
 
-def test_another_key_reads_no_names_from_summaries(history: History) -> None:
+def test_cached_summaries_reveal_no_secret_names_with_the_wrong_audit_key(history: History) -> None:
     history.seed = bytes(32)
     assert history.summarize(history.now, history.now - 90 * DAY)[0] == {}
 

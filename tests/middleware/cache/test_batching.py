@@ -120,7 +120,7 @@ def test_get_many_of_known_items_makes_one_dbus_call(known: Caller, wire: Wire) 
     assert wire.calls == ["GetSecrets"]
 
 
-def test_fifty_tasks_make_one_call(store: SecretServiceStore, wire: Wire) -> None:
+def test_fifty_concurrent_async_gets_make_one_dbus_call(store: SecretServiceStore, wire: Wire) -> None:
     async def main() -> None:
         secrets = AsyncSecrets(store, interactive=False, timeout=60)
         await secrets.get_many(SERVICE, NAMES)
@@ -133,7 +133,7 @@ def test_fifty_tasks_make_one_call(store: SecretServiceStore, wire: Wire) -> Non
 
 
 @pytest.mark.long
-def test_a_thousand_objects_share_a_connection(keyring: GnomeKeyring, store: SecretServiceStore) -> None:
+def test_a_thousand_async_clients_share_one_dbus_connection(keyring: GnomeKeyring, store: SecretServiceStore) -> None:
     """A bus takes 256 of a user."""
     store.close()
 
@@ -152,7 +152,7 @@ def test_a_thousand_objects_share_a_connection(keyring: GnomeKeyring, store: Sec
     asyncio.run(main())
 
 
-def test_a_read_is_sent_if_the_bus_empties_before_it_queues(store: SecretServiceStore) -> None:
+def test_async_get_completes_if_all_pending_dbus_calls_finish_just_before_it_queues(store: SecretServiceStore) -> None:
     """All replies can arrive in the one turn of the loop between finding the bus full and joining its queue."""
 
     async def main() -> None:
@@ -175,7 +175,9 @@ def test_a_read_is_sent_if_the_bus_empties_before_it_queues(store: SecretService
 
 
 @pytest.mark.long
-def test_fifty_threads_make_few_calls(store: SecretServiceStore, wire: Wire, keyring: GnomeKeyring) -> None:
+def test_gets_from_fifty_threads_are_batched_into_two_dbus_calls(
+    store: SecretServiceStore, wire: Wire, keyring: GnomeKeyring
+) -> None:
     """While one thread's call is under way the others gather; a daemon that is stopped makes that certain."""
     secrets = Secrets(store, interactive=False, timeout=60)
     secrets.get_many(SERVICE, NAMES)
@@ -200,7 +202,7 @@ def test_fifty_threads_make_few_calls(store: SecretServiceStore, wire: Wire, key
     assert wire.calls == ["GetSecret", "GetSecrets"]
 
 
-def test_readers_of_one_entry_share_a_call_that_has_not_gone_out(store: SecretServiceStore, wire: Wire) -> None:
+def test_concurrent_async_gets_of_one_entry_share_one_dbus_call(store: SecretServiceStore, wire: Wire) -> None:
     async def main() -> None:
         secrets = AsyncSecrets(store, interactive=False, timeout=60)
         await secrets.get_many(SERVICE, NAMES)
@@ -216,7 +218,7 @@ def _gets(secrets: AsyncSecrets, count: int) -> list[Any]:
     return [secrets.get(SERVICE, "name7") for _ in range(count)]
 
 
-def test_a_call_that_has_gone_out_is_not_shared(
+def test_async_get_does_not_share_a_dbus_call_that_was_already_sent(
     store: SecretServiceStore, wire: Wire, keyring: GnomeKeyring, raw: RawService
 ) -> None:
     """It may have been answered before the value was changed, and the change acknowledged, and this read asked."""

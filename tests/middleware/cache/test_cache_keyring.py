@@ -112,7 +112,9 @@ def test_cached_reads_fail_once_the_keyring_is_locked(cached: Caller, raw: RawSe
         keyring.unlock_without_prompt()
 
 
-def test_a_value_set_through_the_item_is_seen_without_a_cache(cached: Caller, raw: RawService, open_secrets) -> None:
+def test_value_changed_by_dbus_set_secret_is_seen_without_a_cache_or_after_clearing_it(
+    cached: Caller, raw: RawService, open_secrets
+) -> None:
     """The daemon tells nobody of ``SetSecret``: it is the documented exception, and age ends it."""
     item = raw.create(ENTRY, b"one")
     _sees(cached, "one")
@@ -142,7 +144,9 @@ def test_two_caches_in_one_process_see_each_others_writes(cached: Caller, open_s
 
 
 @pytest.mark.long
-def test_no_value_outlives_its_daemon(cached: Caller, raw: RawService, keyring: GnomeKeyring) -> None:
+def test_cached_get_fails_once_the_keyring_daemon_is_killed(
+    cached: Caller, raw: RawService, keyring: GnomeKeyring
+) -> None:
     raw.create(ENTRY, b"one")
     for turn in range(3):
         assert cached.get(SERVICE, "token") is not None
@@ -162,7 +166,7 @@ def test_no_value_outlives_its_daemon(cached: Caller, raw: RawService, keyring: 
         _sees(cached, f"turn {turn}")
 
 
-def test_no_value_outlives_its_bus(cached: Caller, raw: RawService, bus: Bus) -> None:
+def test_cached_get_fails_once_the_session_bus_is_killed(cached: Caller, raw: RawService, bus: Bus) -> None:
     raw.create(ENTRY, b"one")
     assert cached.get(SERVICE, "token") == "one"
     bus.kill()
@@ -177,7 +181,7 @@ def test_no_value_outlives_its_bus(cached: Caller, raw: RawService, bus: Bus) ->
     eventually(gone, "the bus's end is noticed", within=DELAY)
 
 
-def test_first_readers_at_once_make_one_listener(cached: Caller, raw: RawService) -> None:
+def test_concurrent_first_reads_start_only_one_change_listener(cached: Caller, raw: RawService) -> None:
     raw.create(ENTRY, b"one")
 
     def reader(facade: Any):
@@ -226,7 +230,7 @@ def test_concurrent_cached_readers_never_go_back_to_an_older_value(cached: Calle
     _sees(cached, "199")
 
 
-def test_a_forked_child_reads_anew_and_the_parent_goes_on(raw: RawService, bus: Bus) -> None:
+def test_forked_child_rereads_the_keyring_while_the_parent_keeps_its_cache(raw: RawService, bus: Bus) -> None:
     raw.create(ENTRY, b"one")
     out = run_python(
         f"""
@@ -254,7 +258,7 @@ def test_a_forked_child_reads_anew_and_the_parent_goes_on(raw: RawService, bus: 
 
 
 @pytest.mark.long
-def test_a_forgotten_facade_leaves_no_thread_and_no_descriptor(raw: RawService, bus: Bus) -> None:
+def test_closed_async_client_with_a_cache_leaks_no_thread_or_descriptor(raw: RawService, bus: Bus) -> None:
     raw.create(ENTRY, b"one")
 
     async def main() -> None:

@@ -120,7 +120,9 @@ def _read_while_it_changes(
 @pytest.mark.long
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("way", WAYS)
-def test_no_wrong_value_while_another_program_changes_everything(churn, open_secrets, way) -> None:
+def test_reads_return_no_wrong_or_stale_value_while_another_program_modifies_the_keyring(
+    churn, open_secrets, way
+) -> None:
     full = 2_500 if way is _all else 10_000  # a list of all takes the daemon ten times as long as an entry
     secrets = open_secrets("secret-service", interactive=False, timeout=60)
     _read_while_it_changes(churn, secrets, way, seed=random.randrange(1 << 30), enough=often(full))

@@ -64,7 +64,7 @@ def _values(secrets: Secrets, name: str = "token") -> list[str | None]:
     return [secrets.get_version(name, number=version.number) for version in secrets.versions(name)]
 
 
-def test_a_new_entry_and_the_same_value_again_leave_no_file(secrets: Secrets, home: Path) -> None:
+def test_setting_a_new_entry_or_an_unchanged_value_creates_no_history_file(secrets: Secrets, home: Path) -> None:
     for _ in range(2):
         secrets.set("token", "one")
         secrets.set_many({"other": "one", "third": "one"})
@@ -72,7 +72,7 @@ def test_a_new_entry_and_the_same_value_again_leave_no_file(secrets: Secrets, ho
     assert not home.exists()
 
 
-def test_programs_keep_a_history_if_they_or_their_user_ask_for_it(
+def test_library_keeps_history_only_if_the_history_argument_or_variable_enables_it(
     secrets: Secrets, store: SecretServiceStore, home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def write(value: str, **options: bool) -> None:
@@ -118,7 +118,7 @@ def test_scan_finds_previous_versions_of_a_secret(secrets: Secrets, store: Secre
     assert [finding.is_replaced for finding in report.findings] == [True, False]
 
 
-def test_ten_values_are_kept_with_the_present_one(secrets: Secrets) -> None:
+def test_history_keeps_the_last_ten_versions_including_the_current_one(secrets: Secrets) -> None:
     for number in range(1, 14):
         secrets.set("token", f"value {number}")
     assert _values(secrets) == [f"value {number}" for number in range(4, 14)]
@@ -223,7 +223,7 @@ def test_every_program_is_warned_of_a_value_that_expired(secrets: Secrets, store
         assert len(caught) == 1
 
 
-def test_a_read_opens_nothing_while_no_date_has_passed(
+def test_get_does_not_open_the_history_archive_while_no_secret_has_expired(
     secrets: Secrets, store: SecretServiceStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     secrets.set("token", "one", expires=datetime.now(UTC) + timedelta(days=1))
@@ -246,7 +246,7 @@ def test_set_warns_and_succeeds_if_the_history_is_damaged(secrets: Secrets, home
     assert secrets.get("token") == "value three"
 
 
-def test_a_date_that_cannot_be_kept_is_an_error(secrets: Secrets, home: Path) -> None:
+def test_set_stores_the_value_but_raises_if_the_expiry_date_cannot_be_saved(secrets: Secrets, home: Path) -> None:
     home.parent.mkdir(0o700)
     home.touch()  # in the place of the directory
     with pytest.raises(PlatformError, match="the value was stored, but its expiry date could not be saved: "):
@@ -285,7 +285,9 @@ def test_history_files_are_private_and_unreadable_without_the_keyring(secrets: S
     assert run(archive.read_history(Ref(SERVICE, "token"), secrets.operations.terms())) == ((), None, None)
 
 
-def test_a_new_keyring_starts_a_new_history(secrets: Secrets, store: SecretServiceStore, command: CommandLine) -> None:
+def test_set_starts_a_new_history_if_the_keyring_has_lost_the_history_key(
+    secrets: Secrets, store: SecretServiceStore, command: CommandLine
+) -> None:
     """As after a lost password: the key of the history is gone, and there is no vault."""
     others = {info.name for info in run(secrets.operations.list(VAULT_KEYS_SERVICE))}  # of vaults that other tests use
     for value in ("one", "two"):
@@ -300,7 +302,7 @@ def test_a_new_keyring_starts_a_new_history(secrets: Secrets, store: SecretServi
     assert command("history", *entry).out.count(b"\n") == 3
 
 
-def test_storing_a_vaults_key_starts_no_new_history(home: Path) -> None:
+def test_storing_a_vault_key_in_a_reset_keyring_does_not_start_a_new_history(home: Path) -> None:
     """A restore writes those keys first, and one of them may open the old history."""
     terms = Terms(Deadline(60), False)
     before = HistoryStore(MemoryStore(), keeps_versions=True)

@@ -57,7 +57,7 @@ def test_compare_reports_an_outcome_for_each_part_of_the_values(case: str) -> No
     assert {part.name: part.outcome for part in parts} == outcomes
 
 
-def test_a_part_has_the_fingerprint_of_an_entry_with_that_value() -> None:
+def test_json_field_has_the_same_fingerprint_as_a_whole_secret_with_that_value() -> None:
     prints = Fingerprints()
     (part,) = compare(Secret('{"password": "made-up"}'), Secret('{"password": "made-up"}'), prints)
     assert part.left == part.right == prints.compute_for_value(Secret("made-up"))

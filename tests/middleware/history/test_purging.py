@@ -151,7 +151,7 @@ def test_purge_fails_during_an_unfinished_rotation(secrets: Secrets, begin: Begi
     assert secrets.get("token") == "made-up-one"
 
 
-def test_a_migration_that_replaced_the_value_cannot_bring_it_back(
+def test_migrate_undo_cannot_restore_a_purged_secret(
     own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.CaptureFixture[bytes]
 ) -> None:
     monkeypatch.chdir(tmp_path)

@@ -110,7 +110,7 @@ def assert_protected(store: Store) -> None:
 @pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize("store", ["vault", "keyring"], indirect=True)
-def test_protect_leaves_no_readable_copy(fw: Fw, store: Store) -> None:
+def test_protect_removes_plaintext_versions_and_undo_data_and_lists_copies_that_remain(fw: Fw, store: Store) -> None:
     import_project(fw, store)
     put(store, Ref("com.example.other", "url"), f"https://user:{VALUE}@example.com")
     Path(".env.local").write_text(f"KEY={VALUE}\n")
@@ -244,7 +244,7 @@ def test_an_interrupted_rekey_loses_nothing(fw: Fw, store: Store, step: int) -> 
     assert_protected(store)
 
 
-def test_a_lost_key_is_not_replaced_silently(fw: Fw, store: Store) -> None:
+def test_protect_fails_instead_of_creating_a_new_key_if_the_key_in_use_is_lost_or_damaged(fw: Fw, store: Store) -> None:
     put(store, KEY, VALUE)
     put(store, Ref(SERVICE, "other"), OLD)
     record = create_key(store)
@@ -295,7 +295,7 @@ def test_protect_project_selects_only_the_projects_secrets(fw: Fw, store: Store)
 
 
 @pytest.mark.long
-def test_two_first_uses_at_once_share_one_key(fw: Fw, store: Store, command: CommandLine) -> None:
+def test_two_concurrent_first_protect_commands_create_only_one_key(fw: Fw, store: Store, command: CommandLine) -> None:
     for name in "ab":
         put(store, Ref(SERVICE, name), VALUE)
     phrase = os.path.abspath("phrase")
@@ -310,7 +310,7 @@ def test_two_first_uses_at_once_share_one_key(fw: Fw, store: Store, command: Com
 
 
 @pytest.mark.long
-def test_age_alone_recovers_a_value(fw: Fw, store: Store) -> None:
+def test_age_cli_decrypts_a_protected_secret_with_only_the_recovery_sheet(fw: Fw, store: Store) -> None:
     put(store, KEY, VALUE)
     sheet = fw("protect", f"fw://{KEY}", "--passphrase-file", "phrase")[2]
     (info,) = run(Operations(store).list(PROTECTION_SERVICE))
@@ -356,7 +356,7 @@ def test_protect_recovery_and_undo_work_at_a_terminal(command: CommandLine) -> N
     assert command("get", "token").out == f"{VALUE}\n".encode()
 
 
-def test_the_rotate_hint_repeats_the_service_option(fw: Fw, store: Store) -> None:
+def test_protect_suggests_a_rotate_command_with_the_same_service_option(fw: Fw, store: Store) -> None:
     with Secrets(service=SERVICE) as secrets:
         secrets.set(KEY.name, VALUE)
     status, _, said = fw("protect", KEY.name, "--service", SERVICE, "--passphrase-file", "phrase")

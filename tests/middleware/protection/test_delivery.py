@@ -78,7 +78,7 @@ def test_run_names_all_secrets_and_the_program_in_one_prompt(command: CommandLin
         ("scan leaked --protected", "Found 1 plaintext copy"),
     ],
 )
-def test_command_prompts_once(shop: CommandLine, line: str, shown: str) -> None:
+def test_each_command_that_reads_protected_secrets_prompts_only_once(shop: CommandLine, line: str, shown: str) -> None:
     (shop.directory / "template").write_text(f"{{{{ STRIPE_KEY }}}} {{{{ {REFERENCE} }}}}\n")
     (shop.directory / "leaked").write_text(STRIPE)
     done = answer_once(shop, *FW, *line.split())
@@ -221,7 +221,9 @@ def test_imported_project_prompts_only_for_the_mode_in_use(command: CommandLine)
     assert STRIPE in answer_once(command, *FW, "run", "--profile", "production", "--", "env").screen
 
 
-def test_template_does_not_treat_a_locked_part_as_unset(command: CommandLine) -> None:
+def test_run_fails_as_locked_if_a_url_is_built_from_a_protected_secret_and_it_cannot_prompt(
+    command: CommandLine,
+) -> None:
     (command.directory / "package.json").write_text('{"dependencies": {"next": "15.0.0"}}')
     (command.directory / ".env").write_text(
         f"DB_PASSWORD={STRIPE}\nDATABASE_URL=postgres://me:{PLAIN}${{DB_PASSWORD}}@db.example.test/shop\n"

@@ -39,7 +39,7 @@ def store(tmp_path: Path) -> Iterator[VaultStore]:
     store.close()
 
 
-def test_no_ordinary_read_returns_the_stored_form(store: VaultStore) -> None:
+def test_reads_of_a_locked_protected_secret_raise_instead_of_returning_ciphertext(store: VaultStore) -> None:
     operations = Operations(store)
     run(operations.set(PLAIN, Secret(VALUE)))
     for flow in (
@@ -58,7 +58,7 @@ def test_no_ordinary_read_returns_the_stored_form(store: VaultStore) -> None:
     assert read_stored(store, *KEY).startswith("fw-protected:1:")
 
 
-def test_the_cache_does_not_return_the_stored_form(store: VaultStore) -> None:
+def test_cached_get_of_a_locked_protected_secret_raises_instead_of_returning_ciphertext(store: VaultStore) -> None:
     with Secrets(store, cache=60) as secrets:
         for _ in range(2):
             with pytest.raises(LockedError):
@@ -109,7 +109,7 @@ def test_writes_stay_protected_without_a_prompt(store: VaultStore) -> None:
     assert run(operations.find_protected(OTHER.service)) == ["other"]
 
 
-def test_a_stored_form_is_no_value_for_another_entry(store: VaultStore) -> None:
+def test_ciphertext_of_a_protected_secret_is_rejected_under_a_different_name(store: VaultStore) -> None:
     operations, stored = Operations(store), read_stored(store, *KEY)
     with pytest.raises(ArgumentValueError, match="encrypted form"):
         run(operations.set(PLAIN, Secret(stored)))
@@ -136,7 +136,7 @@ def test_without_its_key_a_protected_entry_is_not_overwritten(store: VaultStore)
         run(Operations(store).set(KEY, Secret("readable")))
 
 
-def test_a_readable_version_is_not_restored(store: VaultStore) -> None:
+def test_restore_rejects_a_plaintext_version_of_a_protected_secret(store: VaultStore) -> None:
     run(Operations(store).set(PLAIN, Secret(VALUE)))
     protect(store, *PLAIN, VALUE)
     with pytest.raises(ArgumentValueError, match="version 1 is not"):

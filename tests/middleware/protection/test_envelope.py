@@ -49,7 +49,7 @@ def test_a_value_in_the_documented_form_is_read() -> None:
 
 
 @pytest.mark.parametrize("ref", [Ref("shop", "other"), Ref("other", "token"), Ref("token", "shop")])
-def test_a_value_does_not_open_under_another_name(ref: Ref) -> None:
+def test_decrypting_a_protected_value_under_another_name_raises_corrupt_error(ref: Ref) -> None:
     with pytest.raises(CorruptError, match="another secret"):
         read_value(build_stored_form(), ref)
 
@@ -66,7 +66,7 @@ DAMAGED = {
 
 
 @pytest.mark.parametrize("damage", DAMAGED)
-def test_a_damaged_value_is_reported_with_a_way_out(damage: str) -> None:
+def test_damaged_protected_value_raises_corrupt_error_that_suggests_fw_set(damage: str) -> None:
     with pytest.raises(CorruptError, match="protected value is damaged") as raised:
         read_value(DAMAGED[damage]())
     assert "`fw set`" in raised.value.hint
@@ -82,6 +82,8 @@ def test_a_damaged_value_is_reported_with_a_way_out(damage: str) -> None:
         (b"1\xff", CorruptError),
     ],
 )
-def test_a_newer_format_is_told_from_damage(version: bytes, error: type[Exception]) -> None:
+def test_newer_envelope_version_raises_unavailable_and_an_invalid_one_raises_corrupt(
+    version: bytes, error: type[Exception]
+) -> None:
     with pytest.raises(error):
         read_value(build_stored_form().replace(b":1:", b":%s:" % version))

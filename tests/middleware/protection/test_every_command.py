@@ -111,7 +111,7 @@ def test_locked_value_does_not_fall_through_to_the_next_source(command: CommandL
     assert done.out == b"", done.err
 
 
-def test_reports_show_the_protection(command: CommandLine) -> None:
+def test_list_check_and_explain_mark_protected_secrets_as_protected(command: CommandLine) -> None:
     create_shop(command, '[secrets.URL]\ncompose = "https://${STRIPE_KEY}@example.test"\n')
     assert command("list", "--show").out.decode().count("(protected)") == 2
     listed = {each["name"]: each for each in json.loads(command("list", "--show", "--json").out)}

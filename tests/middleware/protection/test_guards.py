@@ -57,7 +57,7 @@ def test_a_dry_run_writes_nothing(store, line):
     assert store.access.stamp() == before
 
 
-def test_a_key_is_not_replaced_by_an_unusable_one(store):
+def test_rekey_and_add_key_keep_the_current_key_if_the_new_one_is_unusable(store):
     before = create_key(store)
     assert "is empty" in fw_protect("--rekey --passphrase-file empty").err
     with patch.object(KeyRecord, "list_keys", side_effect=[{}, CorruptError("the new key is damaged")]):
@@ -67,13 +67,13 @@ def test_a_key_is_not_replaced_by_an_unusable_one(store):
     assert create_key(store) == before
 
 
-def test_an_added_key_replaces_only_the_one_of_the_same_file(store):
+def test_add_key_repeated_with_one_identity_file_replaces_only_that_file_s_unlock_option(store):
     for name in ("first", "second", "first"):
         fw_protect(f"--add-key {name}")
     assert [option.kind for option in create_key(store).unlock_options] == ["passphrase", "identity", "identity"]
 
 
-def test_a_rekey_leaves_nothing_for_the_old_key_and_reports_what_it_skips(store):
+def test_rekey_removes_the_old_key_and_versions_and_reports_a_secret_whose_key_is_missing(store):
     operations = Operations(store).stored()
     run(operations.set(PLAIN, encrypt_value(PrivateKey(bytes(32)).public, PLAIN, Secret("example"))))
     assert "is missing" in fw_protect(f"fw://{PLAIN}").err
@@ -99,18 +99,18 @@ def test_a_value_that_another_program_stores_meanwhile_is_not_lost(store, monkey
         run(protecting.rewrite_entry(Operations(store), PLAIN, Secret("example"), Secret("outdated")))
 
 
-def test_a_readable_version_that_stays_is_an_error(store, monkeypatch):
+def test_protect_reports_an_error_if_a_plaintext_previous_version_cannot_be_removed(store, monkeypatch):
     monkeypatch.setattr(VaultStore, "merge_entries", Mock(return_value=()))
     assert "could not be removed" in fw_protect(f"fw://{PLAIN}").err
 
 
-def test_a_leak_is_reported_before_its_fingerprint_is_deleted(store):
+def test_protect_warns_that_a_secret_has_leaked_and_deletes_its_leak_record(store):
     run(leaks.record_leaks(Operations(store), {PLAIN: "a log"}, 1_700_000_000))
     assert "has leaked" in fw_protect(f"fw://{PLAIN}").err
     assert run(leaks.list_leaks(Operations(store))) == []
 
 
-def test_project_takes_undeclared_secrets_but_no_settings_or_references(store):
+def test_protect_project_includes_undeclared_secrets_but_not_settings_or_fw_references(store):
     Path("factorywager.toml").write_text(
         '[project]\nname = "shop"\n[secrets.PORT]\nsecret = false\n[sync.company]\nstore = "memory"\n'
     )
@@ -122,7 +122,7 @@ def test_project_takes_undeclared_secrets_but_no_settings_or_references(store):
         assert fw_protect("--project").status == 21  # a place that could not be checked
 
 
-def test_the_expiry_outlasts_decryption_and_undo(store):
+def test_expiry_date_is_kept_when_a_protected_secret_is_read_or_unprotected(store):
     operations, expires = Operations(store, unlocker=make_unlocker()), datetime(2100, 1, 1, tzinfo=UTC)
     run(operations.set(LOCKED, Secret("dated"), Options(expires)))
     assert run(operations.get(LOCKED)).expires == expires
@@ -137,7 +137,7 @@ def test_three_wrong_passphrases_are_wiped_and_end_the_prompt():
 
 
 @pytest.mark.external
-def test_a_keyring_gets_a_new_history_key_and_needs_no_mark(store, keyring, monkeypatch):
+def test_protect_in_a_keyring_deletes_the_old_history_and_holds_without_the_marker_file(store, keyring, monkeypatch):
     keyring.start()
     monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")
     home = Path(os.environ["FACTORYWAGER_HOME"])

@@ -102,7 +102,7 @@ def test_a_plugin_without_pin_or_touch_is_warned_of(
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_the_recorded_plugin_runs_and_its_messages_are_shown(
+def test_unlocking_runs_the_age_plugin_recorded_with_the_key_and_shows_its_messages(
     tmp_path: Path, plugin: Path, screen: Screen, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("MOCK_PLUGIN", "touch")
@@ -116,7 +116,7 @@ def test_the_recorded_plugin_runs_and_its_messages_are_shown(
 
 
 @pytest.mark.long
-def test_a_plugin_that_cannot_be_used_is_unavailable(
+def test_missing_crashing_or_hanging_age_plugin_raises_unavailable_error(
     tmp_path: Path, plugin: Path, screen: Screen, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     way, _ = add_key(tmp_path)

@@ -46,7 +46,7 @@ def read_back(*records: KeyRecord, **texts: str) -> KeyRecords:
     return run(read_records(fill_store(*records, **texts), TERMS))
 
 
-def test_a_record_is_stored_as_the_recovery_steps_expect() -> None:
+def test_key_record_is_encoded_in_the_json_format_that_manual_recovery_needs() -> None:
     started = int(time.time())
     record = KeyRecord.create(SECOND, make_record(SECOND).unlock_options, [FIRST], "/usr/bin/pinentry")
     text = record.encode().reveal()
@@ -93,7 +93,7 @@ def test_a_damaged_record_is_rejected(fields: dict[str, object]) -> None:
     assert "fw store restore" in raised.value.hint
 
 
-def test_a_newer_record_is_not_taken_for_damage() -> None:
+def test_key_record_of_a_newer_format_raises_unavailable_rather_than_corrupt() -> None:
     with pytest.raises(UnavailableError, match="newer version"):
         read_back(make_record(FIRST), newer='{"format": 2}')
 
@@ -106,27 +106,27 @@ def test_only_the_right_identity_unlocks_the_key() -> None:
 
 
 @pytest.mark.parametrize("text", [f"{SECOND}\n".encode(), b"no key", b"\xff"], ids=["another key", "text", "bytes"])
-def test_unlocking_rejects_anything_but_the_records_key(text: bytes) -> None:
+def test_unlock_raises_corrupt_error_if_the_decrypted_data_is_not_the_record_s_key(text: bytes) -> None:
     option = UnlockOption(RECOVERY_SHEET, encrypt(text, [SHEET.public]), {})
     with pytest.raises(CorruptError, match="is damaged"):
         make_record(FIRST).unlock(option, [SHEET])
 
 
-def test_a_key_unlocks_those_that_it_replaced() -> None:
+def test_list_keys_decrypts_the_retired_keys_with_the_current_one() -> None:
     keys = make_record(THIRD, FIRST, SECOND).list_keys(THIRD)
     assert {key_id: str(key) for key_id, key in keys.items()} == {
         identify(key): str(key) for key in (FIRST, SECOND, THIRD)
     }
 
 
-def test_a_replaced_key_that_does_not_open_is_damage() -> None:
+def test_list_keys_raises_corrupt_error_if_a_retired_key_cannot_be_decrypted() -> None:
     record = make_record(THIRD)._replace(retired=make_record(SECOND, FIRST).retired)
     with pytest.raises(CorruptError, match="is damaged"):
         record.list_keys(THIRD)
 
 
 @pytest.mark.parametrize("keys", [(FIRST, SECOND), (SECOND, FIRST)])
-def test_the_newest_key_is_the_default(keys: tuple[PrivateKey, PrivateKey]) -> None:
+def test_find_without_a_key_id_returns_the_newest_key_record(keys: tuple[PrivateKey, PrivateKey]) -> None:
     older, newer = make_record(keys[0], created=1), make_record(keys[1], created=2)
     records = read_back(newer, older)
     assert records == ([older, newer], [], [])
@@ -148,7 +148,7 @@ def test_damaged_key_record_leaves_the_other_keys_usable() -> None:
         records.find(identify(SECOND))
 
 
-def test_a_lost_key_is_told_from_a_store_that_never_had_one() -> None:
+def test_find_raises_different_errors_for_no_key_a_damaged_key_and_a_missing_key() -> None:
     with pytest.raises(ArgumentValueError, match="has no key"):
         read_back().find()
     with pytest.raises(CorruptError, match="is damaged"):

@@ -75,14 +75,16 @@ def test_ask_secret_raises_locked_error_if_it_cannot_prompt(allowed: bool, reaso
         UserPrompter("", allowed=allowed).ask_secret("Passphrase")
 
 
-def test_the_request_is_escaped_and_shortened() -> None:
+def test_describe_request_escapes_control_characters_and_truncates_long_prompt_text() -> None:
     text = describe_request([f"KEY_{n}\u202e" for n in range(30)], ["npm\x1b[2J\n", "x" * 9000, "last"])
     assert text.isprintable()
     assert len(text) < 500
     assert all(part in text for part in ("npm\\x1b[2J\\n", "last`", "KEY_0\\u202e", "and 22 more"))
 
 
-def test_programs_of_the_project_are_never_found(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_age_plugin_and_pinentry_lookup_ignores_programs_in_the_project_s_folders(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     names = ("shop/node_modules/.bin", "node_modules/.bin", "shop/.venv/bin", "tools")
     *others, installed = [write_program(tmp_path / name / "age-plugin-x", "") for name in names]
     (tmp_path / "shop/package.json").touch()

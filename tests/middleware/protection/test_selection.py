@@ -67,7 +67,9 @@ def test_every_entry_of_a_variable_is_protected_and_unprotected(shop: CommandLin
 
 
 @pytest.mark.smoke
-def test_a_profile_is_protected_alone_and_the_others_are_named(shop: CommandLine) -> None:
+def test_protect_with_profile_option_protects_only_that_profile_and_lists_unprotected_entries(
+    shop: CommandLine,
+) -> None:
     for _ in range(2):  # also if it is protected already
         said = _succeed(shop, "protect", "STRIPE_KEY", "--profile", "production").err
         assert said.count("Not protected: STRIPE_KEY in") == 2
@@ -79,7 +81,7 @@ def test_a_profile_is_protected_alone_and_the_others_are_named(shop: CommandLine
 
 
 @pytest.mark.smoke
-def test_the_team_file_a_dotenv_line_and_the_environment_are_named(shop: CommandLine) -> None:
+def test_protect_lists_unprotected_copies_in_the_team_file_a_dotenv_file_and_the_environment(shop: CommandLine) -> None:
     for words in (("team", "init", "alice"), ("allow",), ("sync", "apply")):
         _succeed(shop, *words)
     (shop.directory / ".env.test").write_text("AUTH_SECRET=madeUpForTests5h4j3k2l\n")
@@ -89,7 +91,7 @@ def test_the_team_file_a_dotenv_line_and_the_environment_are_named(shop: Command
 
 
 @pytest.mark.smoke
-def test_a_shared_secret_is_not_listed_as_protected(shop: CommandLine) -> None:
+def test_list_marks_a_protected_secret_that_is_also_in_the_team_file_as_your_copy_only(shop: CommandLine) -> None:
     _succeed(shop, "team", "init", "alice")
     _succeed(shop, "team", "push", "AUTH_SECRET")
     _succeed(shop, "protect", "--project")

@@ -65,7 +65,9 @@ def protect_login(shop: Shop, name: str, service: str = HELPERS_SERVICE) -> None
 @pytest.mark.smoke
 @long
 @pytest.mark.parametrize(("tool", "service", "name", "text"), LOGINS)
-def test_protect_deletes_released_undo_data(shop: Shop, tool: str, service: str, name: str, text: str) -> None:
+def test_protect_deletes_plaintext_undo_data_written_by_an_earlier_release(
+    shop: Shop, tool: str, service: str, name: str, text: str
+) -> None:
     shop("set", "--service", service, name, value=TOKEN)
     record_released_run(shop, tool, text)
     record_released_run(shop, "cargo", "unrelated-settings")
@@ -99,7 +101,7 @@ def test_leftover_undo_data_is_not_backed_up_and_can_be_deleted(shop: Shop) -> N
 
 
 @long
-def test_an_escaped_value_is_found_in_an_import_under_its_former_name(shop: Shop) -> None:
+def test_protect_deletes_import_undo_data_even_if_the_value_is_escaped_and_the_secret_renamed(shop: Shop) -> None:
     (shop.directory / ".env").write_text('API_TOKEN="madeUp12\\"34\\"56\\"78"\n')
     shop("import", ".env", "--all")
     shop("rename", "API_TOKEN", "NEW_TOKEN", "--yes")
@@ -131,7 +133,9 @@ def test_git_keeps_a_rejected_password_and_says_how_to_replace_it(shop: Shop) ->
         ("cargo:r.example", "cargo", '{"v":1,"kind":"logout","registry":{"index-url":"r.example"}}\n'),
     ],
 )
-def test_a_logout_fails_and_deletes_nothing(shop: Shop, name: str, words: str, text: str, is_reference: bool) -> None:
+def test_credential_helper_logout_fails_and_keeps_a_protected_credential(
+    shop: Shop, name: str, words: str, text: str, is_reference: bool
+) -> None:
     if is_reference:
         protect_login(shop, "token", "com.example.shop")
         shop("set", "--service", HELPERS_SERVICE, name, value="fw://com.example.shop/token")
@@ -199,7 +203,9 @@ def test_uses_registry_tells_registry_commands_from_local_npm_commands(
 @pytest.mark.parametrize(
     ("typed", "name"), [("git:https://r.example", "git:https://dev@r.example"), ("npm:r.example", "npm:r.example")]
 )
-def test_a_login_is_protected_and_prompted_for_by_its_own_name(shop: Shop, typed: str, name: str) -> None:
+def test_protect_accepts_a_tool_credential_s_url_and_the_prompt_shows_its_full_entry_name(
+    shop: Shop, typed: str, name: str
+) -> None:
     shop("set", "--service", HELPERS_SERVICE, name, value=TOKEN)
     shop.protect_stored(typed)
     assert (

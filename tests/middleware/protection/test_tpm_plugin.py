@@ -78,7 +78,9 @@ def enter_pins(command: CommandLine, line: str, *pins: str) -> str:
 
 
 @pytest.mark.parametrize(("options", "prefix"), [((), "age1tag1"), (("--tpm-recipient",), "age1tpm1")])
-def test_its_identity_unlocks_a_secret(command: CommandLine, plugins: Path, options: tuple[str], prefix: str) -> None:
+def test_get_unlocks_a_protected_secret_with_an_age_plugin_tpm_identity(
+    command: CommandLine, plugins: Path, options: tuple[str], prefix: str
+) -> None:
     assert generate_identity(command, plugins, *options).startswith(prefix)
     enter_pins(command, "protect token --yes --add-key tpm.txt", PIN)
     assert VALUE in enter_pins(command, "get token", "000000", PIN)
@@ -88,7 +90,9 @@ def test_its_identity_unlocks_a_secret(command: CommandLine, plugins: Path, opti
     assert "/dev/tpmrm0" in terminal.screen  # the plugin's own error
 
 
-def test_a_backup_to_its_key_needs_no_other_plugin(command: CommandLine, plugins: Path) -> None:
+def test_vault_backup_to_a_tpm_recipient_is_restored_with_only_age_plugin_tpm(
+    command: CommandLine, plugins: Path
+) -> None:
     public = generate_identity(command, plugins)
     assert command("vault", "backup", "backup.age", "--to", public).status == 0
     assert command("purge", "token", "--yes").status == 0

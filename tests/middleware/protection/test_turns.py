@@ -84,7 +84,7 @@ def test_the_second_prompt_appears_after_the_first_is_answered(tmp_path: Path, k
 
 
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM])
-def test_a_killed_prompt_passes_the_turn_on(tmp_path: Path, number: int) -> None:
+def test_waiting_prompt_appears_when_the_process_that_is_prompting_is_killed(tmp_path: Path, number: int) -> None:
     terminal, holder = start_two(tmp_path)
     os.kill(holder, number)
     terminal.expect("Passphrase: ")
@@ -92,7 +92,7 @@ def test_a_killed_prompt_passes_the_turn_on(tmp_path: Path, number: int) -> None
     finish(terminal, 1)
 
 
-def test_a_stopped_prompt_is_named_instead_of_waited_for(tmp_path: Path) -> None:
+def test_second_prompt_reports_the_pid_of_a_stopped_process_that_holds_the_terminal(tmp_path: Path) -> None:
     terminal, holder = start_two(tmp_path)
     os.kill(holder, signal.SIGSTOP)
     terminal.expect(f"process {holder} was stopped")
@@ -111,7 +111,7 @@ def test_a_suspended_job_blocks_no_other_job(tmp_path: Path) -> None:
     finish(terminal, 2)
 
 
-def test_waiting_for_a_turn_ends_with_an_error() -> None:
+def test_lock_prompts_raises_deadline_error_while_another_thread_holds_the_lock() -> None:
     with lock_prompts(Deadline(None)), ThreadPoolExecutor() as pool, pytest.raises(DeadlineError):
         pool.submit(lock_prompts(Deadline(0)).__enter__).result()
 

@@ -117,14 +117,16 @@ def test_a_secret_stays_locked_if_nobody_can_answer(store: Keyring, hint: str | 
     assert expected in raised.value.hint
 
 
-def test_a_command_that_cannot_prompt_names_those_that_can(store: Keyring) -> None:
+def test_locked_error_without_an_unlocker_suggests_fw_get_or_fw_run(store: Keyring) -> None:
     with pytest.raises(LockedError) as raised:
         run(Operations(store).get(ONE))
     assert "`fw get` or `fw run`" in raised.value.hint
 
 
 @pytest.mark.parametrize("make_store", [Keyring, KeyringWithoutBulkReads])
-def test_the_prompt_names_the_readable_protected_secrets_once(make_store: type[Keyring]) -> None:
+def test_unlock_prompt_lists_each_expected_protected_secret_once_and_skips_inaccessible_ones(
+    make_store: type[Keyring],
+) -> None:
     store, user, denied = make_store(), User(), Ref("shop", "denied")
     store.protect(denied, KEY)
     store.denied = [denied]
@@ -134,7 +136,7 @@ def test_the_prompt_names_the_readable_protected_secrets_once(make_store: type[K
 
 
 @pytest.mark.parametrize("error", [CorruptError("a damaged manifest"), PermissionError()], ids=repr)
-def test_a_failed_search_for_more_secrets_does_not_stop_the_prompt(store: Keyring, error: Exception) -> None:
+def test_unlock_prompt_appears_even_if_an_expect_refs_callback_raises(store: Keyring, error: Exception) -> None:
     def fail() -> list[Ref]:
         raise error
 
@@ -194,7 +196,7 @@ def test_each_computers_key_has_its_own_prompt(store: Keyring) -> None:
     assert user.prompts == [[ONE], [TWO]]
 
 
-def test_an_entry_keeps_its_key_and_a_damaged_one_gets_the_newest(store: Keyring) -> None:
+def test_set_many_reuses_an_entry_s_protection_key_but_uses_the_newest_for_a_damaged_entry(store: Keyring) -> None:
     store.add_key(NEWER_KEY, created=2)
     store.put(TWO, Secret("fw-protected:1:damaged"))
     values = {name: Secret("changed") for name in ("one", "two", "plain")}
@@ -203,7 +205,7 @@ def test_an_entry_keeps_its_key_and_a_damaged_one_gets_the_newest(store: Keyring
         assert Envelope.parse(run(store.get(ref, TERMS))).decrypt(key, ref).reveal() == "changed"
 
 
-def test_a_value_of_a_newer_version_is_not_overwritten(store: Keyring) -> None:
+def test_set_refuses_to_overwrite_a_protected_value_in_a_newer_format(store: Keyring) -> None:
     store.put(ONE, Secret("fw-protected:2:newer"))
     with pytest.raises(UnavailableError):
         run(Operations(store).set(ONE, Secret("changed")))

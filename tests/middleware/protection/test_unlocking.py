@@ -58,7 +58,9 @@ def test_disabled_prompts_fail_at_once_at_a_terminal(command: CommandLine) -> No
 
 
 @pytest.mark.long
-def test_an_added_key_is_tried_first_and_falls_back(command: CommandLine, plugin: Path) -> None:
+def test_get_tries_an_added_plugin_key_first_and_falls_back_to_the_passphrase(
+    command: CommandLine, plugin: Path
+) -> None:
     protect_token()
     adding = at_terminal(command, "protect", "--add-key", "key")
     assert answer(adding, ("Passphrase: ", PASSPHRASE), ("PIN: ", PIN)) == 0, adding.screen
