@@ -28,7 +28,7 @@ os.execv(sys.executable, [sys.executable, "-m", "factorywager", *sys.argv[1:]])
 
 
 @needs_keyrings
-def test_unlocking_fails_after_the_login_has_ended(command: CommandLine) -> None:
+def test_store_unlock_after_logout_exits_with_10_and_suggests_keyctl_new_session(command: CommandLine) -> None:
     passphrase = command.directory / "passphrase"
     passphrase.touch(0o600)
     passphrase.write_text("a made-up passphrase")
@@ -51,7 +51,7 @@ def test_run_reports_an_exhausted_kernel_key_quota(command: CommandLine) -> None
     assert "kernel.keys.maxkeys" in done.err, done.err
 
 
-def test_a_service_starts_with_a_closed_home(command: CommandLine, tmp_path: Path) -> None:
+def test_run_and_doctor_work_if_the_home_directory_is_inaccessible(command: CommandLine, tmp_path: Path) -> None:
     home = tmp_path / "homes/shop"
     config = home / ".config/factorywager"
     config.mkdir(parents=True)

@@ -57,7 +57,7 @@ def test_tls_mode_and_ca_are_read_from_the_url(url: str, mode: TlsMode, ca: str 
     assert read_policy(url)[:2] == (mode, ca)
 
 
-def test_a_default_cannot_weaken_a_url() -> None:
+def test_pgsslmode_disable_does_not_override_ssl_true_in_the_url() -> None:
     assert read_policy("postgresql://db/x?ssl=true", PGSSLMODE="disable").mode == TlsMode.VERIFY_FULL
 
 

@@ -53,7 +53,7 @@ def _reply(call: Message) -> Message:
 
 
 @pytest.mark.long
-def test_never_more_unanswered_calls_than_a_bus_allows() -> None:
+def test_concurrent_dbus_calls_stay_within_the_pending_call_limit() -> None:
     async def main() -> None:
         peer = Peer()
         answering = asyncio.ensure_future(peer.answer())

@@ -59,7 +59,7 @@ def test_call_raises_unavailable_if_daemonizing_closed_the_descriptor(bus: Bus) 
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no fork")
-def test_a_child_takes_no_lock_that_another_thread_had(bus: Bus) -> None:
+def test_close_in_a_forked_child_does_not_wait_for_a_lock_held_in_the_parent(bus: Bus) -> None:
     """That thread does not exist there, so the child waited for ever, one time in 3,000."""
     connection = BlockingBus.connect(Deadline(WAIT_TIMEOUT))
     held = threading.Lock()

@@ -84,7 +84,9 @@ def test_valid_replies_are_read_as_jeepney_reads_them(found: dict[str, tuple], e
 
 @pytest.mark.long
 @given(st.lists(secrets, min_size=1, max_size=4), st.lists(st.integers(1, 64), min_size=1))
-def test_messages_come_out_whole_however_they_come_in(several: list[dict[str, tuple]], sizes: list[int]) -> None:
+def test_dbus_messages_are_reassembled_from_chunks_of_any_size(
+    several: list[dict[str, tuple]], sizes: list[int]
+) -> None:
     data = b"".join(reply(found, serial=number + 1) for number, found in enumerate(several))
 
     def endless() -> Iterator[int]:
@@ -186,7 +188,7 @@ def test_arbitrary_body_parses_like_jeepney_or_raises_platform_error(found: dict
     _judge(bytes(raw))
 
 
-def test_a_message_too_large_is_refused_before_it_has_come() -> None:
+def test_message_framer_rejects_an_oversized_message_from_its_first_16_bytes() -> None:
     raw = bytearray(reply({}))
     raw[4:8] = struct.pack("<I", MAX_MESSAGE_SIZE)
     with pytest.raises(PlatformError):
@@ -194,7 +196,7 @@ def test_a_message_too_large_is_refused_before_it_has_come() -> None:
 
 
 @pytest.mark.parametrize("signature", ["a{oo}", "s", "", "a{s(oayays)}"])
-def test_a_reply_of_other_types_is_refused(signature: str) -> None:
+def test_parse_secrets_rejects_a_reply_with_the_wrong_type_signature(signature: str) -> None:
     bodies = {"a{oo}": ({"/": "/"},), "s": ("text",), "": (), "a{s(oayays)}": ({"x": ("/", b"", b"", "")},)}
     fields = {HeaderFields.reply_serial: 7, HeaderFields.sender: ":1.1"}
     if signature:

@@ -213,7 +213,7 @@ def test_a_million_values_take_little_memory() -> None:
 
 
 @given(st.dictionaries(st.text(), st.text()))
-def test_attributes_are_written_as_by_the_general_writer(attributes: dict[str, str]) -> None:
+def test_marshal_attributes_produces_the_same_bytes_as_marshal_body(attributes: dict[str, str]) -> None:
     assert marshal_attributes(attributes) == marshal_body("a{ss}", (attributes,))
 
 
@@ -225,13 +225,13 @@ def test_a_hundred_thousand_paths_fit_within_the_message_limits() -> None:
     assert IncomingMessage(_raw(b"aoo", body)).body == (paths, "/")
 
 
-def test_a_header_too_large_is_refused_before_it_has_come() -> None:
+def test_message_framer_rejects_an_oversized_header_from_its_length_field() -> None:
     with pytest.raises(PlatformError, match="header"):
         list(MessageFramer().add(struct.pack("<cBBBIII", b"l", 2, 0, 1, 0, 1, MAX_HEADER_SIZE + 1)))
 
 
 @pytest.mark.parametrize("size", [0, MEBIBYTE])
-def test_signals_that_nobody_takes_end_the_connection(size: int) -> None:
+def test_router_raises_platform_error_if_too_many_unread_signals_are_queued(size: int) -> None:
     router = Router()
     subscription = router.subscribe(lambda signal: True)
     signal = _raw(b"ay", struct.pack("<I", size) + bytes(size), kind=4)

@@ -24,7 +24,7 @@ program()
 
 
 @pytest.mark.parametrize("line", ["export --secrets", "inject template"])
-def test_the_next_run_deletes_the_file_of_a_killed_one(command, tmp_path, line):
+def test_export_and_inject_delete_the_temporary_file_that_a_killed_run_left(command, tmp_path, line):
     (tmp_path / ".env").write_text(f"API_TOKEN={TOKEN}\n")
     (tmp_path / "template").write_text("{{ API_TOKEN }}")
     assert command("import").status == 0
@@ -45,7 +45,7 @@ def test_remove_leftovers_keeps_unrelated_files(tmp_path):
 
 
 @pytest.mark.posix("locks on directories")
-def test_the_file_of_a_running_writer_stays(tmp_path):
+def test_remove_leftovers_keeps_the_temporary_file_of_a_running_writer(tmp_path):
     with remove_leftovers(str(tmp_path / "out")):
         (tmp_path / LEFTOVER).touch(0o600)
         with remove_leftovers(str(tmp_path / "out")):

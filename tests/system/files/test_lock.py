@@ -19,7 +19,7 @@ def acquire(path: Path, seconds: float) -> lock.FileLock:
     return run(lock.acquire(str(path), Deadline(seconds), busy_message="the other did not end", hint="wait for it"))
 
 
-def test_one_holder_at_a_time_and_none_after_its_death(tmp_path: Path) -> None:
+def test_file_lock_is_exclusive_and_is_released_when_its_holder_is_killed(tmp_path: Path) -> None:
     path = tmp_path / "lock"
     reading, writing = os.pipe()
 

@@ -23,7 +23,9 @@ def test_write_atomically_accepts_a_file_name_without_a_directory(
 
 @pytest.mark.external
 @pytest.mark.skipif(not hasattr(os, "O_TMPFILE"), reason="needs a Python that has os.O_TMPFILE")
-def test_a_killed_writer_leaves_no_values(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_write_atomically_creates_no_directory_entry_until_the_content_is_synced(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     names: list[list[str]] = []
     sync = os.fsync
     with tempfile.TemporaryDirectory(dir="/dev/shm") as directory:  # a tmpfs has such files, whatever /tmp is

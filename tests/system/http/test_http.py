@@ -63,7 +63,9 @@ def test_post_sends_headers_and_body_and_reprs_hide_them(serve, client: HttpClie
     ],
     ids=["chunked", "chunked, with more", "until the end", "1.0, with bare line ends", "100", "102 and 103"],
 )
-def test_other_body_framings_are_read(serve, client: HttpClient, drive, reply: bytes) -> None:
+def test_response_bodies_with_chunked_and_other_framings_are_decoded(
+    serve, client: HttpClient, drive, reply: bytes
+) -> None:
     server = serve(once(reply))
     assert bytes(drive(get(client, server.url)).body) == b"hello"
 
@@ -74,7 +76,7 @@ def test_repeated_and_folded_headers_are_joined(serve, client: HttpClient, drive
     assert (headers["A"], headers["b"], headers.get("C")) == ("1, 4", "2, 3", "")
 
 
-def test_a_redirect_is_a_reply_and_nobody_follows_it(serve, client: HttpClient, drive) -> None:
+def test_redirect_response_is_returned_and_not_followed(serve, client: HttpClient, drive) -> None:
     other = serve(says(OK))
     moved = f"HTTP/1.1 307 Temporary Redirect\r\nLocation: {other.url}/\r\nContent-Length: 0\r\n\r\n"
     reply = drive(get(client, serve(says(moved.encode())).url))
@@ -83,7 +85,7 @@ def test_a_redirect_is_a_reply_and_nobody_follows_it(serve, client: HttpClient, 
     assert other.connections == 0
 
 
-def test_a_program_that_debugs_its_own_requests_shows_none_of_ours(
+def test_http_client_debuglevel_does_not_print_factorywager_s_request_headers(
     serve, client: HttpClient, drive, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
     """As guides to `requests` say it: every connection then prints its headers on standard output."""
@@ -196,7 +198,7 @@ def test_connection_reset_raises_unavailable(serve, client: HttpClient, drive) -
     [(b"", UnavailableError), (CLOSE_NOTIFY, UnavailableError), (HANDSHAKE_FAILURE, PlatformError)],
     ids=["killed", "close_notify", "handshake_failure"],
 )
-def test_a_server_that_ends_during_the_handshake_may_be_asked_again(
+def test_tls_handshake_raises_unavailable_on_disconnect_and_platform_error_on_refusal(
     client: HttpClient, drive, last: bytes, kind
 ) -> None:
     """Unless it refuses.  A database's connection makes the same difference."""
@@ -276,7 +278,7 @@ def test_idle_connection_closed_by_the_server_is_replaced(serve, client: HttpCli
     assert server.connections == 2
 
 
-def test_a_reply_that_nobody_asked_for_is_not_taken_for_the_next_one(serve, client: HttpClient, drive) -> None:
+def test_connection_with_an_unsolicited_response_is_not_reused(serve, client: HttpClient, drive) -> None:
     first = threading.Event()
 
     def script(connection: socket.socket) -> None:
@@ -323,7 +325,7 @@ def test_threads_share_a_client(serve, client: HttpClient) -> None:
     assert server.connections <= 8
 
 
-def test_a_canceled_task_leaves_nothing_behind(serve, client: HttpClient) -> None:
+def test_client_stays_usable_after_an_async_request_is_canceled(serve, client: HttpClient) -> None:
     """The worker goes on until its own deadline; the loop does not wait for it, and the client stays usable."""
     asked = threading.Event()
     hold = threading.Event()

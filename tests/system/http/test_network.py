@@ -138,7 +138,7 @@ def test_socks_and_https_proxy_urls_are_not_supported(monkeypatch: pytest.Monkey
     assert find_proxy(HOST, 443, use_system_proxy=True) is None
 
 
-def test_without_a_proxy_the_error_says_how_to_name_one(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_connection_error_without_a_proxy_suggests_https_proxy(monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(*_: object) -> None:
         raise ConnectionRefusedError(111, "Connection refused")
 
@@ -148,7 +148,7 @@ def test_without_a_proxy_the_error_says_how_to_name_one(monkeypatch: pytest.Monk
     assert "HTTPS_PROXY" in caught.value.hint
 
 
-def test_a_silent_address_leaves_time_for_the_next(monkeypatch):
+def test_dial_splits_its_timeout_so_that_an_unresponsive_address_does_not_block_the_next(monkeypatch):
     addresses = [(socket.AF_INET, socket.SOCK_STREAM, 0, "", ("127.0.0.1", port)) for port in (1, 2)]
     timeouts = []
 

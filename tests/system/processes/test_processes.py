@@ -86,7 +86,7 @@ def test_run_fails_if_stdout_exceeds_max_output() -> None:
         run(flood, max_output=1_000_000)
 
 
-def test_a_program_that_floods_stderr_waits_for_no_reader() -> None:
+def test_run_does_not_deadlock_if_the_program_floods_stderr() -> None:
     status, output, complaint, _ = run(
         "import os; os.write(2, b'why\\n'); os.write(2, b'x' * 1_000_000); print('done')"
     )
@@ -105,7 +105,7 @@ def test_run_returns_even_if_a_grandchild_holds_stdout_open() -> None:
     assert (status, output) == (0, b"said")
 
 
-def test_a_child_that_left_the_group_holds_nothing_up(tmp_path: Path) -> None:
+def test_run_returns_even_if_a_grandchild_in_a_new_session_keeps_running(tmp_path: Path) -> None:
     note = tmp_path / "pid"
     text = (
         "import os, signal\n"
@@ -139,7 +139,7 @@ def test_a_descriptor_is_not_reused_while_a_thread_waits_on_it() -> None:
         os.kill(daemon, signal.SIGKILL)
 
 
-def test_a_daemon_s_endless_errors_are_not_read_for_ever() -> None:
+def test_stderr_pipe_is_closed_on_a_daemon_that_writes_to_it_endlessly() -> None:
     daemon, _ = _stop_beside_daemon("while True: os.write(2, b'x')")
     eventually(lambda: not is_alive(daemon), "its pipe is closed")
 
@@ -195,7 +195,7 @@ def test_child_inherits_no_environment_or_descriptors(tmp_path: Path, monkeypatc
     assert rest.startswith(f"{tmp_path} [0, 1, 2, 3]")  # 3 is the listing itself
 
 
-def test_python_is_isolated(tmp_path: Path) -> None:
+def test_python_argv_ignores_pythonpath_and_modules_in_the_current_directory(tmp_path: Path) -> None:
     (tmp_path / "json.py").write_text("raise SystemExit(9)")
     command = Command(python_argv("-m", "json.tool", "--help"), {"PYTHONPATH": str(tmp_path)}, str(tmp_path))
     assert RunProcess(command, Deadline(20)).perform().status == 0
@@ -216,7 +216,7 @@ def test_child_process_exchanges_lines_over_pipes() -> None:
             child.write(b"x" * 200_000)
 
 
-def test_a_program_may_finish_once_its_input_has_ended(tmp_path: Path) -> None:
+def test_closing_a_child_process_closes_its_stdin_and_waits_for_it_to_exit(tmp_path: Path) -> None:
     text = f"import sys; sys.stdin.read(); open({str(tmp_path / 'done')!r}, 'w')"
     with ChildProcess(code(text), input_source="pipe", exit_timeout=20.0):
         pass
@@ -238,7 +238,7 @@ def test_reading_from_a_silent_program_times_out() -> None:
             next(child.lines(0.1))
 
 
-def test_in_asyncio_a_program_that_is_being_started_ends_with_its_task(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_canceling_an_asyncio_task_kills_a_program_that_is_still_starting(monkeypatch: pytest.MonkeyPatch) -> None:
     before = children()
     started, cancelled = threading.Event(), threading.Event()
 
@@ -266,7 +266,7 @@ def test_in_asyncio_a_program_that_is_being_started_ends_with_its_task(monkeypat
     asyncio.run(main())
 
 
-def test_in_asyncio_a_program_ends_with_its_task(tmp_path: Path) -> None:
+def test_canceling_an_asyncio_task_kills_its_running_program(tmp_path: Path) -> None:
     note = tmp_path / "pid"
     text = f"import os, signal; open({str(note)!r}, 'w').write(str(os.getpid())); signal.pause()"
 
@@ -292,7 +292,7 @@ def test_child_processes_work_without_pidfd_open(monkeypatch: pytest.MonkeyPatch
     ) as child:
         read = [child.read(memoryview(bytearray(10)), Deadline(20)) for _ in range(2)]
     assert read == [4, 0]  # its child, which holds its output open, has ended with it
-    test_a_child_that_left_the_group_holds_nothing_up(tmp_path)
+    test_run_returns_even_if_a_grandchild_in_a_new_session_keeps_running(tmp_path)
     test_closing_a_child_process_kills_its_descendants()
     test_child_process_exchanges_lines_over_pipes()
     with pytest.raises(DeadlineError):

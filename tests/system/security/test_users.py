@@ -198,7 +198,7 @@ def test_vault_path_planted_by_another_user_is_not_used(
         assert path.is_file() or not list(path.iterdir())
 
 
-def test_root_leaves_nothing_in_the_home_of_sudos_caller(command: CommandLine, tmp_path: Path) -> None:
+def test_fw_under_sudo_writes_no_files_in_the_calling_user_s_home(command: CommandLine, tmp_path: Path) -> None:
     """``sudo -E``, and any sudo on macOS, leaves HOME as it was."""
     home = tmp_path / "callers"
     home.mkdir()
@@ -245,7 +245,9 @@ def test_a_passphrase_file_of_another_user_is_refused(shared: Path, monkeypatch:
     assert _as(OWNER, use) == 0
 
 
-def test_the_bus_lets_no_other_user_in(bus: Bus, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_another_user_cannot_read_secrets_through_the_owner_s_session_bus(
+    bus: Bus, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """dbus-daemon itself refuses him; `tests/stores/secret_service/test_peer.py` has the other way round."""
     bus.enter(monkeypatch)
     for path in (bus.directory, bus.home, bus.runtime, *bus.directory.iterdir()):
@@ -257,7 +259,7 @@ def test_the_bus_lets_no_other_user_in(bus: Bus, monkeypatch: pytest.MonkeyPatch
     assert _as(OTHER, work) == 0
 
 
-def test_a_socket_in_the_place_of_the_bus_gets_nothing(shared: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_data_is_sent_to_a_dbus_socket_owned_by_another_user(shared: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path = shared / "bus"
     listener = socket.socket(socket.AF_UNIX)
     os.seteuid(OTHER)

@@ -12,7 +12,7 @@ pytestmark = pytest.mark.external
 
 
 @pytest.mark.linux("a terminal that truncates lines at 4,096 bytes")
-def test_a_truncated_line_is_not_an_answer(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ask_raises_too_long_error_if_the_terminal_truncates_the_input_line(monkeypatch: pytest.MonkeyPatch) -> None:
     from factorywager.system.terminal import unix
 
     keyboard, device = os.openpty()

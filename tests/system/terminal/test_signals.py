@@ -63,7 +63,9 @@ def test_ctrl_z_and_fg_hide_the_answer_again(shell: Terminal, command: CommandLi
     assert command("get", "x").out == b"typed-made-up\n", "what was typed before the stop does not count"
 
 
-def test_a_job_of_the_background_asks_when_it_comes_forward(shell: Terminal, command: CommandLine) -> None:
+def test_fw_set_started_in_the_background_prompts_with_hidden_input_after_fg(
+    shell: Terminal, command: CommandLine
+) -> None:
     shell.type("fw set x & sleep 0\n")
     shell.expect(PROMPT)
     shell.type("until jobs | grep -q Stopped; do read -t 0.1 < <(:); done; echo stop''ped\n")
@@ -79,7 +81,9 @@ def test_a_job_of_the_background_asks_when_it_comes_forward(shell: Terminal, com
 
 
 @pytest.mark.parametrize("number", [signal.SIGTSTP, signal.SIGSTOP, signal.SIGTTIN, signal.SIGTTOU])
-def test_a_stop_by_a_signal_and_fg(shell: Terminal, command: CommandLine, number: signal.Signals) -> None:
+def test_fw_set_prompts_again_with_hidden_input_after_a_stop_signal_and_fg(
+    shell: Terminal, command: CommandLine, number: signal.Signals
+) -> None:
     shell.type("fw set x & echo pid=$!; fg\n")
     shell.expect("pid=")
     _asked(shell)
