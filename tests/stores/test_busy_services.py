@@ -97,7 +97,9 @@ def waited(monkeypatch: pytest.MonkeyPatch) -> list[float]:
     return pauses
 
 
-def test_each_request_waits_as_long_as_the_service_asks(service: tuple[WebServer, Store], waited: list[float]) -> None:
+def test_rate_limited_requests_are_retried_after_the_delay_that_the_server_specifies(
+    service: tuple[WebServer, Store], waited: list[float]
+) -> None:
     server, store = service
     with Secrets(store, interactive=False, timeout=600) as secrets:
         names = {info.name for info in secrets.list("com.example.busy")}

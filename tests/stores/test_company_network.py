@@ -109,7 +109,7 @@ def test_a_store_connects_through_the_company_network(
         ("openbao", "VAULT_ADDR", "v1/"),
     ],
 )
-def test_a_path_prefix_is_kept(
+def test_requests_keep_the_path_prefix_of_the_configured_server_url(
     company: Company, name: str, variable: str, path: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     store, _, environment, ca_variable = STORES[name]

@@ -108,7 +108,7 @@ def test_a_plugin_with_a_mismatched_name_is_rejected(install: Install) -> None:
     assert "differs from its entry point's name" in _refused("acme").message
 
 
-def test_two_packages_with_one_name_are_refused(install: Install) -> None:
+def test_store_name_provided_by_two_plugin_packages_is_rejected(install: Install) -> None:
     install("acme")
     install("acme", package="other-stores")
     error = _refused("acme")
@@ -154,7 +154,7 @@ def test_doctor_reports_a_provider_that_cannot_be_loaded(install: Install) -> No
     assert "RuntimeError" in shut.detail
 
 
-def test_an_unknown_name_lists_the_installed_ones_too(install: Install) -> None:
+def test_unknown_store_error_lists_built_in_and_plugin_stores_and_suggests_a_match(install: Install) -> None:
     install("acme")
     with pytest.raises(ArgumentValueError, match="unknown store 'volt'") as caught:
         Secrets("volt")
@@ -221,7 +221,7 @@ class _Levelled(MemoryStore):
         return super().set(ref, value, terms, options)
 
 
-def test_a_store_reads_its_own_options() -> None:
+def test_store_receives_its_declared_option_or_the_default_on_set() -> None:
     store = _Levelled()
     operations = Operations(store)
     run(operations.set(REF, Secret("a")))
@@ -238,7 +238,7 @@ def test_a_store_reads_its_own_options() -> None:
         ({"colour": 1}, ArgumentValueError, "unknown option 'colour'"),
     ],
 )
-def test_an_unusable_option_is_refused_before_anything_is_written(
+def test_set_rejects_an_invalid_store_specific_option_before_writing(
     specific: dict[str, object], kind: type[Exception], words: str
 ) -> None:
     store = _Levelled()
@@ -252,7 +252,7 @@ def test_an_unusable_option_is_refused_before_anything_is_written(
     assert run(Operations(store).get(REF)) is None
 
 
-def test_bun_s_options_are_declared_where_they_act() -> None:
+def test_persist_and_unrestricted_options_return_the_given_value_or_their_default() -> None:
     assert PERSIST.of(Options()) == "enterprise"
     assert UNRESTRICTED.of(Options()) is False
     given = Options(specific={"persist": "local", "unrestricted": True})

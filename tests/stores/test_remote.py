@@ -34,7 +34,7 @@ def test_asyncio_uses_one_worker_thread_for_a_fast_server() -> None:
     assert len({*others}) == 1
 
 
-def test_a_canceled_task_asks_for_nothing_more() -> None:
+def test_request_each_sends_no_more_requests_after_its_task_is_canceled() -> None:
     asked: list[str] = []
     waits, goes_on, ended = threading.Event(), threading.Event(), threading.Event()
 

@@ -43,12 +43,12 @@ def _open_fields():
 
 
 @pytest.mark.parametrize("open_store", [VaultStore, MemoryStore, _open_fields])
-def test_a_newer_value_is_neither_replaced_nor_deleted(open_store):
+def test_conditional_write_or_delete_raises_conflict_if_the_entry_changed_since_it_was_read(open_store):
     with closing(open_store()) as store:
         check_stale_writes(store)
 
 
-def test_the_revision_of_a_field_does_not_replace_an_entry_that_now_hides_it():
+def test_conditional_write_of_a_json_field_raises_conflict_if_a_separate_entry_now_shadows_it():
     paths = MemoryStore()
     store = FieldsStore(paths, _OneSecret())
     first = run(store.revise(REF, Secret("first"), None, TERMS))
@@ -58,7 +58,7 @@ def test_the_revision_of_a_field_does_not_replace_an_entry_that_now_hides_it():
     revise.assert_not_called()
 
 
-def test_a_field_is_not_reported_as_purged(monkeypatch):
+def test_purging_a_single_json_field_raises_conflict_error_and_keeps_the_value(monkeypatch):
     monkeypatch.setattr(MemoryStore, "purge", MemoryStore.delete, raising=False)
     store = _open_fields()
     run(store.set(REF, Secret("first"), TERMS, PLAIN))

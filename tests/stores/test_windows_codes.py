@@ -47,12 +47,12 @@ EXPECTED = {
 }
 
 
-def test_expected_errors_cover_every_known_code() -> None:
+def test_parametrized_cases_of_this_file_cover_every_known_windows_error_code() -> None:
     assert set(EXPECTED) == CODES
 
 
 @pytest.mark.parametrize("code", EXPECTED)
-def test_each_code_is_one_error_with_a_hint(code: int) -> None:
+def test_each_known_windows_error_code_maps_to_its_error_class_with_a_hint(code: int) -> None:
     error = translate(code)
     assert type(error) is EXPECTED[code]
     assert error.store == "credential-manager"
@@ -61,7 +61,7 @@ def test_each_code_is_one_error_with_a_hint(code: int) -> None:
 
 
 @pytest.mark.parametrize("code", [0, 1, 1004, 0xFFFFFFFF])
-def test_any_other_code_is_a_platform_error(code: int) -> None:
+def test_unknown_windows_error_code_maps_to_platform_error(code: int) -> None:
     error = translate(code)
     assert type(error) is errors.PlatformError
     assert error.native == code

@@ -28,7 +28,7 @@ CALLS = {
 
 
 @pytest.mark.parametrize("verb", CALLS)
-def test_a_call_waits_for_the_write_of_another_entry(monkeypatch, verb):
+def test_credential_manager_call_waits_while_another_thread_writes_a_different_entry(monkeypatch, verb):
     is_writing = threading.Event()
     may_finish = threading.Event()
 

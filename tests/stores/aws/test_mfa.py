@@ -159,7 +159,7 @@ def test_one_mfa_prompt_creates_a_session_that_later_commands_reuse(aws: MockAws
     assert command(*get, "aws://work").status == 8
 
 
-def test_a_lease_prompts_in_fw_run(aws: MockAws, command: CommandLine) -> None:
+def test_fw_run_prompts_for_an_mfa_code_to_lease_temporary_aws_credentials(aws: MockAws, command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(
         f'[project]\nname = "shop"\n[sources.deploy]\nkind = "lease"\n'
         f'aws = {{ role = "{ROLE}deploy", profile = "user" }}\n'
@@ -192,13 +192,15 @@ def test_denied_assume_role_raises_authentication_error(aws: MockAws) -> None:
 
 
 @pytest.mark.parametrize(("lasts", "prompts"), [(900, 1), (200, 2)])
-def test_a_session_is_renewed_before_it_expires(lasts: int, prompts: int, aws: MockAws) -> None:
+def test_mfa_code_is_requested_again_if_the_cached_session_is_about_to_expire(
+    lasts: int, prompts: int, aws: MockAws
+) -> None:
     aws.lasts = lasts
     assert [read(), read()] == ["example"] * 2
     assert len(aws.asked) == prompts
 
 
-def test_a_rejected_session_is_dropped(aws: MockAws) -> None:
+def test_cached_mfa_session_is_discarded_if_aws_rejects_it(aws: MockAws) -> None:
     read()
     aws.valid.clear()
     assert (read(), len(aws.asked)) == ("example", 2)
@@ -213,7 +215,9 @@ def test_a_rejected_session_is_dropped(aws: MockAws) -> None:
     assert aws.requests == []
 
 
-def test_a_session_that_cannot_be_cached_is_still_used(aws: MockAws, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_get_succeeds_with_a_warning_if_the_mfa_session_cannot_be_cached(
+    aws: MockAws, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def fail() -> None:
         raise LockedError("the keyring is locked")
 
@@ -222,7 +226,7 @@ def test_a_session_that_cannot_be_cached_is_still_used(aws: MockAws, monkeypatch
         assert read() == "example"
 
 
-def test_the_cache_of_the_aws_cli_is_read(aws: MockAws) -> None:
+def test_mfa_session_cached_by_the_aws_cli_is_reused_without_modifying_its_file(aws: MockAws) -> None:
     """The file is written by botocore's `JSONFileCache`, set up as the AWS CLI does it."""
     from botocore.credentials import JSONFileCache
     from botocore.session import Session
@@ -242,11 +246,11 @@ def test_the_cache_of_the_aws_cli_is_read(aws: MockAws) -> None:
 
 
 @pytest.mark.parametrize("text", ["", "[]", '{"Credentials": {}}', '{"Credentials": 1}'])
-def test_a_damaged_cache_entry_is_not_used(text: str) -> None:
+def test_parse_session_returns_none_for_a_malformed_cached_session(text: str) -> None:
     assert mfa._parse_session(text) is None
 
 
-def test_a_lease_sends_a_code(aws: MockAws) -> None:
+def test_leasing_temporary_credentials_sends_the_mfa_code_to_sts(aws: MockAws) -> None:
     lease(profile="user")
     lease(profile="user", role=f"{ROLE}deploy")
     assert [f"TokenCode={CODE}".encode() in each for each in aws.requests] == [True, True]
@@ -256,7 +260,9 @@ def test_a_lease_sends_a_code(aws: MockAws) -> None:
         lease(profile="user", interactive=False)
 
 
-def test_typing_does_not_count_towards_the_timeout(aws: MockAws, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_time_spent_typing_the_mfa_code_does_not_count_towards_the_timeout(
+    aws: MockAws, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Two sources log in at once, and share the one code."""
 
     class Clock:

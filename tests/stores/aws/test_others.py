@@ -57,7 +57,7 @@ def test_name_with_exclamation_mark_keeps_its_escaped_secret_name(secrets: Secre
     assert secrets.delete("wow!")
 
 
-def test_a_secret_without_a_value_is_no_entry(secrets: Secrets, server: Moto) -> None:
+def test_aws_secret_without_a_value_is_missing_for_get_exists_and_list(secrets: Secrets, server: Moto) -> None:
     server.client("secretsmanager").create_secret(Name=f"{SERVICE}/empty")
     assert secrets.get("empty") is None
     assert secrets.exists("empty") is False
@@ -83,7 +83,9 @@ def test_sync_deletes_nothing_if_the_listing_is_stale(
         server.behind.unlink()
 
 
-def test_list_all_has_the_secrets_that_aws_manages(store: AwsStore, server: Moto, command: CommandLine) -> None:
+def test_fw_list_with_all_flag_includes_secrets_managed_by_aws_services(
+    store: AwsStore, server: Moto, command: CommandLine
+) -> None:
     server.client("secretsmanager").create_secret(Name="events!connection/crm/1f2e", SecretString='{"key": "made-up"}')
     done = command("list", "--all", "--names", "--store", "aws", env=server.environment)
     assert "events!connection/crm/1f2e" in done.out.decode().split(), done.err

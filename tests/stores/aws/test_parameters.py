@@ -52,7 +52,7 @@ def test_parameter_name_encoding_round_trips(service: str, name: str) -> None:
         (Ref("/", "SSM"), "-_53_SM"),
     ],
 )
-def test_names_stay_readable(ref: Ref, parameter: str) -> None:
+def test_encode_parameter_name_escapes_only_invalid_characters_and_reserved_prefixes(ref: Ref, parameter: str) -> None:
     assert parameters.encode_parameter_name(ref) == parameter
 
 
@@ -102,7 +102,9 @@ def test_parameter_name_limit_allows_for_the_arn_prefix() -> None:
     assert not parameters.is_valid_name("/" + "x" * 967)
 
 
-def test_a_rejected_overwrite_is_not_a_success(store: ParameterStore, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_set_raises_and_keeps_the_old_value_if_aws_rejects_the_overwrite(
+    store: ParameterStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The request loses its `Overwrite` flag, so that the mock answers ParameterAlreadyExists."""
     put = store._put
     monkeypatch.setattr(store, "_put", lambda ref, value, _, terms: put(ref, value, False, terms))
@@ -113,7 +115,7 @@ def test_a_rejected_overwrite_is_not_a_success(store: ParameterStore, monkeypatc
         assert secrets.get("token") == "made-up-old"
 
 
-def test_a_service_with_outer_slashes_warns_where_it_is_stored(store: ParameterStore) -> None:
+def test_service_name_with_a_leading_slash_warns_and_suggests_the_name_without_it(store: ParameterStore) -> None:
     expected = "for /shop/prod, use the service shop/prod"
     with Secrets(store, service="/shop/prod", timeout=60) as secrets:
         with pytest.warns(BestPracticeWarning, match=expected):

@@ -45,7 +45,7 @@ def secrets(store: AwsStore) -> Iterator[Secrets]:
 
 
 @pytest.mark.long
-def test_awss_own_client_reads_what_is_written_here(secrets: Secrets, server: Moto) -> None:
+def test_store_and_aws_sdk_read_each_others_secrets(secrets: Secrets, server: Moto) -> None:
     aws = server.client("secretsmanager")
     secrets.set("token", "made-up ü")
     assert aws.get_secret_value(SecretId=f"{SERVICE}/token")["SecretString"] == "made-up ü"
@@ -169,7 +169,7 @@ def test_profile_credentials_are_resolved_through_botocore(
 
 
 @pytest.mark.long
-def test_a_role_s_keys_are_in_no_log(
+def test_assumed_role_credentials_do_not_appear_in_debug_logs(
     server: Moto, tmp_path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     """Botocore logs every answer at the level DEBUG, which some programs choose for everything."""
@@ -265,7 +265,9 @@ def test_interrupted_write_is_retried_with_the_same_request_token(answering: Cal
     assert bodies[0]["ClientRequestToken"]
 
 
-def test_a_deletion_that_was_cut_off_is_reported_as_done(answering: Callable[..., WebServer]) -> None:
+def test_delete_returns_true_if_its_retry_finds_the_secret_already_marked_for_deletion(
+    answering: Callable[..., WebServer],
+) -> None:
     answering([None, (400, _error("InvalidRequestException", "it was marked for deletion"))])
     with Secrets(AwsStore(), interactive=False, timeout=60) as secrets:
         assert secrets.delete(SERVICE, "x") is True
@@ -303,7 +305,7 @@ def test_get_fails_if_the_endpoint_is_unreachable_or_lacks_tls(monkeypatch: pyte
         secrets.get(SERVICE, "x")
 
 
-def test_a_secret_that_aws_does_not_show_yet_is_waited_for(answering: Callable[..., WebServer]) -> None:
+def test_get_after_set_retries_until_aws_shows_the_new_secret(answering: Callable[..., WebServer]) -> None:
     """All its operations are eventually consistent (botocore's model)."""
     absent = (400, _error("ResourceNotFoundException"))
     stored = (200, b'{"SecretString": "made-up", "VersionStages": ["AWSCURRENT"]}')
@@ -323,25 +325,25 @@ def test_stale_read_after_a_write_returns_the_written_value_until_replaced(answe
         assert [secrets.get(SERVICE, "x") for _ in range(3)] == ["new", "old", "old"]
 
 
-def test_a_conditional_write_keeps_a_newer_value(store):
+def test_conditional_write_raises_conflict_if_the_secret_changed_since_it_was_read(store):
     check_stale_writes(store)
     check_racing_write(store, after="_describe", exists=True)
 
 
-def test_a_conditional_write_keeps_a_newer_parameter(store):
+def test_conditional_write_raises_conflict_if_the_ssm_parameter_changed_since_it_was_read(store):
     with closing(ParameterStore()) as parameters:
         check_stale_writes(parameters)
         check_racing_write(parameters, after="_read_revision")
 
 
-def test_a_field_of_a_deleted_secret_is_not_reported_as_written(store):
+def test_changing_a_json_field_of_a_deleted_secret_raises_conflict_error(store):
     ref = Ref(SERVICE, "deleted-fields")
     with pytest.raises(ConflictError):
         run(JsonFields(store).change_fields(ref, TERMS, lambda _: {"key": "made-up"}))
     assert run(store.get(ref, TERMS)) is None
 
 
-def test_a_rejected_write_is_an_error(store, secrets):
+def test_writes_raise_an_error_if_aws_rejects_the_request(store, secrets):
     ref = Ref(SERVICE, "rejected")
     revision = run(store.revise(ref, Secret("original"), None, TERMS))
     with expect_failed_write(store._session, "PutSecretValue", "ResourceNotFoundException"):
@@ -354,7 +356,9 @@ def test_a_rejected_write_is_an_error(store, secrets):
         run(store.create(ref, Secret("ours"), TERMS, PLAIN))
 
 
-def test_aws_login_names_the_package_that_it_lacks(secrets: Secrets, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_profile_from_aws_login_fails_with_an_install_hint_if_awscrt_is_missing(
+    secrets: Secrets, monkeypatch: pytest.MonkeyPatch
+) -> None:
     config = Path.home() / "aws-config"
     config.write_text("[profile work]\nlogin_session = arn:aws:iam::123456789012:user/made-up\n")
     monkeypatch.delenv("AWS_ACCESS_KEY_ID")

@@ -54,5 +54,5 @@ def test_expiration_is_parsed_from_ini_and_json() -> None:
     assert parse_credential_fields('{"Expiration": "2026-12-22T08:00:00Z"}') == {"Expiration": "2026-12-22T08:00:00Z"}
 
 
-def test_a_key_is_not_shown() -> None:
+def test_repr_of_a_parsed_access_key_omits_the_secret_key() -> None:
     assert SECRET not in repr(parse_stored_key(Secret(LINES)))

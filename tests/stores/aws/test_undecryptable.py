@@ -45,7 +45,9 @@ def _declare_chain(kind: str, service: str) -> None:
 
 
 @pytest.mark.parametrize("key", _KEYS)
-def test_the_fields_of_an_undecryptable_secret_are_not_missing(server: Moto, service: str, key: str) -> None:
+def test_commands_fail_with_access_denied_on_json_fields_of_an_undecryptable_secret(
+    server: Moto, service: str, key: str
+) -> None:
     aws = server.client("secretsmanager")
     aws.create_secret(Name=service, SecretString=json.dumps({"DB_PASSWORD": "cloud"}), KmsKeyId=key)
     _declare_chain("aws", service)
@@ -58,7 +60,7 @@ def test_the_fields_of_an_undecryptable_secret_are_not_missing(server: Moto, ser
 
 
 @pytest.mark.parametrize(("kind", "key"), [("aws", _KEYS[0]), ("ssm", _KEYS[0]), ("ssm", _KEYS[1])])
-def test_an_undecryptable_secret_under_its_variable_name_is_not_missing(
+def test_get_and_export_fail_with_access_denied_if_a_secret_named_like_its_variable_is_undecryptable(
     server: Moto, service: str, kind: str, key: str
 ) -> None:
     name = f"{service}/DB_PASSWORD"
@@ -77,7 +79,9 @@ def test_an_undecryptable_secret_under_its_variable_name_is_not_missing(
         assert [info.name for info in secrets.list(service)] == ["DB_PASSWORD"]
 
 
-def test_a_field_does_not_replace_the_undecryptable_secret_that_hides_it(server: Moto, service: str) -> None:
+def test_get_of_an_undecryptable_secret_does_not_fall_back_to_a_json_field_of_the_same_name(
+    server: Moto, service: str
+) -> None:
     aws = server.client("secretsmanager")
     aws.create_secret(Name=service, SecretString=json.dumps({"token": "outdated"}))
     aws.create_secret(Name=f"{service}/token", SecretString="current", KmsKeyId=_KEYS[0])
@@ -88,7 +92,7 @@ def test_a_field_does_not_replace_the_undecryptable_secret_that_hides_it(server:
             secrets.get_many(service, ["token"])
 
 
-def test_a_separate_secret_below_an_undecryptable_one_stays_usable(server: Moto, service: str) -> None:
+def test_secret_stays_usable_if_the_secret_at_its_parent_path_is_undecryptable(server: Moto, service: str) -> None:
     aws = server.client("secretsmanager")
     aws.create_secret(Name=service, SecretString="another team's", KmsKeyId=_KEYS[0])
     aws.create_secret(Name=f"{service}/token", SecretString="old")

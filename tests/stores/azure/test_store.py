@@ -133,7 +133,7 @@ def test_az_cli_login_is_used_without_a_client_secret(
             secrets.get(SERVICE, "absent")
 
 
-def test_a_write_keeps_tags_type_and_dates(secrets: Secrets, server: KeyVault) -> None:
+def test_set_preserves_the_secrets_tags_content_type_and_expiry_date(secrets: Secrets, server: KeyVault) -> None:
     theirs = {"tags": {"owner": "shop"}, "contentType": "text/plain", "attributes": {"exp": 4_000_000_000}}
     server._answer("PUT", "/secrets/kept", {}, {"value": "one", **theirs})
     secrets.set("/", "kept", "two")
@@ -144,7 +144,7 @@ def test_a_write_keeps_tags_type_and_dates(secrets: Secrets, server: KeyVault) -
     assert now["attributes"]["exp"] == 4_000_000_000
 
 
-def test_a_disabled_secret_is_absent_everywhere(secrets: Secrets, server: KeyVault) -> None:
+def test_disabled_secret_is_missing_for_get_and_list_until_it_is_set_again(secrets: Secrets, server: KeyVault) -> None:
     off = {"tags": {"owner": "shop"}, "attributes": {"enabled": False}}
     server._answer("PUT", "/secrets/disabled", {}, {"value": "one", **off})
     assert secrets.get("/", "disabled") is None
@@ -178,18 +178,20 @@ def test_token_resource_from_the_challenge_must_match_the_vault_domain(
     assert parse_resource(challenge, vault) == (wanted or resource)
 
 
-def test_a_conditional_write_keeps_a_newer_value(store):
+def test_conditional_write_raises_conflict_if_another_client_writes_concurrently(store):
     check_racing_write(store, after="set")
 
 
-def test_a_rejected_write_is_an_error(store, monkeypatch):
+def test_set_raises_an_error_if_key_vault_rejects_the_write(store, monkeypatch):
     monkeypatch.setattr("factorywager.stores.azure.store._MAX_ATTEMPTS", 1)
     with expect_failed_write(store._api, "PUT"):
         Secrets(store).set("com.example.rejected", "key", "made-up")
 
 
 @pytest.mark.external
-def test_a_secret_that_is_tagged_with_another_name_is_not_returned(secrets: Secrets, server: KeyVault) -> None:
+def test_get_raises_conflict_error_if_the_secrets_tags_name_a_different_entry(
+    secrets: Secrets, server: KeyVault
+) -> None:
     """Key Vault is a mock."""
     name = encode_secret_name(Ref(SERVICE, "taken"))
     tags = {"factorywager-service": "com.example.other", "factorywager-name": "theirs"}

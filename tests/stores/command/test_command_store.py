@@ -219,7 +219,7 @@ def test_missing_pattern_matches_stderr_after_an_empty_line() -> None:
         assert secrets.get(SERVICE, "token") is None
 
 
-def test_missing_pattern_matches_stderr_after_warnings() -> None:
+def test_get_returns_none_if_the_commands_not_found_message_follows_warnings_on_stderr() -> None:
     """As Bitwarden's command prints it with a newer Node."""
     said = ["(node:1) [DEP0040] DeprecationWarning: made up", "(it shows where the warning was created)", "Not found."]
     command = ["sh", "-c", 'for line; do echo "$line" >&2; done; exit 1', "-", *said]
@@ -274,7 +274,7 @@ def test_documented_recipes_are_valid_store_definitions() -> None:
         assert Secrets(name).operations.name == name
 
 
-def test_a_file_that_others_may_write_runs_nothing() -> None:
+def test_stores_toml_is_rejected_if_it_is_world_writable() -> None:
     file = _write('[x]\nget = ["true"]')
     Secrets("x")
     file.chmod(0o666)
@@ -294,7 +294,7 @@ def test_tree_listing_of_a_folder_is_not_returned_as_a_value(lines: str) -> None
         assert secrets.get("a", "b") == "a/b"
 
 
-def test_a_write_that_fails_as_missing_is_an_error() -> None:
+def test_set_raises_if_its_command_fails_with_output_matching_the_missing_pattern() -> None:
     argv = json.dumps(["sh", "-c", "cat > /dev/null; echo no such folder >&2; exit 1", "{entry}"])
     _write(f'[broken]\nget = {argv}\nset = {argv}\nmissing = "no such"\n')
     with Secrets("broken") as secrets, pytest.raises(PlatformError, match="`set` command reported"):

@@ -121,7 +121,7 @@ def test_parent_and_child_can_both_use_the_store_after_a_fork(store: Store, serv
 
 
 @lasting
-def test_a_child_opens_a_store_of_its_own(store: Store, service: str) -> None:
+def test_forked_child_can_open_a_new_client_and_read_the_parents_secret(store: Store, service: str) -> None:
     secrets = Secrets(store, interactive=False, timeout=60)
     secrets.set(service, "token", "one")
     assert _in_child(lambda: _open_and_read(store, service) is None) == 0

@@ -75,7 +75,7 @@ def _pytest(directory: Path, code: str, *options: str) -> tuple[int, str]:
 
 
 @pytest.mark.long
-def test_each_broken_store_fails(tmp_path: Path) -> None:
+def test_conformance_suite_fails_each_deliberately_broken_store_in_the_expected_test(tmp_path: Path) -> None:
     code = "import pytest\nfrom factorywager import MemoryStore, Ref, Secret\n"
     code += "from factorywager.testing import StoreConformance\n"
     code += "def _joined(ref):\n    service, _, name = str(ref).partition('/')\n    return Ref(service, name)\n"
@@ -94,7 +94,7 @@ def test_each_broken_store_fails(tmp_path: Path) -> None:
         assert re.search(rf"FAILED test_it.py::Test{number}::{caught_by}", said), f"{what}\n{said}"
 
 
-def test_a_subclass_replaces_tests_by_their_former_names() -> None:
+def test_conformance_subclass_can_disable_a_renamed_test_by_its_old_name() -> None:
     from factorywager.testing import StoreConformance
 
     class Mine(StoreConformance):
@@ -107,7 +107,7 @@ def test_a_subclass_replaces_tests_by_their_former_names() -> None:
 
 
 @pytest.mark.parametrize("name", ["StoreConformance", "no such thing"])
-def test_names_are_imported_when_they_are_used(name: str) -> None:
+def test_testing_module_resolves_exported_names_and_raises_attribute_error_for_unknown_ones(name: str) -> None:
     import factorywager.testing
 
     if name in factorywager.testing.__all__:

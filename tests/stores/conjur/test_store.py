@@ -66,7 +66,7 @@ def test_delete_fails_because_only_a_policy_can_delete_a_variable(secrets: Secre
     assert secrets.get("token") == "one"
 
 
-def test_values_come_back_byte_by_byte(secrets: Secrets) -> None:
+def test_values_round_trip_exactly_and_whitespace_only_values_are_rejected(secrets: Secrets) -> None:
     for value in [text.encode() for text in ODD_TEXTS if text.strip()] + [b"\xff\xfe\n", LONG.encode()]:
         secrets.set("token", Secret(value))
         with secrets.lease("token") as view:
@@ -76,7 +76,7 @@ def test_values_come_back_byte_by_byte(secrets: Secrets) -> None:
     assert "whitespace" in caught.value.hint
 
 
-def test_the_last_twenty_values_are_versions(secrets: Secrets) -> None:
+def test_last_twenty_versions_of_a_variable_can_be_listed_read_and_restored(secrets: Secrets) -> None:
     assert secrets.versions("token") == []
     for number in range(1, 23):
         secrets.set("token", f"value {number}")

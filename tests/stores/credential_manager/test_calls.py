@@ -119,7 +119,7 @@ def test_network_logon_raises_unavailable_and_auto_falls_back_to_the_vault(
         assert [info.store for info in secrets.list(service)] == ["vault"]
 
 
-def test_auto_takes_credential_manager(service: str) -> None:
+def test_auto_store_selects_credential_manager_on_windows(service: str) -> None:
     secrets = Secrets("auto", interactive=False)
     secrets.set(service, "token", "one")
     assert [info.store for info in secrets.list(service)] == ["credential-manager"]
@@ -134,7 +134,9 @@ def test_auto_falls_back_if_the_session_cannot_persist_credentials(service: str,
         assert secrets.get(service, "token") is None
 
 
-def test_blobs_are_wiped_before_they_are_freed(secrets: Secrets, service: str, replace: Callable[..., Any]) -> None:
+def test_secret_buffers_returned_by_windows_are_zeroed_before_cred_free(
+    secrets: Secrets, service: str, replace: Callable[..., Any]
+) -> None:
     value = "wipe me " * 20
     secrets.set_many(service, {"a": value, "b": value})
     seen: list[tuple[int, int]] = []
@@ -208,7 +210,7 @@ while True:
 """
 
 
-def test_no_change_is_lost_while_another_process_reads(secrets: Secrets, service: str) -> None:
+def test_set_and_delete_take_effect_while_another_process_lists_credentials(secrets: Secrets, service: str) -> None:
     """As `fw set` beside `fw run --watch`. If this fails on Windows, the store's lock must become a named mutex."""
     with subprocess.Popen([sys.executable, "-c", _LIST_UNTIL_KILLED], stdout=subprocess.PIPE) as reader:
         try:
@@ -223,7 +225,9 @@ def test_no_change_is_lost_while_another_process_reads(secrets: Secrets, service
             reader.kill()
 
 
-def test_an_entry_that_is_in_use_is_waited_for_until_the_deadline(service: str, replace: Callable[..., Any]) -> None:
+def test_get_times_out_while_another_thread_is_writing_the_same_entry(
+    service: str, replace: Callable[..., Any]
+) -> None:
     entered, leave = threading.Event(), threading.Event()
     real = advapi._advapi()
 

@@ -22,7 +22,7 @@ def secrets(store: CredentialManagerStore, open_secrets: Callable[..., Caller]) 
     return open_secrets(store, interactive=False)
 
 
-def test_an_entry_is_as_bun_writes_it(secrets: Caller, service: str, raw: Credentials) -> None:
+def test_set_writes_the_credential_in_the_same_format_as_bun(secrets: Caller, service: str, raw: Credentials) -> None:
     secrets.set(service, "token", "密码🔒")
     found = raw.read(f"{service}/token")
     assert found == (f"{service}/token", "token", "密码🔒".encode(), 3, None)
@@ -40,7 +40,9 @@ def test_credential_in_buns_format_can_be_read_and_deleted(secrets: Caller, serv
     assert secrets.delete(service, "token") is True
 
 
-def test_only_entries_are_listed(secrets: Caller, service: str, raw: Credentials) -> None:
+def test_list_omits_windows_credentials_that_are_not_in_buns_format(
+    secrets: Caller, service: str, raw: Credentials
+) -> None:
     secrets.set(service, "mine", "1")
     secrets.set(f"{service}more", "another service's", "2")
     raw.write(f"{service}/of-nobody", None, b"3")
@@ -56,7 +58,7 @@ def test_only_entries_are_listed(secrets: Caller, service: str, raw: Credentials
     assert not {"of-nobody", "of-another", "of-a-domain", "no-slash", "no-service"} & {name for _, name in everywhere}
 
 
-def test_a_service_with_an_asterisk_is_not_a_pattern(secrets: Caller, service: str) -> None:
+def test_list_treats_an_asterisk_in_the_service_name_literally(secrets: Caller, service: str) -> None:
     secrets.set(f"{service}*", "a", "1")
     secrets.set(f"{service}x", "b", "2")
     assert [info.name for info in secrets.list(f"{service}*")] == ["a"]
@@ -85,7 +87,9 @@ def test_target_name_used_by_another_program_raises_conflict_error(
 
 @pytest.mark.filterwarnings("ignore::factorywager.errors.UnreadableWarning")
 @pytest.mark.parametrize("value", ["letters", "密码", "é", "🔒"])
-def test_what_python_keyring_wrote_is_never_decoded_wrongly(secrets: Caller, service: str, value: str) -> None:
+def test_get_raises_corrupt_error_for_a_value_written_by_python_keyring(
+    secrets: Caller, service: str, value: str
+) -> None:
     keyring.set_password(f"{service}/token", "token", value)
     for call in (lambda: secrets.get(service, "token"), lambda: secrets.get_many(service).get("token")):
         with pytest.raises(CorruptError) as caught:
@@ -101,7 +105,7 @@ def test_what_python_keyring_wrote_is_never_decoded_wrongly(secrets: Caller, ser
 
 
 @pytest.mark.parametrize("value", ["letters", "密码 and letters", "123"])
-def test_utf_16_without_a_mark_is_known_by_its_zeros(
+def test_get_raises_corrupt_error_for_a_utf_16_value_without_a_bom(
     secrets: Caller, service: str, raw: Credentials, value: str
 ) -> None:
     raw.write(f"{service}/token", "token", value.encode("utf-16-le"))
@@ -133,7 +137,7 @@ def test_the_longest_value_fits_and_one_byte_more_is_refused(secrets: Caller, se
     [(10, MAX_USER_LENGTH + 1), (MAX_TARGET_LENGTH, 1), (MAX_TARGET_LENGTH - MAX_USER_LENGTH, MAX_USER_LENGTH)],
     ids=["name", "service", "both"],
 )
-def test_names_that_windows_cannot_have_are_refused_by_every_verb(
+def test_every_operation_raises_too_long_error_for_names_over_the_windows_limit(
     secrets: Caller, of_service: int, of_name: int
 ) -> None:
     service, name = "s" * of_service, "n" * of_name
@@ -149,7 +153,7 @@ def test_names_that_windows_cannot_have_are_refused_by_every_verb(
     assert secrets.list(service) == []
 
 
-def test_lengths_are_counted_as_windows_counts(secrets: Caller, service: str) -> None:
+def test_name_length_limit_is_counted_in_utf_16_code_units(secrets: Caller, service: str) -> None:
     """A character beyond the basic plane is two units: 257 of them are 514."""
     with pytest.raises(TooLongError):
         secrets.get(service, "🔒" * 257)

@@ -16,7 +16,7 @@ pytestmark = pytest.mark.external
 _READ, _NO_SHARING, _OPEN_EXISTING = 0x80000000, 0, 3  # CreateFileW
 
 
-def test_a_file_that_is_in_use_for_a_moment_is_read(tmp_path: Path) -> None:
+def test_read_private_retries_while_another_handle_briefly_locks_the_file(tmp_path: Path) -> None:
     kernel = ctypes.WinDLL("kernel32")  # type: ignore[attr-defined]
     kernel.CreateFileW.restype = ctypes.c_void_p
     kernel.CloseHandle.argtypes = [ctypes.c_void_p]

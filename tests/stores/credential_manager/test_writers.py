@@ -71,7 +71,9 @@ def test_list_foreign_excludes_own_and_unrecognized_credentials(service: str, op
     assert run(operations.list_foreign(service)) == []
 
 
-def test_a_blob_that_is_no_utf_16_is_an_error(service: str, operations: Operations) -> None:
+def test_get_foreign_raises_corrupt_error_if_a_keyring_rs_value_is_not_valid_utf_16(
+    service: str, operations: Operations
+) -> None:
     _written(f"name.{service}", "name", b"odd")
     (found,) = run(operations.list_foreign(service))
     assert found.writer == "keyring-rs"

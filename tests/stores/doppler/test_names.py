@@ -42,5 +42,5 @@ def test_typical_refs_encode_to_readable_secret_names(ref: Ref, secret: str) -> 
     assert decode_ref(secret) == ref
 
 
-def test_doppler_s_own_secrets_are_no_entries() -> None:
+def test_decode_ref_returns_none_for_dopplers_built_in_config_secret() -> None:
     assert decode_ref("DOPPLER_CONFIG") is None

@@ -55,7 +55,9 @@ def test_externally_created_secrets_are_read_with_references_expanded(secrets: S
     assert not any(secrets.exists("/", name) for name in MANAGED)
 
 
-def test_a_value_that_doppler_would_change_is_not_sent(secrets: Secrets, server: DopplerApi) -> None:
+def test_set_rejects_a_value_that_doppler_would_expand_as_a_secret_reference(
+    secrets: Secrets, server: DopplerApi
+) -> None:
     for text in ("${HOST}", "a ${other.dev.HOST} b"):
         with pytest.raises(ArgumentValueError, match="another secret"):
             secrets.set("token", text)
@@ -77,7 +79,7 @@ def test_restricted_secret_fails_get_and_is_skipped_by_get_many(secrets: Secrets
         server.restricted.clear()
 
 
-def test_several_entries_are_one_request(secrets: Secrets, server: DopplerApi) -> None:
+def test_set_many_and_get_many_each_send_one_request(secrets: Secrets, server: DopplerApi) -> None:
     values = {f"NAME{number}": str(number) for number in range(20)}
     server.requests.clear()
     secrets.set_many(values)
@@ -137,7 +139,9 @@ def test_error_response_with_a_doppler_message_is_not_retried(secrets: Secrets, 
     assert len(server.requests) == 1
 
 
-def test_a_change_in_between_is_not_overwritten(store: DopplerStore, server: DopplerApi) -> None:
+def test_conditional_write_raises_conflict_if_another_client_writes_concurrently(
+    store: DopplerStore, server: DopplerApi
+) -> None:
     terms = Terms(Deadline(60), False)
     ref = Ref("/", "TOKEN")
 
@@ -158,10 +162,10 @@ def test_a_change_in_between_is_not_overwritten(store: DopplerStore, server: Dop
     assert change("two", first) not in (None, first)
 
 
-def test_a_conditional_write_keeps_a_newer_value(store):
+def test_conditional_write_raises_conflict_if_the_secret_changed_since_it_was_read(store):
     check_stale_writes(store)
 
 
-def test_a_rejected_write_is_an_error(store):
+def test_conditional_write_raises_an_error_if_doppler_rejects_the_request(store):
     with expect_failed_write(store._api, "POST"):
         blocking.run(store.revise(Ref("com.example.rejected", "key"), Secret("made-up"), None, TERMS))

@@ -58,7 +58,9 @@ def test_every_fault_is_implemented_by_the_fake_daemon(fault: Fault) -> None:
     assert fault in DAMAGE or any(f"Fault.{fault.name}" in source for source in sources)
 
 
-def test_a_fault_shows_where_and_as_often_as_it_was_armed(fake: FakeSecretService, open_secrets) -> None:
+def test_injected_fault_triggers_only_on_the_configured_call_and_number_of_times(
+    fake: FakeSecretService, open_secrets
+) -> None:
     secrets = open_secrets("secret-service", interactive=True, timeout=60)
     assert outcome(OPERATIONS["get"], secrets) == OLD
     fake.arm(Fault.WRONG_SIGNATURE, "SearchItems", skip=1, times=1)

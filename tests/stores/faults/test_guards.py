@@ -38,7 +38,7 @@ def intercept(fake: FakeSecretService, monkeypatch: pytest.MonkeyPatch) -> Calla
 
 
 @gnome_keyring
-def test_a_write_that_returns_no_item_fails(
+def test_set_fails_if_the_daemon_replies_to_create_item_without_an_item(
     fake: FakeSecretService, secrets: Secrets, intercept: Callable[..., None]
 ) -> None:
     intercept("CreateItem", lambda: ("oo", ("/", "/")))
@@ -48,7 +48,7 @@ def test_a_write_that_returns_no_item_fails(
 
 
 @kwallet
-def test_a_write_to_an_item_without_attributes_is_repeated(
+def test_set_writes_again_if_the_daemon_returns_an_item_without_attributes(
     fake: FakeSecretService, secrets: Secrets, intercept: Callable[..., None]
 ) -> None:
     stray = fake.put(SERVICE, "new", b"made-up")
@@ -59,7 +59,7 @@ def test_a_write_to_an_item_without_attributes_is_repeated(
 
 
 @gnome_keyring
-def test_an_item_that_becomes_another_entry_is_not_returned(
+def test_get_many_omits_a_keyring_item_that_is_reused_for_a_different_secret_during_the_read(
     fake: FakeSecretService, secrets: Secrets, intercept: Callable[..., None]
 ) -> None:
     item = fake.put(SERVICE, "reused", b"made-up")
@@ -73,7 +73,7 @@ def test_an_item_that_becomes_another_entry_is_not_returned(
 
 
 @kwallet
-def test_a_wallet_that_closes_during_a_read_has_not_lost_its_values(
+def test_get_many_raises_locked_error_if_the_keyring_locks_during_the_read(
     fake: FakeSecretService, secrets: Secrets, intercept: Callable[..., None]
 ) -> None:
     """The error for a lost value advises replacing or deleting it."""

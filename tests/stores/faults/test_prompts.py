@@ -25,7 +25,7 @@ ANSWERED = (User.AGREES, User.IS_NOT_ASKED, User.IS_FASTER)
 
 @pytest.mark.parametrize("operation", OPERATIONS)
 @pytest.mark.parametrize("user", ANSWERED, ids=lambda user: user.name)
-def test_an_answered_prompt_leads_to_the_right_answer(
+def test_every_operation_succeeds_once_the_unlock_prompt_is_answered(
     fake: FakeSecretService, open_secrets: Open, operation: str, user: User
 ) -> None:
     """Also one that completes silently, or before the daemon has said that it shows it."""
@@ -37,7 +37,9 @@ def test_an_answered_prompt_leads_to_the_right_answer(
 
 
 @pytest.mark.parametrize("operation", OPERATIONS)
-def test_a_dismissed_prompt_is_its_own_error(fake: FakeSecretService, open_secrets: Open, operation: str) -> None:
+def test_dismissed_unlock_prompt_raises_canceled_error_and_is_not_shown_again_immediately(
+    fake: FakeSecretService, open_secrets: Open, operation: str
+) -> None:
     fake.lock()
     fake.user = User.DISMISSES
     store = SecretServiceStore()
@@ -51,7 +53,7 @@ def test_a_dismissed_prompt_is_its_own_error(fake: FakeSecretService, open_secre
 
 
 @pytest.mark.parametrize("operation", OPERATIONS)
-def test_a_prompt_that_nobody_answers_ends_at_the_deadline(
+def test_operations_time_out_if_the_unlock_prompt_is_not_answered(
     fake: FakeSecretService, open_secrets: Open, operation: str
 ) -> None:
     fake.lock()
@@ -76,7 +78,7 @@ def test_non_interactive_client_shows_no_unlock_prompt(
 
 @pytest.mark.parametrize("user", User, ids=lambda user: user.name)
 @pytest.mark.parametrize("absent", ["get", "delete", "exists", "get_many"])
-def test_an_entry_of_a_locked_store_is_searched_for_before_it_is_missing(
+def test_locked_keyring_reports_an_entry_as_missing_only_after_it_is_unlocked(
     fake: FakeSecretService, open_secrets: Open, user: User, absent: str
 ) -> None:
     fake.lock()
@@ -123,7 +125,9 @@ def test_operations_end_in_time_if_the_keyring_stays_locked_after_unlock(
     judge(OPERATIONS[operation], fake, result)
 
 
-def test_allow_once_permits_one_read_each_time(fake: FakeSecretService, open_secrets: Open) -> None:
+def test_each_get_prompts_again_if_the_daemon_unlocks_an_item_for_one_read_only(
+    fake: FakeSecretService, open_secrets: Open
+) -> None:
     fake.arm(Fault.ITEM_LOCKS)
     secrets = open_secrets("secret-service", interactive=True, timeout=60)
     for times in (1, 2, 3):

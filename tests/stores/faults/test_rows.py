@@ -114,7 +114,9 @@ def test_listing_a_locked_keyring_never_returns_hashed_attributes(
 
 @pytest.mark.parametrize("daemon", ["kwallet"], indirect=True)
 @pytest.mark.parametrize("turn", range(5))
-def test_kwallets_leading_zero_never_garbles_a_value(fake: FakeSecretService, open_secrets: Open, turn: int) -> None:
+def test_values_round_trip_if_kwallet_mishandles_a_session_key_with_a_leading_zero(
+    fake: FakeSecretService, open_secrets: Open, turn: int
+) -> None:
     """About one session in 256 there has two different keys."""
     fake.arm(Fault.LEADING_ZERO_SHARED_KEY, times=1)
     secrets = open_secrets("secret-service", interactive=True, timeout=60)

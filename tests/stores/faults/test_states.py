@@ -175,12 +175,12 @@ def test_store_recovers_after_each_connection_transition(walk: Walk, route: Call
     assert walk.link.lifecycle.state == "usable"
 
 
-def test_routes_cover_every_connection_transition(daemon: str) -> None:
+def test_scenarios_of_this_file_cover_every_connection_state_transition(daemon: str) -> None:
     rows = {(state, event) for state, row in CONNECTION_TRANSITIONS.items() for event in row}
     assert rows == {*ROUTES.values(), *THE_WAY_UP}
 
 
-def test_no_session_is_opened_before_the_greeting_is_answered(walk: Walk) -> None:
+def test_client_calls_read_alias_before_open_session_on_a_new_connection(walk: Walk) -> None:
     """As a first call OpenSession can end GNOME Keyring for everybody."""
     walk.get()
     assert walk.fake.calls()[:2] == ["ReadAlias", "OpenSession"]
@@ -209,7 +209,9 @@ def test_operation_is_retried_up_to_max_retries(walk: Walk, failure: FailureKind
     walk.fails()
 
 
-def test_an_item_that_keeps_vanishing_ends_with_the_deadline(walk: Walk, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_get_retries_with_pauses_until_the_deadline_if_the_keyring_item_keeps_vanishing(
+    walk: Walk, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """`OBJECT_VANISHED` has no limit but the deadline, and pauses, so the daemon is not asked without end."""
     from factorywager.stores.secret_service import store as module
     from factorywager.stores.secret_service.translate import VanishedError

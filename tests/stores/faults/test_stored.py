@@ -58,7 +58,7 @@ def test_set_many_error_lists_the_acknowledged_writes(
         assert name in error.message
 
 
-def test_a_lost_search_does_not_hide_what_was_stored(
+def test_set_many_error_lists_the_stored_names_if_the_connection_drops_during_a_search(
     fake: FakeSecretService, open_secrets: Callable[..., Caller]
 ) -> None:
     if "KeePassXC" in str(fake.personality):

@@ -165,16 +165,18 @@ def test_service_account_login_works_and_sends_the_quota_project(
     assert b"\r\nx-goog-user-project: payer\r\n" in server.requests[-1]
 
 
-def test_a_conditional_write_keeps_a_newer_value(store):
+def test_conditional_write_raises_conflict_if_another_client_writes_concurrently(store):
     check_racing_write(store, after="_read_revision")
 
 
-def test_a_rejected_write_is_an_error(store):
+def test_set_raises_an_error_if_secret_manager_rejects_the_write(store):
     with expect_failed_write(store._api, "POST", "NOT_FOUND"):
         Secrets(store).set("com.example.rejected", "key", "made-up")
 
 
-def test_a_secret_with_an_unusable_key_is_not_missing(secrets: Secrets, server: SecretManager) -> None:
+def test_get_and_set_raise_access_denied_if_the_secrets_kms_key_is_unusable(
+    secrets: Secrets, server: SecretManager
+) -> None:
     server.versions[f"{PARENT}/sealed"] = [b"made-up"]
     server.undecryptable.add(f"{PARENT}/sealed")
     with pytest.raises(AccessDeniedError, match="KMS key"):
@@ -183,13 +185,17 @@ def test_a_secret_with_an_unusable_key_is_not_missing(secrets: Secrets, server: 
         secrets.set("/", "sealed", "new")
 
 
-def test_an_unknown_failed_precondition_is_not_missing(secrets: Secrets, server: SecretManager) -> None:
+def test_get_raises_platform_error_for_an_unrecognized_failed_precondition_response(
+    secrets: Secrets, server: SecretManager
+) -> None:
     server.faults.append(refusal(400, "FAILED_PRECONDITION"))
     with pytest.raises(PlatformError):
         secrets.get("anything")
 
 
-def test_the_error_says_so_if_the_api_is_not_enabled(secrets: Secrets, server: SecretManager) -> None:
+def test_disabled_api_raises_access_denied_with_the_gcloud_command_that_enables_it(
+    secrets: Secrets, server: SecretManager
+) -> None:
     server.faults.append(refusal(403, "PERMISSION_DENIED", "SERVICE_DISABLED", consumer="projects/123"))
     with pytest.raises(AccessDeniedError, match="API is not enabled") as caught:
         secrets.get("anything")
@@ -208,7 +214,7 @@ def without_requests(server: SecretManager, store: GoogleStore, monkeypatch: pyt
 
 
 @pytest.mark.usefixtures("without_requests")
-def test_federation_names_the_package_that_it_lacks(
+def test_federated_credentials_raise_unavailable_if_the_requests_package_is_missing(
     secrets: Secrets, server: SecretManager, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     account = {
@@ -225,7 +231,7 @@ def test_federation_names_the_package_that_it_lacks(
 
 
 @pytest.mark.usefixtures("without_requests")
-def test_missing_credentials_name_the_package_for_an_attached_account(secrets: Secrets) -> None:
+def test_missing_credentials_hint_suggests_installing_the_requests_package(secrets: Secrets) -> None:
     with pytest.raises(AuthenticationError) as caught:
         secrets.get("anything")
     assert str(caught.value.hint).endswith(" requests")

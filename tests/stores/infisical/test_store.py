@@ -44,7 +44,9 @@ def test_unusual_names_round_trip(secrets: Secrets) -> None:
 
 
 @pytest.mark.parametrize("text", ODD_TEXTS)
-def test_a_value_comes_back_as_it_is_or_is_not_sent(secrets: Secrets, server: InfisicalApi, text: str) -> None:
+def test_set_stores_a_value_exactly_or_rejects_it_if_infisical_would_strip_whitespace(
+    secrets: Secrets, server: InfisicalApi, text: str
+) -> None:
     if text.strip(" \r\n\N{BYTE ORDER MARK}") == text.removesuffix("\n"):
         secrets.set("odd", text)
         assert secrets.get("odd") == text
@@ -75,7 +77,9 @@ def test_hidden_value_fails_get_and_is_skipped_by_get_many(secrets: Secrets, ser
         server.hidden.clear()
 
 
-def test_a_change_that_waits_for_approval_is_not_done(secrets: Secrets, server: InfisicalApi) -> None:
+def test_set_and_delete_raise_access_denied_if_the_change_needs_approval(
+    secrets: Secrets, server: InfisicalApi
+) -> None:
     secrets.set("token", "one")
     server.approves = True
     try:
@@ -146,7 +150,7 @@ def test_every_reference_syntax_is_detected_and_similar_text_is_stored(secrets: 
     assert secrets.get("token") == plain
 
 
-def test_a_secret_that_infisical_rotates_is_not_written(secrets: Secrets, server: InfisicalApi) -> None:
+def test_set_raises_conflict_error_for_a_secret_that_infisical_rotates(secrets: Secrets, server: InfisicalApi) -> None:
     server.secrets |= {"ROTATED": "theirs"}
     server.rotated.add("ROTATED")
     try:
@@ -160,7 +164,7 @@ def test_a_secret_that_infisical_rotates_is_not_written(secrets: Secrets, server
     assert server.secrets == {"ROTATED": "theirs", "OTHER": "mine"}
 
 
-def test_personal_values_are_left_out(secrets: Secrets, server: InfisicalApi) -> None:
+def test_get_returns_the_shared_value_and_ignores_a_personal_override(secrets: Secrets, server: InfisicalApi) -> None:
     server.secrets |= {"SHARED": "ours"}
     server.personal["SHARED"] = "mine"
     try:
@@ -169,7 +173,7 @@ def test_personal_values_are_left_out(secrets: Secrets, server: InfisicalApi) ->
         server.personal.clear()
 
 
-def test_a_server_without_version_4_is_asked_in_version_3(secrets: Secrets, server: InfisicalApi) -> None:
+def test_store_falls_back_to_api_v3_if_the_server_lacks_api_v4(secrets: Secrets, server: InfisicalApi) -> None:
     server.versions.remove(4)
     before = len(server.requests)
     try:
@@ -184,18 +188,18 @@ def test_a_server_without_version_4_is_asked_in_version_3(secrets: Secrets, serv
     assert all(path.startswith((b"/api/v3/", b"/api/v1/")) for path in paths[2:])
 
 
-def test_a_conditional_write_keeps_a_newer_value(store):
+def test_conditional_write_raises_conflict_if_the_secret_changed_since_it_was_read(store):
     check_stale_writes(store)
     check_racing_write(store, after="set")
 
 
-def test_a_rejected_write_is_an_error(store):
+def test_set_raises_an_error_if_infisical_rejects_the_write(store):
     with expect_failed_write(store._api, "PATCH"):
         Secrets(store).set("com.example.rejected", "key", "made-up")
 
 
 @pytest.mark.external
-def test_the_mask_of_a_hidden_value_is_not_returned(secrets: Secrets, server: InfisicalApi) -> None:
+def test_get_raises_access_denied_if_the_server_returns_a_masked_value(secrets: Secrets, server: InfisicalApi) -> None:
     """The mock answers 200 with a masked value, instead of 403."""
     server.secrets["CLOSED"] = "made-up"
     server.faults.append((200, {"secret": server._described("CLOSED", {"viewSecretValue": "false"})}))

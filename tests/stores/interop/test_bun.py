@@ -29,7 +29,7 @@ def secrets(daemon: GnomeKeyring, open_secrets: Callable[..., Caller]) -> Caller
     return open_secrets("secret-service", interactive=False)
 
 
-def test_bun_writes_and_we_read_list_and_delete(bun: Bun, secrets: Caller) -> None:
+def test_library_reads_lists_and_deletes_an_entry_written_by_bun(bun: Bun, secrets: Caller) -> None:
     bun.set(SERVICE, "token", "from bun")
     assert secrets.get(SERVICE, "token") == "from bun"
     assert secrets.get_many(SERVICE) == {"token": "from bun"}
@@ -42,7 +42,7 @@ def test_bun_writes_and_we_read_list_and_delete(bun: Bun, secrets: Caller) -> No
     assert bun.delete(SERVICE, "token") is False
 
 
-def test_we_write_and_bun_reads_and_deletes(bun: Bun, secrets: Caller) -> None:
+def test_bun_reads_and_deletes_an_entry_written_by_the_library(bun: Bun, secrets: Caller) -> None:
     secrets.set(SERVICE, "token", "from here")
     assert bun.get(SERVICE, "token") == "from here"
     assert bun.delete(SERVICE, "token") is True
@@ -59,7 +59,7 @@ def test_bun_and_the_library_overwrite_the_same_keyring_item(bun: Bun, secrets: 
     assert len(raw.search(bun_attributes(SERVICE, "token"))) == 1
 
 
-def test_an_empty_value_deletes_on_both_sides(bun: Bun, secrets: Caller) -> None:
+def test_setting_an_empty_value_deletes_the_entry_in_both_bun_and_the_library(bun: Bun, secrets: Caller) -> None:
     bun.set(SERVICE, "token", "1")
     secrets.set(SERVICE, "token", "")
     assert bun.get(SERVICE, "token") is None
@@ -88,7 +88,9 @@ def test_unusual_values_names_and_services_round_trip_with_bun(bun: Bun, secrets
     assert all(secrets.list(entry["service"]) == [] for entry in entries)
 
 
-def test_the_items_of_both_are_the_same_to_the_last_attribute(bun: Bun, secrets: Caller, raw: RawService) -> None:
+def test_bun_and_the_library_create_keyring_items_with_identical_attributes_and_labels(
+    bun: Bun, secrets: Caller, raw: RawService
+) -> None:
     bun.set(SERVICE, "theirs", "v")
     secrets.set(SERVICE, "ours", "v")
 
@@ -102,7 +104,7 @@ def test_the_items_of_both_are_the_same_to_the_last_attribute(bun: Bun, secrets:
 
 
 @pytest.mark.long
-def test_many_of_buns_entries_are_read_at_once(bun: Bun, secrets: Caller) -> None:
+def test_get_many_and_list_return_all_100_entries_written_by_bun(bun: Bun, secrets: Caller) -> None:
     values = {f"name{number}": f"value {number}" for number in range(100)}
     bun.run([{"verb": "set", "args": [{"service": SERVICE, "name": n, "value": v}]} for n, v in values.items()])
     assert secrets.get_many(SERVICE) == values
@@ -137,7 +139,7 @@ def test_watch_reports_changes_made_by_bun(bun: Bun, daemon: GnomeKeyring) -> No
     assert ("changed", "token") in changes
 
 
-def test_the_harness_s_bun_really_fails_without_a_keyring(bus) -> None:
+def test_bun_in_the_test_harness_throws_if_no_keyring_is_running(bus) -> None:
     """The positive control: were Bun's calls not reaching a real keyring, this would succeed too."""
     (result,) = Bun(bus.env).run([{"verb": "get", "args": [{"service": SERVICE, "name": "token"}]}])
     assert "thrown" in result, json.dumps(result)

@@ -153,7 +153,9 @@ def test_javascript_reads_an_imported_projects_secrets(daemon: GnomeKeyring, fac
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_bun_reads_what_the_examples_of_its_page_store(bun: Bun, daemon: GnomeKeyring, tmp_path: Path) -> None:
+def test_bun_reads_the_secrets_stored_by_the_examples_in_docs_bun_md(
+    bun: Bun, daemon: GnomeKeyring, tmp_path: Path
+) -> None:
     (tmp_path / ".env").write_text("TIER_API_TOKEN=made-up-token\n")
     env = {**daemon.bus.env, "PATH": str(Path(sys.executable).parent), "FACTORYWAGER_READY": "0"}
     blocks = re.findall(r"^```(python|sh)\n(.*?)^```", (GUIDES.parent / "bun.md").read_text(), re.M | re.S)
@@ -180,7 +182,7 @@ def test_list_and_delete_work_on_entries_written_by_bun(bun: Bun, factorywager) 
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_demo_leaves_bun_s_entries_as_they_were(bun: Bun, factorywager) -> None:
+def test_fw_demo_neither_prints_nor_changes_entries_written_by_bun(bun: Bun, factorywager) -> None:
     bun.set(SERVICE, "tier-api-token", "never-shown")
     before = _everything(bun)
     assert "never-shown" not in factorywager("demo")

@@ -118,7 +118,7 @@ def _read_first_table(text: str) -> list[dict[str, str]]:
     ("store", "system"),
     [("GNOME Keyring", "Linux"), ("KWallet", "Linux"), ("KeePassXC", "Linux"), ("Credential Manager", "Windows")],
 )
-def test_the_manual_summarizes_the_measured_table(store: str, system: str) -> None:
+def test_library_compatibility_table_in_docs_bun_md_agrees_with_the_interop_readme(store: str, system: str) -> None:
     section = SUMMARY.read_text().partition("\n## Interoperability")[2]
     summary = {row["library"]: row[system] for row in _read_first_table(section)}
     _, *others = _read_first_table(PAGE.read_text().partition(f"<!-- {store} -->")[2])
@@ -129,14 +129,16 @@ def test_the_manual_summarizes_the_measured_table(store: str, system: str) -> No
 
 
 @pytest.mark.long
-def test_interop_table_matches_gnome_keyring(keyring: GnomeKeyring, agrees: Callable[[str, str], None]) -> None:
+def test_readme_table_of_library_compatibility_matches_results_on_gnome_keyring(
+    keyring: GnomeKeyring, agrees: Callable[[str, str], None]
+) -> None:
     keyring.start()
     agrees("GNOME Keyring", measured(on_bus(keyring.bus)))
 
 
 @pytest.mark.long
 @pytest.mark.parametrize(("store", "start"), [("KWallet", KWallet), ("KeePassXC", KeePassXC)])
-def test_interop_table_matches_kwallet_and_keepassxc(
+def test_readme_table_of_library_compatibility_matches_results_on_kwallet_and_keepassxc(
     store: str, start: Callable[[Bus], Daemon], bus: Bus, agrees: Callable[[str, str], None]
 ) -> None:
     daemon = start(bus).start()
@@ -156,5 +158,7 @@ def wine(tmp_path: Path) -> Iterator[Wine]:
 
 @pytest.mark.long
 @pytest.mark.timeout(1800)  # hundreds of programs start in Wine, each takes a second
-def test_interop_table_matches_credential_manager_under_wine(wine: Wine, agrees: Callable[[str, str], None]) -> None:
+def test_readme_table_of_library_compatibility_matches_results_on_credential_manager_under_wine(
+    wine: Wine, agrees: Callable[[str, str], None]
+) -> None:
     agrees("Credential Manager", measured(on_windows(wine)))

@@ -105,7 +105,9 @@ def test_adopt_copies_an_entry_and_keeps_the_original_until_remove(
 
 
 @pytest.mark.long
-def test_a_dry_run_refuses_what_the_real_run_refuses(daemon: GnomeKeyring, command: CommandLine) -> None:
+def test_adopt_dry_run_reports_the_same_conflict_as_the_real_run_and_changes_nothing(
+    daemon: GnomeKeyring, command: CommandLine
+) -> None:
     Peer("keytar", daemon.bus.env).set(SERVICE, "token", "theirs, made up")
     command("set", "token", stdin=b"ours, made up")
     for options in ((), ("--remove",)):
@@ -157,7 +159,7 @@ def test_adopt_writes_nothing_if_an_entry_conflicts_with_an_existing_value(
 
 
 @pytest.mark.long
-def test_two_writers_that_disagree_are_a_conflict_until_one_is_named(
+def test_adopt_needs_the_from_option_if_two_libraries_store_different_values_for_one_name(
     daemon: GnomeKeyring, command: CommandLine
 ) -> None:
     Peer("python-keyring", daemon.bus.env).set(SERVICE, "token", "snake")
@@ -172,7 +174,7 @@ def test_two_writers_that_disagree_are_a_conflict_until_one_is_named(
 @pytest.mark.parametrize(
     "value", [b"\xff\xfe made up", pytest.param(b"made\0up", marks=pytest.mark.smoke), "made up".encode("utf-16")]
 )
-def test_a_value_that_is_not_text_is_an_error_that_does_not_show_it(
+def test_adopt_fails_on_a_non_text_value_without_printing_it(
     value: bytes, daemon: GnomeKeyring, command: CommandLine
 ) -> None:
     go = GoKeyring(daemon.bus)
@@ -189,7 +191,9 @@ def test_a_value_that_is_not_text_is_an_error_that_does_not_show_it(
 
 
 @pytest.mark.long
-def test_an_empty_value_is_skipped(daemon: GnomeKeyring, command: CommandLine) -> None:
+def test_adopt_skips_and_keeps_a_python_keyring_entry_with_an_empty_value(
+    daemon: GnomeKeyring, command: CommandLine
+) -> None:
     """python-keyring keeps one; here an empty value deletes."""
     Peer("python-keyring", daemon.bus.env).set(SERVICE, "token", "")
     assert _adopted(command("adopt", "--json", "--remove")) == {("python-keyring", "token"): "empty"}
@@ -235,7 +239,9 @@ def test_adopt_supports_python_keyrings_keepassxc_scheme(daemon: GnomeKeyring, c
 
 
 @pytest.mark.long
-def test_a_locked_keyring_is_not_an_empty_one(daemon: GnomeKeyring, command: CommandLine) -> None:
+def test_adopt_and_list_all_writers_exit_with_8_if_the_keyring_is_locked(
+    daemon: GnomeKeyring, command: CommandLine
+) -> None:
     Peer("python-keyring", daemon.bus.env).set(SERVICE, "token", "made-up")
     daemon.lock()
     for arguments in (("list", "--all-writers"), ("adopt",)):
@@ -246,7 +252,7 @@ def test_a_locked_keyring_is_not_an_empty_one(daemon: GnomeKeyring, command: Com
     assert command("adopt").status == 0
 
 
-def test_adopt_finds_no_entries_in_the_vault(command: CommandLine) -> None:
+def test_adopt_exits_with_3_on_the_vault_because_it_has_no_entries_of_other_programs(command: CommandLine) -> None:
     done = command("adopt", "--store", "vault")
     assert done.status == 3
     assert "no entries from other programs found" in done.err
@@ -263,7 +269,9 @@ def operations(daemon: GnomeKeyring):
     operations.close()
 
 
-def test_an_item_that_became_another_is_neither_read_nor_deleted(daemon: GnomeKeyring, operations: Operations) -> None:
+def test_get_foreign_and_delete_foreign_ignore_an_item_renamed_or_deleted_since_listing(
+    daemon: GnomeKeyring, operations: Operations
+) -> None:
     GoKeyring(daemon.bus).set(SERVICE, "token", "made-up")
     (entry,) = blocking.run(operations.list_foreign(SERVICE))
     with daemon.raw() as raw:
@@ -276,7 +284,9 @@ def test_an_item_that_became_another_is_neither_read_nor_deleted(daemon: GnomeKe
     assert blocking.run(operations.delete_foreign(entry)) is False
 
 
-def test_a_value_that_changed_after_the_plan_is_not_removed(daemon: GnomeKeyring, operations: Operations) -> None:
+def test_adopt_does_not_remove_the_original_if_its_value_changed_after_planning(
+    daemon: GnomeKeyring, operations: Operations
+) -> None:
     theirs = GoKeyring(daemon.bus)
     theirs.set(SERVICE, "token", "old")
     steps = blocking.run(adopt.plan_adoptions(operations, blocking.run(operations.list_foreign(SERVICE))))

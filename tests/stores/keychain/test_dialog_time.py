@@ -27,7 +27,9 @@ def spend_on_dialogs(monkeypatch, count_dialogs):
 
 
 @pytest.mark.parametrize("timeout", [{}, {"timeout": 60}])
-def test_each_keychain_dialog_has_its_own_time(keychain, open_secrets, monkeypatch, timeout):
+def test_time_spent_in_answered_keychain_dialogs_does_not_count_towards_the_timeout(
+    keychain, open_secrets, monkeypatch, timeout
+):
     values = {f"name-{number}": "made up" for number in range(5)}
     secrets = open_secrets(keychain.open(), interactive=True, **timeout)
     secrets.set_many(SERVICE, values)
@@ -37,20 +39,22 @@ def test_each_keychain_dialog_has_its_own_time(keychain, open_secrets, monkeypat
     assert keychain.dialogs == 5
 
 
-def test_an_unanswered_dialog_ends_without_an_explicit_timeout(keychain, open_secrets, monkeypatch):
+def test_unanswered_keychain_dialog_raises_deadline_error_even_without_an_explicit_timeout(
+    keychain, open_secrets, monkeypatch
+):
     monkeypatch.setattr(request, "DIALOG_SECONDS", DEADLINE)
     keychain.set(locked=1, answer="wait")
     with pytest.raises(DeadlineError, match="within 1 s"):
         open_secrets(keychain.open(), interactive=True).set(SERVICE, "name", "made up")
 
 
-def test_the_rest_of_a_default_timeout_gives_a_dialog_two_minutes():
+def test_dialog_gets_two_minutes_with_the_default_timeout_but_not_with_an_explicit_one():
     for timeout, expected in ((request.DEFAULT_TIMEOUT, 120), (30.0, 30)):
         with request.wait_for_dialog(Deadline(Deadline(timeout).to_timeout()), True) as deadline:
             assert deadline.seconds == pytest.approx(expected, abs=20)
 
 
-def test_a_slow_answer_unlocks_gnome_keyring(keyring, prompter, monkeypatch):
+def test_get_does_not_time_out_if_the_user_answers_the_gnome_unlock_dialog_slowly(keyring, prompter, monkeypatch):
     keyring.start()
     monkeypatch.setenv("DBUS_SESSION_BUS_ADDRESS", keyring.bus.address)
     with Secrets("secret-service", interactive=True) as secrets:

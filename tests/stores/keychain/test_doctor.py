@@ -60,7 +60,7 @@ def test_doctor_notes_an_unsigned_or_ad_hoc_signed_python(keychain: KeychainDoub
     assert "store init --mode sealed" in (found.hint or "")
 
 
-def test_doctor_never_raises_for_what_it_finds(keychain: KeychainDouble) -> None:
+def test_doctor_reports_a_missing_default_keychain_as_a_problem_with_a_hint(keychain: KeychainDouble) -> None:
     keychain.set(no_default=1)
     found = _findings(keychain.open())
     assert found["default keychain"].state == "problem"
@@ -97,7 +97,7 @@ def mac(keychain: KeychainDouble, monkeypatch: pytest.MonkeyPatch) -> KeychainDo
     return keychain
 
 
-def test_auto_takes_the_keychain_on_a_mac(mac: KeychainDouble) -> None:
+def test_auto_store_selects_the_keychain_on_macos(mac: KeychainDouble) -> None:
     auto = open_store(Settings.current(store="auto"))
     secrets = Secrets(auto, interactive=False)
     with warnings.catch_warnings():
@@ -107,7 +107,7 @@ def test_auto_takes_the_keychain_on_a_mac(mac: KeychainDouble) -> None:
     assert Secrets("keychain", interactive=False).get(SERVICE, "token") == "one"
 
 
-def test_auto_takes_the_vault_where_there_is_no_keychain(mac: KeychainDouble) -> None:
+def test_auto_store_falls_back_to_the_vault_if_there_is_no_keychain(mac: KeychainDouble) -> None:
     mac.set(no_default=1)
     secrets = Secrets("auto", interactive=False)
     with pytest.warns(FallbackWarning, match="no default keychain found"):
@@ -115,7 +115,7 @@ def test_auto_takes_the_vault_where_there_is_no_keychain(mac: KeychainDouble) ->
     assert secrets.get(SERVICE, "token") == "one"
 
 
-def test_a_locked_keychain_is_no_reason_for_the_vault(mac: KeychainDouble) -> None:
+def test_auto_store_fails_instead_of_falling_back_to_the_vault_if_the_keychain_is_locked(mac: KeychainDouble) -> None:
     mac.set(locked=1)
     from factorywager.errors import InteractionNotAllowedError
 
@@ -123,7 +123,7 @@ def test_a_locked_keychain_is_no_reason_for_the_vault(mac: KeychainDouble) -> No
         Secrets("auto", interactive=False).set(SERVICE, "token", "one")
 
 
-def test_the_sealed_vault_keeps_its_one_entry_in_the_keychain(mac: KeychainDouble, tmp_path: Path) -> None:
+def test_sealed_vault_stores_only_its_key_in_the_keychain(mac: KeychainDouble, tmp_path: Path) -> None:
     from factorywager.model.ref import VAULT_KEYS_SERVICE
     from factorywager.stores.vault.admin import VaultAdmin
     from factorywager.stores.vault.store import VaultStore
@@ -138,7 +138,7 @@ def test_the_sealed_vault_keeps_its_one_entry_in_the_keychain(mac: KeychainDoubl
     vault.close()
 
 
-def test_every_platform_has_one_store_of_its_own(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_linux_macos_and_windows_each_have_exactly_one_native_store(monkeypatch: pytest.MonkeyPatch) -> None:
     for platform in ("linux", "darwin", "win32"):
         monkeypatch.setattr(sys, "platform", platform)
         assert len([provider for provider in BUILT_IN if provider.native and is_supported(provider)]) == 1

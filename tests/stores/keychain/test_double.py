@@ -90,7 +90,7 @@ def test_mock_rejects_return_data_with_match_limit_all_like_macos(keychain: Keyc
     assert _run(keychain, code).stdout == "-50\n"
 
 
-def test_releasing_a_pool_twice_releases_its_objects_once(keychain: KeychainDouble) -> None:
+def test_releasing_a_core_foundation_pool_twice_frees_each_object_once(keychain: KeychainDouble) -> None:
     code = """
         with pool: pool.create_string("x")
         pool.release()

@@ -71,7 +71,7 @@ def mac(darwin_like, tmp_path):
     return mac
 
 
-def test_dialogs_are_allowed_without_a_terminal(mac):
+def test_cli_library_git_helper_and_mcp_server_can_show_keychain_dialogs_without_a_terminal(mac):
     mac.run("git-credential-factorywager store", f"{LOGIN}username=ada\npassword=made-up\n\n")
     mac.set(identity="updated")
     mac.check_run()
@@ -91,7 +91,7 @@ def test_dialogs_are_allowed_without_a_terminal(mac):
     assert mac.dialogs
 
 
-def test_one_failure_is_reported_once(mac):
+def test_fw_run_prints_the_timeout_error_once_if_keychain_dialogs_go_unanswered(mac):
     mac.set(identity="updated", answer="wait")
     error = mac.run("fw run --timeout 2 -- true", status=11).stderr
     assert error.count("did not respond") == 1, error
@@ -130,7 +130,7 @@ def test_move_projects_reduces_dialogs_to_one_per_python_update(mac):
 
 
 @pytest.mark.parametrize("undo", ["fw import --undo", "fw import --undo --all"])
-def test_undo_finishes_and_names_the_items_that_are_left(mac, undo):
+def test_import_undo_restores_the_dotenv_file_and_lists_keychain_items_it_cannot_delete(mac, undo):
     mac.set(identity="updated")
     done = mac.run(undo)
     assert (mac.home / "shop/.env").read_text() == "".join(f"{name}={value}\n" for name, value in VALUES.items())
@@ -159,7 +159,7 @@ def test_move_projects_leaves_non_project_secrets_in_the_keychain(mac):
 
 
 @pytest.mark.parametrize("moves", [[MOVE], [MOVE, f"{MOVE} --undo"]], ids=["moved", "back"])
-def test_history_dates_and_undo_survive(mac, moves):
+def test_move_projects_preserves_secret_versions_dates_and_the_ability_to_undo_an_import(mac, moves):
     mac.run("fw audit on")
     mac.run("fw set API_KEY_0 --expires 30d", "Newer9x7LmT4bN8cQ")
 
@@ -183,7 +183,7 @@ def test_history_dates_and_undo_survive(mac, moves):
 
 
 @pytest.mark.parametrize("method", ["VaultStore.merge_entries", "SplitKeyring.switch", "KeychainStore.delete"])
-def test_a_killed_move_can_be_repeated(mac, method):
+def test_move_projects_succeeds_when_rerun_after_being_killed(mac, method):
     mac.run(["python", "-c", KILL, method, *MOVE.split()[1:]], status=9)
     mac.check_run()
     mac.run(MOVE)
@@ -191,7 +191,7 @@ def test_a_killed_move_can_be_repeated(mac, method):
     assert mac.list_keychain("local.shop") == []
 
 
-def test_a_denied_dialog_moves_nothing(mac):
+def test_move_projects_exits_with_7_if_a_keychain_dialog_is_denied_and_can_be_rerun(mac):
     mac.set(identity="updated", answer="refuse")
     mac.run(MOVE, status=7)
     mac.set(answer="allow")
@@ -201,7 +201,7 @@ def test_a_denied_dialog_moves_nothing(mac):
     assert mac.dialogs == 0
 
 
-def test_an_existing_vault_is_never_overwritten(mac):
+def test_move_projects_exits_with_12_instead_of_overwriting_an_existing_vault(mac):
     mac.run("fw set api-key-0 --store vault --service local.shop", "Other9x7LmT4bN8cQ")
     for expected in ("key-file", "own value of local.shop/api-key-0"):
         error = mac.run(MOVE, status=12).stderr

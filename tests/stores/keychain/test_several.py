@@ -56,7 +56,7 @@ def test_delete_removes_the_entry_from_every_keychain(
 
 
 @pytest.mark.parametrize(("search", "default"), LISTS)
-def test_an_entry_of_another_keychain_is_not_created_again(
+def test_get_or_create_returns_an_existing_entry_from_any_keychain_in_the_search_list(
     secrets: Secrets, keychain: KeychainDouble, search: str, default: str
 ) -> None:
     keychain.set(search=search, default=default)
@@ -73,7 +73,9 @@ def test_set_does_not_change_a_shadowed_entry_in_a_later_keychain(secrets: Secre
     assert secrets.get(SERVICE, "token") == "of login"
 
 
-def test_the_system_s_own_entry_can_be_hidden_and_not_deleted(secrets: Secrets, keychain: KeychainDouble) -> None:
+def test_entry_in_a_read_only_system_keychain_can_be_shadowed_by_set_but_not_deleted(
+    secrets: Secrets, keychain: KeychainDouble
+) -> None:
     keychain.set(search="system", default="system")
     secrets.set(SERVICE, "proxy", "of all")
     keychain.set(search="login,system", default="login", read_only="system")
@@ -84,7 +86,9 @@ def test_the_system_s_own_entry_can_be_hidden_and_not_deleted(secrets: Secrets, 
     assert secrets.get(SERVICE, "proxy") == "mine"
 
 
-def test_the_entry_that_is_read_is_deleted_last(secrets: Secrets, keychain: KeychainDouble) -> None:
+def test_failed_delete_across_keychains_leaves_the_value_that_get_returns_unchanged(
+    secrets: Secrets, keychain: KeychainDouble
+) -> None:
     keychain.set(search="build", default="build")
     secrets.set(SERVICE, "token", "of build")
     keychain.set(search="login,build", read_only="login")

@@ -103,7 +103,7 @@ def test_canceled_or_denied_dialog_raises_and_changes_nothing(
     assert secrets.get(SERVICE, "token") == "one"
 
 
-def test_a_dialog_that_nobody_answers_ends_at_the_deadline(
+def test_get_raises_deadline_error_if_the_unlock_dialog_is_not_answered(
     secrets: Caller, open_secrets: Callable[..., Caller], keychain: KeychainDouble
 ) -> None:
     hurried = open_secrets(keychain.open(), interactive=True)
@@ -141,7 +141,9 @@ def test_user_interaction_setting_is_restored_after_a_call(
     keychain.interaction_allowed = True
 
 
-def test_calls_that_may_not_prompt_do_not_hold_each_other_up(secrets: Caller, keychain: KeychainDouble) -> None:
+def test_concurrent_non_interactive_reads_succeed_and_restore_the_user_interaction_setting(
+    secrets: Caller, keychain: KeychainDouble
+) -> None:
     facade = Secrets(keychain.open(), interactive=False)
     assert in_threads([lambda: facade.get(SERVICE, "token")] * 16) == ["one"] * 16
     assert keychain.interaction_allowed
@@ -160,7 +162,7 @@ def test_reading_another_programs_entry_fails_with_an_always_allow_hint(
     assert keychain.dialogs == 0
 
 
-def test_programs_of_one_signer_read_an_unrestricted_entry(
+def test_entry_with_unrestricted_access_is_readable_only_by_programs_with_the_same_signer(
     keychain: KeychainDouble, open_secrets: Callable[..., Caller]
 ) -> None:
     secrets = open_secrets(keychain.open(), interactive=False)
@@ -188,7 +190,9 @@ def test_any_program_reads_an_unrestricted_entry_in_a_custom_keychain(
     assert secrets.get(SERVICE, "everybody's") == "one"
 
 
-def test_only_the_program_that_made_an_entry_deletes_it(keychain: KeychainDouble, secrets: Caller) -> None:
+def test_delete_raises_access_denied_for_an_entry_created_by_another_program(
+    keychain: KeychainDouble, secrets: Caller
+) -> None:
     keychain.become("another-program")
     with pytest.raises(AccessDeniedError, match="code: -25244") as caught:
         secrets.delete(SERVICE, "token")
@@ -233,7 +237,7 @@ ANSWERS = {
 
 
 @pytest.mark.parametrize("function", FUNCTIONS)
-def test_every_status_of_every_function_is_an_error_and_changes_nothing(
+def test_each_keychain_error_status_raises_its_error_class_and_keeps_the_stored_value(
     keychain: KeychainDouble, function: str
 ) -> None:
     secrets = Secrets(keychain.open(), interactive=False)
@@ -275,7 +279,7 @@ def test_mock_detects_leaked_and_unwiped_objects(keychain: KeychainDouble, secre
     keychain.forgive()
 
 
-def test_an_operation_that_fails_leaves_nothing_behind(secrets: Caller, keychain: KeychainDouble) -> None:
+def test_failed_keychain_call_leaks_no_core_foundation_objects(secrets: Caller, keychain: KeychainDouble) -> None:
     keychain.check_balance()
     for function, act in FUNCTIONS.items():
         keychain.set(failing=function, status=-36)
@@ -287,7 +291,9 @@ def test_an_operation_that_fails_leaves_nothing_behind(secrets: Caller, keychain
 # --- processes ----------------------------------------------------------------------------------------
 
 
-def test_a_forked_child_is_refused_and_the_parent_goes_on(keychain: KeychainDouble) -> None:
+def test_keychain_raises_platform_error_in_a_forked_child_and_still_works_in_the_parent(
+    keychain: KeychainDouble,
+) -> None:
     secrets = Secrets(keychain.open(), interactive=False, timeout=60)
     secrets.set(SERVICE, "token", "one")
     child = os.fork()

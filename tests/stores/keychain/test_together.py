@@ -52,7 +52,9 @@ def test_concurrent_processes_lose_no_writes(keychain: KeychainDouble, start: Ca
 
 
 @pytest.mark.long
-def test_one_of_many_programs_creates_an_entry(keychain: KeychainDouble, start: Callable[[str, str], Process]) -> None:
+def test_exactly_one_of_several_concurrent_processes_creates_the_same_entry(
+    keychain: KeychainDouble, start: Callable[[str, str], Process]
+) -> None:
     crew = [start("create", f"worker{number}") for number in range(6)]
     for process in crew:
         process.write(b"\n")

@@ -76,7 +76,7 @@ def test_auth_failure_with_dialogs_disabled_maps_to_interaction_not_allowed() ->
     assert type(translate(-61, silent=True)) is AccessDeniedError
 
 
-def test_over_ssh_the_hint_is_the_command_to_run() -> None:
+def test_interaction_not_allowed_status_suggests_security_unlock_keychain() -> None:
     assert "security unlock-keychain" in (translate(-25308).hint or "")
 
 

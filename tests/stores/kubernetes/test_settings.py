@@ -148,13 +148,13 @@ def test_store_works_if_the_cluster_url_has_a_path_prefix(
     assert set(gateway.strays) <= {"/version"}
 
 
-def test_a_wrong_path_is_not_a_missing_secret(shell: CommandLine, gateway: Gateway) -> None:
+def test_get_reports_api_not_found_if_the_cluster_url_has_a_wrong_path(shell: CommandLine, gateway: Gateway) -> None:
     gateway.prefix = "/moved"
     assert shell.shell("kubectl get secret").status != 0
     assert "the Kubernetes API was not found" in shell("get", "TOKEN", *_STORE).err
 
 
-def test_a_store_stays_with_its_context_until_it_is_closed(cluster: Namespace) -> None:
+def test_open_store_ignores_a_change_of_the_current_kubeconfig_context_until_closed(cluster: Namespace) -> None:
     cluster.create("secrets", "app", stringData={"TOKEN": "made-up"})
     store = KubernetesStore()
     with Secrets(store, interactive=False, timeout=60) as secrets:
@@ -223,7 +223,7 @@ def test_failed_login_plugin_allows_the_offline_copy_only_for_network_errors(
         ("rolebinding", 403),
     ],
 )
-def test_a_revoked_login_gets_no_offline_copy(
+def test_offline_copy_is_not_used_after_the_service_account_or_role_binding_is_deleted(
     shell: CommandLine, cluster: Namespace, removed: str, status: int
 ) -> None:
     server, token = cluster.server, cluster.log_in({"secrets": "get,list"})
@@ -249,7 +249,9 @@ def test_a_rejected_token_deletes_the_offline_copy(shell: CommandLine, cluster: 
 
 
 @pytest.mark.parametrize("prefix", ["", "/k8s/clusters/c-m-4711"])
-def test_only_an_outage_allows_the_copy(shell: CommandLine, cluster: Namespace, gateway: Gateway, prefix: str) -> None:
+def test_offline_copy_is_used_if_the_cluster_is_unreachable_but_not_for_other_errors(
+    shell: CommandLine, cluster: Namespace, gateway: Gateway, prefix: str
+) -> None:
     gateway.prefix = prefix
     gateway.route(cluster.config)
     _fill_cache(shell, cluster)

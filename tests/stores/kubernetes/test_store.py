@@ -37,7 +37,7 @@ def secrets(store: KubernetesStore) -> Iterator[Secrets]:
 
 
 @pytest.mark.smoke
-def test_kubectl_reads_what_is_written_here(secrets: Secrets, cluster: Namespace) -> None:
+def test_store_and_kubectl_read_each_others_secrets(secrets: Secrets, cluster: Namespace) -> None:
     secrets.set("token", "made-up ü")
     answer = cluster.server.kubectl("get", "secret", SERVICE, "-n", cluster.name, "-o=jsonpath={.data.token}")
     assert base64.b64decode(answer).decode() == "made-up ü"
@@ -105,14 +105,14 @@ def test_server_warning_does_not_hide_the_error_reason(secrets: Secrets, gateway
         secrets.get("com.example.warned", "absent")
 
 
-def test_more_than_an_object_holds_is_refused_and_the_old_value_stays(secrets: Secrets) -> None:
+def test_set_raises_too_long_error_and_keeps_existing_keys_if_the_secret_exceeds_1_mib(secrets: Secrets) -> None:
     secrets.set("com.example.full", "one", "x")
     with pytest.raises(TooLongError):
         secrets.set("com.example.full", "two", "x" * (1 << 20))
     assert secrets.get_many("com.example.full") == {"one": "x"}
 
 
-def test_a_write_whose_answer_got_lost_is_found_by_reading(
+def test_delete_returns_true_if_the_change_was_applied_but_the_response_was_lost(
     secrets: Secrets, cluster: Namespace, gateway: Gateway
 ) -> None:
     secrets.set("com.example.lost", "one", "x")
@@ -122,7 +122,9 @@ def test_a_write_whose_answer_got_lost_is_found_by_reading(
     assert secrets.get("com.example.lost", "one") is None
 
 
-def test_another_writer_is_not_overwritten(secrets: Secrets, cluster: Namespace, gateway: Gateway) -> None:
+def test_set_keeps_a_key_that_was_concurrently_added_to_the_same_secret_object(
+    secrets: Secrets, cluster: Namespace, gateway: Gateway
+) -> None:
     secrets.set("com.example.both", "one", "x")
     before = cluster.server.call("GET", f"{cluster.path}/secrets/com.example.both")
     secrets.set("com.example.both", "two", "y")
@@ -141,7 +143,7 @@ def test_list_follows_pagination(secrets: Secrets, cluster: Namespace, monkeypat
 
 
 @pytest.mark.filterwarnings("ignore:the service name")
-def test_the_server_accepts_encoded_names(secrets: Secrets) -> None:
+def test_names_that_need_encoding_round_trip_through_the_api_server(secrets: Secrets) -> None:
     for name in NAMES:
         secrets.set(name, name, "x")
         assert secrets.get_many(name) == {name: "x"}
@@ -156,6 +158,6 @@ def test_permission_check_reports_the_secrets_that_cannot_be_written(
     assert blocking.run(store.refused("ours", ["a"], terms, deletes=True)) == set()
 
 
-def test_a_conditional_write_keeps_a_newer_value(store):
+def test_conditional_write_raises_conflict_if_the_secret_changed_since_it_was_read(store):
     check_stale_writes(store)
     check_racing_write(store, after="_read")

@@ -18,7 +18,7 @@ def test_item_title_encoding_round_trips(service: str, name: str) -> None:
 
 
 @given(title=TEXTS | ODD)
-def test_every_title_is_an_entry(title: str) -> None:
+def test_any_item_title_decodes_to_a_ref_that_encodes_to_the_same_title(title: str) -> None:
     ref = decode_ref(title)
     assert ref is not None
     assert encode_title(ref) == title

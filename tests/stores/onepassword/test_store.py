@@ -149,7 +149,7 @@ def test_get_fails_if_an_environment_setting_is_missing_or_wrong(
     assert "made-up" not in str(caught.value)
 
 
-def test_only_the_secret_s_own_field_is_written(secrets: Secrets, server: Connect) -> None:
+def test_set_patches_only_the_secret_field_of_an_existing_item(secrets: Secrets, server: Connect) -> None:
     """Other fields that change between the look and the write stay changed."""
     item = _made(server, "shared login")
     server.requests.clear()
@@ -160,6 +160,6 @@ def test_only_the_secret_s_own_field_is_written(secrets: Secrets, server: Connec
     assert server.items[item]["fields"][0]["value"] == "wendy"
 
 
-def test_a_rejected_write_is_an_error(store):
+def test_set_raises_an_error_if_the_connect_server_rejects_the_write(store):
     with expect_failed_write(store._api, "POST"):
         Secrets(store).set("com.example.rejected", "key", "made-up")

@@ -62,7 +62,9 @@ def start(server: Development, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
 
 
 @pytest.mark.parametrize("variable", ["VAULT_ADDR", "VAULT_AGENT_ADDR", "BAO_AGENT_ADDR"])
-def test_an_agent_needs_no_token(start: Callable[..., Agent], monkeypatch: pytest.MonkeyPatch, variable: str) -> None:
+def test_store_works_without_a_token_through_an_openbao_agent(
+    start: Callable[..., Agent], monkeypatch: pytest.MonkeyPatch, variable: str
+) -> None:
     if "AGENT" in variable:
         monkeypatch.setenv("VAULT_ADDR", "http://127.0.0.1:1")  # the agent comes first
     monkeypatch.setenv(variable, start().url)
@@ -83,7 +85,7 @@ def test_denial_through_an_agent_is_reported_as_a_policy_error(
         secrets.get("token")
 
 
-def test_a_server_without_an_agent_says_that_there_is_no_token(
+def test_get_without_a_token_or_agent_raises_authentication_error_suggesting_bao_login(
     start: Callable[..., Agent], server: Development, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("BAO_ADDR", server.address)

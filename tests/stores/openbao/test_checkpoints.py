@@ -27,7 +27,7 @@ def log(server: Development, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.mark.long
-def test_a_log_is_compared_with_every_checkpoint_that_openbao_has(
+def test_audit_verify_detects_a_rewritten_log_using_older_checkpoints_in_openbao(
     log: Path, server: Development, capfd: pytest.CaptureFixture[str]
 ) -> None:
     before = log.with_name("before")

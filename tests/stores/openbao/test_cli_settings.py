@@ -122,7 +122,7 @@ def test_default_address_and_port_match_the_official_cli(shell: Shell, address: 
     assert set(proxy.asked) == {asked}
 
 
-def test_errors_name_the_port(shell: Shell) -> None:
+def test_connection_errors_include_the_servers_host_and_port(shell: Shell) -> None:
     proxy = shell.start_proxy(shell.server.port)
     proxy.status = 403
     shell.rejects(f"{HOST}:443", ADDR=f"https://{HOST}", PROXY_ADDR=proxy.url)
@@ -150,7 +150,7 @@ def test_unix_socket_addresses_work_like_the_official_cli(shell: Shell) -> None:
     shell.rejects("too long", ADDR=f"unix://{shell.directory}/{'a' * 120}")
 
 
-def test_an_intermediate_ca_needs_no_root(shell: Shell) -> None:
+def test_intermediate_ca_certificate_is_trusted_without_its_root_ca(shell: Shell) -> None:
     root = Authority(shell.directory, "root")
     (shell.directory / "cas/issuing").mkdir(parents=True)
     issuing = Authority(shell.directory, "issuing", root)
@@ -278,7 +278,7 @@ def test_namespace_can_be_set_by_variable_or_mount_prefix(shell: Shell) -> None:
     shell.accepts()
 
 
-def test_kv_version_1_is_detected(shell: Shell) -> None:
+def test_get_and_list_detect_a_kv_version_1_mount_and_set_asks_for_an_explicit_version(shell: Shell) -> None:
     api = shell.server.api
     api("POST", "sys/mounts/old", {"type": "kv"})
     api("POST", f"old/{SERVICE}/db", {"value": VALUE.decode()})

@@ -82,7 +82,9 @@ def test_value_over_the_raft_size_limit_raises_too_long_error(open_store: Callab
             secrets.set(SERVICE, "long", "x" * (2 << 20))
 
 
-def test_a_server_that_hangs_is_left_for_another(cluster: Cluster, open_store: Callable[..., OpenBaoStore]) -> None:
+def test_client_fails_over_to_another_node_if_the_leader_hangs(
+    cluster: Cluster, open_store: Callable[..., OpenBaoStore]
+) -> None:
     leading = cluster.leader()
     assert leading is not None
     with Secrets(open_store(leading), timeout=PATIENCE, interactive=False) as secrets:

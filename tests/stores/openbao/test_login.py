@@ -178,7 +178,7 @@ def test_used_or_invalid_wrapping_token_is_rejected(log_in: Callable[..., Secret
 
 
 @pytest.mark.long
-def test_a_token_is_renewed_and_a_dead_one_replaced(
+def test_login_token_is_renewed_when_due_and_replaced_by_a_new_login_when_revoked(
     log_in: Callable[..., Secrets], server: Development, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(identity, "_RENEW_FRACTION", 0)  # due at once

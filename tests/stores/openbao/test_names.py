@@ -77,18 +77,20 @@ def test_parse_location_rejects_invalid_locations(text: str) -> None:
         ({"BAO_ADDR": "unix://"}, "BAO_ADDR is invalid"),
     ],
 )
-def test_unsupported_settings_are_named(environment: dict[str, str], message: str) -> None:
+def test_build_access_error_names_the_environment_variable_with_an_unsupported_value(
+    environment: dict[str, str], message: str
+) -> None:
     with pytest.raises(ArgumentValueError, match=message):
         build_access("", environment)
 
 
 @pytest.mark.parametrize("name", ["CONFIG_PATH", "TOKEN_PATH", "HEADERS", "SRV_LOOKUP"])
-def test_an_untrusted_project_cannot_redirect_credentials(name: str) -> None:
+def test_vault_and_bao_variables_that_could_redirect_credentials_are_classified_as_dangerous(name: str) -> None:
     assert is_dangerous(f"VAULT_{name}")
     assert is_dangerous(f"BAO_{name}")
 
 
-def test_a_redirect_that_is_not_followed_is_named() -> None:
+def test_timeout_hint_names_the_redirect_target_that_was_not_followed() -> None:
     session = OpenBaoSession("", {"VAULT_ADDR": "https://standby.example"})
     session.switch_node(location="https://active.example:8200/v1/secret/data/a")
     with pytest.raises(DeadlineError) as caught:
@@ -96,7 +98,7 @@ def test_a_redirect_that_is_not_followed_is_named() -> None:
     assert "redirects to https://active.example:8200" in caught.value.hint
 
 
-def test_only_a_remote_store_accepts_an_address() -> None:
+def test_store_url_with_a_host_is_accepted_for_openbao_and_rejected_for_the_local_vault() -> None:
     assert open_store(Settings.current(store="openbao://bao.example/kv")).chosen.name == "openbao"
     with pytest.raises(ArgumentValueError, match="does not accept an address"):
         open_store(Settings.current(store="vault://bao.example"))
@@ -107,7 +109,9 @@ _TEXTS = st.text(st.sampled_from("ab/%.\n 2F\N{BYTE ORDER MARK}é"), min_size=1,
 
 
 @given(_TEXTS, _TEXTS, _TEXTS, _TEXTS)
-def test_every_entry_has_a_path_of_its_own(service: str, name: str, other: str, another: str) -> None:
+def test_encode_path_gives_each_ref_a_unique_valid_path_that_round_trips(
+    service: str, name: str, other: str, another: str
+) -> None:
     ref = Ref(service, name)
     path = encode_path(ref)
     assert decode_ref(path) == ref

@@ -118,7 +118,9 @@ class Engine:
 FAILS = b"HTTP/1.1 500 X\r\nContent-Length: 2\r\n\r\n{}"
 
 
-def test_a_write_that_failed_and_has_happened_is_not_sent_again(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_set_is_not_retried_if_the_server_applied_the_write_but_returned_an_error(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """OpenBao answers so if it loses its majority while it writes."""
     engine = Engine(True, FAILS)
     monkeypatch.setenv("BAO_ADDR", engine.server.url)
@@ -149,7 +151,9 @@ def test_write_with_an_unknown_outcome_says_it_may_have_been_stored(
     assert "made-up" not in str(caught.value)
 
 
-def test_an_error_of_the_second_write_mentions_the_first(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_set_reports_an_unknown_outcome_if_a_500_response_is_followed_by_a_400_on_retry(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     engine = Engine(False, FAILS, FAILS.replace(b"500", b"400"))
     monkeypatch.setenv("BAO_ADDR", engine.server.url)
     monkeypatch.setenv("BAO_TOKEN", TOKEN)

@@ -71,7 +71,7 @@ def test_source_error_names_the_missing_credential(server: Development, login: d
 
 
 @pytest.mark.long
-def test_scan_searches_for_the_values_of_the_server(
+def test_fw_scan_finds_leaked_values_of_an_openbao_source_once_the_project_is_allowed(
     server: Development, login: dict[str, str], command: CommandLine
 ) -> None:
     (command.directory / "factorywager.toml").write_text(
@@ -90,7 +90,9 @@ def test_scan_searches_for_the_values_of_the_server(
     assert b"DB (team/prod)" in done.out, done
 
 
-def test_an_isolated_test_reaches_no_server(isolated_secrets: IsolatedSecrets) -> None:
+def test_openbao_source_reads_the_in_memory_store_under_the_isolated_secrets_fixture(
+    isolated_secrets: IsolatedSecrets,
+) -> None:
     run(Operations(isolated_secrets.store).set(Ref("team/prod", "db"), Secret("isolated")))
     shop = Shop(_PROJECT.format(address="https://bao.invalid"), named=["prod"], allowed=True)
     assert shop.values() == {"DB": "isolated"}

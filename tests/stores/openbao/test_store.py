@@ -94,7 +94,7 @@ def test_set_preserves_the_other_fields_of_a_secret(secrets: Secrets, server: De
     assert server.cli("kv", "get", "-field=password", path) == "made-up"
 
 
-def test_the_command_line_finds_the_server(
+def test_fw_get_with_an_openbao_store_url_reads_a_secret_written_by_the_bao_cli(
     server: Development, store: OpenBaoStore, capfd: pytest.CaptureFixture[str]
 ) -> None:
     server.cli("kv", "put", f"secret/{SERVICE}/app", "password=made-up")
@@ -253,7 +253,7 @@ def test_redirect_to_an_unknown_server_is_not_followed(monkeypatch: pytest.Monke
 
 
 @pytest.mark.long
-def test_owner_metadata_survives_a_write(store: OpenBaoStore) -> None:
+def test_set_preserves_the_owner_recorded_in_a_secrets_metadata(store: OpenBaoStore) -> None:
     service, terms = "com.example.marked", Terms(Deadline(60), False)
     secrets = Secrets(store, service=service)
     secrets.set("token", "one")
@@ -265,11 +265,11 @@ def test_owner_metadata_survives_a_write(store: OpenBaoStore) -> None:
     assert secrets.get("later") is None
 
 
-def test_a_conditional_write_keeps_a_newer_value(store):
+def test_conditional_write_raises_conflict_if_another_client_writes_concurrently(store):
     check_racing_write(store, after="_change")
 
 
-def test_a_value_does_not_hide_the_fields_of_a_secret(store, server):
+def test_set_raises_conflict_error_instead_of_overwriting_a_secret_with_custom_fields(store, server):
     path = "secret/data/com.example.fields/login"
     server.api("POST", path, {"data": {"password": "original"}})
     with pytest.raises(ConflictError, match="has custom fields"):
@@ -277,7 +277,7 @@ def test_a_value_does_not_hide_the_fields_of_a_secret(store, server):
     assert server.api("GET", path)[1]["data"]["data"] == {"password": "original"}
 
 
-def test_a_field_of_a_deleted_secret_is_not_reported_as_written(store):
+def test_changing_a_field_of_a_deleted_secret_raises_conflict_error(store):
     ref = Ref("com.example.fields", "deleted")
     with pytest.raises(ConflictError):
         run(store.change_fields(ref, TERMS, lambda _: {"key": "made-up"}))
@@ -296,7 +296,7 @@ def test_a_denied_deletion_fails_and_keeps_the_value(server: Development, monkey
         assert secrets.get("com.example.kept", "db") == "made-up"
 
 
-def test_a_wrapping_token_that_no_login_created_is_not_opened(
+def test_wrapping_token_without_login_credentials_is_rejected_and_not_unwrapped(
     server: Development, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     wrapped = server.api.wrapped("sys/wrapping/wrap", {"token": "made-up"})

@@ -123,11 +123,13 @@ MACHINE_STORES = [kind for kind in STORES_OF_ANY_NAME if kind != VAULTS[1]]
 
 @pytest.mark.long
 @pytest.mark.parametrize("kind", MACHINE_STORES)
-def test_the_store_behaves_as_a_dictionary(kind: str, request: pytest.FixtureRequest) -> None:
+def test_random_operation_sequences_give_the_same_results_as_a_dict(kind: str, request: pytest.FixtureRequest) -> None:
     _run(kind, request, examples=15, steps=20)
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("kind", MACHINE_STORES)
-def test_the_store_behaves_as_a_dictionary_for_long(kind: str, request: pytest.FixtureRequest) -> None:
+def test_random_operation_sequences_give_the_same_results_as_a_dict_in_a_long_run(
+    kind: str, request: pytest.FixtureRequest
+) -> None:
     _run(kind, request, examples=often(100), steps=50)

@@ -52,7 +52,9 @@ def test_any_text_round_trips(secrets: Secrets, service: str, name: str, value: 
 @pytest.mark.long
 @settings(max_examples=often(3000))
 @given(service=TEXT, name=TEXT, value=VALUE)
-def test_any_text_round_trips_often(secrets: Secrets, service: str, name: str, value: str) -> None:
+def test_any_text_round_trips_through_set_and_get_in_a_long_run(
+    secrets: Secrets, service: str, name: str, value: str
+) -> None:
     secrets.set(service, name, value)
     assert secrets.get(service, name) == value
     assert secrets.delete(service, name) is True
@@ -83,7 +85,7 @@ def test_all_call_forms_parse_to_the_same_ref_and_value(service: str, name: str,
 
 
 @given(value=st.text(_CHARACTERS))
-def test_a_secret_reveals_exactly_its_text_and_shows_none_of_it(value: str) -> None:
+def test_secret_reveal_returns_the_exact_text_and_repr_masks_it(value: str) -> None:
     secret = Secret(value)
     assert secret.reveal() == value
     assert secret == Secret(value.encode())
@@ -93,12 +95,12 @@ def test_a_secret_reveals_exactly_its_text_and_shows_none_of_it(value: str) -> N
 @pytest.mark.long
 @settings(max_examples=300)
 @given(value=st.one_of(st.text(_CHARACTERS, max_size=2000), st.binary(max_size=2000)))
-def test_advice_never_fails_nor_quotes_the_value(value: str | bytes) -> None:
+def test_best_practice_check_never_raises_or_quotes_the_secret_value(value: str | bytes) -> None:
     for sentence in list_violations(Ref("com.example", "n"), Secret(value)):
         assert len(value) < 8 or str(value) not in sentence
 
 
 @pytest.mark.parametrize("piece", ["a: b ", "[[", '{"a": ', "a=b c\n", "- \n", "#\n", '"', "{ ", "a b\n", " \n"])
-def test_advice_takes_linear_time(piece: str) -> None:
+def test_best_practice_check_does_not_hang_on_huge_repetitive_values(piece: str) -> None:
     """A regular expression that backtracks would hang here: a value is whatever somebody stores."""
     list(list_violations(Ref("com.example", "n"), Secret(piece * 500_000)))

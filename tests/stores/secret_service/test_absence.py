@@ -28,7 +28,9 @@ def test_operations_raise_unavailable_if_no_daemon_is_running(bus: Bus, secrets:
         VERBS[verb][0](secrets)
 
 
-def test_a_daemon_that_starts_later_is_found(keyring: GnomeKeyring, secrets: Caller) -> None:
+def test_client_works_once_the_keyring_daemon_starts_after_a_failed_call(
+    keyring: GnomeKeyring, secrets: Caller
+) -> None:
     with pytest.raises(UnavailableError):
         secrets.set(SERVICE, "token", "one")
     keyring.start()
@@ -36,7 +38,9 @@ def test_a_daemon_that_starts_later_is_found(keyring: GnomeKeyring, secrets: Cal
     assert secrets.get(SERVICE, "token") == "one"
 
 
-def test_a_daemon_replaced_during_a_call_still_answers_it(filled: GnomeKeyring, secrets: Caller) -> None:
+def test_get_returns_the_value_or_raises_unavailable_if_the_daemon_restarts_during_the_call(
+    filled: GnomeKeyring, secrets: Caller
+) -> None:
     """Between the failure and the retry there may be a new daemon: then the caller never hears of it."""
     secrets.get(SERVICE, "token")
     filled.freeze()
@@ -172,7 +176,7 @@ def test_short_timeout_of_one_reader_does_not_fail_other_readers(
     assert sorted(outcomes) == ["ERR_SECRETS_TIMEOUT", *["one"] * 5]
 
 
-def test_a_stopped_bus_ends_at_the_deadline_too(
+def test_get_and_set_raise_deadline_error_while_the_session_bus_is_frozen(
     filled: GnomeKeyring, bus: Bus, open_secrets: Callable[..., Caller]
 ) -> None:
     hasty = open_secrets("secret-service", interactive=False, timeout=DEADLINE)
@@ -191,7 +195,9 @@ def test_a_stopped_bus_ends_at_the_deadline_too(
     assert _read_without_hurry(hasty) == "one"
 
 
-def test_a_deadline_covers_all_steps_together(filled: GnomeKeyring, open_secrets: Callable[..., Caller]) -> None:
+def test_timeout_limits_the_whole_operation_rather_than_each_d_bus_call(
+    filled: GnomeKeyring, open_secrets: Callable[..., Caller]
+) -> None:
     """A daemon that answers each step just in time must not stretch the operation step by step."""
     hasty = open_secrets("secret-service", interactive=False, timeout=DEADLINE)
     _read_without_hurry(hasty)
@@ -278,7 +284,7 @@ def test_a_canceled_task_leaves_the_connection_usable(filled: GnomeKeyring) -> N
     assert asyncio.run(main()) == ["one"] * 6
 
 
-def test_wait_for_bounds_a_call_from_outside(filled: GnomeKeyring) -> None:
+def test_asyncio_wait_for_cancels_a_get_from_a_frozen_daemon_and_the_client_stays_usable(filled: GnomeKeyring) -> None:
     async def main() -> str | None:
         secrets = AsyncSecrets("secret-service", interactive=False, timeout=60)
         await secrets.get(SERVICE, "token")
@@ -293,7 +299,7 @@ def test_wait_for_bounds_a_call_from_outside(filled: GnomeKeyring) -> None:
     assert asyncio.run(main()) == "one"
 
 
-def test_watch_ends_when_the_daemon_goes(filled: GnomeKeyring, secrets: Caller) -> None:
+def test_watch_raises_unavailable_when_the_keyring_daemon_is_killed(filled: GnomeKeyring, secrets: Caller) -> None:
     outcome: list[object] = []
 
     def follow() -> None:

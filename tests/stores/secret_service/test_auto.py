@@ -81,7 +81,9 @@ def test_auto_fails_instead_of_falling_back_if_the_daemon_is_frozen(
     assert not _vault_of(filled.bus).exists()
 
 
-def test_the_choice_is_kept_when_the_daemon_goes(filled: GnomeKeyring, open_secrets: Callable[..., Caller]) -> None:
+def test_auto_store_does_not_switch_to_the_vault_if_the_daemon_dies_after_first_use(
+    filled: GnomeKeyring, open_secrets: Callable[..., Caller]
+) -> None:
     """Entries must not spread over two stores because a daemon was restarted."""
     secrets = open_secrets("auto", interactive=False)
     assert secrets.get(SERVICE, "token") == "one"

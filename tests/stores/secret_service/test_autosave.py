@@ -57,19 +57,19 @@ def test_imported_secret_survives_a_wallet_kill_right_after_the_import(wallet, m
     assert TOKEN in Path(".env").read_text()
 
 
-def test_a_wallet_that_can_be_told_to_save_is_not_waited_for(monkeypatch):
+def test_import_does_not_wait_for_autosave_if_kwallet_supports_an_explicit_save(monkeypatch):
     monkeypatch.setattr(kwallet, "Pause", lambda seconds: pytest.fail("it waits"))
     do("import --yes")
 
 
-def test_an_import_keeps_the_file_and_can_be_repeated(run_with_a_kill):
+def test_import_keeps_the_dotenv_file_and_can_be_rerun_if_kwallet_dies_before_saving(run_with_a_kill):
     run_with_a_kill("import --yes")
     assert TOKEN in Path(".env").read_text()
     do("import --yes")
     assert do("get API_TOKEN") == TOKEN
 
 
-def test_a_move_from_another_store_keeps_the_original(run_with_a_kill):
+def test_secret_move_keeps_the_source_entry_if_kwallet_dies_before_saving(run_with_a_kill):
     do("set token --store vault", TOKEN)
     run_with_a_kill("secret move token --store vault --to-store secret-service")
     assert do("get token --store vault") == TOKEN

@@ -17,7 +17,9 @@ from harness.servers.gnome_keyring import PASSWORD, GnomeKeyring
 pytestmark = pytest.mark.external
 
 
-def test_the_first_login_gets_an_error_whose_advice_works(keyring: GnomeKeyring, tmp_path: Path) -> None:
+def test_commands_advise_logging_in_again_if_the_keyring_is_unusable_on_first_login(
+    keyring: GnomeKeyring, tmp_path: Path
+) -> None:
     keyring.start_without_login()
     with socket.socket(socket.AF_UNIX) as control, keyring.raw() as raw:
         control.connect(str(keyring.bus.runtime / "keyring/control"))
@@ -46,7 +48,7 @@ def _trace_syncs(command: CommandLine, arguments: str, options: str = "") -> tup
     return done, (command.directory / "trace").read_text().count("fsync(")
 
 
-def test_each_change_or_bulk_write_syncs_the_folder_once(keyring: GnomeKeyring, tmp_path: Path) -> None:
+def test_set_set_many_and_delete_each_fsync_the_keyring_folder_once(keyring: GnomeKeyring, tmp_path: Path) -> None:
     keyring.start()
     command = CommandLine(tmp_path)
     command.env["XDG_DATA_HOME"] = str(tmp_path / "unknown-to-the-keyring")
@@ -62,7 +64,7 @@ def test_each_change_or_bulk_write_syncs_the_folder_once(keyring: GnomeKeyring, 
         assert syncs == expected, (arguments, done.err)
 
 
-def test_a_failed_sync_is_no_success(keyring: GnomeKeyring, tmp_path: Path) -> None:
+def test_fw_set_exits_with_17_if_fsync_of_the_keyring_folder_fails(keyring: GnomeKeyring, tmp_path: Path) -> None:
     keyring.start()
     done, _ = _trace_syncs(CommandLine(tmp_path), "-m factorywager set token", "-e inject=fsync:error=EIO")
     assert done.status == 17, done.err

@@ -73,7 +73,7 @@ def test_reads_see_a_previously_missing_entry_once_it_is_created(known: Caller, 
     assert known.get_many(SERVICE, ["later"]) == {"later": "here"}
 
 
-def test_new_duplicate_item_makes_the_entry_ambiguous(known: Caller, raw: RawService) -> None:
+def test_get_raises_ambiguous_error_after_another_program_adds_a_duplicate_item(known: Caller, raw: RawService) -> None:
     raw.create({**ENTRY, "extra": "1"}, b"other")
     with pytest.raises(AmbiguousError):
         known.get(SERVICE, "token")
@@ -152,7 +152,7 @@ def test_two_facades_see_each_others_changes(known: Caller, open_secrets) -> Non
 
 
 @pytest.mark.long
-def test_a_value_that_d_bus_cannot_carry_is_too_long(filled: GnomeKeyring, secrets: Caller) -> None:
+def test_set_raises_too_long_error_for_a_value_over_the_d_bus_size_limit(filled: GnomeKeyring, secrets: Caller) -> None:
     """It was an error of the connection, with the advice to try again."""
     with pytest.raises(TooLongError, match="64 MiB"):
         secrets.set(SERVICE, "large", "x" * (1 << 26))

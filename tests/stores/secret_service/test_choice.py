@@ -59,7 +59,9 @@ def _refused(secrets: Caller, kind: type[StoreError], vault: str) -> StoreError:
     return caught.value
 
 
-def test_a_full_backlog_is_waited_for(bus: Bus, listener: socket.socket, open_secrets: Callable[..., Caller]) -> None:
+def test_auto_store_times_out_instead_of_falling_back_if_the_bus_socket_backlog_is_full(
+    bus: Bus, listener: socket.socket, open_secrets: Callable[..., Caller]
+) -> None:
     listener.listen(0)
     waiting = [socket.socket(socket.AF_UNIX) for _ in range(3)]
     for each in waiting:
@@ -200,7 +202,9 @@ def test_auto_does_not_fall_back_if_file_descriptors_run_out(filled: GnomeKeyrin
 # --- the vault -------------------------------------------------------------------------------------------
 
 
-def test_a_vault_that_vanishes_while_open_is_not_empty(tmp_path: Path, open_secrets: Callable[..., Caller]) -> None:
+def test_operations_raise_unavailable_if_the_directory_of_an_open_vault_disappears(
+    tmp_path: Path, open_secrets: Callable[..., Caller]
+) -> None:
     from factorywager.stores.vault.store import VaultStore
 
     home = tmp_path / "volume" / "vault"
@@ -290,7 +294,9 @@ def test_two_thousand_first_reads_need_few_descriptors(filled: GnomeKeyring) -> 
 
 
 @FACADES
-def test_the_fallback_is_decided_and_reported_once(bus: Bus, facade: str, recwarn: pytest.WarningsRecorder) -> None:
+def test_concurrent_first_reads_emit_one_warning_about_the_fallback_to_the_vault(
+    bus: Bus, facade: str, recwarn: pytest.WarningsRecorder
+) -> None:
     import warnings
 
     warnings.simplefilter("always")
@@ -359,7 +365,7 @@ def test_timeout_of_the_caller_that_selects_the_store_does_not_fail_others(fille
     patient.close()
 
 
-def test_the_error_of_another_users_bus_says_what_to_do() -> None:
+def test_bus_connection_errno_maps_to_access_denied_platform_or_unavailable_error() -> None:
     from factorywager.system.bus.connection import make_unreachable_error
 
     for number, kind in ((13, AccessDeniedError), (1, AccessDeniedError), (24, PlatformError), (11, PlatformError)):
@@ -373,7 +379,7 @@ def test_the_error_of_another_users_bus_says_what_to_do() -> None:
 
 
 @pytest.mark.parametrize("name", ["ä", "a b", "100%", "日本", "under_score"])
-def test_the_bus_may_have_any_file_name(
+def test_client_connects_to_a_bus_whose_socket_path_is_percent_encoded(
     bus: Bus, name: str, open_secrets: Callable[..., Caller], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Percent-encoded, as dbus-daemon prints it; the other tools of the desktop accept it."""

@@ -69,7 +69,9 @@ def _become_job(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("variable", [None, "FACTORYWAGER_HOME", "XDG_DATA_HOME"])
-def test_a_job_without_the_keyring_fails_and_makes_no_vault(user: User, variable: str | None, tmp_path: Path) -> None:
+def test_commands_exit_with_10_and_create_no_vault_if_the_remembered_keyring_is_unreachable(
+    user: User, variable: str | None, tmp_path: Path
+) -> None:
     if variable is not None:
         user.desktop.env[variable] = str(tmp_path / "data")
     assert user.desktop("set", "token", stdin=b"made-up").status == 0
@@ -82,7 +84,7 @@ def test_a_job_without_the_keyring_fails_and_makes_no_vault(user: User, variable
     assert user.desktop("get", "token").out == b"made-up\n"
 
 
-def test_the_error_has_the_command_that_changes_the_default(user: User) -> None:
+def test_unreachable_keyring_error_gives_a_working_command_to_make_the_vault_the_default(user: User) -> None:
     user.desktop("set", "token", stdin=b"made-up")
     (line,) = re.findall(r"`(echo [^`]*)`", user.job("list").err)
     assert user.job.shell(line).status == 0
@@ -97,7 +99,7 @@ def test_the_vault_stays_the_default_when_a_keyring_appears(user: User) -> None:
     assert user.desktop("get", "token").out == b"made-up\n"
 
 
-def test_nothing_is_remembered_until_a_secret_is_stored_or_found(user: User) -> None:
+def test_default_store_is_recorded_only_once_a_secret_is_stored_or_found(user: User) -> None:
     for line in (("get", "token"), ("set", "token", "--dry-run"), ("doctor",)):
         user.desktop(*line, stdin=b"made-up")
         user.job(*line, stdin=b"made-up")
@@ -113,7 +115,7 @@ def test_job_without_a_keyring_fails_if_undo_data_shows_keyring_use(user: User, 
     assert not user.record.exists()
 
 
-def test_a_job_that_writes_first_after_an_upgrade_keeps_the_keyring(user: User) -> None:
+def test_headless_write_to_the_vault_after_an_upgrade_does_not_hide_keyring_secrets_on_the_desktop(user: User) -> None:
     user.store_as_released("secret-service", "token", "in-the-keyring")
     assert user.job("set", "other", stdin=b"in-the-vault").status == 0
     assert user.desktop("get", "token").out == b"in-the-keyring\n"
@@ -121,7 +123,9 @@ def test_a_job_that_writes_first_after_an_upgrade_keeps_the_keyring(user: User) 
 
 
 @pytest.mark.long
-def test_secrets_in_both_stores_stay_readable_and_doctor_joins_them(user: User, tmp_path: Path) -> None:
+def test_secrets_split_between_keyring_and_vault_stay_readable_and_doctors_hint_merges_them(
+    user: User, tmp_path: Path
+) -> None:
     user.store_as_released("secret-service", "first", "in-the-keyring")
     user.store_as_released("vault", "second", "in-the-vault")
     for _ in range(2):
@@ -140,14 +144,14 @@ def test_secrets_in_both_stores_stay_readable_and_doctor_joins_them(user: User, 
     assert user.job("get", "second").status == 10
 
 
-def test_concurrent_first_uses_leave_one_whole_record(user: User) -> None:
+def test_concurrent_first_writes_leave_one_intact_default_store_file(user: User) -> None:
     with ThreadPoolExecutor(4) as pool:
         results = list(pool.map(lambda name: user.desktop("set", name, stdin=b"made-up"), "abcd"))
     assert [each.status for each in results] == [0] * 4
     assert [each.read_text() for each in user.record.parent.glob("default-store*")] == ["secret-service\n"]
 
 
-def test_a_home_that_cannot_be_written_does_not_stop_the_keyring(user: User) -> None:
+def test_keyring_works_if_the_default_store_file_cannot_be_written(user: User) -> None:
     shutil.rmtree(user.record.parent, ignore_errors=True)
     user.record.parent.parent.mkdir(exist_ok=True)
     user.record.parent.write_text("a file")
@@ -159,7 +163,9 @@ def test_a_home_that_cannot_be_written_does_not_stop_the_keyring(user: User) -> 
     ("content", "status", "message"),
     [(b"volt\n", 14, "to choose again"), (b"2:later", 10, "upgrade"), ("vault\r\n".encode("utf-16"), 0, "")],
 )
-def test_default_store_file_is_validated(command: CommandLine, content: bytes, status: int, message: str) -> None:
+def test_default_store_file_may_be_utf_16_but_fails_with_an_unknown_name_or_newer_format(
+    command: CommandLine, content: bytes, status: int, message: str
+) -> None:
     home = Path(command.env["FACTORYWAGER_HOME"])
     home.mkdir(0o700)
     (home / "default-store").write_bytes(content)
@@ -169,7 +175,7 @@ def test_default_store_file_is_validated(command: CommandLine, content: bytes, s
     assert command("list", "--store", "vault").status == 0
 
 
-def test_the_other_local_store_is_known_without_opening_it(keyring: GnomeKeyring) -> None:
+def test_list_other_local_stores_returns_the_keyring_or_vault_only_if_it_has_been_used(keyring: GnomeKeyring) -> None:
     keyring.start()
     assert list_other_local_stores("vault") == []
     with Secrets() as secrets, Secrets("vault") as vault:
@@ -192,7 +198,7 @@ def test_store_name_is_known_before_the_first_operation(keyring: GnomeKeyring, h
 
 
 @pytest.mark.parametrize("has_own_home", [True, False])
-def test_a_job_finds_the_bus_of_the_login_session(
+def test_headless_process_reaches_the_keyring_through_the_login_sessions_bus(
     user_bus: None, has_own_home: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(address, "_has_own_home", lambda: has_own_home)
@@ -203,7 +209,9 @@ def test_a_job_finds_the_bus_of_the_login_session(
         assert secrets.get(SERVICE, "token") == "made-up"
 
 
-def test_a_job_keeps_the_vault_that_an_earlier_release_gave_it(user_bus: None, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_headless_process_keeps_using_its_existing_vault_although_the_keyring_is_reachable(
+    user_bus: None, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(address, "_has_own_home", lambda: True)
     for store in ("secret-service", "vault"):
         with Secrets(store) as secrets:
@@ -231,7 +239,9 @@ def test_process_with_another_home_does_not_use_the_login_sessions_bus(
 @pytest.mark.long
 @pytest.mark.parametrize("place", ["desktop", "job"])
 @pytest.mark.parametrize("tool", ["git", "claude"])
-def test_an_integration_is_undone_on_the_default_store(user: User, place: str, tool: str, tmp_path: Path) -> None:
+def test_integrate_undo_works_if_the_default_store_is_not_recorded_yet(
+    user: User, place: str, tool: str, tmp_path: Path
+) -> None:
     command: CommandLine = getattr(user, place)
     command.env["PATH"] = f"{Path(sys.executable).parent}:{command.env['PATH']}"
     credentials = Path(command.env["HOME"], ".git-credentials")
@@ -245,7 +255,9 @@ def test_an_integration_is_undone_on_the_default_store(user: User, place: str, t
     assert list(user.record.parent.rglob("auto")) == []
 
 
-def test_the_fixture_with_a_mock_keyring_does_not_use_the_real_vault(fake_secret_service: Callable[[], Any]) -> None:
+def test_fake_secret_service_fixture_hides_secrets_in_the_real_default_store(
+    fake_secret_service: Callable[[], Any],
+) -> None:
     with Secrets() as secrets:
         secrets.set(SERVICE, "token", "real")
     fake_secret_service()

@@ -79,7 +79,9 @@ def test_watch_reports_only_changes_made_after_it_starts(store: Callable[[], Sto
             assert next(changes).name == f"after {turn}"
 
 
-def test_abandoned_watch_is_released(store: Callable[[], Store], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unreferenced_watch_is_unregistered_by_garbage_collection(
+    store: Callable[[], Store], monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Also, an unread watch does not close the shared connection."""
     monkeypatch.setattr(conversation, "MAX_QUEUED_SIGNALS", 20)
     secrets = Secrets(store(), service=SERVICE, interactive=False)

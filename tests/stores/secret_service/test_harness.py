@@ -24,7 +24,7 @@ def test_an_unlocked_keyring_keeps_items_over_a_restart(keyring: GnomeKeyring) -
         assert raw.value(item) == b"one"
 
 
-def test_a_locked_keyring_refuses_and_opens_again(keyring: GnomeKeyring) -> None:
+def test_harness_keyring_rejects_calls_while_locked_and_accepts_them_after_unlock(keyring: GnomeKeyring) -> None:
     keyring.start(unlocked=False)
     with keyring.raw() as raw:
         with pytest.raises(CallError, match="IsLocked"):
@@ -36,7 +36,7 @@ def test_a_locked_keyring_refuses_and_opens_again(keyring: GnomeKeyring) -> None
             raw.value(item)
 
 
-def test_without_login_the_default_alias_points_nowhere(keyring: GnomeKeyring) -> None:
+def test_harness_keyring_started_without_a_login_has_no_default_collection(keyring: GnomeKeyring) -> None:
     keyring.start_without_login()
     with keyring.raw() as raw:
         assert raw.default() is None

@@ -30,7 +30,9 @@ pytestmark = pytest.mark.external
 @pytest.mark.parametrize(
     ("program", "product"), [("kwalletd6", "KWallet"), ("ksecretd", "KWallet"), ("keepassxc", "KeePassXC")]
 )
-def test_a_daemon_is_known_by_its_program(program: str, product: str, tmp_path: Path) -> None:
+def test_kwallet_and_keepassxc_are_identified_by_their_executable_name(
+    program: str, product: str, tmp_path: Path
+) -> None:
     cat = shutil.which("cat")
     assert cat is not None
     shutil.copy(cat, tmp_path / program)
@@ -45,7 +47,7 @@ def test_a_daemon_is_known_by_its_program(program: str, product: str, tmp_path: 
 
 
 @pytest.mark.parametrize("kind", [GnomeKeyring, KWallet, KeePassXC])
-def test_a_daemon_is_known_whatever_its_process_is_called(
+def test_keyring_daemon_works_if_its_executable_has_an_unknown_name(
     kind: type[Daemon], bus: Bus, secrets: Caller, tmp_path: Path
 ) -> None:
     """As with a Flatpak's proxy, NixOS's wrappers, or a client in a container."""

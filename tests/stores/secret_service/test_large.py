@@ -45,7 +45,9 @@ def _run_both(command: CommandLine, *words: str) -> tuple[Done, Done, Counter[st
 
 
 @pytest.mark.parametrize("is_moved", [False, pytest.param(True, marks=pytest.mark.long)])
-def test_status_and_hints_only_count_other_services(project: CommandLine, is_moved: bool) -> None:
+def test_fw_status_and_get_hints_do_not_fetch_each_keyring_item_of_other_services(
+    project: CommandLine, is_moved: bool
+) -> None:
     if is_moved:
         assert project("store", "init", "--move-projects", "--yes").status == 0
     for words, expected in (
@@ -59,7 +61,7 @@ def test_status_and_hints_only_count_other_services(project: CommandLine, is_mov
         assert calls["item_properties"] + calls["item_attributes"] < _OTHERS
 
 
-def test_status_counts_all_changes_since_an_old_backup(project: CommandLine) -> None:
+def test_fw_status_counts_every_secret_changed_since_the_last_backup(project: CommandLine) -> None:
     assert project("store", "backup", "backup.age", "--sheet").status == 0
     for record in Path(project.env["HOME"]).rglob("backups/secret-service*"):
         os.utime(record, (10**9, 10**9))
@@ -67,7 +69,7 @@ def test_status_counts_all_changes_since_an_old_backup(project: CommandLine) -> 
     assert "32 secrets changed since" in partial.err + partial.out.decode()
 
 
-def test_a_scan_reads_only_the_dates_of_what_it_finds(project: CommandLine) -> None:
+def test_fw_scan_finds_leaks_without_fetching_the_properties_of_every_keyring_item(project: CommandLine) -> None:
     (project.directory / "notes").write_text("\n".join(map(_VALUE.format, ("07", "new"))))
     assert project.shell("git init -q && git add notes").status == 0
     complete, partial, calls = _run_both(project, "scan", "--staged", "--json")

@@ -88,7 +88,7 @@ def test_global_client_works_in_successive_event_loops_without_leaks(filled: Gno
 
 
 @pytest.mark.long
-def test_loops_and_threads_at_the_same_time_share_a_store(filled: GnomeKeyring) -> None:
+def test_several_event_loops_and_threads_can_read_through_one_store_concurrently(filled: GnomeKeyring) -> None:
     out = run_python(
         f"""
         import asyncio, threading
@@ -115,7 +115,7 @@ def test_loops_and_threads_at_the_same_time_share_a_store(filled: GnomeKeyring) 
 
 
 @pytest.mark.long
-def test_a_program_may_end_without_closing_anything(filled: GnomeKeyring) -> None:
+def test_program_exits_without_warnings_if_it_never_closes_the_client(filled: GnomeKeyring) -> None:
     import subprocess
     import sys
 
@@ -143,7 +143,7 @@ def test_a_program_may_end_without_closing_anything(filled: GnomeKeyring) -> Non
 
 @pytest.mark.long
 @pytest.mark.survives
-def test_thousands_of_connections_come_and_go_and_the_daemon_stays(filled: GnomeKeyring) -> None:
+def test_keyring_daemon_survives_thousands_of_client_reconnects(filled: GnomeKeyring) -> None:
     """See `protocols.secret_service.greeting`: without it, the daemon ended within some thousands of these."""
     secrets = Secrets("secret-service", interactive=False)
     chance = random.Random(8)
@@ -161,7 +161,7 @@ def test_thousands_of_connections_come_and_go_and_the_daemon_stays(filled: Gnome
 
 
 @pytest.mark.long
-def test_a_closed_facade_opens_again(filled: GnomeKeyring) -> None:
+def test_closed_client_reconnects_on_the_next_call(filled: GnomeKeyring) -> None:
     out = run_python(
         f"""
         import asyncio

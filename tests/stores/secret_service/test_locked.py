@@ -53,7 +53,7 @@ def test_safe_get_warns_and_returns_none_if_the_keyring_is_locked(locked: GnomeK
         assert secrets.safe_get(SERVICE, "token") is None
 
 
-def test_the_environment_forbids_prompts(
+def test_factorywager_interactive_0_disables_the_unlock_prompt_even_with_a_display(
     locked: GnomeKeyring, open_secrets: Callable[..., Caller], prompter: Prompts, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     dialogs = prompter(PASSWORD_ANSWER)
@@ -126,7 +126,7 @@ def test_a_dismissed_prompt_is_canceled_and_is_not_shown_again_right_away(
 
 
 @pytest.mark.long
-def test_after_the_cool_down_the_prompt_is_shown_again(
+def test_dismissed_unlock_prompt_is_shown_again_after_the_cool_down_period(
     locked: GnomeKeyring, open_secrets: Callable[..., Caller], prompter: Prompts
 ) -> None:
     from factorywager.stores.secret_service.prompts import DaemonPrompts as StorePrompts
@@ -169,7 +169,7 @@ def test_a_prompt_nobody_answers_ends_at_the_deadline_and_the_daemon_lives(
 
 
 @pytest.mark.parametrize("answer", ["die", None])
-def test_without_anyone_to_show_it_a_prompt_ends_soon(
+def test_get_raises_canceled_error_promptly_if_the_prompt_program_crashes_or_is_missing(
     locked: GnomeKeyring, interactive: Caller, prompter: Prompts, answer: str | None
 ) -> None:
     """The dialog's program crashes, or there is none: GNOME Keyring reports a dismissal."""
@@ -199,7 +199,7 @@ def test_fifty_readers_share_one_prompt(
     assert len(dialogs.prompts_after(locked)) == 1
 
 
-def test_listing_after_a_prompt_gives_names_and_no_hashes(
+def test_list_returns_real_names_instead_of_hashed_attributes_after_an_unlock_prompt(
     locked: GnomeKeyring, interactive: Caller, prompter: Prompts
 ) -> None:
     prompter(PASSWORD_ANSWER)
@@ -218,7 +218,9 @@ def test_set_stores_the_value_after_an_unlock_prompt(
         assert raw.value(item) == b"two"
 
 
-def test_a_canceled_task_abandons_its_prompt_and_nothing_else(locked: GnomeKeyring, prompter: Prompts) -> None:
+def test_canceling_a_task_during_an_unlock_prompt_leaves_client_and_daemon_usable(
+    locked: GnomeKeyring, prompter: Prompts
+) -> None:
     from factorywager import AsyncSecrets
 
     dialogs = prompter("hang")
@@ -242,7 +244,7 @@ def test_a_canceled_task_abandons_its_prompt_and_nothing_else(locked: GnomeKeyri
     assert len(dialogs.prompts) == 1
 
 
-def test_one_reader_giving_up_does_not_fail_the_others(
+def test_one_readers_timeout_during_a_shared_unlock_prompt_does_not_fail_other_readers(
     locked: GnomeKeyring, open_secrets: Callable[..., Caller], prompter: Prompts, facade: str
 ) -> None:
     """A prompt is given up by closing its connection, which other callers of the same store share."""
@@ -277,7 +279,7 @@ def test_one_reader_giving_up_does_not_fail_the_others(
 
 
 @pytest.mark.long
-def test_a_keyring_locked_between_search_and_read_is_locked_not_missing(
+def test_get_never_returns_none_for_an_existing_entry_while_the_keyring_is_repeatedly_locked(
     locked: GnomeKeyring, interactive: Caller, prompter: Prompts
 ) -> None:
     """Locking and reading in turns as fast as both go: a read gives the value or an error for a locked store."""

@@ -62,7 +62,7 @@ def test_create_item_call_is_serialized_like_jeepney(
 
 
 @given(values=st.lists(st.binary(max_size=100), min_size=1, max_size=5))
-def test_each_value_is_encrypted_for_itself_under_a_vector_of_its_own(values: list[bytes]) -> None:
+def test_session_key_encrypts_each_value_independently_with_a_fresh_iv(values: list[bytes]) -> None:
     """One encryptor serves them all; whoever has the key decrypts each alone, as RFC 5652 6.3 says."""
     key = SessionKey(LockedBuffer(16))
     vectors = set()

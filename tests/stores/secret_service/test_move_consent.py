@@ -29,7 +29,7 @@ def project(keyring, tmp_path, monkeypatch):
     assert fw("set API_TOKEN", "example").status == 0
 
 
-def test_nothing_moves_without_yes_or_in_a_dry_run():
+def test_move_projects_moves_secrets_only_with_yes_flag_and_without_dry_run_flag():
     assert fw(MOVE).status == ArgumentValueError.exit_status
     assert count_moved() == 0
     assert fw(f"{MOVE} --yes --dry-run").status == 0
@@ -38,7 +38,7 @@ def test_nothing_moves_without_yes_or_in_a_dry_run():
     assert count_moved() == 1
 
 
-def test_nothing_moves_into_a_vault_that_is_not_sealed():
+def test_move_projects_fails_with_a_conflict_if_the_existing_vault_uses_a_key_file():
     assert fw("store init --mode key-file").status == 0
     assert fw(f"{MOVE} --yes").status == ConflictError.exit_status
     assert count_moved() == 0

@@ -20,7 +20,9 @@ _KEY = "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n"
 _ODD = "a =[#;é\\\t\r\n\x0b\x0c"
 
 
-def test_every_value_is_kept_or_refused(keyring: GnomeKeyring, secrets: Caller) -> None:
+def test_set_many_rejects_values_that_a_passwordless_keyring_would_corrupt_and_stores_the_rest(
+    keyring: GnomeKeyring, secrets: Caller
+) -> None:
     """What it cannot read again costs the entries of all programs."""
     keyring.start_without_password()
     values = {f"{number}": "".join(each) for number, each in enumerate((*_ODD, *product(_ODD, repeat=2), *[_KEY]))}
@@ -35,7 +37,7 @@ def test_every_value_is_kept_or_refused(keyring: GnomeKeyring, secrets: Caller) 
     assert [info.service for info in secrets.list()] == [SERVICE] * len(kept)  # nothing else is left
 
 
-def test_a_daemon_that_writes_escapes_keeps_all(
+def test_set_accepts_special_characters_if_the_passwordless_keyring_file_escapes_them(
     keyring: GnomeKeyring, secrets: Caller, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As some distributions' does, whose file is shown here in the place of this one's."""

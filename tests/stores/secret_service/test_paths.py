@@ -138,7 +138,7 @@ def test_item_states_follow_the_transition_table(daemon: Daemon, item: ItemState
     assert daemon.paths.state(P) == ITEM_TRANSITIONS[item][change]
 
 
-def test_changed_only_detects_other_changes_since_a_position(daemon: Daemon) -> None:
+def test_changed_only_is_false_if_an_unlisted_item_changed_since_the_given_position(daemon: Daemon) -> None:
     daemon.tell("ItemChanged", Q)
     since = daemon.paths.position
     daemon.tell("ItemCreated", P)

@@ -173,7 +173,9 @@ def fake(daemon: Daemon) -> Iterator[FakeSecretService]:
 
 
 @pytest.mark.long
-def test_the_fake_answers_as_the_daemon_does(daemon: Daemon, fake: FakeSecretService) -> None:
+def test_fake_daemon_gives_the_same_replies_as_the_real_daemon_it_imitates(
+    daemon: Daemon, fake: FakeSecretService
+) -> None:
     seen = []
     for one, address, collection in [(daemon, daemon.bus.address, daemon.collection), (fake, fake.address, LOGIN)]:
         with contextlib.closing(open_dbus_connection(bus=address)) as connection:

@@ -46,7 +46,7 @@ def kwallet(bus: Bus) -> Iterator[KWallet]:
 
 
 @pytest.mark.long
-def test_a_session_that_the_daemon_forgot_is_opened_anew(daemon: Daemon) -> None:
+def test_client_opens_a_new_session_if_the_daemon_no_longer_knows_the_current_one(daemon: Daemon) -> None:
     store = SecretServiceStore()
     secrets = Secrets(store, interactive=True, timeout=60)
     for act in (
@@ -62,7 +62,9 @@ def test_a_session_that_the_daemon_forgot_is_opened_anew(daemon: Daemon) -> None
     secrets.close()
 
 
-def test_kwallet_is_given_no_public_key_that_it_misreads(kwallet: KWallet, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_handshake_regenerates_a_public_key_from_which_kwallet_would_derive_a_wrong_session_key(
+    kwallet: KWallet, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """One that begins with 0xFF and a byte from 0x80 on: it agrees on another key, and might store nonsense."""
     kwallet.start()
     misread = [0xE2E8C79C262D9D551B17A7547AAC3FA2DA97A917] * 4
@@ -136,7 +138,7 @@ def test_a_value_that_kwallet_lost_is_an_error_and_not_an_empty_value(kwallet: K
 
 
 @pytest.mark.long
-def test_an_item_that_keepassxc_asks_about_needs_consent(
+def test_operations_fail_without_user_confirmation_if_keepassxc_requires_it_for_the_item(
     bus: Bus, secrets: Caller, open_secrets: Callable[..., Caller]
 ) -> None:
     daemon = KeePassXC(bus, confirm=True).start()

@@ -12,7 +12,7 @@ from .verbs import SERVICE
 pytestmark = pytest.mark.external
 
 
-def test_a_closed_wallet_matters_only_for_its_own_entries(wallet, secrets, command):
+def test_locked_second_kwallet_blocks_only_reads_of_the_entries_stored_in_it(wallet, secrets, command):
     other = wallet.add_wallet("other")
     wallet.open_wallet("other")
     with wallet.raw() as raw:

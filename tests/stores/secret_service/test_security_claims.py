@@ -6,7 +6,7 @@ from factorywager.stores.secret_service.session import Handshake
 from harness.command_line import CommandLine
 
 
-def test_exponents_are_random_and_have_160_bits() -> None:
+def test_diffie_hellman_exponents_are_random_and_have_160_bits() -> None:
     exponents = [Handshake()._exponent for _ in range(100)]
     assert {each.bit_length() for each in exponents} == {160}
     assert len(set(exponents)) == 100

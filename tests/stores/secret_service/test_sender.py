@@ -129,7 +129,7 @@ def test_replies_of_a_daemon_that_starts_late_are_accepted(bus: Bus, monkeypatch
     assert reply.body == (["/true"], [])
 
 
-def test_a_forged_change_of_owner_is_ignored(bus: Bus, daemon: DBusConnection) -> None:
+def test_client_ignores_a_name_owner_changed_signal_not_sent_by_the_bus(bus: Bus, daemon: DBusConnection) -> None:
     connection = BlockingBus.connect(Deadline(WAIT_TIMEOUT))
     heard = connection.router.subscribe(api.is_owner_change)
     hello, *_ = connection.call(

@@ -49,7 +49,9 @@ def _alarms(handler: Callable[[], object], seconds: float) -> Iterator[None]:
 
 
 @pytest.mark.parametrize("cache", [None, 60])
-def test_a_handler_that_reads_during_reads_never_waits(secrets: Secrets, cache: float | None) -> None:
+def test_get_in_a_signal_handler_does_not_block_on_the_call_that_it_interrupted(
+    secrets: Secrets, cache: float | None
+) -> None:
     answers: list[object] = []
     facade = Secrets(secrets.operations.store, service=SERVICE, interactive=False, timeout=TIMEOUT, cache=cache)
     longest = 0.0
@@ -80,7 +82,7 @@ def test_a_handler_that_reads_during_reads_never_waits(secrets: Secrets, cache: 
 # Python drops what is raised in a `__del__`, where Ctrl-C may come too.
 @pytest.mark.long
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
-def test_interrupts_leave_the_object_usable(secrets: Secrets) -> None:
+def test_client_stays_usable_after_keyboard_interrupts_during_calls(secrets: Secrets) -> None:
     large = "x" * 300_000
     interrupted = 0
 

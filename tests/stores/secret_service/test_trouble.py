@@ -182,7 +182,9 @@ def test_non_interactive_operations_fail_promptly_on_a_locked_keyring(
 
 
 @pytest.mark.long
-def test_a_prompt_nobody_answers_ends_at_the_deadline(daemon: Daemon, crowd: Crowd) -> None:
+def test_operations_time_out_on_an_unanswered_unlock_prompt_and_work_after_a_daemon_restart(
+    daemon: Daemon, crowd: Crowd
+) -> None:
     dialog = Prompter(daemon.bus, "hang") if isinstance(daemon, GnomeKeyring) else None
     daemon.lock()
     outcomes = crowd.call(timeout=DEADLINE, within=DEADLINE + GRACE)

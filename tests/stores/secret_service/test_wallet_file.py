@@ -46,7 +46,7 @@ def test_sealed_vault_key_survives_a_kwallet_kill(wallet: KWallet, command: Comm
 
 
 @pytest.mark.parametrize("several", [False, True], ids=["one", "several"])
-def test_a_deleted_value_is_gone_from_the_file(wallet: KWallet, several: bool) -> None:
+def test_delete_removes_the_entry_from_kwallets_file_on_disk(wallet: KWallet, several: bool) -> None:
     """It stayed there as an item without attributes, which no search finds."""
     with wallet.raw() as raw:
         put(raw, "token", b"one")
@@ -90,7 +90,7 @@ def test_write_waits_for_the_save_while_another_programs_dialog_is_open(
     assert secrets.get(SERVICE, "token") == "two"
 
 
-def test_a_value_that_a_kill_took_before_it_was_saved_is_stored_again(
+def test_set_writes_the_value_again_if_kwallet_restarts_before_saving_it(
     wallet: KWallet, open_secrets: Callable[..., Caller], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The next daemon answers every question about the wallet, and has never seen the value."""

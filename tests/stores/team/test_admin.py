@@ -30,7 +30,7 @@ def pair(clone: Callable[[str], Member]) -> SimpleNamespace:
     return SimpleNamespace(alice=alice, bob=bob, first=alice.commit())
 
 
-def test_a_dry_run_creates_neither_a_key_nor_a_team(clone) -> None:
+def test_team_init_dry_run_creates_neither_a_member_key_nor_a_team_file(clone) -> None:
     alice = clone("alice")
     admin = alice.store.dry_run_admin
     blocking.run(admin.init("alice", alice.terms()))
@@ -44,7 +44,7 @@ def test_a_dry_run_creates_neither_a_key_nor_a_team(clone) -> None:
         blocking.run(admin.init("alice", alice.terms()))
 
 
-def test_a_dry_run_changes_no_members_and_trusts_nothing(pair) -> None:
+def test_dry_runs_of_team_add_remove_and_trust_change_nothing(pair) -> None:
     admin = pair.alice.store.dry_run_admin
     terms = pair.alice.terms()
     blocking.run(admin.add("carol", SOMEBODY, terms))
@@ -59,7 +59,7 @@ def test_a_dry_run_changes_no_members_and_trusts_nothing(pair) -> None:
         pair.alice.set(TOKEN, "made-up")
 
 
-def test_a_dry_run_reports_a_file_that_cannot_be_written(pair, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_team_add_dry_run_fails_if_the_team_file_is_not_writable(pair, monkeypatch: pytest.MonkeyPatch) -> None:
     def deny(draft: FileDraft, data: bytes) -> None:
         raise AccessDeniedError("read-only file system")
 
@@ -68,7 +68,7 @@ def test_a_dry_run_reports_a_file_that_cannot_be_written(pair, monkeypatch: pyte
         blocking.run(pair.alice.store.dry_run_admin.add("carol", SOMEBODY, pair.alice.terms()))
 
 
-def test_a_dry_run_does_not_finish_a_restriction(pair) -> None:
+def test_team_remove_dry_run_does_not_complete_an_interrupted_profile_restriction(pair) -> None:
     pair.alice.restrict("production", "bob")
     interrupted = {**pair.alice.commit(), **pair.first}
     pair.alice.check_out(interrupted)
@@ -76,7 +76,7 @@ def test_a_dry_run_does_not_finish_a_restriction(pair) -> None:
     assert pair.alice.commit() == interrupted
 
 
-def test_a_wrong_name_is_explained_and_changes_nothing(pair) -> None:
+def test_team_add_and_remove_reject_a_wrong_member_name_with_a_hint_and_change_nothing(pair) -> None:
     alice = pair.alice
     alice.add("alicia", SOMEBODY)
     alice.restrict("production")
@@ -97,13 +97,13 @@ def test_a_wrong_name_is_explained_and_changes_nothing(pair) -> None:
     assert alice.commit() == before
 
 
-def test_a_team_without_restrictions_ignores_the_profile(pair) -> None:
+def test_team_add_and_remove_ignore_the_profile_argument_if_no_profile_is_restricted(pair) -> None:
     pair.alice.add("carol", SOMEBODY, "production")
     assert pair.alice.remove("bob", "production") == ([""], [])
     assert [line.names[0] for line in pair.alice.team().members] == ["alice", "carol"]
 
 
-def test_a_profile_is_not_ignored_on_a_branch_from_before_it(pair) -> None:
+def test_team_add_to_a_profile_fails_on_a_branch_from_before_the_profile_was_restricted(pair) -> None:
     pair.alice.restrict("production", "bob")
     pair.alice.check_out(pair.first)
     with pytest.raises(ConflictError, match="before the profile production was restricted"):
@@ -111,7 +111,7 @@ def test_a_profile_is_not_ignored_on_a_branch_from_before_it(pair) -> None:
     assert pair.alice.commit() == pair.first
 
 
-def test_a_removal_that_one_file_rejects_changes_no_other(pair) -> None:
+def test_team_remove_changes_no_team_file_if_one_profile_file_is_outdated(pair) -> None:
     pair.alice.add("carol", SOMEBODY)
     pair.alice.restrict("production", "bob")
     pair.alice.restrict("staging", "bob", "carol")
@@ -124,7 +124,7 @@ def test_a_removal_that_one_file_rejects_changes_no_other(pair) -> None:
     assert pair.alice.commit() == before
 
 
-def test_a_removal_is_unfinished_only_where_the_member_may_read(pair) -> None:
+def test_team_remove_reports_as_unfinished_only_profiles_that_the_removed_member_could_read(pair) -> None:
     pair.alice.restrict("production", "bob")
     pair.alice.restrict("staging")
     files = pair.alice.commit()
@@ -150,7 +150,7 @@ def test_adding_to_a_profile_fails_while_a_removal_from_it_is_unfinished(pair) -
     assert pair.alice.commit() == pair.bob.commit()
 
 
-def test_an_outsider_sees_who_has_left_a_profile(pair) -> None:
+def test_member_removed_from_a_profile_sees_its_current_members_and_cannot_write_to_it(pair) -> None:
     pair.alice.restrict("production", "bob")
     pair.alice.set(LIVE, "made-up")
     pair.alice.remove("bob", "production")
@@ -161,7 +161,7 @@ def test_an_outsider_sees_who_has_left_a_profile(pair) -> None:
     assert "members (alice)" in caught.value.hint
 
 
-def test_a_damaged_member_is_reported_and_hides_no_other(pair) -> None:
+def test_team_status_reports_a_damaged_member_line_and_still_recognizes_intact_members(pair) -> None:
     pair.alice.restrict("production", "bob")
     pair.alice.set(LIVE, "made-up")
     files = pair.alice.commit()
@@ -174,7 +174,7 @@ def test_a_damaged_member_is_reported_and_hides_no_other(pair) -> None:
         assert status.profiles[0].problem is None
 
 
-def test_a_forged_removal_marks_no_secret_to_rotate(pair) -> None:
+def test_forged_member_removal_is_reported_as_damage_and_marks_no_secret_as_exposed(pair) -> None:
     pair.alice.set(TOKEN, "made-up")
     pair.alice.add("carol", SOMEBODY)
     forged = pair.alice.commit()[MAIN_FILE].replace(b'"member":"carol",', b'"member":"carol","gone":true,')
@@ -183,7 +183,7 @@ def test_a_forged_removal_marks_no_secret_to_rotate(pair) -> None:
     assert (status.former, status.exposed, status.damaged) == ([], [], ["carol is damaged"])
 
 
-def test_a_conflict_is_resolved_with_the_chosen_member_s_value(pair) -> None:
+def test_read_value_by_member_returns_that_members_latest_value_in_a_merge_conflict(pair) -> None:
     def choose(name: str) -> str:
         return blocking.run(pair.alice.store.admin.read_value_by_member(TOKEN, name, pair.alice.terms())).reveal()
 

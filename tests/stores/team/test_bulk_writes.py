@@ -85,7 +85,9 @@ def test_sync_pushes_updates_and_deletes_in_one_write_each(machine: Machine, tea
 
 
 @pytest.mark.long
-def test_sync_pulls_with_few_reads(machine: Machine, team: TeamStore, count: Count) -> None:
+def test_sync_pulls_70_secrets_with_a_constant_number_of_team_file_reads(
+    machine: Machine, team: TeamStore, count: Count
+) -> None:
     values = _make_values(70, "theirs")
     Secrets(team).set_many(SERVICE, values)
     _assert_constant(count(lambda: run(machine.syncs.check_writable(machine.plan()))), 0)
@@ -93,7 +95,7 @@ def test_sync_pulls_with_few_reads(machine: Machine, team: TeamStore, count: Cou
     assert (machine.entries(), machine.actions()) == (values, {})
 
 
-def test_a_secret_changed_during_a_sync_fails_alone(machine: Machine, team: TeamStore) -> None:
+def test_sync_fails_only_for_the_secrets_that_changed_after_planning(machine: Machine, team: TeamStore) -> None:
     fill(machine.store, {"a": "1", "b": "1", "c": "1", "d": "1"})
 
     def interfere(plan: object) -> None:
@@ -109,7 +111,7 @@ def test_a_secret_changed_during_a_sync_fails_alone(machine: Machine, team: Team
 
 
 @pytest.mark.parametrize("kind", [ConflictError, UnavailableError])
-def test_a_failed_write_reports_nothing_as_synced(
+def test_sync_reports_no_secret_as_synced_if_writing_the_team_file_fails(
     machine: Machine, team: TeamStore, monkeypatch: pytest.MonkeyPatch, kind: type[Exception]
 ) -> None:
     def fail(*args: object) -> None:
@@ -127,7 +129,9 @@ def test_a_failed_write_reports_nothing_as_synced(
 
 @pytest.mark.long
 @pytest.mark.parametrize("step", range(1, 22))
-def test_a_killed_sync_is_finished_by_the_next(machine: Machine, team: TeamStore, step: int) -> None:
+def test_rerunning_sync_completes_a_sync_that_was_killed_at_any_step(
+    machine: Machine, team: TeamStore, step: int
+) -> None:
     fill(machine.store, {"a": "1", "b": "1", "c": "1", "d": "1"})
     machine.apply()
     fill(machine.store, {"a": "2", "d": None, "e": "1"})
@@ -138,7 +142,9 @@ def test_a_killed_sync_is_finished_by_the_next(machine: Machine, team: TeamStore
     assert machine.actions() == {}
 
 
-def test_missing_secrets_cause_one_search_for_damage(team: TeamStore, count: Count, tmp_path: Path) -> None:
+def test_get_many_scans_the_team_file_for_damage_once_for_many_missing_names(
+    team: TeamStore, count: Count, tmp_path: Path
+) -> None:
     fill(team, {"k0": "1", "other": "2"})
     names, operations = list(_make_values(30, "")), Operations(team)
     assert count(lambda: run(operations.get_many(SERVICE, names)))["list_damage"] == 1
@@ -148,7 +154,7 @@ def test_missing_secrets_cause_one_search_for_damage(team: TeamStore, count: Cou
         run(operations.get(Ref(SERVICE, "other")))
 
 
-def test_a_damaged_line_does_not_delete_the_local_secret(machine: Machine, tmp_path: Path) -> None:
+def test_sync_keeps_the_local_secret_if_its_line_in_the_team_file_is_damaged(machine: Machine, tmp_path: Path) -> None:
     fill(machine.store, {"a": "1", "b": "1", "c": "1"})
     machine.apply()
     file = tmp_path / "factorywager.team"
@@ -157,7 +163,9 @@ def test_a_damaged_line_does_not_delete_the_local_secret(machine: Machine, tmp_p
     assert machine.entries() == {"a": "1", "b": "1", "c": "1"}
 
 
-def test_a_batch_keeps_each_expiry_date(team: TeamStore, machine: Machine) -> None:
+def test_sync_of_several_secrets_keeps_each_ones_expiry_date_in_the_team_file(
+    team: TeamStore, machine: Machine
+) -> None:
     fill(machine.store, {"a": "1", "b": "1"})
     expires = datetime(2099, 1, 1, tzinfo=UTC)
     run(Operations(team).set(Ref(SERVICE, "a"), Secret("1"), Options(expires)))
@@ -181,7 +189,9 @@ def test_migrate_overwrites_and_undoes_in_one_write(team: TeamStore, count: Coun
 
 
 @pytest.mark.long
-def test_a_backup_is_restored_in_one_write(team: TeamStore, count: Count, tmp_path: Path) -> None:
+def test_restoring_a_backup_of_210_secrets_writes_the_team_file_once(
+    team: TeamStore, count: Count, tmp_path: Path
+) -> None:
     old, backup, values = Computer(tmp_path / "old"), tmp_path / "backup", _make_values(210, "saved")
     run(old.operations.set_many(SERVICE, {name: Secret(value) for name, value in values.items()}))
     old.back_up(backup)

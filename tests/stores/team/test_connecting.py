@@ -66,7 +66,7 @@ def alice(command: CommandLine) -> Person:
 
 
 @pytest.mark.external
-def test_a_new_member_s_program_runs_after_a_pull(command: CommandLine, alice: Person) -> None:
+def test_fw_run_gets_team_secrets_once_a_new_member_is_added_and_pulls(command: CommandLine, alice: Person) -> None:
     _git(alice.directory, "init", "-q", "-b", "main")
     _git(alice.directory, "add", ".")
     _git(alice.directory, "commit", "-qm", "begin")
@@ -102,21 +102,21 @@ def test_check_and_setup_explain_how_to_add_the_team_source(command: CommandLine
     assert "factorywager.team contains API_TOKEN, but you cannot read it yet: " in other("check").err
 
 
-def test_team_init_keeps_an_allowed_project_allowed(command: CommandLine) -> None:
+def test_team_init_does_not_invalidate_an_earlier_fw_allow_of_the_manifest(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(PROJECT)
     assert command("allow").status == 0
     assert command("team", "init", "alice").status == 0
     assert "already allowed" in command("allow").err
 
 
-def test_init_after_team_init_adds_the_team_source(command: CommandLine) -> None:
+def test_fw_init_after_team_init_adds_the_team_file_as_a_source_in_the_manifest(command: CommandLine) -> None:
     assert "Next: fw project init" in command("team", "init", "alice").err
     assert command("init").status == 0
     assert LINES.strip() in (command.directory / "factorywager.toml").read_text()
     assert command("check").status == 0
 
 
-def test_a_dry_run_changes_no_file(command: CommandLine) -> None:
+def test_team_init_dry_run_leaves_the_manifest_unchanged(command: CommandLine) -> None:
     file = command.directory / "factorywager.toml"
     file.write_text(PROJECT)
     assert "Would write factorywager.team, factorywager.toml" in command("team", "init", "alice", "--dry-run").err
@@ -160,14 +160,16 @@ def test_add_team_source_rejects_an_uneditable_manifest(text: str) -> None:
         add_team_source(text)
 
 
-def test_an_env_file_goes_into_the_team_s_file_at_once(command: CommandLine) -> None:
+def test_team_init_suggests_importing_an_existing_dotenv_file_into_the_team_file(command: CommandLine) -> None:
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
     assert "Next: fw import --store team" in command("team", "init", "alice").err
     assert command("import", "--store", "team").status == 0
     assert command("run", "--", *PRINTENV, "API_TOKEN").out.decode() == f"{TOKEN}\n"
 
 
-def test_status_names_what_a_former_member_could_read(command: CommandLine, alice: Person) -> None:
+def test_fw_status_flags_secrets_that_a_removed_member_could_read_until_they_are_rotated(
+    command: CommandLine, alice: Person
+) -> None:
     (command.directory / "bob.pub").write_bytes(Person(alice._command, ".")("team", "key").out)
     assert alice("team", "add", "bob", str(command.directory / "bob.pub")).status == 0
     assert "no problems found" in alice("status").err

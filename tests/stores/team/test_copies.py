@@ -66,7 +66,9 @@ def synced(command: CommandLine) -> CommandLine:
 
 
 @pytest.mark.parametrize("project", ["shared", "synced"])
-def test_set_names_the_command_for_the_other_copy(project: str, request: pytest.FixtureRequest) -> None:
+def test_fw_set_warns_that_the_team_file_has_a_different_value_and_gives_a_working_fix(
+    project: str, request: pytest.FixtureRequest
+) -> None:
     command = request.getfixturevalue(project)
     said = _succeed(command, "set", "API_TOKEN", stdin=NEW).err
     assert "still has a different value of API_TOKEN" in said
@@ -86,7 +88,9 @@ def _pull(command: CommandLine, value: str) -> None:
 
 
 @pytest.mark.parametrize("origin", ["sync", "import", "copy", "rotate", "earlier release"])
-def test_an_outdated_copy_is_replaced_by_the_team_s_value(origin: str, request: pytest.FixtureRequest) -> None:
+def test_run_get_and_export_use_the_team_files_value_if_the_local_copy_is_outdated(
+    origin: str, request: pytest.FixtureRequest
+) -> None:
     command = request.getfixturevalue("shared" if origin in ("import", "copy") else "synced")
     if origin == "import":
         (command.directory / ".env").write_text(f"API_TOKEN={OLD}\n")
@@ -109,7 +113,7 @@ def test_an_outdated_copy_is_replaced_by_the_team_s_value(origin: str, request: 
     assert _succeed(command, "get", "API_TOKEN").err == ""
 
 
-def test_an_older_branch_does_not_replace_a_copy(synced: CommandLine) -> None:
+def test_older_team_file_does_not_override_a_newer_local_value(synced: CommandLine) -> None:
     file = synced.directory / "factorywager.team"
     older = file.read_bytes()
     _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW)
@@ -117,7 +121,7 @@ def test_an_older_branch_does_not_replace_a_copy(synced: CommandLine) -> None:
     assert _read_values(synced) == (NEW, OLD)
 
 
-def test_a_member_s_own_value_stays_when_the_team_has_a_newer_one(synced: CommandLine) -> None:
+def test_locally_set_value_is_used_with_a_warning_if_the_team_file_has_a_newer_one(synced: CommandLine) -> None:
     assert _succeed(synced, "run", "--", "true").err == ""
     _succeed(synced, "set", "API_TOKEN", stdin="my-own-value")
     _pull(synced, NEW)
@@ -137,14 +141,16 @@ def test_a_member_s_own_value_stays_when_the_team_has_a_newer_one(synced: Comman
     assert "no problems found" in _succeed(synced, "check").err
 
 
-def test_a_value_for_one_machine_gets_no_warning(synced: CommandLine) -> None:
+def test_no_team_mismatch_warning_if_the_local_manifest_reads_a_secret_only_from_the_local_store(
+    synced: CommandLine,
+) -> None:
     (synced.directory / "factorywager.local.toml").write_text('[secrets.API_TOKEN]\nchain = ["store"]\n')
     assert "factorywager.team" not in _succeed(synced, "set", "API_TOKEN", stdin=NEW).err
     assert _succeed(synced, "run", "--", "true").err == ""
 
 
 @pytest.mark.parametrize(("project", "store"), [("shared", ()), ("synced", ()), ("synced", TEAM)])
-def test_a_leaked_value_is_replaced_everywhere(
+def test_rotate_with_leaked_flag_replaces_the_value_in_the_local_store_and_the_team_file(
     project: str, store: tuple[str, ...], request: pytest.FixtureRequest
 ) -> None:
     command = request.getfixturevalue(project)
@@ -156,7 +162,7 @@ def test_a_leaked_value_is_replaced_everywhere(
         assert b"fw secret revoke" not in _succeed(command, "status").out
 
 
-def test_a_rotation_and_its_undo_reach_the_team_and_leave_nothing_to_sync(synced: CommandLine) -> None:
+def test_rotate_and_its_undo_update_both_the_local_store_and_the_team_file(synced: CommandLine) -> None:
     assert (
         "Also updated API_TOKEN in factorywager.team"
         in _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated").err
@@ -168,14 +174,14 @@ def test_a_rotation_and_its_undo_reach_the_team_and_leave_nothing_to_sync(synced
     assert _read_values(synced) == (OLD, OLD)
 
 
-def test_a_rotation_does_not_overwrite_a_different_value_of_the_team(synced: CommandLine) -> None:
+def test_rotate_warns_and_keeps_the_team_files_value_if_it_differs_from_the_local_one(synced: CommandLine) -> None:
     _succeed(synced, "set", "API_TOKEN", *TEAM, stdin=NEW)
     _succeed(synced, "set", "API_TOKEN", stdin="my-own-value")
     assert "still has a different value" in _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated").err
     assert _read_values(synced)[1] == NEW
 
 
-def test_a_token_that_the_team_still_uses_is_not_revoked(synced: CommandLine) -> None:
+def test_revoke_exits_with_12_if_the_team_file_still_holds_the_old_token(synced: CommandLine) -> None:
     _succeed(synced, "set", "API_TOKEN", stdin=NEW)
     gitlab = Issuer(ISSUERS["GitLab"][1], OLD)
     try:
@@ -187,7 +193,7 @@ def test_a_token_that_the_team_still_uses_is_not_revoked(synced: CommandLine) ->
     assert re.search(r"still used by \S+ in factorywager\.team", done.err)
 
 
-def test_restore_and_delete_name_the_team_file(synced: CommandLine) -> None:
+def test_restore_and_delete_warn_that_the_team_file_still_has_a_value(synced: CommandLine) -> None:
     _follow_advice(synced, _succeed(synced, "set", "API_TOKEN", stdin=NEW).err)
     assert "factorywager.team still has a different value" in _succeed(synced, "restore", "API_TOKEN").err
     said = _succeed(synced, "delete", "API_TOKEN").err
@@ -197,7 +203,9 @@ def test_restore_and_delete_name_the_team_file(synced: CommandLine) -> None:
 
 
 @pytest.mark.parametrize(("project", "team"), [("shared", NEW), ("synced", OLD)])
-def test_edit_changes_the_value_that_the_project_reads(project: str, team: str, request: pytest.FixtureRequest) -> None:
+def test_fw_edit_changes_the_local_copy_if_there_is_one_and_otherwise_the_team_file(
+    project: str, team: str, request: pytest.FixtureRequest
+) -> None:
     command = request.getfixturevalue(project)
     script = (
         f"import pathlib, sys; p = pathlib.Path(sys.argv[1]); p.write_text(p.read_text().replace({OLD!r}, {NEW!r}))"
@@ -208,7 +216,7 @@ def test_edit_changes_the_value_that_the_project_reads(project: str, team: str, 
     assert ("still has a different value" in done.err) is (team == OLD)
 
 
-def test_due_names_the_secrets_that_it_skips(shared: CommandLine) -> None:
+def test_rotate_with_due_flag_reports_skipping_secrets_stored_in_the_team_file(shared: CommandLine) -> None:
     file = shared.directory / "factorywager.toml"
     file.write_text(file.read_text().replace("API_TOKEN = {}", 'API_TOKEN = { rotate_after = "30d" }'))
     assert "skipped API_TOKEN (stored in the team file)" in _succeed(shared, "rotate", "--due").err
@@ -223,14 +231,14 @@ def test_non_member_can_run_with_a_value_from_their_own_store(shared: CommandLin
     assert (done.out.decode().strip(), done.err) == (NEW, "")
 
 
-def test_deleting_the_team_s_copy_names_the_member_s_own(synced: CommandLine) -> None:
+def test_delete_from_the_team_file_warns_that_the_local_store_still_has_the_secret(synced: CommandLine) -> None:
     said = _succeed(synced, "delete", "API_TOKEN", *TEAM).err
     assert "vault still has API_TOKEN, so `fw run` will still use it" in said
     _follow_advice(synced, said)
     assert synced("get", "API_TOKEN").status != 0
 
 
-def test_team_copy_is_compared_for_an_explicit_service_and_a_profile(synced: CommandLine) -> None:
+def test_set_and_run_detect_a_differing_team_value_with_service_or_profile_option(synced: CommandLine) -> None:
     service = json.loads(_succeed(synced, "get", "API_TOKEN", "--json").out)["service"]
     with (synced.directory / "factorywager.toml").open("a") as file:
         file.write("\n[profiles.staging]\n")
@@ -252,7 +260,7 @@ def test_team_copy_is_compared_for_an_explicit_service_and_a_profile(synced: Com
         ("JWT_SIGNING_KEY", "generate-jwt --force", ""),
     ],
 )
-def test_shortcut_commands_warn_that_the_team_copy_differs(
+def test_store_db_store_token_and_generate_jwt_warn_that_the_team_files_value_differs(
     command: CommandLine, variable: str, words: str, given: str, own: bool
 ) -> None:
     (command.directory / ".env").write_text(f"{variable}={OLD}\n")
@@ -277,7 +285,9 @@ def test_shortcut_commands_warn_that_the_team_copy_differs(
         "migrate new.env --all --force",
     ],
 )
-def test_every_command_that_changes_an_entry_names_the_team_s_copy(synced: CommandLine, words: str) -> None:
+def test_commands_that_change_a_local_secret_warn_once_about_its_copy_in_the_team_file(
+    synced: CommandLine, words: str
+) -> None:
     service = json.loads(_succeed(synced, "get", "API_TOKEN", "--json").out)["service"]
     (synced.directory / "new.env").write_text(f"API_TOKEN={NEW}\n")
     _succeed(synced, "set", "fresh", stdin=NEW)
@@ -285,7 +295,7 @@ def test_every_command_that_changes_an_entry_names_the_team_s_copy(synced: Comma
     assert len(re.findall(r"factorywager.team still has|a value in the team file|for you only", said)) == 1, said
 
 
-def test_a_restored_copy_of_a_replaced_value_is_not_used(synced: CommandLine) -> None:
+def test_team_files_value_is_used_after_restoring_a_backup_with_the_pre_rotation_value(synced: CommandLine) -> None:
     (synced.directory / "key").write_text(f"{KEY}\n")
     _succeed(synced, "vault", "backup", "old.age", "--to", str(KEY.public))
     _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW)
@@ -298,7 +308,7 @@ def test_moving_a_secret_into_the_team_file_gives_no_warning(synced: CommandLine
     assert "still has" not in _succeed(synced, "rename", "API_TOKEN", "--to-store", "team").err
 
 
-def test_changing_a_secret_suggests_syncing_its_remotes(command: CommandLine) -> None:
+def test_commands_that_change_a_secret_suggest_fw_store_sync_for_the_manifests_remote(command: CommandLine) -> None:
     manifest = '[project]\nname = "shop"\n[secrets.API_TOKEN]\n[sync.backup]\nstore = "vault"\nservice = "copy"\n'
     (command.directory / "factorywager.toml").write_text(manifest)
     for words in ("set API_TOKEN", "rotate API_TOKEN --driver generated", "restore API_TOKEN", "copy API_TOKEN other"):
@@ -306,7 +316,7 @@ def test_changing_a_secret_suggests_syncing_its_remotes(command: CommandLine) ->
     assert "`fw store sync backup --dry-run` to see" in _succeed(command, "delete", "API_TOKEN").err
 
 
-def test_a_rotation_names_a_url_of_the_team_that_contains_the_value(synced: CommandLine) -> None:
+def test_rotate_warns_if_a_url_in_the_team_file_contains_the_old_value(synced: CommandLine) -> None:
     _succeed(synced, "set", "remote", *TEAM, stdin=f"https://oauth2:{OLD}@gitlab.example.com:8443/shop.git")
     said = _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW).err
     assert "/remote in factorywager.team also contains the old value" in said
@@ -317,7 +327,9 @@ def _plan(command: CommandLine) -> list[str]:
 
 
 @pytest.mark.parametrize("value", [NEW, OLD], ids=["a new value", "the value of the last sync"])
-def test_sync_pulls_what_run_calls_outdated(synced: CommandLine, value: str) -> None:
+def test_sync_apply_pulls_the_team_value_if_status_reports_the_local_copy_as_outdated(
+    synced: CommandLine, value: str
+) -> None:
     _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated")
     _pull(synced, value)
     assert b"is outdated" in _succeed(synced, "status").out
@@ -375,7 +387,7 @@ def _unlock(command: CommandLine, *words: str) -> str:
     return terminal.screen
 
 
-def test_an_outdated_protected_copy_is_replaced_by_the_team_s_value(protected: CommandLine) -> None:
+def test_run_and_get_use_the_team_files_value_if_the_protected_local_copy_is_outdated(protected: CommandLine) -> None:
     assert "no problems found" in _succeed(protected, "check").err
     _pull(protected, NEW)
     for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN")):
@@ -390,7 +402,9 @@ def test_an_outdated_protected_copy_is_replaced_by_the_team_s_value(protected: C
     assert NEW in _unlock(protected, "get", "API_TOKEN")
 
 
-def test_a_protected_copy_without_a_record_warns_until_compared(protected: CommandLine) -> None:
+def test_check_warns_that_a_protected_local_copy_may_differ_from_the_team_file_until_unlocked(
+    protected: CommandLine,
+) -> None:
     records = Path(protected.env["FACTORYWAGER_HOME"], "team-copies")
     shutil.rmtree(records)
     assert "is protected, and may differ" in _succeed(protected, "check").err
@@ -401,7 +415,7 @@ def test_a_protected_copy_without_a_record_warns_until_compared(protected: Comma
     assert NEW in _unlock(protected, "run", "--", "printenv", "API_TOKEN")
 
 
-def test_rotating_a_protected_copy_updates_the_team_s(protected: CommandLine) -> None:
+def test_rotating_a_protected_local_secret_also_updates_the_team_file(protected: CommandLine) -> None:
     assert "Also updated API_TOKEN" in _unlock(protected, "rotate", "API_TOKEN", "--driver", "generated")
     team = _succeed(protected, "get", "API_TOKEN", *TEAM).out.decode().strip()
     assert team != OLD
@@ -409,7 +423,7 @@ def test_rotating_a_protected_copy_updates_the_team_s(protected: CommandLine) ->
     assert team in _unlock(protected, "get", "API_TOKEN")
 
 
-def test_the_advice_to_share_a_protected_value_works(protected: CommandLine) -> None:
+def test_commands_suggested_by_fw_set_copy_a_protected_value_to_the_team_file(protected: CommandLine) -> None:
     said = _succeed(protected, "set", "API_TOKEN", stdin=NEW).err
     unprotect, share = map(shlex.split, re.findall(r"`fw ([^`]+)`", said))
     _unlock(protected, *unprotect)
@@ -417,7 +431,7 @@ def test_the_advice_to_share_a_protected_value_works(protected: CommandLine) -> 
     assert _read_values(protected) == (NEW, NEW)
 
 
-def test_a_copy_under_the_variable_s_name_is_compared_too(shared: CommandLine) -> None:
+def test_fw_run_prefers_a_newer_team_value_to_a_local_copy_stored_under_the_variable_name(shared: CommandLine) -> None:
     service = json.loads(_succeed(shared, "get", "API_TOKEN", "--json").out)["service"]
     with Secrets("vault") as secrets:  # as a Bun program stores it
         secrets.set(service, "API_TOKEN", OLD)

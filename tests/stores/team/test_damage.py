@@ -91,7 +91,9 @@ def test_one_damaged_entry_leaves_the_others_readable(alice: Member, change: Cal
     assert alice.team().damaged, "writing another entry keeps what may be mended"
 
 
-def test_nobody_loses_access_because_his_line_is_damaged(alice: Member, member: Callable[..., Member]) -> None:
+def test_team_add_fails_if_an_existing_members_line_in_the_team_file_is_damaged(
+    alice: Member, member: Callable[..., Member]
+) -> None:
     alice.add("bob", member().key)
     _change(alice, b'"member":"bob"', _cut)
     with pytest.raises(FactoryWagerError, match="damaged"):
@@ -99,7 +101,7 @@ def test_nobody_loses_access_because_his_line_is_damaged(alice: Member, member: 
 
 
 @pytest.mark.external
-def test_the_command_takes_damaged_lines_from_git(command: CommandLine) -> None:
+def test_team_repair_restores_damaged_team_file_lines_from_git_and_lists_lost_secrets(command: CommandLine) -> None:
     team.begin(command)
     path = command.directory / TEAM_FILE_NAME
     _commit(command)
@@ -176,6 +178,6 @@ def _commit(command: CommandLine) -> None:
 
 
 @pytest.mark.parametrize("name", ["plain", 'a"b', "a\\b", "ends\\", "caf\N{LATIN SMALL LETTER E WITH ACUTE}"])
-def test_a_damaged_line_keeps_a_name_with_escapes(name: str) -> None:
+def test_parse_line_names_recovers_a_name_with_json_escapes_from_a_truncated_line(name: str) -> None:
     line = f'{{"service":"{SERVICE}","name":{json.dumps(name)},"cut'
     assert parse_line_names(line.encode()) == (SERVICE, name)

@@ -75,7 +75,7 @@ def topic(team):
     ["git commit -qam add; git revert --no-edit HEAD", "git switch -qc add; git commit -qam add; git switch -q main"],
     ids=["reverted", "declined"],
 )
-def test_member_added_only_in_git_history_is_a_key_holder_until_removed(team, script):
+def test_member_added_only_in_git_history_is_listed_as_holding_the_team_key_until_removed(team, script):
     team.alice.add("carol", team.carol.key)
     given = team.alice.commit()
     git(team.alice, script)
@@ -88,7 +88,7 @@ def test_member_added_only_in_git_history_is_a_key_holder_until_removed(team, sc
     assert team.bob.commit()[MAIN_FILE].split(b'"key":')[-1] != given[MAIN_FILE].split(b'"key":')[-1]
 
 
-def test_member_from_a_discarded_addition_is_still_a_key_holder_after_trust(team):
+def test_team_trust_keeps_listing_a_member_whose_addition_was_discarded_as_holding_the_team_key(team):
     team.alice.add("carol", team.carol.key)
     git(team.alice, "git restore .")
     team.alice.trust()
@@ -106,7 +106,7 @@ def test_wrong_key_once_added_for_a_member_is_listed_as_a_key_holder(team, clone
 
 
 @pytest.mark.parametrize("profile", [None, "production"])
-def test_a_reverted_addition_to_a_profile_is_removed_there(team, profile):
+def test_team_remove_covers_a_profile_whose_addition_of_the_member_was_reverted_in_git(team, profile):
     team.alice.restrict("production")
     team.alice.set(LIVE, "made-up-live")
     commit(team.alice)
@@ -128,7 +128,7 @@ def test_branch_behind_main_gives_no_warning_about_members_added_later(team):
         team.alice.remove("carol")
 
 
-def test_a_removed_member_and_a_forged_line_are_no_key_holders(team):
+def test_removed_or_forged_members_in_git_history_are_not_listed_as_holding_the_team_key(team):
     text = (team.alice.place / MAIN_FILE).read_text()
     (team.alice.place / MAIN_FILE).write_text(text.replace('"bob"', '"mallory"').replace(team.bob.key, team.carol.key))
     git(team.alice, "git commit -qam forge; git revert --no-edit HEAD")
@@ -142,7 +142,7 @@ def test_a_removed_member_and_a_forged_line_are_no_key_holders(team):
 
 
 @pytest.mark.parametrize("script", ["git remote rename origin other", "git remote set-head origin live"])
-def test_removal_on_any_remotes_main_branch_blocks_writes(team, script):
+def test_set_fails_if_a_member_removal_was_fetched_on_the_default_branch_of_any_remote(team, script):
     team.alice.add("carol", team.carol.key)
     git(team.alice, "git commit -qam add; git branch live")
     git(team.bob, f"git pull -q; {script}")
@@ -154,7 +154,7 @@ def test_removal_on_any_remotes_main_branch_blocks_writes(team, script):
         team.bob.set(TOKEN, "made-up-2")
 
 
-def test_trust_shows_a_removal_that_was_only_fetched(team):
+def test_team_trust_preview_lists_a_member_whose_removal_is_fetched_but_not_merged(team):
     team.alice.add("carol", team.carol.key)
     commit(team.alice)
     git(team.bob, "git pull -q")
@@ -167,7 +167,7 @@ def test_trust_shows_a_removal_that_was_only_fetched(team):
 # --- values ---
 
 
-def test_looking_at_a_teammate_s_branch_does_not_block_main(topic):
+def test_reading_a_secret_on_a_teammates_branch_does_not_mark_mains_value_as_outdated(topic):
     git(topic.bob, "git switch -q topic")
     assert (topic.bob.get(TOKEN), find_replaced(topic.bob, "made-up-2", "deploy")) == ("made-up-2", None)
     git(topic.bob, "git switch -q main")
@@ -176,7 +176,7 @@ def test_looking_at_a_teammate_s_branch_does_not_block_main(topic):
 
 
 @pytest.mark.parametrize("use", ["push", "write", "merge"])
-def test_value_from_a_teammates_branch_supersedes_mains_once_used_or_merged(topic, use):
+def test_mains_value_counts_as_replaced_once_a_branchs_newer_value_is_used_or_merged(topic, use):
     git(topic.bob, "git switch -q topic")
     topic.bob.get(TOKEN)
     if use == "push":
@@ -199,14 +199,14 @@ def test_value_from_a_teammates_branch_supersedes_mains_once_used_or_merged(topi
     ],
     ids=["unmerged", "dropped", "never committed", "on main"],
 )
-def test_a_copy_of_the_newest_value_is_deployed_only_if_main_has_it(topic, script, is_run, is_deployed):
+def test_newest_value_of_a_secret_may_be_deployed_only_if_it_is_on_the_main_branch(topic, script, is_run, is_deployed):
     git(topic.alice, script)
     found = [find_replaced(topic.alice, "made-up-2", purpose) is None for purpose in ("compare", "run", "deploy")]
     assert found == [True, is_run, is_deployed]
 
 
 @pytest.mark.parametrize("ref", ["refs/remotes/fork/main", "refs/remotes/origin/develop"])
-def test_a_fork_and_develop_are_not_main_branches(topic, ref):
+def test_newer_value_on_a_fork_or_develop_branch_does_not_mark_mains_value_as_replaced(topic, ref):
     git(topic.alice, "git switch -q topic")
     topic.alice.add("carol", topic.carol.key)
     commit(topic.alice)
@@ -214,7 +214,7 @@ def test_a_fork_and_develop_are_not_main_branches(topic, ref):
     assert (find_replaced(topic.bob, "made-up-1", "push"), list_holders(topic.bob)) == (None, ["carol"])
 
 
-def test_a_secret_that_only_a_branch_has_is_not_deployed(team):
+def test_secret_that_exists_only_on_an_unmerged_branch_is_allowed_for_run_but_not_for_push(team):
     git(team.alice, "git switch -qc topic")
     team.alice.set(LIVE, "made-up-live")
     git(team.alice, "git commit -qam change; git switch -q main")
@@ -224,7 +224,7 @@ def test_a_secret_that_only_a_branch_has_is_not_deployed(team):
     assert [list(each) for each in found] == [[], [LIVE]]
 
 
-def test_a_new_machine_finds_replaced_and_dropped_values_in_git(topic):
+def test_replaced_values_are_detected_from_git_history_without_local_records(topic):
     topic.alice.trust()
     topic.alice.set(TOKEN, "made-up-3")
     git(topic.alice, "git commit -qam change; git branch -qD topic")

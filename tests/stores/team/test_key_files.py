@@ -37,7 +37,7 @@ def age_opens(command: CommandLine, key: Path) -> bool:
     return run_age("-d", "-i", key, stdin=base64.b64decode(envelope)).returncode == 0
 
 
-def test_any_key_of_an_identity_file_is_used(command: CommandLine) -> None:
+def test_team_file_opens_with_the_second_key_of_an_age_identity_file(command: CommandLine) -> None:
     (other, _), (text, public) = create_age_key(), create_age_key()
     key = write_key(command, (other + text).replace("\n", "\r\n"))
     assert command("team", "add", "carol", public).status == 0
@@ -47,14 +47,14 @@ def test_any_key_of_an_identity_file_is_used(command: CommandLine) -> None:
     assert json.loads(listed.out)["me"] == "carol"
 
 
-def test_a_public_key_is_not_an_identity(command: CommandLine) -> None:
+def test_get_exits_with_7_if_the_identity_file_contains_a_public_key(command: CommandLine) -> None:
     done = read_token(command, write_key(command, team.SOMEBODY))
     assert done.status == 7
     assert "line 1: expected a private key, found a public key" in done.err
 
 
 @pytest.mark.long
-def test_a_member_gets_each_usable_key_of_a_list_and_loses_them_together(command: CommandLine) -> None:
+def test_team_add_takes_each_usable_key_from_a_key_list_and_team_remove_revokes_them_all(command: CommandLine) -> None:
     text, public = create_age_key()
     keys = [write_key(command, text), command.directory / "id"]
     ssh, ecdsa = create_ssh_key(keys[1]), create_ssh_key(command.directory / "ec", "-t", "ecdsa")
@@ -78,7 +78,7 @@ def test_a_member_gets_each_usable_key_of_a_list_and_loses_them_together(command
 
 
 @pytest.mark.parametrize("contents", ["", f"{team.SOMEBODY[:-1]}q", format_rsa_key(1024)], ids=["empty", "typo", "RSA"])
-def test_a_list_that_age_rejects_adds_nobody(command: CommandLine, contents: str) -> None:
+def test_team_add_exits_with_2_for_a_recipients_file_that_age_also_rejects(command: CommandLine, contents: str) -> None:
     (command.directory / "list").write_text(contents)
     assert run_age("-R", command.directory / "list").returncode != 0
     done = command("team", "add", "carol", "list")
@@ -126,7 +126,7 @@ def test_the_passphrase_of_an_identity_file_is_asked_for_once(command: CommandLi
     assert "protected by a passphrase, but prompting is not possible" in done.err
 
 
-def test_a_key_file_reads_another_teams_file_but_writes_none(command: CommandLine) -> None:
+def test_identity_file_user_can_read_a_replaced_team_file_with_a_warning_but_not_write_it(command: CommandLine) -> None:
     text, public = create_age_key()
     env = {"FACTORYWAGER_TEAM_IDENTITY_FILE": str(write_key(command, text))}
     assert command("team", "add", "ci", public).status == 0

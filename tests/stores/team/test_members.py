@@ -74,7 +74,7 @@ def test_team_init_fails_if_gitattributes_cannot_be_written(member: Make) -> Non
 
 
 @pytest.mark.posix("to replace a locked file")
-def test_a_container_and_its_host_write_one_after_the_other(
+def test_team_file_writes_are_serialized_between_processes_with_different_home_directories(
     alice: Member, member: Make, own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Each has a home of its own, and so locks there that the other one does not see."""
@@ -96,7 +96,7 @@ def test_a_container_and_its_host_write_one_after_the_other(
     assert (_get(alice, "alices"), _get(alice, "bobs")) == ("made-up-alice", "made-up-bob")
 
 
-def test_members_read_and_others_do_not(alice: Member, member: Make) -> None:
+def test_user_can_read_the_team_file_only_after_being_added_as_a_member(alice: Member, member: Make) -> None:
     bob = member()
     with pytest.raises(NotFoundError, match="do not have a team key"):
         _get(bob)
@@ -180,7 +180,7 @@ def test_members_cannot_remove_themselves(alice: Member, member: Make) -> None:
     assert _get(alice) == "made-up-one"
 
 
-def test_a_value_moved_to_another_entry_is_refused(alice: Member) -> None:
+def test_get_raises_corrupt_error_if_the_ciphertexts_of_two_entries_are_swapped(alice: Member) -> None:
     _set(alice, "made-up-other", "other")
     rows = _rows(alice)
     rows[-1]["sealed"], rows[-2]["sealed"] = rows[-2]["sealed"], rows[-1]["sealed"]
@@ -207,7 +207,9 @@ def test_deletion_forged_by_a_non_member_raises_corrupt_error(alice: Member) -> 
         _get(alice)
 
 
-def test_a_file_that_somebody_else_made_for_the_same_members_is_refused(alice: Member, member: Make) -> None:
+def test_get_rejects_a_team_file_recreated_by_an_attacker_with_the_members_public_key(
+    alice: Member, member: Make
+) -> None:
     """Public keys are public: an attacker who can push could give the team a new key, and read what they store next."""
     mallory = member(alice.place)
     key = alice.key
@@ -232,7 +234,9 @@ def test_replaced_team_file_is_rejected_by_a_member_who_has_written_to_it(alice:
         _get(bob)
 
 
-def test_an_earlier_branch_is_read_and_not_changed_after_a_member_has_left(alice: Member, member: Make) -> None:
+def test_team_file_from_before_a_member_removal_is_readable_with_a_warning_but_not_writable(
+    alice: Member, member: Make
+) -> None:
     for name in ("bob", "carol"):
         alice.add(name, member().key)
     versions = []
@@ -265,7 +269,7 @@ def _merge_branch_of_removed_member(alice: Member, bob: Member, change: Callable
     _write(alice, [*_rows(alice), *added])
 
 
-def test_somebody_added_with_a_previous_key_is_no_member(alice: Member, member: Make) -> None:
+def test_user_added_by_a_removed_member_with_the_old_team_key_gets_no_access(alice: Member, member: Make) -> None:
     bob = member()
     friend = member()
     _merge_branch_of_removed_member(alice, bob, lambda: bob.add("friend", friend.key))
@@ -275,7 +279,9 @@ def test_somebody_added_with_a_previous_key_is_no_member(alice: Member, member: 
         _get(friend)
 
 
-def test_a_value_under_a_previous_key_stays_untrusted_after_a_removal(alice: Member, member: Make) -> None:
+def test_value_written_by_a_removed_member_stays_a_conflict_after_the_file_is_re_encrypted(
+    alice: Member, member: Make
+) -> None:
     bob = member()
     alice.add("carol", member().key)
     _merge_branch_of_removed_member(alice, bob, lambda: _set(bob, "made-up-by-bob", "new"))
@@ -297,7 +303,7 @@ def test_set_many_does_not_look_up_the_member_for_each_entry(alice: Member, monk
     } == {"alice"}
 
 
-def test_the_file_shows_neither_a_value_nor_its_length(alice: Member) -> None:
+def test_team_file_reveals_neither_a_secret_value_nor_its_exact_length(alice: Member) -> None:
     _set(alice, "made-up", "short")
     _set(alice, "made-up-and-longer-than-that", "longer")
     text = (alice.place / TEAM_FILE_NAME).read_text()
@@ -305,7 +311,7 @@ def test_the_file_shows_neither_a_value_nor_its_length(alice: Member) -> None:
     assert len({len(str(row["sealed"])) for row in _rows(alice) if row.get("name") in ("short", "longer")}) == 1
 
 
-def test_a_damaged_file_is_an_error_and_not_an_empty_one(alice: Member) -> None:
+def test_get_raises_an_error_with_a_hint_for_an_empty_truncated_or_unsupported_team_file(alice: Member) -> None:
     file = alice.place / TEAM_FILE_NAME
     for raw in (b"", b"{}\n", file.read_bytes()[:-40], b'{"factorywager-team":2}\n'):
         file.write_bytes(raw)
@@ -318,7 +324,7 @@ def test_a_damaged_file_is_an_error_and_not_an_empty_one(alice: Member) -> None:
 
 
 @pytest.mark.external
-def test_the_age_program_opens_the_envelope(alice: Member, tmp_path: Path) -> None:
+def test_age_cli_can_decrypt_the_team_key_with_a_members_identity(alice: Member, tmp_path: Path) -> None:
     """So the team's keys can be had without this program."""
     identity = tmp_path / "identity"
     subprocess.run(["age-keygen", "-o", identity], check=True, capture_output=True, timeout=60)
@@ -351,7 +357,7 @@ def test_member_with_an_ssh_key_can_read_and_write(
 
 
 @pytest.mark.external
-def test_an_ssh_key_with_a_passphrase_is_refused_by_name(
+def test_passphrase_protected_ssh_key_raises_an_authentication_error_that_gives_the_reason(
     alice: Member, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file = tmp_path / "id"
@@ -377,7 +383,7 @@ def test_missing_team_file_error_suggests_team_init(member: Make) -> None:
 
 
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-8-sig"])
-def test_a_key_is_read_as_windows_has_written_it(command: CommandLine, encoding: str) -> None:
+def test_key_files_with_a_bom_in_utf_16_or_utf_8_are_accepted(command: CommandLine, encoding: str) -> None:
     """``>`` does so in PowerShell 5, and Notepad."""
     team.have_key(command)
     assert command("team", "init", "alice").status == 0

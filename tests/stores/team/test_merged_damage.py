@@ -58,7 +58,7 @@ def merge(clone):
 
 
 @pytest.mark.parametrize("change", CHANGES)
-def test_a_damaged_line_fails_until_it_is_restored(merge, change):
+def test_get_raises_corrupt_error_for_a_damaged_line_of_a_merged_team_file_until_repair(merge, change):
     merge.replace_row(merge.new, CHANGES[change](merge.new))
     with pytest.raises(CorruptError):
         merge.alice.get(ONE)
@@ -69,7 +69,7 @@ def test_a_damaged_line_fails_until_it_is_restored(merge, change):
 
 @pytest.mark.parametrize("is_committed", [True, False])
 @pytest.mark.parametrize("change", ["cut", "forged", "name", "only names"])
-def test_a_line_that_git_lacks_is_reported_as_lost(merge, change, is_committed):
+def test_repair_reports_a_secret_as_lost_if_git_has_no_intact_copy_of_its_line(merge, change, is_committed):
     raw = merge.replace_row(merge.new, CHANGES[change](merge.new))
     assert "/".join(ONE) in repair(merge.alice, raw if is_committed else merge.base)
     assert merge.alice.get(ONE) is None or change == "only names"  # which may be all that is left of an older line
@@ -83,7 +83,7 @@ def test_damaged_superseded_line_does_not_affect_the_current_value(merge, change
     assert merge.alice.get(ONE) == "new"
 
 
-def test_erased_line_warns_that_the_value_may_be_older(merge):
+def test_get_warns_that_the_value_may_be_outdated_if_a_line_of_a_merged_team_file_is_erased(merge):
     merge.replace_row(merge.new, erase(merge.new))
     with pytest.warns(UnreadableWarning, match="older value"):
         merge.alice.get(ONE)
@@ -93,7 +93,7 @@ def test_erased_line_warns_that_the_value_may_be_older(merge):
 
 
 @pytest.mark.long
-def test_no_changed_byte_yields_the_replaced_value(merge):
+def test_get_never_returns_the_superseded_value_if_a_byte_of_a_merged_team_file_changes(merge):
     for row in (merge.new, merge.old):
         for index in range(0, len(row), 3):
             for byte in (b"", b"\n", b'"', b"9"):

@@ -73,7 +73,7 @@ def test_merge_keeps_the_changes_of_both_branches(team: Team, how: str) -> None:
 
 
 @pytest.mark.parametrize("how", ["--union", "--diff3"])
-def test_two_values_of_one_entry_are_a_conflict_until_somebody_chooses(team: Team, how: str) -> None:
+def test_get_raises_conflict_error_until_resolved_if_both_branches_changed_the_entry(team: Team, how: str) -> None:
     team.set(team.alice, one="alice's")
     team.set(team.bob, one="bob's first")
     team.set(team.bob, one="bob's second")
@@ -105,7 +105,7 @@ def test_merge_conflict_in_one_entry_leaves_the_others_readable(team: Team) -> N
     assert {name for name in after if after[name] != before[name]} == {"one"}
 
 
-def test_an_entry_that_is_deleted_here_and_changed_there_stays(team: Team) -> None:
+def test_merge_keeps_an_entry_deleted_on_one_branch_and_changed_on_the_other(team: Team) -> None:
     Secrets(team.alice.store).delete(SERVICE, "one")
     team.set(team.bob, one="still needed")
     team.merge()
@@ -125,7 +125,7 @@ def test_merge_keeps_the_members_added_on_both_branches(team: Team, member: Make
     assert [team.get(each, "one") for each in (team.alice, erin, frank)] == ["frank's"] * 3
 
 
-def test_what_a_branch_wrote_under_an_earlier_key_is_a_conflict(team: Team) -> None:
+def test_value_merged_from_a_branch_that_predates_a_member_removal_raises_conflict_error(team: Team) -> None:
     """It could as well be from the one who left, who knows the earlier key."""
     team.alice.add("carol", "age1usduegqzu3meqlw2w6jzq7rlp0y0c542jse9409zyvk03fvjqdasutzyyr")
     team.alice.remove("carol")
@@ -150,7 +150,9 @@ def test_member_removed_on_the_other_branch_gets_access_denied_after_a_merge(tea
             act()
 
 
-def test_two_branches_that_each_remove_a_member_are_refused(team: Team, member: Make) -> None:
+def test_get_raises_corrupt_error_after_merging_two_branches_that_each_removed_a_member(
+    team: Team, member: Make
+) -> None:
     """Each has a key that the other's former member must not get."""
     carol, dave = member(team.alice.place), member(team.alice.place)
     team.alice.add("carol", carol.key)
@@ -166,7 +168,7 @@ def test_two_branches_that_each_remove_a_member_are_refused(team: Team, member: 
     assert "remove" in str(caught.value.hint)
 
 
-def test_git_merges_without_a_conflict(member: Make, tmp_path: Path) -> None:
+def test_git_merges_team_file_changes_to_different_secrets_without_a_conflict(member: Make, tmp_path: Path) -> None:
     """The whole way: `team init` has told git how."""
     alice = member()
 

@@ -83,7 +83,7 @@ def test_commands_of_the_team_reference_work(shells: list[Shell]) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("is_alone", [False, True], ids=["a teammate", "a second key"])
-def test_a_lost_laptop_s_key_is_replaced(shells: list[Shell], is_alone: bool) -> None:
+def test_backup_guide_steps_replace_the_team_key_of_a_lost_laptop(shells: list[Shell], is_alone: bool) -> None:
     alice, other = shells
     section = parts("../guides/backup.md")["If you lose your laptop"]
     removing, renewing, adding = re.split("Once every team|Your teammate adds", section)
@@ -135,7 +135,7 @@ def test_commands_of_the_team_guide_work(shells: list[Shell]) -> None:
 
 
 @pytest.mark.long
-def test_a_server_joins_as_the_deploy_guide_shows(shells: list[Shell]) -> None:
+def test_deploy_guide_commands_give_a_server_access_to_the_teams_production_secrets(shells: list[Shell]) -> None:
     alice, server = shells
     section = DEPLOY_GUIDE["Your own server"].partition("### Without")[0]
     making, adding, starting, unit = re.split("On your machine|In the server's checkout|Under .systemd", section)

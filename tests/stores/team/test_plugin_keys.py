@@ -68,7 +68,9 @@ def test_a_member_with_a_plugin_key_reads_and_changes_the_team(command: CommandL
 
 
 @pytest.mark.long
-def test_only_a_change_of_members_runs_a_plugin_of_the_team_file(command: CommandLine, plugin: Path) -> None:
+def test_age_plugin_of_another_member_runs_only_when_members_are_added_or_removed(
+    command: CommandLine, plugin: Path
+) -> None:
     begin(command)
     file = command.directory / TEAM_FILE_NAME
     before = decode_team_file(file.read_bytes()).envelopes
@@ -89,7 +91,9 @@ def test_only_a_change_of_members_runs_a_plugin_of_the_team_file(command: Comman
     assert command("team", "remove", "carol").status == 0
 
 
-def test_a_team_identity_without_its_public_key_is_explained(command: CommandLine, plugin: Path) -> None:
+def test_team_init_exits_with_2_if_a_plugin_identity_file_lacks_its_recipient_comment(
+    command: CommandLine, plugin: Path
+) -> None:
     write_key(command)
     (command.directory / "key").write_text(generate_key()[0].split()[-1])
     done = command("team", "init", "carol", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": "key"})

@@ -65,7 +65,7 @@ def _list(person: Member) -> list[Ref]:
     return [Ref(info.service, info.name) for info in blocking.run(person.store.list(None, person.terms()))]
 
 
-def test_members_read_the_profile_and_outsiders_everything_else(team) -> None:
+def test_team_member_outside_a_restricted_profile_can_read_only_unrestricted_secrets(team) -> None:
     assert team.bob.get(LIVE) == "made-up-live-1"
     assert team.carol.get(DEVELOPMENT) == "made-up-dev"
     for attempt in (lambda: team.carol.get(LIVE), lambda: team.carol.set(NEW, "made-up")):
@@ -109,7 +109,7 @@ def test_branch_from_before_a_restriction_is_read_only_for_the_profile(team) -> 
     team.bob.set(DEVELOPMENT, "made-up-dev-2")
 
 
-def test_an_outsider_does_not_deploy_a_copy_that_was_replaced(team) -> None:
+def test_member_outside_a_profile_detects_that_their_old_copy_of_its_secret_was_replaced(team) -> None:
     commit = team.carol.commit()
     team.carol.check_out(team.first)
     team.carol.get(LIVE)
@@ -121,7 +121,7 @@ def test_an_outsider_does_not_deploy_a_copy_that_was_replaced(team) -> None:
 
 
 @pytest.mark.parametrize("ref", [LIVE, NEW])
-def test_a_value_that_a_branch_wrote_to_the_main_file_conflicts(team, ref: Ref) -> None:
+def test_restricted_secret_merged_into_the_main_team_file_raises_conflict_error_until_resolved(team, ref: Ref) -> None:
     team.carol.check_out(team.first)
     team.carol.set(ref, "made-up-stray")
     team.alice.check_out(team.alice.commit(), team.carol.commit())
@@ -138,7 +138,7 @@ def test_a_value_that_a_branch_wrote_to_the_main_file_conflicts(team, ref: Ref) 
         team.carol.get(ref)
 
 
-def test_a_removal_takes_a_member_out_of_every_file(team) -> None:
+def test_team_remove_removes_the_member_from_the_main_team_file_and_the_profile_file(team) -> None:
     team.alice.set(LIVE, "made-up-live-2")
     assert team.alice.remove("bob") == (["", "production"], [])
     assert team.alice.team().exposed == [DEVELOPMENT, LIVE]
@@ -148,7 +148,7 @@ def test_a_removal_takes_a_member_out_of_every_file(team) -> None:
         team.bob.get(LIVE)
 
 
-def test_an_outsider_s_removal_blocks_the_profile_until_it_is_finished(team) -> None:
+def test_team_remove_by_a_member_outside_a_profile_blocks_its_writes_until_repeated_from_inside(team) -> None:
     team.alice.set(LIVE, "made-up-live-2")
     _share(team, team.alice)
     removal = team.carol.remove("bob")
@@ -163,7 +163,7 @@ def test_an_outsider_s_removal_blocks_the_profile_until_it_is_finished(team) -> 
     assert team.alice.team().exposed == [DEVELOPMENT]
 
 
-def test_a_removal_from_the_profile_is_seen_without_using_it(team) -> None:
+def test_reading_any_secret_records_a_profile_member_removal_and_blocks_writes_to_older_checkouts(team) -> None:
     team.alice.add("carol", None, "production")
     before = team.alice.commit()
     team.alice.remove("carol", "production")
@@ -175,7 +175,7 @@ def test_a_removal_from_the_profile_is_seen_without_using_it(team) -> None:
     assert team.carol.get(DEVELOPMENT) == "made-up-dev"
 
 
-def test_a_new_member_of_a_profile_joins_the_team_too(team, clone: Clone) -> None:
+def test_team_add_to_a_profile_also_adds_a_new_user_to_the_team(team, clone: Clone) -> None:
     deploy = clone("deploy")
     before = team.carol.commit()
     with pytest.raises(OutsiderError):
@@ -190,7 +190,7 @@ def test_a_new_member_of_a_profile_joins_the_team_too(team, clone: Clone) -> Non
     assert (deploy.get(DEVELOPMENT), deploy.get(LIVE)) == ("made-up-dev", "made-up-live-1")
 
 
-def test_restricting_checks_names_members_and_conflicts(shared) -> None:
+def test_restrict_rejects_unknown_members_merge_conflicts_and_an_already_restricted_profile(shared) -> None:
     with pytest.raises(NotFoundError, match="dave is not a member"):
         shared.alice.restrict("production", "dave")
     shared.alice.set(LIVE, "made-up-live-2")
@@ -243,7 +243,7 @@ def test_set_rejects_a_profile_file_created_by_a_non_member(shared, clone: Clone
         shared.bob.set(LIVE, "made-up-live-2")
 
 
-def test_an_outsider_cannot_replace_the_profile_s_file(team) -> None:
+def test_set_rejects_a_profile_file_recreated_by_a_member_outside_the_profile(team) -> None:
     team.bob.get(DEVELOPMENT)
     team.carol.check_out(team.first)
     team.carol.restrict("production", "bob")
@@ -252,7 +252,7 @@ def test_an_outsider_cannot_replace_the_profile_s_file(team) -> None:
         team.bob.set(LIVE, "made-up-live-2")
 
 
-def test_restriction_merged_with_a_removal_must_be_confirmed_by_its_author(shared) -> None:
+def test_profile_restriction_merged_with_a_member_removal_is_unreadable_until_restricted_again(shared) -> None:
     shared.alice.restrict("production", "bob")
     shared.bob.remove("carol")
     merge = (shared.alice.commit(), shared.bob.commit())
@@ -276,13 +276,13 @@ def test_other_teams_file_named_like_a_profile_file_is_not_used(shared) -> None:
         shared.alice.restrict("production")
 
 
-def test_a_profile_s_file_is_not_opened_as_a_team(team) -> None:
+def test_team_store_rejects_a_profile_file_given_as_the_main_team_file(team) -> None:
     direct = TeamStore(str(team.alice.place / PROFILE_FILE), key_store=lambda: FixedChoice(team.alice.own))
     with pytest.raises(ArgumentValueError, match="not the team's main file"):
         Secrets(direct).set(*LIVE, "made-up")
 
 
-def test_a_write_copies_no_line_from_the_main_file(team) -> None:
+def test_set_in_a_restricted_profile_does_not_copy_stray_entries_from_the_main_team_file(team) -> None:
     team.carol.check_out(team.first)
     team.carol.set(LIVE, "made-up-stray")
     team.alice.check_out(team.alice.commit(), team.carol.commit())
@@ -290,7 +290,7 @@ def test_a_write_copies_no_line_from_the_main_file(team) -> None:
     assert b'"by":"carol"' not in team.alice.commit()[PROFILE_FILE]
 
 
-def test_set_fails_on_a_branch_from_before_a_removal_by_an_outsider(team) -> None:
+def test_set_in_a_profile_fails_on_a_branch_from_before_a_member_was_removed_from_the_team(team) -> None:
     before = team.alice.commit()
     team.carol.remove("bob")
     team.alice.check_out(team.carol.commit())
@@ -301,7 +301,7 @@ def test_set_fails_on_a_branch_from_before_a_removal_by_an_outsider(team) -> Non
     assert team.alice.commit() == before
 
 
-def test_reading_a_removed_member_s_restriction_does_not_trust_it(shared) -> None:
+def test_set_rejects_a_profile_file_created_by_a_removed_member_even_after_reading_it(shared) -> None:
     shared.alice.remove("carol")
     current = shared.alice.commit()
     shared.carol.restrict("production", "alice")
@@ -313,14 +313,16 @@ def test_reading_a_removed_member_s_restriction_does_not_trust_it(shared) -> Non
 
 
 @pytest.mark.parametrize(("staging", "exposed"), [(["bob"], []), (["carol"], [LIVE])])
-def test_a_value_that_another_profile_s_members_read_is_exposed(team, staging: list[str], exposed: list[Ref]) -> None:
+def test_value_shared_by_two_profiles_is_listed_as_exposed_if_the_second_has_extra_members(
+    team, staging: list[str], exposed: list[Ref]
+) -> None:
     team.alice.restrict("staging", *staging)
     team.alice.set(Ref("com.example.shop/staging", "token"), "made-up-both")
     team.alice.set(LIVE, "made-up-both")
     assert [ref for ref in team.alice.team().exposed if ref == LIVE] == exposed
 
 
-def test_the_main_file_gets_no_fingerprint_of_a_restricted_value(team) -> None:
+def test_main_team_file_gets_no_fingerprint_of_an_exposed_value_of_a_restricted_profile(team) -> None:
     team.alice.set(LIVE, "made-up-live-2")
     team.alice.remove("bob", "production")
     before = team.alice.commit()[MAIN_FILE].count(b"exposed/")
@@ -342,7 +344,7 @@ def test_a_write_that_waited_during_a_restriction_is_rejected(shared, monkeypatc
         shared.bob.set(LIVE, "made-up-live-2")
 
 
-def test_a_profile_without_members_starts_again_as_the_reference_says(shared) -> None:
+def test_documented_steps_recreate_a_restricted_profile_whose_last_member_was_removed(shared) -> None:
     shared.alice.restrict("production")
     _share(shared, shared.alice)
     shared.carol.get(DEVELOPMENT)

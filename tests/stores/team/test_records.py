@@ -42,7 +42,7 @@ def _rotations(member: Member) -> Rotations:
     return Rotations(Operations(member.store), drivers.make, os.environ, 1_800_000_000)
 
 
-def test_the_key_of_the_records_is_never_created_in_the_file(teams: list[Member]) -> None:
+def test_creating_the_encryption_key_for_local_records_leaves_the_team_file_unchanged(teams: list[Member]) -> None:
     store, ref, terms = teams[0].store, Ref(VAULT_KEYS_SERVICE, "records"), Terms(Deadline(60), False)
     before = (teams[0].place / TEAM_FILE_NAME).read_bytes()
     assert not run(store.exists(ref, terms))
@@ -52,7 +52,7 @@ def test_the_key_of_the_records_is_never_created_in_the_file(teams: list[Member]
     assert (teams[0].place / TEAM_FILE_NAME).read_bytes() == before
 
 
-def test_each_team_has_rotations_of_its_own(teams: list[Member]) -> None:
+def test_each_team_has_a_separate_rotation_journal(teams: list[Member]) -> None:
     for each in teams:
         mine = _rotations(each)
         run(mine.rotate(RotationTask(REF, "generated", {})))

@@ -62,7 +62,7 @@ def test_repair_restores_a_committed_line_and_keeps_later_changes(alice, committ
 @pytest.mark.parametrize(
     ("change", "lost"), [(cut, "com.example.shop/new"), (forge, "com.example.shop/new"), (erase, "line 6")]
 )
-def test_a_secret_that_was_never_committed_is_reported_as_lost(alice, committed, change, lost) -> None:
+def test_repair_reports_a_damaged_uncommitted_secret_as_lost(alice, committed, change, lost) -> None:
     raw = damage(alice.commit()[MAIN_FILE], "new", change)
     raw = damage(raw, "old", cut)  # that this one is restored must not hide the loss
     raw = damage(raw, "keys", cut)
@@ -73,14 +73,16 @@ def test_a_secret_that_was_never_committed_is_reported_as_lost(alice, committed,
 
 
 @pytest.mark.parametrize("has_commit", [False, True])
-def test_a_line_without_an_intact_version_is_dropped(alice, committed, has_commit: bool) -> None:
+def test_repair_drops_and_reports_a_damaged_entry_that_has_no_intact_version_in_git(
+    alice, committed, has_commit: bool
+) -> None:
     alice.check_out({MAIN_FILE: damage(alice.commit()[MAIN_FILE], "old", forge)})
     assert repair(alice, damage(committed, "old", forge) if has_commit else None) == ["com.example.shop/old"]
     assert (alice.get(OLD), alice.team().damaged) == (None, [])
 
 
 @pytest.mark.parametrize("left", [{}, {MAIN_FILE: b""}], ids=["deleted", "empty"])
-def test_a_whole_file_is_restored(alice, left: dict[str, bytes]) -> None:
+def test_repair_restores_a_deleted_or_emptied_team_file_from_the_last_commit(alice, left: dict[str, bytes]) -> None:
     intact = alice.commit()
     alice.check_out(left)
     assert bool(repair(alice, intact[MAIN_FILE], dry_run=True)) == bool(left)
@@ -89,7 +91,7 @@ def test_a_whole_file_is_restored(alice, left: dict[str, bytes]) -> None:
     assert alice.commit() == intact
 
 
-def test_a_dry_run_lists_the_damage_and_leaves_it(alice, committed) -> None:
+def test_repair_dry_run_lists_damaged_lines_and_leaves_the_team_file_unchanged(alice, committed) -> None:
     damaged = {MAIN_FILE: damage(damage(alice.commit()[MAIN_FILE], "old", forge), "new", cut)}
     alice.check_out(damaged)
     expected = ["com.example.shop/old is damaged", f"line 6 of {MAIN_FILE} is damaged"]
@@ -97,7 +99,7 @@ def test_a_dry_run_lists_the_damage_and_leaves_it(alice, committed) -> None:
     assert alice.commit() == damaged
 
 
-def test_damage_is_not_mistaken_for_a_removal(alice) -> None:
+def test_damaged_entry_raises_corrupt_error_instead_of_looking_like_a_member_removal(alice) -> None:
     alice.set(OLD, VALUES[OLD])
     base = alice.commit()[MAIN_FILE]
     alice.add("bob", SOMEBODY)
@@ -108,7 +110,7 @@ def test_damage_is_not_mistaken_for_a_removal(alice) -> None:
             alice.get(OLD)
 
 
-def test_a_damaged_value_in_the_main_file_does_not_block_a_profile(alice) -> None:
+def test_damaged_entry_in_the_main_team_file_does_not_block_reading_a_restricted_profile(alice) -> None:
     alice.set(LIVE, "made-up-live")
     branch = {MAIN_FILE: damage(alice.commit()[MAIN_FILE], "token", forge)}
     alice.restrict("production")
@@ -117,7 +119,7 @@ def test_a_damaged_value_in_the_main_file_does_not_block_a_profile(alice) -> Non
     assert alice.team().damaged == ["com.example.shop/production/token is damaged"]
 
 
-def test_a_file_whose_keys_are_lost_is_left_as_it_is(alice) -> None:
+def test_repair_fails_and_changes_nothing_if_the_team_keys_are_also_damaged_in_git(alice) -> None:
     intact = alice.commit()
     damaged = {MAIN_FILE: damage(intact[MAIN_FILE], "keys", cut)}
     alice.check_out(damaged)
@@ -139,7 +141,7 @@ def test_a_file_that_was_never_committed_cannot_be_restored(alice, dry_run: bool
         repair(alice, None, dry_run=dry_run)
 
 
-def test_only_a_member_of_a_profile_repairs_its_file(alice, clone) -> None:
+def test_repair_of_a_restricted_profiles_file_is_allowed_only_for_its_members(alice, clone) -> None:
     carol = clone("carol")
     alice.add("carol", carol.key)
     alice.set(LIVE, "made-up-live")
@@ -169,7 +171,7 @@ def test_symlinked_profile_file_is_reported_as_a_link_error(alice) -> None:
             attempt()
 
 
-def test_of_two_merged_teams_the_first_is_kept(alice, clone) -> None:
+def test_repair_keeps_the_first_team_if_two_unrelated_team_files_were_merged(alice, clone) -> None:
     alice.set(OLD, VALUES[OLD])
     first = alice.commit()
     bob = clone("bob")
@@ -182,7 +184,7 @@ def test_of_two_merged_teams_the_first_is_kept(alice, clone) -> None:
     assert alice.commit() == first
 
 
-def test_a_member_of_only_the_second_team_cannot_repair(alice, clone) -> None:
+def test_repair_of_two_merged_team_files_is_denied_to_a_member_of_only_the_second_team(alice, clone) -> None:
     bob = clone("bob")
     bob.init("bob")
     bob.check_out(alice.commit(), bob.commit())

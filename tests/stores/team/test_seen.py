@@ -111,7 +111,7 @@ def test_member_removed_from_a_profile_cannot_write_with_its_old_key(team, is_ba
     team.carol.set(LIVE, "made-up-2")
 
 
-def test_a_running_process_learns_of_a_removal_from_another(team, tmp_path: Path) -> None:
+def test_open_store_rejects_writes_once_another_process_has_seen_a_member_removal(team, tmp_path: Path) -> None:
     running = TeamStore(str(team.bob.place), key_store=lambda: FixedChoice(team.bob.own))
     Secrets(running).set(*OTHER, "made-up-2")
     team.alice.remove("carol")
@@ -133,7 +133,7 @@ def test_replaced_team_file_is_rejected_by_a_member_who_has_only_read_it(team, c
             attempt()
 
 
-def test_a_key_that_a_removed_member_derived_is_rejected(team) -> None:
+def test_get_rejects_a_team_file_rekeyed_by_a_removed_member(team) -> None:
     team.alice.remove("carol")
     team.carol.remove("bob")
     team.alice.check_out(team.carol.commit())
@@ -141,7 +141,7 @@ def test_a_key_that_a_removed_member_derived_is_rejected(team) -> None:
         team.alice.get(TOKEN)
 
 
-def test_an_older_line_is_found_and_its_value_is_not_deployed(team) -> None:
+def test_entries_of_an_older_checkout_are_reported_as_outdated_after_seeing_newer_ones(team) -> None:
     team.alice.set(TOKEN, "made-up-2")
     team.alice.set(OTHER, "made-up-3")
     team.bob.check_out(team.alice.commit())
@@ -155,7 +155,7 @@ def test_an_older_line_is_found_and_its_value_is_not_deployed(team) -> None:
     assert team.bob.find_replaced(TOKEN, "made-up-personal") is None
 
 
-def test_a_copy_of_a_replaced_value_is_deployed_only_after_an_undo(team) -> None:
+def test_old_value_is_reported_as_replaced_until_it_is_set_again(team) -> None:
     team.alice.set(TOKEN, "made-up-2")
     assert team.alice.find_replaced(TOKEN, "made-up-1") == REPLACED_VALUE
     team.alice.set(TOKEN, "made-up-1")
@@ -163,14 +163,14 @@ def test_a_copy_of_a_replaced_value_is_deployed_only_after_an_undo(team) -> None
     assert team.alice.find_replaced(TOKEN, "made-up-2") == REPLACED_VALUE
 
 
-def test_a_secret_that_is_no_longer_shared_is_still_deployed(team) -> None:
+def test_last_value_of_a_secret_deleted_from_the_team_file_is_not_reported_as_replaced(team) -> None:
     team.alice.set(TOKEN, "made-up-2")
     Secrets(team.alice.store).delete(*TOKEN)
     assert team.alice.find_replaced(TOKEN, "made-up-2") is None
     assert team.alice.find_replaced(TOKEN, "made-up-1") == REPLACED_VALUE
 
 
-def test_outdated_entry_is_detected_after_more_changes_than_the_file_lists(team) -> None:
+def test_older_checkout_is_detected_after_more_changes_than_the_team_file_keeps_history_for(team) -> None:
     team.bob.get(TOKEN)
     for number in range(15):
         team.alice.set(TOKEN, f"made-up-later-{number}")
@@ -180,7 +180,7 @@ def test_outdated_entry_is_detected_after_more_changes_than_the_file_lists(team)
     assert TOKEN in team.bob.find_older(TOKEN)
 
 
-def test_restored_or_copied_exposed_value_is_listed_for_all_members(team, clone: Clone) -> None:
+def test_value_known_to_a_removed_member_is_listed_as_exposed_if_restored_or_copied(team, clone: Clone) -> None:
     team.alice.remove("carol")
     team.alice.set(TOKEN, "made-up-2")
     assert team.alice.team().exposed == []
@@ -193,7 +193,7 @@ def test_restored_or_copied_exposed_value_is_listed_for_all_members(team, clone:
     assert team.bob.team().exposed == newcomer.team().exposed == [OTHER, TOKEN]
 
 
-def test_the_removal_itself_tells_teammates_what_is_exposed(team) -> None:
+def test_teammate_sees_a_restored_value_as_exposed_without_having_read_it_before_the_removal(team) -> None:
     team.alice.remove("carol")
     team.bob.check_out(team.alice.commit())
     team.bob.set(TOKEN, "made-up-2")
@@ -201,7 +201,9 @@ def test_the_removal_itself_tells_teammates_what_is_exposed(team) -> None:
     assert team.bob.team().exposed == [TOKEN]
 
 
-def test_an_undo_stays_listed_after_a_removal_without_notes(team, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_restored_value_is_listed_as_exposed_if_the_member_was_removed_by_release_1_5(
+    team, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """1.5.0 writes none, and Bob has never seen the value under the old key."""
     monkeypatch.setattr("factorywager.stores.team.membership.note_exposed_values", lambda opened, _: opened.contents)
     team.alice.remove("carol")
@@ -214,7 +216,7 @@ def test_an_undo_stays_listed_after_a_removal_without_notes(team, monkeypatch: p
     assert b'"exposed/' in team.bob.commit()["factorywager.team"]
 
 
-def test_a_write_leaves_no_note_under_an_earlier_key(team, clone: Clone) -> None:
+def test_set_rewrites_merged_exposed_value_markers_under_the_current_team_key(team, clone: Clone) -> None:
     """1.5.0 cannot list a file that has one."""
     team.bob.set(OTHER, "made-up-2")
     team.alice.remove("carol")
@@ -229,7 +231,9 @@ def test_a_write_leaves_no_note_under_an_earlier_key(team, clone: Clone) -> None
     assert team.alice.team().exposed == [TOKEN]
 
 
-def test_a_value_from_a_branch_with_the_old_key_stays_listed(team, clone: Clone) -> None:
+def test_value_from_a_branch_predating_a_member_removal_is_listed_as_exposed_for_new_members(
+    team, clone: Clone
+) -> None:
     team.bob.set(OTHER, "made-up-2")
     team.alice.remove("carol")
     team.alice.set(TOKEN, "made-up-3")
@@ -241,7 +245,7 @@ def test_a_value_from_a_branch_with_the_old_key_stays_listed(team, clone: Clone)
     assert newcomer.team().exposed == [OTHER]
 
 
-def test_an_exposed_value_on_an_unmerged_branch_is_reported(team) -> None:
+def test_team_status_reports_a_value_on_an_unmerged_branch_as_exposed_after_a_member_removal(team) -> None:
     team.alice.set(OTHER, "made-up-2")
     branch = team.alice.commit()
     team.alice.check_out(team.first)
@@ -252,7 +256,7 @@ def test_an_exposed_value_on_an_unmerged_branch_is_reported(team) -> None:
     assert (team.alice.team().exposed, team.alice.team().exposed_elsewhere) == ([OTHER, TOKEN], {})
 
 
-def test_a_deletion_under_the_old_key_does_not_break_the_list(team) -> None:
+def test_list_works_after_merging_a_deletion_from_a_branch_that_predates_a_member_removal(team) -> None:
     team.bob.set(OTHER, "made-up-2")
     Secrets(team.bob.store).delete(*OTHER)
     team.alice.remove("carol")
@@ -260,7 +264,7 @@ def test_a_deletion_under_the_old_key_does_not_break_the_list(team) -> None:
     assert [info.name for info in blocking.run(team.alice.store.list(None, team.alice.terms()))] == ["token"]
 
 
-def test_trust_shows_who_would_read_again_and_allows_writing(team) -> None:
+def test_team_trust_on_an_older_checkout_lists_members_regaining_access_and_allows_writes(team) -> None:
     team.alice.set(TOKEN, "made-up-2")
     team.alice.remove("carol")
     assert blocking.run(team.alice.store.admin.compare_with_record(team.alice.terms())).is_empty
@@ -273,7 +277,7 @@ def test_trust_shows_who_would_read_again_and_allows_writing(team) -> None:
     team.alice.set(OTHER, "made-up-3")
 
 
-def test_the_record_holds_no_value(team) -> None:
+def test_local_record_of_seen_team_files_is_private_and_contains_no_secret_value(team) -> None:
     (record,) = _list_records()
     assert json.loads(record.read_bytes())["format"] == 1
     assert b"made-up" not in record.read_bytes()
@@ -284,7 +288,9 @@ def test_the_record_holds_no_value(team) -> None:
 @pytest.mark.parametrize(
     ("text", "error"), [("", CorruptError), ("[]", CorruptError), ('{"format": 2}', UnavailableError)]
 )
-def test_an_unreadable_record_stops_writes_and_not_reads(team, name: str, text: str, error: type[Exception]) -> None:
+def test_unreadable_record_of_seen_team_files_blocks_writes_but_only_warns_on_reads(
+    team, name: str, text: str, error: type[Exception]
+) -> None:
     (record,) = _list_records()
     file = record if name == "record" else record.with_name("paths")
     file.write_text(text)
@@ -300,7 +306,9 @@ def test_an_unreadable_record_stops_writes_and_not_reads(team, name: str, text: 
         team.alice.set(TOKEN, "made-up-2")
 
 
-def test_an_oversized_record_is_damaged_and_is_not_read(team, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_oversized_record_of_seen_team_files_is_reported_as_damaged_without_being_read(
+    team, monkeypatch: pytest.MonkeyPatch
+) -> None:
     (record,) = _list_records()
     os.truncate(record, 3 << 30)
     team.alice.store.close()
@@ -312,7 +320,9 @@ def test_an_oversized_record_is_damaged_and_is_not_read(team, monkeypatch: pytes
     assert str(record) not in opened
 
 
-def test_a_removal_with_a_clock_that_is_ahead_exposes_no_later_value(team, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_value_set_after_a_member_removal_is_not_exposed_if_the_removers_clock_was_ahead(
+    team, monkeypatch: pytest.MonkeyPatch
+) -> None:
     class NextYear(datetime):
         @classmethod
         def now(cls, zone):
@@ -330,7 +340,9 @@ def test_a_removal_with_a_clock_that_is_ahead_exposes_no_later_value(team, monke
     assert list(team.alice.team().exposed) == [OTHER, TOKEN]
 
 
-def test_reading_needs_no_writable_home(team, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_team_file_is_readable_if_the_factorywager_home_is_not_writable(
+    team, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
     (tmp_path / "file").touch()
     monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path / "file" / "home"))
     assert team.bob.get(TOKEN) == "made-up-1"
@@ -338,7 +350,7 @@ def test_reading_needs_no_writable_home(team, monkeypatch: pytest.MonkeyPatch, t
 
 
 @pytest.mark.external
-def test_fetched_but_unmerged_removal_blocks_writes(team, tmp_path: Path) -> None:
+def test_set_fails_until_a_fetched_member_removal_is_merged(team, tmp_path: Path) -> None:
     _git(team.alice, "init", "-qb", "main")
     _commit_all(team.alice)
     _enter(team.bob, tmp_path / "clone")
@@ -355,7 +367,7 @@ def test_fetched_but_unmerged_removal_blocks_writes(team, tmp_path: Path) -> Non
 
 @pytest.mark.external
 @pytest.mark.parametrize("profile", [None, "production"])
-def test_members_own_fetched_removal_blocks_their_writes(team, tmp_path: Path, profile: str | None) -> None:
+def test_set_fails_for_a_member_who_has_fetched_their_own_removal(team, tmp_path: Path, profile: str | None) -> None:
     team.alice.restrict("production", "bob")
     _git(team.alice, "init", "-qb", "main")
     _commit_all(team.alice)
@@ -374,7 +386,7 @@ def test_members_own_fetched_removal_blocks_their_writes(team, tmp_path: Path, p
 
 
 @pytest.mark.external
-def test_the_advice_names_the_branch_that_has_the_newer_line(team) -> None:
+def test_outdated_entry_hint_names_the_branch_with_the_newer_value_and_suggests_team_trust(team) -> None:
     _git(team.alice, "init", "-qb", "main")
     _commit_all(team.alice)
     _git(team.alice, "switch", "-qc", "new-key")
@@ -390,7 +402,7 @@ def test_the_advice_names_the_branch_that_has_the_newer_line(team) -> None:
 
 
 @pytest.mark.external
-def test_the_advice_names_a_branch_from_before_the_restriction(team) -> None:
+def test_outdated_profile_entry_hint_suggests_merging_a_branch_from_before_the_restriction(team) -> None:
     team.alice.set(LIVE, "made-up-2")
     team.bob.check_out(team.alice.commit())
     team.bob.set(LIVE, "made-up-3")
@@ -408,7 +420,7 @@ def test_the_advice_names_a_branch_from_before_the_restriction(team) -> None:
 
 
 @pytest.mark.external
-def test_a_new_worktree_does_not_bring_in_another_team(team, clone: Clone, tmp_path: Path) -> None:
+def test_set_rejects_an_unrelated_teams_file_in_a_new_git_worktree(team, clone: Clone, tmp_path: Path) -> None:
     stranger = clone("stranger")
     stranger.init("stranger")
     stranger.add("bob", team.bob.key)
@@ -422,7 +434,7 @@ def test_a_new_worktree_does_not_bring_in_another_team(team, clone: Clone, tmp_p
         team.bob.set(TOKEN, "made-up-2")
 
 
-def test_trust_names_a_member_whose_removed_key_would_read_again(team, clone: Clone) -> None:
+def test_team_trust_preview_lists_a_current_member_whose_revoked_key_would_regain_access(team, clone: Clone) -> None:
     kept, lost = clone("laptop").key, clone("desktop").key
     team.alice.add("dave", f"{kept}\n{lost}")
     before = team.alice.commit()

@@ -72,14 +72,16 @@ def _require_rejection(person: Member, place: Path) -> AuthenticationError:
     return caught.value
 
 
-def test_a_key_seen_at_the_real_path_holds_through_a_link(member: Make, real: Path, link: Path) -> None:
+def test_replaced_team_file_is_rejected_when_opened_through_a_symlink(member: Make, real: Path, link: Path) -> None:
     alice = member(real)
     alice.init("alice")
     _replace_team(real, alice, member)
     _require_rejection(alice, link)
 
 
-def test_a_record_that_1_5_named_after_a_link_is_found(member: Make, real: Path, link: Path) -> None:
+def test_replaced_team_file_is_rejected_if_release_1_5_recorded_the_original_via_a_symlink(
+    member: Make, real: Path, link: Path
+) -> None:
     alice = member(link)
     alice.init("alice")
     _use_1_5(alice, link)
@@ -88,7 +90,7 @@ def test_a_record_that_1_5_named_after_a_link_is_found(member: Make, real: Path,
     _require_rejection(alice, real)
 
 
-def test_a_record_follows_a_checkout_that_left_a_link(member: Make, real: Path) -> None:
+def test_replaced_team_file_is_rejected_after_the_checkout_moved_and_left_a_symlink(member: Make, real: Path) -> None:
     alice = member(real)
     alice.init("alice")
     moved = real.rename(real.with_name("moved"))
@@ -97,7 +99,9 @@ def test_a_record_follows_a_checkout_that_left_a_link(member: Make, real: Path) 
     _require_rejection(alice, moved)
 
 
-def test_a_redirected_link_brings_no_new_key(member: Make, real: Path, link: Path) -> None:
+def test_unrelated_team_file_is_rejected_after_the_checkouts_symlink_is_retargeted_to_it(
+    member: Make, real: Path, link: Path
+) -> None:
     alice = member(real)
     alice.init("alice")
     _enter(alice, link)
@@ -122,7 +126,9 @@ def test_team_recorded_for_one_checkout_does_not_block_another_checkout(member: 
 
 @pytest.mark.parametrize("release", ["this", "1.5.0"])
 @pytest.mark.parametrize("used", ["real", "link"])
-def test_trust_holds_for_every_spelling(member: Make, real: Path, link: Path, used: str, release: str) -> None:
+def test_team_trust_applies_to_both_the_real_path_and_a_symlink_to_the_checkout(
+    member: Make, real: Path, link: Path, used: str, release: str
+) -> None:
     alice = member(link)
     alice.init("alice")
     if release == "1.5.0":
@@ -137,7 +143,7 @@ def test_trust_holds_for_every_spelling(member: Make, real: Path, link: Path, us
         _store_token(alice)
 
 
-def test_a_removal_that_1_5_recorded_holds_in_other_checkouts(member: Make, real: Path) -> None:
+def test_member_removal_recorded_by_release_1_5_blocks_writes_in_an_older_checkout(member: Make, real: Path) -> None:
     alice = member(real)
     alice.init("alice")
     alice.add("bob", member(real).key)
@@ -150,7 +156,9 @@ def test_a_removal_that_1_5_recorded_holds_in_other_checkouts(member: Make, real
         _store_token(alice)
 
 
-def test_a_removal_through_a_link_outdates_the_old_file(member: Make, real: Path, link: Path) -> None:
+def test_member_removal_via_a_symlink_blocks_writes_to_the_old_team_file_at_the_real_path(
+    member: Make, real: Path, link: Path
+) -> None:
     alice = member(real)
     alice.init("alice")
     alice.add("bob", member(real).key)

@@ -82,7 +82,7 @@ def bob(key_file: Path, tmp_path: Path) -> Iterator[Member]:
     bob.store.close()
 
 
-def test_a_key_file_that_gives_no_public_key_starts_no_team(bob, key_file, device) -> None:
+def test_team_init_fails_if_the_identity_file_is_missing_or_lacks_its_public_key(bob, key_file, device) -> None:
     key_file.write_text(device.identity.split()[-1])
     with pytest.raises(ArgumentValueError, match="does not contain its public key"):
         bob.init("bob")
@@ -92,14 +92,14 @@ def test_a_key_file_that_gives_no_public_key_starts_no_team(bob, key_file, devic
     assert bob.commit() == {}
 
 
-def test_a_running_program_picks_up_a_new_key(alice, bob, key_file) -> None:
+def test_open_store_uses_the_new_key_after_the_identity_file_is_replaced(alice, bob, key_file) -> None:
     for name in ("old", "new"):
         key_file.write_text(str(pyrage.x25519.Identity.generate()))
         alice.add(name, bob.key)
         assert bob.team().me == name
 
 
-def test_the_key_is_read_once_for_all_files(alice, bob, key_file) -> None:
+def test_identity_file_is_read_once_for_the_main_team_file_and_profile_files(alice, bob, key_file) -> None:
     """It may come from a pipe."""
     key_file.write_text(str(pyrage.x25519.Identity.generate()))
     alice.add("bob", bob.key)
@@ -122,7 +122,7 @@ def test_a_forked_child_does_not_keep_its_parent_s_keys(alice, bob, key_file) ->
     assert status_of(fork(read_without_key)) == 0
 
 
-def test_a_device_is_used_once_for_each_file(alice, bob, key_file, device) -> None:
+def test_hardware_key_is_used_once_per_team_file_until_the_store_is_closed(alice, bob, key_file, device) -> None:
     key_file.write_text(device.identity)
     alice.add("bob", device.public)
     alice.restrict("production", "bob")
@@ -137,7 +137,9 @@ def test_a_device_is_used_once_for_each_file(alice, bob, key_file, device) -> No
     assert (bob.get(LIVE), device.runs) == ("made-up-live-2", 4)
 
 
-def test_changes_to_an_unlocked_profile_are_recorded_on_other_reads(alice, bob, key_file, device) -> None:
+def test_reading_the_main_team_file_also_records_changes_to_an_already_unlocked_profile(
+    alice, bob, key_file, device
+) -> None:
     key_file.write_text(device.identity)
     alice.add("bob", device.public)
     alice.restrict("production", "bob")
@@ -150,7 +152,7 @@ def test_changes_to_an_unlocked_profile_are_recorded_on_other_reads(alice, bob, 
     assert LIVE in bob.find_older(LIVE)
 
 
-def test_a_key_without_a_device_is_tried_first(alice, bob, key_file, device) -> None:
+def test_software_key_is_tried_before_a_hardware_key(alice, bob, key_file, device) -> None:
     private = pyrage.x25519.Identity.generate()
     key_file.write_text(f"{device.identity}{private}\n")
     alice.add("bob", f"{device.public}\n{private.to_public()}")
@@ -177,7 +179,9 @@ def test_hardware_key_error_is_raised_only_if_no_other_key_works(
     assert bob.get(TOKEN) == "made-up"
 
 
-def test_only_the_owner_of_a_device_is_told_to_connect_it(alice, bob, key_file, device) -> None:
+def test_not_a_member_error_mentions_a_disconnected_device_only_for_a_hardware_key(
+    alice, bob, key_file, device
+) -> None:
     for identity, has_device in ((device.identity, True), (str(pyrage.x25519.Identity.generate()), False)):
         key_file.write_text(identity)
         with pytest.raises(AccessDeniedError, match="not a member of this team") as caught:
@@ -185,7 +189,7 @@ def test_only_the_owner_of_a_device_is_told_to_connect_it(alice, bob, key_file, 
         assert ("not connected" in caught.value.message) == has_device
 
 
-def test_storing_a_value_after_a_merge_runs_no_plugin(alice, device) -> None:
+def test_set_after_merging_two_member_additions_runs_no_age_plugin(alice, device) -> None:
     base = alice.commit()
     alice.add("bob", device.public)
     branch = alice.commit()
@@ -197,7 +201,7 @@ def test_storing_a_value_after_a_merge_runs_no_plugin(alice, device) -> None:
     assert (alice.get(TOKEN), device.runs) == ("made-up-2", 0)
 
 
-def test_damaged_keys_are_not_mistaken_for_a_removal(alice) -> None:
+def test_damaged_team_keys_raise_corrupt_error_instead_of_a_not_a_member_error(alice) -> None:
     contents = decode_team_file(alice.commit()[MAIN_FILE])
     damaged = contents.envelopes[0][:-1]
     for envelopes, message in (((), "contains no keys"), ((damaged,), "keys in factorywager.team are damaged")):

@@ -31,7 +31,7 @@ KEYS = {
 
 
 @pytest.mark.parametrize("kind", KEYS)
-def test_a_key_opens_only_its_own_intact_envelope(kind, monkeypatch):
+def test_identity_decrypts_only_intact_age_messages_encrypted_to_it(kind, monkeypatch):
     key = KEYS[kind]()
     public = read_identity(key).public
     own = encrypt_envelope(b"example", {SOMEBODY: "bob", public: "ada"})
@@ -45,7 +45,7 @@ def test_a_key_opens_only_its_own_intact_envelope(kind, monkeypatch):
         identity.open(own[:-1])
 
 
-def test_a_wrong_passphrase_is_not_taken_for_another_members_key(monkeypatch):
+def test_wrong_ssh_key_passphrase_raises_an_incorrect_passphrase_error(monkeypatch):
     key = export_key(ed25519.Ed25519PrivateKey.generate(), OPENSSH.encryption_builder().kdf_rounds(1).build(b"right"))
     envelope = encrypt_envelope(b"example", {read_identity(key).public: "ada"})
     monkeypatch.setitem(sys.modules, "pyrage", None)

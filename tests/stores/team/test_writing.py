@@ -43,7 +43,7 @@ def test_an_entry_keeps_its_creation_date_until_it_is_deleted(alice) -> None:
     assert store() > created
 
 
-def test_only_the_file_that_changes_is_written(alice) -> None:
+def test_set_in_a_restricted_profile_does_not_rewrite_the_main_team_file(alice) -> None:
     alice.set(LIVE, "made-up")
     alice.restrict("production")
     main = alice.place / MAIN_FILE
@@ -54,7 +54,7 @@ def test_only_the_file_that_changes_is_written(alice) -> None:
     assert main.samefile(untouched)
 
 
-def test_a_restriction_deletes_only_its_profile_from_the_main_file(alice) -> None:
+def test_restrict_removes_only_that_profiles_secrets_from_the_main_team_file(alice) -> None:
     staging = Ref("com.example.shop/staging", "token")
     for ref in (TOKEN, LIVE, staging):
         alice.set(ref, "made-up")
@@ -63,7 +63,7 @@ def test_a_restriction_deletes_only_its_profile_from_the_main_file(alice) -> Non
     assert {names for names, each in lines.items() if not each[0].gone} == {("alice",), TOKEN, staging}
 
 
-def test_a_running_program_sees_a_merge_into_the_main_file(alice, clone) -> None:
+def test_open_store_detects_a_conflicting_profile_value_merged_into_the_main_team_file(alice, clone) -> None:
     bob = clone("bob")
     alice.add("bob", bob.key)
     bob.check_out(alice.commit())
@@ -78,7 +78,7 @@ def test_a_running_program_sees_a_merge_into_the_main_file(alice, clone) -> None
     assert alice.team().conflicts == [(LIVE, ["alice", "bob"])]
 
 
-def test_a_running_program_notices_a_removal_from_a_profile(alice, clone) -> None:
+def test_open_store_records_a_profile_member_removal_and_rejects_writes_to_older_checkouts(alice, clone) -> None:
     bob = clone("bob")
     alice.add("bob", bob.key)
     alice.add("carol", SOMEBODY)
@@ -96,7 +96,7 @@ def test_a_running_program_notices_a_removal_from_a_profile(alice, clone) -> Non
         bob.set(LIVE, "made-up")
 
 
-def test_the_values_of_a_replaced_profile_file_are_not_recorded(alice, clone) -> None:
+def test_values_of_an_untrusted_profile_file_do_not_mark_the_real_one_as_outdated(alice, clone) -> None:
     bob = clone("bob")
     alice.add("bob", bob.key)
     bob.check_out(alice.commit())
@@ -110,7 +110,7 @@ def test_the_values_of_a_replaced_profile_file_are_not_recorded(alice, clone) ->
     assert alice.find_older(LIVE) == {}
 
 
-def test_an_old_key_is_reported_once_and_the_current_one_never(alice) -> None:
+def test_get_warns_only_once_about_team_files_from_before_a_member_removal(alice) -> None:
     alice.add("bob", SOMEBODY)
     versions = [alice.commit()]
     alice.set(TOKEN, "made-up")
@@ -124,7 +124,9 @@ def test_an_old_key_is_reported_once_and_the_current_one_never(alice) -> None:
 
 
 @pytest.mark.parametrize("ref", [TOKEN, LIVE])
-def test_a_write_fails_until_what_was_read_can_be_recorded(alice, clone, monkeypatch, ref: Ref) -> None:
+def test_set_fails_but_get_works_if_the_record_of_seen_team_files_cannot_be_written(
+    alice, clone, monkeypatch, ref: Ref
+) -> None:
     def fail(*arguments: object) -> None:
         raise StorageFullError("the disk is full")
 
@@ -153,7 +155,7 @@ def test_a_lock_that_could_not_be_taken_blocks_no_later_write(alice, monkeypatch
     Secrets(alice.store, timeout=60).set(*TOKEN, "made-up")
 
 
-def test_a_new_clone_accepts_a_profile_after_the_main_key_changed(alice) -> None:
+def test_new_clone_can_read_a_restricted_profile_after_a_member_removal_changed_the_team_key(alice) -> None:
     alice.add("bob", SOMEBODY)
     alice.restrict("production")
     alice.set(LIVE, "made-up")
@@ -164,7 +166,7 @@ def test_a_new_clone_accepts_a_profile_after_the_main_key_changed(alice) -> None
     assert alice.get(LIVE) == "made-up"
 
 
-def test_an_interrupted_restriction_is_remembered(alice, clone) -> None:
+def test_set_fails_on_an_older_checkout_after_seeing_a_half_finished_profile_restriction(alice, clone) -> None:
     bob = clone("bob")
     alice.add("bob", bob.key)
     before = alice.commit()

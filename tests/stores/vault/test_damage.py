@@ -126,7 +126,9 @@ _EDGES = [0, 15, 16, 17, 18, 20, 23, 24, 99, 100, 4063, 4064, 4079, 4080, 4095, 
 
 
 @pytest.mark.parametrize("find", [header, key_file, copy, database])
-def test_a_corrupted_byte_is_repaired(pristine: Path, home: Path, find: Callable[[Path], Path]) -> None:
+def test_vault_stays_readable_and_repairable_after_a_bit_flip_in_one_of_its_files(
+    pristine: Path, home: Path, find: Callable[[Path], Path]
+) -> None:
     mend_each(
         pristine,
         home,
@@ -136,11 +138,13 @@ def test_a_corrupted_byte_is_repaired(pristine: Path, home: Path, find: Callable
 
 
 @pytest.mark.parametrize("find", [header, key_file, copy])
-def test_a_truncated_header_or_key_is_repaired(pristine: Path, home: Path, find: Callable[[Path], Path]) -> None:
+def test_vault_stays_readable_and_repairable_if_its_header_key_file_or_spare_copy_is_truncated(
+    pristine: Path, home: Path, find: Callable[[Path], Path]
+) -> None:
     mend_each(pristine, home, find, cuts(lambda size: [0, 1, 15, 16, size // 2, size - 1]))
 
 
-def test_a_truncated_database_is_noticed(pristine: Path, home: Path) -> None:
+def test_truncated_database_is_reported_and_never_yields_a_wrong_value(pristine: Path, home: Path) -> None:
     edges = [0, 1, 15, 16, 100, 511, 512, 4095, 4096, 8192]
     each_change(
         pristine,
@@ -152,12 +156,16 @@ def test_a_truncated_database_is_noticed(pristine: Path, home: Path) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("find", [header, key_file, copy, database])
-def test_any_corrupted_byte_is_repaired(pristine: Path, home: Path, find: Callable[[Path], Path]) -> None:
+def test_vault_stays_readable_and_repairable_after_random_bit_flips_in_a_long_run(
+    pristine: Path, home: Path, find: Callable[[Path], Path]
+) -> None:
     mend_each(pristine, home, find, flips(lambda size: random.sample(range(size), min(size, often(1000)))))
 
 
 @pytest.mark.long
-def test_any_truncation_is_noticed(pristine: Path, home: Path) -> None:
+def test_database_truncated_at_random_offsets_never_yields_a_wrong_value_in_a_long_run(
+    pristine: Path, home: Path
+) -> None:
     each_change(
         pristine,
         home,
@@ -166,7 +174,7 @@ def test_any_truncation_is_noticed(pristine: Path, home: Path) -> None:
     )
 
 
-def test_an_entry_moved_onto_anothers_place_is_not_read(pristine: Path) -> None:
+def test_get_raises_corrupt_error_for_ciphertext_copied_from_a_different_entry(pristine: Path) -> None:
     store = VaultStore(pristine)
     assert read(store, "entry-1") == VALUES["entry-1"]
     with store.access.writing(terms().deadline) as opened:
@@ -187,7 +195,7 @@ def test_an_entry_moved_onto_anothers_place_is_not_read(pristine: Path) -> None:
     store.close()
 
 
-def test_an_earlier_version_does_not_pass_for_the_current_one(pristine: Path) -> None:
+def test_get_raises_corrupt_error_if_an_older_versions_ciphertext_replaces_the_current_one(pristine: Path) -> None:
     store = VaultStore(pristine)
     put(store, "entry-1", "made-up-newer")
     with store.access.writing(terms().deadline) as opened:
@@ -198,7 +206,7 @@ def test_an_earlier_version_does_not_pass_for_the_current_one(pristine: Path) ->
     store.close()
 
 
-def test_an_entry_without_a_value_is_damage_and_not_missing(pristine: Path) -> None:
+def test_get_raises_corrupt_error_for_an_entry_whose_version_rows_are_missing(pristine: Path) -> None:
     store = VaultStore(pristine)
     assert read(store, "entry-3") == VALUES["entry-3"]
     with store.access.writing(terms().deadline) as opened:
@@ -221,7 +229,7 @@ def test_another_vaults_database_is_refused(pristine: Path, home: Path, tmp_path
     check(home, "another vault's database")
 
 
-def test_a_read_guesses_the_nonces_of_few_pages_of_a_ruined_file(
+def test_get_tries_nonce_recovery_on_only_three_pages_of_a_fully_corrupted_database(
     pristine: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Each takes a tenth of a second or more: minutes for a file of some megabytes."""
@@ -235,7 +243,7 @@ def test_a_read_guesses_the_nonces_of_few_pages_of_a_ruined_file(
     assert guessed == [1, 2, 3]
 
 
-def test_repair_ends_at_the_deadline(pristine: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_repair_pages_stops_when_the_deadline_passes(pristine: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     tried = []
     monkeypatch.setattr(salvage, "repair_page", lambda raw, number, key, guess_nonce: tried.append(number))
     monkeypatch.setattr(Deadline, "passed", property(lambda self: len(tried) >= 2))
@@ -243,7 +251,7 @@ def test_repair_ends_at_the_deadline(pristine: Path, monkeypatch: pytest.MonkeyP
     assert tried == [1, 2]
 
 
-def test_a_missing_database_is_damage(pristine: Path) -> None:
+def test_get_and_set_raise_corrupt_error_if_the_database_file_is_missing(pristine: Path) -> None:
     database(pristine).unlink()
     store = VaultStore(pristine)
     with pytest.raises(CorruptError, match="missing"):
@@ -266,7 +274,7 @@ def test_missing_header_or_key_file_is_restored_with_a_warning(pristine: Path, f
     store.close()
 
 
-def test_a_header_that_is_missing_with_its_copy_is_damage_and_no_new_vault(pristine: Path) -> None:
+def test_missing_header_and_spare_copy_raise_corrupt_error_instead_of_creating_a_new_vault(pristine: Path) -> None:
     header(pristine).unlink()
     copy(pristine).unlink()
     store = VaultStore(pristine)
@@ -279,7 +287,7 @@ def test_a_header_that_is_missing_with_its_copy_is_damage_and_no_new_vault(prist
     assert not header(pristine).exists()
 
 
-def test_a_missing_key_file_is_its_own_error_and_no_new_vault(pristine: Path) -> None:
+def test_set_raises_not_found_instead_of_creating_a_new_key_if_the_key_file_is_lost(pristine: Path) -> None:
     key_file(pristine).unlink()
     copy(pristine).unlink()
     store = VaultStore(pristine)
@@ -336,7 +344,9 @@ def _damage(name: str) -> Callable[[VaultEntries], None]:
 
 
 @pytest.mark.parametrize("microseconds", [253402300800000000, 253402340400000000, -62135636400000000])
-def test_a_date_that_an_earlier_version_accepted_is_readable(tmp_path: Path, microseconds: int) -> None:
+def test_entry_with_an_out_of_range_expiry_date_from_an_older_release_is_readable(
+    tmp_path: Path, microseconds: int
+) -> None:
     store = VaultStore(tmp_path / "vault")
     put(store, "dated", "made-up")
     put(store, "other", "made-up-too")

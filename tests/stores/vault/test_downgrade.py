@@ -81,7 +81,7 @@ def swap(home: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callabl
         (Mode.SEALED, MODE, Mode.PASSPHRASE),
     ],
 )
-def test_a_vault_of_another_mode_or_key_is_refused(
+def test_vault_swapped_for_one_with_a_different_key_mode_or_key_raises_authentication_error(
     open_vault: Callable[..., VaultStore],
     home: Path,
     tmp_path: Path,
@@ -120,7 +120,7 @@ def test_first_write_creates_the_vault_in_the_configured_mode(
     assert _header(home).mode is Mode.PASSPHRASE
 
 
-def test_a_vault_that_would_be_refused_is_not_made(
+def test_vault_is_not_created_if_the_mode_variable_is_invalid_or_contradicts_the_requested_mode(
     vault: VaultStore, home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(MODE, "passphrase")
@@ -133,7 +133,7 @@ def test_a_vault_that_would_be_refused_is_not_made(
 
 
 @pytest.mark.parametrize("variable", [PASSPHRASE_FILE, KEY_FILE])
-def test_a_vault_that_never_matched_the_settings_still_opens(
+def test_vault_opens_with_a_warning_if_the_configured_key_or_passphrase_file_never_applied_to_it(
     open_vault: Callable[..., VaultStore],
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -162,7 +162,7 @@ def test_vault_still_opens_after_the_user_rekeys_to_another_mode(
 
 
 @pytest.mark.long
-def test_a_rekey_may_go_to_the_mode_that_the_settings_say(
+def test_rekey_can_switch_a_rejected_vault_to_the_key_mode_required_by_the_environment(
     vault: VaultStore, home: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     put(vault, "entry", "mine")
@@ -181,7 +181,7 @@ def test_a_rekey_may_go_to_the_mode_that_the_settings_say(
 
 @pytest.mark.long
 @pytest.mark.parametrize("mode", list(Mode))
-def test_no_line_of_the_header_can_be_changed(
+def test_get_fails_if_any_field_of_the_vault_header_is_tampered_with(
     open_vault: Callable[..., VaultStore], home: Path, tmp_path: Path, mode: Mode
 ) -> None:
     keeper = MemoryStore()
@@ -238,7 +238,7 @@ def test_tampered_header_is_rejected_even_if_the_kernel_caches_the_key(
 
 
 @pytest.mark.parametrize("cost", [(4 << 20, 1), (1 << 20, 100), (64 << 10, 100), (8, 1 << 30), (1 << 30, 1), (8, -1)])
-def test_a_header_that_asks_for_too_much_work_is_refused_at_once(
+def test_header_with_an_excessive_argon2_cost_is_rejected_before_key_derivation(
     open_vault: Callable[..., VaultStore], home: Path, monkeypatch: pytest.MonkeyPatch, cost: tuple[int, int]
 ) -> None:
     vault = open_vault(passphrase=ask(PHRASE))
@@ -279,7 +279,7 @@ def test_set_reports_that_the_vault_may_have_been_replaced(command: CommandLine,
     "what", ["vault.header", "*.key", "*.db", "*.db-journal", "*.db-wal", KEY_FILE, PASSPHRASE_FILE]
 )
 @pytest.mark.parametrize("verb", ["get", *(pytest.param(verb, marks=pytest.mark.long) for verb in ("set", "rekey"))])
-def test_a_pipe_in_the_place_of_a_file_is_refused_at_once(
+def test_commands_fail_without_hanging_if_a_vault_file_is_a_named_pipe(
     command: CommandLine, tmp_path: Path, home: Path, verb: str, what: str, written_to: bool
 ) -> None:
     command.env["FACTORYWAGER_HOME"] = str(home)
@@ -321,7 +321,7 @@ def test_device_as_key_file_fails_without_a_chmod_hint(command: CommandLine) -> 
 @pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize("calls", range(8))
-def test_a_kill_leaves_no_kernel_key_without_a_timeout(
+def test_process_killed_while_caching_the_vault_key_leaves_no_non_expiring_kernel_key(
     open_vault: Callable[..., VaultStore], home: Path, calls: int
 ) -> None:
     """/proc/keys has ``perm`` where a key has no timeout (proc(5))."""
@@ -357,7 +357,7 @@ kernel.cache_key(decode_header(open({str(home / "vault.header")!r}, "rb").read()
         kernel_keyring.revoke_key(header)
 
 
-def test_a_kernel_key_also_expires_by_its_timestamp(
+def test_key_cached_in_the_kernel_keyring_is_revoked_once_its_stored_expiry_time_passes(
     open_vault: Callable[..., VaultStore], home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     vault = open_vault()

@@ -53,7 +53,7 @@ def damage_version(opened: OpenVault, ref: Ref, number: int) -> None:
     )
 
 
-def test_inherited_versions_come_before_the_current_one(entries: VaultEntries) -> None:
+def test_insert_previous_versions_numbers_them_before_the_current_version(entries: VaultEntries) -> None:
     others = entries.versions(TWO), entries.versions(ELSEWHERE)
     entries.insert_previous_versions(ONE, [Former(Secret("first"), JANUARY), Former(Secret("second"), None)], MARCH)
     assert read_history(entries, ONE) == {1: "first", 2: "second", 3: "current"}
@@ -63,27 +63,29 @@ def test_inherited_versions_come_before_the_current_one(entries: VaultEntries) -
     assert (entries.versions(TWO), entries.versions(ELSEWHERE)) == others
 
 
-def test_only_the_newest_of_many_inherited_versions_are_kept(entries: VaultEntries) -> None:
+def test_insert_previous_versions_keeps_only_the_newest_ten_versions(entries: VaultEntries) -> None:
     written = entries.versions(ONE)[0].written
     entries.insert_previous_versions(ONE, [Former(Secret(str(number)), JANUARY) for number in range(1, 12)], None)
     assert read_history(entries, ONE) == {number: str(number) for number in range(3, 12)} | {12: "current"}
     assert entries.versions(ONE)[-1].written == written
 
 
-def test_a_deleted_entry_inherits_nothing(entries: VaultEntries) -> None:
+def test_insert_previous_versions_does_nothing_for_a_deleted_entry(entries: VaultEntries) -> None:
     entries.delete(ONE)
     entries.insert_previous_versions(ONE, [Former(Secret("first"), JANUARY)], MARCH)
     assert (entries.get(ONE), entries.get_version(ONE, 1)) == (None, None)
 
 
-def test_a_write_can_be_dated_and_keep_fewer_versions(entries: VaultEntries) -> None:
+def test_set_honors_the_written_and_max_versions_arguments(entries: VaultEntries) -> None:
     entries.set(TWO, Secret("newest"), None, written=to_microseconds(FEBRUARY), max_versions=2)
     assert read_history(entries, TWO) == {2: "new", 3: "newest"}
     assert entries.versions(TWO)[-1].written == FEBRUARY
     assert len(entries.versions(ELSEWHERE)) == 2
 
 
-def test_previous_versions_are_those_of_the_named_entries(opened: OpenVault, entries: VaultEntries) -> None:
+def test_previous_versions_returns_versions_of_only_the_requested_names(
+    opened: OpenVault, entries: VaultEntries
+) -> None:
     def list_versions(*names: str, **options: bool) -> list[tuple[str, int, bool, str | None]]:
         rows = entries.previous_versions(SERVICE, names, **options)
         return [(name, version.number, version.current, value and value.reveal()) for name, version, value in rows]
@@ -106,19 +108,21 @@ def test_damaged_value_leaves_the_other_entries_readable(opened: OpenVault, meth
     assert read(SERVICE, []) == {}
 
 
-def test_a_read_may_list_more_names_than_a_statement_takes(entries: VaultEntries) -> None:
+def test_get_many_accepts_more_names_than_sqlites_variable_limit(entries: VaultEntries) -> None:
     names = [*map(str, range(32_765)), "two"]  # with the service, one more than SQLITE_MAX_VARIABLE_NUMBER
     assert reveal_all(entries.get_many(SERVICE, names)) == {"two": "new"}
 
 
-def test_a_lost_value_is_neither_absent_nor_an_older_one(opened: OpenVault, entries: VaultEntries) -> None:
+def test_get_raises_corrupt_error_if_the_row_of_the_current_version_is_missing(
+    opened: OpenVault, entries: VaultEntries
+) -> None:
     opened.engine.execute("delete from versions where name = 'two' and number = 2")
     with pytest.raises(CorruptError):
         entries.get(TWO)
     assert entries.list_lost() == [(TWO, [1])]
 
 
-def test_a_check_reports_every_damaged_version(vault: VaultStore, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_list_damage_reports_every_damaged_version(vault: VaultStore, monkeypatch: pytest.MonkeyPatch) -> None:
     def list_damage() -> list[str]:
         with vault.access.borrow(terms().deadline) as opened:
             return list(opened.entries.list_damage())
@@ -140,14 +144,14 @@ def test_a_check_reports_every_damaged_version(vault: VaultStore, monkeypatch: p
     assert list_damage() == ["page 3 is damaged", "the file is cut"]
 
 
-def test_names_are_listed_by_their_prefix(entries: VaultEntries) -> None:
+def test_list_names_returns_only_the_services_names_with_the_given_prefix(entries: VaultEntries) -> None:
     for name in ("a", "ab.", "ab/", "ab/1", "ab/é", "ab0", "ab1", "b/"):
         entries.set(Ref(SERVICE, name), Secret("made-up"), None)
     entries.set(Ref(ELSEWHERE.service, "ab/2"), Secret("made-up"), None)
     assert sorted(entries.list_names(SERVICE, "ab/")) == ["ab/", "ab/1", "ab/é"]
 
 
-def test_every_change_gives_a_new_revision(entries: VaultEntries) -> None:
+def test_set_and_delete_increase_the_revision_number(entries: VaultEntries) -> None:
     start, tags = entries.revision(), entries.revision_tags(SERVICE)
     entries.set(ONE, Secret("current"), None)
     assert entries.revisions(SERVICE)[ONE] == entries.revision() > start
@@ -161,13 +165,13 @@ def test_every_change_gives_a_new_revision(entries: VaultEntries) -> None:
     assert (set(entries.revisions(None)), entries.count()) == ({TWO, ELSEWHERE}, 2)
 
 
-def test_an_entrys_dates_are_read_without_its_value(entries: VaultEntries) -> None:
+def test_modified_and_expiry_return_the_dates_of_an_entry(entries: VaultEntries) -> None:
     assert from_microseconds(entries.modified(TWO)) == entries.versions(TWO)[-1].written
     assert entries.modified(Ref(SERVICE, "absent")) == 0
     assert (entries.expiry(TWO), entries.expiry(ONE)) == (MARCH, None)
 
 
-def test_only_the_keys_of_records_exist_without_being_stored(entries: VaultEntries) -> None:
+def test_get_derives_a_key_only_for_the_reserved_names_of_record_encryption_keys(entries: VaultEntries) -> None:
     refs = [Ref(VAULT_KEYS_SERVICE, "records"), Ref(TEAM_KEYS_SERVICE, "records"), Ref(TEAM_KEYS_SERVICE, "a/records")]
     assert len({bytes.fromhex(entries.get(ref).reveal()) for ref in refs * 2}) == 3
     for ref in (Ref(SERVICE, "records"), Ref(VAULT_KEYS_SERVICE, "records/a"), Ref(VAULT_KEYS_SERVICE, "my-records")):
@@ -176,7 +180,7 @@ def test_only_the_keys_of_records_exist_without_being_stored(entries: VaultEntri
     assert entries.get(refs[0]).reveal() == "stored"
 
 
-def test_a_copy_has_every_version_date_and_revision(entries: VaultEntries, tmp_path: Path) -> None:
+def test_copy_to_preserves_every_version_date_and_revision(entries: VaultEntries, tmp_path: Path) -> None:
     other, reports = VaultStore(tmp_path / "other"), []
     run(admin(other).init(Mode.KEY_FILE, terms()))
     with other.access.writing(terms().deadline) as opened:
@@ -206,7 +210,7 @@ def test_a_value_that_is_wiped_during_its_write_is_not_stored(
     assert read_history(entries, ONE) == {1: "current"}
 
 
-def test_a_value_may_have_64_mib() -> None:
+def test_check_length_accepts_64_mib_and_rejects_one_byte_more() -> None:
     view = memoryview(bytes(64 * 1024 * 1024 + 1))
     check_length(ONE, view[1:])
     with pytest.raises(TooLongError, match="64 MiB"):
@@ -214,13 +218,13 @@ def test_a_value_may_have_64_mib() -> None:
 
 
 @pytest.mark.parametrize("microseconds", [-1, 0, 1_577_836_800_000_001])
-def test_times_are_microseconds_since_1970(microseconds: int) -> None:
+def test_datetimes_convert_to_and_from_microseconds_since_1970(microseconds: int) -> None:
     if microseconds < 0 and os.name == "nt":
         pytest.skip("Windows has no timestamps before 1970")
     moment = datetime.fromtimestamp(microseconds / 1e6, UTC)
     assert (to_microseconds(moment), from_microseconds(microseconds)) == (microseconds, moment)
 
 
-def test_a_time_beyond_the_calendar_does_not_hide_its_entry() -> None:
+def test_from_microseconds_clamps_out_of_range_times_to_datetime_min_and_max() -> None:
     assert from_microseconds(2**62) == datetime.max.replace(tzinfo=UTC)
     assert from_microseconds(-(2**62)) == datetime.min.replace(tzinfo=UTC)

@@ -41,12 +41,12 @@ def key(byte: int) -> LockedBuffer:
 
 
 @given(headers)
-def test_a_header_is_read_as_it_was_written(header: VaultHeader) -> None:
+def test_header_round_trips_through_encode_and_decode(header: VaultHeader) -> None:
     assert formats.decode_header(formats.encode_header(header)) == header
 
 
 @given(headers, st.data())
-def test_a_changed_header_is_never_read(header: VaultHeader, data: st.DataObject) -> None:
+def test_decode_header_raises_corrupt_error_for_any_flipped_bit(header: VaultHeader, data: st.DataObject) -> None:
     encoded = bytearray(formats.encode_header(header))
     encoded[data.draw(st.integers(0, len(encoded) - 1))] ^= 1 << data.draw(st.integers(0, 7))
     with pytest.raises(CorruptError):
@@ -55,7 +55,7 @@ def test_a_changed_header_is_never_read(header: VaultHeader, data: st.DataObject
 
 @pytest.mark.long
 @given(headers, st.data())
-def test_a_cut_header_is_never_read(header: VaultHeader, data: st.DataObject) -> None:
+def test_decode_header_raises_corrupt_error_for_a_truncated_header(header: VaultHeader, data: st.DataObject) -> None:
     encoded = formats.encode_header(header)
     with pytest.raises(CorruptError):
         formats.decode_header(encoded[: data.draw(st.integers(0, len(encoded) - 1))])
@@ -67,7 +67,7 @@ def test_decode_header_rejects_arbitrary_bytes(data: bytes) -> None:
         formats.decode_header(data)
 
 
-def test_a_later_format_is_told_from_damage() -> None:
+def test_decode_header_raises_unavailable_for_a_newer_format_version() -> None:
     text = b"factorywager-vault 2\nnews of the future\n"
     with pytest.raises(UnavailableError, match="format 2"):
         formats.decode_header(text + b"check " + formats._sha256(text).hex().encode() + b"\n")
@@ -100,14 +100,16 @@ def test_header_accepts_the_minimum_and_maximum_argon2_cost(cost: tuple[int, int
         (8, 0),
     ],
 )
-def test_a_header_cannot_ask_for_all_memory_or_for_minutes(cost: tuple[int, int]) -> None:
+def test_decode_header_rejects_an_argon2_cost_outside_the_allowed_range(cost: tuple[int, int]) -> None:
     with pytest.raises(CorruptError):
         formats.decode_header(formats.encode_header(_asking(Argon2Cost(*cost))))
 
 
 @pytest.mark.long
 @given(headers, headers)
-def test_a_wrapped_key_opens_under_its_own_header_only(header: VaultHeader, other: VaultHeader) -> None:
+def test_master_key_unwraps_only_with_the_original_header_and_wrapping_key(
+    header: VaultHeader, other: VaultHeader
+) -> None:
     sealed = formats.wrap(header, key(1), key(2))
     opened = formats.unwrap(sealed, key(1))
     assert opened is not None
@@ -154,6 +156,6 @@ def test_ciphertext_is_bound_to_the_split_between_service_and_name() -> None:
 
 
 @pytest.mark.parametrize("size", [0, 1, 11, 12, 27])
-def test_a_value_shorter_than_its_own_tag_is_damage(size: int) -> None:
+def test_decrypt_raises_corrupt_error_for_ciphertext_shorter_than_nonce_and_tag(size: int) -> None:
     with pytest.raises(CorruptError):
         ValueCipher("a" * 32, key(1)).decrypt(Ref("a", "b"), 1, b"x" * size)

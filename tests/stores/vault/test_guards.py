@@ -53,7 +53,7 @@ def assert_one_generation(vault):
 
 @pytest.mark.parametrize("error", [KeyboardInterrupt(), FAILURE])
 @pytest.mark.parametrize("verb", ["init", "rekey", "repair"])
-def test_an_interruption_after_the_commit_keeps_the_new_key(open_vault, verb, error):
+def test_vault_still_opens_if_init_rekey_or_repair_is_interrupted_after_the_commit(open_vault, verb, error):
     vault = open_vault(os_store=MemoryStore())
     if verb != "init":
         run(vault.admin.init(Mode.SEALED, terms()))
@@ -63,7 +63,7 @@ def test_an_interruption_after_the_commit_keeps_the_new_key(open_vault, verb, er
     assert (read(vault, "entry"), problems(vault)) == (None, [])
 
 
-def test_no_generation_is_discarded_while_the_header_is_unreadable(sealed):
+def test_cleanup_keeps_the_vaults_database_and_key_if_the_header_cannot_be_read(sealed):
     header = get_header(sealed)
     with patch.object(sealed.access.home, "read_header", side_effect=FAILURE):
         assert not generations._discard_generation(sealed.access.home, header)
@@ -71,14 +71,14 @@ def test_no_generation_is_discarded_while_the_header_is_unreadable(sealed):
 
 
 @pytest.mark.parametrize("verb", ["rekey", "repair"])
-def test_a_directory_that_cannot_be_flushed_gets_no_new_generation(sealed, home, verb):
+def test_rekey_and_repair_fail_and_leave_no_new_files_if_the_directory_fsync_fails(sealed, home, verb):
     with patch.object(exchange, "sync_directory", side_effect=OSError(5, "")), pytest.raises(errors.StoreError):
         replace_generation(sealed, verb)
     assert not list(home.glob("vault-*.header"))
     assert_one_generation(sealed)
 
 
-def test_a_vault_that_is_not_created_leaves_no_key(open_vault):
+def test_failed_vault_init_leaves_no_orphaned_key_in_the_os_store(open_vault):
     vault = open_vault(os_store=MemoryStore())
     with patch.object(exchange, "sync_directory", side_effect=OSError(5, "")), pytest.raises(errors.StoreError):
         run(vault.admin.init(Mode.SEALED, terms()))
@@ -87,7 +87,7 @@ def test_a_vault_that_is_not_created_leaves_no_key(open_vault):
     assert_one_generation(vault)
 
 
-def test_the_next_rekey_removes_the_key_that_an_interrupted_one_left(sealed):
+def test_rekey_removes_the_orphaned_key_of_an_earlier_interrupted_rekey(sealed):
     with patch.object(sealed.access.home, "_sync", side_effect=FAILURE), pytest.raises(errors.PlatformError):
         replace_generation(sealed, "rekey")
     replace_generation(sealed, "rekey")
@@ -95,7 +95,7 @@ def test_the_next_rekey_removes_the_key_that_an_interrupted_one_left(sealed):
 
 
 @pytest.mark.parametrize(("verb", "key_count"), [("rekey", 1), ("repair", 2)])  # the damaged files keep theirs
-def test_a_change_starts_again_if_a_rekey_overtakes_it(sealed, monkeypatch, verb, key_count):
+def test_rekey_and_repair_retry_if_a_concurrent_rekey_commits_first(sealed, monkeypatch, verb, key_count):
     prepare = generations._prepare_generation
 
     def prepare_late(*arguments, **options):
@@ -150,7 +150,7 @@ def test_keys_and_values_are_wiped_without_the_garbage_collector(open_vault, mon
     assert (spare.view == key.view) == (mode is Mode.KEY_FILE)
 
 
-def test_the_spare_header_is_added_and_checked(sealed, home):
+def test_missing_spare_header_is_recreated_by_set_and_an_outdated_one_by_repair(sealed, home):
     (copy,) = home.glob("*.copy")
     outdated = copy.read_bytes()
     replace_generation(sealed, "rekey")
@@ -164,7 +164,7 @@ def test_the_spare_header_is_added_and_checked(sealed, home):
     assert problems(sealed) == []
 
 
-def test_an_uncommitted_generation_does_not_replace_a_lost_header(sealed, home):
+def test_lost_header_is_not_restored_from_a_spare_copy_while_an_uncommitted_header_exists(sealed, home):
     header = get_header(sealed)
     sealed.access.home.propose_header(header)
     assert header_copies.find_header_copy(sealed.access.home) == header
@@ -203,7 +203,7 @@ def test_a_value_that_is_wiped_during_its_encryption_is_not_stored(sealed, monke
     assert read(sealed, "entry") == "example"
 
 
-def test_a_repair_does_not_bring_back_an_earlier_value(sealed, home):
+def test_repair_reports_an_entry_as_lost_if_only_its_previous_version_survives(sealed, home):
     replace_generation(sealed, "repair")
     put(sealed, "entry", "newer")
     assert read(sealed, "entry") == "newer"
@@ -212,7 +212,7 @@ def test_a_repair_does_not_bring_back_an_earlier_value(sealed, home):
     assert replace_generation(sealed, "repair").lost == [(REF, [1])]
 
 
-def test_a_key_that_gets_no_timeout_is_revoked(sealed, monkeypatch):
+def test_cache_key_revokes_the_kernel_key_if_setting_its_timeout_fails(sealed, monkeypatch):
     keyctl = Mock(side_effect=lambda operation, *_: -(operation == kernel_keyring._SET_TIMEOUT))
     monkeypatch.setattr(kernel_keyring, "keyctl", keyctl)
     monkeypatch.setattr(kernel_keyring, "add_key", Mock(return_value=7))
@@ -230,7 +230,9 @@ def test_a_rekey_revokes_the_key_in_the_kernel(sealed):
 
 
 @pytest.mark.parametrize(("mode", "setting"), [(Mode.KEY_FILE, "KEY_FILE"), (Mode.PASSPHRASE, "PASSPHRASE_FILE")])
-def test_a_setting_is_enforced_once_it_has_opened_the_vault(sealed, tmp_path, monkeypatch, mode, setting):
+def test_key_or_passphrase_file_variable_becomes_mandatory_once_it_has_opened_the_vault(
+    sealed, tmp_path, monkeypatch, mode, setting
+):
     monkeypatch.setattr(keys, "VaultHeader", cheap_header)
     run(sealed.admin.rekey(mode, terms(), ask("example phrase"), str(tmp_path / "KEY_FILE")))
     sealed.close()
@@ -249,7 +251,7 @@ def test_a_forked_child_cannot_finish_its_parent_s_operation(sealed):
     leak.assert_called_once()  # closing the connection would roll back the parent's transaction
 
 
-def test_a_late_recovery_brings_back_no_replaced_header_or_key(vault):
+def test_recovery_started_before_a_rekey_does_not_restore_the_old_header_or_key_file(vault):
     put(vault, "entry", "example")
     before = vault.access.home.read_header()
     with patch.object(vault.access.home, "remove_generation"):

@@ -241,19 +241,19 @@ def kill_rekey(home: Path, keeper: MemoryStore, into: Mode, stride: int) -> int:
 
 
 @pytest.mark.long
-def test_a_killed_first_write_leaves_no_vault_or_a_whole_one(home: Path) -> None:
+def test_killing_the_first_write_leaves_either_no_vault_or_a_complete_one(home: Path) -> None:
     step = stride(1)
     assert kill_init(home, step) > 200 // step
 
 
 @pytest.mark.long
-def test_a_killed_rekey_leaves_the_old_key_or_the_new_one(home: Path) -> None:
+def test_vault_opens_with_the_old_or_the_new_key_after_a_rekey_is_killed(home: Path) -> None:
     step = stride(3)
     assert kill_rekey(home, MemoryStore(), Mode.KEY_FILE, step) > 400 // step
 
 
 @pytest.mark.long
-def test_a_killed_change_to_a_passphrase_leaves_the_old_key_or_the_new_one(home: Path) -> None:
+def test_vault_opens_with_the_old_or_the_new_key_after_a_rekey_to_a_passphrase_is_killed(home: Path) -> None:
     assert kill_rekey(home, MemoryStore(), Mode.PASSPHRASE, 151) > 3
 
 

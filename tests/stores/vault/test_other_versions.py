@@ -62,7 +62,7 @@ def test_missing_header_is_restored_despite_a_sync_conflict_copy(home: Path, nam
 
 
 @pytest.mark.parametrize("is_same", [True, False], ids=["written after a rekey elsewhere", "made on another machine"])
-def test_a_rekey_keeps_the_files_of_another_vault(home: Path, *, is_same: bool) -> None:
+def test_rekey_keeps_vault_files_copied_into_the_directory_from_another_machine(home: Path, *, is_same: bool) -> None:
     put(store := VaultStore(home), "first", "made-up")
     there = home.with_name("there")
     if is_same:
@@ -87,7 +87,7 @@ def test_a_rekey_keeps_the_files_of_another_vault(home: Path, *, is_same: bool) 
 
 
 @pytest.mark.parametrize("is_open", [True, False], ids=["another header is there", "nothing opens it"])
-def test_a_rekey_removes_a_database_that_has_no_header(home: Path, *, is_open: bool) -> None:
+def test_rekey_removes_a_leftover_database_unless_a_sync_conflict_header_exists(home: Path, *, is_open: bool) -> None:
     """As a rekey leaves a database that another program has open, on Windows."""
     put(store := VaultStore(home), "entry", "made-up")
     left = home / f"vault-{'0f' * 16}.db"

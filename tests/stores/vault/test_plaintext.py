@@ -25,7 +25,7 @@ def search(home: Path, word_list: list[bytes] = WORDS) -> list[tuple[str, bytes]
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_no_file_shows_a_name_or_a_value(home: Path) -> None:
+def test_no_vault_file_contains_a_secret_name_or_value_in_plaintext(home: Path) -> None:
     vault = VaultStore(home, os_store=MemoryStore(), passphrase=ask(PHRASE))
     looked: set[str] = set()
 

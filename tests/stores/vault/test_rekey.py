@@ -146,7 +146,7 @@ def test_a_rekey_never_reuses_an_external_key_file(
     assert problems(vault) == []
 
 
-def test_a_rekey_rejects_the_key_file_of_an_earlier_mode(
+def test_rekey_from_a_passphrase_rejects_reusing_the_vaults_former_key_file(
     vault: VaultStore, home: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """From a key file to a passphrase, and back to the file that leaked."""
@@ -221,7 +221,7 @@ def test_a_rekey_that_commits_after_its_timeout_keeps_its_key(
 
 @pytest.mark.long
 @pytest.mark.parametrize("from_file", [pytest.param(True, marks=pytest.mark.smoke), False])
-def test_the_same_passphrase_again_is_refused(
+def test_rekey_rejects_a_new_passphrase_equal_to_the_current_one(
     open_vault: Callable[..., VaultStore],
     home: Path,
     tmp_path: Path,
@@ -245,7 +245,9 @@ def test_the_same_passphrase_again_is_refused(
 
 
 @pytest.mark.long
-def test_a_key_that_the_kernel_kept_opens_nothing(open_vault: Callable[..., VaultStore], home: Path) -> None:
+def test_old_key_cached_in_the_kernel_keyring_cannot_open_the_vault_after_a_rekey(
+    open_vault: Callable[..., VaultStore], home: Path
+) -> None:
     vault = open_vault(passphrase=ask(PHRASE))
     run(admin(vault).init(Mode.PASSPHRASE, terms(), ask(PHRASE)))
     put(vault, "entry", "made-up")
@@ -324,7 +326,9 @@ def test_rekey_command_requires_new_key_file_for_an_external_key(command: Comman
 
 
 @pytest.mark.long
-def test_the_command_reads_a_new_passphrase_from_a_file(command: CommandLine, tmp_path: Path) -> None:
+def test_rekey_command_reads_the_passphrase_from_the_new_passphrase_file_option(
+    command: CommandLine, tmp_path: Path
+) -> None:
     old, new = _private(tmp_path / "old", PHRASE.encode()), _private(tmp_path / "new", b"another made-up phrase\n")
     command.env[PASSPHRASE_FILE] = str(old)
     assert command("--store", "vault", "set", "token", stdin=b"made-up").status == 0
@@ -343,7 +347,7 @@ def test_the_command_reads_a_new_passphrase_from_a_file(command: CommandLine, tm
     assert not (tmp_path / "x").exists()
 
 
-def test_the_copies_for_undo_get_a_new_key_too(command: CommandLine, tmp_path: Path) -> None:
+def test_rekey_also_replaces_the_key_of_the_migration_undo_data(command: CommandLine, tmp_path: Path) -> None:
     """Their key is an entry of the vault: all who could read the vault have it."""
     project = tmp_path / "project"
     project.mkdir()
@@ -362,7 +366,7 @@ def test_the_copies_for_undo_get_a_new_key_too(command: CommandLine, tmp_path: P
     assert "sk_made_up" in (project / ".env").read_text()
 
 
-def test_offline_copies_get_a_new_key_too(own_environment: None) -> None:
+def test_rekey_also_replaces_the_key_of_offline_copies_of_remote_secrets(own_environment: None) -> None:
     operations = Operations(VaultStore())
     sealed = RecordVault(records_directory("offline", "openbao-1"), KeyStore(operations), "copies", "lost")
     run(sealed.write(lambda entries: entries.set(Ref("a", "b"), Secret("made-up"), None), terms()))
@@ -377,7 +381,9 @@ def test_offline_copies_get_a_new_key_too(own_environment: None) -> None:
 
 
 @pytest.mark.long
-def test_a_short_passphrase_is_warned_of(command: CommandLine, tmp_path: Path) -> None:
+def test_vault_init_warns_of_a_short_passphrase_and_rekey_to_a_long_one_does_not(
+    command: CommandLine, tmp_path: Path
+) -> None:
     short, long = _private(tmp_path / "short", b"x\n"), _private(tmp_path / "long", PHRASE.encode())
     made = command("vault", "init", "--mode", "passphrase", env={PASSPHRASE_FILE: str(short)})
     assert made.status == 0

@@ -153,7 +153,7 @@ def test_repair_does_not_guess_the_current_version_if_the_page_map_is_lost(broke
     store.close()
 
 
-def test_an_earlier_value_does_not_take_the_place_of_a_lost_one(broken: Home) -> None:
+def test_repair_reports_a_lost_current_value_instead_of_restoring_the_previous_version(broken: Home) -> None:
     """Unless its user says so."""
     store = broken.open()
     assert read(store, "entry-003") == VALUES["entry-003"]
@@ -182,7 +182,7 @@ def test_get_many_returns_the_entries_on_intact_pages(broken: Home) -> None:
     store.close()
 
 
-def test_a_repair_waits_for_a_writer(broken: Home) -> None:
+def test_repair_times_out_while_a_writer_holds_the_database_lock(broken: Home) -> None:
     broken.damage(broken.without(len(broken.whole) // PAGE_SIZE))
     store = broken.open()
     with lock_page_file(str(database(broken.path)), terms().deadline), pytest.raises(DeadlineError):
@@ -191,7 +191,7 @@ def test_a_repair_waits_for_a_writer(broken: Home) -> None:
     store.close()
 
 
-def test_a_writer_that_was_there_before_goes_on_in_the_repaired_vault(broken: Home) -> None:
+def test_store_opened_before_a_repair_writes_to_the_repaired_vault(broken: Home) -> None:
     writer = broken.open()
     put(writer, "entry-001", "made-up-newer")
     content = bytearray(database(broken.path).read_bytes())
@@ -265,7 +265,7 @@ def test_following_the_hints_turns_a_damaged_vault_into_a_working_one(command: C
 
 @pytest.mark.parametrize("length", [1, 32])
 @pytest.mark.parametrize("lost", [["vault.header", "vault-*.copy"], ["vault-*.key", "vault-*.copy"]])
-def test_a_vault_that_nothing_opens_is_moved_only_on_request(
+def test_repair_moves_an_unopenable_vault_aside_only_with_start_anew_flag(
     command: CommandLine, lost: list[str], length: int
 ) -> None:
     _done(command, "set one", b"made-up")
@@ -284,7 +284,7 @@ def test_a_vault_that_nothing_opens_is_moved_only_on_request(
 
 
 @pytest.mark.long
-def test_a_user_who_forgot_the_passphrase_can_start_over(command: CommandLine, tmp_path: Path) -> None:
+def test_repair_with_a_wrong_passphrase_explains_how_to_start_a_new_vault(command: CommandLine, tmp_path: Path) -> None:
     phrase = tmp_path / "phrase"
     phrase.touch(0o600)
     phrase.write_text("made up phrase")
@@ -297,7 +297,9 @@ def test_a_user_who_forgot_the_passphrase_can_start_over(command: CommandLine, t
     assert _done(command, "get one") == "again\n"
 
 
-def test_records_open_after_an_older_copy_of_the_vault_was_put_back(command: CommandLine, tmp_path: Path) -> None:
+def test_rotate_and_migrate_can_be_undone_after_restoring_older_vault_files(
+    command: CommandLine, tmp_path: Path
+) -> None:
     """The copy has no keys of records that are newer, and they have the only copy of a rotated value."""
     home = _home(command)
     _done(command, "set one", b"made-up")
@@ -318,7 +320,7 @@ def test_records_open_after_an_older_copy_of_the_vault_was_put_back(command: Com
     assert "made-up" not in rotated
 
 
-def test_records_that_are_damaged_are_repaired_too(command: CommandLine) -> None:
+def test_vault_repair_also_repairs_a_damaged_rotation_journal(command: CommandLine) -> None:
     _done(command, "set one", b"made-up")
     _done(command, "rotate one --driver generated")
     _cut(database(_home(command) / "rotations/vault"))

@@ -20,7 +20,7 @@ pytestmark = pytest.mark.external
 
 
 @pytest.mark.parametrize("leave", [0, 4096, 8192, 16384])
-def test_a_full_disk_keeps_what_was_stored(small_disk: Path, leave: int) -> None:
+def test_writes_on_a_full_disk_raise_storage_full_error_and_keep_existing_values(small_disk: Path, leave: int) -> None:
     vault = VaultStore(small_disk / "vault")
     put(vault, "entry", "made-up-old")
     filler = fill(small_disk, leave)
@@ -72,7 +72,7 @@ def test_no_vault_is_made_on_a_full_disk(small_disk: Path, leave: int) -> None:
     vault.close()
 
 
-def test_a_limit_on_file_sizes_is_a_full_disk_too(home: Path) -> None:
+def test_set_raises_storage_full_error_if_it_exceeds_the_file_size_rlimit(home: Path) -> None:
     vault = VaultStore(home)
     put(vault, "entry", "made-up-old")
     vault.close()

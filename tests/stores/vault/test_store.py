@@ -67,7 +67,7 @@ def test_the_last_ten_versions_are_kept(vault: VaultStore) -> None:
     assert all(datetime.now(UTC) - moment < timedelta(minutes=1) for moment in written)
 
 
-def test_an_earlier_value_is_restored_as_a_new_version(vault: VaultStore) -> None:
+def test_restore_adds_the_earlier_value_as_a_new_version(vault: VaultStore) -> None:
     expires = datetime(2031, 5, 6, tzinfo=UTC)
     put(vault, "entry", "made-up-old")
     run(vault.set(ENTRY, Secret("made-up-new"), terms(), Options(expires=expires)))
@@ -80,7 +80,7 @@ def test_an_earlier_value_is_restored_as_a_new_version(vault: VaultStore) -> Non
     assert numbers(vault) == [1, 2, 3]
 
 
-def test_restoring_from_no_vault_makes_none(vault: VaultStore, home: Path) -> None:
+def test_restore_and_delete_do_not_create_a_vault_if_none_exists(vault: VaultStore, home: Path) -> None:
     with pytest.raises(NotFoundError):
         run(vault.restore(ENTRY, 1, terms()))
     assert run(vault.delete(ENTRY, terms())) is False
@@ -154,7 +154,9 @@ def test_created_modified_and_expiry_times_are_stored(vault: VaultStore) -> None
 
 @pytest.mark.long
 @given(texts, texts, texts)
-def test_any_text_is_kept_exactly(tmp_path_factory: pytest.TempPathFactory, service: str, name: str, text: str) -> None:
+def test_arbitrary_text_round_trips_through_set_and_get(
+    tmp_path_factory: pytest.TempPathFactory, service: str, name: str, text: str
+) -> None:
     vault = VaultStore(tmp_path_factory.getbasetemp() / "any-text")
     run(vault.set(Ref(service, name), Secret(text), terms(), Options()))
     assert reveal(run(vault.get(Ref(service, name), terms()))) == text
@@ -162,13 +164,15 @@ def test_any_text_is_kept_exactly(tmp_path_factory: pytest.TempPathFactory, serv
 
 
 @pytest.mark.parametrize("size", [0, 1, 4095, 4096, 100_000, 5_000_000])
-def test_any_size_is_kept(vault: VaultStore, size: int) -> None:
+def test_values_from_0_bytes_to_5_mb_round_trip(vault: VaultStore, size: int) -> None:
     put(vault, "entry", "x" * size)
     vault.close()
     assert read(vault, "entry") == "x" * size
 
 
-def test_changes_by_others_are_reported(open_vault: Callable[..., VaultStore]) -> None:
+def test_watch_reports_entries_created_changed_and_deleted_by_another_client(
+    open_vault: Callable[..., VaultStore],
+) -> None:
     watching, other = open_vault(), open_vault()
     watch = run(watching.watch(SERVICE, terms()))
 
@@ -187,7 +191,7 @@ def test_changes_by_others_are_reported(open_vault: Callable[..., VaultStore]) -
     watch.close()
 
 
-def test_a_closed_store_opens_again(vault: VaultStore) -> None:
+def test_closed_vault_store_reopens_on_the_next_call(vault: VaultStore) -> None:
     vault.close()
     put(vault, "entry", "made-up")
     vault.close()
@@ -195,7 +199,7 @@ def test_a_closed_store_opens_again(vault: VaultStore) -> None:
     assert read(vault, "entry") == "made-up"
 
 
-def test_an_examination_reports_and_changes_nothing(vault: VaultStore, home: Path) -> None:
+def test_examine_reports_key_mode_and_secret_count_and_creates_no_vault(vault: VaultStore, home: Path) -> None:
     (path, none) = run(vault.examine(terms()))
     assert (path.detail, none.state) == (str(home), "ok")
     assert not home.exists()
@@ -247,7 +251,7 @@ def test_a_transaction_that_an_interrupt_left_open_is_rolled_back(vault: VaultSt
     assert run(vault.list(SERVICE, terms()))[0].name == "one"
 
 
-def test_a_vault_that_is_made_while_another_caller_looks_has_not_vanished(
+def test_get_succeeds_if_another_caller_creates_the_vault_during_the_header_lookup(
     home: Path, open_vault: Callable[..., VaultStore], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     put(open_vault(), "entry", "made-up")

@@ -56,7 +56,7 @@ def crew(home: Path, *tasks: tuple[str, ...]) -> list[list[str]]:
 
 
 @pytest.mark.long
-def test_eight_processes_make_one_vault(home: Path) -> None:
+def test_eight_concurrent_first_writes_create_exactly_one_vault(home: Path) -> None:
     said = crew(home, *(("create", str(number)) for number in range(MANY)))
     assert sorted(said) == [["ADOPTED"]] * (MANY - 1) + [["CREATED"]]
     store = VaultStore(home)
@@ -84,7 +84,7 @@ def test_eight_processes_writing_lose_nothing(home: Path) -> None:
     store.close()
 
 
-def test_threads_share_one_store(vault: VaultStore) -> None:
+def test_concurrent_threads_read_back_their_own_writes_through_one_store(vault: VaultStore) -> None:
     failures: list[BaseException] = []
 
     def work(index: int) -> None:
@@ -103,7 +103,7 @@ def test_threads_share_one_store(vault: VaultStore) -> None:
     assert failures == []
 
 
-def test_tasks_share_one_store(vault: VaultStore) -> None:
+def test_concurrent_asyncio_tasks_read_back_their_own_writes_through_one_store(vault: VaultStore) -> None:
     async def chain(index: int) -> None:
         ref = Ref(SERVICE, f"task-{index}")
         for number in range(10):
@@ -121,7 +121,7 @@ def test_tasks_share_one_store(vault: VaultStore) -> None:
 
 
 @pytest.mark.long
-def test_a_canceled_task_stores_its_value_or_nothing(vault: VaultStore) -> None:
+def test_canceled_async_set_stores_either_the_whole_value_or_nothing(vault: VaultStore) -> None:
     """The caller wipes the value when it gives up; a worker thread may be sealing it just then."""
     put(vault, "before", "made-up")
 
@@ -156,7 +156,7 @@ def test_a_forked_child_uses_a_connection_of_its_own(vault: VaultStore) -> None:
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_a_fork_in_the_middle_of_a_transaction_undoes_nothing(vault: VaultStore) -> None:
+def test_fork_during_a_transaction_does_not_roll_back_the_parents_write(vault: VaultStore) -> None:
     put(vault, "entry", "made-up-old")
     with vault.access.writing(terms().deadline) as opened:
         secret = Secret("made-up-new")
@@ -176,7 +176,7 @@ def test_a_fork_in_the_middle_of_a_transaction_undoes_nothing(vault: VaultStore)
     assert problems(vault) == []
 
 
-def test_a_busy_vault_is_a_deadline_error_and_leaves_the_old_value(
+def test_set_times_out_and_keeps_the_old_value_while_another_writer_holds_the_vault(
     open_vault: Callable[..., VaultStore], home: Path
 ) -> None:
     one, other = open_vault(), open_vault()
@@ -196,7 +196,7 @@ def test_a_busy_vault_is_a_deadline_error_and_leaves_the_old_value(
     assert read(one, "entry") == "made-up-new"
 
 
-def test_a_store_held_by_another_thread_is_a_deadline_error(vault: VaultStore) -> None:
+def test_get_raises_deadline_error_while_another_thread_holds_the_vault_connection(vault: VaultStore) -> None:
     put(vault, "entry", "made-up")
     inside, done = threading.Event(), threading.Event()
 
@@ -219,14 +219,16 @@ def test_a_store_held_by_another_thread_is_a_deadline_error(vault: VaultStore) -
     assert read(vault, "entry") == "made-up"
 
 
-def test_a_deadline_that_has_passed_does_nothing(vault: VaultStore) -> None:
+def test_set_with_an_expired_deadline_raises_and_keeps_the_old_value(vault: VaultStore) -> None:
     put(vault, "entry", "made-up")
     with pytest.raises(DeadlineError):
         put(vault, "entry", "made-up-late", seconds=0)
     assert read(vault, "entry") == "made-up"
 
 
-def test_a_rekey_elsewhere_is_followed(open_vault: Callable[..., VaultStore], home: Path) -> None:
+def test_open_store_keeps_working_after_another_client_rekeys_the_vault(
+    open_vault: Callable[..., VaultStore], home: Path
+) -> None:
     one, other = open_vault(), open_vault()
     put(one, "entry", "made-up")
     old = database(home)
@@ -316,7 +318,9 @@ def test_a_writer_that_waited_for_a_rekey_writes_to_the_new_vault(
     assert read(rekeying, "entry") == "made-up-new"
 
 
-def test_two_rekeys_at_once_leave_one_vault(open_vault: Callable[..., VaultStore], home: Path) -> None:
+def test_concurrent_rekeys_all_succeed_and_leave_one_intact_vault(
+    open_vault: Callable[..., VaultStore], home: Path
+) -> None:
     put(open_vault(), "entry", "made-up")
     failures: list[BaseException] = []
 

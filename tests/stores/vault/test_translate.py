@@ -40,7 +40,7 @@ MEANINGS = {
 
 
 @pytest.mark.parametrize("kind", ENGINE_ERRORS)
-def test_every_engine_error_is_translated_and_none_is_quoted(kind: type[apsw.Error]) -> None:
+def test_every_sqlite_error_becomes_a_store_error_without_the_original_message(kind: type[apsw.Error]) -> None:
     error = translate(kind("near 'made-up-value'"), "/somewhere/vault.db")
     assert isinstance(error, StoreError)
     assert error.store == "vault"

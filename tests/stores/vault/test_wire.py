@@ -94,7 +94,7 @@ def test_the_master_key_is_wrapped_with_a_new_nonce_each_time() -> None:
         ("wrapped 00", "wrapped 0000"),
     ],
 )
-def test_a_malformed_header_is_damage_despite_its_checksum(old: str, new: str) -> None:
+def test_decode_header_rejects_malformed_fields_even_with_a_valid_checksum(old: str, new: str) -> None:
     assert wire.decode_header(add_check(SEALED)).mode is Mode.SEALED
     with pytest.raises(CorruptError, match="header is damaged") as raised:
         wire.decode_header(add_check(SEALED.replace(old, new)))
@@ -107,7 +107,7 @@ def test_a_damaged_version_number_is_not_taken_for_a_newer_one() -> None:
 
 
 @pytest.mark.parametrize("spare", [b"", KEY, b"\ncheck 00\n"], ids=["nothing", "a key", "like a line"])
-def test_a_copy_is_the_header_a_spare_key_and_their_checksum(spare: bytes) -> None:
+def test_encode_copy_writes_the_header_a_spare_key_and_their_checksum(spare: bytes) -> None:
     text = add_check(SEALED)
     header = wire.decode_header(text)
     copy = wire.encode_copy(header, memoryview(spare))
@@ -117,19 +117,19 @@ def test_a_copy_is_the_header_a_spare_key_and_their_checksum(spare: bytes) -> No
 
 
 @pytest.mark.parametrize("kept", [0, 1, 31, 32, 33, -33, -1])
-def test_a_cut_copy_is_damage(kept: int) -> None:
+def test_decode_copy_raises_corrupt_error_for_a_truncated_header_copy(kept: int) -> None:
     data = add_check(SEALED) + KEY
     with pytest.raises(CorruptError):
         wire.decode_copy(lock((data + sha256(data).digest())[:kept]))
 
 
-def test_a_copy_with_a_changed_spare_key_is_damage() -> None:
+def test_decode_copy_raises_corrupt_error_if_the_spare_key_was_changed() -> None:
     text = add_check(SEALED)
     with pytest.raises(CorruptError):
         wire.decode_copy(lock(text + MASTER + sha256(text + KEY).digest()))
 
 
-def test_new_keys_and_identities_are_random() -> None:
+def test_random_key_and_new_identity_return_distinct_values_of_32_and_16_bytes() -> None:
     assert len({read(wire.random_key()) for _ in range(3)}) == 3
     assert len({wire.new_identity() for _ in range(3)}) == 3
     assert (len(read(wire.random_key())), len(bytes.fromhex(wire.new_identity()))) == (32, 16)
@@ -142,17 +142,17 @@ def test_a_key_is_stored_as_64_hexadecimal_digits(key: bytes) -> None:
 
 
 @pytest.mark.parametrize("digits", ["", "a" * 63, "a" * 65, "a" * 66, "a" * 63 + "g"])
-def test_other_text_is_no_key(digits: str) -> None:
+def test_decode_hex_key_returns_none_unless_given_64_hex_digits(digits: str) -> None:
     assert wire.decode_hex_key(memoryview(digits.encode())) is None
 
 
-def test_a_passphrase_is_stretched_at_the_headers_cost() -> None:
+def test_stretch_passphrase_uses_argon2id_with_the_cost_and_salt_from_the_header() -> None:
     header = VaultHeader(VAULT, GENERATION, Mode.PASSPHRASE, cost=Argon2Cost(16, 2), salt=SALT)
     expected = Argon2id(salt=SALT, length=32, iterations=2, lanes=1, memory_cost=16).derive(b"made up")
     assert read(wire.stretch_passphrase(memoryview(b"made up"), header)) == expected
 
 
-def test_each_purpose_has_its_own_key() -> None:
+def test_database_key_and_records_key_are_derived_separately_from_the_master_key() -> None:
     ref = Ref("café", "records")
     records_key = derive(derive(MASTER, b"values"), b"key " + join_with_lengths(*ref))
     assert read(wire.derive_database_key(lock(MASTER))) == derive(MASTER, b"database")
@@ -160,7 +160,7 @@ def test_each_purpose_has_its_own_key() -> None:
 
 
 @pytest.mark.parametrize("value", [b"", b"made-up"])
-def test_a_row_is_bound_to_its_vault_name_and_revision(value: bytes) -> None:
+def test_value_encryption_authenticates_the_vault_id_entry_name_and_revision(value: bytes) -> None:
     ref, cipher = Ref("café", "token"), ValueCipher(VAULT, lock(MASTER))
     reference, binding = AESGCM(derive(MASTER, b"values")), join_with_lengths(VAULT, *ref, "17")
     row = cipher.encrypt(ref, 17, memoryview(value))
@@ -177,7 +177,7 @@ def test_values_open_if_cryptography_moves_its_private_module(monkeypatch: pytes
     assert read(ValueCipher(VAULT, lock(MASTER)).decrypt(REF, 1, row)) == b"made-up"
 
 
-def test_what_is_decoded_but_not_returned_is_wiped(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_decryption_or_decoding_wipes_its_plaintext_buffers(monkeypatch: pytest.MonkeyPatch) -> None:
     """AES-GCM writes the plaintext before it checks the tag, and a traceback keeps the buffer alive."""
     buffers: list[LockedBuffer] = []
 
@@ -200,7 +200,7 @@ def test_what_is_decoded_but_not_returned_is_wiped(monkeypatch: pytest.MonkeyPat
 
 
 @pytest.mark.parametrize("ending", ["db", "db-journal", "key", "copy", "header", f"copy.{'0' * 16}"])
-def test_the_vaults_own_files_belong_to_a_generation(ending: str) -> None:
+def test_parse_generation_returns_the_id_in_each_kind_of_vault_file_name(ending: str) -> None:
     assert wire.parse_generation(f"vault-{GENERATION}.{ending}") == GENERATION
 
 
@@ -216,5 +216,5 @@ def test_the_vaults_own_files_belong_to_a_generation(ending: str) -> None:
         *(f"vault-{GENERATION}.db.{'1' * length}" for length in (1, 15, 17)),
     ],
 )
-def test_a_file_with_a_similar_name_is_not_the_vaults(name: str) -> None:
+def test_parse_generation_returns_none_for_names_that_only_resemble_vault_files(name: str) -> None:
     assert wire.parse_generation(name) is None
