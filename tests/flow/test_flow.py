@@ -28,7 +28,7 @@ def _work(function: Callable[[], Any], seconds: float | None = 60) -> Work[Any]:
     return Work(function, Deadline(seconds))
 
 
-def test_a_flow_is_sent_results_and_returns_its_value(run) -> None:
+def test_driver_sends_each_request_result_into_the_generator_and_returns_its_value(run) -> None:
     def flow() -> Flow[int]:
         first = yield _work(lambda: 20)
         yield Pause(0)
@@ -58,7 +58,7 @@ def test_a_call_without_its_own_timeout_is_abandoned_at_the_deadline(run) -> Non
     assert ended.wait(60)
 
 
-def test_an_error_in_an_abandonable_call_reaches_the_flow(run) -> None:
+def test_exception_from_an_abandonable_request_is_raised_inside_the_flow_generator(run) -> None:
     def flow() -> Flow[str]:
         with pytest.raises(ZeroDivisionError):
             yield Abandonable(lambda: 1 / 0, Deadline(None))
@@ -67,7 +67,7 @@ def test_an_error_in_an_abandonable_call_reaches_the_flow(run) -> None:
     assert run(flow()) == "raised"
 
 
-def test_a_flow_may_catch_what_a_request_raises(run) -> None:
+def test_exception_from_a_yielded_request_can_be_caught_inside_the_flow_generator(run) -> None:
     def flow() -> Flow[str]:
         try:
             yield _work(lambda: 1 / 0)
@@ -92,7 +92,7 @@ def test_uncaught_error_closes_the_flow_and_reaches_the_caller(run) -> None:
     assert closed == [True]
 
 
-def test_the_blocking_driver_stays_on_its_thread() -> None:
+def test_blocking_driver_runs_requests_on_the_calling_thread() -> None:
     def flow() -> Flow[threading.Thread]:
         return (yield _work(threading.current_thread))
 
@@ -127,7 +127,7 @@ def test_a_stuck_call_frees_the_asyncio_caller_at_the_deadline() -> None:
     release.set()
 
 
-def test_cancelling_the_task_closes_the_flow_where_it_stands() -> None:
+def test_canceling_the_asyncio_task_raises_cancelled_error_inside_the_flow_generator() -> None:
     release = threading.Event()
     seen: list[str] = []
 
@@ -152,7 +152,7 @@ def test_cancelling_the_task_closes_the_flow_where_it_stands() -> None:
     assert seen == ["canceled", "closed"]
 
 
-def test_more_calls_than_workers_all_finish() -> None:
+def test_asyncio_driver_finishes_all_calls_if_they_outnumber_the_worker_threads() -> None:
     async def main() -> list[int]:
         def flow(number: int) -> Flow[int]:
             return (yield _work(lambda: number))
@@ -212,7 +212,7 @@ def test_a_deadline_counts_down_and_stops_at_zero(monkeypatch: pytest.MonkeyPatc
     assert deadline.remaining() == 0
 
 
-def test_no_deadline_never_passes() -> None:
+def test_deadline_without_a_timeout_never_expires() -> None:
     assert Deadline(None).remaining() is None
     assert not Deadline(None).passed
 
@@ -378,7 +378,7 @@ def test_waiting_for_a_held_lock_ends_at_the_deadline(run) -> None:
     run(_inside(gate, Deadline(60), _Room().visit))
 
 
-def test_a_thread_does_not_wait_for_itself() -> None:
+def test_acquiring_a_lock_twice_on_one_thread_raises_conflict_error_instead_of_deadlocking() -> None:
     """As the handler of a signal that comes while the thread holds the gate would."""
     gate = Lock("the room")
     blocking.run(_enter(gate))

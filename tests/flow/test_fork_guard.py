@@ -66,7 +66,7 @@ def test_a_fork_waits_for_guarded_sections_and_blocks_new_ones() -> None:
     assert refused == [False, False]
 
 
-def test_a_fork_inside_a_guarded_section_is_reported_in_the_child(tmp_path: Path) -> None:
+def test_vault_calls_raise_unavailable_in_a_child_forked_during_a_vault_write(tmp_path: Path) -> None:
     """A signal handler that forks in the middle of a call: the child must neither go on with it nor hang."""
     store = VaultStore(tmp_path)
     run(store.set(Ref("s", "n"), Secret("one"), _terms(), Options()))
@@ -168,7 +168,7 @@ def test_the_reentrancy_guard_is_reset_in_the_child() -> None:
         inside.thread_lock()
 
 
-def test_a_file_lock_ends_with_its_holder_though_a_child_lives_on(tmp_path: Path) -> None:
+def test_file_lock_closed_by_the_parent_is_free_while_a_forked_child_still_runs(tmp_path: Path) -> None:
     def acquire(seconds: float) -> lock.FileLock:
         return run(lock.acquire(str(tmp_path / "lock"), Deadline(seconds), busy_message="held", hint="wait"))
 
@@ -224,7 +224,7 @@ def test_unfinished_fork_blocks_guarded_sections_only_until_a_timeout(monkeypatc
 
 
 @pytest.mark.external
-def test_ctrl_c_during_a_fork_lets_the_threads_go_on() -> None:
+def test_ctrl_c_during_a_fork_does_not_leave_the_fork_guard_blocking_other_threads() -> None:
     """Python calls the signal handler as the first function after the fork begins, and drops that function."""
     out = run_python(
         """
@@ -245,7 +245,7 @@ def test_ctrl_c_during_a_fork_lets_the_threads_go_on() -> None:
     assert out == "KeyboardInterrupt\n0\n"
 
 
-def test_two_threads_may_fork_at_once_and_a_signal_handler_meanwhile() -> None:
+def test_before_fork_does_not_block_if_called_from_two_threads_or_reentrantly() -> None:
     own = ForkGuard()
     other = threading.Thread(target=own.before_fork)
     own.before_fork()

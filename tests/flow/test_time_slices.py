@@ -60,14 +60,14 @@ def test_callback_error_is_raised_and_closes_the_steps(run: Callable[[Flow[Any]]
     assert count.closed == 1
 
 
-def test_asyncio_runs_steps_on_another_thread_and_the_callback_on_its_own() -> None:
+def test_run_in_slices_runs_steps_on_a_worker_thread_and_the_callback_on_the_event_loop() -> None:
     count, called = _Count(100_000), []
     asyncio.run(asynchronous.run(run_in_slices(count.steps(), lambda: called.append(threading.get_ident()))))
     assert threading.get_ident() not in count.threads
     assert set(called) <= {threading.get_ident()}
 
 
-def test_a_canceled_task_ends_after_the_step_that_runs_and_before_the_next() -> None:
+def test_canceled_run_in_slices_finishes_the_current_step_and_skips_the_next() -> None:
     begun, go_on = threading.Event(), threading.Event()
     log: list[str] = []
 
@@ -96,7 +96,7 @@ def test_a_canceled_task_ends_after_the_step_that_runs_and_before_the_next() -> 
     assert log == ["step", "end of step", "closed", "canceled"]
 
 
-def test_a_task_canceled_twice_is_closed_all_the_same() -> None:
+def test_run_in_slices_closes_the_step_generator_if_the_task_is_canceled_twice() -> None:
     begun, go_on = threading.Event(), threading.Event()
     closed: list[bool] = []
 
@@ -124,7 +124,7 @@ def test_a_task_canceled_twice_is_closed_all_the_same() -> None:
     asyncio.run(main())
 
 
-def test_a_flow_that_is_dropped_closes_its_steps() -> None:
+def test_closing_run_in_slices_early_closes_the_step_generator() -> None:
     count = _Count(1_000_000_000)
     flow = run_in_slices(count.steps(), lambda: None)
     next(flow)
@@ -132,7 +132,7 @@ def test_a_flow_that_is_dropped_closes_its_steps() -> None:
     assert count.closed == 1
 
 
-def test_steps_are_started_before_the_first_slice() -> None:
+def test_run_in_slices_runs_the_generators_cleanup_if_canceled_right_after_the_start() -> None:
     count = _Count(1)
 
     async def main() -> None:

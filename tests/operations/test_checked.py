@@ -18,14 +18,14 @@ class _TruncatingStore(MemoryStore):
         super()._write(ref, Secret(value.reveal()[:4]), options)
 
 
-def test_a_truncated_value_is_not_reported_as_stored():
+def test_checked_write_fails_verification_if_the_store_truncates_the_value():
     value = Secret("made-up")
     with pytest.raises(PlatformError, match="verification failed"):
         run(checked.overwrite_many(Operations(_TruncatingStore()), REF.service, {REF.name: value}))
     assert value.reveal() == "made-up"
 
 
-def test_a_generated_value_is_not_returned_if_another_process_has_replaced_it(monkeypatch):
+def test_checked_get_or_create_fails_if_another_process_replaces_the_new_value(monkeypatch):
     operations = Operations(MemoryStore())
     get_or_create = Operations.get_or_create
 

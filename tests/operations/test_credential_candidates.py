@@ -10,7 +10,7 @@ from factorywager.stores.memory import MemoryStore
 
 
 @pytest.mark.parametrize(("is_user_secret", "users"), [(False, ["alice", ""]), (True, [])])
-def test_a_secret_user_name_is_not_looked_up(is_user_secret, users):
+def test_find_candidates_returns_no_entries_if_the_user_name_may_be_a_secret(is_user_secret, users):
     request = CredentialRequest("git", "get", ("https://example.com",), "alice", is_user_secret=is_user_secret)
     candidates = run(find_candidates(Operations(MemoryStore()), "shop", request))
     assert [entry.user for entry in candidates] == users

@@ -72,7 +72,7 @@ def _watched(secrets: kit.Caller) -> None:
     secrets.settle(begin())
 
 
-def test_the_test_cases_cover_every_public_method() -> None:
+def test_parametrized_cases_of_this_file_cover_every_public_method_of_the_secrets_class() -> None:
     verbs = {name for name, value in vars(SecretsBase).items() if isinstance(value, facade_verb)}
     assert set(CALLS) == {*verbs, "lease", "watch"}
     public = {name for name in dir(Secrets) if not name.startswith("_")}
@@ -131,7 +131,7 @@ def test_get_many_event_lists_the_names_read_from_a_whole_service(full: FullStor
 # --- cached reads ---------------------------------------------------------------------------------------
 
 
-def test_cached_reads_pass_the_middleware_with_their_names(facade: str, full: FullStore) -> None:
+def test_observers_get_an_event_with_the_secret_names_for_each_cache_hit(facade: str, full: FullStore) -> None:
     for name in ("a", "b"):
         full.put(name)
     events: list[Event] = []
@@ -218,7 +218,7 @@ def test_reads_from_the_cache_are_counted_exactly_and_by_name(full: FullStore) -
     assert cache.take_counts() == {Ref(SERVICE, "c"): 1}
 
 
-def test_cache_hit_counts_survive_clear(full: FullStore) -> None:
+def test_clearing_the_cache_keeps_its_hit_counts(full: FullStore) -> None:
     full.put("token")
     secrets = Secrets(full, cache=60)
     for _ in range(3):
@@ -232,7 +232,9 @@ def test_cache_hit_counts_survive_clear(full: FullStore) -> None:
 
 @pytest.mark.parametrize("settings", [{}, {"observers": [lambda event: None]}], ids=["plain", "observed"])
 @pytest.mark.parametrize("kind", [Secrets, AsyncSecrets])
-def test_a_cached_facade_s_methods_have_their_signatures(kind: Any, settings: dict[str, Any]) -> None:
+def test_get_and_get_many_keep_their_signatures_and_docstrings_if_caching_is_on(
+    kind: Any, settings: dict[str, Any]
+) -> None:
     for name in ("get", "get_many"):
         cached, plain = getattr(kind("memory", cache=60, **settings), name), getattr(kind("memory"), name)
         assert inspect.signature(cached) == inspect.signature(plain)
@@ -257,7 +259,7 @@ class _Forgetful:
         pass
 
 
-def test_a_store_that_can_keep_no_versions_is_refused_by_name(facade: str) -> None:
+def test_version_methods_raise_an_error_naming_the_store_if_it_keeps_no_versions(facade: str) -> None:
     secrets = kit.make_caller(facade, "Secrets", _Forgetful())
     for call in (
         lambda: secrets.versions(*TOKEN),
@@ -270,7 +272,7 @@ def test_a_store_that_can_keep_no_versions_is_refused_by_name(facade: str) -> No
 
 
 @pytest.mark.parametrize("number", [0, -1, True, 1.0, "1", None])
-def test_a_version_is_a_whole_number_above_zero(number: object) -> None:
+def test_get_version_and_restore_reject_a_number_that_is_not_a_positive_integer(number: object) -> None:
     for call in (Secrets("memory").get_version, Secrets("memory").restore):
         with pytest.raises(ArgumentTypeError, match="positive integer"):
             call(*TOKEN, number=number)

@@ -50,7 +50,7 @@ def operations(keyring, monkeypatch):
         yield operations
 
 
-def test_names_and_dates_do_not_need_all_properties(operations, monkeypatch):
+def test_list_names_and_list_modified_times_do_not_fetch_all_keyring_item_properties(operations, monkeypatch):
     whole = {info.name: info.modified for info in run(operations.list(SERVICE))}
     monkeypatch.setattr(messages, "item_properties", Mock(side_effect=AssertionError))
     assert run(list_names(operations, SERVICE)) == NAMES
@@ -59,7 +59,9 @@ def test_names_and_dates_do_not_need_all_properties(operations, monkeypatch):
 
 
 @pytest.mark.parametrize("change", ["delete", "rename"])
-def test_dates_are_read_again_if_an_item_changes_meanwhile(operations, keyring, monkeypatch, change):
+def test_list_modified_times_omits_a_keyring_item_deleted_or_renamed_during_the_call(
+    operations, keyring, monkeypatch, change
+):
     identify_items = listing.identify_items
 
     def identify_then_change(*arguments):

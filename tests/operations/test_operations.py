@@ -60,13 +60,13 @@ ACTS: dict[Verb, tuple[Callable[[Operations], Flow[Any]], str | None, tuple[str,
 }
 
 
-def test_the_test_cases_cover_every_verb() -> None:
+def test_parametrized_cases_of_this_file_cover_every_store_operation() -> None:
     assert set(ACTS) == set(Verb.ALL)
     assert all(getattr(Verb, repr(verb).removeprefix("Verb.")) is verb for verb in Verb.ALL)
 
 
 @pytest.mark.parametrize("verb", Verb.ALL, ids=str)
-def test_every_verb_passes_every_middleware_once(full: FullStore, verb: Verb) -> None:
+def test_every_store_operation_passes_through_each_middleware_once(full: FullStore, verb: Verb) -> None:
     act, service, names = ACTS[verb]
     events: list[Event] = []
     links = [Recorder(), Recorder()]
@@ -94,7 +94,7 @@ def test_middleware_can_reject_a_call_before_it_reaches_the_store(full: FullStor
     assert [event.outcome for event in events] == ["ERR_SECRETS_ACCESS_DENIED"]
 
 
-def test_a_refused_value_is_wiped(full: FullStore) -> None:
+def test_secret_value_is_wiped_from_memory_if_middleware_rejects_the_write(full: FullStore) -> None:
     def refuse(operation, context, onward) -> Flow[Any]:
         raise AccessDeniedError("not granted")
 
@@ -108,7 +108,7 @@ def test_a_refused_value_is_wiped(full: FullStore) -> None:
             value.reveal()
 
 
-def test_a_rejected_call_does_not_select_a_store() -> None:
+def test_call_rejected_by_middleware_does_not_trigger_default_store_selection() -> None:
     """The choice asks the system's store whether it is there; a refused operation chooses nothing."""
     from factorywager.model.settings import Settings
     from factorywager.stores.registry import PROVIDERS
@@ -168,7 +168,7 @@ AFTERWARDS = [_raises, _raises_whatever_happens, _returns_something_else, _swall
 
 
 @pytest.mark.parametrize("late", AFTERWARDS)
-def test_a_late_middleware_error_does_not_undo_a_success(full: FullStore, late) -> None:
+def test_middleware_error_after_a_successful_store_call_does_not_fail_the_call(full: FullStore, late) -> None:
     operations = Operations(full, links=[link(late)])
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
@@ -182,7 +182,7 @@ def test_a_late_middleware_error_does_not_undo_a_success(full: FullStore, late) 
 
 
 @pytest.mark.parametrize("late", AFTERWARDS)
-def test_a_late_middleware_error_does_not_hide_the_store_error(full: FullStore, late) -> None:
+def test_middleware_error_after_a_failed_store_call_does_not_hide_the_store_error(full: FullStore, late) -> None:
     full.failure = PlatformError("the disk is on fire")
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", ObserverWarning)
@@ -226,7 +226,7 @@ def test_an_observer_that_raises_emits_one_warning_and_changes_nothing(
     assert [event.outcome for event in events] == ["ok" if failure is None else "ERR_SECRETS_PLATFORM_ERROR"]
 
 
-def test_warnings_that_are_errors_do_not_change_the_outcome(full: FullStore, monkeypatch) -> None:
+def test_failing_observer_does_not_fail_set_even_if_warnings_are_errors(full: FullStore, monkeypatch) -> None:
     def broken(event: Event) -> None:
         raise ZeroDivisionError
 
@@ -332,7 +332,7 @@ def test_lock_timeout_does_not_say_the_write_may_have_been_made(tmp_path: Path) 
     other.close()
 
 
-def test_observers_see_any_other_error_as_failed(full: FullStore) -> None:
+def test_observers_get_the_outcome_failed_for_an_unexpected_exception(full: FullStore) -> None:
     def broken() -> Secret:
         raise ZeroDivisionError
 
@@ -348,7 +348,7 @@ RESERVED = [reserved.VAULT_KEYS_SERVICE, reserved.SCAN_SERVICE, f"{reserved.BENC
 
 
 @pytest.mark.parametrize("service", RESERVED)
-def test_a_reserved_service_is_not_written_to_by_accident(full: FullStore, service: str) -> None:
+def test_writes_to_a_reserved_service_are_rejected_unless_the_call_is_internal(full: FullStore, service: str) -> None:
     ref = Ref(service, "key")
     own = Operations(full).internally("bookkeeping")
     blocking.run(own.set(ref, _made()))
@@ -399,7 +399,7 @@ def test_internal_calls_report_their_caller_and_purpose(full: FullStore) -> None
 
 
 @pytest.mark.parametrize("ability", ["create", "set"])
-def test_an_entry_that_is_deleted_while_it_is_created_is_created_again(ability: str) -> None:
+def test_get_or_create_retries_if_the_new_entry_is_deleted_concurrently(ability: str) -> None:
     class Deleting(MemoryStore):
         deletions = 0
 
@@ -424,7 +424,7 @@ def test_an_entry_that_is_deleted_while_it_is_created_is_created_again(ability: 
     assert store.deletions == 2
 
 
-def test_a_changed_time_limit_holds_for_values_that_are_read_as_text() -> None:
+def test_changing_the_operations_timeout_also_changes_the_timeout_of_text_reads() -> None:
     operations = Operations(MemoryStore(), timeout=1)
     assert operations.texts.timeout == 1
     operations.timeout = 5

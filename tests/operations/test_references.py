@@ -50,7 +50,7 @@ def test_format_reference_escapes_reserved_characters(service: str, name: str) -
 
 
 @given(_NAME, _NAME, st.sampled_from("?#@"), st.data())
-def test_a_reserved_character_is_refused_wherever_it_stands(
+def test_parse_rejects_an_unescaped_reserved_character_anywhere_in_an_fw_reference(
     service: str, name: str, reserved: str, data: st.DataObject
 ) -> None:
     text = references.format_reference(Ref(service, name))
@@ -65,7 +65,7 @@ def test_a_reserved_character_is_refused_wherever_it_stands(
 
 
 @pytest.mark.parametrize("text", ["fw://a/hunter2?x", "fw://HUNTER2hunter2@a/b", "fw://a/b#hunter2"])
-def test_a_refused_reference_is_not_repeated(text: str) -> None:
+def test_parse_error_does_not_echo_an_fw_reference_with_reserved_characters(text: str) -> None:
     with pytest.raises(CorruptError) as caught:
         references.parse(text)
     assert "hunter2" not in f"{caught.value} {caught.value.hint}"
@@ -82,7 +82,7 @@ def _before(text: str) -> Ref | None:
 
 
 @given(st.text(st.one_of(st.sampled_from("/%3F2?#@aé\0"), st.characters(exclude_categories=("Cs",)))))
-def test_references_without_reserved_characters_parse_as_before(text: str) -> None:
+def test_fw_references_without_reserved_characters_parse_as_in_release_1_3(text: str) -> None:
     try:
         found: Ref | None = references.parse(f"fw://{text}").ref
     except CorruptError:
@@ -112,12 +112,12 @@ def test_provider_field_and_version_round_trip(
         *("version=1&", "version=99999999999999999999", "field=/%00"),
     ],
 )
-def test_an_invalid_query_is_rejected(query: str) -> None:
+def test_parse_rejects_an_fw_reference_with_an_invalid_query_string(query: str) -> None:
     with pytest.raises(CorruptError):
         references.parse(f"fw://a/b?{query}")
 
 
-def test_versions_and_fields_are_read(tmp_path: Path) -> None:
+def test_fw_reference_with_a_version_or_field_query_resolves_to_that_version_or_json_field(tmp_path: Path) -> None:
     store = Operations(VaultStore(tmp_path / "vault"))
     for value in ("first", '{"a": {"b": "part"}}'):
         run(store.set(Ref("com.example.refs", "doc"), Secret(value)))
@@ -157,7 +157,7 @@ def _read(operations: Operations, text: str) -> str:
 
 
 @given(st.text())
-def test_any_text_is_a_reference_or_refused(text: str) -> None:
+def test_parse_returns_a_service_and_name_or_raises_corrupt_error_for_arbitrary_text(text: str) -> None:
     try:
         ref = references.parse(f"fw://{text}").ref
     except CorruptError:
@@ -166,7 +166,9 @@ def test_any_text_is_a_reference_or_refused(text: str) -> None:
     assert ref.name
 
 
-def test_the_store_and_the_environment_are_followed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_config_resolve_follows_fw_references_in_stored_values_and_environment_variables(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     secrets = Secrets(MemoryStore(), service="com.example.refs")
     config = HybridConfig(secrets, service="com.example.refs")
     secrets.set("value", "made-up")
@@ -181,7 +183,9 @@ def test_the_store_and_the_environment_are_followed(monkeypatch: pytest.MonkeyPa
         config.resolve("elsewhere")
 
 
-def test_a_variable_reaches_no_other_service(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fw_reference_in_an_environment_variable_is_denied_access_to_an_unlisted_service(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """A hostile `.env` must not choose which of the user's entries a program reads; the user himself may."""
     secrets = Secrets(MemoryStore(), service="com.example.refs")
     secrets.set("com.example.bank", "pin", "made-up")
@@ -213,7 +217,7 @@ def test_circular_references_do_not_hang(length: int) -> None:
         run(follow(secrets.operations, Secret("fw://com.example.refs/n0")))
 
 
-def test_list_hint_quotes_the_service_for_the_shell() -> None:
+def test_format_list_hint_shell_quotes_the_service_in_the_suggested_command() -> None:
     assert format_list_hint("vault", Ref("a service", "x")).startswith(
         "run `fw list --store vault --service 'a service'`"
     )

@@ -22,7 +22,7 @@ pytestmark = pytest.mark.external
     ],
     ids=lambda line: line[0],
 )
-def test_a_dry_run_also_fails_if_the_records_folder_is_unusable(
+def test_dry_run_fails_like_the_real_run_if_the_journal_folder_is_unusable(
     line: list[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)

@@ -22,12 +22,12 @@ def test_a_fingerprint_is_an_hmac_of_the_kind_and_the_value() -> None:
     assert prints.compute("file", b"made up") != prints.compute("value", b"made up")
 
 
-def test_parts_cannot_run_into_each_other() -> None:
+def test_fingerprint_differs_if_the_same_bytes_are_split_into_different_parts() -> None:
     prints = Fingerprints()
     assert prints.compute("two", b"a", b"bc") != prints.compute("two", b"ab", b"c")
 
 
-def test_a_random_key_is_another_each_time_and_can_be_kept() -> None:
+def test_each_fingerprints_object_has_a_random_key_whose_copy_survives_a_wipe() -> None:
     first, second = Fingerprints(), Fingerprints()
     assert first.compute("x", b"1") != second.compute("x", b"1")
     kept = Fingerprints(first.copy_key())
@@ -37,7 +37,7 @@ def test_a_random_key_is_another_each_time_and_can_be_kept() -> None:
         first.compute("x", b"1")
 
 
-def test_find_never_writes_and_obtain_creates_one_key() -> None:
+def test_find_creates_no_fingerprint_key_and_get_or_create_creates_only_one() -> None:
     operations = Operations(MemoryStore())
     assert run(keys.find(operations)) is None
     assert run(operations.list()) == []

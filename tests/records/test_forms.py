@@ -63,7 +63,7 @@ def records_of(codec: Codec[Any]) -> JournalReader[Any]:
     return JournalReader.from_operations(operations, JournalKind("trials", "trial", codec))
 
 
-def test_items_of_an_earlier_form_are_converted() -> None:
+def test_journal_items_in_an_older_format_are_converted_on_read() -> None:
     ledger = run(records_of(FIRST).open_writer())
     run(ledger.begin([First("one"), First("two"), First("three")], {}, NOW))
     run(ledger.update_item(run(ledger.journals())[0], 2, First("third")))
@@ -96,7 +96,9 @@ def test_old_format_journal_is_readable_in_the_latest_format_after_an_update() -
 
 
 @pytest.mark.parametrize("act", [JournalReader.journals, JournalReader.open_writer])
-def test_records_under_the_names_of_a_later_version_are_refused(act: Callable[[JournalReader[Any]], Any]) -> None:
+def test_opening_journals_fails_if_their_storage_format_is_from_a_newer_release(
+    act: Callable[[JournalReader[Any]], Any],
+) -> None:
     ledger = run(records_of(FIRST).open_writer())
     run(ledger.begin([First("one")], {}, NOW))
     run(ledger.reader.vault.set(Ref(JOURNAL_SERVICE, "format"), Secret("2"), ledger.reader.terms(), Options()))

@@ -80,7 +80,7 @@ def test_journal_is_readable_if_its_recorded_home_path_is_damaged(own_environmen
     ledger.close()
 
 
-def test_paths_lead_into_the_new_home_even_if_the_old_one_exists(tmp_path: Path) -> None:
+def test_recorded_path_maps_to_the_new_home_directory_if_the_file_exists_in_both_homes(tmp_path: Path) -> None:
     """The old one is left, as another user's."""
     for home in ("old", "new"):
         (tmp_path / home).mkdir()
@@ -89,7 +89,7 @@ def test_paths_lead_into_the_new_home_even_if_the_old_one_exists(tmp_path: Path)
     assert way(str(tmp_path / "old/file")) == str(tmp_path / "new/file")
 
 
-def test_a_file_that_exists_only_in_the_old_home_keeps_its_path(tmp_path: Path) -> None:
+def test_recorded_path_is_unchanged_if_the_file_exists_only_in_the_old_home_directory(tmp_path: Path) -> None:
     """`HOME` is another one for a moment, as with sudo."""
     way = HomeRelocation(str(tmp_path), "/made-up")
     (tmp_path / "there").touch()

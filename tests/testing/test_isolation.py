@@ -154,7 +154,9 @@ def test_memory_store_variable_works_without_the_fixture(monkeypatch: pytest.Mon
         get_process_store().clear()
 
 
-def test_a_wrong_name_is_reported_at_the_first_use(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unknown_store_in_factorywager_store_variable_fails_at_first_use_not_construction(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     from factorywager.errors import ArgumentValueError
 
     monkeypatch.setenv("FACTORYWAGER_STORE", "attic")
@@ -165,7 +167,9 @@ def test_a_wrong_name_is_reported_at_the_first_use(monkeypatch: pytest.MonkeyPat
     assert secrets.get(SERVICE, "token") is None
 
 
-def test_the_inner_store_of_two_is_empty_and_the_outer_one_comes_back(isolated_secrets: IsolatedSecrets) -> None:
+def test_nested_isolated_block_starts_empty_and_restores_the_outer_store_on_exit(
+    isolated_secrets: IsolatedSecrets,
+) -> None:
     """As when a session's fixture starts an application, and a test wants a store of its own."""
     Secrets().set(SERVICE, "token", "outer")
     with isolated() as inner:
