@@ -132,7 +132,7 @@ def test_check_reports_an_invalid_dotenv_value_without_suggesting_migrate(comman
     assert "migrate" not in done.err
 
 
-def test_offline_asks_no_store(project: CommandLine) -> None:
+def test_check_offline_validates_the_manifest_without_opening_a_store(project: CommandLine) -> None:
     done = project("check", "--offline", "--store", "secret-service")
     assert done.status == 0
     assert done.out == b""
@@ -144,7 +144,7 @@ def test_offline_asks_no_store(project: CommandLine) -> None:
 
 
 @pytest.mark.long
-def test_a_locked_store_is_not_a_missing_value(project: CommandLine) -> None:
+def test_check_reports_a_locked_vault_as_unreadable_not_as_a_missing_value(project: CommandLine) -> None:
     phrase = project.directory / "phrase"
     phrase.touch(0o600)
     phrase.write_text("made up of words\n")
@@ -196,7 +196,7 @@ def test_the_settings_of_an_imported_project_need_no_declaration(command: Comman
     assert [each["name"] for each in json.loads(done.out)["undeclared"]] == ["MAIL_TOKEN"]
 
 
-def test_the_search_of_programs_reports_each_file(tmp_path: Path) -> None:
+def test_find_env_reads_reports_progress_for_each_file(tmp_path: Path) -> None:
     for name in ("a.py", "b.sh", "c.txt"):
         (tmp_path / name).write_text("import os\nos.environ['TOKEN']\n")
     said: list[Progress] = []
@@ -285,7 +285,7 @@ def test_set_stores_a_declared_value_where_the_project_looks(project: CommandLin
     assert "Stored p/another" in project("set", "another", stdin=b"8000").err
 
 
-def test_setup_says_how_a_value_that_is_there_is_replaced(project: CommandLine) -> None:
+def test_setup_suggests_a_working_fw_set_command_for_a_variable_that_is_already_set(project: CommandLine) -> None:
     _store(project, "port", b"8000")
     done = project("setup", "PORT", "--profile", "dev", stdin=b"9000")
     assert done.status == 0
@@ -325,7 +325,7 @@ def test_a_dry_run_of_setup_says_where_values_would_go(project: CommandLine) -> 
     assert project("list", "--all", "--json").out == b"[]\n"
 
 
-def test_an_invalid_value_is_replaced(project: CommandLine) -> None:
+def test_setup_replaces_a_stored_value_that_violates_its_declaration(project: CommandLine) -> None:
     _store(project, "port", b"hunter2")
     assert project("setup", "PORT", stdin=b"8080").status == 0
     assert project("get", "port", "--service", "p").out == b"8080\n"
@@ -356,7 +356,7 @@ def test_setup_does_not_store_a_variable_whose_chain_has_no_store(project: Comma
 # --- explain --------------------------------------------------------------------------------
 
 
-def test_explain_names_the_lines_that_decided(project: CommandLine) -> None:
+def test_explain_shows_the_manifest_position_of_each_effective_declaration_key(project: CommandLine) -> None:
     _store(project, "port", b"hunter2")
     (project.directory / "factorywager.local.toml").write_text('[secrets.PORT]\nchain = ["env", "store"]\n')
     done = project("explain", "PORT", "--profile", "prod", "--json")
@@ -412,6 +412,6 @@ def test_get_and_list_look_in_the_project_s_service(
     assert capfd.readouterr().out == "made-up\ntoken\n"
 
 
-def test_setup_suggests_the_variable_s_name_where_that_is_enough(project: CommandLine) -> None:
+def test_setup_suggests_plain_fw_set_name_to_replace_a_value_in_the_default_profile(project: CommandLine) -> None:
     _store(project, "port", b"8000")
     assert "To replace it, run `fw set PORT`." in project("setup", "PORT").err

@@ -23,7 +23,7 @@ def _follow_advice(command: CommandLine, message: str) -> None:
     assert done.status == 0, done.err
 
 
-def test_init_beside_dotenv_files_leads_to_import(command: CommandLine) -> None:
+def test_init_beside_dotenv_files_suggests_an_import_command_that_moves_their_secrets(command: CommandLine) -> None:
     write(command, {".env": f"API_TOKEN={SECRET}\nPORT=80\n", ".env.production": f"API_TOKEN={OTHER}\n"})
     _follow_advice(command, command("init").err)
     assert SECRET not in read(command, ".env")
@@ -48,7 +48,9 @@ def test_profile_is_an_option_of_every_command(command: CommandLine) -> None:
 @pytest.mark.parametrize(
     ("manifest", "options"), [("", "staging"), (_STAGED, "stagin"), (_STAGED, "staging --service shop")]
 )
-def test_a_profile_that_selects_nothing_changes_nothing(command: CommandLine, manifest: str, options: str) -> None:
+def test_set_fails_and_stores_nothing_if_the_profile_option_does_not_apply(
+    command: CommandLine, manifest: str, options: str
+) -> None:
     write(command, {"factorywager.toml": manifest} if manifest else {})
     assert command("set", "key", "--profile", *options.split(), stdin=b"made-up").status != 0
     assert command("list", "--all", "--names").out == b""
@@ -79,7 +81,7 @@ def test_undeclare_removes_the_variable_from_the_manifest_and_dotenv_file(comman
     assert "already allowed" in command("allow").err
 
 
-def test_a_variable_that_another_needs_keeps_its_value_and_declaration(command: CommandLine) -> None:
+def test_delete_undeclare_exits_with_12_if_another_variable_is_composed_from_the_secret(command: CommandLine) -> None:
     write(command, {"factorywager.toml": f'{_STAGED}[secrets.URL]\ncompose = "x:${{KEY}}"\n'})
     command("set", "KEY", stdin=b"made-up")
     assert command("delete", "KEY", "--undeclare").status == 12

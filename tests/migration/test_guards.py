@@ -51,19 +51,19 @@ PORT = "PORT=80\n"
         pytest.param(f"# {STORED_A}{STORED_B}", None, f"# {A}{B}", id="a disabled line stays off"),
     ],
 )
-def test_reverting_respects_the_selection_and_later_edits(now, only, expected):
+def test_revert_edit_restores_only_selected_variables_and_keeps_later_edits(now, only, expected):
     before, after = A + B + PORT, STORED_A + STORED_B + PORT
     assert revert_edit(before.encode(), after.encode(), now.encode(), only=only).decode() == expected
 
 
 @pytest.mark.parametrize(("typed", "expected"), [("", ["A"]), ("A=typed\n", [])])
-def test_a_comment_beside_a_typed_value_is_no_placeholder(tmp_path, typed, expected):
+def test_read_dotenvs_ignores_a_placeholder_comment_if_the_variable_also_has_a_value(tmp_path, typed, expected):
     (tmp_path / ".env").write_text(STORED_A + typed)
     [file] = read_dotenvs(Checkout(str(tmp_path), {}, []), [str(tmp_path / ".env")], {})
     assert [mark.variable for mark in file.placeholders] == expected
 
 
-def test_reverting_keeps_the_placeholder_of_an_earlier_import():
+def test_revert_edit_keeps_the_placeholder_of_an_earlier_import():
     earlier = "# A=fw://earlier/a\n"
     before, after = (earlier + A).encode(), (earlier + STORED_A).encode()
     assert revert_edit(before, after, after) == before
@@ -71,7 +71,7 @@ def test_reverting_keeps_the_placeholder_of_an_earlier_import():
 
 @pytest.mark.parametrize(("value", "expected"), [("made-up-a", A), ("replaced", STORED_A), (None, STORED_A)])
 @pytest.mark.parametrize("added", ["", PORT])
-def test_a_line_without_an_entry_is_restored_only_if_its_value_is_current(value, expected, added):
+def test_restore_dotenv_lines_restores_an_original_line_only_if_its_value_is_still_stored(value, expected, added):
     fingerprints = Mock(matches=Mock(return_value=not added))
     imported = ImportedFile("run", ".env", Mock(entries=()), fingerprints, A.encode(), STORED_A.encode(), frozenset())
     values = {} if value is None else {"A": Secret(value)}
@@ -109,7 +109,7 @@ def test_find_earlier_entries_assigns_an_entry_to_at_most_one_item(tmp_path, val
         (None, "shared", "conflict", []),
     ],
 )
-def test_only_another_folders_value_is_kept_from_being_overwritten(path, service, state, expected):
+def test_find_entries_of_other_folders_returns_only_conflicts_in_the_same_service(path, service, state, expected):
     step = SimpleNamespace(source=Mock(path="/shop/.env"), found=FoundValue("KEY", "made-up"), name="key", state=state)
     journal = Mock(items=[Mock(path=path, service=service, entries=[SimpleNamespace(name="key")])])
     assert find_entries_of_other_folders(Mock(service="shared", steps=[step]), [journal]) == expected
@@ -125,14 +125,14 @@ def test_only_another_folders_value_is_kept_from_being_overwritten(path, service
         ({"include_all": True, "without": ["LINK", "API_KEY"]}, ["SHOP_TOKEN", "PORT"]),
     ],
 )
-def test_only_the_selected_values_leave_a_file(options, expected):
+def test_select_values_returns_only_variables_that_match_the_selection_options(options, expected):
     text = f"SHOP_TOKEN={TOKEN}\n{PORT}LINK=fw://shop/link\nAPI_KEY=your-api-key\nFOR_OP=op://dev/shop/key\n"
     chosen = select_values([parse_value_file(text.encode(), ".env", {})], MigrationSelection(**options), "shop")
     assert [value.found.key for value in chosen] == expected
 
 
 @pytest.mark.parametrize(("names", "writers", "expected"), [([], [], "ab"), (["a"], [], "a"), ([], ["keytar"], "b")])
-def test_only_the_selected_entries_are_adopted(names, writers, expected):
+def test_choose_entries_filters_foreign_keyring_entries_by_name_and_writer(names, writers, expected):
     def list_foreign(*_, **__):
         yield from ()
         return [SimpleNamespace(name="a", writer="keyring"), SimpleNamespace(name="b", writer="keytar")]
@@ -163,7 +163,7 @@ def test_a_value_leaves_an_mcp_file_only_if_the_server_still_gets_it(entry, sett
     assert [token.name for token in find_tokens(parse_server(**entry), settings) if token.problem is None] == expected
 
 
-def test_a_wrapper_resolves_only_what_moved_and_keeps_the_servers_variables():
+def test_wrap_server_resolves_only_moved_variables_and_keeps_the_mcp_servers_own_env():
     config = parse_server(env={"A": "fw://shop/a", "B": "fw://shop/b", "C": "own"})
     path = config.servers[0].path
     [server] = wrap_server(config, path, [(*path, "env", "A")], McpLauncher("fw", env={"C": "c", "D": "d"})).servers
@@ -181,7 +181,7 @@ def make_step(state):
     ("state", "is_replaced"),
     [("new", True), ("unchanged", True), ("conflict", True), ("empty", False), ("reference", False)],
 )
-def test_a_line_is_replaced_only_if_the_store_will_have_its_value(state, is_replaced):
+def test_migration_plan_rewrites_a_dotenv_line_only_if_the_store_will_have_its_value(state, is_replaced):
     plan = build_plan_from_steps("shop", FileTreatment.REPLACE, [make_step(state)], Fingerprints(), None)
     assert [rewrite.after for rewrite in plan.rewrites] == ([b"A=fw://shop/a\n"] if is_replaced else [])
 
@@ -219,7 +219,9 @@ def test_only_an_entry_that_the_interrupted_migration_created_counts_as_new(
     ("path", "before", "is_taken_over"),
     [("factorywager.toml", b"first", True), ("factorywager.toml", b"edited", False), (".gitignore", None, True)],
 )
-def test_an_interrupted_change_is_taken_over_unless_the_file_was_edited(monkeypatch, path, before, is_taken_over):
+def test_new_plan_includes_an_interrupted_manifest_change_unless_the_manifest_was_edited(
+    monkeypatch, path, before, is_taken_over
+):
     earlier = ManifestChange("factorywager.toml", None, b"first")
     later = ManifestChange(path, before, b"second")
     plan = absorb(monkeypatch, changes=[later], earlier_changes=[earlier])
@@ -227,7 +229,7 @@ def test_an_interrupted_change_is_taken_over_unless_the_file_was_edited(monkeypa
 
 
 @pytest.mark.parametrize(("other_entry", "expected"), [("other", "db-key"), ("db-key", "current")])
-def test_a_legacy_entry_is_reused_only_if_no_other_value_goes_there(monkeypatch, other_entry, expected):
+def test_reuse_earlier_entries_picks_a_legacy_name_only_if_no_other_value_uses_it(monkeypatch, other_entry, expected):
     def find_legacy_names(*_):
         yield from ()
         return {"A": "db-key"}
@@ -248,7 +250,9 @@ def test_a_legacy_entry_is_reused_only_if_no_other_value_goes_there(monkeypatch,
         ("unlisted.env", "# A=fw://blog/a", False),
     ],
 )
-def test_only_the_projects_own_placeholder_gets_the_declared_value(tmp_path, file_name, line, expected):
+def test_read_dotenvs_marks_a_placeholder_as_declared_only_if_it_belongs_to_the_project(
+    tmp_path, file_name, line, expected
+):
     (tmp_path / "factorywager.toml").write_text(
         '[project]\nname = "shop"\nservice = "shop"\n'
         '[dotenv]\nfiles = [".env"]\nloaders = ["python-dotenv"]\n[secrets]\nA = {}\n'

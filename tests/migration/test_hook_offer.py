@@ -102,7 +102,7 @@ _OFFERS = {
 
 
 @pytest.mark.parametrize("case", _OFFERS)
-def test_hook_is_offered_if_it_fits_and_is_off(shop: CommandLine, case: str) -> None:
+def test_import_suggests_fw_integrate_only_for_a_suitable_start_hook_that_is_off(shop: CommandLine, case: str) -> None:
     files, states, offered = _OFFERS[case]
     turn_on(shop, states)
     output = import_files(shop, _ENV | files)
@@ -111,7 +111,7 @@ def test_hook_is_offered_if_it_fits_and_is_off(shop: CommandLine, case: str) -> 
 
 
 @pytest.mark.parametrize("options", ["", "--store vault", "--profile default", "--dry-run"])
-def test_setup_offers_no_hook_that_would_lack_its_options(shop: CommandLine, options: str) -> None:
+def test_setup_suggests_no_start_hook_with_store_profile_or_dry_run_option(shop: CommandLine, options: str) -> None:
     import_files(shop, _ENV | _NODE)
     forget_checkouts()
     done = shop("setup", *options.split())
@@ -139,13 +139,13 @@ def test_no_hook_is_offered_if_an_app_names_an_unrelated_service(shop: CommandLi
     assert "fw integrate" not in import_files(shop, {".env.local": f"OTHER_TOKEN={OTHER}\n"}, ".env.local")
 
 
-def test_agents_setup_does_not_put_a_hook_back(shop: CommandLine) -> None:
+def test_setup_run_by_an_agent_does_not_reinstall_a_missing_start_hook(shop: CommandLine) -> None:
     import_files(shop, _ENV | _PYTHON)
     turn_on(shop, "emptied-python")
     assert ["hook" in shop("setup", env=env).err for env in ({BROKER_ENV: "1"}, {})] == [False, True]
 
 
-def test_values_that_only_run_delivers_are_found_in_apps_too(checkout: Checkout) -> None:
+def test_find_unloadable_reports_leased_prompted_and_file_secrets_also_of_monorepo_apps(checkout: Checkout) -> None:
     sources = '[sources.lender]\nkind = "lease"\ncommand = ["false"]\n'
     as_file = 'as = { file = "key.pem" }'
     declare = {"LEASED": 'chain = ["lender"]', "ASKED": 'chain = ["prompt"]', "ABSENT": as_file}
@@ -226,7 +226,7 @@ def test_import_and_check_warn_of_a_turborepo_that_drops_the_secrets(
         assert (done.out.decode() + done.err).count('"TURBO_FW_*"') == is_warned
 
 
-def test_update_turns_no_hook_on_and_skips_a_dry_run(shop: CommandLine) -> None:
+def test_updating_start_hooks_does_not_enable_disabled_ones_or_write_in_a_dry_run(shop: CommandLine) -> None:
     root = shop.directory
     kept, emptied = (plant_python_hook(root / name, root) for name in ("kept", "emptied"))
     os.unlink(emptied.path)
@@ -245,7 +245,9 @@ def test_integrate_says_that_tests_get_the_secrets(shop: CommandLine) -> None:
 
 
 @pytest.mark.parametrize("options", [(), ("--dry-run",)])
-def test_undo_ends_allow_shell_but_keeps_the_permission(shop: CommandLine, options: tuple[str, ...]) -> None:
+def test_import_undo_revokes_allow_shell_but_keeps_the_manifest_trusted(
+    shop: CommandLine, options: tuple[str, ...]
+) -> None:
     write(shop, _ENV | _NODE | {"factorywager.toml": '[project]\nname = "shop"\n'})
     for words in (("import", "--yes"), ("allow", "--shell"), ("import", "--undo", *options)):
         assert shop(*words).status == 0
@@ -273,7 +275,7 @@ def test_undo_ends_allow_shell_but_keeps_the_permission(shop: CommandLine, optio
         ("all migrate", True),
     ],
 )
-def test_undo_turns_the_python_hook_off_only_if_the_import_ends(
+def test_undo_removes_the_python_start_hook_only_if_the_project_is_no_longer_imported(
     checkout: Checkout, monkeypatch: pytest.MonkeyPatch, facts: str, stays: bool
 ) -> None:
     """The facts are the command's options, and what the undo restores, deletes or returns."""

@@ -167,7 +167,7 @@ LEVEL = { required = true }
 
 
 @pytest.mark.long
-def test_files_of_profiles_are_declared_and_stored_for_them(command: CommandLine) -> None:
+def test_init_declares_a_profile_for_each_dotenv_file_and_suggests_importing_them(command: CommandLine) -> None:
     for profile in ("development", "production"):
         (command.directory / f".env.{profile}").write_text(f"API_TOKEN=made-up-{profile}\n")
     with (command.directory / ".env.production").open("a") as file:
@@ -195,7 +195,7 @@ def test_init_writes_and_prints_no_secret_value(command: CommandLine, project: P
         assert each not in everything, each
 
 
-def test_init_names_the_plain_values_that_others_do_not_have(command: CommandLine) -> None:
+def test_init_reports_non_secret_settings_that_teammates_will_be_asked_for(command: CommandLine) -> None:
     """It copies none, as none can be told from a secret for sure."""
     (command.directory / ".env").write_text("API_TOKEN=made_up_token_123456\nPORT=80\nLEVEL=info\n")
     said = (
@@ -209,7 +209,7 @@ def test_init_names_the_plain_values_that_others_do_not_have(command: CommandLin
     assert command("setup").err == "No required values are missing.\n"
 
 
-def test_init_and_run_name_the_file_that_has_the_values(command: CommandLine) -> None:
+def test_init_and_fw_run_suggest_importing_the_dotenv_file_that_has_the_values(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made-up-1\nPORT=80\n")
     assert "run `fw import .env` to move the secrets to the store.\n" in command("init").err
     done = command("run", "--", "true")
@@ -220,7 +220,9 @@ def test_init_and_run_name_the_file_that_has_the_values(command: CommandLine) ->
 
 
 @pytest.mark.parametrize("declaration", ["{}", "{ secret = false }"])
-def test_the_advice_of_run_moves_a_value_that_looks_harmless(command: CommandLine, declaration: str) -> None:
+def test_import_command_that_fw_run_suggests_also_moves_a_declared_non_secret_value(
+    command: CommandLine, declaration: str
+) -> None:
     (command.directory / ".env").write_text("REGION=north\n")
     (command.directory / "factorywager.toml").write_text(
         f'[project]\nname = "shop"\n[secrets]\nREGION = {declaration}\n'
@@ -274,7 +276,7 @@ def test_symfony_s_default_values_are_not_treated_as_secrets(command: CommandLin
     assert (done.out, done.err) == (b"postgresql://app:made-up-1@127.0.0.1/app\nnull://null\n", "")
 
 
-def test_migrate_names_the_file_that_has_the_secrets_instead(command: CommandLine) -> None:
+def test_migrate_suggests_importing_env_local_if_dotenv_has_only_settings(command: CommandLine) -> None:
     """Next.js has settings in `.env`, which is committed, and secrets in `.env.local`."""
     (command.directory / ".env").write_text("PORT=80\n")
     (command.directory / ".env.local").write_text("API_TOKEN=made-up-token-1234567\n")
@@ -294,7 +296,9 @@ def test_migrate_names_the_file_that_has_the_secrets_instead(command: CommandLin
         ("wrangler.jsonc", '{"secrets": {"required": ["API_TOKEN", "-"]}, /* c */}'),
     ],
 )
-def test_a_worker_gets_the_values_of_run(command: CommandLine, file: str, text: str) -> None:
+def test_migrate_of_dev_vars_declares_the_variable_that_makes_wrangler_read_the_environment(
+    command: CommandLine, file: str, text: str
+) -> None:
     """`wrangler dev` 4.86 gives it the environment only with this variable, and only without a `.dev.vars`."""
     (command.directory / file).write_text(text)
     (command.directory / ".dev.vars").write_text("API_TOKEN=made-up-token-1234567\n")
@@ -309,7 +313,7 @@ def test_a_worker_gets_the_values_of_run(command: CommandLine, file: str, text: 
 
 
 @pytest.mark.parametrize(("file", "text"), [("wrangler.toml", "["), ("wrangler.json", "{"), ("wrangler.jsonc", "[]")])
-def test_a_damaged_configuration_of_workers_is_left_out(command: CommandLine, file: str, text: str) -> None:
+def test_init_succeeds_despite_an_invalid_wrangler_config(command: CommandLine, file: str, text: str) -> None:
     (command.directory / file).write_text(text)
     done = command("init")
     assert done.status == 0
@@ -336,7 +340,7 @@ def test_a_dry_run_of_init_writes_nothing(command: CommandLine, project: Path) -
     assert not (project / "factorywager.toml").exists()
 
 
-def test_init_from_files_reads_no_others(command: CommandLine, project: Path) -> None:
+def test_init_with_from_option_reads_only_the_given_files(command: CommandLine, project: Path) -> None:
     assert command("init", "--from", ".env.example", "--from", "app.py").status == 0
     assert list(_written(project)["secrets"]) == ["DATABASE_URL", "STRIPE_KEY", "NEXT_PUBLIC_SITE", "SENTRY_DSN"]
 
@@ -363,7 +367,7 @@ def test_init_below_a_project_declares_what_is_not_inherited(command: CommandLin
     assert _written(inner) == {"project": {"name": "api", "service": "all.api"}, "secrets": {"OWN": {}}}
 
 
-def test_after_migrate_init_finds_the_entries(command: CommandLine) -> None:
+def test_init_after_migrate_declares_the_migrated_service_and_entry_names(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made_up_token_123456\nPORT=80\n")
     migrated = command("migrate", "--replace", "--service", "com.example.shop", "--map", "API_TOKEN=the-token")
     assert migrated.status == 0, migrated.err
@@ -575,7 +579,7 @@ def test_two_variables_never_share_an_entry_by_accident(command: CommandLine) ->
     assert command("run", "--", "printenv", "TF_VAR_db_password").out == b"one\n"
 
 
-def test_init_names_the_profiles_that_it_does_not_take_over(command: CommandLine) -> None:
+def test_init_reports_the_fnox_and_secretspec_profiles_that_it_does_not_convert(command: CommandLine) -> None:
     (command.directory / "fnox.toml").write_text("[secrets]\nA = {}\n[profiles.staging.secrets]\nA = {}\nB = {}\n")
     (command.directory / "secretspec.toml").write_text(
         "[profiles.default]\nC = {}\n[profiles.ci]\nC = { required = false }\n[profiles.demo]\nC = {}\n"

@@ -67,7 +67,7 @@ def test_init_reads_envrc_and_the_files_that_it_loads(command: CommandLine) -> N
     assert b"made-up" not in done.out + (command.directory / "factorywager.toml").read_bytes()
 
 
-def test_copies_of_a_file_of_values_are_left_out(command: CommandLine) -> None:
+def test_init_ignores_backup_copies_of_dotenv_files(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=a1\n")
     for name in ("bak", "old", "orig", "backup", "swp", "local.bak", "production.old", "bak2", "20240131"):
         (command.directory / f".env.{name}").write_text("API_TOKEN=b2\nGONE=1\n")

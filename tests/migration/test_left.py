@@ -81,7 +81,7 @@ def test_migrate_reports_a_probable_secret_that_was_not_selected(command: Comman
 
 
 @pytest.mark.long
-def test_a_second_run_says_that_everything_is_a_reference(command: CommandLine) -> None:
+def test_second_migrate_reports_that_every_secret_is_already_a_reference(command: CommandLine) -> None:
     (command.directory / ".env").write_text("A_TOKEN=made-up-1\nPORT=1\n")
     first = command("migrate", "--replace")
     assert "Replaced the secrets in .env with references" in first.err
@@ -117,7 +117,9 @@ def test_a_second_migrate_reports_a_remaining_duplicate_line_again(command: Comm
         ("a.json", '{{"token": "{}", "token": "{}"}}\n'),
     ],
 )
-def test_a_secret_on_another_line_of_a_name_is_left_and_reported(file: str, text: str, command: CommandLine) -> None:
+def test_migrate_reports_a_different_secret_left_on_a_duplicate_line_for_the_same_key(
+    file: str, text: str, command: CommandLine
+) -> None:
     for values, status in ((("made-up-1", "made-up-2"), EXIT_FOUND), (("made-up-3", "made-up-3"), 0)):
         (command.directory / file).write_text(text.format(*values))
         for options in (["--dry-run"], ["--replace"], []):  # the last finds references
@@ -231,7 +233,7 @@ def test_an_unmovable_value_that_contains_a_secret_is_reported(command: CommandL
 
 
 @pytest.mark.external
-def test_git_still_has_the_values_of_a_committed_file(command: CommandLine) -> None:
+def test_migrate_warns_that_secrets_of_a_committed_file_remain_in_git_history(command: CommandLine) -> None:
     require("git")
     (command.directory / ".env").write_text("API_TOKEN=Kq9vT2xLw8Zr01\n")
     assert "still in the git history" not in command("migrate", "--replace", "--declare").err
@@ -251,7 +253,7 @@ def test_a_mistyped_variable_gets_a_suggestion(name: str, command: CommandLine) 
     assert done.err.splitlines()[-1] == "hint: did you mean API_TOKEN?"
 
 
-def test_labels_are_plain_for_people_and_unchanged_in_json(command: CommandLine) -> None:
+def test_migrate_prints_readable_reasons_but_keeps_the_original_labels_in_json(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made-up-1234567\nVITE_NAME=shop\n")
     done = command("migrate", "--dry-run")
     assert b"name suggests a secret" in done.out

@@ -31,7 +31,7 @@ def earlier(command: CommandLine) -> CommandLine:
     return command
 
 
-def test_a_changed_value_is_a_conflict_with_the_entry_that_is_there(earlier: CommandLine) -> None:
+def test_migrate_exits_with_12_if_the_legacy_entry_name_holds_a_different_value(earlier: CommandLine) -> None:
     """It became a second entry, and `get-db` went on with the first."""
     write(earlier, PASSWORD="second-password")
     done = earlier("migrate", "--service", OWN)
@@ -42,7 +42,7 @@ def test_a_changed_value_is_a_conflict_with_the_entry_that_is_there(earlier: Com
     assert b"database-" not in earlier("list", "--names", "--service", OWN).out
 
 
-def test_the_most_recently_written_of_the_old_and_new_entry_wins(earlier: CommandLine) -> None:
+def test_get_db_uses_the_newer_entry_if_both_the_legacy_and_the_current_name_exist(earlier: CommandLine) -> None:
     """As 1.4.0.dev0 left them, which made the second."""
     earlier("set", "database-password", "--service", OWN, stdin=b"second-password")
     with Secrets("vault", service=OWN) as secrets:
@@ -56,7 +56,7 @@ def test_the_most_recently_written_of_the_old_and_new_entry_wins(earlier: Comman
 
 
 @pytest.mark.parametrize("names", [("db-password", "database-password"), ("database-password", "db-password")])
-def test_a_script_finds_the_entry_under_the_other_name(
+def test_get_and_hybrid_config_fall_back_between_legacy_and_current_entry_names(
     command: CommandLine, monkeypatch: pytest.MonkeyPatch, names: tuple[str, str]
 ) -> None:
     there, asked = names
@@ -90,7 +90,7 @@ def test_db_password_and_database_password_get_separate_entries(command: Command
     assert command("get", "database-password", "--service", OWN).out == b"made-up-2\n"
 
 
-def test_a_project_s_value_goes_where_its_programs_look(earlier: CommandLine) -> None:
+def test_migrate_in_a_project_with_a_legacy_entry_updates_the_value_for_run_and_get_db(earlier: CommandLine) -> None:
     declared = '[project]\nname = "shop"\nservice = "com.example.shop"\n\n[secrets.DATABASE_PASSWORD]\n'
     (earlier.directory / "factorywager.toml").write_text(declared)
     write(earlier, PASSWORD="second-password")
@@ -99,7 +99,7 @@ def test_a_project_s_value_goes_where_its_programs_look(earlier: CommandLine) ->
     assert b":second-password@" in earlier("get-db", "--url", "--service", OWN).out
 
 
-def test_a_new_project_s_file_names_the_entry_that_is_there(earlier: CommandLine) -> None:
+def test_init_declares_the_legacy_entry_name_if_that_entry_exists(earlier: CommandLine) -> None:
     write(earlier)
     assert earlier("init", "--service", OWN).status == 0
     assert 'name = "db-password"' in (earlier.directory / "factorywager.toml").read_text()

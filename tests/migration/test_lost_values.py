@@ -14,7 +14,9 @@ pytestmark = pytest.mark.external
 
 
 @pytest.mark.parametrize("words", [("migrate",), ("import",)])
-def test_the_value_is_stored_again(keyring: GnomeKeyring, tmp_path: Path, words: tuple[str, ...]) -> None:
+def test_migrate_and_import_overwrite_a_keyring_entry_that_lost_its_value(
+    keyring: GnomeKeyring, tmp_path: Path, words: tuple[str, ...]
+) -> None:
     keyring.start()
     command = CommandLine(tmp_path)
     command.env.pop("FACTORYWAGER_STORE", None)

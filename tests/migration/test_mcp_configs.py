@@ -161,7 +161,7 @@ def test_a_token_that_cannot_move_is_reported(entry: dict[str, Any], file: str) 
     ],
     ids=range(10),
 )
-def test_every_layout_is_wrapped_and_unwrapped(file: str, text: str) -> None:
+def test_import_wraps_the_server_in_fw_run_and_undo_unwraps_it_in_each_config_layout(file: str, text: str) -> None:
     raw = text.replace("@", TOKEN).encode()
     config = parse_config(raw, file)
     plan = plan_mcp_import(config, raw, find_tokens(config), "s", choose_launcher(config, "/bin/fw", None), "b", set())
@@ -180,7 +180,7 @@ def test_every_layout_is_wrapped_and_unwrapped(file: str, text: str) -> None:
     assert (restored.argv, restored.env) == (config.servers[0].argv, config.servers[0].env)
 
 
-def test_the_reader_ignores_other_and_broken_files(tmp_path: Path) -> None:
+def test_find_movable_tokens_returns_nothing_for_invalid_missing_or_non_mcp_files(tmp_path: Path) -> None:
     file = write_config(tmp_path / "mcp_config.json", github=make_server(TOKEN=TOKEN, LEVEL="debug"))
     assert repr(find_movable_tokens(str(file))) == "[McpToken('TOKEN (github)')]"
     file.write_text(file.read_text()[:-2])
@@ -219,7 +219,7 @@ def test_servers_get_the_same_values_and_no_other_secret(fw: CommandLine) -> Non
 
 
 @long
-def test_a_wrapped_server_is_extended_and_a_new_value_needs_force(fw: CommandLine) -> None:
+def test_reimport_reuses_the_fw_run_wrapper_and_needs_force_flag_for_a_changed_token(fw: CommandLine) -> None:
     file = write_config(fw.directory / ".mcp.json", a=make_server(URL, TOKEN=TOKEN, API_KEY=UUID))
     before = observe_servers(fw, file)
     assert b"Left 2 secrets in plaintext" in fw("import", ".mcp.json", "--only", "TOKEN").out
@@ -316,7 +316,7 @@ def test_codex_undo_restores_the_file(fw: CommandLine) -> None:
 
 
 @long
-def test_a_server_is_masked_under_the_broker_and_names_a_missing_token(fw: CommandLine) -> None:
+def test_imported_server_masks_its_token_under_the_broker_and_reports_a_deleted_token(fw: CommandLine) -> None:
     file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
     fw("import", ".mcp.json")
     entry = json.loads(file.read_text())["mcpServers"]["a"]
@@ -329,7 +329,7 @@ def test_a_server_is_masked_under_the_broker_and_names_a_missing_token(fw: Comma
 
 
 @long
-def test_plain_import_and_scan_point_to_the_file(fw: CommandLine) -> None:
+def test_import_without_arguments_and_scan_suggest_importing_the_mcp_config(fw: CommandLine) -> None:
     write_config(fw.directory / ".cursor/mcp.json", a=make_server(TOKEN=TOKEN))
     assert "`fw import .cursor/mcp.json`" in fw("import").err
     assert "`fw import .cursor/mcp.json`" in fw("scan", ".").err

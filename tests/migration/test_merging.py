@@ -16,7 +16,7 @@ _BEFORE = "# ours\nA=made-up-a\nB='made-up-b\nin two lines'  # kept\nC=made-up-c
 
 
 @pytest.mark.parametrize("treatment", [FileTreatment.BLANK, FileTreatment.REPLACE])
-def test_changes_to_other_lines_stay(treatment: FileTreatment, on_vault: Workshop) -> None:
+def test_undo_keeps_later_edits_to_lines_that_were_not_migrated(treatment: FileTreatment, on_vault: Workshop) -> None:
     on_vault.file.write_text(_BEFORE)
     on_vault.migrate(treatment)
     changed = on_vault.file.read_text().replace("# ours", "# ours and mine")
@@ -27,7 +27,7 @@ def test_changes_to_other_lines_stay(treatment: FileTreatment, on_vault: Worksho
     assert not on_vault.left_over()
 
 
-def test_a_line_that_is_gone_comes_back(on_vault: Workshop) -> None:
+def test_undo_restores_a_migrated_line_that_the_user_deleted(on_vault: Workshop) -> None:
     on_vault.file.write_text(_BEFORE)
     on_vault.migrate(FileTreatment.REPLACE)
     lines = on_vault.file.read_text().splitlines(keepends=True)
@@ -92,7 +92,7 @@ def test_an_import_is_reverted_line_by_line(now: str, expected: str) -> None:
 
 
 @pytest.mark.parametrize("first", [_B, f"# {_B}", "# B=fw://shop/b"])
-def test_both_assignments_of_a_variable_come_back(first: str) -> None:
+def test_revert_edit_restores_both_assignments_of_a_duplicated_variable(first: str) -> None:
     before, after = "B=made-up-1\nPORT=80\nB=made-up-2\n", f"{first}\nPORT=80\n{_B}\n"
     merged = revert_edit(before.encode(), after.encode(), f"{after}Z=1\n".encode()).decode()
     assert [line for line in merged.splitlines() if line.startswith("B")] == ["B=made-up-1", "B=made-up-2"]

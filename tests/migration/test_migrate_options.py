@@ -99,7 +99,9 @@ def test_another_folder_s_migration_is_listed_and_not_touched(verb: str, project
 
 @pytest.mark.external
 @pytest.mark.parametrize("given", ["$PWD/app/.env", "--from-env --only API_TOKEN"])
-def test_a_migration_is_undone_where_it_was_begun(given: str, project: CommandLine) -> None:
+def test_migrate_undo_finds_a_migration_only_from_the_folder_where_migrate_ran(
+    given: str, project: CommandLine
+) -> None:
     """If the file is not named from there, the folder has to be written down."""
 
     def stored() -> list[str]:
@@ -171,7 +173,9 @@ def test_the_printed_undo_command_works_from_the_current_directory(command: Comm
 
 
 @pytest.mark.parametrize(("how", "remark"), [("--replace", False), ("--keep", True)])
-def test_references_name_the_store_that_an_option_has_chosen(project: CommandLine, how: str, remark: bool) -> None:
+def test_references_written_by_migrate_with_store_option_resolve_from_that_store(
+    project: CommandLine, how: str, remark: bool
+) -> None:
     elsewhere = {"FACTORYWAGER_STORE": "memory"}
     done = project("migrate", how, "--store", "vault", env=elsewhere)
     assert done.status == 0, done.err

@@ -119,7 +119,9 @@ def test_import_does_not_call_op_without_consent(command: CommandLine, log: Path
 @pytest.mark.long
 @pytest.mark.smoke
 @pytest.mark.parametrize(("answer", "status"), [("y", 0), ("", 20)])
-def test_the_user_confirms_the_references(command: CommandLine, log: Path, answer: str, status: int) -> None:
+def test_import_lists_1password_references_and_calls_op_only_after_confirmation(
+    command: CommandLine, log: Path, answer: str, status: int
+) -> None:
     _write(command, "VAULT=dev\nTOKEN=op://$VAULT/shop/token\n")
     terminal = at_terminal(command, "import", "--quiet")
     terminal.expect("TOKEN  op://dev/shop/token")
@@ -156,7 +158,9 @@ def test_import_keeps_a_reference_that_it_cannot_resolve_and_says_why(
 @pytest.mark.parametrize(
     ("fault", "message"), [("missing", "not found in PATH"), ("signed out", "op signin"), ("item", "was not found")]
 )
-def test_failures_change_nothing(command: CommandLine, fault: str, message: str) -> None:
+def test_import_changes_no_file_if_op_is_missing_signed_out_or_cannot_find_the_item(
+    command: CommandLine, fault: str, message: str
+) -> None:
     text = _MIXED + "OTHER=op://dev/sign in/token\n"
     file = _write(command, text)
     if fault == "signed out":
@@ -170,7 +174,9 @@ def test_failures_change_nothing(command: CommandLine, fault: str, message: str)
 @pytest.mark.parametrize(
     "words", [["run", "--", *_DUMP], ["export", "--secrets"], ["export", "--secrets", "--format", "json"]]
 )
-def test_a_reference_that_stayed_is_not_passed_on(command: CommandLine, words: list[str]) -> None:
+def test_fw_run_and_export_omit_an_unresolved_1password_reference_with_a_warning(
+    command: CommandLine, words: list[str]
+) -> None:
     _write(command, _MIXED)
     command("import")
     done = command(*words)
@@ -194,7 +200,9 @@ def test_the_library_warns_of_an_unresolved_1password_reference(command: Command
     assert "1Password reference" in done.err
 
 
-def test_an_env_file_gets_a_warning_unless_op_runs_next(command: CommandLine, log: Path) -> None:
+def test_fw_run_warns_of_1password_references_in_an_env_file_unless_the_command_is_op_run(
+    command: CommandLine, log: Path
+) -> None:
     _write(command, _SIMPLE)
     done = command("run", "--env-file", ".env", "--", *_DUMP)
     assert done.status == 0
@@ -206,7 +214,9 @@ def test_an_env_file_gets_a_warning_unless_op_runs_next(command: CommandLine, lo
 
 
 @pytest.mark.parametrize("is_declared", [False, True])
-def test_an_inherited_reference_gets_a_warning(command: CommandLine, is_declared: bool) -> None:
+def test_fw_run_warns_once_of_a_1password_reference_in_a_shell_variable(
+    command: CommandLine, is_declared: bool
+) -> None:
     if is_declared:
         (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets]\nTOKEN = {}\n')
     done = command("run", "--", "true", env={"TOKEN": "op://dev/shop/token"})
@@ -222,7 +232,9 @@ def test_migrate_does_not_store_a_reference(command: CommandLine, value: str) ->
 
 
 @pytest.mark.parametrize("selection", ["--only TOKEN", "--except PASSWORD"])
-def test_only_the_selected_references_are_read(command: CommandLine, log: Path, selection: str) -> None:
+def test_import_resolves_only_1password_references_selected_by_only_or_except_option(
+    command: CommandLine, log: Path, selection: str
+) -> None:
     _write(command, f"{_SIMPLE}PASSWORD=op://dev/shop/db/password\n")
     command("import", "--resolve-op", *selection.split())
     assert log.read_text() == "op://dev/shop/token\n"

@@ -26,7 +26,7 @@ print(json.dumps({name: os.environ.get(name) for name in sys.argv[1:]}))
 
 
 @pytest.mark.parametrize("text", _FILES.values(), ids=_FILES)
-def test_a_program_has_the_variables_that_it_had(text: str, command: CommandLine) -> None:
+def test_program_under_fw_run_gets_the_same_variables_as_before_the_import(text: str, command: CommandLine) -> None:
     env = command.directory / ".env"
     env.write_text(text)
     before = dict(dotenv_values(env))
@@ -58,7 +58,9 @@ def test_a_variable_only_in_code_or_another_profile_is_not_required(command: Com
 
 
 @pytest.mark.parametrize("files", [(".env", ".env.production"), (".env.production", ".env")], ids=" ".join)
-def test_a_profile_s_file_goes_to_the_profile(files: tuple[str, ...], command: CommandLine) -> None:
+def test_import_stores_env_production_in_the_production_profile_in_either_order(
+    files: tuple[str, ...], command: CommandLine
+) -> None:
     (command.directory / ".env").write_text(_KEY)
     production = command.directory / ".env.production"
     production.write_text("API_KEY=made-up-production-1\n")
@@ -102,7 +104,7 @@ def test_run_warns_of_a_file_that_has_another_value(command: CommandLine) -> Non
     assert command("run", "--", "printenv", "API_KEY").out == b"made-up-and-later\n"
 
 
-def test_a_program_gets_what_was_left_in_the_file(command: CommandLine) -> None:
+def test_fw_run_passes_the_values_that_migrate_left_in_the_dotenv_file(command: CommandLine) -> None:
     """Because the user did not choose it, or because a variable from elsewhere is in it."""
     (command.directory / ".env").write_text(
         f"{_KEY}B_TOKEN=made-up-b\nC_URL=redis://:${{C_PASSWORD:-made-up-c}}@localhost\n"

@@ -31,7 +31,9 @@ def _delivered(command: CommandLine, part: str) -> str:
 @pytest.mark.long
 @pytest.mark.parametrize("order", [_PARTS, _PARTS[::-1]], ids=" ".join)
 @pytest.mark.parametrize("lines", [["migrate --replace --declare"], ["init", "migrate --replace"]], ids=" ".join)
-def test_each_part_keeps_its_own_values(order: tuple[str, ...], lines: list[str], repository: CommandLine) -> None:
+def test_each_subproject_gets_its_own_values_in_any_migration_order(
+    order: tuple[str, ...], lines: list[str], repository: CommandLine
+) -> None:
     for part in order:
         for line in lines:
             done = _within(repository, part)(*line.split())
@@ -41,7 +43,7 @@ def test_each_part_keeps_its_own_values(order: tuple[str, ...], lines: list[str]
         assert _within(repository, part)("get", "database-url").out == f"postgres://app:made-up-{part}@db/x\n".encode()
 
 
-def test_a_part_never_gets_the_value_of_the_project_above(repository: CommandLine) -> None:
+def test_fw_run_in_a_subproject_fails_rather_than_use_the_parent_projects_secret(repository: CommandLine) -> None:
     """As on the machine of a colleague, who has stored the value of the root only."""
     for part in _PARTS:
         assert _within(repository, part)("import").status == 0
@@ -54,7 +56,7 @@ def test_a_part_never_gets_the_value_of_the_project_above(repository: CommandLin
     assert _delivered(repository, ".").startswith("postgres://app:made-up-.@db/x")
 
 
-def test_run_warns_in_a_part_that_was_not_imported(repository: CommandLine) -> None:
+def test_fw_run_warns_of_differing_dotenv_values_in_a_subproject_that_was_not_imported(repository: CommandLine) -> None:
     assert repository("migrate", "--replace", "--declare").status == 0
     assert "warning: .env has different values for DATABASE_URL, PORT" in _delivered(repository, "web")
 
@@ -71,7 +73,7 @@ def test_a_file_is_imported_from_the_folder_above(repository: CommandLine) -> No
     assert [_delivered(repository, part)[22:25] for part in (".", "web")] == ["-.@", "-we"]
 
 
-def test_a_folder_without_programs_belongs_to_the_project(repository: CommandLine) -> None:
+def test_import_in_a_subfolder_without_code_adds_its_secrets_to_the_parent_project(repository: CommandLine) -> None:
     assert repository("import").status == 0
     folder = repository.directory / "settings"
     folder.mkdir()
@@ -81,7 +83,7 @@ def test_a_folder_without_programs_belongs_to_the_project(repository: CommandLin
     assert repository("run", "--", "printenv", "MAIL_TOKEN").out == b"made-up-1234567\n"
 
 
-def test_work_trees_share_entries_that_have_one_name(command: CommandLine) -> None:
+def test_import_in_a_second_worktree_conflicts_until_a_local_manifest_renames_the_entry(command: CommandLine) -> None:
     """Two folders with the same project file, as `git worktree` makes them."""
     trees = {}
     for name in ("main", "feature"):

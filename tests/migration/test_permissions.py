@@ -47,7 +47,7 @@ def test_undo_never_widens_the_file_s_original_mode(on_vault: Workshop, before: 
 
 @pytest.mark.usefixtures("umask")
 @pytest.mark.parametrize("before", [0o600, 0o640, 0o644])
-def test_a_file_that_is_gone_comes_back_as_it_was(on_vault: Workshop, before: int) -> None:
+def test_forced_undo_recreates_a_deleted_file_with_its_original_mode(on_vault: Workshop, before: int) -> None:
     on_vault.file.chmod(before)
     on_vault.migrate()
     on_vault.file.unlink()

@@ -41,7 +41,7 @@ def _file(command: CommandLine) -> str:
     return (command.directory / "factorywager.toml").read_text()
 
 
-def test_init_and_migrate_write_the_same_file_in_each_order(shop: CommandLine) -> None:
+def test_init_and_migrate_produce_the_same_manifest_in_either_order(shop: CommandLine) -> None:
     env = shop.directory / ".env"
     made = []
     _occupy("database-url")
@@ -58,7 +58,7 @@ def test_init_and_migrate_write_the_same_file_in_each_order(shop: CommandLine) -
 
 
 @pytest.mark.parametrize("form", ["plain", "crlf", "bom"])
-def test_a_declared_variable_is_a_comment_in_the_file(form: str, shop: CommandLine) -> None:
+def test_migrate_with_declare_flag_turns_each_secrets_dotenv_line_into_a_comment(form: str, shop: CommandLine) -> None:
     env = shop.directory / ".env"
     text = _ENV.removeprefix("# of the shop\n").encode()
     raw = {"plain": text, "crlf": text.replace(b"\n", b"\r\n"), "bom": b"\xef\xbb\xbf" + text}[form]
@@ -114,7 +114,7 @@ def test_undo_restores_the_manifest_unless_it_was_edited(shop: CommandLine) -> N
 
 
 @pytest.mark.external
-def test_a_folder_without_a_project_file_has_its_own_entries_too(shop: CommandLine) -> None:
+def test_migrate_gives_a_folder_without_a_manifest_its_own_service_on_a_name_conflict(shop: CommandLine) -> None:
     _occupy("database-url")
     assert shop("migrate", "--secrets").status == 0
     assert shop("get", "database-url").out == b"postgres://app:made-up@db/shop\n"
@@ -135,7 +135,7 @@ def test_undo_returns_the_folder_to_the_shared_service(shop: CommandLine) -> Non
 
 
 @pytest.mark.parametrize("shared", ["made-up", "of another folder"])
-def test_a_program_without_a_service_finds_what_was_migrated(
+def test_library_finds_migrated_secrets_without_an_explicit_service(
     shared: str, monkeypatch: pytest.MonkeyPatch, own_environment: None, tmp_path: Path
 ) -> None:
     from factorywager.cli.main import main
@@ -268,7 +268,7 @@ def test_the_work_trees_of_a_repository_share_its_entries(command: CommandLine) 
     assert sorted(each["service"] for each in listed) == ["com.factorywager.cli", "local.app"]
 
 
-def test_a_new_secret_beside_older_references_reaches_the_program(command: CommandLine) -> None:
+def test_fw_run_passes_a_newly_imported_secret_and_older_shared_service_references(command: CommandLine) -> None:
     """An earlier version has moved the first ones into the service that all projects shared then."""
     command("set", "a-token", "--service", "com.factorywager.cli", stdin=b"made-up-a")
     (command.directory / ".env").write_text(f"A_TOKEN=fw://com.factorywager.cli/a-token\nNEW_TOKEN={_TOKEN}\n")
@@ -276,7 +276,7 @@ def test_a_new_secret_beside_older_references_reaches_the_program(command: Comma
     assert command("run", "--", "sh", "-c", "echo $A_TOKEN $NEW_TOKEN").out.decode() == f"made-up-a {_TOKEN}\n"
 
 
-def test_a_folder_keeps_its_service_while_another_migration_has_values_there(command: CommandLine) -> None:
+def test_undoing_one_of_two_migrations_keeps_the_folders_service_selected(command: CommandLine) -> None:
     """Also below another project, whose file does not count in a repository of its own."""
     (command.directory / "factorywager.toml").write_text('[project]\nname = "outer"\n')
     (command.directory / "inner/.git").mkdir(parents=True)

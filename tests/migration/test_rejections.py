@@ -12,7 +12,9 @@ from migration.workshop import MockKeyring, Workshop, interrupt_at
 _FILE = "ONE=made-up-1\n"
 
 
-def test_an_entry_that_may_be_repairable_is_not_overwritten(on_mock: Workshop, mock_keyring: MockKeyring) -> None:
+def test_forced_migrate_raises_corrupt_error_rather_than_overwrite_a_damaged_entry(
+    on_mock: Workshop, mock_keyring: MockKeyring
+) -> None:
     on_mock.file.write_text(_FILE)
     on_mock.put("one", "made-up-stored")
     mock_keyring.read_errors["one"] = CorruptError("damaged")
@@ -23,7 +25,7 @@ def test_an_entry_that_may_be_repairable_is_not_overwritten(on_mock: Workshop, m
     assert on_mock.file.read_text() == _FILE
 
 
-def test_a_value_stays_if_a_remaining_one_is_built_from_it(on_mock: Workshop) -> None:
+def test_migrate_raises_conflict_if_an_unselected_value_expands_a_migrated_variable(on_mock: Workshop) -> None:
     on_mock.file.write_text(_FILE + "URL=db://ada:${ONE}@host\n")
     job = on_mock.make_job()
     with pytest.raises(ConflictError, match="URL is built from migrated variables"):

@@ -30,7 +30,9 @@ def _shared_password(command: CommandLine) -> str:
 
 
 @pytest.mark.parametrize("treatment", ["--keep", "--blank", "--replace"])
-def test_a_clone_with_a_package_is_not_a_project_yet(command: CommandLine, treatment: str) -> None:
+def test_migrate_uses_the_shared_service_in_a_git_clone_without_a_manifest(
+    command: CommandLine, treatment: str
+) -> None:
     shop = _folder(command, "shop", "made-up-1")
     (shop.directory / "package.json").write_text('{"name": "shop"}')
     (shop.directory / ".git").mkdir()
@@ -61,7 +63,7 @@ def test_a_second_folder_with_another_value_gets_its_own_service(
     assert _migrate(_folder(command, "blog", "made-up-1"), "--force") == "local.blog"
 
 
-def test_a_value_that_was_set_by_hand_is_replaced_only_with_force(command: CommandLine) -> None:
+def test_migrate_overwrites_a_value_stored_by_fw_set_only_with_force_flag(command: CommandLine) -> None:
     command("set", "db-password", stdin=b"made-up-0")
     shop = _folder(command, "shop", "made-up-1")
     refused = shop("migrate")
@@ -72,7 +74,7 @@ def test_a_value_that_was_set_by_hand_is_replaced_only_with_force(command: Comma
     assert _shared_password(command) == "made-up-1"
 
 
-def test_a_folder_replaces_its_own_value_with_force(command: CommandLine) -> None:
+def test_migrate_overwrites_the_same_folders_earlier_value_only_with_force_flag(command: CommandLine) -> None:
     assert _migrate(_folder(command, "shop", "made-up-1")) == SHARED
     assert _migrate(_folder(command, "shop", "made-up-1"), "--blank") == SHARED
     shop = _folder(command, "shop", "made-up-2")
@@ -85,7 +87,9 @@ def test_a_folder_replaces_its_own_value_with_force(command: CommandLine) -> Non
 
 
 @pytest.mark.parametrize("changed", ["shop", "blog"])
-def test_equal_values_are_shared_until_one_folder_changes_its_own(command: CommandLine, changed: str) -> None:
+def test_folders_share_an_equal_secret_until_one_migrates_a_new_value_to_its_own_service(
+    command: CommandLine, changed: str
+) -> None:
     for name in ("shop", "blog"):
         assert _migrate(_folder(command, name, "made-up-1"), "--blank") == SHARED
     done = _folder(command, changed, "made-up-2")("migrate", "--force")
@@ -94,7 +98,7 @@ def test_equal_values_are_shared_until_one_folder_changes_its_own(command: Comma
     assert _shared_password(command) == "made-up-1"
 
 
-def test_an_entry_whose_migration_is_forgotten_is_kept(command: CommandLine) -> None:
+def test_migrate_exits_with_12_rather_than_overwrite_the_value_of_a_forgotten_migration(command: CommandLine) -> None:
     shop = _folder(command, "shop", "made-up-1")
     assert _migrate(shop) == SHARED
     assert shop("migrate", "--forget").status == 0
@@ -113,7 +117,9 @@ def test_a_later_import_makes_a_project_with_its_own_service(command: CommandLin
     assert _shared_password(command) == "made-up-1"
 
 
-def test_a_later_init_finds_the_values_and_says_that_they_are_shared(command: CommandLine) -> None:
+def test_init_after_migrate_uses_the_shared_service_and_warns_that_others_can_overwrite_it(
+    command: CommandLine,
+) -> None:
     shop = _folder(command, "shop", "made-up-1")
     assert _migrate(shop, "--blank") == SHARED
     done = shop("init", "--json")

@@ -115,7 +115,7 @@ def test_import_reads_sops_files_that_exec_env_cannot_use(
     assert _run(command, "--profile", profile) == {"DB_PASSWORD": "Xk29fjq8Zm"}
 
 
-def test_an_empty_value_does_not_stop_production(command: CommandLine) -> None:
+def test_import_warns_of_an_empty_sops_value_and_fw_run_starts_without_it(command: CommandLine) -> None:
     _encrypt(command, ".env.production", "DB_PASSWORD=Xk29\nEMPTY=\n")
     assert "EMPTY is empty" in _succeed(command("import", ".env.production"))
     assert _run(command, "--profile", "production") == {"DB_PASSWORD": "Xk29"}
@@ -180,7 +180,9 @@ def test_a_sops_file_must_be_imported_separately_from_plaintext_files(command: C
 @pytest.mark.parametrize(
     ("fault", "message"), [("sops", "not found in PATH"), ("key", "no key that opens it"), ("mac", "MAC mismatch")]
 )
-def test_failures_change_nothing(command: CommandLine, verb: str, fault: str, message: str) -> None:
+def test_import_and_migrate_write_nothing_if_sops_is_missing_or_cannot_decrypt(
+    command: CommandLine, verb: str, fault: str, message: str
+) -> None:
     raw = _encrypt(command, ".env", _DOTENV)
     if fault == "mac":
         (command.directory / ".env").write_bytes(raw.replace(b"Vx8Rm2", b"Vx8Rm3"))
@@ -227,7 +229,9 @@ def test_commands_that_need_plaintext_reject_the_file(command: CommandLine, line
 
 
 @pytest.mark.parametrize("value", ["Xk29 #fjq8Zm", "Xk29 # fjq", '"Xk29"', "Xk29\\nfjq", "Xk29 ", "Xk29${HOME}"])
-def test_piped_values_that_are_misread_get_a_warning(command: CommandLine, value: str) -> None:
+def test_migrate_from_stdin_reports_sops_values_that_dotenv_parsing_would_alter(
+    command: CommandLine, value: str
+) -> None:
     _encrypt(command, ".env", f"PLAIN=Rk3vQ9\nDB_PASSWORD={value}\n")
     done = command("migrate", "-", "--format", "dotenv", "--all", stdin=_sops(command, "decrypt", ".env"))
     assert "DB_PASSWORD" in done.err

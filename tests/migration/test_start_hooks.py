@@ -126,7 +126,7 @@ def test_accepted_node_hook_starts_the_app_or_a_warning_says_why_not(user, shell
 
 @pytest.mark.long
 @pytest.mark.parametrize("answer", ["", "\x03"], ids=["Enter", "Ctrl-C"])
-def test_the_default_is_no_and_a_later_import_does_not_ask(user, shell, answer):
+def test_start_hook_prompt_defaults_to_no_and_is_not_repeated_by_import_or_setup(user, shell, answer):
     write(user, ENV, NODE)
     imported = shell.type("fw import", [MOVE, Question("[y/N]: ", answer)])
     assert imported.status == 0
@@ -149,7 +149,7 @@ def test_no_hook_is_turned_on_without_a_yes(user, shell):
 
 @pytest.mark.long
 @pytest.mark.parametrize("line", ["fw import --yes", "fw import --only API_TOKEN", "fw import </dev/null"])
-def test_an_import_without_questions_only_prints_the_command(user, shell, line):
+def test_non_interactive_import_only_suggests_fw_integrate(user, shell, line):
     write(user, ENV, NODE, PYTHON)
     create_environment(user)
     text = shell.type(line).text
@@ -205,7 +205,7 @@ def test_setup_puts_the_hook_back_into_a_new_environment(user):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_the_hook_stays_while_another_file_is_imported(user):
+def test_undo_keeps_the_python_hook_until_no_dotenv_file_is_imported(user):
     set_up_python(user)
     write(user, {".env.production": f"API_TOKEN={SECRET[::-1]}\n"})
     user.do("import .env.production")
@@ -219,7 +219,7 @@ def test_the_hook_stays_while_another_file_is_imported(user):
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", [".venv", "venv"])
-def test_check_names_a_new_environment(user, name):
+def test_check_warns_that_a_recreated_virtualenv_lacks_the_python_hook(user, name):
     set_up_python(user)
     assert list_warnings(user) == []
     shutil.rmtree(user.directory / ".venv")
@@ -233,7 +233,7 @@ def test_check_names_a_new_environment(user, name):
 
 @pytest.mark.long
 @pytest.mark.parametrize("runtime", ["python", "node"])
-def test_check_and_doctor_name_a_program_that_is_gone(user, runtime):
+def test_check_and_doctor_warn_if_a_start_hook_points_to_a_deleted_fw_executable(user, runtime):
     write(user, ENV, PYTHON, NODE)
     create_environment(user)
     user.do("import")
@@ -255,7 +255,7 @@ def test_check_and_doctor_name_a_program_that_is_gone(user, runtime):
 
 
 @pytest.mark.long
-def test_check_names_a_checkout_without_a_record(user):
+def test_check_warns_if_the_node_hook_is_on_but_the_worktree_was_not_set_up(user):
     write(user, ENV, NODE)
     user.do("import")
     user.shell("git add . && git commit -qm a && git worktree add -q ../other && cp .env ../other")
@@ -283,7 +283,7 @@ def test_check_names_a_worktree_that_lacks_the_python_hook(user):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_an_agents_setup_does_not_make_a_worktree_the_users_own(user):
+def test_setup_run_by_an_agent_does_not_make_start_hooks_trust_the_worktree(user):
     set_up_python(user)
     user.shell("git add . && git commit -qm a && git worktree add -q ../other && cp .env ../other")
     user.directory = user.home / "other"
@@ -294,7 +294,7 @@ def test_an_agents_setup_does_not_make_a_worktree_the_users_own(user):
 
 
 @pytest.mark.long
-def test_check_names_a_script_that_overwrites_the_options(user):
+def test_check_warns_of_an_npm_script_that_overwrites_node_options(user):
     write(user, ENV, NODE, {"package.json": json.dumps({"scripts": OVERWRITING})})
     user.do("import")
     assert list_warnings(user) == []
@@ -309,7 +309,7 @@ def test_check_names_a_script_that_overwrites_the_options(user):
 @pytest.mark.long
 @pytest.mark.smoke
 @pytest.mark.parametrize("reason", ["protected", "passed as a file"])
-def test_check_names_a_value_that_no_hook_can_load(user, reason):
+def test_check_warns_that_start_hooks_cannot_load_a_protected_or_file_secret(user, reason):
     set_up_python(user)
     if reason == "protected":
         user.prepare_protection()
@@ -336,7 +336,7 @@ def test_doctor_finds_an_interpreter_that_skips_the_hook(user):
 
 
 @pytest.mark.long
-def test_only_the_import_names_a_python_editor(user):
+def test_import_mentions_a_python_launch_json_but_check_does_not_warn_of_it(user):
     launch = {"type": "debugpy", "request": "launch", "program": "main.py", "envFile": "${workspaceFolder}/.env"}
     write(user, ENV, PYTHON, {".vscode/launch.json": json.dumps({"configurations": [launch]})})
     create_environment(user)
@@ -359,7 +359,7 @@ def test_import_warns_once_of_scripts_that_still_need_fw_run_with_a_hook(user, s
 @pytest.mark.long
 @pytest.mark.smoke
 @pytest.mark.parametrize("command", ["import", "migrate"])
-def test_an_undo_that_removes_the_record_removes_the_hook(user, command):
+def test_undo_removes_the_python_hook_even_if_the_manifest_is_kept(user, command):
     set_up_python(user, SHELL_READERS)
     user.do("set NEW_TOKEN", SECRET[::-1])
     user.shell("git add . && git commit -qm a && git worktree add -q ../other && cp .env ../other")
@@ -371,7 +371,7 @@ def test_an_undo_that_removes_the_record_removes_the_hook(user, command):
 
 
 @pytest.mark.long
-def test_check_and_doctor_name_a_hook_of_another_home(user, tmp_path):
+def test_check_and_doctor_warn_of_a_python_hook_installed_for_another_home_directory(user, tmp_path):
     set_up_python(user)
     shutil.copytree(user.home / ".local", tmp_path / "new/.local", ignore=shutil.ignore_patterns("start-hooks"))
     user.env["HOME"] = str(tmp_path / "new")
@@ -395,7 +395,7 @@ def run_as_agent(user, script):
 
 @pytest.mark.long
 @pytest.mark.parametrize("step", ["setup", "integrate python"])
-def test_an_agents_import_does_not_make_a_checkout_the_users_own(user, step):
+def test_import_run_by_an_agent_does_not_make_start_hooks_trust_the_checkout(user, step):
     write(user, ENV, PYTHON)
     create_environment(user)
     user.do("integrate node")
@@ -406,7 +406,7 @@ def test_an_agents_import_does_not_make_a_checkout_the_users_own(user, step):
 
 
 @pytest.mark.long
-def test_an_agents_migration_keeps_its_service_but_is_not_trusted(user):
+def test_migrate_run_by_an_agent_stores_the_secret_but_start_hooks_distrust_the_folder(user):
     write(user, ENV)
     user.do("integrate node")
     write(user, {"../old/.env": f"API_TOKEN={SECRET[::-1]}\n"})
@@ -422,7 +422,7 @@ def test_an_agents_migration_keeps_its_service_but_is_not_trusted(user):
 
 @pytest.mark.long
 @pytest.mark.parametrize("has_preload", [True, False])
-def test_check_knows_whether_a_later_loader_shares_the_preload(user, has_preload):
+def test_check_warns_of_a_newly_added_node_loader_unless_the_preload_script_covers_it(user, has_preload):
     first = "require('dotenv').config({override: true})" if has_preload else "require('@dotenvx/dotenvx').config()"
     write(user, ENV, {".env.test": "API_TOKEN=test\n", "package.json": "{}", "first.js": first})
     user.do("import")

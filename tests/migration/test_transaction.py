@@ -99,7 +99,9 @@ def _on_keyring(workshop: Workshop, keyring: MockKeyring) -> Workshop:
 
 
 @pytest.mark.parametrize("vault", [_TruncatingVault, _UncommittedVault])
-def test_the_file_keeps_values_that_the_store_did_not(on_vault: Workshop, vault: type[VaultStore]) -> None:
+def test_migrate_leaves_the_file_unchanged_if_reading_the_stored_values_back_fails(
+    on_vault: Workshop, vault: type[VaultStore]
+) -> None:
     on_vault.file.write_text(_FILE)
     faulty = on_vault._replace(make=lambda: vault(os.environ["FACTORYWAGER_HOME"]))
     with pytest.raises(PlatformError, match="verification failed"):
@@ -123,7 +125,7 @@ def test_an_interrupted_migration_leaves_no_draft(on_vault: Workshop, phase: Mig
     ("alternative", "suggested"),
     [(None, "(service=NAME)"), ("local.shop", "(service=local.shop)"), ("com.example.migrated", None)],
 )
-def test_a_conflict_suggests_only_another_service(
+def test_conflict_hint_suggests_a_service_only_if_it_differs_from_the_current_one(
     on_mock: Workshop, alternative: str | None, suggested: str | None
 ) -> None:
     on_mock.file.write_text(_FILE)
@@ -199,7 +201,7 @@ def test_the_manifest_is_written_only_once_the_values_are_stored(on_mock: Worksh
     assert not manifest.exists()
 
 
-def test_a_file_that_cannot_be_drafted_leaves_no_record(on_mock: Workshop) -> None:
+def test_migrate_stores_nothing_and_leaves_no_journal_if_the_file_gains_a_hard_link(on_mock: Workshop) -> None:
     def add_link(progress: Progress) -> None:
         os.link(on_mock.file, on_mock.file.with_name("second"))
 
@@ -238,7 +240,7 @@ def test_new_entries_are_stored_before_any_is_overwritten(on_vault: Workshop, ke
     assert workshop.held() == {"ONE": "old", "TWO": "made-up-2"}
 
 
-def test_a_store_in_one_file_gets_its_changes_together(on_vault: Workshop) -> None:
+def test_migrate_and_undo_batch_their_writes_to_a_single_file_store(on_vault: Workshop) -> None:
     store = _OneFileStore()
     workshop = _on_keyring(on_vault, store)
     workshop.file.write_text("A=1\nB=2\nC=3\nD=4\n")
@@ -329,7 +331,9 @@ def _time_out(*_: object) -> None:
     raise DeadlineError("timed out")
 
 
-def test_the_same_command_works_after_a_denied_swap(on_mock: Workshop, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_migrate_can_be_rerun_after_replacing_the_file_was_denied(
+    on_mock: Workshop, monkeypatch: pytest.MonkeyPatch
+) -> None:
     on_mock.file.write_text(_FILE)
     with monkeypatch.context() as patch:
         patch.setattr(exchange, "_exchange", _deny)
@@ -344,7 +348,7 @@ def test_the_same_command_works_after_a_denied_swap(on_mock: Workshop, monkeypat
     [(exchange, "sync_directory", _deny), (exchange.FileDraft, "swap", _time_out)],
     ids=["failed afterwards", "still running"],
 )
-def test_a_swap_that_may_have_happened_must_be_resumed(
+def test_migrate_refuses_to_rerun_if_a_failed_run_may_have_replaced_the_file(
     on_mock: Workshop, monkeypatch: pytest.MonkeyPatch, owner: object, name: str, failure: object
 ) -> None:
     def break_swap(progress: Progress) -> None:
@@ -360,7 +364,7 @@ def test_a_swap_that_may_have_happened_must_be_resumed(
         on_mock.run_job(job)
 
 
-def test_an_interrupt_between_two_files_leaves_no_draft(on_mock: Workshop) -> None:
+def test_migration_interrupted_between_two_files_leaves_no_temp_file(on_mock: Workshop) -> None:
     first = beside(on_mock, "a", "ONE=1\n")
     second = beside(on_mock, "b", "TWO=2\n")
     with pytest.raises(KeyboardInterrupt):

@@ -42,7 +42,7 @@ def undo(workshop: Workshop, *, force: bool = False) -> list[tuple[str, str]]:
 
 
 @pytest.mark.external
-def test_a_former_value_comes_back_although_a_file_refers_to_the_entry(workshop: Workshop) -> None:
+def test_undo_restores_an_overwritten_entry_for_the_earlier_file_that_refers_to_it(workshop: Workshop) -> None:
     first, second = beside(workshop, "a", "DB_PASSWORD=of-a\n"), beside(workshop, "b", "DB_PASSWORD=of-b\n")
     first.migrate(FileTreatment.REPLACE)
     second.migrate(FileTreatment.REPLACE, force=True)
@@ -68,7 +68,7 @@ def test_an_entry_that_a_third_file_needs_is_restored_by_that_file_s_undo(worksh
 
 
 @pytest.mark.external
-def test_the_last_file_that_relies_on_an_entry_removes_it(workshop: Workshop) -> None:
+def test_undo_removes_a_shared_entry_only_with_the_last_file_that_refers_to_it(workshop: Workshop) -> None:
     first, second = beside(workshop, "a", "KEY=same\n"), beside(workshop, "b", "KEY=same\n")
     first.migrate(FileTreatment.REPLACE)
     second.migrate(FileTreatment.REPLACE)
@@ -133,7 +133,7 @@ def test_overwriting_migrations_are_undone_in_any_order(
         assert made[folder].file.read_text() == f"KEY=of-{folder}\n"
 
 
-def test_a_former_value_comes_back_if_the_entry_was_deleted(on_vault: Workshop) -> None:
+def test_undo_restores_an_overwritten_value_even_if_the_entry_was_deleted_since(on_vault: Workshop) -> None:
     on_vault.file.write_text("KEY=new\n")
     with on_vault.operations() as operations:
         run(operations.set(Ref(on_vault.service, "key"), Secret(b"original")))
@@ -143,7 +143,7 @@ def test_a_former_value_comes_back_if_the_entry_was_deleted(on_vault: Workshop) 
     assert on_vault.held() == {"KEY": "original"}
 
 
-def test_a_former_value_expires_when_it_did(on_vault: Workshop) -> None:
+def test_undo_restores_an_overwritten_value_with_its_original_expiry_date(on_vault: Workshop) -> None:
     expires = datetime(2100, 1, 2, 3, 4, 5, tzinfo=UTC)
     first, second = beside(on_vault, "a", "KEY=of-a\n"), beside(on_vault, "b", "KEY=of-b\n")
     with on_vault.operations() as operations:
@@ -193,7 +193,7 @@ def change(path: Path, text: str, when: MigrationPhase) -> Callable[[Progress], 
 
 
 @pytest.mark.external
-def test_a_change_before_the_swap_survives_undo_and_force(workshop: Workshop) -> None:
+def test_forced_undo_keeps_a_file_edit_that_made_the_migration_fail(workshop: Workshop) -> None:
     workshop.file.write_text("KEY=old\n")
     with pytest.raises(ConflictError) as caught:
         workshop.migrate(progress=change(workshop.file, "KEY=newer\n", MigrationPhase.VERIFYING))
@@ -214,7 +214,7 @@ def test_migrate_can_be_repeated_after_the_file_changed_during_it(workshop: Work
 
 
 @pytest.mark.external
-def test_of_two_files_only_the_changed_one_is_put_back(workshop: Workshop) -> None:
+def test_undo_of_a_half_failed_migration_restores_only_the_file_that_it_rewrote(workshop: Workshop) -> None:
     one, two = beside(workshop, "a", "ONE=1\n"), beside(workshop, "b", "TWO=2\n")
     with pytest.raises(ConflictError):
         _migrate_both(workshop, one, two, change(two.file, "TWO=2\nNEW=n\n", MigrationPhase.VERIFYING))
@@ -236,7 +236,9 @@ def _migrate_both(workshop: Workshop, one: Workshop, two: Workshop, progress: Ca
 
 
 @pytest.mark.parametrize("treatment", FileTreatment)
-def test_a_change_while_the_question_waits_is_noticed(on_vault: Workshop, treatment: FileTreatment) -> None:
+def test_migrate_raises_conflict_and_stores_nothing_if_the_file_changed_since_it_was_read(
+    on_vault: Workshop, treatment: FileTreatment
+) -> None:
     on_vault.file.write_text("KEY=old\n")
     with on_vault.migrations() as migrations:
         read = run(source.read_value_file(str(on_vault.file), None, Deadline(60)))
@@ -250,7 +252,7 @@ def test_a_change_while_the_question_waits_is_noticed(on_vault: Workshop, treatm
     assert on_vault.file.read_text() == "KEY=newer\n"
 
 
-def test_a_kept_file_that_changes_while_values_are_stored_is_noticed(on_vault: Workshop) -> None:
+def test_migrate_in_keep_mode_raises_conflict_if_the_file_changes_while_storing(on_vault: Workshop) -> None:
     on_vault.file.write_text("KEY=old\n")
     with pytest.raises(ConflictError, match="modified by another process"):
         on_vault.migrate(FileTreatment.KEEP, change(on_vault.file, "KEY=newer\n", MigrationPhase.STORING))
@@ -258,7 +260,9 @@ def test_a_kept_file_that_changes_while_values_are_stored_is_noticed(on_vault: W
 
 
 @pytest.mark.external
-def test_a_link_that_has_taken_the_file_s_place_stays_a_link(workshop: Workshop, tmp_path: Path) -> None:
+def test_undo_keeps_the_symlink_if_the_migrated_file_was_moved_and_linked_back(
+    workshop: Workshop, tmp_path: Path
+) -> None:
     workshop.file.write_text("KEY=1\n")
     workshop.migrate(FileTreatment.REPLACE)
     real = tmp_path / "real.env"
@@ -285,7 +289,9 @@ def test_undo_never_writes_through_a_symlink_that_replaced_the_file(on_vault: Wo
     assert on_vault.file.read_text() == "KEY=1\n"
 
 
-def test_a_link_that_takes_the_file_s_place_before_the_swap_stays(on_vault: Workshop, tmp_path: Path) -> None:
+def test_migrate_raises_conflict_if_the_file_becomes_a_symlink_before_it_is_replaced(
+    on_vault: Workshop, tmp_path: Path
+) -> None:
     on_vault.file.write_text("KEY=1\n")
     real = tmp_path / "real.env"
 
@@ -313,7 +319,7 @@ def test_undo_rejects_a_file_with_hard_links(on_vault: Workshop) -> None:
 
 
 @pytest.mark.external
-def test_another_folder_s_migration_is_not_touched(workshop: Workshop) -> None:
+def test_undo_does_not_revert_a_migration_of_another_folder(workshop: Workshop) -> None:
     mine, theirs = beside(workshop, "mine", "ONE=1\n"), beside(workshop, "theirs", "TWO=2\n")
     mine.migrate()
     theirs.migrate()
@@ -368,7 +374,7 @@ def _die(progress: Progress, when: MigrationPhase) -> None:
 
 
 @pytest.mark.external
-def test_plain_text_left_between_exchange_and_unlink_is_noticed(workshop: Workshop) -> None:
+def test_plaintext_temp_file_of_a_killed_migration_is_reported_and_removed_by_forget(workshop: Workshop) -> None:
     workshop.file.write_text("KEY=made-up\n")
 
     def work() -> None:

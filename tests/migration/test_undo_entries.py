@@ -56,7 +56,7 @@ def test_undo_removes_restores_or_keeps_an_entry_depending_on_later_changes(
     assert on_mock.held().get("KEY") == after
 
 
-def test_an_entry_that_cannot_be_read_is_kept(on_mock: Workshop, mock_keyring: MockKeyring) -> None:
+def test_undo_keeps_a_store_entry_that_it_cannot_read(on_mock: Workshop, mock_keyring: MockKeyring) -> None:
     migrated = _migrate_in(on_mock, "a", "KEY=moved\nOTHER=moved-too\n")
     mock_keyring.read_errors["key"] = CorruptError("damaged", service=on_mock.service, name="key")
     assert migrated.undo_file()[1:] == [
@@ -76,7 +76,7 @@ def test_an_entry_that_cannot_be_read_is_kept(on_mock: Workshop, mock_keyring: M
         ('{"key": "moved", "port": "80"}', "moved", "restored", "old"),
     ],
 )
-def test_the_only_copy_of_a_value_is_kept(
+def test_undo_keeps_a_store_entry_whose_value_is_no_longer_in_the_file(
     on_mock: Workshop, edited: str, stored: str | None, outcome: str, after: str | None
 ) -> None:
     """The user edits the file while the values are being stored, so the undo leaves that file alone."""
@@ -107,7 +107,7 @@ def test_a_keyring_entry_gets_its_expiry_date_back(on_mock: Workshop) -> None:
 # --- other migrations ---------------------------------------------------------------------------
 
 
-def test_the_last_migration_that_needs_an_entry_restores_it(on_mock: Workshop) -> None:
+def test_undo_restores_an_overwritten_entry_only_once_no_other_migration_needs_it(on_mock: Workshop) -> None:
     on_mock.put("key", "old")
     on_mock.put("own", "there-before")
     first = _migrate_in(on_mock, "a", "NEW=created\nKEY=moved\n")
@@ -128,14 +128,14 @@ def test_the_last_of_several_undos_restores_the_previous_value(on_mock: Workshop
     assert on_mock.held() == {"KEY": "old"}
 
 
-def test_an_earlier_migration_of_the_same_value_does_not_keep_it(on_mock: Workshop) -> None:
+def test_undo_restores_the_overwritten_value_even_if_an_older_migration_had_the_new_one(on_mock: Workshop) -> None:
     _migrate_in(on_mock, "a", "KEY=leaked\n")
     on_mock.put("key", "rotated")
     assert _undo_entry(_migrate_in(on_mock, "b", "KEY=leaked\n")) == ("restored", None, None)
     assert on_mock.held() == {"KEY": "rotated"}
 
 
-def test_a_value_stays_for_the_middle_one_of_three_migrations(on_mock: Workshop) -> None:
+def test_value_shared_by_three_migrations_stays_stored_until_all_are_undone(on_mock: Workshop) -> None:
     on_mock.put("key", "old")
     first, second, third = (_migrate_in(on_mock, folder, "KEY=moved\n") for folder in "abc")
     for migrated in (first, third, second):
@@ -144,7 +144,7 @@ def test_a_value_stays_for_the_middle_one_of_three_migrations(on_mock: Workshop)
     assert on_mock.held() == {"KEY": "old"}
 
 
-def test_a_deleted_entry_is_left_to_the_migration_that_needs_it(on_mock: Workshop) -> None:
+def test_undo_leaves_restoring_a_deleted_entry_to_the_last_migration_that_shares_it(on_mock: Workshop) -> None:
     on_mock.put("key", "old")
     first = _migrate_in(on_mock, "a", "KEY=moved\n")
     second = _migrate_in(on_mock, "b", "KEY=moved\n")
@@ -154,28 +154,28 @@ def test_a_deleted_entry_is_left_to_the_migration_that_needs_it(on_mock: Worksho
     assert on_mock.held() == {"KEY": "old"}
 
 
-def test_files_that_do_not_need_an_entry_do_not_keep_it(on_mock: Workshop) -> None:
+def test_undo_removes_an_entry_if_other_files_use_another_service_or_kept_their_value(on_mock: Workshop) -> None:
     migrated = _migrate_in(on_mock, "a", "KEY=moved\n")
     _migrate_in(on_mock._replace(service="com.example.other"), "other-service", "KEY=moved\n")
     beside(on_mock, "has-its-value", "KEY=moved\n").migrate(FileTreatment.KEEP)
     assert _undo_entry(migrated) == ("removed", None, None)
 
 
-def test_the_file_that_relies_on_the_value_is_the_one_reported(on_mock: Workshop) -> None:
+def test_undo_reports_which_migrated_file_still_needs_a_kept_entry(on_mock: Workshop) -> None:
     _migrate_in(on_mock, "a", "KEY=of-a\n")
     second = _migrate_in(on_mock, "b", "KEY=of-b\n")
     third = _migrate_in(on_mock, "c", "KEY=of-b\n")
     assert _undo_entry(second) == ("kept", "needed", str(third.file))
 
 
-def test_an_entry_without_a_previous_value_stays_for_any_file(on_mock: Workshop) -> None:
+def test_undo_keeps_an_entry_that_it_created_if_another_migrated_file_refers_to_it(on_mock: Workshop) -> None:
     first = _migrate_in(on_mock, "a", "KEY=of-a\n")
     on_mock.put("key", None)
     second = _migrate_in(on_mock, "b", "KEY=of-b\n")
     assert _undo_entry(second) == ("kept", "needed", str(first.file))
 
 
-def test_a_value_set_between_two_migrations_comes_back(on_mock: Workshop) -> None:
+def test_undoing_two_migrations_restores_a_value_that_was_set_between_them(on_mock: Workshop) -> None:
     first = _migrate_in(on_mock, "a", "KEY=of-a\n")
     on_mock.put("key", "by-hand")
     second = _migrate_in(on_mock, "b", "KEY=of-b\n")
@@ -196,7 +196,9 @@ def test_undoing_two_overwrites_oldest_first_restores_the_original_value(on_mock
 
 
 @pytest.mark.parametrize("order", ["abc", "cab"])
-def test_the_original_survives_a_value_that_was_written_twice(on_mock: Workshop, order: str) -> None:
+def test_undoing_three_overwrites_restores_the_original_if_two_wrote_the_same_value(
+    on_mock: Workshop, order: str
+) -> None:
     on_mock.put("key", "original")
     values = {"a": "twice", "b": "between", "c": "twice"}
     migrated = {folder: _migrate_in(on_mock, folder, f"KEY={value}\n") for folder, value in values.items()}
@@ -215,7 +217,7 @@ def test_consecutive_dry_runs_account_for_each_other_s_results(on_mock: Workshop
     assert on_mock.held() == {"KEY": "second", "OTHER": "same"}
 
 
-def test_wiping_a_dry_run_zeroes_its_values() -> None:
+def test_dry_run_state_wipe_releases_its_secret_values() -> None:
     value = Secret("made-up")
     state = DryRunState()
     state.entries = {Ref("shop", "removed"): None, Ref("shop", "restored"): value}
@@ -227,7 +229,7 @@ def test_wiping_a_dry_run_zeroes_its_values() -> None:
 # --- protected entries --------------------------------------------------------------------------
 
 
-def test_a_protected_value_comes_back_protected(on_vault: Workshop) -> None:
+def test_undo_restores_an_overwritten_protected_secret_with_its_protection(on_vault: Workshop) -> None:
     workshop = on_vault._replace(unlocker=make_unlocker())
     store = workshop.make()
     for name in ("one", "two"):
@@ -243,7 +245,7 @@ def test_a_protected_value_comes_back_protected(on_vault: Workshop) -> None:
     store.close()
 
 
-def test_the_backup_of_a_protected_value_needs_unlocking(on_mock: Workshop) -> None:
+def test_undo_fails_and_keeps_the_file_if_an_overwritten_protected_secret_stays_locked(on_mock: Workshop) -> None:
     protect(on_mock.make(), on_mock.service, "key", "old")
     migrated = _migrate_in(on_mock, "a", "KEY=moved\n")
     with pytest.raises(StoreError, match="protected"):
@@ -254,7 +256,9 @@ def test_the_backup_of_a_protected_value_needs_unlocking(on_mock: Workshop) -> N
 # --- the Keychain -------------------------------------------------------------------------------
 
 
-def test_an_item_of_another_application_stays_with_a_warning(on_mock: Workshop, mock_keyring: MockKeyring) -> None:
+def test_undo_warns_and_keeps_a_keychain_item_that_another_application_owns(
+    on_mock: Workshop, mock_keyring: MockKeyring
+) -> None:
     mock_keyring.name = "keychain"
     _migrate_in(on_mock, "a", "ONE=1\nTWO=2\n")
     mock_keyring.delete_errors["one"] = AccessDeniedError("not the owner", native=_NOT_THE_OWNER)
@@ -265,7 +269,7 @@ def test_an_item_of_another_application_stays_with_a_warning(on_mock: Workshop, 
 
 
 @pytest.mark.parametrize(("store", "status"), [("keychain", -25243), ("secret-service", _NOT_THE_OWNER)])
-def test_any_other_denied_removal_fails_and_can_be_resumed(
+def test_undo_raises_a_denied_delete_unrelated_to_keychain_ownership_and_can_be_resumed(
     on_mock: Workshop, mock_keyring: MockKeyring, store: str, status: int
 ) -> None:
     mock_keyring.name = store

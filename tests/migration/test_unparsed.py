@@ -18,7 +18,7 @@ def find_lines(*lines):
     return [each.line for each in unparsed.find_unparsed_secrets(source)]
 
 
-def test_the_lines_of_an_import_are_not_searched(monkeypatch):
+def test_secret_search_skips_the_dotenv_lines_that_import_wrote(monkeypatch):
     search = Mock(return_value=[])
     monkeypatch.setattr(unparsed, "find_possible_secrets", search)
     assert find_lines(*OWN_LINES, "PORT=3000") == []

@@ -8,7 +8,7 @@ from .workshop import NEXT, OTHER, SECRET, import_files, run_env
 
 
 @pytest.mark.external
-def test_only_the_settings_of_the_files_with_secrets_are_counted(command):
+def test_import_summary_counts_non_secret_settings_only_in_files_that_have_secrets(command):
     files = {".env": f"API_TOKEN={SECRET}\nPORT=1\n", ".env.local": "HOST=a\nDEBUG=1\n"}
     assert "Found 1 secret in .env (1 setting will stay)" in import_files(command, files)
 
@@ -25,7 +25,7 @@ def test_import_lists_blank_secrets_to_fill_in_and_not_as_settings(command):
     assert run_env(command)["AUTH_SECRET"] == OTHER
 
 
-def test_a_blank_secret_is_filled_in_for_its_own_profile(command):
+def test_import_suggests_fw_set_with_the_profile_of_the_file_that_has_a_blank_secret(command):
     files = {
         ".env": "API_TOKEN=\n",
         ".env.local": f"API_TOKEN={SECRET}\n",
@@ -45,7 +45,7 @@ def test_a_blank_secret_is_filled_in_for_its_own_profile(command):
     ],
     ids=["next", "ruby"],
 )
-def test_the_advice_for_a_dollar_sign_says_what_to_type(command, project, advice, corrected):
+def test_import_explains_how_to_escape_a_dollar_sign_and_then_moves_the_secret(command, project, advice, corrected):
     assert advice in import_files(command, {**project, ".env": f"API_TOKEN={SECRET}$word\n"}, status=20)
     import_files(command, {".env": f"API_TOKEN={corrected}\n"})
     assert command("get", "API_TOKEN").out.decode() == f"{SECRET}$word\n"

@@ -41,7 +41,7 @@ def _add_worktree(shop: CommandLine) -> CommandLine:
     return feature
 
 
-def test_a_worktree_inside_the_checkout_is_imported_by_itself(tmp_path: Path) -> None:
+def test_import_in_a_nested_git_worktree_does_not_make_it_a_monorepo_member(tmp_path: Path) -> None:
     shop = _enter(tmp_path / "shop")
     feature = _add_worktree(shop)
     import_files(feature, {})
@@ -59,7 +59,7 @@ def test_an_import_that_was_undone_leaves_nothing_stored(tmp_path: Path) -> None
     assert [each["name"] for each in json.loads(feature("list", "--all", "--json").out)] == ["api-token"]
 
 
-def test_a_repository_inside_a_project_is_no_part_of_it(tmp_path: Path) -> None:
+def test_import_keeps_the_secrets_of_a_nested_git_repository_separate_from_the_outer_project(tmp_path: Path) -> None:
     outer = _enter(tmp_path / "outer", is_repository=True)
     import_files(outer, {**NEXT, ".env": f"API_TOKEN={SECRET}\n"})
     inner = _enter(outer.directory / "inner", is_repository=True)
@@ -68,7 +68,7 @@ def test_a_repository_inside_a_project_is_no_part_of_it(tmp_path: Path) -> None:
     assert (run_env(outer), run_env(inner)) == ({"API_TOKEN": SECRET}, {"INNER_TOKEN": OTHER})
 
 
-def test_a_repository_does_not_inherit_the_service_of_a_folder(tmp_path: Path) -> None:
+def test_nested_git_repository_does_not_use_the_service_that_migrate_gave_its_parent_folder(tmp_path: Path) -> None:
     for name, value in (("first", SECRET), ("second", OTHER)):
         folder = _enter(tmp_path / name)
         write(folder, {".env": f"API_TOKEN={value}\n"})
@@ -91,7 +91,9 @@ def test_every_project_gets_its_own_service(parent: str, *, is_repository: bool)
 
 @pytest.mark.parametrize("files", [NEXT, {}], ids=["app", "plain folder"])
 @pytest.mark.parametrize("from_home", [True, False])
-def test_the_home_directory_takes_no_project_s_secrets(files: dict[str, str], *, from_home: bool) -> None:
+def test_import_does_not_add_a_projects_secrets_to_the_manifest_in_the_home_directory(
+    files: dict[str, str], *, from_home: bool
+) -> None:
     home = _enter(Path.home())
     import_files(home, {".env": f"HOME_TOKEN={OTHER}\n"})
     assert read_manifest(home)["project"]["service"].startswith("local.")
@@ -106,7 +108,9 @@ def test_the_home_directory_takes_no_project_s_secrets(files: dict[str, str], *,
     ("owner", "mode"),
     [(-1, 0o777), pytest.param(STRANGER, None, marks=needs_root), pytest.param(STRANGER, 0o777, marks=needs_root)],
 )
-def test_a_checkout_works_whatever_its_owner_and_mode(tmp_path: Path, owner: int, mode: int | None) -> None:
+def test_commands_work_in_a_checkout_that_is_world_writable_or_owned_by_another_user(
+    tmp_path: Path, owner: int, mode: int | None
+) -> None:
     shop = _enter(tmp_path / "shop", is_repository=True)
     below = _enter(shop.directory / "src")
     import_files(shop, {".env": f"API_TOKEN={SECRET}\n"})
@@ -142,7 +146,7 @@ def test_a_failed_chown_is_ignored_only_for_a_world_writable_file(monkeypatch: p
 @pytest.mark.parametrize(
     ("owner", "mode"), [(0, 0o1777), (0, 0o777), (0, 0o775), (STRANGER, 0o777), (STRANGER, 0o1777)]
 )
-def test_files_planted_in_a_shared_parent_are_rejected(
+def test_commands_exit_with_4_for_another_users_manifest_in_a_shared_parent_folder(
     tmp_path: Path, owner: int, mode: int, *, with_git: bool
 ) -> None:
     shared = _enter(tmp_path / "shared", is_repository=with_git)

@@ -38,7 +38,7 @@ def read_secrets(user):
 
 
 @pytest.mark.parametrize("files", [COMMENTS, REFERENCES], ids=["comments", "references"])
-def test_reading_commands_work_as_on_main(files, tmp_path):
+def test_get_check_and_explain_use_the_main_branchs_manifest_on_a_branch_without_one(files, tmp_path):
     user = import_on_main(tmp_path, files | DOTENV)
     secrets = read_secrets(user)
     assert user.do("get API_TOKEN").strip() == SECRET
@@ -78,7 +78,7 @@ def test_a_monorepo_works_at_its_root_and_in_an_app(tmp_path):
 
 @pytest.mark.long
 @pytest.mark.parametrize("branch", ["old", "main"])
-def test_the_advice_in_a_new_worktree_works_as_printed(branch, tmp_path):
+def test_command_that_fw_run_suggests_in_a_new_worktree_makes_the_secrets_available(branch, tmp_path):
     user = import_on_main(tmp_path, REFERENCES | DOTENV)
     secrets = read_secrets(user)
     user.shell(f"git worktree add -q --detach '../a feature' {branch}")
@@ -88,7 +88,7 @@ def test_the_advice_in_a_new_worktree_works_as_printed(branch, tmp_path):
 
 
 @pytest.mark.long
-def test_the_manifest_follows_its_branch_and_prefers_main(tmp_path):
+def test_branch_without_a_manifest_uses_the_latest_one_from_main_not_from_a_newer_branch(tmp_path):
     user = import_on_main(tmp_path, COMMENTS | DOTENV)
     assert read_secrets(user) == {"API_TOKEN": SECRET}
     user.shell(f"git switch -q main; echo MAIL_PASSWORD={OTHER} >> .env; fw import; git commit -qam Mail")
@@ -105,7 +105,7 @@ def test_a_manifest_in_pyproject_toml_on_a_feature_branch_is_found(tmp_path):
 
 
 @pytest.mark.long
-def test_a_dotenv_file_alone_names_no_secret(tmp_path):
+def test_fw_run_passes_no_secret_for_an_imported_dotenv_file_copied_to_another_repository(tmp_path):
     user = import_on_main(tmp_path, COMMENTS | DOTENV)
     user.shell("git init -q ../cloned; cp .env ../cloned; cd ../cloned; git add -A; git commit -qm Copy")
     user.directory = tmp_path / "cloned"
@@ -113,7 +113,7 @@ def test_a_dotenv_file_alone_names_no_secret(tmp_path):
 
 
 @pytest.mark.long
-def test_a_manifest_that_was_deleted_is_still_reported(tmp_path):
+def test_fw_run_reports_a_deleted_manifest_instead_of_using_the_main_branchs(tmp_path):
     user = import_on_main(tmp_path, COMMENTS | DOTENV)
     user.shell("git switch -qc feature main; rm factorywager.toml")
     assert "factorywager.toml is missing" in user.fw("run -- true").err
@@ -126,7 +126,7 @@ def test_the_broker_needs_permission_for_a_manifest_of_another_branch(tmp_path):
 
 
 @pytest.mark.long
-def test_values_come_from_the_team_file_of_that_branch(tmp_path):
+def test_branch_without_a_manifest_reads_but_cannot_write_the_main_branchs_team_file(tmp_path):
     share = "fw team init ada; fw secret copy API_TOKEN --to-store team; fw delete API_TOKEN --yes"
     user = import_on_main(tmp_path, COMMENTS | DOTENV | {"src/app.py": ""}, then=share)
     assert read_secrets(user) == {"API_TOKEN": SECRET}
@@ -138,7 +138,7 @@ def test_values_come_from_the_team_file_of_that_branch(tmp_path):
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["fix-typo", "develop"])
-def test_a_pull_request_that_was_only_fetched_is_not_used(name, tmp_path):
+def test_fw_run_ignores_the_manifest_of_a_fetched_pull_request_branch(name, tmp_path):
     user = import_on_main(tmp_path, COMMENTS | DOTENV, then="git switch -qc secrets")
     user.shell(f"""
         git clone -qb secrets . ../fork; cd ../fork
@@ -160,7 +160,7 @@ def test_a_clone_uses_the_main_branch_of_its_origin(tmp_path):
 
 
 @pytest.mark.long
-def test_another_branch_runs_commands_only_as_they_were_allowed(tmp_path):
+def test_named_command_from_the_main_branchs_manifest_runs_only_as_trusted_by_fw_allow(tmp_path):
     command = r"""printf '[commands.hi]\nrun = ["echo", "hi"]\n' >> factorywager.toml"""
     user = import_on_main(tmp_path, COMMENTS | DOTENV, then=command)
     assert "not trusted yet" in user.fw("run @hi").err
@@ -179,6 +179,6 @@ def test_a_repository_planted_in_a_shared_folder_is_not_used(tmp_path):
     assert SECRET not in user.fw("run -- env").out.decode()
 
 
-def test_the_branch_is_found_whatever_kind_of_pattern_git_is_set_to(tmp_path):
+def test_main_branchs_manifest_is_found_if_git_grep_pattern_type_is_fixed(tmp_path):
     user = import_on_main(tmp_path, COMMENTS | DOTENV, then="git config --global grep.patternType fixed")
     assert read_secrets(user) == {"API_TOKEN": SECRET}

@@ -56,7 +56,7 @@ def test_every_common_example_file_name_is_recognized(command, name):
     "line", [f'DATABASE_URL="{URL}"\n', f"export DATABASE_URL='{URL}'\r\n", f"DATABASE_URL={URL} # local\n"]
 )
 @pytest.mark.parametrize("example", [SAMPLE, f'# DATABASE_URL = "{URL}" # optional\r\n'])
-def test_the_spelling_of_the_line_does_not_matter(command, line, example):
+def test_import_keeps_a_value_equal_to_env_example_regardless_of_quotes_and_comments(command, line, example):
     commit_example(command, example)
     assert "DATABASE_URL" in import_files(command, {".env": line + REAL}, ".env")
     assert line in read(command, ".env")
@@ -76,7 +76,7 @@ def test_later_commands_do_not_warn_of_a_value_equal_to_the_example(command):
         assert command("setup").status == 0
 
 
-def test_import_only_moves_a_value_that_equals_the_example(command):
+def test_import_with_only_option_moves_a_value_that_equals_the_example_file(command):
     commit_example(command)
     said = import_files(command, {".env": SAMPLE}, "--only", "DATABASE_URL")
     assert "warning" not in said
@@ -85,7 +85,7 @@ def test_import_only_moves_a_value_that_equals_the_example(command):
 
 
 @pytest.mark.long
-def test_the_chooser_offers_a_value_equal_to_the_example_unselected(command):
+def test_interactive_import_labels_a_value_equal_to_env_example_and_moves_it_if_chosen(command):
     commit_example(command)
     write(command, {".env": SAMPLE + REAL})
     questions = [Question("[Y/n/choose]: ", "choose"), Question("Move which?", "* 2")]
@@ -106,7 +106,7 @@ def test_import_lists_values_equal_to_the_example_even_if_nothing_moves(command,
 
 
 @pytest.mark.parametrize("state", ["no git", "untracked", "edited"])
-def test_a_copy_of_the_real_file_keeps_no_key_in_plaintext(command, state):
+def test_import_moves_a_secret_whose_equal_value_in_env_example_is_not_committed(command, state):
     if state != "no git":
         commit_example(command, "API_TOKEN=\n", ".env.example" if state == "edited" else "README")
     said = import_files(command, {".env": REAL, ".env.example": REAL})
@@ -126,7 +126,7 @@ def test_an_issued_token_in_the_example_is_reported_until_it_is_fixed(command):
         assert GITHUB_TOKEN not in text
 
 
-def test_a_sample_that_a_later_line_overrides_is_no_stray_secret(command):
+def test_import_moves_a_secret_whose_line_follows_a_sample_line_for_the_same_variable(command):
     commit_example(command, "API_TOKEN=supersecret\n")
     import_files(command, {".env": f"API_TOKEN=supersecret\n{REAL}"})
     assert run_env(command)["API_TOKEN"] == SECRET
@@ -145,7 +145,7 @@ def test_each_app_of_a_monorepo_is_compared_with_its_example(command):
     ("project", "file"),
     [({}, ".env.local"), (NEXT, ".env.local"), ({}, ".env.production"), (DJANGO, ".env.production")],
 )
-def test_a_real_value_in_another_file_moves(command, project, file):
+def test_import_moves_a_real_value_from_env_local_or_production_if_dotenv_has_the_sample(command, project, file):
     commit_example(command)
     real = f"DATABASE_URL=postgres://app:{SECRET}@db.internal/app\n"
     import_files(command, {**project, ".env": f"{SAMPLE}KEY_SECRET={OTHER}\n", file: real}, ".env", file)

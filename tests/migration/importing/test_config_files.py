@@ -20,7 +20,7 @@ NEW = "n3w \"pass' $word;8Hq"
         (".bashrc", "if true; then\n  export DB_PASSWORD=%s\nfi\n", "db-password"),
     ],
 )
-def test_the_file_gets_the_current_value(command, name, text, entry, has_record):
+def test_undo_all_writes_the_currently_stored_value_into_a_migrated_config_file(command, name, text, entry, has_record):
     write(command, {name: text % SECRET})
     assert command("migrate", "--replace", "--service", "app.example", name).status == 0
     assert command("set", "--service", "app.example", entry, stdin=NEW.encode()).status == 0
@@ -43,7 +43,7 @@ def test_undo_all_reports_and_keeps_a_reference_without_a_value(command):
     assert "fw://app.example/gone" in read(command, "config.json")
 
 
-def test_a_projects_file_gets_no_secret_of_another_project(command):
+def test_undo_all_does_not_write_another_projects_secret_into_a_config_file(command):
     assert command("set", "--service", "app.example", "token", stdin=SECRET.encode()).status == 0
     manifest = '[project]\nname = "clone"\n'
     write(command, {"factorywager.toml": manifest, "config.json": '{"password": "fw://app.example/token"}'})

@@ -23,7 +23,7 @@ def test_a_secret_with_a_runtimes_prefix_is_not_dangerous(name: str) -> None:
         *("GIT_CONFIG_KEY_0", "FACTORYWAGER_TEAM_KEY", "BASH_FUNC_get_token%%"),
     ],
 )
-def test_a_runtimes_own_variable_is_dangerous(name: str) -> None:
+def test_is_dangerous_is_true_for_variables_that_control_a_linker_or_runtime(name: str) -> None:
     assert is_dangerous(name)
 
 

@@ -53,19 +53,21 @@ def test_one_file_gives_defaults_to_several_variables() -> None:
 
 
 @pytest.mark.parametrize(("path", "is_listed"), [("conftest.py", False), ("backend/tests/unit/conftest.py", True)])
-def test_a_secret_with_a_default_becomes_a_reference(command: CommandLine, path: str, is_listed: bool) -> None:
+def test_import_writes_a_reference_variable_for_a_secret_that_has_a_default_in_conftest(
+    command: CommandLine, path: str, is_listed: bool
+) -> None:
     assert "also sets" not in import_files(command, {**PYTHON, **DOTENV, path: DEFAULT})
     assert read_manifest(command)["dotenv"].get("others", []) == [path] * is_listed
     assert run_env(command) == {find_reference(command, ".env", "DATABASE_URL"): URL}
 
 
-def test_a_setting_with_a_default_is_left_to_the_loader(command: CommandLine) -> None:
+def test_fw_run_does_not_set_a_non_secret_setting_that_has_a_default_in_code(command: CommandLine) -> None:
     files = {".env": f"API_KEY={SECRET}\nLEVEL=debug\nPORT=1\n", "manage.py": 'os.environ.setdefault("LEVEL", "info")'}
     import_files(command, {**PYTHON, **files})
     assert run_env(command) == {"API_KEY": SECRET, "PORT": "1"}
 
 
-def test_a_default_added_later_wins_in_tests_and_reimport_adds_a_reference(command: CommandLine) -> None:
+def test_fw_run_withholds_a_secret_from_tests_if_conftest_gets_a_default_after_import(command: CommandLine) -> None:
     import_files(command, {**PYTHON, **DOTENV})
     write(command, {"conftest.py": DEFAULT})
     assert run_env(command, env=TESTING) == TESTING
@@ -84,7 +86,7 @@ def test_without_references_import_warns_of_a_default_that_wins_in_tests(command
 
 @pytest.mark.long
 @pytest.mark.parametrize("is_late", [False, True])
-def test_pytest_keeps_its_database(command: CommandLine, is_late: bool) -> None:
+def test_pytest_under_fw_run_uses_the_default_database_url_from_conftest(command: CommandLine, is_late: bool) -> None:
     test = "import os, app\ndef test_url():\n    assert os.environ['DATABASE_URL'] == 'sqlite://'\n"
     import_files(command, {**PYTHON, **DOTENV, "test_app.py": test, "conftest.py": "" if is_late else DEFAULT})
     write(command, {"conftest.py": DEFAULT})

@@ -23,7 +23,9 @@ def both(command: CommandLine) -> str:
     return find_reference(command, ".env", "DATABASE_URL")
 
 
-def test_the_caller_wins_and_the_reference_keeps_the_stored_value(both: str, command: CommandLine) -> None:
+def test_fw_run_prefers_shell_variables_but_sets_the_reference_variable_from_the_store(
+    both: str, command: CommandLine
+) -> None:
     mine = {"API_KEY": "mine", "DATABASE_URL": "mine"}
     assert run_env(command, env=mine) == {**mine, both: _URL, "PORT": "3000"}
     assert command("get", "API_KEY", env=mine).out.decode() == f"{SECRET}\n"
@@ -38,7 +40,9 @@ def test_run_removes_a_variable_that_holds_an_empty_or_unexpanded_reference(both
         }
 
 
-def test_only_sets_the_variable_and_except_empties_the_reference(both: str, command: CommandLine) -> None:
+def test_fw_run_only_option_sets_the_variable_and_except_option_blanks_its_reference(
+    both: str, command: CommandLine
+) -> None:
     assert run_env(command, "--only", "DATABASE_URL") == {"DATABASE_URL": _URL, both: _URL}
     assert run_env(command, "--except", "DATABASE_URL", env={both: _URL}) == {
         "API_KEY": SECRET,
@@ -48,7 +52,7 @@ def test_only_sets_the_variable_and_except_empties_the_reference(both: str, comm
 
 
 @pytest.mark.usefixtures("both")
-def test_without_the_manifest_run_stops(command: CommandLine) -> None:
+def test_fw_run_exits_with_3_if_the_manifest_of_an_imported_project_is_deleted(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").unlink()
     done = command("run", "--", "echo", "started")
     assert done.status == 3
@@ -62,7 +66,9 @@ def test_mask_hides_both_plain_and_reference_variables(both: str, command: Comma
 
 
 @pytest.mark.long
-def test_behind_the_broker_a_reference_has_the_placeholder(both: str, command: CommandLine) -> None:
+def test_fw_run_with_broker_sets_reference_variables_to_the_placeholder_not_the_secret(
+    both: str, command: CommandLine
+) -> None:
     import_files(
         command, {".env.test": "API_KEY=test\n", ".env.production": f"API_KEY=live{OTHER}\n"}, ".env.production"
     )
@@ -112,7 +118,7 @@ def test_get_prints_a_setting_that_stayed_in_the_file(command: CommandLine) -> N
 
 
 @pytest.mark.external
-def test_the_hook_loads_both_forms(both: str, command: CommandLine) -> None:
+def test_shell_hook_exports_both_plain_variables_and_reference_variables(both: str, command: CommandLine) -> None:
     require("bash")
     write(command, {"factorywager.toml": read(command, "factorywager.toml") + '[defaults]\ndeliver = "shell"\n'})
     assert command("allow").status == 0
@@ -134,14 +140,14 @@ def test_the_python_loaders_set_secrets_and_settings(call: str, command: Command
 
 
 @pytest.mark.long
-def test_hybrid_config_prefers_the_project_to_what_another_folder_shares(command: CommandLine) -> None:
+def test_hybrid_config_prefers_the_projects_secret_to_one_in_the_shared_service(command: CommandLine) -> None:
     assert command("set", "tier-api-token", stdin=OTHER.encode()).status == 0
     import_files(command, {".env": f"TIER_API_TOKEN={SECRET}\n"})
     write(command, {"app.py": "from factorywager.blocking import HybridConfig\nprint(HybridConfig().get_api_token())"})
     assert command.shell(f"{sys.executable} app.py").out.decode() == f"{SECRET}\n"
 
 
-def test_a_value_follows_its_parts(command: CommandLine) -> None:
+def test_url_built_from_other_variables_reflects_their_changes_after_import(command: CommandLine) -> None:
     text = f"PASSWORD={SECRET}\nPORT=5432\nURL=postgres://app:${{PASSWORD}}@db:${{PORT}}/x\n"
     import_files(command, {".env": f"{text}CACHE=redis://:{OTHER}@cache:${{PORT}}\n"})
     assert OTHER not in read(command, ".env")
@@ -153,7 +159,7 @@ def test_a_value_follows_its_parts(command: CommandLine) -> None:
     assert read(command, ".env").endswith(f'CACHE="redis://:{OTHER}@cache:${{PORT}}"\n')
 
 
-def test_a_later_conflict_turns_the_comment_into_a_reference(command: CommandLine) -> None:
+def test_fw_run_rewrites_a_placeholder_comment_as_a_reference_if_a_new_file_sets_the_name(command: CommandLine) -> None:
     import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n"})
     write(command, {"test/.env.ci": "API_KEY=of-ci\n"})
     done = command("run", "--", "echo", "started")
@@ -163,7 +169,7 @@ def test_a_later_conflict_turns_the_comment_into_a_reference(command: CommandLin
     assert run_env(command) == {find_reference(command, ".env", "API_KEY"): SECRET}
 
 
-def test_listing_a_file_in_hides_resolves_its_conflict_with_a_secret(command: CommandLine) -> None:
+def test_manifest_hides_key_lets_another_dotenv_file_set_the_name_of_an_imported_secret(command: CommandLine) -> None:
     import_files(command, {**DJANGO, ".env": f"API_KEY={SECRET}\n"})
     write(command, {".env.ci": "API_KEY=of-ci\n", "ci.sh": "scp .env.ci runner:\n"})
     assert "`hides`" in import_files(command, {}, status=12)
@@ -173,14 +179,14 @@ def test_listing_a_file_in_hides_resolves_its_conflict_with_a_secret(command: Co
     assert "API_KEY" not in run_env(command, env={"APP_ENV": "ci"})
 
 
-def test_without_a_loader_tests_do_not_get_the_development_value(command: CommandLine) -> None:
+def test_fw_run_in_test_mode_withholds_a_secret_that_env_test_sets_if_there_is_no_loader(command: CommandLine) -> None:
     said = import_files(command, {".env": f"DATABASE_URL={_URL}\n", ".env.test": "DATABASE_URL=sqlite://\n"})
     assert ".env.test also sets DATABASE_URL" in said
     assert run_env(command) == {"DATABASE_URL": _URL}
     assert run_env(command, env={"NODE_ENV": "test"}) == {"NODE_ENV": "test"}
 
 
-def test_without_a_loader_run_passes_the_settings_as_the_weakest_layer(command: CommandLine) -> None:
+def test_fw_run_passes_dotenv_settings_at_lowest_precedence_if_the_project_has_no_loader(command: CommandLine) -> None:
     settings = 'PORT=3000\nLEVEL=info\nAPI_URL=http://localhost\nTEXT="a\\nb {{name}}"\nNODE_OPTIONS=--require=./x\n'
     import_files(command, {".env": f"API_KEY={SECRET}\n{settings}", ".env.production": "API_URL=https://example.com\n"})
     assert run_env(command, env={"LEVEL": "mine"}) == {
@@ -202,7 +208,7 @@ def test_without_a_loader_each_profile_gets_its_own_settings(command: CommandLin
     assert run_env(command, "--profile", "production") == {"API_KEY": OTHER, "PORT": "80"}
 
 
-def test_a_setting_does_not_override_that_of_an_app_further_down(command: CommandLine) -> None:
+def test_fw_run_omits_a_root_setting_that_a_nested_apps_dotenv_file_also_sets(command: CommandLine) -> None:
     import_files(command, {".env": f"API_KEY={SECRET}\nPORT=3000\n", "apps/web/.env": "PORT=3001\n"})
     assert run_env(command) == {"API_KEY": SECRET}
 
@@ -225,7 +231,7 @@ def test_import_warns_if_tests_load_env_test_instead_of_env(command: CommandLine
     assert "load .env.test instead of .env will now also get API_KEY" in said
 
 
-def test_a_value_that_is_back_in_the_file_is_left_to_the_loader(command: CommandLine) -> None:
+def test_fw_run_omits_a_secret_and_suggests_import_if_dotenv_has_it_in_plaintext_again(command: CommandLine) -> None:
     import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n"})
     write(command, {".env": f"API_KEY={OTHER}\n"})
     done = command("run", "--", "printenv", "API_KEY")
@@ -234,7 +240,7 @@ def test_a_value_that_is_back_in_the_file_is_left_to_the_loader(command: Command
     assert OTHER not in done.err
 
 
-def test_a_link_out_of_the_project_gives_no_value(
+def test_fw_run_reads_no_value_from_a_dotenv_symlink_that_points_outside_the_project(
     command: CommandLine, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
     import_files(command, {".env": f"API_KEY={SECRET}\n"})

@@ -12,7 +12,7 @@ from .workshop import SECRET, import_files, read, run_env, write
 
 @pytest.mark.long
 @pytest.mark.external
-def test_the_advice_brings_the_values_over(command):
+def test_command_that_import_suggests_for_a_dotenvx_encrypted_file_moves_its_secrets(command):
     (node,) = require("node")
     program = MODULES / "@dotenvx/dotenvx/src/cli/dotenvx.js"
     if not program.exists():

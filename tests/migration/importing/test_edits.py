@@ -71,7 +71,9 @@ def enter_worktree(command: CommandLine) -> None:
         ("LINE\nSTRIPE_KEY='changeme'", "changeme"),
     ],
 )
-def test_a_plain_line_overrides_the_stored_value_with_one_note(shop: CommandLine, line: str, value: str) -> None:
+def test_plaintext_dotenv_line_overrides_the_stored_value_and_fw_run_mentions_it_once(
+    shop: CommandLine, line: str, value: str
+) -> None:
     replace_line(shop, "STRIPE_KEY", line)
     assert "run `fw setup STRIPE_KEY`" in shop("run", "--", "true").err
     assert shop("run", "--", "true").err == ""
@@ -82,7 +84,7 @@ def test_a_plain_line_overrides_the_stored_value_with_one_note(shop: CommandLine
     assert shop("get", "STRIPE_KEY").out.decode() == f"{SECRET}\n"
 
 
-def test_the_example_wins_once_it_is_copied_over_an_imported_file(shop: CommandLine) -> None:
+def test_fw_run_passes_no_stored_secret_after_env_example_is_copied_over_dotenv(shop: CommandLine) -> None:
     write(shop, {".env": EXAMPLE})
     assert not {SECRET, URL} & {*run_env(shop).values()}
     assert export(shop)["DATABASE_URL"] == SAMPLE
@@ -107,7 +109,9 @@ def test_a_commented_out_secret_is_not_delivered(command: CommandLine, rival: di
 @pytest.mark.parametrize(
     "call", ["import factorywager; factorywager.load()", "from factorywager.contrib.dotenv import *; load_dotenv()"]
 )
-def test_the_library_follows_the_file(shop: CommandLine, call: str, line: str, value: str | None) -> None:
+def test_python_load_functions_respect_an_edited_or_commented_out_dotenv_line(
+    shop: CommandLine, call: str, line: str, value: str | None
+) -> None:
     replace_line(shop, "STRIPE_KEY", line)
     write(shop, {"main.py": f"{call}\nimport os\nprint([os.getenv('STRIPE_KEY'), os.getenv('DATABASE_URL')])"})
     done = shop.shell(f"{sys.executable} main.py")
@@ -115,7 +119,7 @@ def test_the_library_follows_the_file(shop: CommandLine, call: str, line: str, v
 
 
 @pytest.mark.long
-def test_resolve_follows_the_file(shop: CommandLine) -> None:
+def test_resolve_returns_the_plaintext_value_of_an_edited_dotenv_line(shop: CommandLine) -> None:
     replace_line(shop, "STRIPE_KEY", "STRIPE_KEY=sk_test_dummy")
     write(shop, {"main.py": "from factorywager.blocking import resolve\nprint(resolve('STRIPE_KEY'))"})
     done = shop.shell(f"{sys.executable} main.py")
@@ -124,7 +128,9 @@ def test_resolve_follows_the_file(shop: CommandLine) -> None:
 
 @pytest.mark.parametrize("value", ["", "sk_test_dummy"])
 @pytest.mark.parametrize("loader", [{}, PYTHON], ids=["no loader", "python-dotenv"])
-def test_the_file_of_the_selected_profile_decides(command: CommandLine, loader: dict[str, str], value: str) -> None:
+def test_edited_line_in_env_production_overrides_the_stored_value_only_in_that_profile(
+    command: CommandLine, loader: dict[str, str], value: str
+) -> None:
     files = {".env": f"STRIPE_KEY={OTHER}\n", ".env.production": f"STRIPE_KEY={SECRET}\n"}
     import_files(command, loader | files, *files)
     write(command, {".env.production": f"STRIPE_KEY={value}\n"})
@@ -137,20 +143,20 @@ def test_the_file_of_the_selected_profile_decides(command: CommandLine, loader: 
     assert export(command) == {"STRIPE_KEY": SECRET}
 
 
-def test_a_value_that_is_built_from_an_edited_line_follows_it(command: CommandLine) -> None:
+def test_export_builds_a_url_from_the_edited_dotenv_password_not_the_stored_one(command: CommandLine) -> None:
     import_files(command, {**PYTHON, ".env": f"DB_PASSWORD={SECRET}\nURL=postgres://app:${{DB_PASSWORD}}@db/x\n"})
     replace_line(command, "DB_PASSWORD", "DB_PASSWORD=changeme")
     assert export(command)["URL"] == "postgres://app:changeme@db/x"
     assert SECRET not in str(run_env(command))
 
 
-def test_a_comment_without_its_hash_still_gives_the_secret(shop: CommandLine) -> None:
+def test_fw_run_warns_but_passes_the_secret_if_its_placeholder_comment_is_uncommented(shop: CommandLine) -> None:
     write(shop, {".env": read(shop, ".env").replace("# STRIPE_KEY=", "STRIPE_KEY=")})
     assert "put the # back" in shop("run", "--", "true").err
     assert run_env(shop)["STRIPE_KEY"] == export(shop)["STRIPE_KEY"] == SECRET
 
 
-def test_ci_gets_stored_values_in_place_of_the_samples(shop: CommandLine) -> None:
+def test_fw_run_in_a_fresh_clone_prefers_stored_secrets_to_sample_values_in_dotenv(shop: CommandLine) -> None:
     enter_clone(shop)
     write(shop, {".env": f"{EXAMPLE}CI_SETTING=1\n"})
     assert shop("run", "--", "true").err == ""
@@ -180,13 +186,13 @@ def test_run_starts_without_a_missing_secret_unless_it_is_explicitly_required(sh
     assert shop("run", "--", "true").status == 3
 
 
-def test_a_secret_that_the_file_refers_to_is_required(shop: CommandLine) -> None:
+def test_fw_run_exits_with_3_if_a_secret_that_dotenv_refers_to_was_deleted(shop: CommandLine) -> None:
     assert shop("delete", "STRIPE_KEY").status == 0
     assert shop("run", "--", "true").status == 3
 
 
 @pytest.mark.external
-def test_a_worktree_follows_the_lines_that_differ_from_the_example(shop: CommandLine) -> None:
+def test_export_in_a_worktree_uses_stored_values_for_lines_equal_to_the_example_file(shop: CommandLine) -> None:
     enter_worktree(shop)
     write(shop, {".env": EXAMPLE.replace("KEY=", "KEY=sk_test_dummy")})
     assert "DATABASE_URL" not in shop("run", "--", "true").err
@@ -194,7 +200,7 @@ def test_a_worktree_follows_the_lines_that_differ_from_the_example(shop: Command
 
 
 @pytest.mark.external
-def test_the_advice_in_a_worktree_keeps_the_value_of_the_main_one(shop: CommandLine) -> None:
+def test_import_in_a_worktree_fails_rather_than_overwrite_the_main_worktrees_secret(shop: CommandLine) -> None:
     main = shop.directory
     enter_worktree(shop)
     write(shop, {".env": f"DATABASE_URL={URL}-feature\n"})
@@ -204,7 +210,7 @@ def test_the_advice_in_a_worktree_keeps_the_value_of_the_main_one(shop: CommandL
     assert run_env(shop)["DATABASE_URL"] == URL
 
 
-def test_the_advice_after_an_undo_keeps_the_newer_value(shop: CommandLine) -> None:
+def test_fw_run_does_not_suggest_force_flag_after_undo_restored_an_outdated_value(shop: CommandLine) -> None:
     assert shop("set", "STRIPE_KEY", stdin=b"Nw4Rt8Yp2Lk6Hs9Dq3Fz").status == 0
     write(shop, {"factorywager.toml": f"# edited\n{read(shop, 'factorywager.toml')}"})
     shop("import", "--undo")
@@ -213,7 +219,7 @@ def test_the_advice_after_an_undo_keeps_the_newer_value(shop: CommandLine) -> No
 
 
 @pytest.mark.parametrize("rival", [{}, {".env.test": "STRIPE_KEY=test\n"}], ids=["comment", "reference"])
-def test_a_line_is_resolved_on_a_branch_whose_manifest_does_not_declare_it(
+def test_fw_run_resolves_a_dotenv_placeholder_that_the_manifest_does_not_declare(
     command: CommandLine, rival: dict[str, str]
 ) -> None:
     import_files(command, {**PYTHON, **rival, ".env": f"DATABASE_URL={URL}\nSTRIPE_KEY={SECRET}\n"})
@@ -229,7 +235,7 @@ def test_a_line_is_resolved_on_a_branch_whose_manifest_does_not_declare_it(
     assert export(command)["STRIPE_KEY"] == SECRET
 
 
-def test_an_undeclared_line_gets_no_foreign_or_dangerous_secret(shop: CommandLine) -> None:
+def test_fw_run_skips_undeclared_placeholders_for_other_services_or_dangerous_variables(shop: CommandLine) -> None:
     service = read_manifest(shop)["project"]["service"]
     for name in ("fw://com.example.blog/token", f"fw://{service}/node-options"):
         assert shop("set", name, stdin=b"example").status == 0
@@ -240,21 +246,25 @@ def test_an_undeclared_line_gets_no_foreign_or_dangerous_secret(shop: CommandLin
 
 
 @pytest.mark.parametrize("line", ["# stripe_key=fw://SERVICE/stripe-key", "stripe_key=${FW_STRIPE_KEY_0A1B2C3D}"])
-def test_an_undeclared_line_gets_no_withheld_secret(shop: CommandLine, line: str) -> None:
+def test_fw_run_except_option_also_withholds_the_secret_from_an_undeclared_dotenv_line(
+    shop: CommandLine, line: str
+) -> None:
     line = line.replace("SERVICE", read_manifest(shop)["project"]["service"])
     write(shop, {".env": f"{read(shop, '.env')}{line}\n"})
     assert SECRET not in run_env(shop, "--except", "STRIPE_KEY").values()
 
 
 @pytest.mark.parametrize("line", ["STRIPE_KEY=test\n", "\ufeffexport STRIPE_KEY='test'\r\n"])
-def test_a_later_file_for_tests_keeps_its_value(shop: CommandLine, line: str) -> None:
+def test_fw_run_switches_to_a_reference_variable_if_env_test_later_sets_the_same_name(
+    shop: CommandLine, line: str
+) -> None:
     write(shop, {".env.test": line})
     assert run_env(shop) == {"DATABASE_URL": URL, find_reference(shop, ".env", "STRIPE_KEY"): SECRET}
     assert shop("import", "--undo").status == 0
     assert read(shop, ".env") == f"DATABASE_URL={URL}\nSTRIPE_KEY={SECRET}\n"
 
 
-def test_a_later_file_for_tests_wins_where_no_reference_works(command: CommandLine) -> None:
+def test_fw_run_withholds_a_secret_in_test_mode_if_django_env_test_later_sets_it(command: CommandLine) -> None:
     import_files(command, {**DJANGO, ".env": f"STRIPE_KEY={SECRET}\n"})
     write(command, {".env.test": "STRIPE_KEY=test\n"})
     assert "also set in .env.test" in command("run", "--", "true").err
@@ -264,7 +274,7 @@ def test_a_later_file_for_tests_wins_where_no_reference_works(command: CommandLi
 
 @pytest.mark.long
 @pytest.mark.parametrize("file", [".env", ".env.test"])
-def test_a_file_over_the_limit_is_an_error(shop: CommandLine, file: str) -> None:
+def test_fw_run_fails_if_a_dotenv_file_exceeds_the_size_limit(shop: CommandLine, file: str) -> None:
     write(shop, {file: "#" * (16 << 20) + "\n"})
     done = shop("run", "--", "true")
     assert done.status != 0

@@ -68,11 +68,11 @@ def _measure_growth(home, list_files):
     return [(large - middle) / (middle - small) for small, middle, large in zip(*counts, strict=True)]
 
 
-def test_a_later_app_costs_about_as_much_as_an_earlier_one(tmp_path):
+def test_import_and_undo_work_per_app_stays_constant_as_a_monorepo_grows(tmp_path):
     assert max(_measure_growth(tmp_path, _list_apps)) < 1.15
 
 
-def test_a_nested_folder_costs_only_a_little_more(tmp_path):
+def test_import_and_undo_work_per_folder_grows_only_slightly_with_nesting_depth(tmp_path):
     """Its path is longer, and the files above it may set its variables."""
     importing, undoing = _measure_growth(tmp_path, _list_nested)
     assert importing < 1.8, (importing, undoing)

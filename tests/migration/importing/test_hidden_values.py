@@ -32,7 +32,7 @@ def test_set_and_rotate_warn_of_a_line_that_hides_the_value(command: CommandLine
         assert f"API_TOKEN is {state} in .env:2" in done.err
 
 
-def test_set_is_silent_about_the_file_of_another_mode(command: CommandLine) -> None:
+def test_set_does_not_warn_that_env_test_has_a_different_value(command: CommandLine) -> None:
     import_files(command, {".env": f"API_TOKEN={SECRET}\n", "requirements.txt": "python-dotenv\n"})
     write(command, {".env.test": "API_TOKEN=dummy\n"})
     assert "warning" not in command("set", "API_TOKEN", stdin=OTHER.encode()).err
@@ -59,7 +59,9 @@ def test_get_warns_of_a_hiding_line_only_at_a_terminal(command: CommandLine) -> 
 
 @_POSIX
 @pytest.mark.parametrize("value", ["", "dummy"])
-def test_env_file_and_inject_follow_the_line(command: CommandLine, value: str) -> None:
+def test_env_file_and_inject_commands_use_an_edited_dotenv_line_over_the_stored_value(
+    command: CommandLine, value: str
+) -> None:
     _import_and_edit(command, f"API_TOKEN={value}")
     assert command("inject", "-", stdin=b"<{{ API_TOKEN }}>").out.decode() == f"<{value}>\n"
     terminal = Terminal([*_FW, "env-file", "served.env"], env=command.env, directory=command.directory)

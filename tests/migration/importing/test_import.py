@@ -29,7 +29,7 @@ pytestmark = pytest.mark.everyday
 _SETTINGS = 'PORT=3000\nGREETING="Hi {{name}}" # shown on top\nOAUTH_CLIENT_SECRET=\nDATABASE_HOST=localhost\n'
 
 
-def test_only_secrets_move_and_each_gets_one_line(command: CommandLine) -> None:
+def test_import_moves_only_secrets_and_writes_one_placeholder_and_declaration_for_each(command: CommandLine) -> None:
     files = {**NEXT, ".env": f"{_SETTINGS}AUTH_SECRET={SECRET}\n", ".env.test": "OAUTH_CLIENT_SECRET=123\n"}
     said = import_files(command, files)
     service = read_manifest(command)["project"]["service"]
@@ -40,14 +40,14 @@ def test_only_secrets_move_and_each_gets_one_line(command: CommandLine) -> None:
     assert len(said.splitlines()) <= 11  # with the new vault, the placeholder, and the offer of a start hook
 
 
-def test_get_db_finds_the_settings_that_stayed(command: CommandLine) -> None:
+def test_get_db_builds_the_url_from_a_stored_password_and_settings_left_in_dotenv(command: CommandLine) -> None:
     settings = "DATABASE_HOST=db\nDATABASE_PORT=5432\nDATABASE_USER=me\nDATABASE_NAME=shop\n"
     import_files(command, {".env": f"{settings}DATABASE_PASSWORD={SECRET}\n"})
     assert read_lines(command, ".env").startswith(settings)
     assert command("get-db", "--url").out.decode() == f"postgresql://me:{SECRET}@db:5432/shop\n"
 
 
-def test_only_moves_a_secret_that_another_file_keeps_in_place(command: CommandLine) -> None:
+def test_import_moves_a_secret_that_another_dotenv_file_sets_only_if_named_by_only_option(command: CommandLine) -> None:
     files = {**DJANGO, ".env": f"API_KEY={SECRET}\n", "staging.env": "API_KEY=1\n"}
     assert "`--only NAME`" in import_files(command, files, status=20)
     assert "now overrides staging.env" in import_files(command, {}, "--only", "API_KEY")
@@ -89,7 +89,7 @@ def test_the_value_of_env_local_is_stored_under_the_variable_s_name(command: Com
     assert run_env(command) == {base: SECRET, local: OTHER}
 
 
-def test_a_later_local_file_takes_the_usual_entry_and_undo_returns_it(command: CommandLine) -> None:
+def test_importing_env_local_later_keeps_both_values_and_undo_restores_the_base_entry(command: CommandLine) -> None:
     import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n"})
     before = read(command, ".env")
     import_files(command, {".env.local": f"API_KEY={OTHER}\n"})
@@ -100,7 +100,7 @@ def test_a_later_local_file_takes_the_usual_entry_and_undo_returns_it(command: C
 
 
 @pytest.mark.external
-def test_a_committed_default_stays(command: CommandLine) -> None:
+def test_import_leaves_a_committed_default_in_dotenv_if_env_local_overrides_it(command: CommandLine) -> None:
     default = "DATABASE_URL=postgresql://app:dev-only-77@localhost/app\n"
     write(command, {**NEXT, ".env": default})
     commit(command, ".env")
@@ -118,7 +118,7 @@ def test_import_advises_rotation_if_the_file_is_tracked_by_git(command: CommandL
     assert "rotate them" in said
 
 
-def test_a_second_import_adds_one_line(command: CommandLine) -> None:
+def test_second_import_appends_one_manifest_line_for_the_new_secret(command: CommandLine) -> None:
     import_files(command, {".env": f"API_KEY={SECRET}\n"})
     before = read(command, "factorywager.toml")
     import_files(command, {".env": f"{read(command, '.env')}MAIL_TOKEN={OTHER}\n"})
@@ -141,14 +141,14 @@ def test_import_warns_if_a_setting_declared_by_init_overrides_a_profile_s_file(c
     assert "overrides API_URL in .env.production" in import_files(command, {})
 
 
-def test_a_changed_value_needs_force(command: CommandLine) -> None:
+def test_import_overwrites_a_different_stored_value_only_with_force_flag(command: CommandLine) -> None:
     import_files(command, {".env": f"API_KEY={SECRET}\n"})
     assert "--force" in import_files(command, {".env": f"API_KEY={OTHER}\n"}, status=12)
     import_files(command, {}, "--force")
     assert run_env(command) == {"API_KEY": OTHER}
 
 
-def test_an_earlier_manifest_keeps_its_behavior(command: CommandLine) -> None:
+def test_secrets_declared_by_migrate_still_override_shell_variables_after_an_import(command: CommandLine) -> None:
     write(command, {".env": f"API_KEY={SECRET}\nPORT=3000\n"})
     assert command("migrate", "--replace", "--declare").status == 0
     import_files(command, {".env": f"{read(command, '.env')}MAIL_TOKEN={OTHER}\n"})
@@ -156,7 +156,7 @@ def test_an_earlier_manifest_keeps_its_behavior(command: CommandLine) -> None:
     assert got == {"API_KEY": SECRET, "PORT": "3000", "MAIL_TOKEN": "mine"}
 
 
-def test_an_example_that_the_project_loads_makes_no_profile(command: CommandLine) -> None:
+def test_import_of_env_example_stores_its_secrets_in_the_default_profile(command: CommandLine) -> None:
     import_files(command, {".env.example": f"API_KEY={SECRET}\n"}, ".env.example")
     assert run_env(command) == {"API_KEY": SECRET}
 
@@ -182,7 +182,9 @@ def test_import_suggests_importing_other_files_that_have_secrets(command: Comman
         ({"factorywager.toml": '[project]\nname = "shop"\n[secrets.API_KEY]\ntype = "int"\n'}, "would reject it"),
     ],
 )
-def test_a_secret_that_cannot_be_delivered_stays(files: dict[str, str], why: str, command: CommandLine) -> None:
+def test_import_leaves_a_secret_in_dotenv_if_the_apps_loader_could_not_receive_it(
+    files: dict[str, str], why: str, command: CommandLine
+) -> None:
     files = {".env": f"API_KEY={SECRET}\n", **files}
     said = import_files(command, files, status=20)
     assert "API_KEY stays in .env: " in said
@@ -190,13 +192,13 @@ def test_a_secret_that_cannot_be_delivered_stays(files: dict[str, str], why: str
     assert read(command, ".env") == files[".env"]
 
 
-def test_a_variable_that_run_would_reject_stays(command: CommandLine) -> None:
+def test_import_leaves_https_proxy_in_dotenv_because_fw_run_would_reject_it(command: CommandLine) -> None:
     text = f"HTTPS_PROXY=http://me:{OTHER}@proxy.test:3128\nAPI_KEY={SECRET}\n"
     assert "HTTPS_PROXY stays in .env" in import_files(command, {".env": text}, status=20)
     assert run_env(command) == {"API_KEY": SECRET}
 
 
-def test_an_import_that_run_would_not_deliver_is_undone(command: CommandLine) -> None:
+def test_import_rolls_back_and_exits_with_12_if_fw_run_would_not_pass_the_secret(command: CommandLine) -> None:
     manifest = '[project]\nname = "shop"\n[sources.own]\nkind = "store"\nservice = "shop.own"\n'
     manifest += '[secrets.API_KEY]\nchain = ["own"]\n'
     said = import_files(command, {"factorywager.toml": manifest, ".env": f"API_KEY={SECRET}\n"}, status=12)
@@ -244,7 +246,7 @@ def test_a_folder_of_unrelated_projects_is_not_a_monorepo(command: CommandLine) 
     assert (r"`fw import 'shop\.env'`" if os.name == "nt" else "`fw import shop/.env`") in said
 
 
-def test_an_import_from_the_home_writes_no_manifest_there(command: CommandLine) -> None:
+def test_import_run_in_the_home_directory_writes_the_manifest_beside_the_imported_file(command: CommandLine) -> None:
     write(command, {"code/notes/.env": f"API_KEY={SECRET}\n"})
     done = command("import", "code/notes/.env", env=build_home_variables(command.directory))
     assert done.status == 0, done.err

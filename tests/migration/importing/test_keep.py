@@ -48,7 +48,7 @@ def check_is_left_alone(command: CommandLine) -> None:
 @pytest.mark.long
 @pytest.mark.smoke
 @pytest.mark.parametrize("project", [{}, NEXT], ids=["no loader", "Next.js"])
-def test_value_goes_back_to_every_file_and_stays_there(command, project):
+def test_undo_with_only_option_restores_the_value_to_all_files_and_marks_it_not_secret(command, project):
     import_files(command, FILES | project, *FILES)
     assert "back to .env, .env.production" in import_files(command, {}, *KEEP)
     assert list_names(command) == list_names(command, "--profile", "production") == ["api-key"]
@@ -74,7 +74,7 @@ def test_a_variable_marked_not_secret_stays_in_its_file_and_is_delivered(command
     assert run_env(command)["MAP_TOKEN"] == MAP
 
 
-def test_except_is_undone_with_its_import_and_a_repeat_adds_no_import(command):
+def test_repeating_import_with_except_option_is_a_no_op_and_one_undo_reverts_it(command):
     import_files(command, FILES, "--except", "MAP_TOKEN")
     done = command("import", "--except", "MAP_TOKEN", "--json")
     document = json.loads(done.out)
@@ -83,14 +83,14 @@ def test_except_is_undone_with_its_import_and_a_repeat_adds_no_import(command):
     assert not (command.directory / "factorywager.toml").exists()
 
 
-def test_except_does_not_make_a_declared_secret_public(command):
+def test_import_with_except_option_does_not_mark_a_declared_secret_as_not_secret(command):
     import_files(command, FILES)
     import_files(command, {}, ".env.production", "--except", "API_KEY")
     assert read(command, "factorywager.toml").count("API_KEY") == 1
 
 
 @pytest.mark.external
-def test_except_in_a_script_leaves_the_value_hidden(command):
+def test_value_skipped_by_except_option_in_a_script_is_still_masked_and_not_exported(command):
     import_files(command, FILES, "--except", "MAP_TOKEN")
     for words in (("export", "--format", "dotenv"), ("run", "--mask", "--", "cat", ".env")):
         done = command(*words)
@@ -100,7 +100,7 @@ def test_except_in_a_script_leaves_the_value_hidden(command):
 
 @pytest.mark.parametrize("options", [("--only", "MAP_TOKEN"), ("--all",)])
 @pytest.mark.parametrize("way", [("--except", "MAP_TOKEN"), KEEP])
-def test_import_by_name_makes_it_a_secret_again(command, way, options):
+def test_import_with_only_or_all_option_moves_a_variable_marked_not_secret(command, way, options):
     import_files(command, FILES, "--only", "API_KEY")
     import_files(command, {}, *way)
     import_files(command, {}, *options)
@@ -128,7 +128,7 @@ def test_a_clone_does_not_import_a_variable_marked_not_secret(tmp_path, way):
     assert MAP in read(bob, ".env")
 
 
-def test_changed_value_goes_back_and_a_dry_run_changes_nothing(command):
+def test_undo_with_only_option_writes_the_current_stored_value_except_in_a_dry_run(command):
     import_files(command, FILES, *FILES)
     command("set", "MAP_TOKEN", stdin=b"a new#value")
     before = read_all(command)
@@ -139,14 +139,14 @@ def test_changed_value_goes_back_and_a_dry_run_changes_nothing(command):
 
 
 @pytest.mark.parametrize("options", [(), ("--all",)])
-def test_later_undo_restores_the_other_secrets(command, options):
+def test_full_undo_after_undoing_one_variable_restores_the_original_dotenv_files(command, options):
     import_files(command, FILES, *FILES)
     import_files(command, {}, *KEEP)
     import_files(command, {}, "--undo", *options)
     assert {name: read(command, name) for name in FILES} == FILES
 
 
-def test_both_values_of_a_local_file_go_back(command):
+def test_undo_with_only_option_restores_the_values_of_both_dotenv_and_env_local(command):
     files = {".env": FILES[".env"], ".env.local": f"MAP_TOKEN={MAP}3\n"}
     import_files(command, files | NEXT)
     import_files(command, {}, *KEEP)
@@ -211,7 +211,7 @@ def _push_to_host(command: CommandLine) -> None:
         (_push_to_host, "host"),
     ],
 )
-def test_undo_only_fails_without_changes_if_a_stored_value_would_be_lost(command, prepare, reason):
+def test_undo_with_only_option_exits_with_12_if_a_stored_value_would_be_lost(command, prepare, reason):
     import_files(command, FILES, *FILES)
     prepare(command)
     before = read_all(command)
@@ -221,7 +221,7 @@ def test_undo_only_fails_without_changes_if_a_stored_value_would_be_lost(command
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_protected_value_is_rejected(tmp_path):
+def test_undo_with_only_option_exits_with_12_for_a_protected_secret(tmp_path):
     user = Colleague(tmp_path, "alice")
     write(user, FILES)
     user.do("import")
@@ -233,7 +233,7 @@ def test_protected_value_is_rejected(tmp_path):
     assert MAP not in read(user, ".env")
 
 
-def test_wrong_arguments_change_nothing(command):
+def test_undo_with_only_option_changes_nothing_for_an_unknown_name_or_a_file_argument(command):
     import_files(command, FILES, *KEEP, status=3)
     import_files(command, {}, *FILES)
     before = read_all(command)
@@ -243,7 +243,7 @@ def test_wrong_arguments_change_nothing(command):
 
 
 @pytest.mark.external
-def test_undo_only_warns_of_a_tracked_file_and_keeps_another_worktree_s_entry(command):
+def test_undo_with_only_option_warns_of_a_tracked_file_and_keeps_a_secret_a_worktree_uses(command):
     import_files(command, FILES)
     commit(command, ".env")
     other = command.directory / "other"
@@ -253,7 +253,7 @@ def test_undo_only_warns_of_a_tracked_file_and_keeps_another_worktree_s_entry(co
 
 
 @pytest.mark.long
-def test_repeat_finishes_after_a_kill_at_any_write(tmp_path):
+def test_undo_with_only_option_can_be_rerun_after_being_killed_at_any_write(tmp_path):
     for number in itertools.count(1):
         user = Colleague(tmp_path / "root", "alice")
         write(user, FILES)
@@ -267,7 +267,7 @@ def test_repeat_finishes_after_a_kill_at_any_write(tmp_path):
     assert number > 4
 
 
-def test_import_does_not_suggest_a_file_for_its_kept_secret(command: CommandLine) -> None:
+def test_import_does_not_suggest_importing_a_file_whose_only_secret_was_excepted(command: CommandLine) -> None:
     assert "fw import .env.production" in import_files(command, FILES, "--except", "MAP_TOKEN")
     import_files(command, {}, ".env.production")
     assert "Import more files" not in import_files(command, {}, ".env.production")

@@ -34,7 +34,7 @@ def spy_on(monkeypatch, module, name):
 
 
 @pytest.mark.external
-def test_no_app_goes_through_the_examples_of_the_others(root, monkeypatch):
+def test_commands_list_committed_example_files_once_per_monorepo_not_once_per_app(root, monkeypatch):
     for argv in COMMANDS:
         listings = spy_on(monkeypatch, committed_examples, "parse_example_blobs")
         comparisons = spy_on(monkeypatch, committed_examples, "make_relative_path")

@@ -154,7 +154,7 @@ def test_check_unlocks_no_protected_secret(files, tmp_path):
 
 
 @pytest.mark.parametrize("line", ["API_TOKEN=", "API_TOKEN=dummy", "# # API_TOKEN=fw://shop/api-token"])
-def test_explain_names_the_line_that_decides(line, tmp_path):
+def test_explain_shows_the_dotenv_file_and_line_number_that_supply_the_value(line, tmp_path):
     user = import_project(tmp_path, PYTHON | {".env": DOTENV})
     write(user, {".env": f"PORT=3000\n\n{line}\n"})
     said = user.do("explain API_TOKEN")
@@ -180,7 +180,7 @@ def test_the_app_runs_after_a_colleague_skips_a_secret_in_setup(files, example, 
     assert PASTED in run_env(nina).values()
 
 
-def test_setup_names_a_new_key_of_the_example(tmp_path):
+def test_setup_reports_a_variable_newly_added_to_env_example(tmp_path):
     user = import_project(tmp_path, PYTHON | EXAMPLE | {".env": DOTENV})
     assert ".env.example" not in user.fw("setup").err
     user.shell("echo MAIL_KEY= >> .env.example")
@@ -190,7 +190,7 @@ def test_setup_names_a_new_key_of_the_example(tmp_path):
 
 
 @pytest.mark.parametrize("edit", ["s/.*API_TOKEN=.*/API_TOKEN=/", "/API_TOKEN=/s/^/# /"], ids=["blank", "comment"])
-def test_setup_switches_a_secret_on_again_only_by_name(edit, tmp_path):
+def test_setup_restores_a_blanked_or_commented_out_placeholder_only_if_given_its_name(edit, tmp_path):
     user = import_project(tmp_path, PYTHON | {".env": f"{DOTENV}MAIL_KEY={OTHER}\n"})
     before = (user.directory / ".env").read_text()
     user.shell(f"sed -i '{edit}' .env")
@@ -201,7 +201,7 @@ def test_setup_switches_a_secret_on_again_only_by_name(edit, tmp_path):
     assert run_env(user)["API_TOKEN"] == SECRET
 
 
-def test_setup_links_a_fresh_copy_of_the_example_again(tmp_path):
+def test_setup_restores_the_placeholders_after_env_example_is_copied_over_dotenv(tmp_path):
     user = import_project(tmp_path, PYTHON | EXAMPLE | {".env": DOTENV})
     user.shell("cp .env.example .env")
     user.do("setup")

@@ -106,7 +106,7 @@ def test_undo_reports_a_value_that_it_restores_as_a_comment(user):
 
 
 @pytest.mark.parametrize("files", [PYTHON, {**NEXT, ".env.test": "API_TOKEN=test\n"}], ids=["comment", "reference"])
-def test_a_line_that_was_commented_out_stays_off(user, files):
+def test_undo_all_restores_a_commented_out_secret_as_a_comment(user, files):
     _import(user, {**files, ".env": ENV})
     _edit(user, "API_TOKEN", lambda line: f"# {line}")
     assert "commented out API_TOKEN" in _undo(user)
@@ -115,7 +115,7 @@ def test_a_line_that_was_commented_out_stays_off(user, files):
 
 @pytest.mark.parametrize("is_edited", [False, True])
 @pytest.mark.parametrize(("name", "named"), [(".mcp.json", ""), ("servers.json", ""), ("../.claude.json", "FILE")])
-def test_an_mcp_file_gets_the_current_tokens(user, name, named, is_edited):
+def test_undo_all_writes_the_currently_stored_tokens_into_an_mcp_config(user, name, named, is_edited):
     server = {"command": "npx", "args": ["srv", f"--api-key={SECRET}"], "env": {"A_TOKEN": SECRET, "B_TOKEN": SECRET}}
     _import(user, {name: json.dumps({"mcpServers": {"github": server}}, indent=2)}, f"import {name}")
     imported = json.loads(read(user, name))
@@ -131,7 +131,7 @@ def test_an_mcp_file_gets_the_current_tokens(user, name, named, is_edited):
 
 
 @pytest.mark.parametrize("options", ["--all", ""])
-def test_a_1password_line_gets_a_value_that_was_changed(user, options):
+def test_undo_all_replaces_a_1password_reference_only_if_its_stored_value_changed(user, options):
     write(user, {"../bin/op": f"#!/bin/sh\nprintf {SECRET}\n"})
     (user.home / "bin/op").chmod(0o755)
     user.env["PATH"] += f":{user.home}/bin"
@@ -142,7 +142,7 @@ def test_a_1password_line_gets_a_value_that_was_changed(user, options):
     assert read(user, ".env") == (text.replace("op://dev/shop/token", OTHER) if options else text)
 
 
-def test_an_invalid_manifest_does_not_bring_old_values_back(user):
+def test_undo_all_writes_current_values_and_exits_with_20_if_the_manifest_is_invalid(user):
     _import(user, {**PYTHON, ".env": ENV}, "import --only API_TOKEN")
     user.do("import")
     for name in ("API_TOKEN", "DB_PASSWORD"):

@@ -55,7 +55,7 @@ def find_secret(shop):
         ({"conf/.env.production": ""}, ["conf/.env.production"], None, "conf/.env"),
     ],
 )
-def test_a_secret_without_a_line_goes_into_one_file(shop, files, listed, tracked, expected):
+def test_undo_all_adds_a_secret_that_has_no_dotenv_line_to_exactly_one_file(shop, files, listed, tracked, expected):
     set_up(shop, files, listed)
     if tracked:
         commit(shop, tracked)
@@ -99,7 +99,7 @@ def test_undo_all_reports_a_secret_that_it_cannot_write_to_any_file(shop, files,
     ],
     ids=["not for run", "a committed default", "a value in a file of the profile"],
 )
-def test_a_secret_that_the_app_does_not_get_stays_in_the_store(shop, files, options):
+def test_undo_all_writes_no_secret_that_the_app_does_not_get_and_reports_it_as_remaining(shop, files, options):
     set_up(shop, files, **options)
     assert [each["name"] for each in shop.read_json(LEAVE)["remaining"]] == ["key"]
     assert find_secret(shop) == []
@@ -128,14 +128,14 @@ def test_a_profile_s_secret_is_written_even_if_another_file_has_a_line_for_it(sh
     assert (find_secret(shop), read(shop, ".env.staging")) == ([".env.staging"], LINE)
 
 
-def test_a_template_is_written_for_the_loader_to_expand(shop):
+def test_undo_all_double_quotes_an_expandable_value_so_that_the_loader_expands_it(shop):
     set_up(shop, {".env": COMMENT}, declaration="expand = true")
     shop.store("key", "https://${A}@db")
     shop.fw(LEAVE)
     assert read(shop, ".env") == RESTORED + 'KEY="https://${A}@db"\n'
 
 
-def test_a_line_that_the_local_file_overrides_gets_its_own_value(shop):
+def test_undo_all_writes_separate_values_to_dotenv_and_the_overriding_env_local(shop):
     set_up(shop, {".env": f"# KEY=fw://{SERVICE}/key.base\n", ".env.local": f"# KEY=fw://{SERVICE}/key\n"}, BOTH)
     shop.store("key.base", OTHER)
     shop.fw(LEAVE)
@@ -165,7 +165,7 @@ def test_undo_all_writes_only_the_specified_service_s_secrets(shop, service, exp
 
 
 @pytest.mark.parametrize(("files", "expected"), [({".env": "PORT=80\n"}, []), ({".env": COMMENT}, [".env"])])
-def test_without_a_dotenv_table_only_an_imported_file_gets_secrets(shop, files, expected):
+def test_undo_all_adds_secrets_only_to_an_imported_file_if_the_manifest_has_no_dotenv_table(shop, files, expected):
     set_up(shop, files)
     write(shop, {"factorywager.toml": f"{PROJECT}[secrets]\nKEY = {{}}\n"})
     shop.fw(LEAVE, 0 if expected else NotFoundError.exit_status)
@@ -176,7 +176,7 @@ def test_without_a_dotenv_table_only_an_imported_file_gets_secrets(shop, files, 
     ("name", "treatment", "has_record"),
     [("config.json", "--blank", True), ("config.json", "--replace", False), ("keys.env", "--keep", True)],
 )
-def test_the_secret_of_another_file_is_not_copied_into_dotenv(shop, name, treatment, has_record):
+def test_undo_all_does_not_copy_a_secret_migrated_from_another_file_into_dotenv(shop, name, treatment, has_record):
     set_up(shop, {".env": COMMENT, name: LINE if name == "keys.env" else f'{{"key": "{SECRET}"}}'})
     shop.store("key", None)
     shop.fw(f"migrate --all --service {SERVICE} {treatment} {name}")
@@ -191,7 +191,7 @@ def test_the_secret_of_another_file_is_not_copied_into_dotenv(shop, name, treatm
     [(".env", OTHER, 0, f"B={OTHER}\n"), (".env", None, 0, ""), (".env.local", None, 20, None)],
     ids=["stored", "gone", "gone, in a file that the manifest does not list"],
 )
-def test_an_undeclared_line_is_dropped_only_if_its_secret_is_gone(shop, name, value, status, expected):
+def test_undo_all_drops_an_undeclared_placeholder_only_if_its_secret_was_deleted(shop, name, value, status, expected):
     line = f"# B=fw://{SERVICE}/b\n"
     set_up(shop, {".env": LINE, name: LINE + line})
     shop.store("b", value)
@@ -208,7 +208,7 @@ def set_up_app(shop, line, shared=""):
     write(shop, {"factorywager.toml": root, "web/factorywager.toml": app})
 
 
-def test_a_typed_value_of_an_app_is_not_overwritten_by_its_entry(shop):
+def test_undo_all_keeps_a_hand_written_value_in_a_monorepo_apps_dotenv_file(shop):
     set_up_app(shop, "KEY=typed\n")
     shop.store("key", OTHER, f"{SERVICE}.web")
     shop.fw(LEAVE, 20)
@@ -217,7 +217,7 @@ def test_a_typed_value_of_an_app_is_not_overwritten_by_its_entry(shop):
 
 @pytest.mark.parametrize("shared", ["", f"# KEY=fw://{SERVICE}/key\n"], ids=["no line", "comment"])
 @pytest.mark.parametrize("line", ["", "KEY=changeme\n", "KEY=typed\n"])
-def test_an_app_gets_a_shared_secret_only_in_place_of_its_sample(shop, line, shared):
+def test_undo_all_writes_a_root_secret_to_an_apps_dotenv_only_in_place_of_a_sample_value(shop, line, shared):
     set_up_app(shop, line, shared)
     output = shop.fw(LEAVE)
     assert read(shop, "web/.env") == line.replace("changeme", SECRET)
@@ -225,7 +225,7 @@ def test_an_app_gets_a_shared_secret_only_in_place_of_its_sample(shop, line, sha
     assert ("KEY" in output) == ("changeme" not in line)  # the app will not get it without `fw run`
 
 
-def test_an_inherited_entry_remains_if_only_a_profile_has_a_reference(shop):
+def test_undo_all_reports_a_default_secret_as_remaining_if_only_env_staging_refers_to_it(shop):
     files = {".env": "KEY=typed\n", ".env.staging": "KEY=${FW_KEY_7F3A9C1E}\n"}
     set_up(shop, files, files, STAGING)
     shop.store("staging/key", OTHER)
@@ -247,13 +247,13 @@ def test_values_are_quoted_for_the_loader_that_reads_the_file(shop, listed, code
     assert [loader.name for loader in LoaderFinder().find_loaders(file)] == [expected]
 
 
-def test_a_line_is_compared_with_the_entry_of_its_declaration(shop):
+def test_find_line_entry_uses_the_declared_entry_name_or_derives_it_from_the_variable(shop):
     set_up(shop, {}, declaration='name = "custom"')
     manifest = load_project(str(shop.directory)).manifest
     assert [find_line_entry(manifest, name).name for name in ("KEY", "OLD_KEY")] == ["custom", "old-key"]
 
 
-def test_without_a_dotenv_table_any_import_lets_a_file_be_created(shop):
+def test_undo_all_creates_dotenv_for_a_declared_secret_if_only_a_json_file_was_migrated(shop):
     write(shop, {"factorywager.toml": f"{PROJECT}[secrets]\nKEY = {{}}\n"})
     shop.store("key", SECRET)
     shop.import_files({"config.json": f'{{"password": "{OTHER}"}}'}, "migrate --secrets --replace config.json")
@@ -261,13 +261,13 @@ def test_without_a_dotenv_table_any_import_lets_a_file_be_created(shop):
     assert find_secret(shop) == [".env"]
 
 
-def test_an_app_keeps_its_sample_if_the_shared_line_is_a_reference(shop):
+def test_undo_all_keeps_an_apps_sample_value_if_the_root_dotenv_uses_a_reference_variable(shop):
     set_up_app(shop, "KEY=changeme\n", "KEY=${FW_KEY_7F3A9C1E}\n")
     shop.fw(LEAVE)
     assert find_secret(shop) == [".env"]
 
 
-def test_a_profile_s_secret_goes_to_the_local_one_of_two_imported_files(shop):
+def test_undo_all_writes_a_staging_secret_to_env_staging_local_rather_than_env_staging(shop):
     files = dict.fromkeys([".env.staging", ".env.staging.local", ".env.example"], "KEY=changeme\n")
     set_up(shop, files, list(files)[:2], STAGING, entry="staging/key")
     shop.fw(LEAVE)

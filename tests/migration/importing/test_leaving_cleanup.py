@@ -39,7 +39,7 @@ def list_remaining(document):
     return [(each["file"], each["name"]) for each in document["remaining"]]
 
 
-def test_a_dry_run_changes_nothing_and_predicts_the_outcome(shop):
+def test_undo_all_dry_run_changes_nothing_and_predicts_the_outcome(shop):
     shop.import_files(PROFILES, "import .env .env.production")
     before = shop.read_files(), shop.read_store()
     planned = shop.read_json(f"{LEAVE} --dry-run")
@@ -62,7 +62,7 @@ def test_undo_all_removes_no_entry_until_every_file_is_written(shop, failing):
     assert shop.read_files() == PROFILES
 
 
-def test_no_file_is_written_if_one_cannot_be(shop):
+def test_undo_all_changes_no_file_if_one_dotenv_file_has_a_hard_link(shop):
     shop.import_files(PROFILES, "import .env .env.production")
     (shop.directory / "second name").hardlink_to(shop.directory / ".env")
     before = shop.read_files()
@@ -72,7 +72,7 @@ def test_no_file_is_written_if_one_cannot_be(shop):
 
 @pytest.mark.posix("file modes")
 @pytest.mark.parametrize(("tracked", "mode"), [(".env", 0o600), ("factorywager.toml", 0o644)])
-def test_only_a_tracked_file_is_made_private_for_its_plaintext(shop, tracked, mode):
+def test_undo_all_sets_mode_600_on_a_restored_dotenv_file_only_if_git_tracks_it(shop, tracked, mode):
     file = shop.directory / ".env"
     file.write_text(f"API_KEY={SECRET}\n")
     file.chmod(0o644)
@@ -95,7 +95,7 @@ def test_the_plaintext_draft_of_a_killed_attempt_is_removed(shop, monkeypatch):
     assert shop.read_files() == {".env": ENV}
 
 
-def test_a_value_that_is_set_while_the_files_are_written_stays(shop, monkeypatch):
+def test_undo_all_keeps_a_store_entry_that_changes_while_it_writes_the_files(shop, monkeypatch):
     shop.import_files({".env": ENV})
     write_file = WriteBack.write
     monkeypatch.setattr(WriteBack, "write", lambda plan: (write_file(plan), shop.store("api-token", OTHER)))
@@ -103,7 +103,7 @@ def test_a_value_that_is_set_while_the_files_are_written_stays(shop, monkeypatch
     assert shop.read_store() == {"api-token": OTHER}
 
 
-def test_an_entry_that_the_import_overwrote_keeps_its_current_value(shop):
+def test_undo_all_keeps_the_current_value_of_a_store_entry_that_import_overwrote(shop):
     shop.store("api-token", OTHER)
     shop.import_files({".env": ENV}, "import --force")
     assert [each["outcome"] for each in shop.read_json(LEAVE)["undone"] if each["what"] == "entry"] == ["kept"]
@@ -125,7 +125,7 @@ def test_an_entry_that_the_import_overwrote_keeps_its_current_value(shop):
         ("config.json", "--replace", "{ damaged", True),
     ],
 )
-def test_an_entry_stays_if_no_file_has_its_value(shop, name, treatment, text, is_only_copy):
+def test_undo_all_keeps_a_store_entry_whose_value_is_in_no_file(shop, name, treatment, text, is_only_copy):
     shop.import_files({name: ENV if name == ".env" else CONFIG}, f"{MIGRATE} {treatment} {name}")
     (shop.directory / name).unlink()
     files = {} if text is None else {name: text}
@@ -136,13 +136,13 @@ def test_an_entry_stays_if_no_file_has_its_value(shop, name, treatment, text, is
     assert [each["outcome"] for each in document["undone"]][-1] == ("kept" if is_only_copy else "removed")
 
 
-def test_a_changed_entry_is_reported_if_its_file_was_never_rewritten(shop):
+def test_undo_all_reports_a_changed_secret_as_remaining_if_migrate_left_its_file_unchanged(shop):
     shop.import_files({".env": ENV}, MIGRATE)
     shop.store("api-token", OTHER)
     assert list_remaining(shop.read_json(LEAVE)) == [(None, "api-token")]
 
 
-def test_an_entry_stays_if_its_loader_cannot_read_the_value(shop):
+def test_undo_all_keeps_a_multiline_secret_stored_if_the_dotenv_loader_cannot_read_it(shop):
     shop.import_files({".env": f'API_TOKEN="{SECRET}\\nsecond line"\n'}, f"{MIGRATE} --replace")
     shop.append(".env", "PORT=80\n")
     write(shop, {"factorywager.toml": f'{MANIFEST}[dotenv]\nfiles = [".env"]\nloaders = ["docker-env-file"]\n'})
@@ -150,7 +150,7 @@ def test_an_entry_stays_if_its_loader_cannot_read_the_value(shop):
     assert shop.read_store() == {"api-token": f"{SECRET}\nsecond line"}
 
 
-def test_the_entry_and_the_manifest_stay_if_a_line_cannot_be_added(shop):
+def test_undo_all_keeps_the_store_entry_and_manifest_if_it_cannot_edit_the_dotenv_file(shop):
     shop.import_files({".env": ENV})
     write(shop, {".env": "PORT=80\n# \0\n"})
     before = shop.read_files()
@@ -167,7 +167,7 @@ def import_monorepo(shop):
     return files
 
 
-def test_the_files_of_the_apps_are_written_before_the_shared_one(shop):
+def test_undo_all_writes_the_dotenv_files_of_monorepo_apps_before_the_root_file(shop):
     import_monorepo(shop)
     shop.interrupt(LEAVE, at="apps/db/.env")
     assert SECRET not in read(shop, ".env")
@@ -179,7 +179,7 @@ def test_an_app_s_entry_that_is_in_no_file_is_reported_as_remaining(shop):
     assert list_remaining(shop.read_json(LEAVE)) == [(None, "extra")]
 
 
-def test_all_manifests_stay_if_one_was_edited(shop):
+def test_undo_all_keeps_every_manifest_of_a_monorepo_if_one_was_edited(shop):
     files = import_monorepo(shop)
     shop.append("apps/web/factorywager.toml", "# edited\n")
     before = shop.read_files()
@@ -188,7 +188,7 @@ def test_all_manifests_stay_if_one_was_edited(shop):
 
 
 @pytest.mark.parametrize("entry", ["extra", "production/extra"])
-def test_deleting_is_not_advised_while_an_entry_is_in_no_file(shop, entry):
+def test_undo_all_does_not_suggest_fw_delete_while_a_stored_secret_is_in_no_file(shop, entry):
     shop.import_files(PROFILES, "import .env .env.production")
     shop.store(entry, f"{SECRET}2")
     output = shop.fw(LEAVE)
@@ -197,7 +197,7 @@ def test_deleting_is_not_advised_while_an_entry_is_in_no_file(shop, entry):
 
 
 @pytest.mark.parametrize("is_changed", [False, True])
-def test_an_entry_that_stays_although_a_file_has_it_is_mentioned(shop, is_changed):
+def test_undo_all_suggests_fw_delete_for_a_secret_that_changed_since_the_import(shop, is_changed):
     shop.import_files({".env": ENV})
     if is_changed:
         shop.store("api-token", OTHER)
@@ -205,7 +205,7 @@ def test_an_entry_that_stays_although_a_file_has_it_is_mentioned(shop, is_change
 
 
 @pytest.mark.parametrize("line", ["import --undo", LEAVE])
-def test_the_service_of_all_projects_is_not_listed_as_this_ones(shop, line):
+def test_undo_does_not_report_unrelated_secrets_of_the_shared_service_as_remaining(shop, line):
     shared = Settings.current().service
     shop.store("extra", OTHER, shared)
     shop.import_files({".env": ENV, "factorywager.toml": MANIFEST.replace(SERVICE, shared)})
@@ -230,14 +230,14 @@ def test_a_file_that_is_gone_is_no_error_once_its_secrets_are_deleted(shop):
     assert (shop.read_json(LEAVE)["remaining"], shop.read_files()) == ([], {})
 
 
-def test_force_keeps_the_entries_of_a_folder_that_is_gone(shop):
+def test_undo_all_with_force_flag_fails_and_keeps_the_secrets_if_their_folder_is_gone(shop):
     shop.import_files({"factorywager.toml": MANIFEST, "old/config.json": CONFIG}, "import --yes old/config.json")
     (shop.directory / "old").rename(shop.directory.with_name("elsewhere"))
     shop.fw(f"{LEAVE} --force", ConflictError.exit_status)
     assert list(shop.read_store().values()) == [SECRET]
 
 
-def test_force_starts_from_the_file_of_the_latest_import(shop):
+def test_undo_all_with_force_flag_restores_dotenv_as_it_was_before_the_latest_import(shop):
     (shop.directory / ".env").touch(0o600)
     shop.import_files({".env": ENV})
     (shop.directory / ".env").chmod(0o644)
@@ -249,7 +249,7 @@ def test_force_starts_from_the_file_of_the_latest_import(shop):
     assert stat.S_IMODE((shop.directory / ".env").stat().st_mode) == 0o600  # as before the first import
 
 
-def test_force_rebuilds_a_file_that_migrate_has_changed(shop):
+def test_undo_all_with_force_flag_recreates_a_deleted_file_that_migrate_had_rewritten(shop):
     shop.import_files({"kept.env": f"MAIL_TOKEN={OTHER}\n"}, f"{MIGRATE} --keep kept.env")
     shop.import_files({".env": ENV}, f"{MIGRATE} --replace .env")
     (shop.directory / ".env").unlink()
@@ -311,7 +311,7 @@ def test_undo_all_reports_a_blanked_config_file_that_it_cannot_restore(shop, is_
     assert (shop.read_files(), shop.read_store()) == before
 
 
-def test_no_entry_remains_once_a_config_file_has_the_current_values(shop):
+def test_undo_all_reports_nothing_remaining_after_writing_current_values_to_a_config_file(shop):
     shop.import_files(
         {"config.json": json.dumps({"password": SECRET, "token": SECRET})}, f"{MIGRATE} --replace config.json"
     )
@@ -320,7 +320,7 @@ def test_no_entry_remains_once_a_config_file_has_the_current_values(shop):
     assert json.loads(read(shop, "config.json")) == {"password": OTHER, "token": SECRET}
 
 
-def test_each_blanked_line_gets_the_current_value_of_its_own_entry(shop):
+def test_undo_all_fills_each_line_blanked_by_migrate_from_its_own_service(shop):
     for name in "ab":
         shop.import_files({f"{name}.env": ENV}, f"migrate --secrets --blank --service {name} {name}.env")
         shop.store("api-token", OTHER + name, name)
@@ -329,7 +329,7 @@ def test_each_blanked_line_gets_the_current_value_of_its_own_entry(shop):
 
 
 @pytest.mark.parametrize("value", [SECRET, OTHER])
-def test_a_line_that_a_later_import_only_relinked_gets_its_value(shop, value):
+def test_undo_all_restores_a_placeholder_that_a_second_import_rewrote_as_a_reference(shop, value):
     shop.import_files({**NEXT, ".env": f"API_TOKEN='{SECRET}'\n"})
     shop.append(".env", added := f"MAIL_TOKEN='{SECRET}2'\n")
     shop.import_files({".env.test": "API_TOKEN=test\n"})
@@ -338,21 +338,21 @@ def test_a_line_that_a_later_import_only_relinked_gets_its_value(shop, value):
     assert read(shop, ".env") == (f"API_TOKEN='{SECRET}'\n" if value == SECRET else f"API_TOKEN={OTHER}\n") + added
 
 
-def test_a_reference_gets_its_value_although_the_manifest_is_gone(shop):
+def test_undo_all_restores_a_reference_line_even_if_the_manifest_was_deleted(shop):
     shop.import_files({**NEXT, ".env": ENV, ".env.test": "API_TOKEN=test\n"})
     (shop.directory / "factorywager.toml").unlink()
     shop.fw(LEAVE)
     assert read(shop, ".env") == ENV
 
 
-def test_a_recorded_line_gets_its_value_from_any_service(shop):
+def test_undo_all_restores_a_value_migrated_to_a_service_that_the_manifest_does_not_name(shop):
     shop.import_files({".env": ENV}, "migrate --secrets --replace --service other")
     write(shop, {"factorywager.toml": MANIFEST})
     shop.fw(LEAVE)
     assert read(shop, ".env") == ENV
 
 
-def test_a_disabled_line_beside_a_typed_one_gets_no_value(shop):
+def test_undo_all_does_not_fill_a_disabled_placeholder_beside_a_hand_written_value(shop):
     shop.import_files({".env": ENV})
     write(shop, {".env": f"# # API_TOKEN=fw://{SERVICE}/api-token\nAPI_TOKEN={OTHER}\nPORT=80\n"})
     shop.fw(LEAVE)
@@ -360,7 +360,7 @@ def test_a_disabled_line_beside_a_typed_one_gets_no_value(shop):
     assert shop.read_store() == {"api-token": SECRET}
 
 
-def test_an_edited_mcp_file_gets_its_servers_back(shop, monkeypatch):
+def test_undo_all_restores_the_servers_of_an_mcp_config_and_keeps_later_edits(shop, monkeypatch):
     monkeypatch.setenv("PATH", os.path.dirname(sys.executable), prepend=os.pathsep)  # for `fw`
     config = {"mcpServers": {"github": {"command": "npx", "args": ["server"], "env": {"API_TOKEN": SECRET}}}}
     shop.import_files({".mcp.json": json.dumps(config)}, "import .mcp.json")
@@ -369,18 +369,18 @@ def test_an_edited_mcp_file_gets_its_servers_back(shop, monkeypatch):
     assert (json.loads(read(shop, ".mcp.json")), shop.read_store()) == (config | {"edited": 1}, {})
 
 
-def test_the_record_of_a_file_does_not_show_its_plaintext():
+def test_repr_of_imported_file_does_not_contain_the_secret():
     assert SECRET not in repr(ImportedFile("run", ".env", None, None, ENV.encode(), ENV.encode(), frozenset()))
 
 
-def test_a_line_that_was_blanked_twice_gets_the_later_value(shop):
+def test_undo_all_restores_the_latest_value_of_a_line_that_migrate_blanked_twice(shop):
     for service, value in (("a", OTHER), ("b", SECRET)):
         shop.import_files({".env": ENV.replace(SECRET, value)}, f"migrate --secrets --blank --service {service}")
     shop.fw(LEAVE)
     assert read(shop, ".env").replace("'", "") == ENV.replace("'", "")
 
 
-def test_a_disabled_line_that_was_imported_twice_gets_the_later_value(shop):
+def test_undo_all_restores_the_latest_value_of_a_commented_out_line_imported_twice(shop):
     shop.import_files({".env": ENV.replace(SECRET, OTHER)})
     shop.import_files({".env": ENV, "factorywager.toml": f'{MANIFEST}[secrets]\nAPI_TOKEN = {{ name = "new" }}\n'})
     write(shop, {".env": read(shop, ".env").replace("# API_TOKEN", "# # API_TOKEN")})
@@ -388,7 +388,7 @@ def test_a_disabled_line_that_was_imported_twice_gets_the_later_value(shop):
     assert read(shop, ".env") == f"# {ENV}"
 
 
-def test_a_moved_project_is_found_again_after_a_failed_cleanup(shop):
+def test_undo_all_in_a_moved_project_can_be_rerun_after_removing_the_entries_failed(shop):
     shop.import_files({".env": ENV})
     shop.directory = shop.directory.rename(shop.directory.with_name("moved"))
     with patch.object(cleanup, "undo_entries", side_effect=AccessDeniedError("the store is locked")):
@@ -397,7 +397,7 @@ def test_a_moved_project_is_found_again_after_a_failed_cleanup(shop):
     assert (shop.read_files(), shop.read_store()) == ({".env": ENV}, {})
 
 
-def test_a_python_hook_is_turned_off_although_nothing_else_is_left(shop):
+def test_undo_all_removes_the_python_start_hook_even_if_no_secret_needs_restoring(shop):
     write(shop, {".env": ENV, "factorywager.toml": f'{MANIFEST}[dotenv]\nfiles = [".env"]\n'})
     root, environment = str(shop.directory), str(shop.directory / ".venv")
     write_record(PythonHook(environment, environment, "fw", (root,)))
@@ -405,7 +405,7 @@ def test_a_python_hook_is_turned_off_although_nothing_else_is_left(shop):
     assert list_python_hooks(root) == []
 
 
-def test_a_line_gets_another_service_s_value_only_after_allow(shop):
+def test_undo_all_writes_a_secret_of_another_service_only_after_fw_allow(shop):
     line = "# KEY=fw://other/key\n"
     write(shop, {".env": line, "factorywager.toml": MANIFEST})
     shop.store("key", SECRET, "other")

@@ -38,14 +38,14 @@ def declare_positions(shop, **positions):
 
 
 @pytest.mark.parametrize("name", FORMS)
-def test_a_second_list_does_not_shift_the_values(shop, name):
+def test_importing_a_changed_name_value_list_keeps_each_value_with_its_variable(shop, name):
     import_list(shop, FIRST, name=name)
     assert sorted(shop.read_store()) == ["db-password", "mail-token"]
     import_list(shop, SECOND, "import --force", name)
     assert read_variables(shop) == SECOND
 
 
-def test_entries_that_were_stored_by_position_keep_their_variables(shop):
+def test_import_of_a_reordered_list_keeps_values_stored_by_index_with_their_variables(shop):
     declare_positions(shop, DB_PASSWORD=0, MAIL_TOKEN=1)
     assert read_variables(shop) == FIRST
     import_list(shop, SECOND, "import --force")
@@ -54,19 +54,19 @@ def test_entries_that_were_stored_by_position_keep_their_variables(shop):
     assert read_variables(shop) == SECOND | FIRST
 
 
-def test_two_variables_with_one_position_are_rejected(shop):
+def test_import_exits_with_12_if_two_variables_are_declared_with_the_same_list_index(shop):
     declare_positions(shop, AUTH_SECRET=0, DB_PASSWORD=0, MAIL_TOKEN=1)
     import_list(shop, list(SECOND.items())[:2], "import --force", status=12)
     assert list(shop.read_store().values()) == list(FIRST.values())
 
 
-def test_a_name_that_repeats_loses_no_value(shop):
+def test_import_stores_both_values_of_a_name_that_occurs_twice_in_a_list(shop):
     import_list(shop, [("DB_PASSWORD", text) for text in FIRST.values()])
     assert shop.read_store() == {"db-password": FIRST["DB_PASSWORD"], "[1].value": FIRST["MAIL_TOKEN"]}
 
 
 @pytest.mark.parametrize("option", ["--only MAIL_TOKEN", "--except DB_PASSWORD"])
-def test_an_element_is_selected_by_its_name(shop, option):
+def test_import_only_and_except_options_select_list_elements_by_name(shop, option):
     import_list(shop, FIRST, f"import {option}")
     assert list(shop.read_store()) == ["mail-token"]
 
@@ -78,7 +78,7 @@ def test_a_profiles_new_variable_is_required_only_there(shop):
     assert (read_variables(shop), shop.read_json("export --secrets --profile production")) == (FIRST, SECOND)
 
 
-def test_migrate_alone_still_stores_by_position(shop):
+def test_migrate_without_a_project_names_list_entries_by_index(shop):
     import_list(shop, FIRST, "secret migrate --service local.shop")
     assert list(shop.read_store()) == ["[0].value", "[1].value"]
 

@@ -34,7 +34,9 @@ print(Settings().model_extra["api_key"])
     ],
     ids=["load_dotenv", "get_key"],
 )
-def test_python_gets_the_same_result_after_an_import(command: CommandLine, code: str) -> None:
+def test_load_dotenv_and_get_key_return_the_same_results_before_and_after_import(
+    command: CommandLine, code: str
+) -> None:
     require_package("dotenv")
     project = Project(command, {"app.py": code, ".env": DOTENV}, ["API_KEY"])
     before = project.start([sys.executable, "app.py"], {}, through_fw=False)
@@ -71,7 +73,7 @@ def test_pydantic_gets_an_extra_secret_if_the_manifest_lists_dotenv_values(comma
         "from dotenv import dotenv_values as read\nread('.env')",
     ],
 )
-def test_import_counts_python_that_uses_a_result_as_dotenv_values(shop: Shop, code: str) -> None:
+def test_import_records_the_dotenv_values_loader_if_python_uses_a_loaders_return_value(shop: Shop, code: str) -> None:
     shop.import_files({"app.py": code, ".env": DOTENV})
     assert "dotenv-values" in read_manifest(shop)["dotenv"]["loaders"]
 
@@ -87,7 +89,9 @@ def test_import_counts_python_that_uses_a_result_as_dotenv_values(shop: Shop, co
         (f"{LOAD}load_dotenv()\nbucket.get_key('logo')\nget_key('logo')", DOTENV),
     ],
 )
-def test_import_writes_a_comment_if_no_python_result_depends_on_the_line(shop: Shop, code: str, dotenv: str) -> None:
+def test_import_writes_a_placeholder_comment_if_that_cannot_change_what_load_dotenv_returns(
+    shop: Shop, code: str, dotenv: str
+) -> None:
     shop.import_files({"app.py": code, ".env": dotenv})
     assert "# API_KEY=fw://" in shop.read_files()[".env"]
 
@@ -106,7 +110,9 @@ def test_import_writes_a_comment_if_no_python_result_depends_on_the_line(shop: S
         ("main.rs", "for item in dotenvy::dotenv_iter()? {}"),
     ],
 )
-def test_import_warns_if_code_takes_values_from_a_result(shop: Shop, name: str, code: str) -> None:
+def test_import_warns_if_javascript_reads_values_from_the_dotenv_loaders_return_value(
+    shop: Shop, name: str, code: str
+) -> None:
     write(shop, {name: code, ".env": DOTENV})
     output = shop.fw("import")
     assert f"warning: {name} takes values from its loader's result" in output
@@ -120,6 +126,6 @@ def test_import_warns_if_code_takes_values_from_a_result(shop: Shop, name: str, 
         f"{EXPAND}const result = dotenv.config()\nexpand({{ parsed: result.parsed, processEnv: process.env }})",
     ],
 )
-def test_import_is_silent_if_a_result_only_fills_the_environment(shop: Shop, code: str) -> None:
+def test_import_does_not_warn_if_the_dotenv_loaders_return_value_only_fills_process_env(shop: Shop, code: str) -> None:
     write(shop, {"app.js": code, ".env": DOTENV})
     assert "the same values" in shop.fw("import")

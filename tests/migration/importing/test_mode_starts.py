@@ -19,7 +19,7 @@ def make_vite_project(**scripts: str) -> dict[str, str]:
     return {"package.json": json.dumps(package), ".env": f"API_TOKEN={SECRET}\n"}
 
 
-def test_the_start_has_the_profile_if_nothing_selects_the_mode(command: CommandLine) -> None:
+def test_import_suggests_fw_run_with_profile_option_if_no_script_loads_the_imported_file(command: CommandLine) -> None:
     import_files(command, make_vite_project(submit="uploader"))
     output = import_files(command, {".env.submit": f"STORE_SECRET={OTHER}\n"}, ".env.submit")
     assert "Start your app: fw run --profile submit -- npm run dev" in output
@@ -36,7 +36,9 @@ def test_the_start_has_the_profile_if_nothing_selects_the_mode(command: CommandL
         ("staging", make_vite_project(seed="dotenvx run -f .env.staging -- node seed.js")),
     ],
 )
-def test_the_start_has_no_profile_if_the_project_selects_the_mode(shop: Shop, mode: str, files: dict[str, str]) -> None:
+def test_import_suggests_fw_run_without_profile_option_if_vite_loads_the_imported_file(
+    shop: Shop, mode: str, files: dict[str, str]
+) -> None:
     write(shop, {**files, f".env.{mode}": f"STORE_SECRET={OTHER}\n"})
     output = shop.fw(f"import .env .env.{mode}")
     assert "Start your app: fw run -- npm run dev" in output

@@ -29,7 +29,7 @@ def test_get_advises_set_if_another_profile_is_selected(shop: Shop) -> None:
     assert "`fw set API_KEY --profile staging`" in shop.fw("get API_KEY --profile staging", 3)
 
 
-def test_list_calls_only_the_default_profile_empty(shop: Shop) -> None:
+def test_list_reports_an_empty_default_profile_and_points_to_the_profile_with_secrets(shop: Shop) -> None:
     shop.import_files({**NEXT, ".env.development": f"API_KEY={SECRET}\n"}, "import .env.development")
     output = shop.fw("list")
     assert "No secrets in the profile default" in output
@@ -49,7 +49,7 @@ def test_set_without_the_profile_warns_and_suggests_delete(
     assert list(run_env(command).values()) == [SECRET]
 
 
-def test_set_advises_no_deletion_if_only_tests_have_another_value(command: CommandLine) -> None:
+def test_set_gives_no_override_warning_if_only_env_test_has_the_secret(command: CommandLine) -> None:
     import_files(command, {**NEXT, ".env.test": f"API_KEY={SECRET}\n"}, ".env.test")
     done = command("set", "API_KEY", stdin=OTHER.encode())
     assert done.status == 0

@@ -83,7 +83,7 @@ def test_a_nested_run_and_a_line_added_later_get_the_secret_under_direnv(command
         ({"conftest.py": "import os\nos.environ.setdefault('DATABASE_URL', 'sqlite://')\n"}, "import conftest"),
     ],
 )
-def test_a_job_keeps_the_database_that_its_code_chooses(
+def test_script_under_direnv_gets_the_database_url_that_its_own_code_selects(
     command: CommandLine, files: dict[str, str], choice: str
 ) -> None:
     """As with 1.8.0. With plaintext, direnv's value would win."""
@@ -121,7 +121,7 @@ def test_a_script_that_calls_fw_get_keeps_the_value_after_sourcing_dotenv(comman
     assert start(command, f"PATH={Path(sys.executable).parent}:$PATH sh deploy.sh") == (f"{SECRET}\n", "")
 
 
-def test_a_target_that_empties_a_secret_keeps_its_mock(command: CommandLine) -> None:
+def test_fw_run_keeps_a_secret_empty_if_a_make_target_exports_it_as_empty(command: CommandLine) -> None:
     require("make")
     import_files(command, {**MAKEFILE, ".env": PASSWORD + URL})
     target = "mock: export DB_PASSWORD=\nmock: ; @$(RUN) sh -c 'echo $${DB_PASSWORD:-mock}'\n"
@@ -129,7 +129,7 @@ def test_a_target_that_empties_a_secret_keeps_its_mock(command: CommandLine) -> 
     assert start(command, "make mock")[0] == "mock\n"
 
 
-def test_a_job_s_variable_wins_although_it_equals_its_line(command: CommandLine) -> None:
+def test_fw_run_prefers_a_shell_variable_even_if_it_equals_the_expanded_dotenv_line(command: CommandLine) -> None:
     files = {**NEXT, ".env": PASSWORD, ".env.production": f"DB_PASSWORD={OTHER}\n"}
     import_files(command, files, ".env", ".env.production")
     write(command, {".env": "DB_PASSWORD=${JOB_PASSWORD}\n"})
@@ -151,13 +151,13 @@ def test_node_env_file_gets_the_secret_in_a_project_with_another_loader(command:
     compare_with_plaintext(command, {**NEXT, **TEST_FILE, ".env": PASSWORD}, line)
 
 
-def test_github_masks_the_value_that_next_unescapes(command: CommandLine) -> None:
+def test_export_in_github_format_masks_both_the_escaped_and_the_unescaped_value(command: CommandLine) -> None:
     import_files(command, {**NEXT, **TEST_FILE, ".env": f"DB_PASSWORD={SECRET}\\$kLm\n"})
     masks = command("export", "--secrets", "--format", "github", "-o", "variables").out.decode().split()
     assert masks == [f"::add-mask::{SECRET}\\$kLm", f"::add-mask::{SECRET}$kLm"]
 
 
-def test_run_warns_of_sudo(command: CommandLine) -> None:
+def test_fw_run_suggests_sudo_e_if_the_command_is_sudo(command: CommandLine) -> None:
     import_files(command, {".env": PASSWORD, "sudo": "#!/bin/sh\n"})
     (command.directory / "sudo").chmod(0o700)
     assert "use `sudo -E`" in start(command, "$RUN ./sudo python app.py")[1]

@@ -15,14 +15,14 @@ _LINE = f"API_KEY={SECRET}\n"
 _OTHER_LINE = f"API_KEY={OTHER}\n"
 
 
-def test_apps_are_taken_only_below_a_project(shop: Shop) -> None:
+def test_import_finds_dotenv_files_in_subfolders_only_if_the_current_folder_is_a_project(shop: Shop) -> None:
     write(shop, {"api/.env": _LINE})
     shop.fw("import", NotFoundError.exit_status)
     shop.import_files({"package.json": "{}"})
     assert SECRET not in read(shop, "api/.env")
 
 
-def test_a_nested_file_is_taken_only_if_its_app_has_no_other(shop: Shop) -> None:
+def test_import_includes_a_nested_dotenv_file_only_if_its_app_has_no_top_level_one(shop: Shop) -> None:
     nested = f"MAIL_TOKEN={OTHER}\n"
     shop.import_files({"package.json": "{}", "api/.env": _LINE, "api/config/.env": nested, "web/config/.env": nested})
     assert read(shop, "api/config/.env") == nested
@@ -30,7 +30,7 @@ def test_a_nested_file_is_taken_only_if_its_app_has_no_other(shop: Shop) -> None
 
 
 @pytest.mark.external
-def test_the_tracked_file_of_an_app_is_not_taken(shop: Shop) -> None:
+def test_import_skips_a_monorepo_apps_dotenv_file_that_git_tracks(shop: Shop) -> None:
     write(shop, {"api/.env": "PORT=1\n"})
     commit(shop, "api/.env")
     shop.import_files({"api/.env": _LINE, "web/.env": _OTHER_LINE})
@@ -38,7 +38,9 @@ def test_the_tracked_file_of_an_app_is_not_taken(shop: Shop) -> None:
     assert OTHER not in read(shop, "web/.env")
 
 
-def test_a_subfolder_takes_the_projects_file_only_without_its_own(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_import_in_a_subfolder_uses_the_root_dotenv_only_if_the_subfolder_has_none(
+    shop: Shop, monkeypatch: pytest.MonkeyPatch
+) -> None:
     shop.import_files({".env": _LINE, "src/a.txt": ""})
     shop.append(".env", f"MAIL_TOKEN={OTHER}\n")
     write(shop, {"jobs/.env": f"JOB_TOKEN={SECRET}\n"})
@@ -53,7 +55,7 @@ def test_a_subfolder_takes_the_projects_file_only_without_its_own(shop: Shop, mo
 
 
 @pytest.mark.parametrize(("name", "gets_manifest"), [("API_KEY", True), ("JOB_TOKEN", False)])
-def test_a_subfolder_gets_a_manifest_only_for_a_declared_name(
+def test_import_creates_a_subfolder_manifest_only_if_the_root_declares_the_same_variable(
     shop: Shop, monkeypatch: pytest.MonkeyPatch, name: str, gets_manifest: bool
 ) -> None:
     shop.import_files({".env": _LINE})
@@ -64,7 +66,7 @@ def test_a_subfolder_gets_a_manifest_only_for_a_declared_name(
     assert shop.read_store()["api-key"] == SECRET
 
 
-def test_an_entry_is_replaced_without_force_if_its_value_gets_another(shop: Shop) -> None:
+def test_import_of_env_local_needs_no_force_flag_and_keeps_the_base_value_stored(shop: Shop) -> None:
     shop.import_files({**NEXT, ".env": _LINE})
     shop.import_files({".env.local": _OTHER_LINE})
     stored = shop.read_store()
@@ -79,7 +81,7 @@ def test_a_changed_line_does_not_replace_its_entry_without_force(shop: Shop) -> 
     assert shop.read_store()["api-key"] == SECRET
 
 
-def test_a_line_that_only_changes_its_form_writes_no_entry(shop: Shop) -> None:
+def test_import_stores_nothing_for_a_placeholder_that_it_only_rewrites_as_a_reference(shop: Shop) -> None:
     shop.import_files({**NEXT, ".env": _LINE})
     shop.store("api-key", None)
     shop.append(".env", f"MAIL_TOKEN={OTHER}\n")
@@ -88,7 +90,9 @@ def test_a_line_that_only_changes_its_form_writes_no_entry(shop: Shop) -> None:
     assert "api-key" not in shop.read_store()
 
 
-def test_a_profiles_line_is_not_saved_as_the_stored_value(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_import_does_not_overwrite_a_stored_secret_with_a_plain_value_from_env_production(
+    shop: Shop, monkeypatch: pytest.MonkeyPatch
+) -> None:
     shop.import_files({**NEXT, ".env": _LINE})
     shop.append("factorywager.toml", '\n[profiles.production]\ninherits = ["default"]\n')
     monkeypatch.setenv("FACTORYWAGER_PROFILE", "production")
@@ -96,7 +100,7 @@ def test_a_profiles_line_is_not_saved_as_the_stored_value(shop: Shop, monkeypatc
     assert shop.read_store() == {"api-key": SECRET, "production/api-key": OTHER}
 
 
-def test_an_undeclared_line_does_not_keep_the_stored_values_from_being_read(shop: Shop) -> None:
+def test_import_keeps_the_overridden_secret_if_dotenv_has_an_undeclared_placeholder(shop: Shop) -> None:
     shop.import_files({**NEXT, ".env": _LINE})
     shop.store("mail-token", OTHER)
     shop.append(".env", read_lines(shop, ".env").replace("API_KEY", "MAIL_TOKEN").replace("api-key", "mail-token"))
@@ -115,7 +119,7 @@ def test_a_profile_that_requires_a_reason_is_imported_without_one(shop: Shop, mo
 
 
 @pytest.mark.parametrize("has_reason", [False, True])
-def test_a_profile_that_requires_a_reason_is_checked_only_with_one(
+def test_import_verifies_a_profile_that_requires_a_reason_only_if_a_reason_is_given(
     shop: Shop, monkeypatch: pytest.MonkeyPatch, has_reason: bool
 ) -> None:
     shop.import_files({".env": _LINE})
@@ -130,7 +134,9 @@ def test_a_profile_that_requires_a_reason_is_checked_only_with_one(
     shop.fw("import", ConflictError.exit_status if has_reason else 0)
 
 
-def test_the_home_directory_takes_no_file_below_it(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_import_in_the_home_directory_skips_dotenv_files_in_subfolders(
+    shop: Shop, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("HOME", str(shop.directory))
     monkeypatch.setenv("USERPROFILE", str(shop.directory))
     shop.import_files({".env": _LINE, "api/package.json": "{}", "api/.env": _OTHER_LINE})

@@ -51,7 +51,7 @@ def test_may_use_env_file_detects_commands_that_may_start_compose(
 
 
 @pytest.mark.external
-def test_env_file_is_not_blamed_for_another_program(command: CommandLine) -> None:
+def test_fw_run_warns_of_compose_env_file_only_if_the_command_may_start_compose(command: CommandLine) -> None:
     import_files(command, {**FILES, **COMPOSE, "app.py": "import dotenv\ndotenv.load_dotenv()\n"}, *FILES)
     done = command("run", *PRODUCTION, "--", "printenv", "DEBUG")
     assert (done.out, done.err) == (b"0\n", "")
@@ -59,7 +59,7 @@ def test_env_file_is_not_blamed_for_another_program(command: CommandLine) -> Non
 
 
 @pytest.mark.external
-def test_env_file_gets_a_profiles_setting_through_a_separate_file(command):
+def test_fw_run_warns_of_a_missed_profile_setting_until_compose_uses_the_profiles_file(command):
     overlay = {"compose.production.yaml": "services:\n  app:\n    environment: [DEBUG]\n"}
     import_files(command, {**FILES, **COMPOSE, **overlay}, *FILES)
     start = ("run", *PRODUCTION, "--", "echo", "docker", "compose")
@@ -80,7 +80,7 @@ def test_is_passed_by_compose_reads_each_file_given_with_the_f_option(
     assert is_passed_by_compose(layout, "DEBUG", f"docker compose -f compose.yaml {options} up".split()) == is_passed
 
 
-def test_the_warning_about_a_setting_does_not_advise_exporting_secrets(command: CommandLine) -> None:
+def test_check_does_not_suggest_fw_export_if_the_app_misses_a_profiles_setting(command: CommandLine) -> None:
     import_files(command, {**FILES, "app.py": "from dotenv import dotenv_values\ndotenv_values('.env')\n"}, *FILES)
     warnings = command("check", *PRODUCTION).err
     assert "takes DEBUG from .env, not from production; read" in warnings

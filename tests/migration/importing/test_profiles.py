@@ -42,7 +42,7 @@ def test_importing_a_profile_does_not_change_run_without_a_profile(
     assert "warning" not in command("check").err
 
 
-def test_a_setting_is_unchanged_if_only_the_profile_has_it_as_a_secret(command: CommandLine) -> None:
+def test_importing_a_production_secret_does_not_change_the_same_named_default_setting(command: CommandLine) -> None:
     import_files(command, NODE | {".env": f"STRIPE_KEY={SECRET}\nDATABASE_URL=sqlite:///dev.db\nMAIL_PASSWORD=\n"})
     before = run_env(command)
     production = f"DATABASE_URL=postgres://app:{OTHER}@db/shop\nMAIL_PASSWORD={OTHER}\n"
@@ -78,14 +78,14 @@ def test_run_withholds_a_secret_if_the_project_may_load_a_profile_s_file(
     assert DEVELOPMENT_VALUES.keys().isdisjoint(run_env(command))
 
 
-def test_a_command_that_names_the_file_gets_its_secrets(command: CommandLine) -> None:
+def test_fw_run_passes_production_secrets_if_the_command_names_env_production(command: CommandLine) -> None:
     import_files(command, NODE | BASE | PRODUCTION, *BASE, *PRODUCTION)
     done = command("run", "--", "sh", "-c", "echo $STRIPE_KEY ${PORT-unset}", "--env-file=.env.production")
     assert done.out.decode() == f"{OTHER} unset\n"
     assert run_env(command, env={"DOTENV_CONFIG_PATH": ".env.production"})["STRIPE_KEY"] == OTHER
 
 
-def test_import_records_code_that_run_would_miss(command: CommandLine) -> None:
+def test_check_warns_of_new_code_that_loads_env_production_until_import_is_rerun(command: CommandLine) -> None:
     import_files(command, NODE | BASE | PRODUCTION, *BASE, *PRODUCTION)
     write(command, {f"lib/{number}.js": "" for number in range(300)} | {"src/boot.js": LOADS_BY_MODE})
     assert "src/boot.js loads .env.production" in command("check").err
@@ -131,7 +131,9 @@ def explain_source(command: CommandLine, name: str) -> str:
     ],
     ids=["comment", "disabled", "reference", "blank", "sample", "typed"],
 )
-def test_the_entry_of_a_profile_without_a_file_overrides_any_line(command: CommandLine, line: str) -> None:
+def test_stored_secret_of_a_profile_without_a_dotenv_file_overrides_the_base_dotenv_line(
+    command: CommandLine, line: str
+) -> None:
     import_files(command, PYTHON | BASE)
     add_profiles(command)
     set_value(command, "STRIPE_KEY", OTHER, "production")
@@ -146,14 +148,14 @@ def test_the_entry_of_a_profile_without_a_file_overrides_any_line(command: Comma
     assert "does not pass" not in command("check").err
 
 
-def test_a_setting_is_unchanged_if_only_the_profile_has_an_entry_for_it(command: CommandLine) -> None:
+def test_value_stored_for_production_overrides_a_dotenv_setting_only_in_that_profile(command: CommandLine) -> None:
     import_files(command, PYTHON | BASE)
     add_profiles(command)
     set_value(command, "PORT", "80", "production")
     assert (run_env(command), run_env(command, "--profile", "production")["PORT"]) == (DEVELOPMENT_VALUES, "80")
 
 
-def test_a_line_still_overrides_an_inherited_entry(command: CommandLine) -> None:
+def test_blank_dotenv_line_overrides_a_secret_that_production_inherits(command: CommandLine) -> None:
     import_files(command, BASE)
     add_profiles(command)
     write(command, {".env": "STRIPE_KEY=\n"})
@@ -161,7 +163,9 @@ def test_a_line_still_overrides_an_inherited_entry(command: CommandLine) -> None
 
 
 @pytest.mark.parametrize("imported", [[".env"], [".env", ".env.production"]], ids=["plaintext", "imported"])
-def test_the_line_of_a_profile_overrides_an_inherited_entry(command: CommandLine, imported: list[str]) -> None:
+def test_value_in_env_production_overrides_a_secret_inherited_from_the_default_profile(
+    command: CommandLine, imported: list[str]
+) -> None:
     production = f"MAIL_TOKEN={OTHER}\nDATABASE_URL=postgres://db/shop\n"
     files = {".env": f"DATABASE_URL=postgres://app:{SECRET}@localhost/shop\n", ".env.production": production}
     import_files(command, PYTHON | files, *imported)
@@ -172,7 +176,9 @@ def test_the_line_of_a_profile_overrides_an_inherited_entry(command: CommandLine
     assert explain_source(command, "DATABASE_URL").endswith(".env.production")
 
 
-def test_an_empty_line_of_a_profile_overrides_an_inherited_entry(command: CommandLine) -> None:
+def test_blank_line_in_env_production_overrides_a_secret_inherited_from_the_default_profile(
+    command: CommandLine,
+) -> None:
     files = BASE | {".env.production": f"STRIPE_KEY=\nMAIL_TOKEN={OTHER}\nPORT=80\n"}
     import_files(command, PYTHON | files, *files)
     assert b".env.production: for the profile production" in command("project", "explain", "PORT").out
@@ -181,13 +187,13 @@ def test_an_empty_line_of_a_profile_overrides_an_inherited_entry(command: Comman
     assert b".env: overridden by the profile" in command("project", "explain", "PORT").out
 
 
-def test_the_profile_overrides_the_file_for_tests(command: CommandLine) -> None:
+def test_fw_run_with_production_profile_overrides_env_test_in_test_mode(command: CommandLine) -> None:
     files = BASE | PRODUCTION | {".env.test": f"STRIPE_KEY=test{SECRET}\nPORT=1\n"}
     import_files(command, DJANGO | files, *files)
     assert run_env(command, "--profile", "production", env={"APP_ENV": "test"}).items() > PRODUCTION_VALUES.items()
 
 
-def test_run_names_a_value_that_it_cannot_pass(command: CommandLine) -> None:
+def test_fw_run_warns_of_each_profile_variable_that_it_cannot_pass(command: CommandLine) -> None:
     url = "DATABASE_URL=postgres://app:${STRIPE_KEY}@"
     production = f"STRIPE_KEY={OTHER}\n{url}${{UNKNOWN}}/shop\nNODE_OPTIONS=--require=./x\n"
     files = {".env": f"STRIPE_KEY={SECRET}\n{url}localhost/shop\n", ".env.production": production}

@@ -40,7 +40,7 @@ def test_import_warns_once_of_private_tokens_under_public_names(shop: Shop) -> N
     assert WARNING not in shop.fw("import") + shop.fw("check")
 
 
-def test_another_format_gets_the_warning(shop: Shop) -> None:
+def test_import_of_a_json_file_warns_of_a_private_token_under_a_vite_name(shop: Shop) -> None:
     write(shop, {"values.json": json.dumps({"VITE_KEY": STRIPE})})
     assert WARNING in shop.fw("import values.json --yes")
 

@@ -145,7 +145,7 @@ def test_python_dotenv_searches_parent_folders(tmp_path: Path) -> None:
     assert find_loaders(tmp_path, {"api/pyproject.toml": "", "api/a.py": f"{DOTENV}load_dotenv()"}) == "python-dotenv"
 
 
-def test_a_link_passes_its_readers_to_its_target(tmp_path: Path) -> None:
+def test_loader_of_a_symlinked_dotenv_file_is_detected_for_the_symlinks_target(tmp_path: Path) -> None:
     write_files(tmp_path, {"web/package.json": package("next")})
     (tmp_path / "web/.env").symlink_to("../.env")
     assert find_loaders(tmp_path, {}) == "next"
@@ -240,12 +240,14 @@ def test_another_reader_of_dotenv_is_reported_beside_a_known_loader(tmp_path: Pa
         {"package.json": package("dotenv", build="NODE_OPTIONS=--inspect next build")},
     ],
 )
-def test_no_caveat_where_the_secrets_arrive(tmp_path: Path, files: dict[str, str]) -> None:
+def test_no_caveat_is_reported_for_npm_scripts_whose_node_options_do_not_block_secrets(
+    tmp_path: Path, files: dict[str, str]
+) -> None:
     assert find_readers(tmp_path, files)
     assert list_caveats(tmp_path) == []
 
 
-def test_the_walk_skips_what_is_not_the_project(tmp_path: Path) -> None:
+def test_repository_survey_skips_node_modules_virtualenvs_and_nested_repositories(tmp_path: Path) -> None:
     names = ["node_modules/a/.env", "nested/.git", "nested/.env", "py/pyvenv.cfg", "py/.env", "app/.env.example"]
     write_files(tmp_path, dict.fromkeys(names, ""))
     (tmp_path / "loop").symlink_to(".")
@@ -258,12 +260,14 @@ def test_a_fifo_does_not_block_the_search(tmp_path: Path) -> None:
     assert find_loaders(tmp_path, {"b.js": f"{CONFIG}()"}) == "dotenv"
 
 
-def test_the_limit_cuts_off_the_deepest_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_repository_survey_omits_the_deepest_files_when_it_reaches_max_entries(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(tree, "MAX_ENTRIES", 4)
     write_files(tmp_path, dict.fromkeys([".env", "a/.env", "a/b/.env"], ""))
     assert RepositorySurvey(str(tmp_path)).files == [str(tmp_path / ".env"), str(tmp_path / "a/.env")]
 
 
-def test_a_project_folder_has_a_dependency_manifest(tmp_path: Path) -> None:
+def test_is_project_folder_is_true_only_for_a_folder_with_a_dependency_file(tmp_path: Path) -> None:
     write_files(tmp_path, {"api/go.mod": "", "docs/index.md": ""})
     assert [is_project_folder(str(tmp_path / name)) for name in ("api", "docs", "gone")] == [True, False, False]

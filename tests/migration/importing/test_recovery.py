@@ -73,7 +73,7 @@ def test_a_killed_import_is_finished_and_can_be_undone(command: CommandLine, wor
     assert {path.name: path.read_text() for path in command.directory.iterdir()} == FILES
 
 
-def test_a_value_that_was_set_after_the_kill_stays(command: CommandLine) -> None:
+def test_rerunning_a_killed_import_keeps_a_secret_that_was_set_in_between(command: CommandLine) -> None:
     _write_files(command)
     _kill_after_swap(command, ".env")
     assert command("set", "API_TOKEN", stdin=b"made-up-api-2").status == 0
@@ -82,7 +82,7 @@ def test_a_value_that_was_set_after_the_kill_stays(command: CommandLine) -> None
 
 
 @pytest.mark.parametrize("edited", [".env", ".env.local", "factorywager.toml"])
-def test_an_edit_after_the_kill_stays(command: CommandLine, edited: str) -> None:
+def test_rerunning_a_killed_import_keeps_file_edits_made_in_between(command: CommandLine, edited: str) -> None:
     _write_files(command)
     _kill_after_swap(command, ".env")
     with (command.directory / edited).open("a") as file:
@@ -136,7 +136,7 @@ def test_import_can_be_repeated_after_a_file_was_locked_by_another_program(comma
     assert command("list", "--all").out == b""
 
 
-def test_a_killed_undo_is_completed_first(command: CommandLine) -> None:
+def test_import_succeeds_with_all_values_after_an_undo_was_killed(command: CommandLine) -> None:
     _write_files(command)
     assert command("import").status == 0
     _kill_after_swap(command, ".env", "--undo")
@@ -144,7 +144,7 @@ def test_a_killed_undo_is_completed_first(command: CommandLine) -> None:
     assert _read_values(command) == ["made-up-api-1", "made-up-db-1"]
 
 
-def test_a_dry_run_and_an_agent_recover_nothing(command: CommandLine) -> None:
+def test_killed_import_is_not_resumed_by_a_dry_run_or_by_an_agent(command: CommandLine) -> None:
     _write_files(command)
     _kill_after_swap(command, ".env")
     before = {path.name: path.read_text() for path in command.directory.iterdir()}

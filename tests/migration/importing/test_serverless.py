@@ -25,7 +25,7 @@ LISTED = "{environment: {API_TOKEN: '${env:API_TOKEN}'}}"
 FUNCTION = "JSON.stringify(require('dotenv-expand-10').expand(require('dotenv-16').config()).parsed)"
 
 
-def test_a_function_keeps_its_variables(command: CommandLine) -> None:
+def test_serverless_function_gets_the_same_variables_after_import(command: CommandLine) -> None:
     if not MODULES.exists():
         pytest.skip("needs the dotenv loaders: run `.ci/prepare`")
     assert "warning" not in import_files(command, {**PROJECT, "serverless.yml": PLUGIN})
@@ -67,7 +67,7 @@ def test_a_secret_with_a_dollar_sign_stays_only_if_a_function_would_lose_it(
     assert ("stays in .env: serverless-dotenv-plugin" in shop.fw("import --dry-run", status)) == bool(status)
 
 
-def test_check_names_an_earlier_import_and_another_repairs_it(shop: Shop) -> None:
+def test_check_warns_of_a_dotenv_plugin_added_after_import_until_import_is_rerun(shop: Shop) -> None:
     shop.import_files({**PROJECT, "serverless.yml": "service: shop"})
     write(shop, {"serverless.yml": PLUGIN})
     assert "does not get API_TOKEN" in shop.fw("check")
@@ -75,7 +75,7 @@ def test_check_names_an_earlier_import_and_another_repairs_it(shop: Shop) -> Non
     assert "warning" not in shop.fw("check")
 
 
-def test_a_moved_setting_is_not_lost_silently(shop: Shop) -> None:
+def test_import_all_warns_if_a_serverless_function_would_lose_a_moved_setting(shop: Shop) -> None:
     write(shop, {**PROJECT, "serverless.yml": f"{PLUGIN}provider: {LISTED}"})
     assert "serverless.yml does not get PORT" in shop.fw("import --all")
     shop.fw("import")

@@ -58,7 +58,7 @@ def test_load_accepts_the_json_that_import_accepts(command: CommandLine) -> None
     assert {name: loaded[name] for name in plaintext} == plaintext
 
 
-def test_a_complete_setting_is_not_built_again(command: CommandLine) -> None:
+def test_fw_run_does_not_re_expand_a_setting_that_the_shell_already_expanded(command: CommandLine) -> None:
     files = {
         ".env": f"API_TOKEN={SECRET}\nDB_NAME=shop\nSOURCE_URL=postgres://localhost/${{DB_NAME}}\n",
         "copy.sh": 'set -a\n. ./.env\nDB_NAME=scratch "$@" printenv SOURCE_URL DB_NAME API_TOKEN\n',

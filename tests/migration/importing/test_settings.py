@@ -50,7 +50,7 @@ def test_export_sets_the_settings_that_run_sets_and_lists_the_rest(shop: Command
     assert b"unset LEVEL" not in shop("export", "--unset", env={"LEVEL": "mine"}).out
 
 
-def test_export_includes_undeclared_possible_secrets_only_with_secrets(shop: CommandLine) -> None:
+def test_export_includes_undeclared_possible_secrets_only_with_secrets_flag(shop: CommandLine) -> None:
     more = f"BUILT=https://x.example/${{API_KEY}}\nLATE_TOKEN={OTHER}\nNODE_OPTIONS=--require=./x\n"
     write(shop, {".env": read(shop, ".env") + more})
     assert export(shop).keys() == {"PORT", "SITE", "LEVEL"}
@@ -63,11 +63,11 @@ def test_export_includes_undeclared_possible_secrets_only_with_secrets(shop: Com
     assert "skipped NODE_OPTIONS" in done.err
 
 
-def test_inject_fills_in_a_setting(shop: CommandLine) -> None:
+def test_inject_fills_a_template_with_non_secret_settings_from_dotenv(shop: CommandLine) -> None:
     assert shop("inject", "-", stdin=b"{{ PORT }} {{ API_KEY }}").out == f"3000 {SECRET}\n".encode()
 
 
-def test_the_library_reads_settings(shop: CommandLine) -> None:
+def test_resolve_and_settings_class_read_non_secret_settings_from_dotenv(shop: CommandLine) -> None:
     program = """
 import dataclasses, factorywager
 from factorywager.blocking import resolve, resolve_all
@@ -83,7 +83,7 @@ print(Config.load().port + 1, resolve("PORT"), resolve_all()["LEVEL"], resolve("
     assert done.out == b"3001 3000 info eu\n2 1 info eu\n", done.err
 
 
-def test_run_sets_a_setting_that_no_other_file_has(shop: CommandLine) -> None:
+def test_fw_run_sets_a_non_secret_setting_only_if_no_other_dotenv_file_defines_it(shop: CommandLine) -> None:
     given = run_env(shop)
     assert given["LEVEL"] == "info"
     assert "PORT" not in given

@@ -22,12 +22,12 @@ DB_PASSWORD = {}
 LINES = f"API_KEY={SECRET}\nMAIL_TOKEN={OTHER}\n"
 
 
-def test_setup_counts_a_password_with_a_dollar_sign(shop: Shop) -> None:
+def test_setup_summary_counts_a_dotenv_password_with_a_dollar_sign_as_a_secret_with_a_value(shop: Shop) -> None:
     write(shop, {"factorywager.toml": MANIFEST, ".env": f"{LINES}DB_PASSWORD=Zq8$Lp2Rt7Hs5\n"})
     assert "All 3 secrets have a value." in shop.fw("setup")
 
 
-def test_setup_does_not_count_a_line_that_is_built_from_a_secret(shop: Shop) -> None:
+def test_setup_summary_does_not_count_a_variable_that_only_expands_another_secret(shop: Shop) -> None:
     write(shop, {"factorywager.toml": MANIFEST, ".env": f"{LINES}DB_PASSWORD=${{API_KEY}}\n"})
     assert "All 2 secrets have a value." in shop.fw("setup")
 

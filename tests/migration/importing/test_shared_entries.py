@@ -20,7 +20,7 @@ def test_import_of_a_second_file_advises_a_profile(shop: Shop) -> None:
     assert shop.read_store() == {"api-key": SECRET, "production/api-key": OTHER}
 
 
-def test_forced_import_of_a_second_file_names_the_first(shop: Shop) -> None:
+def test_forced_import_of_prod_env_warns_that_dev_env_uses_the_same_stored_secret(shop: Shop) -> None:
     shop.import_files(FILES, "import dev.env")
     assert "warning: an app that loads dev.env uses the stored API_KEY" in shop.fw("import prod.env --force")
 
@@ -33,7 +33,7 @@ def test_conflict_advises_overwriting_if_the_shared_values_are_equal(shop: Shop)
     assert "dev.env" not in output
 
 
-def test_import_of_a_local_twin_gives_no_warning(shop: Shop) -> None:
+def test_import_of_env_local_does_not_warn_that_dotenv_uses_the_same_stored_secret(shop: Shop) -> None:
     shop.import_files({".env": f"API_KEY={SECRET}\n"})
     write(shop, {".env.local": f"API_KEY={OTHER}\n"})
     assert "uses the stored" not in shop.fw("import")

@@ -69,7 +69,7 @@ def find_advised_command(output: str) -> str:
 
 
 @pytest.mark.parametrize(("files", "row", "advice"), LISTED.values(), ids=LISTED)
-def test_import_lists_a_side_note_and_a_later_dry_run_gives_its_advice(
+def test_import_lists_files_that_may_miss_secrets_and_leaves_the_details_to_a_dry_run(
     shop: Shop, files: dict[str, str], row: str, advice: str
 ) -> None:
     write(shop, {".env": TOKEN, **APP, **files})
@@ -84,14 +84,16 @@ def test_import_lists_a_side_note_and_a_later_dry_run_gives_its_advice(
 
 
 @pytest.mark.parametrize("files", WARNED.values(), ids=WARNED)
-def test_import_warns_if_a_start_is_certain_to_fail_or_may_be_the_only_one(shop: Shop, files: dict[str, str]) -> None:
+def test_import_prints_a_full_warning_if_a_start_method_must_fail_or_may_be_the_only_one(
+    shop: Shop, files: dict[str, str]
+) -> None:
     write(shop, {".env": TOKEN, **files})
     output = shop.fw("import")
     assert re.search(r"warning: .* will not (get|pass) API_TOKEN", output)
     assert "These may miss" not in output
 
 
-def test_import_warns_of_a_dev_container_if_check_repeats_that(shop: Shop) -> None:
+def test_import_and_check_both_warn_if_a_dev_container_will_miss_a_secret(shop: Shop) -> None:
     container = {".devcontainer.json": '{"runArgs": ["-e", "API_TOKEN"]}'}
     write(shop, {".env": f"{TOKEN}MAIL_TOKEN={OTHER}\n", **APP, **container})
     warning = "warning: .devcontainer.json: the dev container will not get MAIL_TOKEN"
@@ -116,7 +118,9 @@ def test_import_prints_the_full_warning_in_a_dry_run_and_beside_json(shop: Shop,
         ("config/dev.env --store vault", "fw run --store vault"),
     ],
 )
-def test_the_advised_dry_run_keeps_the_files_and_the_store(shop: Shop, arguments: str, run_command: str) -> None:
+def test_dry_run_command_that_import_suggests_repeats_the_file_and_store_arguments(
+    shop: Shop, arguments: str, run_command: str
+) -> None:
     file = arguments.split(maxsplit=1)[0]
     script = f"require('dotenv').config({{ path: '{file}' }})"
     write(shop, {file: TOKEN, **APP, "main.js": script, "ecosystem.config.js": ""})
@@ -124,14 +128,14 @@ def test_the_advised_dry_run_keeps_the_files_and_the_store(shop: Shop, arguments
     assert f"`{run_command} -- pm2 restart" in shop.fw(find_advised_command(output))
 
 
-def test_the_advised_dry_run_keeps_the_profile(shop: Shop) -> None:
+def test_dry_run_command_that_import_suggests_repeats_the_profile_option(shop: Shop) -> None:
     shop.import_files({".env.staging": f"MAIL_TOKEN={OTHER}\n"}, "import .env.staging")
     write(shop, {".env": TOKEN, **APP, "ecosystem.config.js": ""})
     output = shop.fw("import .env --profile staging")
     assert "`fw run --profile staging -- pm2 restart" in shop.fw(find_advised_command(output))
 
 
-def test_an_apps_second_start_is_listed_if_only_the_root_has_a_start_command(shop: Shop) -> None:
+def test_import_lists_an_apps_launch_json_if_only_the_monorepo_root_has_a_dev_script(shop: Shop) -> None:
     web = {f"apps/web/{name}": text for name, text in {".env": TOKEN, **WITHOUT_SCRIPT, **EDITOR}.items()}
     write(shop, {**web, "package.json": '{"workspaces": ["apps/*"], "scripts": {"dev": "nx serve"}}'})
     output = shop.fw("import")
@@ -139,7 +143,7 @@ def test_an_apps_second_start_is_listed_if_only_the_root_has_a_start_command(sho
     assert '"runtimeExecutable": "fw"' in shop.fw(find_advised_command(output))
 
 
-def test_an_import_without_changes_lists_nothing(shop: Shop) -> None:
+def test_import_with_nothing_to_move_does_not_list_launch_json_again(shop: Shop) -> None:
     shop.import_files({".env": TOKEN, **APP, **EDITOR})
     assert "launch.json" not in shop.fw("import")
 
@@ -151,7 +155,7 @@ def test_the_start_command_is_the_first_next_step(shop: Shop) -> None:
 
 
 @pytest.mark.long
-def test_the_list_comes_once_and_before_the_question(command: CommandLine) -> None:
+def test_interactive_import_lists_launch_json_once_before_the_confirmation_prompt(command: CommandLine) -> None:
     require("node")  # for the last question
     write(command, {".env": TOKEN, **APP, **EDITOR})
     questions = [Question("[Y/n/choose]: ", "choose"), Question("Move which?", "*"), Question("[y/N]: ", "n")]

@@ -41,7 +41,7 @@ def mounted(command, tmp_path):
     ("words", "question"),
     [("import", "/choose]: "), ("import .mcp.json", "]: "), ("secret migrate --replace", "Migrate which?")],
 )
-def test_the_default_answer_moves_nothing_into_a_temporary_vault(mounted, words, question):
+def test_import_prompt_in_a_container_warns_and_defaults_to_moving_nothing(mounted, words, question):
     with closing(Shell(mounted.env, mounted.directory)) as shell:
         shown = shell.type(f"{FW} {words}", [Question(question, "")]).text
     assert WARNING in shown.partition(question)[0]
@@ -49,7 +49,7 @@ def test_the_default_answer_moves_nothing_into_a_temporary_vault(mounted, words,
 
 
 @pytest.mark.parametrize(("folder", "is_warned"), [("data", False), ("database", True)])
-def test_a_script_imports_and_check_repeats_the_warning(mounted, tmp_path, folder, is_warned):
+def test_scripted_import_and_check_warn_if_the_vault_is_not_on_a_container_volume(mounted, tmp_path, folder, is_warned):
     mounted.env["FACTORYWAGER_HOME"] = str(tmp_path / folder)
     for words in ("import", "check"):
         done = mounted.shell(f"{FW} {words}")

@@ -79,7 +79,7 @@ def monorepo(tmp_path: Path) -> Path:
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_each_undo_takes_one_import_and_says_what_remains(shop: Path) -> None:
+def test_undo_reverts_only_the_latest_import_and_lists_the_secrets_still_stored(shop: Path) -> None:
     before = _read(shop)
     _fw(shop, "import")
     _append(shop / ".env", _LATER)
@@ -95,7 +95,7 @@ def test_each_undo_takes_one_import_and_says_what_remains(shop: Path) -> None:
 
 
 @pytest.mark.long
-def test_all_undoes_every_import_as_its_dry_run_says(shop: Path) -> None:
+def test_undo_all_reverts_every_import_exactly_as_its_dry_run_predicts(shop: Path) -> None:
     before = _read(shop)
     _fw(shop, "import")
     for name, text in ((".env", _LATER), (".env.local", "API_TOKEN=made-up-token-2\n")):
@@ -207,7 +207,7 @@ def test_undo_in_a_copied_folder_does_not_change_the_original(shop: Path, undo: 
 
 
 @pytest.mark.parametrize("undo", _UNDO)
-def test_a_copy_keeps_the_entries_of_an_original_that_was_moved(shop: Path, undo: tuple[str, ...]) -> None:
+def test_undo_in_a_copied_folder_keeps_the_secrets_of_the_renamed_original(shop: Path, undo: tuple[str, ...]) -> None:
     _fw(shop, "import")
     copy = shutil.copytree(shop, shop.with_name("copy"))
     original = shop.rename(shop.with_name("store"))
@@ -217,7 +217,7 @@ def test_a_copy_keeps_the_entries_of_an_original_that_was_moved(shop: Path, undo
 
 
 @pytest.mark.parametrize("undo", _UNDO)
-def test_a_git_worktree_keeps_its_secrets(shop: Path, undo: tuple[str, ...]) -> None:
+def test_undo_keeps_the_stored_secrets_that_another_git_worktree_uses(shop: Path, undo: tuple[str, ...]) -> None:
     require("git")
     _fw(shop, "import")
     commit = "git add factorywager.toml && git -c user.name=a -c user.email=a@example.com commit -qm a"
@@ -241,7 +241,9 @@ def test_undo_works_with_an_invalid_manifest(shop: Path) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize("importing", [("import",), ("migrate", "--secrets", "--replace", "--declare")])
-def test_all_writes_the_stored_values_in_place(shop: Path, importing: tuple[str, ...]) -> None:
+def test_undo_all_writes_stored_values_into_their_lines_after_migrate_forget(
+    shop: Path, importing: tuple[str, ...]
+) -> None:
     _fw(shop, *importing)
     _fw(shop, "migrate", "--forget")
     _append(shop / ".env", "# later\nHOST=localhost")
@@ -256,7 +258,7 @@ def test_all_writes_the_stored_values_in_place(shop: Path, importing: tuple[str,
 
 
 @pytest.mark.long
-def test_each_file_gets_its_own_value(monorepo: Path) -> None:
+def test_undo_all_restores_each_dotenv_file_of_a_monorepo_after_migrate_forget(monorepo: Path) -> None:
     web = monorepo / "apps/web"
     files = {".env.local": "API_TOKEN=made-up-local-1\n", ".env.production": "API_TOKEN=made-up-production-1\n"}
     _write(web, files | {"package.json": _package("web", "next")})

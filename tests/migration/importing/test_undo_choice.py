@@ -43,7 +43,7 @@ def list_restored(shop):
         (f"{LEAVE} --service a", 0, ["a.env"]),
     ],
 )
-def test_only_the_selected_imports_are_undone(shop, line, status, expected):
+def test_undo_reverts_only_the_import_selected_by_file_or_service_or_else_the_latest(shop, line, status, expected):
     for name in "ab":
         shop.import_files({f"{name}.env": ENV, "c.env": ""}, f"{MIGRATE} {name} {name}.env")
     shop.fw(line, status)
@@ -67,7 +67,7 @@ def test_another_folders_import_is_undone_only_if_the_user_picks_it(shop, monkey
 @pytest.mark.parametrize(
     ("line", "is_interrupted"), [(UNDO, False), (LEAVE, False), (LEAVE, True), ("import --except MAIL_TOKEN", True)]
 )
-def test_a_later_import_of_another_project_stays(shop, monkeypatch, line, is_interrupted):
+def test_undo_does_not_revert_a_more_recent_import_of_another_project(shop, monkeypatch, line, is_interrupted):
     write(shop, {**FILES, "../other/.env": ENV})
     if is_interrupted:
         shop.interrupt("import", at=".env.local")
@@ -85,7 +85,7 @@ def test_a_later_import_of_another_project_stays(shop, monkeypatch, line, is_int
 
 
 @pytest.mark.parametrize("is_file_there", [False, True])
-def test_a_subfolder_undoes_its_own_import_and_not_the_latest(shop, monkeypatch, is_file_there):
+def test_undo_in_a_subfolder_reverts_that_folders_import_rather_than_the_latest(shop, monkeypatch, is_file_there):
     name = "sub/a.env" if is_file_there else "a.env"
     write(shop, {".git/HEAD": "", "sub/README": "", name: ENV})
     monkeypatch.chdir("." if is_file_there else "sub")
@@ -98,7 +98,7 @@ def test_a_subfolder_undoes_its_own_import_and_not_the_latest(shop, monkeypatch,
 
 
 @pytest.mark.parametrize("line", [UNDO, LEAVE])
-def test_the_owner_is_checked_before_anything_is_undone(shop, monkeypatch, line):
+def test_undo_restores_nothing_if_another_repository_owns_the_service(shop, monkeypatch, line):
     def reject(_session, journals):
         if journals:
             raise AccessDeniedError("another repository owns the service")
@@ -147,7 +147,7 @@ def test_an_undo_that_fails_halfway_reports_that_it_stopped(shop):
     assert "Stopped" in shop.interrupt(UNDO, at=".env")
 
 
-def test_undoing_names_only_the_entries_that_no_file_has(shop):
+def test_undo_reports_as_remaining_only_stored_secrets_without_a_dotenv_value(shop):
     secrets = '[secrets]\nTYPED = { name = "custom" }\n'
     shop.import_files({".env": f"{ENV}TYPED=1\nPLAIN=1\nUPPER=1\n"})
     write(shop, {"factorywager.toml": read(shop, "factorywager.toml").replace("[secrets]\n", secrets)})
@@ -165,7 +165,7 @@ def test_a_1password_reference_can_be_committed_without_a_warning(shop):
 
 
 @pytest.mark.parametrize("line", [UNDO, LEAVE])
-def test_a_file_that_git_ignores_gets_no_warning(shop, line):
+def test_undo_gives_no_git_warning_for_a_gitignored_dotenv_file(shop, line):
     shop.import_files({".env": ENV, ".gitignore": ".env\n"})
     commit(shop, ".gitignore")
     assert "git " not in shop.fw(line)
@@ -181,7 +181,7 @@ def interrupt_override(shop):
     shop.interrupt("import", at=".env")
 
 
-def test_an_interrupted_import_gives_no_file_another_files_value(shop):
+def test_undo_all_after_an_interrupted_import_restores_each_files_own_value(shop):
     interrupt_override(shop)
     before = shop.read_files(), shop.read_store()
     assert "OLD" not in shop.fw(f"{UNDO} --dry-run")
@@ -220,14 +220,14 @@ def test_importing_again_finishes_an_import_of_the_same_files(shop, line, status
 
 
 @pytest.mark.parametrize(("option", "left"), [("--except MAIL_TOKEN", ".env.local"), ("--only MAIL_TOKEN", ".env")])
-def test_an_interrupted_import_is_undone_for_a_new_selection(shop, option, left):
+def test_import_with_other_selection_options_first_undoes_an_interrupted_import(shop, option, left):
     write(shop, FILES)
     shop.interrupt("import", at=".env.local")
     shop.fw(f"import {option}")
     assert list_restored(shop) == [left]
 
 
-def test_an_interrupted_import_that_cannot_be_finished_is_undone(shop):
+def test_rerunning_an_interrupted_import_after_a_file_edit_moves_all_secrets_and_keeps_the_edit(shop):
     write(shop, FILES)
     shop.interrupt("import", at=".env.local")
     shop.append(".env.local", "HOST=db\n")

@@ -15,7 +15,7 @@ from factorywager.migration.commands.undo_steps.undo_exposure import _gets_plain
         ("password example-token", True),
     ],
 )
-def test_only_remarks_and_1password_references_are_harmless(tmp_path, line, expected):
+def test_gets_plaintext_is_false_only_for_prose_comments_and_1password_references(tmp_path, line, expected):
     file = tmp_path / ".env"
     file.write_text("PORT=3000\n")
     assert _gets_plaintext(str(file), f"PORT=3000\n{line}\n".encode()) is expected

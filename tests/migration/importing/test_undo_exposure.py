@@ -20,7 +20,7 @@ def _commit_imported(command):
     return read(command, ".env")
 
 
-def test_a_dry_run_warns_and_a_script_is_not_stopped(command, options):
+def test_undo_and_its_dry_run_warn_of_a_git_tracked_dotenv_file_without_failing(command, options):
     before = _commit_imported(command)
     planned = command("import", "--undo", "--dry-run", *options)
     assert planned.err.count("git ") == 1
@@ -33,13 +33,13 @@ def test_a_dry_run_warns_and_a_script_is_not_stopped(command, options):
 
 
 @pytest.mark.long
-def test_a_script_at_a_terminal_gets_no_question(command, options):
+def test_undo_at_a_terminal_restores_a_git_tracked_dotenv_file_without_prompting(command, options):
     _commit_imported(command)
     assert at_terminal(command, "import", "--undo", *options).end() == 0
     assert read(command, ".env") == ENV
 
 
-def test_an_untracked_file_gets_its_mode_back(command, options):
+def test_undo_warns_of_an_unignored_untracked_dotenv_file_and_keeps_its_permissions(command, options):
     import_files(command, {".env": ENV})
     file = command.directory / ".env"
     (command.directory / ".gitignore").write_text("")

@@ -22,7 +22,9 @@ COMPOSE = """services:
 
 
 @pytest.mark.parametrize("path", ["compose.yaml", "docker/compose.yaml", "deploy/local/stack.yml"])
-def test_compose_keeps_its_defaults(command: CommandLine, path: str) -> None:
+def test_compose_file_defaults_apply_after_import_exactly_where_they_did_before(
+    command: CommandLine, path: str
+) -> None:
     moved = {"DB_PASSWORD": make_secret("DB_PASSWORD")}
     dotenv = f"DB_PASSWORD={moved['DB_PASSWORD']}\nDB_HOST=localhost\nPORT=3000\n"
     project = Project(command, {**APPS["dotenv"].files, ".env": dotenv, path: COMPOSE}, ["DB_HOST", "DB_PASSWORD"])

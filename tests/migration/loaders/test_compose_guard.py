@@ -69,7 +69,9 @@ def is_stopped(user: User) -> bool:
 @pytest.mark.parametrize(
     "compose", [COMPOSE, COMPOSE + ENV_FILE, COMPOSE.replace(":-", "-")], ids=["colon", "env_file", "no colon"]
 )
-def test_compose_stops_without_run(user: User, compose: str) -> None:
+def test_compose_fails_without_fw_run_instead_of_using_its_default_for_an_imported_secret(
+    user: User, compose: str
+) -> None:
     write(user, "compose.yaml", compose)
     before = json.loads(user.shell(CONFIG))["services"]["app"]["environment"]
     output = read_output(user, "import")
@@ -99,7 +101,7 @@ def test_compose_stops_without_run(user: User, compose: str) -> None:
         ("agent run --give SESSION_SECRET", KEY),
     ],
 )
-def test_compose_never_stops_under_run(user: User, prefix: str, key: str) -> None:
+def test_compose_starts_under_fw_run_even_if_options_withhold_the_secret(user: User, prefix: str, key: str) -> None:
     user.do("import")
     user.shell("""printf '[profiles.staging]\n[scopes]\napi = ["API_TOKEN"]\n' >> factorywager.toml""")
     for name in ("SESSION_SECRET", "API_TOKEN"):
@@ -108,20 +110,20 @@ def test_compose_never_stops_under_run(user: User, prefix: str, key: str) -> Non
 
 
 @pytest.mark.parametrize(("line", "key"), [("SESSION_SECRET=mine", "mine"), ("SESSION_SECRET=", "changeme")])
-def test_a_later_line_overrides_the_reference(user: User, line: str, key: str) -> None:
+def test_compose_uses_a_value_appended_to_dotenv_over_the_imported_secret(user: User, line: str, key: str) -> None:
     user.do("import")
     write(user, ".env", f"{read_dotenv(user)}{line}\n")
     assert read_service(user)["KEY"] == key
 
 
-def test_python_dotenv_gets_the_value_from_a_guarded_line(user: User) -> None:
+def test_dotenv_values_under_fw_run_reads_the_secret_from_a_line_with_compose_only_syntax(user: User) -> None:
     """podman-compose and docker-compose 1 read the file with this call."""
     user.do("import")
     code = "import dotenv; print(dotenv.dotenv_values('.env')['SESSION_SECRET'])"
     assert user.do(["run", "--", sys.executable, "-c", code]) == f"{KEY}\n"
 
 
-def test_a_shell_with_the_secrets_starts_compose(user: User) -> None:
+def test_compose_starts_without_fw_run_after_fw_export_or_under_the_shell_hook(user: User) -> None:
     user.do("import")
     assert KEY in user.shell(f'eval "$(fw export --secrets)"; {CONFIG}')
     assert "FW_RUN" not in user.shell('eval "$(fw export --secrets)"; eval "$(fw export --unset)"; env')
@@ -134,13 +136,13 @@ def test_a_shell_with_the_secrets_starts_compose(user: User) -> None:
     assert read_service(user)["KEY"] == KEY
 
 
-def test_an_unexpanded_line_in_the_environment_is_ignored(user: User) -> None:
+def test_fw_run_ignores_a_shell_variable_that_holds_the_unexpanded_dotenv_reference(user: User) -> None:
     user.do("import")
     [text] = re.findall(r"SESSION_SECRET=(.*) #", read_dotenv(user))
     assert KEY in user.do(f"run -- {CONFIG}", SESSION_SECRET=text)
 
 
-def test_another_loader_prevents_the_guard(user: User) -> None:
+def test_import_writes_no_compose_only_syntax_if_a_node_app_also_loads_dotenv(user: User) -> None:
     write(user, "package.json", NODE_APP)
     assert "always start Compose with `fw run`" in read_output(user, "import")
     assert "an empty or default value" in read_output(user, "import --dry-run")
@@ -148,7 +150,7 @@ def test_another_loader_prevents_the_guard(user: User) -> None:
     assert "default" not in read_output(user, "check")
 
 
-def test_the_guard_goes_when_another_loader_appears(user: User) -> None:
+def test_reimport_removes_compose_only_syntax_once_a_node_app_also_loads_dotenv(user: User) -> None:
     user.do("import")
     guarded = read_dotenv(user)
     write(user, "package.json", NODE_APP)
@@ -162,7 +164,7 @@ def test_the_guard_goes_when_another_loader_appears(user: User) -> None:
 
 
 @pytest.mark.parametrize("env_file", ["", ENV_FILE], ids=["comment", "reference"])
-def test_check_names_a_default_until_the_next_import(user: User, env_file: str) -> None:
+def test_check_warns_of_a_new_compose_default_for_a_secret_until_import_is_rerun(user: User, env_file: str) -> None:
     write(user, "compose.yaml", SERVICE + env_file)
     user.do("import")
     unguarded = read_dotenv(user)
@@ -180,7 +182,7 @@ def test_check_names_a_default_until_the_next_import(user: User, env_file: str) 
     assert read_dotenv(user) == DOTENV
 
 
-def test_set_and_setup_write_the_guard(user: User) -> None:
+def test_set_and_setup_write_a_dotenv_line_that_makes_compose_require_fw_run(user: User) -> None:
     write(user, ".env", f"API_TOKEN={TOKEN}\n")
     user.do("import")
     assert EFFECT in read_output(user, "set SESSION_SECRET", KEY)
@@ -191,14 +193,14 @@ def test_set_and_setup_write_the_guard(user: User) -> None:
     assert read_service(user)["KEY"] == KEY
 
 
-def test_a_renamed_secret_keeps_its_guard(user: User) -> None:
+def test_rename_keeps_the_dotenv_syntax_that_makes_compose_require_fw_run(user: User) -> None:
     user.do("import")
     user.do("secret rename SESSION_SECRET COOKIE_SECRET")
     write(user, "compose.yaml", COMPOSE.replace("SESSION", "COOKIE"))
     assert (list_guarded(user), read_service(user)["KEY"]) == (["COOKIE_SECRET"], KEY)
 
 
-def test_the_library_and_scan_know_the_guard(user: User) -> None:
+def test_load_scan_and_undo_accept_the_dotenv_syntax_that_makes_compose_require_fw_run(user: User) -> None:
     user.do("import")
     code = "import os, factorywager; factorywager.load(); print(os.environ['SESSION_SECRET'])"
     assert user.start(sys.executable, "-c", code).out.decode() == f"{KEY}\n"

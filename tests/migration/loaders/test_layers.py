@@ -85,7 +85,7 @@ def test_local_and_mode_files_keep_their_precedence(name: str, command: CommandL
         assert project.find_differences() == ""
 
 
-def test_a_file_in_a_subfolder_keeps_real_keys_from_tests(command: CommandLine) -> None:
+def test_env_test_in_a_subfolder_still_overrides_real_secrets_in_tests_after_import(command: CommandLine) -> None:
     moved = {"API_TOKEN": make_secret("API_TOKEN"), "SESSION_SECRET": make_secret("SESSION_SECRET")}
     files = {
         **APPS["dotenv"].files,

@@ -52,7 +52,9 @@ MIXES = {
 
 
 @pytest.mark.parametrize("name", MIXES)
-def test_each_loader_gets_the_same_values(name: str, command: CommandLine) -> None:
+def test_two_loaders_of_one_dotenv_file_get_the_same_values_before_and_after_import(
+    name: str, command: CommandLine
+) -> None:
     mix = MIXES[name]
     lines = {**{key: text % make_secret(key) for key, text in SECRETS.items()}, **OTHERS}
     project = Project(command, {**mix.files, ".env": "".join(f"{key}={lines[key]}\n" for key in lines)}, lines)

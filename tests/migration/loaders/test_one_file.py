@@ -39,7 +39,7 @@ def _spell_secrets(syntax: str) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("name", APPS)
-def test_a_program_gets_the_same_values(name: str, command: CommandLine) -> None:
+def test_each_loader_gives_its_program_the_same_values_before_and_after_import(name: str, command: CommandLine) -> None:
     app = APPS[name]
     loader = LOADERS[app.probe.row]
     secrets = {key: text % make_secret(key) for key, text in _spell_secrets(loader.syntax).items()}
@@ -79,7 +79,9 @@ def test_a_program_gets_the_same_values(name: str, command: CommandLine) -> None
         ("python-decouple", "export OTHER_SECRET=%s"),
     ],
 )
-def test_a_secret_that_the_loader_misreads_stays(name: str, line: str, command: CommandLine) -> None:
+def test_import_leaves_a_secret_in_dotenv_if_the_loader_misparses_its_line(
+    name: str, line: str, command: CommandLine
+) -> None:
     app = APPS[name]
     moved, kept = {"API_TOKEN": make_secret("API_TOKEN")}, {"OTHER_SECRET": make_secret("OTHER_SECRET")}
     text = f"API_TOKEN={moved['API_TOKEN']}\n{line % kept['OTHER_SECRET']}\n"

@@ -74,7 +74,9 @@ def test_the_app_gets_the_values_of_the_profile(command: CommandLine, loader: st
 
 
 @pytest.mark.parametrize("loader", PREFER_FILE)
-def test_run_names_what_a_loader_takes_from_the_other_file(command: CommandLine, loader: str) -> None:
+def test_fw_run_with_a_profile_warns_of_values_that_the_loader_takes_from_the_base_dotenv(
+    command: CommandLine, loader: str
+) -> None:
     project, development, production = import_twin(command, loader)
     assert project.read(APPS[loader].probe, through_fw=True) == development
     got, warnings = run_probe(command, loader)

@@ -65,7 +65,7 @@ def test_apps_keep_their_own_values_if_the_root_sets_the_same_secret(user, has_r
     assert _run_in(user, "web") == twin[1]
 
 
-def test_a_package_without_a_value_still_gets_that_of_the_root(user):
+def test_monorepo_package_without_its_own_value_gets_the_roots_secret(user):
     _import(user)
     write(user, {"apps/db/package.json": '{"name": "db", "scripts": {"dev": "printenv DB_PASSWORD"}}'})
     user.do("set DB_PASSWORD", OTHER)
@@ -74,7 +74,7 @@ def test_a_package_without_a_value_still_gets_that_of_the_root(user):
     assert "shared DB_PASSWORD" in done.err
 
 
-def test_a_typed_value_wins_in_its_app_and_a_sample_does_not(user):
+def test_apps_own_dotenv_value_overrides_the_roots_secret_unless_it_is_a_sample(user):
     _import(user)
     assert "warning" not in user.fw("set SENTRY_TOKEN", OTHER).err
     assert _run_in(user, "web")[1] == OTHER

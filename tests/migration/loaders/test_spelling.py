@@ -72,7 +72,7 @@ def _list_probes(*, expanding: bool = False) -> list[object]:
 
 
 @pytest.mark.parametrize("syntax", sorted(ALL))
-def test_common_spellings_are_read(syntax: str) -> None:
+def test_parse_written_value_handles_common_quoting_styles_of_each_dotenv_syntax(syntax: str) -> None:
     loader = next(each for each in LOADERS.values() if each.syntax == syntax)
     wanted = {written: value for written, value, syntaxes in COMMON if syntax in syntaxes}
     assert {written: parse_written_value(loader, written) for written in wanted} == wanted
@@ -103,7 +103,7 @@ def test_a_line_is_read_as_the_loader_reads_it(name: str, tmp_path: Path) -> Non
 
 @pytest.mark.external
 @pytest.mark.parametrize("name", _list_probes(expanding=True))
-def test_a_reference_delivers_a_protected_value_unchanged(name: str, tmp_path: Path) -> None:
+def test_value_from_escape_for_loaders_passes_through_each_real_loader_unchanged(name: str, tmp_path: Path) -> None:
     """As under `run`, the plain variable is set too if the value needs no escapes; here only for every other one."""
     probe = PROBES[name]
     loader = LOADERS[probe.row]
@@ -119,7 +119,7 @@ def test_a_reference_delivers_a_protected_value_unchanged(name: str, tmp_path: P
     assert {value: got[key] for key, value in values.items() if got[key] != value} == {}
 
 
-def test_loaders_that_need_different_texts_have_none_in_common() -> None:
+def test_escape_for_loaders_returns_none_if_loaders_need_different_escaping() -> None:
     assert escape_for_loaders("pa$word", [LOADERS["next"], LOADERS["vite"]]) == "pa\\$word"
     assert escape_for_loaders("pa$word", [LOADERS["next"], LOADERS["compose"]]) is None
     assert escape_for_loaders("password", [LOADERS["next"], LOADERS["compose"]]) == "password"
