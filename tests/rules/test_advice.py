@@ -491,12 +491,12 @@ def list_cases(always, sampled):
 
 
 @pytest.mark.parametrize("case", list_cases(ALONE, MORE_ALONE))
-def test_advice_fixes_the_problem(snapshots, case):
+def test_following_a_commands_printed_hint_fixes_the_reported_problem(snapshots, case):
     follow_advice(open_shell(snapshots, "alone"), case)
 
 
 @pytest.mark.parametrize("case", list_cases(IN_TEAM, MORE_IN_TEAM))
-def test_advice_fixes_the_problem_in_a_team(snapshots, case):
+def test_following_a_commands_printed_hint_fixes_the_reported_problem_in_a_team(snapshots, case):
     follow_advice(open_shell(snapshots, "team"), case)
 
 
@@ -510,7 +510,7 @@ def test_an_error_mentions_an_unreadable_entry_only_once(snapshots):
 
 @pytest.mark.long
 @pytest.mark.parametrize("inherits", [True, False])
-def test_the_root_can_use_an_app_s_profile_as_advised(snapshots, inherits):
+def test_check_at_a_monorepo_root_prints_manifest_lines_that_enable_an_apps_profile(snapshots, inherits):
     shell = open_shell(snapshots, "alone")
     shell.require_success(f"echo WEB_SECRET={NEW} > apps/web/.env.staging")
     shell.require_success("fw import apps/web/.env.staging")
@@ -530,7 +530,7 @@ def test_the_root_can_use_an_app_s_profile_as_advised(snapshots, inherits):
 
 
 @pytest.mark.long
-def test_a_hint_for_an_app_repeats_no_password(snapshots):
+def test_hint_to_rerun_rotate_in_an_apps_folder_omits_a_password_from_the_arguments(snapshots):
     shell = open_shell(snapshots, "alone")
     report = shell.read_output("fw rotate WEB_SECRET --driver by-hand --with check=https://ada:hunter2@example.com")
     assert "belongs to apps/web; run this command there" in report
@@ -538,7 +538,7 @@ def test_a_hint_for_an_app_repeats_no_password(snapshots):
 
 
 @pytest.mark.long
-def test_the_root_warns_of_an_app_s_variable_before_it_stores(snapshots):
+def test_set_at_a_monorepo_root_suggests_the_apps_folder_for_an_apps_variable(snapshots):
     shell = open_shell(snapshots, "alone")
     done = shell.run_line("fw set WEB_SECRET")  # fails when it reads the empty value
     assert "`cd apps/web && fw set WEB_SECRET`" in done.err

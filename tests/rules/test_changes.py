@@ -62,7 +62,7 @@ def test_set_fills_a_blank_line_on_each_default_store(user):
 
 @each_loader
 @pytest.mark.parametrize("name", ["MAIL_PASSWORD", "OPENAI_API_KEY", "NEW_TOKEN"])
-def test_a_blank_sample_or_missing_line_becomes_a_link(ann, loader, name):
+def test_set_delivers_the_value_if_the_dotenv_line_was_blank_a_sample_or_missing(ann, loader, name):
     import_shop(ann, loader)
     assert change(ann, f"set {name}") == []
     values, warnings = start_app(ann)
@@ -81,7 +81,7 @@ def test_a_blank_sample_or_missing_line_becomes_a_link(ann, loader, name):
         "secret edit MAIL_PASSWORD --allow-disk",
     ],
 )
-def test_every_form_of_storing_reaches_the_app(ann, line):
+def test_app_gets_the_new_value_after_each_command_that_stores_a_secret(ann, line):
     import_shop(ann, "dotenv_values")
     editor = ann.home / "editor"
     editor.write_text(f'#!/bin/sh\nprintf {NEW} > "$1"\n')
@@ -94,7 +94,7 @@ def test_every_form_of_storing_reaches_the_app(ann, line):
 
 @pytest.mark.long
 @pytest.mark.parametrize("line", ["rotate API_TOKEN --driver generated", "secret restore API_TOKEN"])
-def test_rotating_or_restoring_links_a_blank_line(ann, line):
+def test_app_gets_the_value_after_rotate_or_secret_restore_even_if_its_dotenv_line_was_blank(ann, line):
     file = import_shop(ann)
     ann.do("set API_TOKEN", OTHER)
     replace_line(file, "API_TOKEN", "API_TOKEN=")
@@ -104,7 +104,7 @@ def test_rotating_or_restoring_links_a_blank_line(ann, line):
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_protected_value_is_linked_without_a_prompt(ann):
+def test_set_of_a_protected_secret_updates_its_blank_dotenv_line_without_prompting(ann):
     file = import_shop(ann, "dotenv_values")
     ann.prepare_protection()
     ann.do("protect API_TOKEN")
@@ -115,7 +115,7 @@ def test_a_protected_value_is_linked_without_a_prompt(ann):
 
 @pytest.mark.parametrize("options", ["", "--yes"])
 @pytest.mark.parametrize("line", [f"API_TOKEN={OTHER}", "# # API_TOKEN=fw://local.shop/api-token"])
-def test_a_script_never_replaces_a_typed_value_or_switches_a_line_on(ann, line, options):
+def test_non_interactive_set_warns_of_and_keeps_a_hand_written_or_commented_out_line(ann, line, options):
     file = import_shop(ann)
     replace_line(file, "API_TOKEN", line)
     before = file.read_bytes()
@@ -127,7 +127,7 @@ def test_a_script_never_replaces_a_typed_value_or_switches_a_line_on(ann, line, 
 @pytest.mark.long
 @pytest.mark.parametrize("answer", ["y", ""])
 @pytest.mark.parametrize("line", [f"API_TOKEN={OTHER}", "# # API_TOKEN=fw://local.shop/api-token"])
-def test_at_a_terminal_the_user_decides_about_their_own_line(ann, line, answer):
+def test_interactive_secret_restore_replaces_a_hand_edited_dotenv_line_only_if_confirmed(ann, line, answer):
     file = import_shop(ann)
     ann.do("set API_TOKEN", NEW)
     replace_line(file, "API_TOKEN", line)
@@ -137,7 +137,7 @@ def test_at_a_terminal_the_user_decides_about_their_own_line(ann, line, answer):
 
 
 @pytest.mark.long
-def test_yes_keeps_a_typed_value_without_a_question(ann):
+def test_set_with_yes_flag_keeps_a_hand_written_dotenv_value_without_prompting(ann):
     file = import_shop(ann)
     replace_line(file, "API_TOKEN", f"API_TOKEN={OTHER}")
     answer_at_terminal(ann, "set API_TOKEN --generate --yes", "remove that line", "y")
@@ -162,7 +162,7 @@ def test_set_on_a_setting_warns_and_does_not_declare_it(ann):
     assert (values["PORT"], warnings) == ("3000", "")
 
 
-def test_a_secret_in_place_of_a_setting_is_declared(ann):
+def test_set_of_a_secret_url_over_a_dotenv_setting_takes_effect_once_that_line_is_removed(ann):
     file = import_shop(ann)
     file.write_text(f"{file.read_text()}DATABASE_URL=sqlite:///dev.db\n")
     url = f"postgres://app:{NEW}@db/shop"
@@ -240,7 +240,7 @@ def test_set_warns_if_an_app_s_blank_line_hides_a_shared_value(ann):
     assert ann.do("run -- printenv MAIL_PASSWORD") == f"{NEW}\n"
 
 
-def test_a_dry_run_changes_no_file(ann):
+def test_set_move_and_delete_change_no_file_in_a_dry_run(ann):
     file = import_shop(ann)
     before = file.read_bytes()
     for line in ("set MAIL_PASSWORD", "secret move API_TOKEN NEW_TOKEN", "delete API_TOKEN --undeclare"):
@@ -248,7 +248,7 @@ def test_a_dry_run_changes_no_file(ann):
     assert (file.read_bytes(), ann.shell("git status --porcelain")) == (before, "")
 
 
-def test_a_new_secret_stays_on_a_branch_that_does_not_declare_it(ann):
+def test_app_still_gets_a_new_secret_after_switching_to_a_branch_that_does_not_declare_it(ann):
     import_shop(ann)
     ann.shell("git checkout -qb topic")
     ann.do("set MAIL_TOKEN", NEW)
@@ -257,7 +257,7 @@ def test_a_new_secret_stays_on_a_branch_that_does_not_declare_it(ann):
 
 
 @each_loader
-def test_undeclaring_removes_the_line(ann, loader):
+def test_delete_with_undeclare_flag_removes_the_variable_from_the_app_without_warnings(ann, loader):
     import_shop(ann, loader)
     assert change(ann, "delete API_TOKEN --undeclare") == []
     values, warnings = start_app(ann)
@@ -266,7 +266,7 @@ def test_undeclaring_removes_the_line(ann, loader):
     assert "API_TOKEN" not in warnings
 
 
-def test_undeclaring_keeps_a_typed_value(ann):
+def test_delete_with_undeclare_flag_warns_of_and_keeps_a_hand_written_dotenv_value(ann):
     file = import_shop(ann)
     replace_line(file, "API_TOKEN", f"API_TOKEN={OTHER}")
     (warning,) = change(ann, "delete API_TOKEN --undeclare")
@@ -290,7 +290,7 @@ def test_deleting_an_optional_secret_unsets_it(ann):
 
 @pytest.mark.long
 @each_loader
-def test_moving_renames_the_variable_with_its_rules(ann, loader):
+def test_secret_move_renames_the_variable_and_keeps_its_description(ann, loader):
     import_shop(ann, loader)
     ann.do("project add MAIL_TOKEN --about Mailgun")
     ann.do("set MAIL_TOKEN", NEW)
@@ -305,7 +305,7 @@ def test_moving_renames_the_variable_with_its_rules(ann, loader):
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["MAIL_PASSWORD", "NEW_TOKEN", "API_TOKEN"])
 @pytest.mark.parametrize("has_file", [True, False])
-def test_a_profiles_value_leaves_development_as_it_is(ann, name, has_file):
+def test_set_in_the_production_profile_does_not_change_dotenv_or_development_values(ann, name, has_file):
     file = import_shop(ann, **({"production": f"OTHER_TOKEN={OTHER}\n"} if has_file else {}))
     if not has_file:
         with open(ann.directory / "factorywager.toml", "a") as manifest:
@@ -324,7 +324,7 @@ def test_undeclare_warns_of_a_line_built_from_the_removed_variable(ann):
     assert change(ann, "delete API_TOKEN --undeclare") == [warning]
 
 
-def test_a_new_line_goes_above_the_one_that_is_built_from_it(ann):
+def test_set_inserts_a_new_dotenv_line_above_the_line_that_expands_it(ann):
     file = import_shop(ann, "dotenv_values")
     file.write_text(f"{file.read_text()}API_URL=https://${{NEW_TOKEN}}@api\n")
     assert change(ann, "set NEW_TOKEN") == []
@@ -333,7 +333,7 @@ def test_a_new_line_goes_above_the_one_that_is_built_from_it(ann):
 
 @pytest.mark.long
 @each_loader
-def test_a_script_may_still_declare_and_remove_after_moving(ann, loader):
+def test_project_add_and_project_remove_still_succeed_after_secret_move(ann, loader):
     import_shop(ann, loader)
     for line in (
         "secret move API_TOKEN NEW_TOKEN",
@@ -355,7 +355,7 @@ def test_moving_at_a_terminal_removes_the_old_declaration(ann):
 
 
 @each_loader
-def test_moving_keeps_a_line_switched_off(ann, loader):
+def test_secret_move_keeps_a_commented_out_dotenv_line_commented_out_and_warns(ann, loader):
     file = import_shop(ann, loader)
     file.write_text(re.sub(r"(?m)^(?=(# )?API_TOKEN=)", "# ", file.read_text()))
     (warning,) = change(ann, "secret move API_TOKEN NEW_TOKEN")
@@ -377,7 +377,7 @@ def test_moving_keeps_each_profile_s_value_and_can_be_reversed(ann):
         assert old not in start_app(ann, "--profile", "production")[0]
 
 
-def test_deleting_a_profiles_value_removes_its_line(ann):
+def test_delete_in_a_profile_removes_the_variable_from_that_profiles_dotenv_file(ann):
     import_shop(ann, production=f"API_TOKEN={OTHER}\n")
     (warning,) = change(ann, "delete API_TOKEN --profile production")
     assert "which this profile inherits" in warning
@@ -451,7 +451,7 @@ def test_set_warns_if_it_cannot_update_the_dotenv_file(ann):
     assert any("MAIL_PASSWORD is empty in .env" in warning for warning in change(ann, "set MAIL_PASSWORD"))
 
 
-def test_a_manifest_that_lists_its_dotenv_variables_gains_the_new_one(ann):
+def test_set_delivers_a_new_secret_even_if_the_manifest_has_a_dotenv_variables_list(ann):
     import_shop(ann, "dotenv_values")
     manifest = ann.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("[dotenv]\n", '[dotenv]\nvariables = ["API_TOKEN"]\n'))
@@ -475,7 +475,7 @@ def test_every_run_warns_if_a_team_value_has_no_dotenv_line(ann, loader, name):
 
 
 @pytest.mark.long
-def test_pulling_by_name_links_a_blank_line(ann):
+def test_app_gets_a_secret_pulled_by_name_even_if_its_dotenv_line_was_blank(ann):
     import_shop(ann)
     bob = share_with_bob(ann)
     bob.do("setup")

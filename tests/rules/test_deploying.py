@@ -148,7 +148,7 @@ def test_a_server_gets_production_s_values_and_a_warning_for_inherited_ones(tmp_
         assert "warning" not in messages
 
 
-def test_committed_references_get_a_warning_until_they_are_moved(tmp_path):
+def test_export_and_push_warn_of_references_in_a_committed_env_production_until_moved(tmp_path):
     shop = Shop(tmp_path, "next", ".env.production")
     advice = "move the ${FW_…} lines to .env.production.local"
     for values, messages in (shop.export(), shop.push(), shop.push()):  # the second push changes nothing

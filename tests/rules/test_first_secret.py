@@ -41,7 +41,7 @@ def read_files(user):
 
 @pytest.mark.long
 @each_loader
-def test_set_reaches_the_app_and_a_teammate(ann, loader):
+def test_set_delivers_the_first_secret_after_importing_only_samples_also_in_a_clone(ann, loader):
     commit_shop(ann, make_app(loader=loader))
     assert "Fill in a secret:    fw set " in ann.do("import")
     assert "Nothing was changed" in ann.do("import")
@@ -111,7 +111,7 @@ def test_import_at_a_terminal_asks_before_it_creates_the_manifest(ann, answer, i
 
 @pytest.mark.long
 @pytest.mark.parametrize("api_text", [EXAMPLE, f"OPENAI_API_KEY={OLD}\n"])
-def test_each_app_of_a_monorepo_is_set_up(ann, api_text):
+def test_import_of_sample_values_prepares_each_monorepo_app_for_fw_set(ann, api_text):
     commit_shop(ann, make_app(api_text, folder="apps/api/") | make_app(folder="apps/web/"))
     before = read_files(ann)
     ann.do("import")

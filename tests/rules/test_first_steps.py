@@ -54,7 +54,7 @@ def test_run_and_check_give_one_advice_for_a_shadowed_line(ada):
     assert ada.shell("fw run -- sh -c '. ./.env; echo $API_TOKEN' 2>&1").strip() == OTHER
 
 
-def test_a_shadowed_comment_must_be_removed_first(ada):
+def test_hint_after_deleting_env_local_is_to_remove_the_stale_placeholder_then_run_setup(ada):
     write(ada, {**FILES, ".env.local": f"API_TOKEN={OTHER}\n"})
     ada.do("import")
     (ada.directory / ".env.local").unlink()
@@ -92,7 +92,7 @@ def test_the_first_hint_on_a_new_computer_is_to_restore_the_backup(ada, tmp_path
     [("HTTPS_PROXY", "{}"), ("API_TOKEN", '{ chain = ["own"] }\n[sources.own]\nkind = "store"\nservice = "personal"')],
     ids=["a dangerous variable", "another service"],
 )
-def test_allow_comes_before_a_setup_that_needs_it(ada, name, keys):
+def test_fw_run_and_check_suggest_fw_allow_before_fw_setup_if_setup_needs_permission(ada, name, keys):
     write(ada, {"factorywager.toml": f'[project]\nname = "shop"\n[secrets]\n{name} = {keys}\n'})
     allow, setup = list_commands(ada.fw("run -- true").err)
     assert list_commands(ada.fw("check").err) == [allow, setup]

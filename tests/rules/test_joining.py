@@ -235,7 +235,9 @@ ALWAYS = [
     ("loader", "founder_file", "member_files", "policy"),
     [pytest.param(*case, marks=() if case in ALWAYS else pytest.mark.long) for case in SWEEP],
 )
-def test_a_member_s_app_gets_what_they_chose(join, loader, founder_file, member_files, policy):
+def test_setup_gives_a_new_members_app_the_team_or_personal_values_that_they_chose(
+    join, loader, founder_file, member_files, policy
+):
     team = join(loader, founder_file)
     team.write(MEMBER_FILES[member_files])
     check_joining(team, policy)
@@ -254,7 +256,7 @@ def test_a_repeated_line_is_kept_for_a_loader_that_takes_the_first(join):
     check_joining(team, "mine")
 
 
-def test_a_copy_of_the_imported_file_is_not_exported(join):
+def test_export_ignores_an_env_local_that_is_a_copy_of_the_imported_dotenv_file(join):
     team = join("next")
     team.write({".env": EXAMPLE})
     team.set_up("y")
@@ -262,7 +264,7 @@ def test_a_copy_of_the_imported_file_is_not_exported(join):
     assert "SKIP_AUTH" not in team.bob.do("export --format dotenv")
 
 
-def test_a_monorepo_asks_once_about_the_root_s_line(join):
+def test_setup_in_a_monorepo_prompts_only_once_for_a_differing_root_dotenv_value(join):
     team = join("next", ".env.local", "apps/web")
     (team.directory / ".env").write_text(f"ROOT_TOKEN={OWN}\n")
     team.bob.do("import --yes .env")
@@ -327,7 +329,7 @@ def test_setup_reports_secrets_that_remain_in_plaintext(join):
 
 
 @pytest.mark.parametrize("policy", ["y", "mine"])
-def test_an_edit_during_the_question_is_kept(join, policy):
+def test_setup_fails_and_keeps_a_dotenv_edit_made_during_its_prompt(join, policy):
     team = join()
     team.write({".env": f"OWN_TOKEN={OWN}\n"})
     assert team.set_up(policy, meanwhile=lambda: team.write({".env": f"OWN_TOKEN={OWN}2\n"})).status
@@ -335,7 +337,7 @@ def test_an_edit_during_the_question_is_kept(join, policy):
     assert team.bob.read_own("", "OWN_TOKEN") == FIRST["OWN_TOKEN"]
 
 
-def test_the_line_stays_until_the_store_has_saved_its_value(join):
+def test_setup_keeps_the_plaintext_dotenv_value_if_the_store_fails_to_save_it(join):
     team = join()
     team.write({".env": f"OWN_TOKEN={OWN}\n"})
     with patch.object(VaultStore, "wait_until_saved", create=True, side_effect=PlatformError("it was restarted")):
@@ -352,14 +354,14 @@ def test_answering_mine_does_not_overwrite_an_existing_personal_value(join):
 
 
 @pytest.mark.parametrize(("policy", "text"), [("y", OWN), ("script", "")])
-def test_a_variable_of_the_shell_does_not_keep_a_line_from_its_link(join, policy, text):
+def test_setup_links_a_dotenv_line_to_the_store_even_if_the_shell_sets_the_variable(join, policy, text):
     team = join()
     team.write({".env": f"OWN_TOKEN={text}\n"})
     team.set_up(policy, OWN_TOKEN="from-the-shell")
     assert team.start() == ({**FIRST, "PORT": None}, "")
 
 
-def test_a_profile_does_not_take_the_value_of_development(join):
+def test_setup_with_production_profile_does_not_adopt_values_from_the_development_dotenv(join):
     team = join("dotenv")
     manifest = team.folder / "factorywager.toml"
     manifest.write_text(f'{manifest.read_text()}\n[profiles]\nproduction = {{ inherits = ["default"] }}\n')
@@ -370,7 +372,7 @@ def test_a_profile_does_not_take_the_value_of_development(join):
     assert team.start("--profile", "production")[0]["OWN_TOKEN"] == SECOND["OWN_TOKEN"]
 
 
-def test_a_worktree_gets_the_member_s_file_and_keeps_its_own_values_there(join):
+def test_setup_in_a_worktree_copies_the_members_dotenv_and_does_not_store_differing_values(join):
     team = join("next", ".env.local")
     team.write({".env": f"PORT=4000\nOWN_TOKEN={OWN}\n"})
     team.set_up("mine")
@@ -382,7 +384,7 @@ def test_a_worktree_gets_the_member_s_file_and_keeps_its_own_values_there(join):
 
 
 @pytest.mark.parametrize("founder_file", [".env", ".env.local"])
-def test_a_link_out_of_the_checkout_stays_and_gets_advice_that_works(join, founder_file):
+def test_setup_keeps_a_dotenv_symlink_out_of_the_checkout_and_run_advises_copying_it(join, founder_file):
     team = join("next", founder_file)
     text = format_lines(["OWN_TOKEN"])
     (team.root / "outside").write_text(text)
@@ -418,7 +420,7 @@ def test_a_shadowed_line_whose_override_is_gone_is_reported_and_repaired(join):
     assert team.start()[0]["OWN_TOKEN"] == f"{OWN}2"
 
 
-def test_a_copy_that_the_app_does_not_load_is_not_adopted(join):
+def test_get_ignores_an_env_local_copy_that_the_app_does_not_load(join):
     team = join("python-dotenv-override")
     team.write({".env": "PORT=4000\n"})
     team.set_up("y")

@@ -98,7 +98,7 @@ def test_a_second_undo_all_removes_the_hook_that_the_first_kept(tmp_path, keeps_
     assert has_hook(alice) is False, second
 
 
-def test_a_project_without_dotenv_files_keeps_the_hook(tmp_path):
+def test_undo_all_exits_with_3_and_keeps_the_start_hook_in_a_project_without_dotenv_files(tmp_path):
     alice = Colleague(tmp_path, "alice")
     (alice.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets]\nAPI_KEY = {}\n')
     alice.do("set API_KEY --yes", NEW)
@@ -126,7 +126,7 @@ def test_a_removed_member_can_finish_leaving(team):
 
 
 @pytest.mark.long
-def test_an_outsider_of_a_profile_need_not_add_its_values(tmp_path):
+def test_undo_all_treats_a_restricted_profiles_values_as_optional_for_a_non_member(tmp_path):
     alice, _, carol = found_team(tmp_path)
     alice.do("team restrict production alice bob")
     alice.git("add -f .env.production")
@@ -162,7 +162,7 @@ def test_undo_all_does_not_report_an_outdated_copy_as_the_only_one(tmp_path):
 
 
 @pytest.mark.long
-def test_cleaning_up_gives_no_advice_to_delete_other_copies(tmp_path):
+def test_delete_commands_suggested_by_undo_all_do_not_advise_deleting_further_copies(tmp_path):
     team = Offboarding(tmp_path)
     alice = team.alice
     team.push(alice)
@@ -189,7 +189,7 @@ def team(tmp_path):
 
 
 @pytest.mark.long
-def test_no_advice_shares_an_exposed_value(team):
+def test_hints_never_suggest_team_push_for_a_value_that_a_removed_member_knows(team):
     alice = team.alice
     push = f"push command {PRODUCTION} --yes -- {team.root}/deploy {{name}}"
     said = [alice.fw(line) for line in (f"run {PRODUCTION} -- true", push)]
@@ -221,7 +221,7 @@ def test_team_push_warns_of_an_exposed_value_before_it_writes(team):
 
 
 @pytest.mark.long
-def test_rotating_replaces_an_exposed_value_of_the_user_s_own(team):
+def test_rotating_an_exposed_secret_updates_the_personal_copy_team_file_and_host(team):
     team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes", NEWEST)
     assert read_value(team.alice) == read_value(team.alice, IN_TEAM) == team.deployed == NEWEST
 
@@ -247,7 +247,7 @@ def test_rotate_explains_that_generating_revokes_nothing_before_storing(tmp_path
 
 
 @pytest.mark.long
-def test_an_issuer_s_token_cannot_be_generated(tmp_path):
+def test_rotate_does_not_generate_a_replacement_for_a_provider_issued_token(tmp_path):
     team = Offboarding(tmp_path)
     team.alice.push_value("MTA5ODc2NTQzMjEwOTg3NjU0Mw" + ".Gx7Kq2." + "Zt4p7Rw2nXc9Lk4Hs8Dq1FzB6vJ3mY5aE0uWgT")
     team.remove_bob()

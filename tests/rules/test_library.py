@@ -92,7 +92,7 @@ def find_expected(user, plaintext, options="", **variables):
     return expected
 
 
-def test_the_callers_variable_wins(library, ada):
+def test_library_calls_prefer_an_environment_variable_unless_they_override(library, ada):
     expected = find_expected(ada, DEV, **MINE)
     library.check_calls(ada, expected, MINE, "CALLS")
     library.check_calls(ada, expected, capture_run(ada, **MINE), "CALLS")
@@ -101,14 +101,14 @@ def test_the_callers_variable_wins(library, ada):
     library.check_masking(ada, find_expected(ada, DEV), MINE)
 
 
-def test_a_typed_value_wins(library, ada):
+def test_library_calls_prefer_a_hand_written_dotenv_value_to_the_stored_one(library, ada):
     ada.shell(f"sed -i '/{TOKEN}=/c {TOKEN}={NEW}' .env")
     expected = find_expected(ada, f"{DEV}{TOKEN}={NEW}")
     library.check_calls(ada, expected)
     library.check_masking(ada, expected)
 
 
-def test_a_profile_is_followed_however_it_was_chosen(library, ada):
+def test_library_calls_use_the_profile_from_the_environment_fw_run_or_an_argument(library, ada):
     expected = find_expected(ada, DEV + LIVE, **PRODUCTION)
     overridden = capture_run(ada, "--profile production", FACTORYWAGER_PROFILE="default")
     for variables in (PRODUCTION, capture_run(ada, "--profile production"), overridden):
@@ -144,7 +144,7 @@ def test_a_result_put_in_os_environ_does_not_override_later_calls(library, ada):
         assert library.run(ada, "\n".join([export_token(""), change, export_token("")])) == [expected]
 
 
-def test_a_setting_is_the_callers_unless_it_was_exported_with_a_secret(library, ada):
+def test_resolve_prefers_a_setting_in_os_environ_unless_it_was_exported_with_a_secret(library, ada):
     read = f"result = blocking.resolve({HOST!r}, profile='production')"
     code = f"os.environ[{HOST!r}] = blocking.resolve({HOST!r}); warnings.simplefilter('ignore'); {read}"
     assert library.run(ada, f"import warnings; {code}") == "dev.test"
@@ -161,7 +161,7 @@ def test_another_project_s_result_in_os_environ_is_only_a_fallback(library, tmp_
     assert library.run(user, code) == [read_token(DEV)] * 2
 
 
-def test_behind_the_broker_an_exported_result_is_not_read_again(library, ada):
+def test_library_under_the_broker_does_not_reread_a_secret_already_put_in_os_environ(library, ada):
     change = f"blocking.Secrets().set('local.shop', 'tier-api-token', {NEW!r}); os.environ[{BROKER!r}] = 'broker'"
     assert library.run(ada, "\n".join([export_token(""), change, export_token("")])) == [read_token(DEV)]
 
@@ -181,7 +181,7 @@ def test_a_reference_expanded_by_a_loader_does_not_override_a_profile(library, a
     assert library.run(ada, code, capture_run(ada, "--profile production")) is True
 
 
-def test_a_profile_after_another_packages_loader_warns(library, ada):
+def test_library_calls_with_a_profile_warn_if_python_dotenv_already_loaded_dotenv(library, ada):
     for call in ("load", "load_dotenv", "resolve", "Settings"):
         code = f"dotenv.main.load_dotenv('.env'); result = CALLS[{call!r}]()[{HOST!r}]"
         assert library.run(ada, code, PRODUCTION) == "BestPracticeWarning"
@@ -202,14 +202,14 @@ def test_retrieve_securely_returns_none_on_a_server_without_a_team_key(library, 
     assert library.run(server, code) == "AccessDeniedError"
 
 
-def test_the_shared_service_wins_over_the_env_source(library, tmp_path):
+def test_hybrid_config_prefers_a_secret_in_the_shared_service_to_an_environment_variable(library, tmp_path):
     user = User(tmp_path / "ada")
     (user.directory / "factorywager.toml").write_text(f'[project]\nname = "local.shop"\n[secrets.{TOKEN}]\n')
     user.do("set tier-api-token --service com.factorywager.cli", NEW)
     assert library.run(user, "result = blocking.HybridConfig().get_api_token()", MINE) == NEW
 
 
-def test_a_profile_replaces_a_plain_line(library, tmp_path):
+def test_library_calls_prefer_the_profiles_secret_to_a_plaintext_line_in_dotenv(library, tmp_path):
     plain = f"{HOST}=dev.test\n{TOKEN}=dev7Qx2Lm9Rt4Kp\n{LOGIN}"
     user = import_project(tmp_path / "ada", {".env": plain, ".env.production": LIVE})
     (user.directory / ".env").write_text(plain)
@@ -269,7 +269,7 @@ def test_library_calls_work_from_environment_variables_alone(library, ada, tmp_p
     assert library.run(server, "Plain.load()", variables | {"NEVER_SET": "fw://local.shop/other"}) == error
 
 
-def test_a_fake_value_wins_over_the_real_one(library, ada):
+def test_library_calls_prefer_a_test_stores_value_to_the_one_passed_by_fw_run(library, ada):
     code = f"""
 given = blocking.Secrets(factorywager.MemoryStore())
 given.set('local.shop', 'tier-api-token', 'fake')
@@ -296,14 +296,14 @@ def test_the_database_host_comes_from_the_same_place_as_the_password(library, ad
     assert library.run(ada, code) == ["shared.test"] * 2
 
 
-def test_a_secret_that_is_turned_off_has_no_value(library, ada):
+def test_hybrid_config_raises_not_found_for_a_secret_whose_dotenv_line_is_blank(library, ada):
     ada.shell(f"sed -i '/{PASSWORD}=/c {PASSWORD}=' .env")
     assert not capture_run(ada).get(PASSWORD)
     for call in ("resolve('db-password')", "get_database_url()"):
         assert library.run(ada, f"result = blocking.HybridConfig().{call}") == "NotFoundError"
 
 
-def test_a_line_cannot_refer_to_another_service(library, ada):
+def test_hybrid_config_does_not_follow_a_dotenv_reference_to_another_service(library, ada):
     ada.do("set pin --service com.example.bank", NEW)
     ada.shell("printf '%s\\n' A=fw: 'OTHER=${A}//com.example.bank/pin' >> .env")
     assert library.run(ada, "result = blocking.HybridConfig().resolve('other')") == "NotFoundError"
@@ -317,14 +317,14 @@ def test_dotenv_values_returns_the_file_s_own_values_in_test_mode(library, tmp_p
     assert library.run(user, "result = dotenv.dotenv_values('.env')", in_tests) == find_expected(user, DEV)
 
 
-def test_load_keeps_what_a_run_has_selected(library, ada):
+def test_load_keeps_the_value_passed_by_fw_run_even_if_the_stored_one_changed(library, ada):
     delivered = capture_run(ada, "--profile production")
     ada.do(f"set {TOKEN} --profile production", NEW)
     for call in ("load", "load_dotenv", "Config.resolve"):
         assert library.run(ada, f"result = CALLS[{call!r}]()", delivered)[TOKEN] == delivered[TOKEN]
 
 
-def test_a_store_that_the_program_selects_wins_over_the_runs(library, ada):
+def test_store_selected_inside_the_program_overrides_the_store_option_of_fw_run(library, ada):
     code = "result = blocking.SecretsManager().retrieve_securely('tier-api-token')"
     memory = {"FACTORYWAGER_STORE": "memory"}
     delivered = capture_run(ada, "--store vault", **memory)
@@ -372,13 +372,13 @@ def test_the_reason_given_to_run_also_applies_to_library_calls(library, ada):
     library.check_calls(ada, delivered, delivered)
 
 
-def test_a_callers_invalid_value_is_an_error_of_the_library(library, ada):
+def test_settings_load_raises_corrupt_error_for_an_invalid_environment_variable(library, ada):
     ada.shell(f"""sed -i '/^{TOKEN} =/c {TOKEN} = {{ type = "json" }}' factorywager.toml""")
     code = "dataclasses.make_dataclass('C', [('tier_api_token', dict)], bases=(factorywager.Settings,)).load()"
     assert library.run(ada, code, MINE) == "CorruptError"
 
 
-def test_behind_the_broker_a_placeholder_wins(library, tmp_path):
+def test_hybrid_config_prefers_the_environments_placeholder_only_under_the_broker(library, tmp_path):
     user = User(tmp_path / "ada")
     (user.directory / "factorywager.toml").write_text(f'[project]\nname = "local.shop"\n[secrets.{TOKEN}]\n')
     user.do(f"set {TOKEN}", NEW)

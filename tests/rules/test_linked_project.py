@@ -60,7 +60,7 @@ def test_an_import_is_undone_after_a_move_that_left_a_link(user, tmp_path, named
 
 
 @pytest.mark.long
-def test_a_folder_s_service_is_restored_into_a_linked_home(user, tmp_path):
+def test_store_restore_recovers_a_folders_service_if_the_new_home_directory_is_a_symlink(user, tmp_path):
     """A backup records a folder below the home directory relative to it."""
     user.shell(f'python -c "{_RECORD_SERVICE}"')
     user.do("set api-token --service local.shop", TOKEN)

@@ -74,7 +74,7 @@ def read_records(user):
     return {path: path.read_bytes() for path in user.home.rglob("vault-*.db")}
 
 
-def test_one_command_restores_both_profiles_and_the_team(ada, keyring):
+def test_store_restore_recovers_all_profiles_and_team_access_after_a_keyring_reset(ada, keyring):
     ada.do("team push API_TOKEN --yes")
     assert "fw store backup FILE" in ada.fw("status").err
     converse(ada, "store backup ../saved.age", ("assphrase", PASSPHRASE), ("again", PASSPHRASE))
@@ -128,7 +128,7 @@ def test_without_a_backup_every_lost_value_is_reported_and_asked_for(ada, keyrin
     assert_right_and_quiet(ada)
 
 
-def test_an_import_works_and_the_old_keyring_finds_its_records_again(ada, keyring):
+def test_import_undo_works_both_after_a_keyring_reset_and_once_the_old_keyring_is_back(ada, keyring):
     old = reset(keyring)
     ada.shell(IMPORT_BLOG)
     (first,) = ada.home.rglob("migrations/secret-service")
@@ -143,7 +143,7 @@ def test_an_import_works_and_the_old_keyring_finds_its_records_again(ada, keyrin
     assert PRODUCTION["API_TOKEN"] in (ada.directory / ".env.production").read_text()
 
 
-def test_a_locked_or_unreachable_keyring_is_not_a_reset(ada, keyring):
+def test_undo_keeps_the_migration_records_if_the_keyring_is_only_locked_or_unreachable(ada, keyring):
     records = read_records(ada)
     keyring.lock()
     assert ada.fw("import --undo").status == 8
@@ -152,7 +152,7 @@ def test_a_locked_or_unreachable_keyring_is_not_a_reset(ada, keyring):
     assert read_records(ada) == records
 
 
-def test_a_restore_does_not_call_the_hosts_newer_value_old(ada, keyring):
+def test_store_restore_and_status_report_a_newer_pushed_value_as_different_not_as_old(ada, keyring):
     ada.do("push command --profile production --yes -- tee ../{name}")
     ada.shell("fw store backup ../saved/ --sheet > ../sheet")
     assert "the old value" in ada.fw("set API_TOKEN --profile production", "newer-2Vx5eZ37mQa9").err

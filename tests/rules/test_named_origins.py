@@ -68,7 +68,7 @@ def test_export_reports_an_inherited_input_of_a_built_value(ada):
     assert read_messages(ada, line) == "The profile production gets DB_HOST (in DB_URL) from .env, which git tracks.\n"
 
 
-def test_a_profile_without_inherits_still_gets_the_laptop_s_lines(ada):
+def test_export_and_push_warn_of_base_dotenv_values_even_if_the_profile_inherits_nothing(ada):
     manifest = ada.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace('inherits = ["default"]', ""))
     write_files(ada, {".env.production": URL})
@@ -146,7 +146,7 @@ def test_export_warns_if_a_loader_would_keep_the_escaping_backslash(tmp_path):
     assert "warning: django-environ will read each $ in SECRET_KEY as \\$;" in read_messages(ada, line)
 
 
-def test_a_monorepo_s_root_names_what_its_apps_inherit(tmp_path):
+def test_export_at_a_monorepo_root_warns_of_secrets_that_an_apps_profile_inherits(tmp_path):
     ada = Colleague(tmp_path, "ada")
     ada.git("init -q")
     files = {

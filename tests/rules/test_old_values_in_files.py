@@ -16,7 +16,7 @@ IMPORT = "import .env .env.production"
 
 
 @pytest.mark.parametrize("is_exposed", [False, True])
-def test_import_warns_before_it_asks_and_can_be_undone(tmp_path, is_exposed):
+def test_import_warns_of_values_the_team_replaced_before_prompting_and_undo_reverts_it(tmp_path, is_exposed):
     alice, _, _ = found_team(tmp_path)
     if is_exposed:
         alice.do("team remove bob")
@@ -66,7 +66,7 @@ def test_undoing_says_which_lines_have_old_values(tmp_path):
     assert "knows the value" in third.err
 
 
-def test_a_later_undo_lists_the_manifest_that_it_keeps(tmp_path):
+def test_undo_all_after_a_reimport_reports_that_it_kept_the_manifest(tmp_path):
     alice, _, _ = found_team(tmp_path)
     alice.do("import --undo --all")
     alice.do("import --yes .env")
@@ -93,7 +93,7 @@ def test_a_rejected_import_says_how_to_use_the_stored_value(tmp_path, profile, n
     assert read_value(alice, f"--profile {profile}") == NEW[profile]
 
 
-def test_push_first_advises_using_the_stored_value(tmp_path):
+def test_push_check_advises_removing_an_outdated_dotenv_line_to_use_the_stored_value(tmp_path):
     team = Offboarding(tmp_path)
     alice = team.alice
     team.push(alice)
@@ -106,7 +106,7 @@ def test_push_first_advises_using_the_stored_value(tmp_path):
     assert team.deployed == NEW["production"]
 
 
-def test_a_value_that_the_team_has_replaced_is_never_newer(tmp_path):
+def test_commands_never_suggest_team_push_for_an_imported_value_that_the_team_replaced(tmp_path):
     alice, bob, _ = found_team(tmp_path)
     for line in re.findall("fw (delete .*)", alice.do("import --undo --all")):
         alice.do(f"{line} --yes")

@@ -83,7 +83,7 @@ def test_an_older_team_value_does_not_replace_a_newer_copy(tmp_path):
     assert bob.plan("--yes", SKIPPED) == {"API_KEY": "older"}
 
 
-def test_a_value_that_lost_a_conflict_does_not_outdate_the_winner(tmp_path):
+def test_fw_run_uses_the_winning_value_of_a_team_conflict_even_on_the_losing_branch(tmp_path):
     alice, bob = start_team(tmp_path, "alice", "bob")
     alice.change(NEW)
     alice.share()
@@ -170,7 +170,7 @@ def test_a_branch_from_before_the_team_does_not_deploy_an_old_copy(tmp_path):
     assert alice.plan("--yes", SKIPPED) == {"API_KEY": "older"}
 
 
-def test_an_undone_rotation_can_be_deployed(tmp_path):
+def test_push_deploys_the_previous_value_after_rotate_undo(tmp_path):
     (alice,) = start_team(tmp_path, "alice")
     alice.do(f"rotate API_KEY --driver generated {PRODUCTION}")
     alice.deploy()
@@ -210,7 +210,7 @@ def test_team_push_lists_who_can_read_and_rejects_a_profile_s_non_member(tmp_pat
     assert bob.shell("git status --porcelain") == ""
 
 
-def test_a_branch_from_before_a_removal_reads_but_advises_no_push(tmp_path):
+def test_branch_from_before_a_members_removal_can_read_secrets_but_cannot_team_push(tmp_path):
     alice, _ = start_team(tmp_path, "alice", "bob")
     alice.shell("git branch old")
     alice.do("team remove bob")
@@ -238,7 +238,7 @@ def test_a_sync_deletes_nothing_that_only_another_branch_declares(tmp_path):
     assert alice.do("get mail-key --service local.copy").strip() == OTHER
 
 
-def test_a_locked_copy_is_compared_when_it_is_unlocked(tmp_path):
+def test_push_unlocks_a_protected_copy_and_skips_it_if_the_team_has_replaced_its_value(tmp_path):
     alice, bob = start_team(tmp_path, "alice", "bob")
     bob.do("team list")
     alice.change(NEW)
@@ -253,7 +253,7 @@ def test_a_locked_copy_is_compared_when_it_is_unlocked(tmp_path):
 
 
 @pytest.mark.long
-def test_a_warning_about_another_profile_names_it_first(tmp_path):
+def test_warning_that_a_copy_differs_from_the_teams_names_the_profile_if_not_selected(tmp_path):
     (alice,) = start_team(tmp_path, "alice")
     alice.deploy()
     alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)

@@ -36,7 +36,7 @@ def test_an_exporter_that_prints_nothing_fails_the_import(ann):
     assert ann.fw("import -", "\n").status == 3
 
 
-def test_an_export_is_imported_without_its_record(ann):
+def test_import_of_piped_fw_export_output_skips_the_internal_factorywager_variables(ann):
     import_shop(ann)
     exported = ann.do("export --secrets")
     assert "FACTORYWAGER_" in exported
@@ -49,7 +49,7 @@ def test_an_export_is_imported_without_its_record(ann):
 @each_loader
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_pipe_adds_to_an_imported_project(ann, loader):
+def test_import_from_a_pipe_adds_secrets_to_an_already_imported_project(ann, loader):
     import_shop(ann, loader)
     ann.shell(f"""fw import <(echo '{{"MAIL_PASSWORD": "{NEW}", "NEW_TOKEN": "{OTHER}"}}')""")
     values, warnings = start_app(ann)
@@ -64,7 +64,7 @@ def test_a_pipe_adds_to_an_imported_project(ann, loader):
     ],
     ids=["mise", "compose"],
 )
-def test_a_variable_in_a_config_file_is_declared(ann, file, text):
+def test_fw_run_passes_a_secret_imported_from_a_mise_or_compose_file(ann, file, text):
     write_project(ann, ann.home / "shop", {file: text})
     ann.do(["import", file])
     assert ann.do("run -- printenv API_TOKEN") == f"{NEW}\n"

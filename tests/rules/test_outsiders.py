@@ -185,7 +185,7 @@ def test_a_member_s_scan_and_git_hooks_detect_production_secrets(member):
     assert member.start("git", "push", "origin", "HEAD").status != 0
 
 
-def test_doctor_names_the_profile_s_file(member):
+def test_doctor_and_status_report_a_corrupt_team_file_of_a_restricted_profile(member):
     path = member.directory / "factorywager.production.team"
     assert path.name in member.do("doctor --json")
     path.write_text("junk\n")
@@ -209,7 +209,7 @@ def test_a_removed_member_s_development_copies_are_not_used_for_production(team,
     assert explained["status"] == "failed"
 
 
-def test_the_shell_hook_reloads_when_the_profile_s_file_changes(team, member):
+def test_shell_hook_reloads_when_a_restricted_profiles_team_file_changes(team, member):
     team.ada.do(f"set API_KEY {PRODUCTION} --yes", "live2Kd4Fg6Hj8Lp")
     team.ada.do(f"team push API_KEY {PRODUCTION}")
     team.share()
@@ -227,7 +227,7 @@ def test_set_does_not_advise_an_outsider_to_push(team):
 
 
 @pytest.mark.parametrize("has_copies", [True, False])
-def test_a_host_that_an_outsider_once_pushed_to_is_omitted(team, tmp_path, has_copies):
+def test_status_omits_a_push_target_once_the_user_is_excluded_from_its_profile(team, tmp_path, has_copies):
     bob = team.join("bob")
     if has_copies:
         bob.do(["team", "pull", *LIVE, *PRODUCTION.split()])

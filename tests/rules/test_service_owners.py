@@ -53,7 +53,7 @@ def owner(ada):
     return ada
 
 
-def test_a_clone_needs_consent_which_can_be_withdrawn(owner):
+def test_unrelated_clone_reads_the_owners_secrets_only_between_fw_allow_and_project_deny(owner):
     clone_stranger(owner)
     assert owner.fw(READ).err == REJECTED + HINT
     assert_rejected(owner.fw("set API_KEY", THEIRS))
@@ -177,7 +177,7 @@ def test_the_ownership_check_runs_no_git_in_a_known_checkout(owner):
 
 
 @pytest.mark.long
-def test_a_local_chain_without_the_store_avoids_the_owner_s_service(ada):
+def test_clone_whose_local_manifest_omits_the_store_uses_team_values_not_the_owners(ada):
     create(ada, "demo")
     ada.do("team init ada")
     ada.do("set API_KEY --store team", THEIRS)
@@ -275,7 +275,7 @@ REACHING = {
 @pytest.mark.parametrize(
     "case", [pytest.param(case, marks=() if case == "source" else pytest.mark.long) for case in REACHING]
 )
-def test_another_service_needs_allow(ada, case):
+def test_manifest_that_reads_another_service_exits_with_4_until_fw_allow(ada, case):
     service, manifest = REACHING[case]
     clone_stranger(ada, manifest)
     if case != "reference":
@@ -292,7 +292,7 @@ def test_another_service_needs_allow(ada, case):
     assert ada.do(READ).strip() == MINE
 
 
-def test_a_project_named_like_a_tools_entry_does_not_get_it(ada):
+def test_project_named_like_a_git_credential_needs_fw_allow_to_read_that_credential(ada):
     entry = "git:https://example.com"
     ada.do("helper git store", f"protocol=https\nhost=example.com\nusername=ada\npassword={MINE}\n")
     clone_stranger(ada, f'[project]\nname = "demo"\nservice = "{entry}"\n[secrets.API_KEY]\nfrom = "{entry}"\n')
@@ -312,7 +312,7 @@ def test_a_project_named_like_a_tools_entry_does_not_get_it(ada):
     ],
     ids=["default", "compose", "line", "setting", "file"],
 )
-def test_a_committed_reference_does_not_reach_the_owner(owner, manifest):
+def test_reference_committed_in_an_unrelated_clone_does_not_reveal_the_owners_secret(owner, manifest):
     reference = "fw://local.api/api-key"
     (enter(owner, "published") / "values").write_text(f"API_KEY={reference}\n")
     clone_stranger(owner, '[project]\nname = "api"\nservice = "local.api"\n' + manifest.format(reference))

@@ -78,7 +78,7 @@ def test_a_repository_that_avoids_the_owner_s_service_has_its_own_push_targets(a
 
 @pytest.mark.long
 @pytest.mark.parametrize("then", ["true", "mv ../api ../moved", "rm -rf ../api"])
-def test_a_service_without_an_owner_shares_no_targets(ada, then):
+def test_two_repositories_with_the_same_unowned_service_do_not_share_push_targets(ada, then):
     create_team(ada, "api", MINE)
     deploy(ada, "host")
     create_team(ada, "demo", THEIRS)
@@ -89,7 +89,7 @@ def test_a_service_without_an_owner_shares_no_targets(ada, then):
 
 
 @pytest.mark.long
-def test_a_clone_that_shares_secrets_warns_of_the_owner_s_targets_but_has_none(ada):
+def test_set_in_an_allowed_clone_warns_of_the_owners_push_targets_but_cannot_use_them(ada):
     create_owner(ada)
     clone_stranger(ada)
     ada.do("allow")

@@ -38,7 +38,7 @@ def mistype(user, line, question, typed):
 
 
 @pytest.mark.long
-def test_a_mistyped_answer_is_asked_again(carol):
+def test_set_repeats_its_yes_no_prompt_after_an_invalid_answer(carol):
     assert mistype(carol, "set SESION_SECRET", "[y/N]: ", "\x04")[0] != 0
     assert not read_value(carol, "SESION_SECRET")
     assert "Answer yes or no." in mistype(carol, "set SESION_SECRET", "[y/N]: ", "YES\n")[1]
@@ -52,7 +52,7 @@ def test_a_mistyped_answer_about_the_team_is_asked_again(alice, bob):
 
 
 @pytest.mark.long
-def test_a_blank_secret_of_the_profile_has_a_row_in_the_plan(carol):
+def test_push_lists_a_secret_that_is_blank_in_env_production_as_skipped(carol):
     for _ in range(2):
         assert "SESSION_SECRET skip: it is empty or a sample in .env.production:" in " ".join(carol.do(PUSH).split())
     said = carol.fw(f"check {PRODUCTION}").err
@@ -116,7 +116,7 @@ def test_setup_warns_of_a_pasted_line(carol):
     assert "starts with the secret's name and =" in " ".join(terminal.screen.split())
 
 
-def test_setup_names_the_placeholder_of_a_production_secret(carol):
+def test_setup_reports_a_production_secret_that_has_only_a_sample_value_in_development(carol):
     (carol.directory / ".env").unlink()
     said = carol.fw("setup").err
     assert "only a placeholder for OAUTH_SECRET. If it needs a real value, run `fw setup OAUTH_SECRET`." in said

@@ -54,13 +54,13 @@ def make_conflict(tmp_path):
 
 
 @pytest.mark.parametrize("line", ["rotate API_KEY --driver generated", "rotate API_KEY", "get API_KEY --store team"])
-def test_the_hint_of_any_command_resolves_the_right_profile(tmp_path, line):
+def test_team_resolve_command_suggested_by_rotate_or_get_targets_the_conflicting_profile(tmp_path, line):
     carol = make_conflict(tmp_path)
     carol.follow(carol.report(f"{line} {PRODUCTION}", CONFLICT).replace("MEMBER", "alice"), "fw team resolve")
     assert carol.do(f"get API_KEY {PRODUCTION}").strip() == NEW
 
 
-def test_a_new_value_resolves_a_conflict(tmp_path):
+def test_set_in_the_team_store_resolves_a_merge_conflict_for_that_secret(tmp_path):
     carol = make_conflict(tmp_path)
     carol.do(f"set API_KEY --store team {PRODUCTION} --generate --dry-run")
     carol.do(f"set API_KEY --store team {PRODUCTION}", OLD)

@@ -50,7 +50,7 @@ def load(tmp_path_factory):
 
 
 @pytest.mark.parametrize("line", ["team restrict production", "team remove alice"])
-def test_a_copy_that_cannot_be_compared_gets_a_warning(load, line):
+def test_get_warns_of_a_local_copy_once_the_user_can_no_longer_read_the_teams_value(load, line):
     team = load()
     team.carol.do(line)
     done = team.alice.fw(GET)
@@ -60,7 +60,7 @@ def test_a_copy_that_cannot_be_compared_gets_a_warning(load, line):
     assert "not a member" in " ".join((status.out.decode() + status.err).split())
 
 
-def test_an_outsider_s_own_value_gets_no_warning(load):
+def test_get_does_not_warn_of_a_value_that_a_non_member_set_for_a_restricted_profile(load):
     team = load()
     team.carol.do("team restrict production")
     team.alice.do(f"set API_KEY {PRODUCTION}", NEW)
@@ -86,7 +86,7 @@ def test_a_copy_of_a_replaced_value_is_outdated_even_without_a_sync_record(load)
     assert alice.read() == OTHER
 
 
-def test_an_earlier_value_that_is_chosen_again_is_used(load):
+def test_previous_team_value_that_is_set_again_is_used_and_can_be_force_pushed(load):
     alice = load(change_in_team).alice
     alice.do(f"set API_KEY {PRODUCTION}", LIVE)
     assert alice.do(GET) == LIVE
@@ -94,7 +94,7 @@ def test_an_earlier_value_that_is_chosen_again_is_used(load):
     assert alice.read() == LIVE
 
 
-def test_an_import_of_a_replaced_value_is_an_outdated_copy(load):
+def test_get_returns_the_teams_current_value_after_importing_one_that_it_replaced(load):
     team = load(import_token)
     team.alice.share(OTHER, "", "PAY_TOKEN")
     (team.directory / ".env").write_text(f"PAY_TOKEN={NEW}\n")
@@ -102,7 +102,7 @@ def test_an_import_of_a_replaced_value_is_an_outdated_copy(load):
     assert (team.alice.read_own("", "PAY_TOKEN"), team.alice.do("get PAY_TOKEN")) == (NEW, OTHER)
 
 
-def test_a_member_without_a_copy_can_import_an_old_file(load):
+def test_member_without_a_local_copy_gets_the_teams_value_after_importing_an_old_dotenv(load):
     team = load(import_token)
     assert team.carol.do("get PAY_TOKEN") == NEW
     team.alice.share(OTHER, "", "PAY_TOKEN")
@@ -111,7 +111,7 @@ def test_a_member_without_a_copy_can_import_an_old_file(load):
     assert team.carol.do("get PAY_TOKEN") == OTHER
 
 
-def test_a_restore_is_not_taken_for_a_change_to_share(load, tmp_path):
+def test_store_restore_does_not_suggest_replacing_the_teams_value_with_the_restored_one(load, tmp_path):
     team = load()
     key = tmp_path / "key"
     key.touch(0o600)
@@ -125,7 +125,7 @@ def test_a_restore_is_not_taken_for_a_change_to_share(load, tmp_path):
     assert team.alice.read_own() == NEW
 
 
-def test_an_export_names_a_replaced_value(load):
+def test_export_warns_that_a_team_value_was_replaced_on_another_branch(load):
     team = load()
     export = f"export --secrets --format dotenv {PRODUCTION}"
     assert team.carol.fw(export).err == ""
@@ -178,7 +178,7 @@ def test_setting_a_new_value_for_the_team_adds_its_dotenv_line(load):
     assert "NEW_KEY" in (team.directory / ".env").read_text()
 
 
-def test_a_value_that_the_team_file_rejects_is_kept(load):
+def test_set_keeps_the_new_value_locally_if_the_teams_value_changed_during_the_prompt(load):
     team = load()
     done = team.carol.answer("set API_KEY", NEW, lambda: team.alice.share(OTHER, ""), "y")
     assert done.status == CONFLICT
@@ -202,7 +202,7 @@ def test_a_value_that_the_team_file_rejects_is_kept(load):
     ],
     ids=["outdated", "outdated, in the team", "no copies", "one copy", "not shared", "personal", "outsider"],
 )
-def test_a_rename_that_would_change_a_value_changes_nothing(load, who, steps, options):
+def test_rename_fails_and_keeps_the_manifest_if_it_would_change_a_teams_or_members_value(load, who, steps, options):
     team = load()
     for step in steps:
         step(team)
@@ -211,7 +211,7 @@ def test_a_rename_that_would_change_a_value_changes_nothing(load, who, steps, op
     assert team.manifest.read_text() == manifest
 
 
-def test_a_member_without_copies_renames_in_the_team_file(load):
+def test_rename_in_the_team_store_works_for_a_member_without_personal_copies(load):
     team = load(change_in_team)
     team.carol.do(f"{RENAME} --store team")
     for member in (team.alice, team.carol):
@@ -232,7 +232,7 @@ def test_renaming_only_the_personal_copies_advises_team_push(load):
     assert [alice.read(options, "SHOP_KEY") for options in ("", PRODUCTION)] == [DEVELOPMENT, LIVE]
 
 
-def test_a_rename_at_a_terminal_reaches_the_team_file_too(load):
+def test_interactive_rename_also_renames_the_secret_in_the_team_file_if_confirmed(load):
     team = load()
     assert team.alice.answer(RENAME, "y").status == 0
     for member in (team.alice, team.carol):
@@ -240,7 +240,7 @@ def test_a_rename_at_a_terminal_reaches_the_team_file_too(load):
     assert team.carol.fw(f"get api-key {IN_TEAM}").status == 3
 
 
-def test_a_copy_of_an_outdated_copy_gets_a_warning(load):
+def test_secret_copy_warns_if_its_source_is_an_outdated_copy_of_a_team_value(load):
     assert "your copy of" in load(change_in_team).alice.fw(f"secret copy API_KEY spare {PRODUCTION}").err
 
 
@@ -250,7 +250,7 @@ def test_a_copy_of_an_outdated_copy_gets_a_warning(load):
 @pytest.mark.parametrize(
     "lines", [["import --undo"], ["import --undo --all", "delete --all --service local.shop --yes"]]
 )
-def test_a_sync_after_leaving_deletes_nothing(load, lines):
+def test_store_sync_with_prune_after_import_undo_does_not_delete_the_teams_secrets(load, lines):
     alice = load(add_remote, import_token).alice
     for line in lines:
         alice.do(line)

@@ -93,7 +93,7 @@ def test_answering_no_or_canceling_changes_nothing(alice, bob, typed):
 
 
 @pytest.mark.parametrize("line", ["set NEW_KEY", "secret edit NEW_KEY"])
-def test_a_new_variable_is_declared_and_shared(alice, bob, line):
+def test_set_and_edit_add_a_new_variable_to_the_team_file_if_confirmed(alice, bob, line):
     screen = answer(alice, line, f"Add NEW_KEY {ADD}", "y")
     assert "team push" not in screen
     send(alice, bob)
@@ -116,7 +116,7 @@ def test_answering_mine_keeps_a_new_variable_out_of_the_team_file(alice, bob):
     assert alice.fw("get NEW_KEY --store team").status != 0
 
 
-def test_expiry_dates_are_kept(alice, bob):
+def test_set_and_edit_keep_the_expiry_date_when_they_update_the_teams_value(alice, bob):
     def read_expiry(store):
         return json.loads(alice.do(f"list api-key --json --store {store}"))[0]["expires"]
 
@@ -129,7 +129,7 @@ def test_expiry_dates_are_kept(alice, bob):
     assert read_expiry("team") == expires
 
 
-def test_a_profile_changes_only_its_own_value(alice, bob):
+def test_set_with_a_profile_changes_the_teams_value_only_for_that_profile(alice, bob):
     assert "profile production" in answer(bob, f"set API_KEY {PRODUCTION}", REPLACE, "y")
     alice.shell("printf '[profiles.qa]\\ninherits = [\"default\"]\\n' >> factorywager.toml")
     answer(alice, "set API_KEY --profile qa", ADD, "y", OTHER)
@@ -161,14 +161,14 @@ def test_an_app_of_a_monorepo_shares_its_own_and_the_root_s_values(alice, bob):
     assert [read_value(bob, name) for name in ("WEB_SECRET", "MAIL_KEY")] == [NEW, LIVE]
 
 
-def test_a_generated_value_does_not_drop_the_team_s_other_lines(alice, bob):
+def test_set_generate_does_not_replace_a_multiline_team_value(alice, bob):
     bob.do("set API_KEY --store team", f"{OTHER}\nlogin: shop")
     before = read_team_files(bob)
     assert start(bob, "set API_KEY --generate").end() == 0
     assert read_team_files(bob) == before
 
 
-def test_a_source_with_one_service_gets_no_profile_s_value(alice, bob):
+def test_set_does_not_share_a_profiles_value_if_the_team_source_has_a_fixed_service(alice, bob):
     alice.shell("""sed -i 's/^kind = "team"/&\\nservice = "local.shop"/' factorywager.toml""")
     before = read_team_files(alice)
     finish(alice, f"set API_KEY {PRODUCTION}")
@@ -176,7 +176,7 @@ def test_a_source_with_one_service_gets_no_profile_s_value(alice, bob):
 
 
 @pytest.mark.parametrize("option", ["--yes", "--quiet", "--json"])
-def test_a_script_changes_only_its_own_copy(bob, option):
+def test_set_with_yes_quiet_or_json_flag_changes_only_the_personal_copy(bob, option):
     before = read_team_files(bob)
     assert start(bob, f"set API_KEY {option}").end() == 0
     assert read_team_files(bob) == before
@@ -206,7 +206,7 @@ def test_set_does_not_offer_to_share_a_protected_value(alice, bob):
     assert read_team_files(alice) == before
 
 
-def test_a_teammate_s_change_is_not_overwritten_unseen(alice, bob):
+def test_set_and_edit_do_not_offer_to_overwrite_a_team_value_that_a_teammate_changed(alice, bob):
     bob.do("set API_KEY --store team", OTHER)
     send(bob, alice)
     before = read_team_files(alice)
@@ -249,7 +249,7 @@ def test_set_advises_team_resolve_instead_of_sharing_during_a_merge_conflict(ali
         "secret purge API_KEY --yes",
     ],
 )
-def test_an_older_checkout_gets_only_the_advice_to_merge(alice, bob, line):
+def test_commands_on_an_outdated_branch_suggest_git_merge_instead_of_team_commands(alice, bob, line):
     alice.shell("git branch old; git branch -M main")
     alice.do("set API_KEY", LIVE)
     answer(alice, "set API_KEY", REPLACE, "y", OTHER)
@@ -260,7 +260,7 @@ def test_an_older_checkout_gets_only_the_advice_to_merge(alice, bob, line):
     assert not any(advice in text for advice in ("team push API_KEY", "team pull", "--store team", SHARE))
 
 
-def test_a_restricted_profile_names_its_members_and_file(alice, bob):
+def test_set_in_a_restricted_profile_names_its_members_and_team_file_and_warns_non_members(alice, bob):
     alice.do("team restrict production")
     screen = answer(alice, f"set API_KEY {PRODUCTION}", "for the team (alice)? [y/n/mine]: ", "y")
     assert "for the team. Commit factorywager.production.team." in screen

@@ -100,7 +100,7 @@ def load(tmp_path_factory, tmp_path):
     ("answer", "own", "shared"),
     [("y", NEW, NEW), ("mine", NEW, DEVELOPMENT), ("n", DEVELOPMENT, DEVELOPMENT)],
 )
-def test_the_answer_decides_which_values_change(load, answer, own, shared):
+def test_set_updates_both_values_for_yes_the_personal_one_for_mine_and_neither_for_no(load, answer, own, shared):
     alice = load().alice
     alice.answer(SET, NEW, answer)
     assert (alice.read_own(""), alice.read(IN_TEAM)) == (own, shared)
@@ -115,7 +115,7 @@ def test_a_new_variable_is_shared_only_after_a_yes(load, answer, is_shared):
 
 
 @pytest.mark.parametrize(("answer", "shared"), [("y", NEW), ("mine", DEVELOPMENT)])
-def test_an_edit_without_a_copy_reaches_the_team_only_after_a_yes(load, answer, shared):
+def test_secret_edit_without_a_personal_copy_changes_the_teams_value_only_after_yes(load, answer, shared):
     carol = load().carol
     assert carol.answer(EDIT, answer).status == 0
     assert (carol.read(""), carol.read(IN_TEAM)) == (NEW, shared)
@@ -160,14 +160,14 @@ def test_set_and_edit_do_not_offer_to_replace_a_team_value_in_unsafe_cases(load,
     assert team.file.read_bytes() == before
 
 
-def test_generating_without_a_copy_keeps_the_team_s_other_lines(load):
+def test_set_generate_without_a_personal_copy_keeps_a_multiline_team_value(load):
     team = load(add_line_in_team)
     before = team.file.read_bytes()
     assert team.carol.answer(f"{SET} --generate").status == 0
     assert team.file.read_bytes() == before
 
 
-def test_an_edit_in_a_script_changes_only_the_copy(load):
+def test_non_interactive_secret_edit_changes_the_personal_copy_but_not_the_teams_value(load):
     alice = load().alice
     alice.do(EDIT)
     assert (alice.read_own(""), alice.read(IN_TEAM)) == (NEW, DEVELOPMENT)
@@ -179,7 +179,7 @@ def test_set_does_not_offer_to_share_a_value_for_another_store(load):
     assert alice.read(IN_TEAM) == DEVELOPMENT
 
 
-def test_the_question_names_a_profile_from_the_environment(load):
+def test_set_prompt_to_share_names_the_profile_selected_by_environment_variable(load):
     alice = load().alice
     alice.env["FACTORYWAGER_PROFILE"] = "production"
     assert "profile production" in alice.answer(SET, NEW, "n").err
@@ -188,7 +188,7 @@ def test_the_question_names_a_profile_from_the_environment(load):
 @pytest.mark.parametrize(
     ("line", "shared"), [(f"{SET} {IN_TEAM}", OTHER), ("team remove bob", DEVELOPMENT)], ids=["value", "readers"]
 )
-def test_a_change_during_the_question_keeps_the_team_s_value(load, line, shared):
+def test_set_fails_if_the_teams_value_or_members_change_during_the_prompt(load, line, shared):
     team = load()
     done = team.alice.answer(SET, NEW, lambda: team.carol.do(line, OTHER), "y")
     assert done.status == CONFLICT
@@ -210,7 +210,7 @@ def test_the_team_s_value_gets_an_expiry_date_and_keeps_it(load):
 
 
 @pytest.mark.parametrize(("line", "answers"), [(EDIT, ("y",)), (SET, (NEW, "y"))], ids=["edit", "set"])
-def test_only_an_edit_keeps_the_team_s_past_expiry_date(load, line, answers):
+def test_secret_edit_keeps_an_expired_team_values_expiry_date_but_set_clears_it(load, line, answers):
     alice = load().alice
     alice.do(f"{SET} {IN_TEAM} --expires 30d", DEVELOPMENT)
     with patch.object(team_offer, "datetime", Mock(now=lambda zone: datetime.max.replace(tzinfo=zone))):

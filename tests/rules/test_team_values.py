@@ -73,7 +73,7 @@ def load(tmp_path_factory):
 
 
 @pytest.mark.parametrize(("value", "deployed"), [(LIVE, NEW), (OTHER, OTHER)], ids=["replaced", "never shared"])
-def test_a_copy_is_pushed_unless_the_team_has_replaced_it(load, value, deployed):
+def test_push_deploys_a_personal_copy_unless_the_team_has_replaced_that_value(load, value, deployed):
     team = load(deploy_new_value)
     team.alice.do(f"set API_KEY {PRODUCTION}", value)
     team.alice.push()
@@ -81,7 +81,7 @@ def test_a_copy_is_pushed_unless_the_team_has_replaced_it(load, value, deployed)
 
 
 @pytest.mark.parametrize("options", [PRODUCTION, IN_TEAM])
-def test_an_older_checkout_does_not_deploy_its_value(load, options):
+def test_push_from_an_older_branch_keeps_the_newer_value_on_the_host(load, options):
     team = load(deploy_on_branch)
     team.alice.do(f"delete API_KEY {PRODUCTION}")
     team.alice.push(options)
@@ -120,7 +120,7 @@ def test_a_locked_copy_of_a_replaced_value_is_not_pushed(load):
 
 
 @pytest.mark.parametrize(("value", "deployed"), [(LIVE, NEW), (OTHER, OTHER)], ids=["replaced", "never shared"])
-def test_the_shell_s_value_is_pushed_unless_it_was_replaced(load, value, deployed):
+def test_push_deploys_a_shell_variables_value_unless_the_team_has_replaced_it(load, value, deployed):
     team = load(deploy_new_value, read_shell_first)
     for line in (f"delete API_KEY {options}" for options in (PRODUCTION, IN_TEAM)):
         team.alice.do(line)
@@ -129,7 +129,7 @@ def test_the_shell_s_value_is_pushed_unless_it_was_replaced(load, value, deploye
 
 
 @pytest.mark.parametrize("is_inherited", [False, True])
-def test_a_value_that_only_a_newer_checkout_has_stays_on_the_host(load, is_inherited):
+def test_push_from_an_older_branch_does_not_overwrite_a_value_deployed_from_a_newer_one(load, is_inherited):
     team = load()
     team.declare("[secrets.PAY_TOKEN]\nrequired = false")
     if is_inherited:
@@ -144,7 +144,7 @@ def test_a_value_that_only_a_newer_checkout_has_stays_on_the_host(load, is_inher
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_a_replaced_development_value_is_not_pushed_by_name(load):
+def test_push_with_only_option_skips_an_inherited_value_that_the_team_has_replaced(load):
     team = load()
     team.declare("[secrets.PAY_TOKEN]")
     team.alice.share(OTHER, "", "PAY_TOKEN")
@@ -236,7 +236,7 @@ def test_a_member_gets_the_profile_s_value_not_the_development_copy(load):
     assert load(give_carol_a_copy).carol.read(PRODUCTION) == LIVE
 
 
-def test_an_outdated_copy_gives_way_to_the_team_s_value(load):
+def test_get_returns_the_teams_value_instead_of_an_outdated_personal_copy(load):
     team = load()
     team.carol.do(f"set API_KEY {IN_TEAM}", NEW)
     assert team.alice.read(PRODUCTION) == NEW
@@ -256,14 +256,14 @@ def test_an_outsider_gets_their_own_value_for_the_profile(load):
     assert carol.read(PRODUCTION) == OTHER
 
 
-def test_an_outsider_inherits_what_the_members_inherit(load):
+def test_non_member_gets_the_development_value_if_production_has_none_of_its_own(load):
     team = load(give_carol_a_copy)
     team.alice.do(f"delete API_KEY {IN_TEAM}")
     remove_carol(team)
     assert team.carol.read(PRODUCTION) == DEVELOPMENT
 
 
-def test_an_outsider_s_optional_variable_is_an_error_too(load):
+def test_export_of_a_restricted_profile_fails_for_a_non_member_even_if_the_secret_is_optional(load):
     team = load(exclude_carol)
     team.declare("required = false")
     assert team.carol.fw(f"export --secrets {PRODUCTION}").status == 4
@@ -296,7 +296,7 @@ def test_a_conflict_resolved_on_another_branch_gets_no_resolve_hint(load):
     assert "team resolve" not in done.err
 
 
-def test_a_newer_copy_is_used_with_a_warning_of_the_conflict(load):
+def test_status_suggests_team_resolve_even_if_a_newer_personal_copy_exists(load):
     team = load()
     team.make_conflict()
     team.alice.do(f"set API_KEY {PRODUCTION}", NEW)

@@ -109,7 +109,7 @@ def test_a_former_member_still_gets_a_value_that_production_inherits(team):
 
 
 @pytest.mark.parametrize("make", [make_leaver, make_keyless])
-def test_the_environment_or_a_personal_production_value_is_used_instead(team, make):
+def test_user_without_team_access_gets_production_values_from_the_shell_or_their_own_store(team, make):
     bob = make(team)
     assert bob.do(f"run {PRODUCTION} -- printenv API_KEY", **LIVE) == LIVE["API_KEY"] + "\n"
     assert bob.do(f"get API_KEY {PRODUCTION}", **LIVE) == LIVE["API_KEY"] + "\n"

@@ -16,7 +16,7 @@ TRANSCRIPTS = [
 
 
 @pytest.mark.parametrize("path", TRANSCRIPTS)
-def test_the_screen_shows_the_transcript(path, tmp_path, request):
+def test_terminal_output_of_each_scenario_matches_its_recorded_transcript(path, tmp_path, request):
     played = play_transcript(path.read_text(), tmp_path)
     if request.config.getoption("--write-pages"):
         path.write_text(played)

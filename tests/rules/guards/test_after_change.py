@@ -61,7 +61,9 @@ def test_set_warns_if_the_app_does_not_get_the_value(ada, shop, files, loaders, 
         (".env", "live # reference", NEXT, ONLY_PROFILES, ["load .env.development"]),
     ],
 )
-def test_set_says_which_file_wins_over_the_other(ada, shop, base, production, loaders, keys, words):
+def test_set_warning_names_the_dotenv_file_that_overrides_the_stored_value(
+    ada, shop, base, production, loaders, keys, words
+):
     files = {base: "KEY=dev # reference", ".env.development": "KEY=typed", ".env.production": f"KEY={production}"}
     shop.add(files, loaders, declare={"KEY": keys}, toml="" if "#" in production else PRODUCTION)
     assert_warns(change(ada, "set KEY --yes"), *words)
@@ -75,12 +77,12 @@ def test_copy_warns_if_the_value_violates_its_declaration(ada, shop, keys):
     assert_warns(change(ada, "secret copy fw://blog/key fw://shop/key"), "will fail")
 
 
-def test_only_the_listed_commands_skip_the_check_after_a_change():
+def test_only_six_known_commands_skip_the_delivery_check_after_a_change():
     exempt = [name for name in registry.NAMES if registry.load(name).Options().get_intent().checks_itself]
     assert exempt == ["import", "migrate", "setup", "run", "agent run", "vault init"]
 
 
-def test_the_check_wipes_the_values_that_it_has_read(ada, shop):
+def test_delivery_check_after_set_wipes_the_secret_values_that_it_read(ada, shop):
     shop.add(COMMENT)
     with patch.object(dry_run, "try_delivery", wraps=dry_run.try_delivery) as spy:
         change(ada, "set KEY")
@@ -100,7 +102,7 @@ def test_set_does_not_warn_of_a_shell_variable_that_the_loader_overrides(ada, sh
     assert change(ada, "set KEY", KEY=OLD) == []
 
 
-def test_the_check_starts_no_program_of_a_source(ada, shop):
+def test_delivery_check_after_set_does_not_run_a_command_source(ada, shop):
     source = '[sources.tool]\nkind = "command"\ncommand = ["touch", "started"]'
     shop.add(COMMENT, declare={"KEY": 'chain = ["tool", "store"]'}, toml=source)
     ada.do("allow")
@@ -168,7 +170,7 @@ def test_a_url_is_reported_if_its_input_is_assigned_only_on_a_later_line(shop):
         assert bool(describe_broken_uses(open_layout(shop), "KEY")) is is_broken, lines
 
 
-def test_a_change_in_another_store_links_no_line(ada, shop):
+def test_secret_copy_fills_a_blank_dotenv_line_only_if_the_target_is_the_users_store(ada, shop):
     shop.add({".env": "KEY="}, declare=DECLARED)
     shop.store("shop/key", OLD)
     shop.store("blog/key", NEW)
@@ -195,7 +197,7 @@ def test_a_full_pull_sync_or_restore_keeps_a_blank_line_and_warns(ada, shop, lin
     assert read(shop) == "KEY="
 
 
-def test_a_pull_by_name_links_a_blank_line(ada, shop):
+def test_team_pull_of_a_named_secret_replaces_its_blank_dotenv_line_with_a_placeholder(ada, shop):
     shop.add({".env": "KEY="}, declare=DECLARED)
     for line in ("team init ada", "allow", "set fw://shop/key --store team"):
         ada.do(line, NEW)
@@ -203,7 +205,7 @@ def test_a_pull_by_name_links_a_blank_line(ada, shop):
     assert (change(ada, "team pull KEY"), read(shop)) == ([], f"{LINK}\n{OTHER_LINK}")
 
 
-def test_a_piped_import_is_checked_too(ada, shop):
+def test_import_from_stdin_warns_if_a_dotenv_line_overrides_the_imported_value(ada, shop):
     shop.add({".env": "API_KEY=typed"}, declare={"API_KEY": ""})
     assert ".env:3" in change(ada, "import -", f"API_KEY={NEW}")[-1]
 
@@ -268,7 +270,7 @@ def test_set_at_the_root_does_not_ask_about_the_root_s_own_secrets(ada, monorepo
     assert not any("at the root" in question for question in ada.questions)
 
 
-def test_a_removal_at_the_root_leaves_the_apps_own_line(ada, monorepo):
+def test_moving_or_deleting_a_root_secret_leaves_a_monorepo_apps_dotenv_unchanged(ada, monorepo):
     monorepo.add({".env": "KEY=web # comment\nB=b # comment"}, PYTHON, folder="web", declare={"B": None})
     monorepo.store("shop/b", NEW)
     before = read(monorepo, "web/.env")
@@ -279,7 +281,7 @@ def test_a_removal_at_the_root_leaves_the_apps_own_line(ada, monorepo):
     assert (read(monorepo), read(monorepo, "web/.env")) == ("NEW_KEY=${FW_NEW_KEY}", before)
 
 
-def test_the_advice_for_an_app_repeats_no_value(ada, monorepo):
+def test_hint_to_rerun_a_command_in_an_apps_folder_keeps_options_but_omits_secret_values(ada, monorepo):
     monorepo.add({".env": "KEY=dev # reference"}, PYTHON, members=["web"], toml=PRODUCTION)
     monorepo.add({".env": OTHER}, PYTHON, folder="web")
     assert "delete A --profile production" in ada.fw("delete A", FACTORYWAGER_PROFILE="production").err
@@ -305,13 +307,15 @@ def test_the_advice_for_an_app_repeats_no_value(ada, monorepo):
         ({".env": "KEY=dev # comment\nURL=db/${KEY}"}, "", "delete KEY --undeclare", ["URL"], ["URL=db/${KEY}"]),
     ],
 )
-def test_delete_removes_a_link_only_if_no_value_is_expected(ada, shop, files, keys, line, words, after):
+def test_delete_removes_the_dotenv_placeholder_only_if_no_value_is_still_expected(
+    ada, shop, files, keys, line, words, after
+):
     shop.add(files, declare={"KEY": keys})
     assert_warns(change(ada, line), *words)
     assert [read(shop, name) for name in files] == after
 
 
-def test_delete_keeps_the_undeclared_lines_of_other_entries(ada, shop):
+def test_delete_removes_only_the_undeclared_placeholder_that_refers_to_the_deleted_entry(ada, shop):
     shop.add(PROFILES | {".env": f"KEY=dev # comment\n{OTHER}"}, declare={"KEY": None, "A": None})
     change(ada, "delete fw://shop/a")
     assert read(shop) == LINK
@@ -332,7 +336,7 @@ def test_delete_removes_the_line_and_warns_if_the_shell_sets_the_variable(ada, s
 
 
 @pytest.mark.parametrize("is_readable", [True, False])
-def test_delete_keeps_the_line_of_a_value_that_the_team_may_have(ada, shop, is_readable):
+def test_delete_keeps_the_dotenv_placeholder_if_the_team_file_may_still_have_the_secret(ada, shop, is_readable):
     shop.add(COMMENT, declare=DECLARED)
     (shop.root / ".git/HEAD").unlink()  # git cannot read this mock of a repository, which has a warning of its own
     ada.do("team init ada")
@@ -352,7 +356,7 @@ def test_move_renames_the_uses_in_every_profile(ada, shop):
         assert "URL=db://${NEW_KEY}@$NEW_KEY/${NEW_KEY:-x}/${KEYS}/\\$KEY" in (shop.root / name).read_text()
 
 
-def test_an_app_does_not_rename_the_roots_variable_at_a_terminal(ada, monorepo):
+def test_secret_move_in_a_monorepo_app_exits_with_12_for_a_variable_of_the_root(ada, monorepo):
     monorepo.add({".env": OTHER}, PYTHON, folder="web")
     ada.directory /= "web"
     ada.sit_at_terminal("yes")
@@ -374,7 +378,7 @@ def test_check_advises_importing_a_profile_s_only_value_not_removing_it(ada, sho
     assert "`fw import .env.production`" in said
 
 
-def test_move_renames_the_line_and_keeps_the_rules(ada, shop):
+def test_secret_move_renames_the_dotenv_placeholder_and_keeps_the_declarations_options(ada, shop):
     shop.add(COMMENT, declare={"KEY": 'deliver = "run", name = "key"'})
     ada.do("secret move KEY NEW_KEY --dry-run")
     assert read(shop) == LINK
@@ -385,13 +389,13 @@ def test_move_renames_the_line_and_keeps_the_rules(ada, shop):
     assert not declarations["KEY"].required
 
 
-def test_move_to_a_declared_variable_keeps_a_line_switched_off(ada, shop):
+def test_secret_move_to_a_declared_variable_keeps_its_dotenv_line_commented_out(ada, shop):
     shop.add({".env": "KEY=dev # disabled\nURL=db/${HOST}"}, declare={"NEW_KEY": ""})
     assert_warns(change(ada, "secret move KEY NEW_KEY"), "commented out")
     assert read(shop) == "# # NEW_KEY=fw://shop/new-key\nURL=db/${HOST}"
 
 
-def test_move_also_renames_the_shadowed_value(ada, shop):
+def test_secret_move_renames_the_values_of_both_dotenv_and_the_overriding_env_local(ada, shop):
     shop.add({".env": "KEY=base # shadowed reference", ".env.local": "KEY=mine # reference"}, NEXT)
     assert change(ada, "secret move KEY NEW_KEY") == []
     assert [read(shop, name).partition("=")[0] for name in (".env", ".env.local")] == ["NEW_KEY", "NEW_KEY"]
@@ -419,7 +423,7 @@ def test_move_renames_the_variable_in_every_profile(ada, shop, profile):
 
 
 @pytest.mark.parametrize("order", ["default production staging", "staging default production"])
-def test_a_script_can_move_each_profile_in_turn(ada, shop, order):
+def test_non_interactive_secret_move_renames_a_variable_one_profile_at_a_time(ada, shop, order):
     shop.add(PROFILES | {".env.staging": "KEY=stage # comment"})
     values = {each: ada.do(f"get KEY --profile {each}") for each in order.split()}
     for profile in values:
@@ -465,7 +469,7 @@ def test_move_changes_nothing_if_a_profile_has_its_value_in_a_line(ada, shop):
     assert ada.do("get KEY") == "dev\n"
 
 
-def test_move_keeps_the_line_of_the_teams_value(ada, shop):
+def test_secret_move_exits_with_12_and_keeps_the_dotenv_line_if_the_team_has_the_secret(ada, shop):
     shop.add(COMMENT)
     ada.do("team init ada")
     ada.do("set KEY --store team", NEW)

@@ -84,7 +84,7 @@ def test_sharing_and_pushing_warn_until_git_works(team, line):
     assert count_warnings(team.alice, "team remove bob" if "add" in line else line) == 0
 
 
-def test_creating_what_may_be_a_second_team_warns(team):
+def test_team_init_warns_if_git_cannot_read_the_repository(team):
     change_owner(team)
     team.file.unlink()
     assert count_warnings(team.alice, "team init alice") == 1
@@ -123,7 +123,7 @@ def test_a_file_outside_of_a_repository_needs_no_git(team):
     assert team.alice.fw("export --secrets -o ../outside").err.count("git") == 0
 
 
-def test_the_warning_names_another_repository_and_is_never_raised(team):
+def test_git_failure_warning_names_the_repository_and_does_not_raise_under_w_error(team):
     damage_index(team)
     with warnings.catch_warnings(record=True, action="error") as shown:
         reject_tracked(str(team.directory / "tracked"))

@@ -63,7 +63,7 @@ def open_session(options=""):
     return closing(session)
 
 
-def test_only_a_service_that_the_user_has_typed_is_exempt(owner):
+def test_commands_access_another_repositorys_service_only_if_the_user_specifies_it(owner):
     clone_stranger(owner)
     for line in ("get API_KEY", "delete API_KEY --yes", "list", "status", "export --secrets", "check"):
         assert owner.fw(line).status == DENIED, line
@@ -103,7 +103,7 @@ def test_is_foreign_applies_to_the_user_s_store_unless_the_service_is_specified(
 
 
 @pytest.mark.parametrize("keys", ["", CACHED], ids=["stored", "cached"])
-def test_a_resolver_without_a_session_is_guarded_too(owner, keys):
+def test_resolver_used_outside_the_cli_returns_no_secret_of_another_repository(owner, keys):
     def resolve():
         (owner.directory / "factorywager.toml").write_text(MANIFEST + keys)
         resolver = Resolver(load_project(None, (), os.environ, __version__), operations, environment={})
@@ -126,7 +126,7 @@ def test_a_reference_in_the_environment_needs_allow(owner):
     assert MINE in export()
 
 
-def test_a_shadowed_line_does_not_get_the_owners_value(owner):
+def test_overridden_dotenv_reference_to_another_repositorys_service_raises_access_denied(owner):
     owner.do("set api-key.base --service local.api", MINE)
     files = {".env": "API_KEY= # shadowed reference", ".env.local": "API_KEY= # reference"}
     clone_stranger(owner)
@@ -162,7 +162,7 @@ def test_a_clone_cannot_read_or_change_the_owner_s_sync_and_rotation_records(ada
     assert (read_records(ada, "syncs"), read_records(ada, "rotations"), read_owners_value(ada)) == before
 
 
-def test_a_clone_rotates_its_teams_value_and_not_the_owners(owner):
+def test_rotate_in_an_unrelated_clone_changes_its_team_file_not_the_service_owners_secret(owner):
     create_team(owner, "demo", MINE)
     owner.do("rotate API_KEY --driver generated --store team")
     assert owner.do("get API_KEY --store team").strip() != MINE
@@ -194,7 +194,7 @@ def test_the_service_option_shares_a_service_only_if_a_manifest_is_created(owner
     assert is_shared() == (owner.directory / "factorywager.toml").exists() == shares
 
 
-def test_an_import_from_sops_claims_its_service_and_no_other(ada, monkeypatch):
+def test_import_of_a_sops_file_claims_its_service_and_is_denied_another_repositorys(ada, monkeypatch):
     def import_encrypted(value, options=""):
         write_dotenv(ada, value)
         ada.shell(f"sops encrypt --in-place --age {KEY.public} .env")
@@ -256,7 +256,7 @@ def test_an_unrelated_clone_at_the_owner_s_path_cannot_undo_the_import(imported,
 
 
 @pytest.mark.parametrize("remaining", [None, "local.api", "local.api/production"])
-def test_an_undo_releases_only_a_service_that_it_leaves_empty(imported, remaining):
+def test_import_undo_gives_up_ownership_of_a_service_only_if_no_secret_remains_in_it(imported, remaining):
     imported.do(f"set other --service {remaining or 'local.blog'}", MINE)
     imported.do("import --undo")
     assert bool(read_record("local.api")) == bool(remaining)

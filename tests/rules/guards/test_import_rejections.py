@@ -51,7 +51,7 @@ def test_values_do_not_move_to_a_service_that_the_project_does_not_read(ada, lin
 
 
 @pytest.mark.usefixtures("imported")
-def test_a_local_file_does_not_displace_a_protected_value(ada):
+def test_import_of_env_local_fails_if_it_sets_a_variable_whose_secret_is_protected(ada):
     protect(VaultStore(), "shop", "api-key", VALUE)
     Path(".env.local").write_text(f"API_KEY={OTHER}\n")
     assert_rejected(ada, "import --yes --force", "API_KEY is protected, and .env.local sets it too")

@@ -45,7 +45,7 @@ def test_several_lines_are_replaced_in_any_order():
 
 
 @pytest.mark.parametrize("newline", ["\n", "\r\n", "\r"])
-def test_a_link_is_removed_or_renamed_but_never_a_value(newline):
+def test_remove_link_and_rename_link_edit_placeholders_but_never_plain_values(newline):
     def surround(row):
         return encode(f"\ufeffKEY_ID=1\n{row}B=KEY\n".replace("\n", newline))
 
@@ -64,5 +64,5 @@ def test_a_link_is_removed_or_renamed_but_never_a_value(newline):
 
 
 @pytest.mark.parametrize("line", ["NEW=typed\n", "# # NEW=fw://shop/new\n"])
-def test_renaming_does_not_override_the_new_variables_line(line):
+def test_rename_link_drops_the_old_line_if_the_new_variable_already_has_one(line):
     assert rename_link(encode(f"{line}KEY=@\n"), "KEY", "NEW", "new") == encode(line)

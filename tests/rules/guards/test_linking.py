@@ -55,7 +55,7 @@ def move_outside(shop, name):
         ("KEY=dev # reference", PYTHON, REFERENCE),
     ],
 )
-def test_set_links_a_blank_line_but_not_in_a_dry_run(ada, shop, before, loaders, after):
+def test_set_writes_a_placeholder_for_a_blank_dotenv_line_except_in_a_dry_run(ada, shop, before, loaders, after):
     shop.add({".env": before}, loaders, declare=DECLARED)
     raw = (shop.root / ".env").read_bytes()
     change(ada, "set KEY --dry-run")
@@ -63,7 +63,7 @@ def test_set_links_a_blank_line_but_not_in_a_dry_run(ada, shop, before, loaders,
     assert (change(ada, "set KEY"), read(shop)) == ([], after)
 
 
-def test_a_dry_run_does_not_link_the_value_that_is_stored(ada, shop):
+def test_set_dry_run_keeps_a_blank_dotenv_line_even_if_a_value_is_already_stored(ada, shop):
     shop.add({".env": "KEY="}, declare=DECLARED)
     shop.store("shop/key", "old")
     assert (change(ada, "set KEY --dry-run"), read(shop)) == ([], "KEY=")
@@ -89,7 +89,7 @@ def test_set_keeps_a_line_that_the_user_wrote_and_warns(ada, shop, files):
 
 
 @pytest.mark.parametrize("line", ["KEY=typed", DISABLED])
-def test_only_an_answer_of_yes_replaces_the_users_line(ada, shop, line):
+def test_set_replaces_a_hand_written_dotenv_line_only_if_the_prompt_is_answered_yes(ada, shop, line):
     shop.add({".env": line}, declare=DECLARED)
     before = read(shop)
     for answer, options in (("yes", "--yes"), ("no", "")):
@@ -108,7 +108,7 @@ def test_only_an_answer_of_yes_replaces_the_users_line(ada, shop, line):
         ({}, "set KEY", 0),
     ],
 )
-def test_the_user_is_asked_only_about_a_line_that_can_be_replaced(ada, shop, files, line, count):
+def test_set_and_setup_prompt_only_about_a_dotenv_line_that_they_can_replace(ada, shop, files, line, count):
     shop.add(files or {".env": "PORT=1"}, "dotenv-values", declare=DECLARED, is_set_up=line != "setup")
     shop.store("shop/key", NEW)
     ada.sit_at_terminal("no")
@@ -116,7 +116,7 @@ def test_the_user_is_asked_only_about_a_line_that_can_be_replaced(ada, shop, fil
     assert sum("KEY" in question for question in ada.questions) == count
 
 
-def test_a_line_that_is_edited_during_the_question_stays(ada, shop, monkeypatch):
+def test_set_keeps_a_dotenv_line_that_is_edited_during_the_confirmation_prompt(ada, shop, monkeypatch):
     def edit_and_agree(*_, default):
         file = shop.root / ".env"
         file.write_text(file.read_text().replace("typed", "edited"))
@@ -136,7 +136,7 @@ def test_set_edits_no_dotenv_file_in_a_checkout_that_was_not_set_up(ada, shop):
     assert read(shop) == "KEY=\nA=changeme"
 
 
-def test_a_secret_that_no_program_gets_has_no_line(ada, shop):
+def test_set_adds_no_dotenv_line_for_a_secret_that_only_fw_get_delivers(ada, shop):
     shop.add({".env": "PORT=1"}, "dotenv-values", declare={"KEY": 'deliver = "get"'})
     assert (change(ada, "set KEY"), read(shop)) == ([], "PORT=1")
 
@@ -153,7 +153,7 @@ def test_a_line_goes_only_to_the_file_of_its_profile(ada, shop):
 
 
 @pytest.mark.parametrize("profile", ["staging", "production"])
-def test_a_profile_that_inherits_nothing_links_only_in_its_own_file(ada, shop, profile):
+def test_set_in_a_profile_without_inherits_edits_only_that_profiles_dotenv_file(ada, shop, profile):
     shop.add({".env": OTHER, ".env.production": OTHER}, declare=DECLARED, toml="[profiles.staging]")
     manifest = shop.root / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace('inherits = ["default"]', ""))
@@ -163,7 +163,7 @@ def test_a_profile_that_inherits_nothing_links_only_in_its_own_file(ada, shop, p
 
 
 @pytest.mark.parametrize(("line", "after"), [("PORT=1", "KEY=\nPORT=1"), (OTHER, f"{LINK}\n{OTHER_LINK}")])
-def test_a_tracked_file_is_edited_only_if_it_has_links(ada, shop, line, after):
+def test_set_edits_a_git_tracked_dotenv_file_only_if_it_already_has_placeholders(ada, shop, line, after):
     shop.add({".env": f"KEY=\n{line}"}, declare=DECLARED)
     track(ada, ".env")
     assert bool(change(ada, "set KEY")) == (LINK not in after)
@@ -171,7 +171,7 @@ def test_a_tracked_file_is_edited_only_if_it_has_links(ada, shop, line, after):
 
 
 @pytest.mark.parametrize("default", ["KEY=", "KEY=default"])
-def test_the_local_file_overrides_a_tracked_default(ada, shop, default):
+def test_set_writes_the_placeholder_to_env_local_if_git_tracks_the_default_in_dotenv(ada, shop, default):
     shop.add({".env": default, ".env.local": OTHER}, declare=DECLARED)
     track(ada, ".env")
     assert (change(ada, "set KEY"), read(shop), read(shop, ".env.local")) == ([], default, f"{OTHER_LINK}\n{LINK}")
@@ -201,7 +201,7 @@ def test_setup_overrides_a_stale_tracked_line_in_env_local_only_after_yes(ada, s
     assert ("KEY=" in read(shop, ".env.local")) == (answer == "yes")
 
 
-def test_a_line_stays_in_its_file_and_no_file_is_created_for_it(ada, shop):
+def test_set_writes_a_placeholder_in_the_variables_existing_file_and_creates_no_env_local(ada, shop):
     shop.add({".env": "KEY=", ".env.local": OTHER}, declare=DECLARED | {"B": "required = false"})
     change(ada, "set KEY")
     assert (read(shop), read(shop, ".env.local")) == (LINK, OTHER_LINK)
@@ -211,7 +211,7 @@ def test_a_line_stays_in_its_file_and_no_file_is_created_for_it(ada, shop):
     assert (shop.root / ".env.local").exists() is False
 
 
-def test_setup_adds_no_second_link_and_no_file_of_comments(ada, shop):
+def test_setup_adds_no_duplicate_placeholder_and_creates_no_comment_only_dotenv_file(ada, shop):
     shop.add({".env": "KEY=dev # comment", ".env.local": "B= # deleted"})
     track(ada, ".env")
     shop.store("shop/b", NEW)
@@ -222,7 +222,7 @@ def test_setup_adds_no_second_link_and_no_file_of_comments(ada, shop):
     assert list(shop.root.glob(".env*")) == []
 
 
-def test_an_app_gets_no_line_for_a_secret_of_the_root(ada, shop):
+def test_set_of_a_root_secret_in_a_monorepo_app_edits_only_the_root_dotenv_file(ada, shop):
     shop.add({".env": "PORT=1"}, members=["web"], declare=DECLARED)
     shop.add({".env": "PORT=2"}, folder="web")
     ada.directory = shop.root / "web"
@@ -248,14 +248,14 @@ def test_a_utf16_file_is_left_as_it_is_with_a_warning(ada, shop):
         assert path.read_bytes() == before
 
 
-def test_a_secret_with_a_compose_default_gets_a_guard(ada, shop):
+def test_set_writes_a_line_that_requires_fw_run_if_compose_has_a_default_for_the_secret(ada, shop):
     shop.write({"compose.yaml": "services:\n  db:\n    environment:\n      KEY: ${KEY:-postgres}"})
     shop.add({".env": "KEY="}, "compose", declare=DECLARED)
     change(ada, "set KEY")
     assert read(shop) == REFERENCE + "${FW_RUN?start with fw run}"
 
 
-def test_an_apps_secret_gets_a_reference_that_other_apps_lack(ada, shop):
+def test_set_in_a_monorepo_app_adds_a_reference_only_to_that_apps_dotenv_file(ada, shop):
     shop.add({}, members=["web", "api"])
     for folder in ("api", "web"):
         shop.add({".env": "PORT=1"}, "dotenv", folder=folder, declare=DECLARED if folder == "web" else None)
@@ -282,14 +282,14 @@ def test_a_profile_s_new_secret_turns_the_base_comment_into_a_reference(ada, sho
     assert read(shop) == after
 
 
-def test_a_profiles_new_link_keeps_the_value_in_the_base_file(ada, shop):
+def test_set_in_a_profile_keeps_the_plain_value_in_the_base_dotenv_file(ada, shop):
     shop.add({".env": "KEY=typed", ".env.production": OTHER}, NEXT, declare=DECLARED)
     change(ada, "set KEY --profile production")
     assert read(shop) == "KEY=typed"
 
 
 @pytest.mark.parametrize(("value", "after"), [(NEW, REFERENCE), ("pa$&word", LINK)])
-def test_a_value_that_a_reference_would_alter_gets_a_comment(ada, shop, value, after):
+def test_set_writes_a_placeholder_comment_if_expanding_a_reference_would_alter_the_value(ada, shop, value, after):
     shop.add({".env": "KEY=", ".env.test": "KEY=test"}, NEXT, declare=DECLARED)
     change(ada, "set KEY", value)
     assert read(shop) == after
@@ -307,7 +307,9 @@ def test_a_value_that_a_reference_would_alter_gets_a_comment(ada, shop, value, a
         ("KEY=typed\nB=", "setup KEY", "KEY=typed\n# B=fw://shop/b"),
     ],
 )
-def test_setup_links_samples_only_in_a_fresh_copy_or_by_name(ada, shop, before, line, after):
+def test_setup_replaces_sample_values_only_in_a_fresh_example_copy_or_for_a_named_variable(
+    ada, shop, before, line, after
+):
     shop.add({".env": before}, declare=DECLARED | {"B": "required = false"}, is_set_up=False)
     for entry in ("shop/key", "shop/b"):
         shop.store(entry, NEW)
@@ -321,7 +323,7 @@ def test_is_fresh_is_false_if_a_file_has_any_line_written_by_import(shop):
         assert is_fresh(open_layout(shop).imported[0]) == (text == "KEY="), text
 
 
-def test_an_example_is_copied_only_to_a_missing_file(shop):
+def test_plan_copies_copies_the_example_only_to_a_missing_dotenv_file(shop):
     def list_copies():
         return [change.path.removeprefix(f"{shop.root}/") for _, change in plan_copies(open_layout(shop))]
 

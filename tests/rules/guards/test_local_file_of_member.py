@@ -26,7 +26,7 @@ def import_with_reference(team):
     import_next_project(team)
 
 
-def test_load_warns_and_continues(tmp_path_factory):
+def test_load_warns_without_raising_if_env_local_overrides_the_teams_value(tmp_path_factory):
     member = load_team(tmp_path_factory, import_with_reference).carol
     (member.directory / ".env.local").write_text(f"API_KEY={OTHER}\n")
     argv = [sys.executable, "-W", "error", "-c", _APP]

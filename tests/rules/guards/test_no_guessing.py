@@ -21,7 +21,7 @@ def test_protect_does_not_choose_one_of_two_logins(ada):
     assert ada.fw("protect git:https://a.example").status == AmbiguousError.exit_status
 
 
-def test_a_damaged_record_of_the_default_store_does_not_select_another(ada):
+def test_set_fails_and_stores_nothing_if_the_default_store_file_is_corrupt(ada):
     (record,) = ada.home.rglob("default-store")
     record.write_text("secret-ser")
     assert ada.fw("set key", "made-up").status == CorruptError.exit_status

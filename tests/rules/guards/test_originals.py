@@ -58,14 +58,14 @@ def test_moving_a_project_fails_if_the_vault_has_a_leftover_value_for_it(split):
     assert Secrets(split).get(*REF) == "original"
 
 
-def test_a_project_stays_in_the_keyring_if_a_copy_is_missing(split, monkeypatch):
+def test_moving_a_project_to_the_vault_fails_and_keeps_the_keyring_if_copying_lost_a_secret(split, monkeypatch):
     monkeypatch.setattr(VaultStore, "merge_entries", do_nothing)
     with pytest.raises(PlatformError, match="differs from the original"):
         move_to_vault(split)
     assert Secrets(split).get(*REF) == "original"
 
 
-def test_a_project_stays_in_the_keyring_if_it_gets_a_secret_meanwhile(split, monkeypatch):
+def test_moving_a_project_to_the_vault_fails_if_a_secret_is_added_during_the_move(split, monkeypatch):
     def add_secret(_, terms):
         return split.keyring.set(Ref(REF.service, "other"), Secret("newer"), terms, PLAIN)
 
@@ -89,7 +89,7 @@ def test_rename_keeps_a_value_that_was_stored_meanwhile(ada, monkeypatch):
     assert [ada.do("get -n old"), ada.do("get -n new")] == ["newer", "original"]
 
 
-def test_rename_keeps_previous_versions_that_were_not_copied(ada, monkeypatch):
+def test_rename_keeps_the_old_entry_if_its_previous_versions_were_not_copied(ada, monkeypatch):
     ada.do("set old", "first")
     ada.do("set old", "second")
     monkeypatch.setattr(VaultStore, "inherit", do_nothing)
@@ -97,7 +97,7 @@ def test_rename_keeps_previous_versions_that_were_not_copied(ada, monkeypatch):
     assert ada.do("get -n old --version 1") == "first"
 
 
-def test_an_edit_is_not_cut_at_the_size_limit(ada):
+def test_secret_edit_rejects_oversized_text_and_keeps_the_stored_value(ada):
     ada.do("set key", "original")
     (ada.home / "long").write_text("x" * 2**21)
     done = ada.fw("secret edit key --allow-disk", VISUAL=f"cp {ada.home / 'long'}")
@@ -105,7 +105,7 @@ def test_an_edit_is_not_cut_at_the_size_limit(ada):
     assert ada.do("get -n key") == "original"
 
 
-def test_an_internal_key_is_not_copied_into_a_project(ada):
+def test_secret_copy_refuses_to_copy_a_reserved_internal_key_into_a_project(ada):
     key = create_key(VaultStore()).ref
     assert "reserved" in ada.fw(f"secret copy {key.name} fw://local.shop/key --service {key.service}").err
     assert ada.fw("get fw://local.shop/key").status == 3
@@ -125,7 +125,7 @@ def test_adopt_keeps_an_original_whose_protected_copy_has_changed(ada):
 
 
 @pytest.mark.parametrize("name", ["fw://team@local.shop/key", "fw://local.shop/key?field=/password"])
-def test_a_reference_to_another_store_or_a_field_does_not_replace_the_entry(ada, name):
+def test_set_rejects_a_reference_with_a_store_or_field_and_keeps_the_stored_value(ada, name):
     ada.do("set fw://local.shop/key", "original")
     assert "expected a plain reference" in ada.fw(f"set {name}", "other").err
     assert ada.do("get -n fw://local.shop/key") == "original"
@@ -137,7 +137,7 @@ def test_standard_input_is_not_cut_at_the_size_limit(ada):
     assert ada.do("get -n key") == "original"
 
 
-def test_a_changed_file_is_kept_where_files_cannot_be_exchanged(tmp_path, monkeypatch):
+def test_file_swap_without_atomic_exchange_raises_conflict_if_the_file_changed(tmp_path, monkeypatch):
     monkeypatch.setattr(exchange, "_exchange", lambda *_: False)
     path = tmp_path / ".env"
     path.write_text("newer")
@@ -148,7 +148,7 @@ def test_a_changed_file_is_kept_where_files_cannot_be_exchanged(tmp_path, monkey
     assert path.read_text() == "newer"
 
 
-def test_recovery_keeps_a_draft_that_may_be_the_only_copy(tmp_path):
+def test_file_draft_recover_keeps_a_temp_file_that_may_be_the_only_copy_of_the_original(tmp_path):
     path = tmp_path / "draft"
     path.write_text("original")
     draft = exchange.FileDraft(str(tmp_path / ".env"), str(path), CONFIGURATION_FILE)

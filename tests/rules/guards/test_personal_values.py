@@ -64,7 +64,7 @@ def test_push_yes_shares_a_personal_value_with_a_warning(team, line):
     assert not list(team.alice.home.rglob("*.choice"))
 
 
-def test_entering_a_conflicting_value_again_keeps_it(team):
+def test_setting_a_personal_value_again_silences_the_warning_about_a_team_change(team):
     team.carol.do("set API_KEY", OTHER)
     team.alice.share(NEW, "")
     assert "enter it again at `fw set API_KEY`" in read_key(team.carol)[1]
@@ -72,7 +72,7 @@ def test_entering_a_conflicting_value_again_keeps_it(team):
     assert read_key(team.carol) == (OTHER, "")
 
 
-def test_the_first_push_says_how_to_share_the_overridden_value(team):
+def test_team_push_explains_how_to_share_a_dotenv_value_that_env_local_overrides(team):
     with (team.directory / ".env").open("a") as file:
         file.write(f"MAIL_TOKEN={NEW}\n")
     (team.directory / ".env.local").write_text(f"MAIL_TOKEN={OTHER}\n")
@@ -84,7 +84,7 @@ def test_the_first_push_says_how_to_share_the_overridden_value(team):
     assert (seen["MAIL_TOKEN"], messages) == (OTHER, "")
 
 
-def test_an_overridden_line_follows_the_team(team):
+def test_dotenv_line_overridden_by_env_local_resolves_to_the_teams_latest_value(team):
     choose_value(team.carol, ".env.local")
     team.alice.share(NEW, "")
     assert read_key(team.carol, NODE_ENV="test") == (NEW, "")
@@ -101,7 +101,7 @@ def test_undo_all_writes_the_team_s_value_to_an_overridden_line(team):
     assert OTHER in (team.directory / ".env.local").read_text()
 
 
-def test_another_machine_gets_the_team_s_value_for_an_overridden_line(team):
+def test_forwarded_secrets_include_the_teams_value_for_a_line_that_env_local_overrides(team):
     choose_value(team.carol, ".env.local")
     team.alice.share(NEW, "")
     snapshot = ForwardedSecrets()

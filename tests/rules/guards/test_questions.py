@@ -61,7 +61,7 @@ def test_set_confirms_overwriting_a_damaged_value(ada):
 @pytest.mark.parametrize(
     ("name", "status"), [("STRIPE_KY", 6), ("STRIPE_KY --yes", 0), ("STRIPE_WEBHOOK_KEY", 0), ("STRIPE_KEZ", 0)]
 )
-def test_a_new_variable_is_asked_about_only_if_it_is_a_likely_typo(ada, shop, name, status):
+def test_set_asks_to_confirm_a_new_variable_only_if_its_name_is_a_likely_typo(ada, shop, name, status):
     shop.add({".env": "STRIPE_KEY=dev # comment\nSTRIPE_KEZ="})
     ada.sit_at_terminal("no")
     assert ada.fw(f"set {name}", NEW).status == status
@@ -82,7 +82,9 @@ def test_a_new_variable_is_asked_about_only_if_it_is_a_likely_typo(ada, shop, na
         ("set KEY", "1", 0),
     ],
 )
-def test_a_setting_is_not_made_a_secret_at_a_terminal(ada, shop, line, value, status):
+def test_interactive_set_exits_with_2_rather_than_turn_a_non_secret_setting_into_a_secret(
+    ada, shop, line, value, status
+):
     shop.add(SETTINGS | {".env.staging": "KEY=test # comment"}, toml=PRODUCTION + PUBLIC)
     before = read(shop), read_manifest(shop), ada.do("list --names")
     ada.sit_at_terminal("no")

@@ -111,7 +111,7 @@ def test_an_owner_outside_git_keeps_its_service_while_it_exists(both):
     assert relate(both, "demo") == "foreign"
 
 
-def test_a_later_claim_records_the_owners_first_commit(both):
+def test_claiming_a_service_again_records_a_first_commit_made_since_the_first_claim(both):
     enter(both, "plain")
     claim(both, "plain")
     commit(both)
@@ -127,7 +127,7 @@ def test_a_deleted_owner_with_only_a_remote_keeps_its_service(both):
     assert relate(both, "demo") == "foreign"
 
 
-def test_a_name_is_owned_once_the_owner_has_the_matching_remote(both):
+def test_service_named_after_a_git_remote_is_owned_once_its_claimant_has_that_remote(both):
     services = ("com.example.acme.api", "com.example.acme.api.web", "com.example.acme.apis", "api", HELPERS)
     for service in services:
         claim(both, service=service)
@@ -137,7 +137,7 @@ def test_a_name_is_owned_once_the_owner_has_the_matching_remote(both):
     assert [relate(both, "demo", service) for service in services[:3]] == ["foreign", "foreign", "unowned"]
 
 
-def test_a_folder_record_owns_no_built_in_or_short_name(ada):
+def test_built_in_and_short_service_names_stay_unowned_despite_a_folder_record(ada):
     for service in (HELPERS, "acme.api"):
         record_folder(ada, "api", service)
         assert can_be_owned(service) is False
@@ -156,14 +156,14 @@ def test_without_a_record_the_first_imported_folder_is_the_owner(both):
         assert relate(both, folder) == "own"
 
 
-def test_an_owner_from_a_folder_record_outlives_its_folder(both):
+def test_service_ownership_derived_from_a_folder_record_survives_deleting_the_folder(both):
     record_folder(both, "api")
     assert relate(both, "api") == "own"
     both.shell("rm -rf ../api")
     assert relate(both, "demo") == "foreign"
 
 
-def test_a_claim_records_where_the_owners_history_begins(both):
+def test_checkout_with_the_same_root_commit_owns_the_service_after_the_claimant_is_deleted(both):
     both.shell(f"{DETACHED_CLONE}; git commit -qm b --allow-empty; git clone -q . ../later")
     claim(both, "later")
     both.shell("rm -rf ../later ../api")
@@ -177,7 +177,7 @@ def test_ownership_by_a_shared_remote_is_not_transitive(owner):
     assert relate(owner, "demo") == "foreign"
 
 
-def test_the_first_checkout_stays_on_record_among_many(owner, monkeypatch):
+def test_ownership_record_keeps_the_first_checkout_when_the_checkout_limit_is_reached(owner, monkeypatch):
     monkeypatch.setattr(claims, "_MAX_CHECKOUTS", 1)
     for folder in ("one", "two"):
         owner.shell(f"git clone -q . ../{folder}")
@@ -296,7 +296,7 @@ def test_a_related_checkout_shares_the_records_of_an_unowned_service(both, case)
     [("rm -rf .git", "true"), ("true", "rm -rf ../api"), (f"rm -rf .git; git init -q; {REMOTE}", "rm -rf ../api")],
     ids=["folder", "commits", "remote"],
 )
-def test_a_recorded_folder_commit_or_remote_keeps_records_from_other_repositories(both, before, after):
+def test_unrelated_repository_does_not_match_an_identity_by_folder_commit_or_remote(both, before, after):
     both.shell(before)
     identity = identify(both, "api")
     both.shell(after)
@@ -328,7 +328,7 @@ def test_a_checkout_with_the_deleted_owner_s_remote_shares_its_records(owner):
 
 
 @pytest.mark.parametrize("kind", [MIGRATED, SET_UP])
-def test_an_agents_folder_record_is_not_the_users_own(ada, monkeypatch, kind):
+def test_folder_record_written_by_an_agent_is_not_listed_as_created_by_the_user(ada, monkeypatch, kind):
     def list_own():
         return list(list_folder_services(kind=kind, own=True))
 
@@ -349,7 +349,7 @@ def test_an_agents_folder_record_is_not_the_users_own(ada, monkeypatch, kind):
     assert list_own() == []
 
 
-def test_a_folder_record_covers_one_kind_and_one_repository(ada):
+def test_find_folder_service_ignores_other_record_kinds_and_nested_repositories(ada):
     ada.shell("git init -q api; git init -q api/vendor; mkdir api/src")
     record_folder(ada, "blog", "local.blog", SET_UP)
     assert find_folder_service(locate(ada, "blog")) is None

@@ -79,7 +79,7 @@ def test_a_service_that_the_manifest_does_not_name_needs_allow(stranger):
         assert attempt(guard, Verb.GET) == "passed"  # the user has named it
 
 
-def test_only_stores_and_commands_without_a_project_are_exempt(stranger):
+def test_guard_exempts_only_project_independent_commands_and_non_personal_stores(stranger):
     guard = make_guard(stranger, MANIFEST)
     for command in ("scan", "prove", "checkup", "doctor", "vault backup", "vault restore", "store export"):
         assert attempt(guard, Verb.GET, command=command) == "passed", command
@@ -91,7 +91,7 @@ def test_only_stores_and_commands_without_a_project_are_exempt(stranger):
         assert attempt(guard, Verb.GET, store=store) == "rejected", store
 
 
-def test_a_project_without_the_store_in_its_chain_finds_nothing_and_cannot_sync(stranger):
+def test_guard_hides_a_foreign_service_and_rejects_sync_if_the_chain_omits_the_store(stranger):
     guard = make_guard(stranger, APART)
     for command in ("get", "list", "status", "set", "edit", "delete", "rotate", "setup", "push"):
         assert {attempt(guard, verb, command=command) for verb in LOOKUPS} == {"empty"}, command
@@ -103,12 +103,12 @@ def test_a_project_without_the_store_in_its_chain_finds_nothing_and_cannot_sync(
     assert attempt(make_guard(stranger, APART), Verb.GET, command="get") == "passed"
 
 
-def test_a_manifest_with_one_stored_variable_or_no_variables_is_rejected(stranger):
+def test_guard_rejects_a_foreign_service_if_any_variable_uses_the_store_or_none_is_declared(stranger):
     for manifest in (APART + "[secrets.OTHER]\n", MANIFEST.replace("[secrets.API_KEY]\n", "")):
         assert attempt(make_guard(stranger, manifest), Verb.GET, command="get") == "rejected"
 
 
-def test_a_source_does_not_reach_another_repositorys_service(stranger):
+def test_guard_rejects_a_manifest_source_that_names_another_repositorys_service(stranger):
     for kind in USER_STORES:
         guard = make_guard(stranger, SOURCE.format(kind=kind, service="local.api", key=CHAIN), allowed=True)
         assert attempt(guard, Verb.GET) == "rejected", kind
@@ -116,7 +116,7 @@ def test_a_source_does_not_reach_another_repositorys_service(stranger):
     assert not make_guard(stranger, SOURCE.format(kind="team", service="local.api", key=CHAIN)).covers("local.api")
 
 
-def test_a_sources_service_needs_allow_unless_nothing_is_found(ada):
+def test_guard_requires_fw_allow_to_write_or_read_existing_secrets_of_a_sources_service(ada):
     manifest = SOURCE.format(kind="store", service="acme", key=CHAIN)
     guard = make_guard(ada, manifest)
     for verb in Verb.ALL:
@@ -152,6 +152,6 @@ def test_only_storing_in_the_projects_service_claims_it(ada):
     assert not is_claimed(Verb.SET, SOURCE.format(kind="store", service="local.api", key=CHAIN))
 
 
-def test_a_source_reaches_the_repositorys_own_service_without_allow(ada):
+def test_guard_lets_a_manifest_source_read_the_repositorys_own_service_without_fw_allow(ada):
     claim_service(str(ada.directory), "local.api")
     assert attempt(make_guard(ada, SOURCE.format(kind="store", service="local.api", key=CHAIN)), Verb.GET) == "passed"

@@ -23,7 +23,7 @@ def skip_question():
 
 
 @pytest.mark.parametrize(("name", "gets_line"), [("API_KEY", False), ("UNSHARED_KEY", True)])
-def test_a_skipped_secret_gets_an_empty_line_unless_the_team_has_it(team, name, gets_line):
+def test_setup_adds_a_blank_dotenv_line_for_a_skipped_secret_only_if_the_team_file_lacks_it(team, name, gets_line):
     team.manifest.write_text(f"{PROJECT}{DOTENV}[secrets.{name}]\n")
     file = team.directory / ".env"
     file.write_text("PORT=3000\n")
@@ -35,7 +35,7 @@ def test_a_skipped_secret_gets_an_empty_line_unless_the_team_has_it(team, name, 
 @pytest.mark.parametrize(
     ("expand", "value", "is_offered"), [("true", f"{NEW}$", False), ("true", NEW, True), ("false", f"{NEW}$", True)]
 )
-def test_setup_offers_no_personal_value_for_a_dollar_sign_with_expand(team, expand, value, is_offered):
+def test_setup_does_not_offer_to_store_a_value_with_a_dollar_sign_if_expand_is_true(team, expand, value, is_offered):
     team.declare(f"expand = {expand}\n{DOTENV}")
     (team.directory / "package.json").write_text('{"dependencies": {"dotenv": "16"}}')
     (team.directory / ".env").write_text(f"API_KEY='{value}'\n")
@@ -53,7 +53,9 @@ def test_setup_offers_no_personal_value_for_a_dollar_sign_with_expand(team, expa
         ("at_most_one", "AB", [], False),
     ],
 )
-def test_a_group_gets_only_the_questions_that_can_satisfy_it(team, rule, stored, answers, is_satisfied):
+def test_setup_prompts_only_for_variables_that_can_satisfy_a_manifest_group_rule(
+    team, rule, stored, answers, is_satisfied
+):
     secrets = "".join(f"[secrets.{name}]\nrequired = false\n" for name in "ABC")
     team.manifest.write_text(f'{PROJECT}{secrets}[groups.login]\n{rule} = ["A", "B", "C"]\n')
     for name in stored:

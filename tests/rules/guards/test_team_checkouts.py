@@ -85,7 +85,9 @@ def test_setup_by_default_removes_plaintext_team_values_in_every_profile(team):
 
 
 @pytest.mark.parametrize(("answer", "value", "warnings"), [("y", DEVELOPMENT, 0), ("mine", OTHER, 0), ("n", OTHER, 1)])
-def test_a_different_value_warns_until_its_owner_has_chosen(team, answer, value, warnings):
+def test_commands_warn_of_a_dotenv_value_differing_from_the_teams_until_setup_resolves_it(
+    team, answer, value, warnings
+):
     (team.directory / ".env").write_text(ENV.replace(DEVELOPMENT, OTHER))
     for line in ("export --secrets", "export --secrets --format dotenv", "check"):
         (warning,) = list_warnings(team.carol, line)
@@ -98,7 +100,7 @@ def test_a_different_value_warns_until_its_owner_has_chosen(team, answer, value,
 
 
 @pytest.mark.parametrize(("has_left", "warning_count"), [(False, 1), (True, 0)])
-def test_a_start_hook_warns_only_until_the_import_is_undone(team, has_left, warning_count):
+def test_start_hook_warns_of_a_plaintext_dotenv_value_only_until_the_import_is_undone(team, has_left, warning_count):
     if has_left:
         team.manifest.write_text(f"{team.manifest.read_text()}# edited, so it stays\n")
         team.alice.do("import --undo --all")
@@ -114,13 +116,13 @@ def test_a_start_hook_warns_only_until_the_import_is_undone(team, has_left, warn
     assert len(warnings) == warning_count
 
 
-def test_a_profile_without_its_file_warns_also_after_setup(team):
+def test_setup_export_and_check_warn_if_env_production_is_missing(team):
     (team.directory / ".env.production").unlink()
     for line in ("setup", "export --secrets", "export --secrets --format dotenv", "check"):
         assert ".env.production not found" in team.carol.fw(f"{line} {PRODUCTION}", CI="true").err
 
 
-def test_setup_with_a_profile_links_only_the_base_file(team):
+def test_setup_with_a_profile_creates_the_base_dotenv_and_keeps_committed_files_unchanged(team):
     (team.directory / ".env").unlink()
     (team.directory / ".env.example").write_text(ENV.replace(DEVELOPMENT, "").replace(PASSWORD, "changeme"))
     committed = read_files(team)
@@ -207,7 +209,7 @@ def test_a_plaintext_line_of_a_renamed_secret_is_kept_with_a_warning(team, is_pa
     assert read_values(team.carol)["DB_URL"] == URL.format(OTHER)
 
 
-def test_a_profile_s_retired_line_does_not_rename_a_plaintext_part(team):
+def test_setup_after_a_team_rename_keeps_a_url_built_from_the_old_plaintext_variable(team):
     change_elsewhere(team, "rename API_KEY SHOP_KEY")
     (team.directory / ".env.example").write_text("DB_URL=${SHOP_KEY}\n")
     (team.directory / ".env").write_text(f"API_KEY={OTHER}\nDB_URL=${{API_KEY}}\n")
@@ -226,7 +228,7 @@ def test_a_branch_from_before_a_rename_warns_of_a_line_s_missing_input(team):
     assert read_values(team.carol)["DB_URL"] == URL.format(PASSWORD)
 
 
-def test_a_member_can_go_on_using_their_value_of_a_deleted_secret(team):
+def test_setup_explains_how_to_keep_a_personal_value_of_a_secret_that_the_team_deleted(team):
     team.alice.answer("set DB_PASSWORD", OTHER, "mine")
     change_elsewhere(team, "delete DB_PASSWORD")
     assert "`fw project add DB_PASSWORD --optional`" in list_warnings(team.alice, "setup")[0]
@@ -235,13 +237,13 @@ def test_a_member_can_go_on_using_their_value_of_a_deleted_secret(team):
     assert read_values(team.alice)["DB_URL"] == URL.format(OTHER)
 
 
-def test_the_offer_of_a_hook_does_not_warn_of_a_personal_value(team):
+def test_setup_does_not_warn_of_a_personal_value_while_checking_for_a_start_hook(team):
     team.carol.answer("set API_KEY", OTHER, "mine")
     with patch("factorywager.migration.commands.hook_offer.find_environment", return_value=str(team.root)):
         assert list_warnings(team.carol, "setup") == []
 
 
-def test_load_warns_once_for_one_cause(team):
+def test_load_lists_all_variables_that_dotenv_overrides_in_one_warning(team):
     (team.directory / ".env").write_text(ENV.replace(DEVELOPMENT, OTHER).replace(PASSWORD, NEW))
     with (
         patch.dict(os.environ, team.alice.env, clear=True),
@@ -253,14 +255,14 @@ def test_load_warns_once_for_one_cause(team):
         run(set_variables(resolver, {}, override=False, mint=False))
 
 
-def test_a_script_s_setup_leaves_the_files_of_other_profiles(team):
+def test_non_interactive_setup_does_not_edit_the_dotenv_files_of_other_profiles(team):
     (team.directory / ".env.production").write_text("PORT=80\n")
     files = read_files(team)
     team.carol.do("setup")
     assert read_files(team) == files
 
 
-def test_without_a_team_a_sample_does_not_hide_what_a_profile_inherits(team):
+def test_setup_without_a_team_keeps_example_values_from_hiding_a_profiles_inherited_secret(team):
     team.manifest.write_text(
         team.manifest.read_text().replace('[sources.team]\nkind = "team"', "").replace(', "team"', "")
     )
@@ -280,7 +282,7 @@ def test_a_new_file_of_a_profile_has_no_line_for_an_inherited_value(team):
     assert "DB_PASSWORD" not in (team.directory / ".env.production").read_text()
 
 
-def test_the_line_of_another_branch_s_secret_stays(team):
+def test_setup_keeps_the_dotenv_line_of_a_secret_that_was_added_on_another_branch(team):
     with team.on_branch():
         team.alice.share(NEW, "", "NEW_TOKEN")
     files = read_files(team)
@@ -289,7 +291,7 @@ def test_the_line_of_another_branch_s_secret_stays(team):
 
 
 @pytest.mark.parametrize(("copy", "value"), [("outdated", NEW), ("personal", OTHER)])
-def test_a_rename_keeps_the_value_that_wins(team, copy, value):
+def test_rename_keeps_a_personal_value_but_not_an_outdated_copy_of_the_teams_value(team, copy, value):
     team.carol.do("set DB_PASSWORD --store team", NEW)
     if copy == "personal":
         team.alice.answer("set DB_PASSWORD", OTHER, "mine")
@@ -307,14 +309,14 @@ def test_a_rename_keeps_the_value_that_wins(team, copy, value):
         ("delete DB_PASSWORD --yes", []),
     ],
 )
-def test_only_the_answer_yes_changes_the_team(team, line, answers):
+def test_rename_and_delete_change_the_team_file_only_if_the_prompt_is_answered_yes(team, line, answers):
     before = (team.file.read_text(), team.manifest.read_text())
     team.alice.answer(line, *answers)
     assert (team.file.read_text(), team.manifest.read_text()) == before
 
 
 @pytest.mark.parametrize("name", ["alice", "carol"])
-def test_a_deletion_covers_one_profile_and_undeclares_with_the_last(team, name):
+def test_delete_removes_one_profiles_team_value_and_undeclares_the_variable_after_the_last(team, name):
     member = getattr(team, name)
     assert member.answer("delete API_KEY", "n").status
     assert member.answer(f"delete API_KEY {PRODUCTION}", "y").status == 0
@@ -339,7 +341,7 @@ def test_a_setting_with_a_deleted_secret_s_name_gets_no_warning(team):
     assert list_warnings(team.alice, "setup") == []
 
 
-def test_a_copy_of_the_example_gets_one_warning_for_all_readers(team):
+def test_check_suggests_setup_once_for_a_copied_example_file_with_several_loaders(team):
     manifest = team.manifest.read_text()
     team.manifest.write_text(manifest.replace('"python-dotenv"', '"make", "compose-env-file"'))
     (team.directory / ".env.production").unlink()

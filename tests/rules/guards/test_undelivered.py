@@ -52,7 +52,7 @@ def test_confirm_disk_cancels_if_the_user_declines():
 
 
 @pytest.mark.parametrize("wanted", [Ref("a", "b/c"), Ref("A/b", "c")])
-def test_windows_does_not_return_another_entry_with_the_same_target(wanted):
+def test_windows_check_owner_raises_conflict_if_two_secrets_map_to_one_credential_target(wanted):
     with pytest.raises(ConflictError):
         entry.check_owner(Mock(target="a/b/c", user="c"), wanted)
 

@@ -16,7 +16,7 @@ def team(tmp_path_factory):
     return load_team(tmp_path_factory, declare_drivers)
 
 
-def test_force_without_a_name_replaces_nothing(team):
+def test_team_pull_with_force_flag_requires_secret_names_and_keeps_the_personal_value(team):
     team.alice.do("set API_KEY", OTHER)
     assert "require the names" in team.alice.fw("team pull --force --yes").err
     assert team.alice.read_own("") == OTHER
@@ -34,7 +34,7 @@ def test_rotate_leaked_changes_nothing_if_the_machine_is_not_clean(team):
     assert (team.alice.read(""), team.valid) == (DEVELOPMENT, {LIVE})
 
 
-def test_setup_does_not_put_a_personal_value_in_the_team_file(tmp_path_factory):
+def test_setup_does_not_write_a_personal_value_to_the_team_file_if_the_chain_lacks_the_store(tmp_path_factory):
     team = load_team(tmp_path_factory, import_next_project)
     team.manifest.write_text(team.manifest.read_text().replace('"store", ', ""))
     dotenv = team.directory / ".env"
@@ -44,7 +44,7 @@ def test_setup_does_not_put_a_personal_value_in_the_team_file(tmp_path_factory):
     assert OTHER in dotenv.read_text()
 
 
-def test_no_second_team_is_created_beside_that_of_another_branch(ada):
+def test_team_init_fails_if_another_git_branch_already_has_a_team_file(ada):
     ada.directory = ada.home / "shop"
     ada.shell("git init -qb main && git commit -qm first --allow-empty && git switch -qc adopt")
     ada.do("team init ada")

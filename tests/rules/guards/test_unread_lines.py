@@ -64,7 +64,7 @@ def test_load_warns_of_a_test_file_that_nothing_loads(ada, app):
     assert call_load(then=lambda: load_dotenv(".env.test")) == (read_plaintext(TESTS), [])
 
 
-def test_load_says_that_it_sets_no_value_beside_an_unimported_local_file(ada, app):
+def test_load_warns_and_leaves_a_secret_unset_if_an_unimported_env_local_also_sets_it(ada, app):
     ada.do("import --yes .env")
     (app / ".env.local").write_text(LOCAL)
     values, (warning,) = call_load()
@@ -75,7 +75,7 @@ def test_load_says_that_it_sets_no_value_beside_an_unimported_local_file(ada, ap
     assert call_load() == (read_plaintext(BASE + LOCAL), [])
 
 
-def test_load_says_that_it_sets_the_stored_value_beside_a_reference(ada, app):
+def test_load_warns_and_uses_the_stored_value_if_env_local_conflicts_with_a_reference_line(ada, app):
     ada.do("import --yes .env")
     (app / ".env.local").write_text(LOCAL)
     ada.do("export --secrets --format sh")  # like `fw run`, it turns the comment into a reference
@@ -87,7 +87,7 @@ def test_load_says_that_it_sets_the_stored_value_beside_a_reference(ada, app):
     assert call_load() == (read_plaintext(BASE + LOCAL), [])
 
 
-def test_the_warning_does_not_stop_a_program_whose_warnings_are_errors(ada, app):
+def test_load_does_not_raise_its_env_local_warning_if_warnings_are_errors(ada, app):
     ada.do("import --yes .env")
     (app / ".env.local").write_text(LOCAL)
     with patch.dict(os.environ), warnings.catch_warnings(record=True):
