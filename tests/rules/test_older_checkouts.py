@@ -140,8 +140,8 @@ def test_a_replaced_value_is_not_deployed_from_any_source(tmp_path):
     advice = bob.report(f"set API_KEY {PRODUCTION} --yes", stdin=OLD)
     report = bob.report("push --yes", SKIPPED)
     assert OLDER not in report
-    assert not ("--to-store team" in report)
-    assert not ("team push" in report)
+    assert "--to-store team" not in report
+    assert "team push" not in report
     assert bob.read_host() == NEW
     bob.follow(advice, "fw team push")  # going back writes a new line
     bob.do("push --yes")
