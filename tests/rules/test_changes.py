@@ -439,7 +439,8 @@ def test_a_profiles_new_line_turns_a_tracked_comment_into_a_reference(ann):
     done = ann.fw("run -- env -0")
     variables = parse_environment(done.out.decode())
     assert "API_TOKEN" not in variables
-    assert done.err == ""
+    assert "API_TOKEN, OTHER_TOKEN are also passed with production's value" in done.err
+    assert ann.fw("run -- true").err == ""
     for file, value in ((".env", OLD), (".env.production", NEW)):
         (reference,) = re.findall(r"API_TOKEN=\$\{(\w+)\}", (ann.directory / file).read_text())
         assert variables[reference] == value

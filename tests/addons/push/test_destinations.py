@@ -140,7 +140,7 @@ def test_forget_in_one_app_keeps_the_other_apps_targets(apps):
 def test_push_adds_the_destination_to_a_record_that_lacks_one(pushed):
     _drop_destinations(pushed)
     pushed.fw("push --check")
-    assert "destination" not in pushed.record.read_text()
+    assert '"destination"' not in pushed.record.read_text()
     pushed.fw("push --yes")
     pushed.fw("push --yes", STOPPED, env=ELSEWHERE)
 

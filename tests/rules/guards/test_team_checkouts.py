@@ -56,7 +56,9 @@ def read_values(member, options=""):
 
 
 def list_warnings(member, line="export --secrets"):
-    return [row for row in member.fw(line, COLUMNS="1000").err.splitlines() if row.startswith("warning")]
+    """Return a command's warnings, without the one that every export gives because the app names .env.production."""
+    rows = member.fw(line, COLUMNS="1000").err.splitlines()
+    return [row for row in rows if row.startswith("warning") and "also passed with production's value" not in row]
 
 
 def read_files(team):

@@ -45,7 +45,7 @@ def test_auto_falls_back_to_the_vault_and_warns_once_without_a_keyring(
         assert secrets.get(SERVICE, "token") == "one"
         assert [info.store for info in secrets.list(SERVICE)] == ["vault"]
     (said,) = (str(one.message) for one in caught if one.category is FallbackWarning)
-    assert str(_vault_of(bus).parent) in said
+    assert f"~/{_vault_of(bus).parent.name}." in said
     assert _vault_of(bus).exists()
 
 

@@ -105,6 +105,7 @@ def test_contained_command_can_write_to_its_project_and_reach_only_allowed_hosts
     more = f"{_GET}curl -sS https://{OTHER}/user 2>&1\necho made > new; ls -A ~; printenv ALL_PROXY"
     more += '; touch "$SSL_CERT_FILE" && echo "CA file"'
     shop.env["ALL_PROXY"] = "socks5://ada:made-up@proxy.test"
+    shop.env["GIT_CONFIG_NOSYSTEM"] = "1"  # the settings of Git LFS would give the sandbox a ~/.gitconfig
     assert outside.reached("none", more) == {
         '{"login": "ada"}',
         f"factorywager: {OTHER} is not an allowed host",
