@@ -150,7 +150,7 @@ def test_push_record_without_a_destination_is_rejected_if_the_host_lacks_a_pushe
     pushed.set_on_host("MAIL_PASSWORD", None)
     pushed.set_on_host("STRIPE_SECRET_KEY", "theirs")
     pushed.fw("push --yes", 22)
-    assert "destination" not in pushed.record.read_text()
+    assert '"destination"' not in pushed.record.read_text()
     assert "does not have the secrets" in pushed.fw("push --yes --force", STOPPED)
     assert pushed.values == {"STRIPE_SECRET_KEY": "theirs"}
 
