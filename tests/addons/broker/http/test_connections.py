@@ -53,9 +53,8 @@ def test_broker_reuses_the_upstream_connection_and_reconnects_if_the_server_clos
     running: Running, upstream: Upstream
 ) -> None:
     client = running.client()
-    assert [
-        ask(client, method, "/a", KEY, body).status for method, body in (("GET", None), ("POST", b"b"), ("PUT", b""))
-    ]
+    for method, body in (("GET", None), ("POST", b"b"), ("PUT", b"")):
+        assert ask(client, method, "/a", KEY, body).status == 200
     assert ask(client, "POST", "/a", KEY, iter([b"one", b"two"])).repeated["size"] == 6  # in chunks
     assert upstream.connections == 1
     upstream.end_connections()
