@@ -286,7 +286,7 @@ def test_a_child_forked_in_c_sees_its_parents_later_change(raw: RawService, bus:
         from factorywager import Secrets
         from factorywager.middleware import cache
         if not {has_marker}:
-            cache.make_fork_marker = lambda: bytes(1)
+            cache.make_fork_marker = lambda: False
         secrets = Secrets("secret-service", interactive=False, cache=60)
         print(secrets.get("{SERVICE}", "token"), flush=True)
         changed, announce = os.pipe()

@@ -17,10 +17,10 @@ def test_the_marker_is_set_in_the_parent_and_wiped_in_a_child() -> None:
     marker = make_fork_marker()
 
     def check_wiped() -> None:
-        assert marker[0] == 0
+        assert not marker
 
     assert status_of(fork(check_wiped)) == 0
-    assert marker[0] == 1
+    assert marker
 
 
 class _EmulatedPage(mmap.mmap):
@@ -44,4 +44,4 @@ def _deny_mapping(*arguments: int, flags: int) -> None:
 @pytest.mark.parametrize("map_page", [_EmulatedPage, _OldKernelPage, _deny_mapping])
 def test_the_marker_is_not_set_if_the_kernel_may_not_wipe_it(monkeypatch: pytest.MonkeyPatch, map_page) -> None:
     monkeypatch.setattr(mmap, "mmap", map_page)
-    assert make_fork_marker()[0] == 0
+    assert not make_fork_marker()
