@@ -1,6 +1,6 @@
 """The middleware that fills and clears the cache, and the fast path by which the library's ``get`` reads from it.
 
-The fast path runs before the middleware, because a cache hit takes about 1 µs (benchmarks/README.md), and the stack
+The fast path runs before the middleware, because a cache hit takes under 1 µs (benchmarks/README.md), and the stack
 would add several times that. No read goes unreported: if a middleware or an observer needs every read, a hit also
 passes through the stack without calling the store. Otherwise `Cache.take_counts` reports each secret's hits.
 """
