@@ -94,9 +94,8 @@ class Project(NamedTuple):
         from factorywager.stores.team.profiles import locate_profile_file
 
         main = self.locate_team_file()
-        profiles = [
-            profile for profile in self.manifest.profiles if profile != DEFAULT_PROFILE
-        ]  # any may become restricted
+        # Any of these profiles may become restricted.
+        profiles = [profile for profile in self.manifest.profiles if profile != DEFAULT_PROFILE]
         return [*files, main, *(locate_profile_file(main, profile) for profile in profiles)]
 
 

@@ -319,9 +319,8 @@ class Rotations:
         is_guarded: bool = True,
     ) -> Flow[RotationMachine]:
         writer = yield from self._open_writer()
-        current = {
-            reread.identity: reread for reread in (yield from writer.journals())
-        }  # another process may have gone on
+        # Another process may have advanced the rotation.
+        current = {reread.identity: reread for reread in (yield from writer.journals())}
         if journal.identity not in current:
             raise NotFoundError("rotation not found: it was undone, or is too old to be kept")
         journal = current[journal.identity]
