@@ -21,14 +21,7 @@ _A, _B = "https://ada{}@a.example/a/", "https://ada{}@a.example/b/"
 
 
 @pytest.fixture
-def place(helpers: Helpers, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Place:
-    """No tool is asked for its login."""
-
-    def verify(self, login, calls):
-        yield from ()
-        return self.plan(login, calls)
-
-    monkeypatch.setattr(LoginVerifier, "verify", verify)
+def place(helpers: Helpers, tmp_path: Path, unasked: None) -> Place:
     return prepared(helpers, tmp_path)
 
 

@@ -32,14 +32,7 @@ _TERRAFORM = 'credentials "a.test" {{\n  token = "{}"\n}}\n'
 
 
 @pytest.fixture
-def place(helpers: Helpers, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Place:
-    """No tool is asked for its login."""
-
-    def verify(self, login, calls):
-        yield from ()
-        return self.plan(login, calls)
-
-    monkeypatch.setattr(LoginVerifier, "verify", verify)
+def place(helpers: Helpers, tmp_path: Path, unasked: None) -> Place:
     return prepared(helpers, tmp_path)
 
 

@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 
 from factorywager.addons.integrations.setup.files import tool_paths
-from factorywager.addons.integrations.setup.verification import LoginVerifier
 from factorywager.blocking import Secrets
 
 from .conftest import SERVICE, Helpers
@@ -28,14 +27,7 @@ _DOCKER_LOGIN = {"auth": b64encode(b"ada:made-up").decode()}
 
 
 @pytest.fixture
-def place(helpers: Helpers, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Place:
-    """No tool is asked for its login."""
-
-    def verify(self, login, calls):
-        yield from ()
-        return self.plan(login, calls)
-
-    monkeypatch.setattr(LoginVerifier, "verify", verify)
+def place(helpers: Helpers, tmp_path: Path, unasked: None) -> Place:
     return prepared(helpers, tmp_path)
 
 
