@@ -179,7 +179,10 @@ class Checkout:
 def parse_messages(stderr):
     """The warnings, notes and errors, each with its hints and further lines. Results such as "Stored" are dropped."""
     found = re.findall(r"(?m)^(?:warning|note|error):.*(?:\n(?:[ \t]|hint:).*)*", stderr)
-    return [" ".join(message.split()) for message in found]
+    messages = [" ".join(message.split()) for message in found]
+
+    # This notice is about FW_… variables, which the twin lacks. It is not needless, and excuses no wrong value.
+    return [message for message in messages if "also passed with production's value" not in message]
 
 
 def mentions(message, name):
