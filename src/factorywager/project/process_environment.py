@@ -30,7 +30,7 @@ def set_variables(
     imported: Collection[str] = ()
     warnings: list[str] = []
     if resolver.manifest.dotenvs:
-        from .dotenv.delivery.loading import begin_delivery, load_variables, show_warnings
+        from .dotenv.delivery.loading import begin_delivery, is_set_by_caller, load_variables, show_warnings
         from .dotenv.delivery.unread_lines import describe_unread_lines
 
         delivery = begin_delivery(resolver, caller_environment, warnings.append, override=override)
@@ -51,8 +51,12 @@ def set_variables(
         if delivery is not None:
             variables = yield from load_variables(resolver, delivery, variables, caller_environment, override=override)
             modes, unset = delivery.modes, delivery.unset
-            callers = () if override else caller_environment.keys() - unset
-            show_warnings(warnings, describe_unread_lines(resolver, delivery.router, variables, callers))
+            unread_lines = [
+                line
+                for line in describe_unread_lines(resolver, delivery.router, variables)
+                if override or not is_set_by_caller(delivery, caller_environment, line.variable)
+            ]
+            show_warnings(warnings, unread_lines)
         for name, outcome in files.items():
             variables |= _write_file(name, outcome)
         record = build_record_variables(variables, resolver, resolver.list_settings(), modes)

@@ -93,3 +93,11 @@ def test_load_does_not_raise_its_env_local_warning_if_warnings_are_errors(ada, a
     with patch.dict(os.environ), warnings.catch_warnings(record=True):
         warnings.simplefilter("error")
         assert factorywager.load(directory=".")
+
+
+def test_load_does_not_warn_of_a_variable_that_the_caller_has_set(ada, app):
+    ada.do("import --yes .env")
+    (app / ".env.local").write_text(LOCAL)
+    values, messages = call_load(STRIPE_KEY="mine")
+    assert values["STRIPE_KEY"] == "mine"
+    assert messages == []

@@ -20,15 +20,14 @@ if TYPE_CHECKING:
 
 
 def describe_unread_lines(
-    resolver: Resolver, router: VariableRouter, variables: Mapping[str, str], callers: Collection[str]
+    resolver: Resolver, router: VariableRouter, variables: Mapping[str, str]
 ) -> list[VariableWarning]:
     """Return a warning for each such line.
 
     Args:
         variables: what `load` sets.
-        callers: the variables that keep the caller's value, whatever the files say.
     """
-    settled = {*callers, *router.reported}
+    settled = router.reported
     warnings: list[VariableWarning] = []
     for layout in resolver.dotenv.layouts:
         warnings += _describe_local_file(layout, settled, variables)
