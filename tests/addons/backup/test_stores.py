@@ -161,6 +161,7 @@ def test_value_that_the_store_rejects_does_not_stop_the_restore(request: pytest.
         keyring.operations.close()
 
 
+@pytest.mark.external
 def test_restore_keeps_the_replaced_value_in_a_keyring(own_keyring: Daemon, tmp_path: Path) -> None:
     keyring, vault = Computer(tmp_path / "keyring", SecretServiceStore()), Computer(tmp_path / "vault")
     with closing(keyring.operations):

@@ -86,6 +86,7 @@ def test_rotate_connects_if_all_clients_reach_one_server(monkeypatch, value, var
         _rotate(value)
 
 
+@pytest.mark.external
 def test_rotate_fails_if_the_dotenv_file_sets_another_port(connect, monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")

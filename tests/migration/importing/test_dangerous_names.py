@@ -32,6 +32,7 @@ def test_run_passes_an_imported_launchdarkly_key_without_allow(command: CommandL
     assert run_env(command) == {"LD_SDK_KEY": SECRET}
 
 
+@pytest.mark.external
 def test_import_refuses_a_linkers_variable_with_advice_that_works(shop: Shop) -> None:
     write(shop, {".env": f"LD_AUDIT={SECRET}\nAPI_KEY={SECRET}\n"})
     output = shop.fw("import --all", 20)

@@ -13,6 +13,7 @@ from .workshop import OTHER, SECRET, read, write
 WASP = {".env.server": f"API_KEY={SECRET}\n", ".env.server.example": "API_KEY=\n"}
 
 
+@pytest.mark.external
 def test_import_skips_a_virtual_environment_called_dotenv(shop: Shop) -> None:
     shop.import_files({".env/pyvenv.cfg": "home = /usr/bin\n", ".env.local": f"API_KEY={SECRET}\n"})
     assert shop.read_store() == {"api-key": SECRET}

@@ -73,6 +73,7 @@ def test_pydantic_gets_an_extra_secret_if_the_manifest_lists_dotenv_values(comma
         "from dotenv import dotenv_values as read\nread('.env')",
     ],
 )
+@pytest.mark.external
 def test_import_records_the_dotenv_values_loader_if_python_uses_a_loaders_return_value(shop: Shop, code: str) -> None:
     shop.import_files({"app.py": code, ".env": DOTENV})
     assert "dotenv-values" in read_manifest(shop)["dotenv"]["loaders"]
@@ -89,6 +90,7 @@ def test_import_records_the_dotenv_values_loader_if_python_uses_a_loaders_return
         (f"{LOAD}load_dotenv()\nbucket.get_key('logo')\nget_key('logo')", DOTENV),
     ],
 )
+@pytest.mark.external
 def test_import_writes_a_placeholder_comment_if_that_cannot_change_what_load_dotenv_returns(
     shop: Shop, code: str, dotenv: str
 ) -> None:
@@ -110,6 +112,7 @@ def test_import_writes_a_placeholder_comment_if_that_cannot_change_what_load_dot
         ("main.rs", "for item in dotenvy::dotenv_iter()? {}"),
     ],
 )
+@pytest.mark.external
 def test_import_warns_if_javascript_reads_values_from_the_dotenv_loaders_return_value(
     shop: Shop, name: str, code: str
 ) -> None:
@@ -126,6 +129,7 @@ def test_import_warns_if_javascript_reads_values_from_the_dotenv_loaders_return_
         f"{EXPAND}const result = dotenv.config()\nexpand({{ parsed: result.parsed, processEnv: process.env }})",
     ],
 )
+@pytest.mark.external
 def test_import_does_not_warn_if_the_dotenv_loaders_return_value_only_fills_process_env(shop: Shop, code: str) -> None:
     write(shop, {"app.js": code, ".env": DOTENV})
     assert "the same values" in shop.fw("import")

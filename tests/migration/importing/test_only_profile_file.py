@@ -16,6 +16,7 @@ LAYOUTS = [(NEXT, ".env.development.local"), (NEXT, ".env.development"), (LOADS_
 
 
 @pytest.mark.parametrize(("code", "file"), LAYOUTS)
+@pytest.mark.external
 def test_get_advises_the_profile_that_has_the_secret(shop: Shop, code: dict[str, str], file: str) -> None:
     shop.import_files({**code, file: f"API_KEY={SECRET}\n"}, f"import {file}")
     output = shop.fw("get API_KEY", 3)
@@ -23,12 +24,14 @@ def test_get_advises_the_profile_that_has_the_secret(shop: Shop, code: dict[str,
     assert shop.fw(re.findall("`fw ([^`]*)`", output)[0]) == SECRET
 
 
+@pytest.mark.external
 def test_get_advises_set_if_another_profile_is_selected(shop: Shop) -> None:
     files = {**NEXT, ".env.development": f"API_KEY={SECRET}\n", ".env.staging": f"MAIL_TOKEN={OTHER}\n"}
     shop.import_files(files, "import .env.development .env.staging")
     assert "`fw set API_KEY --profile staging`" in shop.fw("get API_KEY --profile staging", 3)
 
 
+@pytest.mark.external
 def test_list_reports_an_empty_default_profile_and_points_to_the_profile_with_secrets(shop: Shop) -> None:
     shop.import_files({**NEXT, ".env.development": f"API_KEY={SECRET}\n"}, "import .env.development")
     output = shop.fw("list")

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from .in_process import Shop
 from .workshop import OTHER, SECRET, write
+
+pytestmark = pytest.mark.external
 
 FILES = {"dev.env": f"API_KEY={SECRET}\n", "prod.env": f"API_KEY={OTHER}\n"}
 

@@ -25,7 +25,7 @@ def manifest(text: str, named: Sequence[str] = ()) -> Manifest:
     tree = parse_manifest((HEAD + text).encode(), "factorywager.toml")
     assert not isinstance(tree, ManifestProblem), tree
     made, problems = compile_files([ManifestLayer(tree, "project")], named, (1, 4, 0))
-    assert made is not None, list(map(str, problems))
+    assert made is not None, "\n".join(map(str, problems))
     return made
 
 

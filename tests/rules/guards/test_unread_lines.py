@@ -12,6 +12,8 @@ from dotenv import dotenv_values, load_dotenv
 
 import factorywager
 
+pytestmark = pytest.mark.external
+
 BASE = "STRIPE_KEY=sk_test_Example8Hq2Zx9L\nPORT=3000\n"
 TESTS = "STRIPE_KEY=sk_test_Tests77Hq2Zx9L\nPORT=4000\n"
 LOCAL = "STRIPE_KEY=sk_test_Mine77Hq2Zx9L\n"

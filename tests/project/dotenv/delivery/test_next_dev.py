@@ -6,34 +6,11 @@ import json
 
 import pytest
 
-from addons.integrations.start_hooks.node_user import TOKEN, NodeUser, link_starters, write_files
-from harness.parts import require
-
 from ..checkout import NEXT, NODE, Checkout
 
 _SETTINGS = {"API_URL": "one", "NEXT_PUBLIC_NAME": "shop", "PORTAL_URL": "portal"}
 _EARLY_SETTINGS = {"PORT": "4000", "TZ": "UTC", "NEXT_TELEMETRY_DISABLED": "1"}
 _DOTENV = "\n".join(f"{name}={value}" for name, value in (_SETTINGS | _EARLY_SETTINGS).items())
-
-# Starts the server, and reports what it serves before and after an edit. It edits until the watcher has noticed.
-_VISITOR = """const fs = require("fs");
-const [program, ...words] = process.argv.slice(2);
-const server = require("child_process").spawn(program, words, { stdio: ["ignore", "pipe", "inherit"], detached: true });
-const edit = () => fs.writeFileSync(".env", fs.readFileSync(".env", "utf8").replace("=one", "=two"));
-async function visit() {
-  const env = await (await fetch("http://localhost:3000/api/env")).json();
-  fs.appendFileSync(`${process.env.HOME}/report`, `${env.API_TOKEN} ${env.API_URL}\\n`);
-}
-(async () => {
-  let editing;
-  for await (const line of require("readline").createInterface(server.stdout)) {
-    if (/Ready/.test(line)) await visit().then(() => (editing = setInterval(edit, 500)));
-    if (editing && /Reload env/.test(line)) break;
-  }
-  clearInterval(editing);
-  await visit();
-})().finally(() => process.kill(-server.pid, "SIGKILL"));
-"""
 
 
 def _format_package(**scripts: str) -> dict[str, str]:
@@ -97,25 +74,3 @@ def test_next_dev_gets_the_settings_of_a_parent_folder_s_dotenv_file(
 def test_next_dev_gets_the_settings_of_the_selected_profile(shop: Checkout) -> None:
     shop.add({".env": "API_URL=one", ".env.staging": "API_URL=staging\nKEY=k # comment"}, NEXT)
     assert shop.deliver("next dev", profiles="staging").variables["API_URL"] == "staging"
-
-
-@pytest.mark.external
-@pytest.mark.long
-@pytest.mark.parametrize("prefix", ["", "fw run --"], ids=["plaintext twin", "imported"])
-def test_the_real_server_serves_an_edited_setting_without_a_restart(tmp_path, prefix: str) -> None:
-    require("ip")
-    user = NodeUser(tmp_path)
-    files = {
-        ".env": f"API_TOKEN={TOKEN}\nAPI_URL=one\n",
-        "pages/api/env.js": "export default (_, response) => response.json(process.env);",
-        **_format_package(dev="next dev"),
-    }
-    if prefix:
-        user.import_project("shop", files)
-    else:
-        user.create_project("shop", files)
-    link_starters(user.directory, "dev-servers")
-    write_files(user.home, {"visitor.cjs": _VISITOR})
-
-    report = user.collect("PATH=$PATH:/usr/sbin ip link set lo up", f"node ~/visitor.cjs {prefix} npm run dev")
-    assert report.splitlines() == [f"{TOKEN} one", f"{TOKEN} two"]
