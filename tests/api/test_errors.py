@@ -111,5 +111,5 @@ def test_a_traceback_shows_the_hint_once() -> None:
 
 
 def test_the_command_line_prints_the_hint_once(command) -> None:
-    done = command("get", "absent")
+    done = command.fw("get absent", status=3)
     assert done.err.count("hint:") == 1

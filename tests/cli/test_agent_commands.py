@@ -128,19 +128,18 @@ def test_options_can_disable_an_otherwise_allowed_command(allowed, disabled):
 
 @pytest.mark.external
 def test_error_under_agent_run_names_the_disabled_option_and_suggests_another_terminal(command):
-    done = command("secret", "cp", "A", "--to-store", "team", env={BROKER_ENV: ""})
-    assert done.status == 4
+    done = command.fw("secret cp A --to-store team", env={BROKER_ENV: ""}, status=4)
     assert done.out == b""
     assert "`fw secret cp --to-store` is disabled under `fw agent run`" in done.err
     assert "run it in another terminal" in done.err
-    assert command("team", "add", "--help", env={BROKER_ENV: ""}).status == 0
+    command.fw("team add --help", env={BROKER_ENV: ""})
 
 
 @pytest.mark.long
 def test_audit_on_under_agent_run_can_add_audit_options_but_not_remove_them(command):
-    assert command("audit", "on", "--required", env={BROKER_ENV: ""}).status == 0
-    assert command("audit", "on", env={BROKER_ENV: ""}).status == 4
-    assert command("audit", "on", "--required", "--durable", env={BROKER_ENV: ""}).status == 0
+    command.fw("audit on --required", env={BROKER_ENV: ""})
+    command.fw("audit on", env={BROKER_ENV: ""}, status=4)
+    command.fw("audit on --required --durable", env={BROKER_ENV: ""})
 
 
 GIT_TOKEN = make_value("git")
@@ -264,8 +263,8 @@ def _run_as_agent(user, lines):
     """Run the lines under one broker. Returns them with their exit statuses, and all that they printed."""
     commands = [line.partition(" ")[2] for line in lines.strip().splitlines()]
     script = "".join(f"fw {line} <~/request >&2; echo $? {shlex.quote(line)}\n" for line in commands)
-    done = user.fw(["agent", "run", "--", "sh", "-c", script])
-    return f"\n{done.out.decode()}", done.err
+    done = user.fw("agent run -- sh -c", script, status=None)
+    return f"\n{done.text}", done.err
 
 
 @pytest.fixture
@@ -276,11 +275,11 @@ def user(tmp_path):
     (user.home / "request").write_text("protocol=https\nhost=git.example.com\n\n")
     (user.home / "references").write_text("ALIAS=fw://local.shop/shared-token\n")
     user.shell("git config --global credential.helper store")
-    user.do("integrate git")
+    user.fw("integrate git")
     with (user.directory / "factorywager.toml").open("a") as manifest:
         manifest.write('[secrets.RULED_TOKEN]\nrequests = ["api.example.com"]\n')
-    user.do("set RULED_TOKEN", well_used.API)
-    user.do("allow")
+    user.fw("set RULED_TOKEN", stdin=well_used.API)
+    user.fw("allow")
     return user
 
 

@@ -36,7 +36,7 @@ def test_global_options_are_accepted_between_the_words_of_a_subcommand() -> None
 
 @pytest.mark.parametrize(("old", "new"), DISPLAY_NAMES.items())
 def test_old_and_new_command_names_show_the_same_help(old: str, new: str, command: CommandLine) -> None:
-    first, second = (command(*name.split(), "--help") for name in (old, new))
+    first, second = (command.fw(name, "--help") for name in (old, new))
     assert first.status == 0
     assert first.err == ""
     assert second.status == 0
@@ -45,10 +45,10 @@ def test_old_and_new_command_names_show_the_same_help(old: str, new: str, comman
 
 
 def test_shell_style_aliases_such_as_cp_mv_and_rm_work(command: CommandLine) -> None:
-    assert command("secret", "set", "a", stdin=b"example").status == 0
-    assert [command(*line.split()).status for line in ("cp a b", "mv b c", "rm a")] == [0, 0, 0]
-    assert command("ls", "--names").out == b"c\n"
-    assert command("secret", "get", "c").out == b"example\n"
+    command.fw("secret set a", stdin="example")
+    assert [command.fw(line).status for line in ("cp a b", "mv b c", "rm a")] == [0, 0, 0]
+    assert command.fw("ls --names").out == b"c\n"
+    assert command.fw("secret get c").out == b"example\n"
     assert split_command_line(["exec", "--", "true"]).command == "run"
     assert split_command_line(["env"]).command == "export"
 
@@ -57,8 +57,8 @@ def test_shell_style_aliases_such_as_cp_mv_and_rm_work(command: CommandLine) -> 
     "line", ["secret get a", "env --secrets", "store export --format keepass", "project allow", "secret edit a"]
 )
 def test_disabled_commands_are_blocked_under_the_broker_by_any_alias(line: str, command: CommandLine) -> None:
-    command("set", "a", stdin=b"example")
-    done = command(*line.split(), env={BROKER_ENV: "1"})
+    command.fw("set a", stdin="example")
+    done = command.fw(line, env={BROKER_ENV: "1"}, status=4)
     assert done.out == b""
     assert "is disabled under" in done.err
 
@@ -75,14 +75,14 @@ def test_store_sync_flags_are_equivalent_to_the_sync_status_plan_and_undo_comman
     old: str, new: str, command: CommandLine
 ) -> None:
     pair(command)
-    command("allow")
-    command("set", "x", "--service", "p", stdin=b"example")
-    first, second = (command(*line.split(), "--json") for line in (old, new))
+    command.fw("allow")
+    command.fw("set x --service p", stdin="example")
+    first, second = (command.fw(line, "--json", status=None) for line in (old, new))
     assert first.status == second.status
     assert _SEAL.sub(b"", first.out) == _SEAL.sub(b"", second.out)
-    assert [each["name"] for each in json.loads(command("store", "sync", "--json").out)["changes"]] == ["x"]
-    assert command("store", "sync", "--check").status == 0
-    assert json.loads(command("store", "sync", "--undo", "--json").out)["restored"] == ["x"]
+    assert [each["name"] for each in command.fw("store sync --json").json()["changes"]] == ["x"]
+    command.fw("store sync --check")
+    assert command.fw("store sync --undo --json").json()["restored"] == ["x"]
 
 
 @pytest.mark.parametrize(
@@ -90,22 +90,20 @@ def test_store_sync_flags_are_equivalent_to_the_sync_status_plan_and_undo_comman
 )
 def test_store_sync_rejects_options_of_another_mode(options: str, command: CommandLine) -> None:
     pair(command)
-    done = command("store", "sync", *options.split())
-    assert done.status == 2
+    done = command.fw("store sync", *options.split(), status=2)
     assert options.split(maxsplit=1)[0] in done.err
 
 
 @pytest.mark.parametrize("action", ["lock", "unlock", "rekey"])
 def test_store_action_fails_if_the_store_does_not_support_it(action: str, command: CommandLine) -> None:
-    done = command("store", action, env={"FACTORYWAGER_STORE": "memory"})
-    assert done.status == 2
+    done = command.fw("store", action, env={"FACTORYWAGER_STORE": "memory"}, status=2)
     assert f"the memory store has no `{action}` action" in done.err
 
 
 def test_store_status_notes_that_it_is_vault_only_and_vault_status_does_not(command: CommandLine) -> None:
-    command("store", "init")
+    command.fw("store init")
     old, new = (
-        command(group, "status", "--json", env={"FACTORYWAGER_STORE": "memory"}) for group in ("vault", "store")
+        command.fw(group, "status", "--json", env={"FACTORYWAGER_STORE": "memory"}) for group in ("vault", "store")
     )
     assert old.status == new.status
     assert old.out == new.out
@@ -115,23 +113,22 @@ def test_store_status_notes_that_it_is_vault_only_and_vault_status_does_not(comm
 
 @pytest.mark.long
 def test_agent_uninstall_undoes_agent_install(command: CommandLine) -> None:
-    command("project", "init")
+    command.fw("project init")
     command.env["PATH"] = os.pathsep.join([os.path.dirname(sys.executable), os.defpath])
     settings = command.directory / ".mcp.json"
-    assert command("agent", "install", "claude").status == 0
+    command.fw("agent install claude")
     assert json.loads(settings.read_text())["mcpServers"]["factorywager"]["args"] == ["mcp"]
-    assert command("agent", "uninstall", "claude").status == 0
+    command.fw("agent uninstall claude")
     assert not settings.exists()
-    assert command("agent", "install", "git").status == 2
+    command.fw("agent install git", status=2)
 
 
 @pytest.mark.long
 def test_agent_run_gives_the_command_a_placeholder_instead_of_the_secret(command: CommandLine) -> None:
     manifest = '[project]\nname = "p"\n[secrets.API_TOKEN]\nrequests = ["api.example.com"]\n'
     (command.directory / "factorywager.toml").write_text(manifest)
-    command("set", "API_TOKEN", stdin=b"example-value-4711")
-    command("allow")
-    done = command("agent", "run", "--", "printenv", "API_TOKEN")
-    assert done.status == 0, done.err
+    command.fw("set API_TOKEN", stdin="example-value-4711")
+    command.fw("allow")
+    done = command.fw("agent run -- printenv API_TOKEN")
     assert bool(done.out.strip()), done.err
     assert b"example-value" not in done.out, done.err

@@ -83,7 +83,7 @@ def test_entry_names_of_the_selected_service_are_offered(command: CommandLine) -
         ("com.factorywager.cli", "mine-two"),
         ("com.example.tool", "other"),
     ):
-        assert command("set", name, "--service", service, stdin=b"made-up").status == 0
+        command.fw("set", name, "--service", service, stdin="made-up")
     wanted = {
         "factorywager get mine-": {"mine-one", "mine-two"},
         "factorywager history mine-t": {"mine-two"},
@@ -97,7 +97,7 @@ def test_entry_names_of_the_selected_service_are_offered(command: CommandLine) -
 @pytest.mark.long
 def test_a_projects_own_entries_are_offered_before_the_shared_ones(command: CommandLine) -> None:
     for name, service in (("common", "com.factorywager.cli"), ("own", "shop-api"), ("other", "com.example.tool")):
-        assert command("set", name, "--service", service, stdin=b"made-up").status == 0
+        command.fw("set", name, "--service", service, stdin="made-up")
     project = command.directory / "factorywager.toml"
     project.write_text('[project]\nname = "shop-api"\n')
     assert _offers("factorywager get ", command) == {"own", "common"}
@@ -110,7 +110,7 @@ def test_tab_with_a_locked_vault_offers_only_manifest_variables_and_does_not_pro
     phrase = command.directory / "phrase"
     phrase.touch(0o600)
     phrase.write_text("made up")
-    command("vault", "init", "--mode", "passphrase", env={"FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(phrase)})
+    command.fw("vault init --mode passphrase", env={"FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(phrase)})
     assert _offers("factorywager get mine-", command, FACTORYWAGER_INTERACTIVE="1") == set()
     (command.directory / "factorywager.toml").write_text(_MANIFEST)
     assert _offers("factorywager get ", command, FACTORYWAGER_INTERACTIVE="1") == {"AUTH_SECRET", "SMTP_URL"}
@@ -122,7 +122,7 @@ def test_a_projects_variables_are_offered_as_they_are_declared(command: CommandL
     (command.directory / "factorywager.toml").write_text(_MANIFEST)
     (command.directory / "factorywager.production.toml").write_text("[secrets.LIVE_KEY]\n")
     for name in ("AUTH_SECRET", "undeclared"):
-        assert command("set", name, stdin=b"made-up").status == 0
+        command.fw("set", name, stdin="made-up")
     wanted = {
         "fw get ": {"AUTH_SECRET", "SMTP_URL", "undeclared"},
         "fw get a": {"auth-secret"},
@@ -146,7 +146,7 @@ def test_a_teams_monorepo_offers_the_variables_of_its_apps(command: CommandLine)
     command.directory /= "shop"
     create_monorepo(command.directory, 2)
     for line in ("import --yes", "team init ada", "allow", "team push --yes"):
-        assert command(*line.split()).status == 0
+        command.fw(line)
     assert _offers("fw get APP", command) == {"APP0_TOKEN", "APP1_TOKEN"}
     command.directory /= "apps/app1"
     starts = ("get --store team", "team pull", "rotate X --also", "secret restore", "agent run --give", "protect X")
@@ -167,7 +167,7 @@ def test_a_teams_monorepo_offers_the_variables_of_its_apps(command: CommandLine)
 def test_tab_at_a_terminal_completes_a_variable(shell: str, option: str, setup: str, command: CommandLine) -> None:
     program, env = _environment(command, shell)
     (command.directory / "factorywager.toml").write_text(_MANIFEST)
-    command("set", "AUTH_SECRET", stdin=b"made-up")
+    command.fw("set AUTH_SECRET", stdin="made-up")
     terminal = Terminal([program, option, "-i"], env=env, directory=command.directory)
     terminal.type(f'{setup}; echo set"up"\n')
     terminal.expect("setup\n")
@@ -179,7 +179,7 @@ def test_tab_at_a_terminal_completes_a_variable(shell: str, option: str, setup: 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
 def test_completion_script_covers_both_fw_and_factorywager(shell: str, command: CommandLine) -> None:
-    script = command("completion", shell).out.decode()
+    script = command.fw("completion", shell).text
     assert "factorywager" in script
     assert "fw" in script.replace("factorywager", "").split()
 
@@ -187,7 +187,7 @@ def test_completion_script_covers_both_fw_and_factorywager(shell: str, command: 
 @pytest.mark.long
 def test_option_and_argument_values_are_offered(command: CommandLine) -> None:
     for service in ("com.factorywager.cli", "com.example.tool"):
-        command("set", "mine-one", "--service", service, stdin=b"made-up")
+        command.fw("set mine-one --service", service, stdin="made-up")
     exactly = {
         "factorywager get --service com.e": {"com.example.tool"},
         "factorywager scan --only m": {"mine-one"},
@@ -219,7 +219,7 @@ def _environment(command: CommandLine, shell: str) -> tuple[str, dict[str, str]]
 @pytest.mark.parametrize("name", ["factorywager", "fw"])
 def test_zsh_shows_what_commands_do(name: str, command: CommandLine) -> None:
     program, env = _environment(command, "zsh")
-    command("set", "mine-one", stdin=b"made-up")
+    command.fw("set mine-one", stdin="made-up")
     terminal = Terminal([program, "-f", "-i"], env={**env, "PS1": "ready> "}, directory=command.directory)
     terminal.expect("ready> ")
     terminal.type('autoload -Uz compinit && compinit -u; eval "$(factorywager completion zsh)"; echo set"up"\n')
@@ -237,7 +237,7 @@ def test_zsh_shows_what_commands_do(name: str, command: CommandLine) -> None:
 @pytest.mark.parametrize("name", ["factorywager", "fw"])
 def test_fish_completes_both_names_and_shows_what_commands_do(name: str, command: CommandLine) -> None:
     program, env = _environment(command, "fish")
-    command("set", "mine-one", stdin=b"made-up")
+    command.fw("set mine-one", stdin="made-up")
 
     def offers(line: str) -> list[str]:
         code = f"factorywager completion fish | source; complete -C {line!r}"
@@ -257,7 +257,7 @@ _ODD = ("-auth", "with space", "it's", 'quo"te', "do$llar", "back`tick", "semi;c
 @pytest.mark.long
 def test_bash_completions_of_special_names_resolve_to_their_entries(command: CommandLine) -> None:
     for name in (*_ODD, "two\nlines", "~", "#x", "=ls"):
-        assert command("set", "--quiet", "--", name, stdin=f"value of {name}".encode()).status == 0
+        command.fw("set --quiet --", name, stdin=f"value of {name}")
     offers = _offers("factorywager get -- ", command)
     assert len(offers) == len(_ODD)  # names that end the line, or mean something to a shell at its beginning, are not
     for offer in offers:
@@ -267,6 +267,6 @@ def test_bash_completions_of_special_names_resolve_to_their_entries(command: Com
 
 @pytest.mark.long
 def test_secret_name_starting_with_a_dash_is_completed_only_after_a_double_dash(command: CommandLine) -> None:
-    assert command("set", "--", "-auth", stdin=b"made-up").status == 0
+    command.fw("set -- -auth", stdin="made-up")
     assert "-auth" not in _offers("factorywager get ", command)
     assert "-auth" in _offers("factorywager get -- ", command)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gzip
-import json
 import os
 import subprocess
 import sys
@@ -21,8 +20,9 @@ from factorywager.model.settings import DEFAULT_SERVICE
 from factorywager.operations.dry_run import _DRY_RUN_VERBS
 from harness import team
 from harness.backups import PUBLIC, back_up
-from harness.command_line import NEEDS_PROJECT, CommandLine, Done
+from harness.command_line import NEEDS_PROJECT, CommandLine
 from harness.default_store import remember_vault
+from harness.runner import Result
 from harness.sandbox import Sandbox
 from harness.servers import lender
 from harness.servers.gnome_keyring import GnomeKeyring
@@ -112,7 +112,7 @@ def _fill(command: CommandLine) -> None:
     if "FACTORYWAGER_VAULT_PASSPHRASE_FILE" in command.env:
         for value in _VALUES:
             for entry in _ENTRIES:
-                assert command("set", entry, stdin=value.encode()).status == 0
+                command.fw("set", entry, stdin=value)
         return
     remember_vault(Path(command.env["FACTORYWAGER_HOME"]))
     with Secrets(service=DEFAULT_SERVICE) as secrets:  # a command for each would take most of the time
@@ -126,7 +126,7 @@ def _with_passphrase(command: CommandLine) -> None:
     file.touch(0o600)
     file.write_text("made up of several words\n")
     command.env["FACTORYWAGER_VAULT_PASSPHRASE_FILE"] = str(file)
-    assert command("vault", "init", "--mode", "passphrase").status == 0
+    command.fw("vault init --mode passphrase")
 
 
 def _files(*roots: Path) -> dict[str, object]:
@@ -150,13 +150,13 @@ def _snapshot(command: CommandLine) -> object:
     """Files, and the one thing that is not in a file: whether the kernel keeps the vault's key."""
     locked = None
     if "FACTORYWAGER_VAULT_PASSPHRASE_FILE" in command.env:
-        kept = command("vault", "status", "--json", env={"FACTORYWAGER_VAULT_PASSPHRASE_FILE": ""})
+        kept = command.fw("vault status --json", env={"FACTORYWAGER_VAULT_PASSPHRASE_FILE": ""})
         locked = b'"locked": true' in kept.out
     return _files(command.directory, Path(command.env["FACTORYWAGER_HOME"]), Path(command.env["HOME"])), locked
 
 
-def _run(command: CommandLine, name: str, *more: str) -> Done:
-    return command(*name.split(), *LINES.get(name, ()), *more, stdin=b"made-up")
+def _run(command: CommandLine, name: str, *more: str) -> Result:
+    return command.fw(name, *LINES.get(name, ()), *more, stdin="made-up", status=None)
 
 
 @pytest.mark.external
@@ -165,28 +165,28 @@ def test_every_command_that_writes_has_a_dry_run_that_changes_nothing(name: str,
     if name in _WITH_PASSPHRASE:
         _with_passphrase(command)
     if name == "vault lock":
-        assert command("vault", "unlock", "--for", "5m").status == 0
+        command.fw("vault unlock --for 5m")
     if name != "vault init":
         _fill(command)
     if name.startswith("audit "):
-        assert command("audit", "on").status == 0
+        command.fw("audit on")
     if name in (*NEEDS_PROJECT, "import", "migrate", "push", "agent uninstall", "rule remove"):
         rule = 'requests = ["example.com"]\n' if name == "rule remove" else ""
         (command.directory / "factorywager.toml").write_text(f'[project]\nname = "p"\n[secrets.TOKEN]\n{rule}')
-        assert command("schema", "--values").status == 0  # what is compiled is kept, which changes nothing for anybody
+        command.fw("schema --values")  # what is compiled is kept, which changes nothing for anybody
     if name == "run":
         assert _run(command, name).status == 0  # the first run creates the key for the record of delivered values
     if name == "push":
-        assert command("set", "TOKEN", "--profile", "default", stdin=b"made-up").status == 0
+        command.fw("set TOKEN --profile default", stdin="made-up")
     if name == "edit":
         command.env["EDITOR"] = "sh -c 'echo changed > $0'"
     if name == "protect":
         (command.directory / "phrase").write_text("made-up passphrase")
         (command.directory / "phrase").chmod(0o600)
     if name == "otp":
-        assert command("set", "account", stdin=b"JBSWY3DPEHPK3PXP").status == 0
+        command.fw("set account", stdin="JBSWY3DPEHPK3PXP")
     if name == "get-db":
-        assert command("store-db", "host", "5432", "user", "-", "database", stdin=b"made-up").status == 0
+        command.fw("store-db host 5432 user - database", stdin="made-up")
     if name in ("team push", "team pull"):
         team.share(command)
     elif name.startswith("team ") and name not in ("team init", "team key"):
@@ -198,15 +198,15 @@ def test_every_command_that_writes_has_a_dry_run_that_changes_nothing(name: str,
         team.turn_back(command)
     if "sync" in name:
         team.pair(command)
-        assert command("allow").status == 0
-        assert command("set", "token", "--service", "p", stdin=b"made-up").status == 0
+        command.fw("allow")
+        command.fw("set token --service p", stdin="made-up")
         if name == "sync undo":
-            assert command("sync", "apply").status == 0
+            command.fw("sync apply")
     if name.startswith("lease"):
         lender.leave(command)
     if name == "vault restore":
         back_up(command)
-        assert command("delete", "token").status == 0
+        command.fw("delete token")
     if name == "integrate":
         (command.directory / "bin").mkdir()
         (command.directory / "bin" / "git-credential-factorywager").touch(0o755)
@@ -259,12 +259,12 @@ REFUSED: dict[str, tuple[str, ...]] = {
 
 @pytest.mark.parametrize("why", REFUSED)
 def test_a_dry_run_refuses_what_the_real_run_refuses(why: str, filled: CommandLine) -> None:
-    filled("set", "jwt-signing-key", stdin=b"made-up")
-    filled("set", "x", "--service", "com.factorywager.vault", "--internal", "--yes", stdin=b"made-up")
+    filled.fw("set jwt-signing-key", stdin="made-up")
+    filled.fw("set x --service com.factorywager.vault --internal --yes", stdin="made-up")
     before = _snapshot(filled)
-    dry = filled(*REFUSED[why], "--dry-run", stdin=b"a\0b")
+    dry = filled.fw(*REFUSED[why], "--dry-run", stdin="a\0b", status=None)
     assert _snapshot(filled) == before
-    real = filled(*REFUSED[why], stdin=b"a\0b")
+    real = filled.fw(*REFUSED[why], stdin="a\0b", status=None)
     assert real.status != 0
     assert dry.status == real.status
     assert _error(dry) == _error(real)
@@ -298,9 +298,9 @@ def test_a_dry_run_refuses_a_vault_that_cannot_be_opened(
         home.parent.mkdir(parents=True, exist_ok=True)
         home.write_text("a file")
     before = _snapshot(command)
-    dry = command(*line, "--dry-run", stdin=b"made-up")
+    dry = command.fw(*line, "--dry-run", stdin="made-up", status=None)
     assert _snapshot(command) == before
-    real = command(*line, stdin=b"made-up")
+    real = command.fw(*line, stdin="made-up", status=None)
     assert real.status != 0
     assert dry.status == real.status, dry.err
 
@@ -318,15 +318,14 @@ def test_a_dry_run_refuses_a_vault_on_a_read_only_disk(filled: CommandLine, tmp_
         assert "read-only file system" in dry.err
 
 
-def _error(done: Done) -> list[str]:
+def _error(done: Result) -> list[str]:
     return [line for line in done.err.splitlines() if line.startswith("error:")]
 
 
 def test_dry_run_does_not_create_the_vault_directory(command: CommandLine) -> None:
     home = Path(command.env["FACTORYWAGER_HOME"])
     for line in (("set", "x"), ("store-token",), ("generate-jwt",), ("vault", "init"), ("demo",)):
-        done = command(*line, "--dry-run", stdin=b"made-up")
-        assert done.status == 0, done.err
+        command.fw(*line, "--dry-run", stdin="made-up")
         assert not home.exists()
 
 
@@ -338,8 +337,7 @@ def test_dry_run_json_reports_no_changes_as_made(filled: CommandLine) -> None:
         (("generate-jwt",), b'"replaced": false'),
         (("restore", "token", "1"), b'"restored": null'),
     ):
-        done = filled(*line, "--dry-run", "--json", stdin=b"made-up")
-        assert done.status == 0, done.err
+        done = filled.fw(*line, "--dry-run", "--json", stdin="made-up")
         assert claim in done.out
         assert b'"dry_run": true' in done.out
 
@@ -350,19 +348,18 @@ def test_a_dry_run_on_gnome_keyring_changes_nothing_and_needs_it_unlocked(
 ) -> None:
     keyring.start()
     command.env["FACTORYWAGER_STORE"] = "secret-service"
-    assert command("set", "token", stdin=b"one").status == 0
+    command.fw("set token", stdin="one")
     lines = (("set", "token"), ("set", "new"), ("delete", "token"), ("store-token",), ("generate-jwt",), ("demo",))
     before = _files(keyring.bus.home / ".local/share/keyrings")
     for line in lines:
-        done = command(*line, "--dry-run", stdin=b"two")
-        assert done.status == 0, done.err
-    assert command("list", "--show", "--json").out.count(b'"value"') == 1
-    assert command("get", "token").out == b"one\n"
+        command.fw(*line, "--dry-run", stdin="two")
+    assert command.fw("list --show --json").out.count(b'"value"') == 1
+    assert command.fw("get token").out == b"one\n"
     assert _files(keyring.bus.home / ".local/share/keyrings") == before
     keyring.lock()
     for line in lines:
-        dry = command(*line, "--dry-run", stdin=b"two")
-        assert dry.status == command(*line, stdin=b"two").status == 8, dry.err
+        dry = command.fw(*line, "--dry-run", stdin="two", status=8)
+        assert dry.status == command.fw(*line, stdin="two", status=8).status == 8, dry.err
 
 
 # --- scan and prove, which write for those who ask them to ------------------------------------------
@@ -370,8 +367,8 @@ def test_a_dry_run_on_gnome_keyring_changes_nothing_and_needs_it_unlocked(
 
 def _bytes(command: CommandLine) -> object:
     """Without times: git touches its index when it is asked for a path."""
-    return {str(path): path.read_bytes() for path in _below(command.directory) if path.is_file()}, command(
-        "list", "--all", "--internal", "--json"
+    return {str(path): path.read_bytes() for path in _below(command.directory) if path.is_file()}, command.fw(
+        "list --all --internal --json"
     ).out
 
 
@@ -399,8 +396,7 @@ def test_dry_run_of_scan_or_prove_writes_nothing(
     line: tuple[str, ...], status: int, words: str, searched: CommandLine
 ) -> None:
     before = _bytes(searched)
-    dry = searched(*line, "--dry-run")
-    assert dry.status == status, dry.err
+    dry = searched.fw(*line, "--dry-run", status=status)
     assert words in dry.err, dry.err
     assert _bytes(searched) == before
     assert b"<html" not in dry.out
@@ -425,7 +421,7 @@ def test_a_dry_run_refuses_a_file_that_cannot_be_written(line: tuple[str, ...], 
     if "--install-hook" in line:
         (searched.directory / ".git/hooks/pre-commit").write_text("#!/bin/sh\n# somebody else's\n")
     null = os.stat("/dev/null")
-    dry, real = searched(*line, "--dry-run"), searched(*line)
+    dry, real = searched.fw(*line, "--dry-run", status=None), searched.fw(*line, status=None)
     assert real.status != 0
     assert dry.status == real.status
     assert _error(dry) == _error(real)
@@ -437,7 +433,7 @@ def test_a_dry_run_refuses_a_file_that_cannot_be_written(line: tuple[str, ...], 
 def test_scan_write_baseline_writes_to_a_symlinks_target_and_keeps_the_symlink(searched: CommandLine) -> None:
     (searched.directory / "kept.json").write_text("{}")
     (searched.directory / "link.json").symlink_to("kept.json")
-    assert searched("scan", ".", "--write-baseline", "link.json").status == 0
+    searched.fw("scan . --write-baseline link.json")
     assert (searched.directory / "link.json").is_symlink()
     assert "fingerprint_key" in (searched.directory / "kept.json").read_text()
 
@@ -447,9 +443,8 @@ def test_scan_write_baseline_writes_to_a_symlinks_target_and_keeps_the_symlink(s
     ("data", "status"), [(b"x" * 3_000_000 + b"made-up-two-7Qb2aZ93 ", 20), (b"nothing\n", 0), (b"", 0)]
 )
 def test_scan_and_prove_read_stdin_for_a_dash(command_name: str, data: bytes, status: int, filled: CommandLine) -> None:
-    done = filled(command_name, "-", "--json", stdin=data)
-    assert done.status == status, done.err
-    document = json.loads(done.out)
+    done = filled.fw(command_name, "-", "--json", stdin=data, status=status)
+    document = done.json()
     document = document.get("scan", document)
     assert document["searched"]["bytes"] == len(data)
     assert {found["path"] for found in document["found"]} == ({"-"} if status else set())

@@ -294,10 +294,10 @@ def test_every_store_operation_of_a_command_goes_through_the_middleware(
         team.turn_back(command)
     if "sync" in name:
         team.pair(command)
-        assert command("allow").status == 0
-        assert command("set", "token", "--service", "p", stdin=b"made-up").status == 0
+        command.fw("allow")
+        command.fw("set token --service p", stdin="made-up")
         if name == "sync undo":
-            assert command("sync", "apply").status == 0
+            command.fw("sync apply")
     if name.startswith("lease"):
         lender.leave(command)
     if name == "vault restore":
@@ -319,10 +319,10 @@ def _fill(command: CommandLine, *, passphrase: bool) -> None:
         file.touch(0o600)
         file.write_text("made up of several words\n")
         command.env["FACTORYWAGER_VAULT_PASSPHRASE_FILE"] = str(file)
-        assert command("vault", "init", "--mode", "passphrase").status == 0
+        command.fw("vault init --mode passphrase")
     for entry in ("token", "tier-api-token", "db-password"):
         if passphrase:
-            assert command("set", entry, stdin=b"made-up").status == 0
+            command.fw("set", entry, stdin="made-up")
         else:  # the same home; a command for each would take most of the time
             with Secrets("vault", service=OWN) as secrets:
                 secrets.set(entry, "made-up")

@@ -172,16 +172,15 @@ def take_steps(user, steps, words):
     (user.home / "template").write_text(fill_in("token={{ NAME }}\n"))
     for step in steps:
         line = fill_in(f"{step.command} {step.arguments}")
-        done = user.fw(shlex.split(line), step.stdin)
+        done = user.fw(shlex.split(line), stdin=step.stdin, status=step.status)
         output = done.out.decode(errors="replace") + done.err  # the journal's export format is binary
         report = f"`fw {line}` exited with {done.status}:\n{output[-2000:]}"
-        assert done.status == step.status, report
         assert fill_in(step.output) in output, report
         assert step.app_gets is None or read_variable(user, words["NAME"]) == fill_in(step.app_gets), report
 
 
 def read_variable(user, name):
-    return user.do(f"run --only {name} -- printenv {name}").removesuffix("\n")
+    return user.fw(f"run --only {name} -- printenv {name}").text.removesuffix("\n")
 
 
 @pytest.fixture
@@ -198,7 +197,7 @@ def user(tmp_path):
 def test_every_command_works_at_a_monorepo_root(user):
     (user.home / "netrc").write_text(f"machine example.com login ada password {make_value('netrc')}\n")
     take_steps(user, STEPS, AT_ROOT)
-    records = user.do("audit export ecs")
+    records = user.fw("audit export ecs").text
     assert all(json.loads(record) for record in records.splitlines())
     assert not [value for value in (NEW, well_used.SHARED, well_used.API, well_used.PROTECTED) if value in records]
 
@@ -212,17 +211,16 @@ def test_every_project_command_works_in_a_monorepo_apps_folder(user):
 
 @pytest.mark.long
 def test_store_restore_prints_no_warning_about_secrets_that_it_did_not_change(user):
-    user.do(["delete", "api-token", "--service", "local.shop.apps.api", "--yes"])
+    user.fw("delete api-token --service local.shop.apps.api --yes")
     done = user.fw(f"store restore {user.home}/saved --key {user.home}/key")
-    assert done.status == 0, done.err
     assert "Restored 1 of" in done.err, done.err
     assert "warning" not in done.err, done.err
 
 
 @pytest.mark.long
 def test_scan_and_export_include_the_projects_apps_and_profiles(user):
-    assert "outside this project" not in user.fw("scan . --protected").err
-    assert "unset API_TOKEN\n" in user.fw("export --unset", API_TOKEN=well_used.API).out.decode()
+    assert "outside this project" not in user.fw("scan . --protected", status=None).err
+    assert "unset API_TOKEN\n" in user.fw("export --unset", env={"API_TOKEN": well_used.API}).text
 
 
 @pytest.mark.long
@@ -230,9 +228,8 @@ def test_forward_at_a_monorepo_root_includes_a_secret_from_a_trusted_command_sou
     with (user.directory / "factorywager.toml").open("a") as manifest:
         manifest.write('[sources.tool]\nkind = "command"\ncommand = ["echo", "made-up"]\n')
         manifest.write('[secrets.TOOL_TOKEN]\nchain = ["tool"]\n')
-    user.do("allow")
+    user.fw("allow")
     done = user.fw(f"forward {user.home}/sockets -- true")
-    assert done.status == 0, done.err
     assert "TOOL_TOKEN" in done.err.partition("Forwarding")[2]
     assert "run `fw allow` there" in done.err
 
@@ -246,13 +243,11 @@ def test_commands_at_a_monorepo_root_fail_and_name_the_app_whose_manifest_is_bro
         f"store export --format bitwarden --output {user.home}/export.json": 22,
         "protect --project --yes": 21,
     }.items():
-        done = user.fw(line)
-        assert done.status == status, done.err
+        done = user.fw(line, status=status)
         assert "apps/web" in done.err, done.err
 
 
 @pytest.mark.external
 def test_scan_with_staged_flag_exits_with_2_outside_a_git_repository(command):
-    done = command("scan", "--staged")
-    assert done.status == 2, done.err
+    done = command.fw("scan --staged", status=2)
     assert "inside a git repository" in done.err, done.err

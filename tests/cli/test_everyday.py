@@ -18,9 +18,8 @@ def fw(command):
 
     def run(line, stdin="", **env):
         words = [part for word in line.split() for part in (PRINTENV if word == "printenv" else [word])]
-        done = command(*words, stdin=stdin.encode(), env=env)
-        assert done.status == 0, done.err
-        return done.out.decode().removesuffix("\n")
+        done = command.fw(*words, stdin=stdin, env=env)
+        return done.text.removesuffix("\n")
 
     (command.directory / ".env").write_text(DOTENV)
     return run
@@ -48,8 +47,7 @@ def test_a_teammate_reads_a_shared_value_only_while_a_member(fw, command, tmp_pa
     fw(f"team add bob {fw('team key', **bob)}")
     assert fw("run -- printenv API_TOKEN", **bob) == OLD
     fw("team remove bob")
-    denied = command("run", "--", *PRINTENV, "API_TOKEN", env=bob)
-    assert denied.status == 4
+    denied = command.fw("run --", *PRINTENV, "API_TOKEN", env=bob, status=4)
     assert denied.out == b""
 
 

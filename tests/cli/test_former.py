@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-
 import pytest
 
 from factorywager.cli.registry import FORMER, NAMES, load
@@ -15,34 +13,33 @@ from harness.command_line import CommandLine
 def changed(command: CommandLine) -> CommandLine:
     """A vault with an entry that has two versions, and another store in the environment."""
     for value in (b"first", b"second"):
-        assert command("set", "token", stdin=value).status == 0
+        command.fw("set token", stdin=value)
     return command
 
 
 def test_deprecated_vault_history_and_restore_always_use_the_vault(changed: CommandLine) -> None:
     elsewhere = {"FACTORYWAGER_STORE": "memory"}
-    listed = changed("vault", "history", "token", "--json", env=elsewhere)
-    assert [(each["version"], each["current"]) for each in json.loads(listed.out)] == [(1, False), (2, True)]
+    listed = changed.fw("vault history token --json", env=elsewhere, status=None)
+    assert [(each["version"], each["current"]) for each in listed.json()] == [(1, False), (2, True)]
     assert listed.err == ("warning: `fw vault history` is deprecated; use `fw secret history --store vault`\n")
-    restored = changed("--quiet", "vault", "restore", "token", "1", "--json", env=elsewhere)
-    assert restored.status == 0
+    restored = changed.fw("--quiet vault restore token 1 --json", env=elsewhere)
     assert restored.err == ""
     wanted = {"service": "com.factorywager.cli", "name": "token", "store": "vault", "restored": 1}
-    assert json.loads(restored.out).items() >= wanted.items()
-    assert changed("get", "token").out == b"first\n"
+    assert restored.json().items() >= wanted.items()
+    assert changed.fw("get token").out == b"first\n"
 
 
 def test_vault_restore_needs_a_version(changed: CommandLine) -> None:
-    assert changed("vault", "restore", "token").status == 2
-    assert changed("get", "token").out == b"second\n"
+    changed.fw("vault restore token", status=2)
+    assert changed.fw("get token").out == b"second\n"
 
 
 def test_deprecated_commands_are_unlisted_but_have_their_own_help(command: CommandLine) -> None:
-    shown = command("--help").out + command("vault", "--help").out
+    shown = command.fw("--help").out + command.fw("vault --help").out
     for name, now in FORMER.items():
         assert name not in NAMES
         assert now.partition(" --")[0] in NAMES
         assert name.encode() not in shown
-        assert command("help", *name.split()).status == 0
+        command.fw("help", *name.split())
         assert find_document_type(name) == find_document_type(now.partition(" --")[0])
         assert load(name).__doc__

@@ -48,55 +48,52 @@ def test_the_commands_in_help_can_be_pasted(monkeypatch: pytest.MonkeyPatch, cap
 
 def test_help_wraps_to_the_columns_variable(command: CommandLine) -> None:
     for columns in (40, 200):
-        done = command("help", "migrate", env={"COLUMNS": str(columns)})
-        assert done.status == 0
+        done = command.fw("help migrate", env={"COLUMNS": str(columns)})
         assert done.err == ""
-        assert columns // 2 < max(map(len, done.out.decode().splitlines())) <= columns
+        assert columns // 2 < max(map(len, done.text.splitlines())) <= columns
 
 
 def test_fw_without_arguments_lists_commands_and_first_steps(command: CommandLine) -> None:
     command.env["COLUMNS"] = "80"
-    alone = command()
-    assert alone.status == 2
+    alone = command.fw(status=2)
     assert alone.out == b""
-    assert alone.err == command("--help").out.decode() == command("help").out.decode()
+    assert alone.err == command.fw("--help").text == command.fw("help").text
     listed = re.findall(r"^  (\S+)  ", alone.err, re.M)
     assert listed == [name for names in SECTIONS.values() for name in names]
     assert len(listed) <= 24
     for files in ((), (".env",), (".env", "factorywager.toml")):
         for name in files:
             (command.directory / name).touch()
-        first, second = command("help").out.decode().splitlines()[-2:]
+        first, second = command.fw("help").text.splitlines()[-2:]
         assert first.startswith("  fw setup " if "factorywager.toml" in files else "  fw import ")
         assert second.startswith("  fw run -- ")
 
 
 @pytest.mark.parametrize("name", ["store-token", "get-token", "store-db", "get-db", "generate-jwt", "migrate"])
 def test_help_lists_the_token_db_jwt_and_migrate_commands(name: str, command: CommandLine) -> None:
-    assert name in re.split(r"[\s,.]+", command("help").out.decode())
-    assert command("help", name).status == 0
+    assert name in re.split(r"[\s,.]+", command.fw("help").text)
+    command.fw("help", name)
 
 
 def test_help_all_lists_exactly_the_visible_commands(command: CommandLine) -> None:
-    text = command("help", "--all").out.decode()
-    assert text == command("--help", "--all").out.decode()
+    text = command.fw("help --all").text
+    assert text == command.fw("--help --all").text
     listed = set(re.findall(r"^  (\S+(?: \S+)*?)  ", text, re.M))
     assert listed == {name for name in VISIBLE if name in TOP_LEVEL or name not in GROUPS} - set(UTILITIES)
 
 
 @pytest.mark.parametrize("name", sorted(GROUPS))
 def test_command_group_without_a_subcommand_prints_its_help_and_exits_with_2(name: str, command: CommandLine) -> None:
-    alone = command(*name.split())
-    assert alone.status == 2
+    alone = command.fw(name, status=2)
     assert alone.out == b""
-    assert alone.err == command("help", *name.split()).out.decode() == command(*name.split(), "--help").out.decode()
+    assert alone.err == command.fw("help", *name.split()).text == command.fw(name, "--help").text
     listed = set(re.findall(r"^  (\S+(?: \S+)*?)  ", alone.err, re.M))
     assert listed
     assert listed <= set(VISIBLE)
 
 
 def test_help_flag_is_brief_and_the_help_command_is_detailed(command: CommandLine) -> None:
-    short, full = (command(*words).out.decode() for words in (("run", "--help"), ("help", "run")))
+    short, full = (command.fw(*words).text for words in (("run", "--help"), ("help", "run")))
     for text in ("Run a command with", "fw run -- npm start", "--only NAME"):
         assert text in short
         assert text in full
@@ -114,6 +111,5 @@ def test_each_example_is_a_valid_command_line(name: str) -> None:
 
 
 def test_help_for_a_mistyped_command_alias_suggests_the_full_command_name(command: CommandLine) -> None:
-    done = command("help", "mirgate")
-    assert done.status == 2
+    done = command.fw("help mirgate", status=2)
     assert "did you mean `fw help secret migrate`?" in done.err

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 
 import pytest
@@ -78,8 +77,7 @@ def test_every_synonym_in_the_suggestion_table_maps_to_a_visible_command() -> No
     ("line", "meant"), [("set x --dryrun", "--dry-run"), ("list --color alway", "always"), ("completion ZSH", "zsh")]
 )
 def test_a_mistyped_option_or_choice_gets_a_suggestion(line: str, meant: str, command: CommandLine) -> None:
-    done = command(*line.split())
-    assert done.status == 2
+    done = command.fw(line, status=2)
     assert f"did you mean {meant}?" in done.err
 
 
@@ -88,7 +86,7 @@ def shop(command: CommandLine) -> CommandLine:
     (command.directory / "factorywager.toml").write_text(
         '[project]\nname = "shop"\nservice = "local.shop"\n[secrets.API_TOKEN]\n'
     )
-    assert command("set", "API_TOKEN", stdin=b"example").err.endswith("Stored API_TOKEN in the vault.\n")
+    assert command.fw("set API_TOKEN", stdin="example", status=None).err.endswith("Stored API_TOKEN in the vault.\n")
     return command
 
 
@@ -102,31 +100,28 @@ def shop(command: CommandLine) -> CommandLine:
     ],
 )
 def test_missing_secret_error_has_a_suggestion_or_hint(line: str, hint: str, shop: CommandLine) -> None:
-    done = shop(*line.split())
+    done = shop.fw(line, status=3)
     error = f"no secret named {line.split()[1]} in project shop"
-    assert done.status == 3
     assert done.out == b""
     assert done.err == f"error: {error}\nhint: {hint}\n"
 
 
 @pytest.mark.long
 def test_a_missing_version_is_not_reported_as_a_missing_secret(shop: CommandLine) -> None:
-    done = shop("get", "API_TOKEN", "--version", "9")
+    done = shop.fw("get API_TOKEN --version 9", status=3)
     hint = "run `fw secret history API_TOKEN` to see the available versions"
-    assert done.status == 3
     assert done.err == f"error: API_TOKEN: version 9 not found (store: vault)\nhint: {hint}\n"
 
 
 def test_get_does_not_echo_a_token_that_was_typed_as_the_secret_name(command: CommandLine) -> None:
-    done = command("get", TOKEN)
-    assert done.status == 3
+    done = command.fw("get", TOKEN, status=3)
     assert "looks like a secret value" in done.err
     assert TOKEN not in done.err
 
 
 def test_get_of_a_missing_fw_reference_exits_with_3_even_if_the_manifest_is_invalid(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text("[project")
-    assert command("get", "fw://com.example.tool/nothing").status == 3
+    command.fw("get fw://com.example.tool/nothing", status=3)
 
 
 @pytest.mark.long
@@ -135,9 +130,9 @@ def test_list_shows_variable_names_only_at_a_terminal(shop: CommandLine) -> None
     terminal = Terminal(line, env={**shop.env, "NO_COLOR": "1"}, directory=shop.directory)
     terminal.expect("API_TOKEN")
     assert terminal.end() == 0
-    assert shop("list").out.splitlines()[1].startswith(b"api-token ")
-    assert shop("list", "--names").out == b"api-token\n"
-    assert json.loads(shop("list", "--json").out)[0]["name"] == "api-token"
+    assert shop.fw("list").out.splitlines()[1].startswith(b"api-token ")
+    assert shop.fw("list --names").out == b"api-token\n"
+    assert shop.fw("list --json").json()[0]["name"] == "api-token"
 
 
 def test_describe_error_puts_the_store_name_and_native_code_after_the_message() -> None:

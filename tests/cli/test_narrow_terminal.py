@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import shlex
 from contextlib import closing
@@ -26,9 +25,9 @@ def shop(command: CommandLine) -> CommandLine:
         f'[project]\nname = "acme-storefront"\nservice = "{_SERVICE}"\n'
         "[secrets.STRIPE_SECRET_KEY]\n[secrets.GITHUB_CLIENT_SECRET]\n"
     )
-    assert command("audit", "on").status == 0
+    command.fw("audit on")
     for name in ("STRIPE_SECRET_KEY", "GITHUB_CLIENT_SECRET"):
-        assert command("set", name, stdin=f"{name}{_VALUE}".encode()).status == 0
+        command.fw("set", name, stdin=f"{name}{_VALUE}")
     return command
 
 
@@ -41,7 +40,7 @@ def _show(command: CommandLine, *words: str, status: int = 0) -> list[str]:
 
 
 def test_audit_show_has_one_line_for_each_use_of_a_secret(shop: CommandLine) -> None:
-    assert shop("get", "STRIPE_SECRET_KEY").status == 0
+    shop.fw("get STRIPE_SECRET_KEY")
     head, *rows, note = _show(shop, "audit", "show")
     assert head.split() == ["TIME", "OPERATION", "SECRET", "RESULT", "PROGRAM"]
     assert [re.split(r"  +", row.strip())[1:3] for row in rows if row.count("_SECRET")] == [
@@ -52,11 +51,11 @@ def test_audit_show_has_one_line_for_each_use_of_a_secret(shop: CommandLine) -> 
     assert "--all" in note
     assert "exists" not in " ".join(rows)
     assert "exists" in " ".join(_show(shop, "audit", "show", "--all"))
-    assert re.search(rf"exists +{_SERVICE}/stripe-secret-key", shop("audit", "show").out.decode())
+    assert re.search(rf"exists +{_SERVICE}/stripe-secret-key", shop.fw("audit show").text)
 
 
 def test_audit_show_lists_an_attempt_to_read_a_secret_of_a_reserved_service(shop: CommandLine) -> None:
-    shop("get", "records", "--service", "com.factorywager.vault", env={"FACTORYWAGER_REASON": "hint"})
+    shop.fw("get records --service com.factorywager.vault", env={"FACTORYWAGER_REASON": "hint"})
     assert "records" in _show(shop, "audit", "show", "--service", "com.factorywager.vault")[1]
 
 
@@ -78,7 +77,7 @@ def test_list_and_protect_tables_show_which_secrets_are_passphrase_protected(sho
         assert head.endswith("PROTECTED")
         assert ["stripe" in row.lower() for row in rows if row.endswith("yes")] == [True]
     assert _show(shop, "protect")[1].split() == [_SERVICE, "STRIPE_SECRET_KEY"]
-    assert shop("protect").out.split()[-1] == b"stripe-secret-key"
+    assert shop.fw("protect").out.split()[-1] == b"stripe-secret-key"
 
 
 @pytest.mark.long
@@ -95,7 +94,7 @@ def test_checkup_breaks_a_command_so_that_it_can_be_pasted(command: CommandLine)
     folder = command.directory / "payment gateway"
     folder.mkdir()
     (folder / ".env.production.local").write_text(f"API_TOKEN={_VALUE}\n")
-    (finding,) = json.loads(command("checkup", ".", "--json").out)["findings"]
+    (finding,) = command.fw("checkup . --json").json()["findings"]
     terminal = at_terminal(command, "checkup", ".", NO_COLOR="1", COLUMNS="40")
     assert terminal.end() == 20
     shown = re.search(r"^ +(cd (?:.*\\\n)+.*)", terminal.screen, re.M)
@@ -104,8 +103,8 @@ def test_checkup_breaks_a_command_so_that_it_can_be_pasted(command: CommandLine)
 
 
 def test_copy_command_without_a_target_suggests_get_with_the_copy_flag(shop: CommandLine) -> None:
-    assert "`fw get STRIPE_SECRET_KEY --copy`" in shop("copy", "STRIPE_SECRET_KEY").err
-    assert "clipboard" not in shop("rename", "STRIPE_SECRET_KEY").err
+    assert "`fw get STRIPE_SECRET_KEY --copy`" in shop.fw("copy STRIPE_SECRET_KEY", status=None).err
+    assert "clipboard" not in shop.fw("rename STRIPE_SECRET_KEY", status=None).err
 
 
 def test_scan_pre_commit_hook_rejects_a_leak_and_explains_how_to_unstage_the_file(shop: CommandLine) -> None:
@@ -123,4 +122,4 @@ def test_integrate_lists_each_tool_on_one_line(command: CommandLine) -> None:
     head, *rows = _show(command, "integrate", "--list")
     assert head.split()[0::4] == ["TOOL", "FILE"]
     assert rows[0].split() == ["git", "no", "~/.gitconfig"]
-    assert f"{command.env['HOME']}/.gitconfig" in command("integrate", "--list").out.decode()
+    assert f"{command.env['HOME']}/.gitconfig" in command.fw("integrate --list").text

@@ -15,13 +15,12 @@ from harness.parts import require
 
 @pytest.mark.parametrize("verb", ["scan", "prove"])
 def test_scan_and_prove_exit_with_3_if_the_only_option_matches_no_secret(verb: str, command: CommandLine) -> None:
-    command("set", "api-token", stdin=b"made_up_7Qb2aZ93kQ")
+    command.fw("set api-token", stdin="made_up_7Qb2aZ93kQ")
     (command.directory / "leak").write_text("made_up_7Qb2aZ93kQ")
-    done = command(verb, "--only", "api-tokne", "leak")
-    assert done.status == 3
+    done = command.fw(verb, "--only", "api-tokne", "leak", status=3)
     assert done.out == b""
     assert "no secret matches api-tokne, so nothing was searched" in done.err
-    assert command(verb, "--only", "api-*", "leak").status == 20
+    command.fw(verb, "--only", "api-*", "leak", status=20)
 
 
 @pytest.mark.parametrize(
@@ -37,8 +36,7 @@ def test_scan_and_prove_exit_with_3_if_the_only_option_matches_no_secret(verb: s
     ],
 )
 def test_options_that_contradict_each_other_are_refused(line: str, pair: str, command: CommandLine) -> None:
-    done = command(*line.split())
-    assert done.status == 2
+    done = command.fw(line, status=2)
     assert done.err.startswith(f"error: {pair.replace(' and ', ' cannot be used with ')}")
 
 
@@ -57,13 +55,12 @@ def test_options_that_contradict_each_other_are_refused(line: str, pair: str, co
 def test_ineffective_scan_and_prove_options_that_release_1_3_accepted_only_cause_a_warning(
     line: str, status: int, idle: str, command: CommandLine
 ) -> None:
-    command("set", "api-token", stdin=b"made_up_7Qb2aZ93kQ")
+    command.fw("set api-token", stdin="made_up_7Qb2aZ93kQ")
     (command.directory / "leak").write_text("made_up_7Qb2aZ93kQ")
-    (command.directory / "report").write_bytes(command("prove", "leak", "--json").out)
+    (command.directory / "report").write_bytes(command.fw("prove leak --json", status=20).out)
     subprocess.run([*require("git"), "init", "--quiet"], cwd=command.directory, check=True, timeout=60)
     verb, option, *_ = line.split()
-    done = command(*line.split())
-    assert done.status == status
+    done = command.fw(line, status=status)
     assert [each for each in done.err.splitlines() if "no effect" in each] == [
         f"warning: {each} has no effect with {option}" for each in idle.split()
     ]
@@ -85,26 +82,24 @@ def test_option_without_effect_is_ignored_with_a_warning(line: str, warning: str
     """Earlier versions ignored it in silence, and scripts rely on that."""
     (command.directory / ".env").write_text("API_TOKEN=made-up-7Qb2aZ93kQ\n")
     (command.directory / "clean").touch()
-    assert command("store-db", "h", "1", "u", "-", "d", stdin=b"made-up").status == 0
-    assert command("migrate").status == 0
-    done = command(*line.split())
-    assert done.status == 0, done.err
+    command.fw("store-db h 1 u - d", stdin="made-up")
+    command.fw("migrate")
+    done = command.fw(line)
     assert f"warning: {warning}" in done.err, done.err
 
 
 @pytest.mark.parametrize("verb", ["scan", "prove", "migrate", "adopt"])
 def test_scan_prove_migrate_and_adopt_exit_with_2_for_an_empty_string_argument(verb: str, command: CommandLine) -> None:
     """`prove "$FOLDER"` without that variable would search something else than was meant."""
-    done = command(verb, "")
-    assert done.status == 2
+    done = command.fw(verb, "", status=2)
     assert "the value is empty" in done.err
 
 
 @pytest.mark.parametrize("line", ["vault status", "vault init", "vault rekey", "vault lock"])
 def test_vault_commands_warn_that_the_store_option_has_no_effect(line: str, command: CommandLine) -> None:
-    command("set", "x", stdin=b"made-up")
-    done = command(*line.split(), "--store", "memory")
-    assert done.status == command(*line.split()).status
+    command.fw("set x", stdin="made-up")
+    done = command.fw(line, "--store", "memory", status=None)
+    assert done.status == command.fw(line, status=None).status
     assert "warning: --store has no effect: this command always uses the vault" in done.err
 
 
@@ -112,11 +107,10 @@ def test_vault_commands_warn_that_the_store_option_has_no_effect(line: str, comm
 def test_set_and_migrate_reject_a_token_given_as_a_name_without_echoing_it(line: str, command: CommandLine) -> None:
     token = "ghp_" + "a1B2c3D4e5F6" * 3
     (command.directory / ".env").write_text("API_TOKEN=made-up\n")
-    done = command(*line.format(token).split())
-    assert done.status == 2
+    done = command.fw(line.format(token), status=2)
     assert token not in done.err
     assert "this looks like a secret value" in done.err
-    assert command("list", "--all", "--names").out == b""
+    assert command.fw("list --all --names").out == b""
 
 
 @pytest.mark.parametrize(
@@ -126,8 +120,7 @@ def test_set_and_migrate_reject_name_equals_value_as_a_name_without_echoing_the_
     line: str, command: CommandLine
 ) -> None:
     (command.directory / ".env").write_text("A=made-up\n")
-    done = command(*line.split(), stdin=b"made-up")
-    assert done.status == 2
+    done = command.fw(line, stdin="made-up", status=2)
     assert "hunter2" not in done.err
     assert "expected a name, not NAME=VALUE" in done.err
-    assert command("set", "cn=admin,dc=example", stdin=b"made-up").status == 0
+    command.fw("set cn=admin,dc=example", stdin="made-up")

@@ -77,38 +77,37 @@ def fallen_back(command: CommandLine) -> CommandLine:
 
 @pytest.mark.long
 def test_vault_fallback_notice_is_shown_once_per_user(fallen_back: CommandLine) -> None:
-    first = fallen_back("set", "x", stdin=b"made-up")
+    first = fallen_back.fw("set x", stdin="made-up", status=None)
     assert first.err.count("using the encrypted vault") == 1
     assert "FACTORYWAGER_STORE=vault hides this warning" in first.err
     for line in (("get", "x"), ("list",), ("set", "x"), ("get", "absent")):
-        assert "using the encrypted vault" not in fallen_back(*line, stdin=b"made-up").err
+        assert "using the encrypted vault" not in fallen_back.fw(*line, stdin="made-up", status=None).err
     elsewhere = str(fallen_back.directory / "elsewhere")
-    assert "using the encrypted vault" in fallen_back("list", env={"FACTORYWAGER_HOME": elsewhere}).err
+    assert "using the encrypted vault" in fallen_back.fw("list", env={"FACTORYWAGER_HOME": elsewhere}, status=None).err
 
 
 @pytest.mark.parametrize("option", ["--json", "--quiet"])
 def test_notice_suppressed_by_json_or_quiet_is_shown_later(option: str, fallen_back: CommandLine) -> None:
-    assert "using the encrypted vault" not in fallen_back("list", option).err
-    assert "using the encrypted vault" in fallen_back("list").err
+    assert "using the encrypted vault" not in fallen_back.fw("list", option).err
+    assert "using the encrypted vault" in fallen_back.fw("list").err
 
 
 def test_dry_run_does_not_mark_the_notice_as_seen(fallen_back: CommandLine) -> None:
     for _ in range(2):
-        assert "using the encrypted vault" in fallen_back("set", "x", "--dry-run", stdin=b"made-up").err
+        assert "using the encrypted vault" in fallen_back.fw("set x --dry-run", stdin="made-up").err
     assert list(Path(fallen_back.env["HOME"]).rglob("notices")) == []
 
 
 def test_notice_repeats_if_its_marker_cannot_be_written(fallen_back: CommandLine) -> None:
     (Path(fallen_back.env["HOME"]) / ".local").write_text("a file")
     for _ in range(2):
-        done = fallen_back("list")
-        assert done.status == 0
+        done = fallen_back.fw("list")
         assert "using the encrypted vault" in done.err
 
 
 def test_notice_marker_is_stored_under_xdg_state_home(fallen_back: CommandLine) -> None:
     fallen_back.env["XDG_STATE_HOME"] = str(fallen_back.directory / "state")
-    fallen_back("list")
+    fallen_back.fw("list")
     (mark,) = (fallen_back.directory / "state/factorywager/notices").iterdir()
     assert mark.read_bytes() == b""
 
@@ -189,7 +188,7 @@ def test_rewrite_as_options_turns_library_hints_into_cli_options() -> None:
 
 
 def test_cli_shows_a_library_hint_with_the_store_option_instead_of_an_env_variable(command: CommandLine) -> None:
-    done = command("set", "x", "--store", "secret-service", "--expires", "1d", stdin=b"made-up")
+    done = command.fw("set x --store secret-service --expires 1d", stdin="made-up", status=10)
     assert "(FACTORYWAGER" not in done.err
     assert "(--store vault)" in done.err
 
@@ -197,7 +196,7 @@ def test_cli_shows_a_library_hint_with_the_store_option_instead_of_an_env_variab
 @pytest.mark.parametrize("store", ["secret-service", "vault"])
 def test_doctor_advice_uses_cli_options(store: str, command: CommandLine) -> None:
     nowhere = {"DBUS_SESSION_BUS_ADDRESS": "unix:path=/nowhere/bus", "FACTORYWAGER_STORE": ""}
-    said = command("doctor", "--all", "--store", store, env=nowhere).out.decode()
+    said = command.fw("doctor --all --store", store, env=nowhere, status=None).text
     assert "(FACTORYWAGER_STORE" not in said
     assert "(--store vault)" in said
 

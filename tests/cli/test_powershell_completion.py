@@ -44,7 +44,7 @@ def _list_offers(command: CommandLine, lines: Iterable[str]) -> dict[str, set[st
 
 
 def test_commands_options_names_and_files_are_offered(command: CommandLine) -> None:
-    assert command("set", "mine", "--service", "my tool", stdin=b"made-up").status == 0
+    command.fw("set mine --service", "my tool", stdin="made-up")
     (command.directory / "app.env").touch()
     wanted = {
         "fw st": {"store", "status"},
@@ -64,7 +64,7 @@ def test_commands_options_names_and_files_are_offered(command: CommandLine) -> N
 def test_completed_names_reach_the_program_unchanged(command: CommandLine) -> None:
     names = ["a b", "it's", "it\u2019s", "$(exit 9)", "a,b", "@dev", "schlüssel", "0x10", "1kb", "a;b", "a`b", 'a"b']
     for number, name in enumerate(names):
-        assert command("set", name, stdin=f"value-{number}".encode()).status == 0
+        command.fw("set", name, stdin=f"value-{number}")
     script = "Get-Offers 'fw get ' | ForEach-Object { Invoke-Expression \"fw get $($_.CompletionText)\" }"
     assert set(_run_script(command, script).split()) == {f"value-{number}" for number in range(len(names))}
 
@@ -73,6 +73,6 @@ def test_completion_leaves_the_session_as_it_was(command: CommandLine) -> None:
     script = """sh -c 'exit 7'; (Get-Offers 'fw doct').ToolTip; $null = Get-Offers 'fw set name '
 $LASTEXITCODE; @(Get-ChildItem Env:*COMP*LETE*).Count; $Error.Count"""
     summary, *state = _run_script(command, script).splitlines()
-    assert summary in command("help", "--all").out.decode()
+    assert summary in command.fw("help --all").text
     assert summary != "doctor"
     assert state == ["7", "0", "0"]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 
 import pytest
@@ -18,7 +17,7 @@ _MANIFEST = '[project]\nname = "shop"  # keep this\n\n[profiles.staging]\n\n[sec
 @pytest.fixture
 def project(command: CommandLine) -> CommandLine:
     (command.directory / "factorywager.toml").write_text(_MANIFEST)
-    assert command("project", "add", "API_TOKEN").status == 0
+    command.fw("project add API_TOKEN")
     return command
 
 
@@ -27,12 +26,12 @@ def _read_manifest(project: CommandLine) -> str:
 
 
 def test_project_remove_undoes_add_and_keeps_the_project_trusted(project: CommandLine) -> None:
-    project("allow")
-    assert project("run", "--", "true").status != 0
-    assert "no stored value" in project("project", "remove", "API_TOKEN").err
+    project.fw("allow")
+    assert project.fw("run -- true", status=None).status != 0
+    assert "no stored value" in project.fw("project remove API_TOKEN", status=None).err
     assert _read_manifest(project).rstrip() == _MANIFEST.rstrip()
-    assert project("run", "--", "true").status == 0
-    assert not json.loads(project("allow", "--json").out)["changed"]
+    project.fw("run -- true")
+    assert not project.fw("allow --json").json()["changed"]
 
 
 @pytest.mark.long
@@ -40,14 +39,14 @@ def test_project_remove_keeps_stored_values_and_prints_working_commands_to_delet
     for options in ("", "--profile staging"):
         assert project.shell(f"printf {VALUE} | fw set API_TOKEN {options}").status == 0
     before = _read_manifest(project)
-    planned = json.loads(project("project", "remove", "API_TOKEN", "--dry-run", "--json").out)
+    planned = project.fw("project remove API_TOKEN --dry-run --json").json()
     assert (len(planned["remaining"]), _read_manifest(project)) == (2, before)
-    output = project("project", "remove", "API_TOKEN").err
+    output = project.fw("project remove API_TOKEN", status=None).err
     assert VALUE not in output
-    assert project("get", "api-token").out.decode().strip() == VALUE
+    assert project.fw("get api-token").text.strip() == VALUE
     for line in re.findall(r"`(fw delete [^`]+)`", output):
         assert project.shell(line).status == 0
-    assert b"api-token" not in project("list", "--all", "--json").out
+    assert b"api-token" not in project.fw("list --all --json").out
 
 
 def test_project_remove_rejects_an_undeclared_variable_or_one_that_another_variable_uses(project: CommandLine) -> None:
@@ -55,7 +54,7 @@ def test_project_remove_rejects_an_undeclared_variable_or_one_that_another_varia
         file.write('\n[secrets.HEADER]\ncompose = "Bearer ${API_TOKEN}"\n')
     before = _read_manifest(project)
     for name, message in (("API_TOKEM", "API_TOKEN"), ("API_TOKEN", "also used elsewhere")):
-        done = project("project", "remove", name)
+        done = project.fw("project remove", name, status=None)
         assert done.status != 0
         assert _read_manifest(project) == before
         assert message in done.err
@@ -65,7 +64,6 @@ def test_project_remove_rejects_an_undeclared_variable_or_one_that_another_varia
 def test_project_add_and_remove_reject_name_equals_value_without_echoing_the_value(
     project: CommandLine, words: tuple[str, ...]
 ) -> None:
-    done = project(*words, f"OTHER={VALUE}")
-    assert done.status == 2
-    assert VALUE not in done.err + done.out.decode() + _read_manifest(project)
+    done = project.fw(*words, f"OTHER={VALUE}", status=2)
+    assert VALUE not in done.err + done.text + _read_manifest(project)
     assert "fw set" in done.err or "remove" in words

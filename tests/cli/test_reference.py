@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import re
 import sys
@@ -68,7 +67,7 @@ def test_generated_reference_and_schema_are_up_to_date(
 
 
 def test_schema_command_with_documents_flag_prints_the_committed_schema_file(command: CommandLine) -> None:
-    assert command("schema", "--documents").out == SCHEMA.read_bytes()
+    assert command.fw("schema --documents").out == SCHEMA.read_bytes()
 
 
 def test_regenerating_the_reference_keeps_handwritten_notes() -> None:
@@ -268,9 +267,8 @@ def test_every_json_output_matches_its_schema(name: str, command: CommandLine) -
     for line in _EXAMPLES[name]:
         if line[:2] == ("vault", "restore"):
             back_up(command)
-        done = command(*line, "--json")
-        assert done.status == 0, done.err
-    document = json.loads(done.out)
+        done = command.fw(*line, "--json")
+    document = done.json()
     assert problems(name, document) == []
     assert document or name == "list"
 
@@ -278,7 +276,6 @@ def test_every_json_output_matches_its_schema(name: str, command: CommandLine) -
 @pytest.mark.parametrize("line", ["--replace", "--dry-run", "--undo", "--forget", "--list"])
 def test_every_json_output_of_migrate_matches_its_schema(line: str, command: CommandLine) -> None:
     (command.directory / ".env").write_text("DATABASE_HOST=localhost\nJWT_SECRET=\nOTHER=made-up\n")
-    assert command("migrate", "--replace").status == 0
-    done = command("migrate", line, "--json")
-    assert done.status == 0, done.err
-    assert problems("migrate", json.loads(done.out)) == []
+    command.fw("migrate --replace")
+    done = command.fw("migrate", line, "--json")
+    assert problems("migrate", done.json()) == []

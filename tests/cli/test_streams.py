@@ -27,7 +27,7 @@ from harness.default_store import remember_vault
     [("list",), ("get", "x"), ("list", "--json"), ("--help",), ("get", "--help"), ("doctor", "--all"), ("demo",)],
 )
 def test_command_exits_quietly_on_a_closed_pipe(line: tuple[str, ...], command: CommandLine) -> None:
-    command("set", "x", "made-up")
+    command.fw("set x made-up")
     reader, writer = os.pipe()
     os.close(reader)
     try:
@@ -45,7 +45,7 @@ def test_command_exits_quietly_on_a_closed_pipe(line: tuple[str, ...], command: 
 @pytest.mark.external
 def test_demo_removes_its_secrets_after_a_closed_pipe(command: CommandLine) -> None:
     test_command_exits_quietly_on_a_closed_pipe(("demo",), command)
-    listed = command("list", "--all", "--quiet").out.decode().splitlines()
+    listed = command.fw("list --all --quiet").text.splitlines()
     assert [line.split()[:2] for line in listed] == [["SERVICE", "NAME"], ["com.factorywager.cli", "x"]]
 
 
@@ -55,25 +55,24 @@ def test_get_prints_binary_values_unchanged(command: CommandLine) -> None:
     value = bytes(range(1, 256))
     run(vault.set(Ref("com.factorywager.cli", "raw"), Secret(value), terms, Options()))
     vault.close()
-    assert command("get", "raw", "-n").out == value
-    assert command("get", "raw", "--json").status == 14
-    listed = command("list", "--show", "--json")
-    assert listed.status == 0
-    assert '"value": null' in listed.out.decode()
+    assert command.fw("get raw -n").out == value
+    command.fw("get raw --json", status=14)
+    listed = command.fw("list --show --json")
+    assert '"value": null' in listed.text
     assert "not valid UTF-8" in listed.err
 
 
 def test_large_values_survive_a_pipe(command: CommandLine) -> None:
     value = os.urandom(1 << 19).hex().encode()
-    assert command("set", "x", stdin=value + b"\n").status == 0
-    assert command("get", "x").out == value + b"\n"
+    command.fw("set x", stdin=value + b"\n")
+    assert command.fw("get x").out == value + b"\n"
 
 
 @pytest.mark.external
 @pytest.mark.unmeasured
 def test_get_command_imports_no_slow_module(command: CommandLine) -> None:
     remember_vault(Path(command.env["FACTORYWAGER_HOME"]))  # to look for a keyring takes sockets
-    command("set", "x", "made-up")
+    command.fw("set x made-up")
     script = (
         "import sys; from factorywager.cli.main import main; status = main(['get', 'x']);"
         "print(status, *sys.modules, file=sys.stderr)"
@@ -127,16 +126,16 @@ def test_ctrl_c_exits_with_130_and_prints_nothing(
 
 @pytest.mark.long
 def test_scan_baseline_and_prove_verify_options_read_stdin_for_a_dash(command: CommandLine) -> None:
-    command("set", "a", stdin=b"made-up-value-of-a")
+    command.fw("set a", stdin="made-up-value-of-a")
     (command.directory / "text").write_text("made-up-value-of-a\n")
-    assert command("scan", "text").status == 20
-    assert command("scan", "--write-baseline", "base", "text").status == 0
+    command.fw("scan text", status=20)
+    command.fw("scan --write-baseline base text")
     baseline = (command.directory / "base").read_bytes()
-    assert command("scan", "--baseline", "-", "text", stdin=baseline).status == 0
-    assert "standard input: " in command("scan", "--baseline", "-", "text", stdin=b"no baseline").err
-    report = command("prove", "--json", "text").out
-    assert command("prove", "--verify", "-", stdin=report).status == 0
-    assert command("prove", "--verify", "-", stdin=report.replace(b"text", b"txet")).status != 0
+    command.fw("scan --baseline - text", stdin=baseline)
+    assert "standard input: " in command.fw("scan --baseline - text", stdin="no baseline", status=None).err
+    report = command.fw("prove --json text").out
+    command.fw("prove --verify -", stdin=report)
+    assert command.fw("prove --verify -", stdin=report.replace(b"text", b"txet"), status=None).status != 0
 
 
 @pytest.mark.parametrize(("line", "status"), [("list", 0), ("init", 3), ("team list", 3)])

@@ -39,10 +39,10 @@ def _ask_build(package: Path, **variables: str) -> tuple[str | None, bool | None
 
 
 def test_version_command_prints_the_version_flags_output_followed_by_the_commit(command: CommandLine) -> None:
-    short = command("--version").out.decode()
+    short = command.fw("--version").text
     assert re.fullmatch(r"factorywager \S+ \(Python [\d.]+, \w+\)\n", short)
     build = r" commit (unknown|[0-9a-f]{12}( with local changes)?), pure Python\n"
-    assert re.fullmatch(re.escape(short.strip()) + build, command("version").out.decode())
+    assert re.fullmatch(re.escape(short.strip()) + build, command.fw("version").text)
 
 
 @pytest.mark.parametrize(

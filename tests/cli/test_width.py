@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import subprocess
 import sys
 
@@ -16,7 +15,7 @@ from harness.terminal import Terminal
 @pytest.mark.parametrize("columns", [40, 80, 200])
 def test_list_table_fits_the_terminal_without_truncating_names(columns: int, command: CommandLine) -> None:
     name = "a-name-" + "0123456789" * 9
-    command("set", name, stdin=b"made up")
+    command.fw("set", name, stdin="made up")
     terminal = Terminal(
         [sys.executable, "-m", "factorywager", "list", "--all"],
         env={**command.env, "NO_COLOR": "1", "COLUMNS": str(columns)},
@@ -26,7 +25,7 @@ def test_list_table_fits_the_terminal_without_truncating_names(columns: int, com
     lines = terminal.screen.splitlines()
     assert max(len(line) for line in lines if name not in line) <= columns
     assert name in terminal.screen
-    assert name in command("list").out.decode()
+    assert name in command.fw("list").text
 
 
 def _said(rows: list[list[str]], available: int, spare: tuple[str, ...] = ()) -> list[str]:
@@ -80,8 +79,8 @@ def test_table_never_splits_a_header_or_word(available: int, heads: tuple[str, .
 
 @pytest.mark.parametrize("columns", [60, 80, 200])
 def test_notes_and_errors_wrap_on_a_terminal_and_are_one_line_elsewhere(columns: int, command: CommandLine) -> None:
-    command("set", "tok", stdin=b"made up")
-    elsewhere = command("get", "tokk")
+    command.fw("set tok", stdin="made up")
+    elsewhere = command.fw("get tokk", status=3)
     assert [line.partition(":")[0] for line in elsewhere.err.splitlines()] == ["error", "hint"]
     terminal = Terminal(
         [sys.executable, "-m", "factorywager", "get", "tokk"],
@@ -95,22 +94,21 @@ def test_notes_and_errors_wrap_on_a_terminal_and_are_one_line_elsewhere(columns:
 
 def test_list_supports_patterns_count_and_names_options(command: CommandLine) -> None:
     for name in ("db-host", "db-port", "token"):
-        command("set", name, stdin=b"made up")
-    command("set", "token", "--service", "com.example.other", stdin=b"made up")
-    assert command("list", "--names").out == b"db-host\ndb-port\ntoken\n"
-    assert command("list", "db-*", "--names").out == b"db-host\ndb-port\n"
-    assert command("list", "--count", "*o*").out == b"3\n"
-    assert command("list", "--all", "--names", "token").out.splitlines() == [
+        command.fw("set", name, stdin="made up")
+    command.fw("set token --service com.example.other", stdin="made up")
+    assert command.fw("list --names").out == b"db-host\ndb-port\ntoken\n"
+    assert command.fw("list db-* --names").out == b"db-host\ndb-port\n"
+    assert command.fw("list --count *o*").out == b"3\n"
+    assert command.fw("list --all --names token").out.splitlines() == [
         b"com.example.other/token",
         b"com.factorywager.cli/token",
     ]
-    shown = json.loads(command("list", "db-p*", "--show", "--json").out)
+    shown = command.fw("list db-p* --show --json").json()
     assert [entry["name"] for entry in shown] == ["db-port"]
-    nothing = command("list", "x*")
-    assert nothing.status == 0
+    nothing = command.fw("list x*")
     assert nothing.out == b""
     assert "No secrets matching x*" in nothing.err
-    assert command("list", "--count", "x*").out == b"0\n"
+    assert command.fw("list --count x*").out == b"0\n"
 
 
 @pytest.mark.parametrize(
@@ -128,9 +126,9 @@ def test_colours_follow_the_option_and_then_the_environment(
     variables: dict[str, str], options: list[str], coloured: bool, command: CommandLine
 ) -> None:
     command.env.pop("NO_COLOR", None)
-    command("set", "x", stdin=b"made up")
-    assert (b"\x1b[1m" in command("list", *options, env=variables).out) == coloured
-    assert ("\x1b[1;31m" in command("get", "nothing", *options, env=variables).err) == coloured
+    command.fw("set x", stdin="made up")
+    assert (b"\x1b[1m" in command.fw("list", *options, env=variables).out) == coloured
+    assert ("\x1b[1;31m" in command.fw("get nothing", *options, env=variables, status=3).err) == coloured
 
 
 @pytest.mark.external

@@ -77,14 +77,14 @@ def test_documented_recipe_connects_to_the_dev_test_or_live_database_as_configur
     (shop / "recipe.py").write_text(re.search(r"```python\n(.*?)```", section, re.S)[1])
     (shop / "main.py").write_text(program)
     (shop / ".env").write_text(f"DATABASE_URL={server_url}/dev\n")
-    ada.do("import --yes --only DATABASE_URL")
+    ada.fw("import --yes --only DATABASE_URL")
     assert ADMIN.password not in (shop / ".env").read_text()
     assert ada.shell("python main.py") == "dev\n"
     assert ada.shell(f"DATABASE_URL={server_url}/test python main.py") == "test\n"
 
-    ada.do("team init ada")
-    ada.do("team push DATABASE_URL")
-    ada.do(f"team add bob {bob.do('team key')}")
+    ada.fw("team init ada")
+    ada.fw("team push DATABASE_URL")
+    ada.fw(f"team add bob {bob.fw('team key').text}")
     ada.shell("git add -A; git commit -qm Start")
     assert bob.shell(f"git clone -q {shop}; cd shop; python main.py") == "dev\n"
 

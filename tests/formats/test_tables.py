@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 
 import pytest
@@ -176,19 +175,18 @@ def test_invalid_csv_error_states_the_cause_and_has_a_hint(text: str, what: str)
 def test_migrate_column_option_selects_the_password_column(command: CommandLine) -> None:
     file = command.directory / "list.csv"
     file.write_text("Sitio,Llave\nGitHub,hunter-21\n")
-    refused = command("migrate", "--secrets", "list.csv")
+    refused = command.fw("migrate --secrets list.csv", status=None)
     assert refused.status != 0
     assert "--column NAME" in refused.err
-    wrong = command("migrate", "--secrets", "list.csv", "--column", "Clave")
+    wrong = command.fw("migrate --secrets list.csv --column Clave", status=None)
     assert "column not found: clave" in wrong.err
-    done = command("migrate", "--secrets", "--replace", "list.csv", "--column", "Llave", "--json")
-    document = json.loads(done.out)
+    done = command.fw("migrate --secrets --replace list.csv --column Llave --json")
+    document = done.json()
     assert [(each["variable"], each["looks_like"]) for each in document["entries"]] == [
         ("GitHub.Llave", "the file's format")
     ]
     assert document["files"][0]["format"] == "csv"
     assert "hunter" not in file.read_text()
     file.write_text(file.read_text() + "Shop,other\n")
-    undone = command("migrate", "--undo", "list.csv")
-    assert undone.status == 0, undone.err
+    command.fw("migrate --undo list.csv")
     assert file.read_text() == "Sitio,Llave\nGitHub,hunter-21\nShop,other\n"

@@ -15,5 +15,4 @@ PUBLIC: Final = str(KEY.public)
 def back_up(command: CommandLine) -> None:
     """Make the backup ``saved`` of what is in the store, with the file ``key`` beside it."""
     (command.directory / "key").write_text(f"{KEY}\n")
-    done = command("vault", "backup", "saved", "--to", PUBLIC)
-    assert done.status == 0, done.err
+    command.fw("vault backup saved --to", PUBLIC)

@@ -18,7 +18,8 @@ import zipfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from .command_line import CommandLine, Done
+from .command_line import CommandLine
+from .runner import Result
 from .servers.git_server import GitServer
 from .servers.web_server import Authority
 
@@ -105,7 +106,7 @@ class Shop(CommandLine):
             assert done.status == 0, done.err
         assert self("allow").status == 0
 
-    def behind(self, *command: str, options: Sequence[str] = (), env: Mapping[str, str] | None = None) -> Done:
+    def behind(self, *command: str, options: Sequence[str] = (), env: Mapping[str, str] | None = None) -> Result:
         """Run a command behind the broker."""
         return self.module("harness.brokered", *self.words(*command, options=options), env=env)
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import subprocess
 from pathlib import Path
 
@@ -37,10 +36,10 @@ class Colleague(User):
 
     def kill_at_write(self, number: int, line: str) -> int:
         """Run `fw` until it is killed at that step of writing, and return the exit status."""
-        return self._run("harness.killed_at_write", f"{number} {line}", "", {}).status
+        return self._run("harness.killed_at_write", f"{number} {line}".split()).status
 
     def read_team(self) -> dict:
-        return json.loads(self.do("team list --json"))
+        return self.fw("team list --json").json()
 
     def read_files(self) -> dict[str, bytes]:
         """The files of the checkout, by relative path."""
@@ -48,8 +47,8 @@ class Colleague(User):
         return {str(path.relative_to(self.directory)): path.read_bytes() for path in paths}
 
     def push_value(self, value: str, profile: str = "production") -> None:
-        self.do(f"set API_KEY --profile {profile} --yes", value)
-        self.do(f"team push API_KEY --profile {profile}")
+        self.fw(f"set API_KEY --profile {profile} --yes", stdin=value)
+        self.fw(f"team push API_KEY --profile {profile}")
 
 
 def import_project(root: Path) -> Colleague:
@@ -60,7 +59,7 @@ def import_project(root: Path) -> Colleague:
     (alice.directory / ".gitignore").write_text(".env*\n")
     (alice.directory / ".env").write_text(f"API_KEY={DEVELOPMENT}\n")
     (alice.directory / ".env.production").write_text(f"API_KEY={LIVE}\n")
-    alice.do("import --yes .env .env.production")
+    alice.fw("import --yes .env .env.production")
     alice.share()
     alice.git("branch -u origin/main")
     return alice
@@ -72,9 +71,9 @@ def found_team(root: Path) -> tuple[Colleague, Colleague, Colleague]:
     bob = Colleague(root, "bob")
     carol = Colleague(root, "carol")
     for line in ("team init alice", "team push API_KEY", "team push API_KEY --profile production"):
-        alice.do(line)
+        alice.fw(line)
     for colleague in (bob, carol):
-        alice.do(f"team add {colleague.name} {colleague.do('team key')}")
+        alice.fw(f"team add {colleague.name} {colleague.fw('team key').text}")
     alice.share()
     bob.clone()
     carol.clone()

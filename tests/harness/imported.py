@@ -7,8 +7,9 @@ import subprocess
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
-from .command_line import CommandLine, Done
+from .command_line import CommandLine
 from .loaders import Probe, Values, build_environment, parse_output
+from .runner import Result
 
 LEFT_IN_FILE = 20  # the exit status of an import that could not move every secret
 
@@ -42,7 +43,7 @@ class Project:
         """The output of a command that must succeed."""
         env = {**build_environment(), **env}
         if through_fw:
-            done = self.command("run", "--", *words, env=env)
+            done = self.command.fw("run --", *words, env=env, status=None)
         else:
             ran = subprocess.run(
                 words,
@@ -53,8 +54,8 @@ class Project:
                 timeout=120,
                 check=False,
             )
-            done = Done(ran.returncode, ran.stdout, ran.stderr.decode())
-        assert done.status == 0, done.out.decode() + done.err
+            done = Result(ran.returncode, ran.stdout, ran.stderr.decode())
+        assert done.status == 0, done.output
         return done.out
 
     def read(self, probe: Probe, env: Mapping[str, str] | None = None, *, through_fw: bool) -> Values:
@@ -87,11 +88,10 @@ class Project:
         kept = kept or {}
         before = self._read_files()
         assert [name for name, text in {**moved, **kept}.items() if text not in before] == []
-        done = self.command("import", *files)
-        said = done.out.decode() + done.err
+        done = self.command.fw("import", *files, status=(LEFT_IN_FILE if kept else 0))
+        said = done.output
         after = self._read_files()
         assert {name for name, text in {**moved, **kept}.items() if text in after} == set(kept), said
-        assert done.status == (LEFT_IN_FILE if kept else 0), said
         assert [name for name in kept if name not in said] == [], said
         assert [name for name, text in {**moved, **kept}.items() if text in said] == []
         return said

@@ -20,9 +20,9 @@ from pathlib import Path
 
 import pytest
 
-from .command_line import Done
 from .default_store import dismiss_fallback_notice
 from .parts import require
+from .runner import Result
 from .servers.web_server import Authority, Script, WebServer
 from .terminal import Terminal
 
@@ -148,7 +148,7 @@ class Isolated:
         env: Mapping[str, str] | None = None,
         cwd: Path | None = None,
         timeout: float = _PATIENCE,
-    ) -> Done:
+    ) -> Result:
         """Run a command inside, without a terminal."""
         try:
             done = subprocess.run(
@@ -163,7 +163,7 @@ class Isolated:
         except subprocess.TimeoutExpired as error:
             error.add_note(self._describe_processes())
             raise
-        return Done(done.returncode, done.stdout, done.stderr.decode(errors="replace"))
+        return Result(done.returncode, done.stdout, done.stderr.decode(errors="replace"))
 
     def _describe_processes(self) -> str:
         """List what still runs inside, to tell a hang of ours from one of the program that `fw` waits for."""

@@ -50,7 +50,7 @@ class PythonProject(User):
         self.site_packages = create_environment(self.root / ".venv", python)
         self.python = self.root / ".venv/bin/python"
         self.shell("git init -q")
-        self.do("import --yes")
+        self.fw("import --yes")
 
     def write(self, name, text):
         path = self.root / name

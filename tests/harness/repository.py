@@ -11,8 +11,8 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from .brokered import Shop
-from .command_line import Done
 from .parts import require
+from .runner import Result
 
 _SETUP = """
 git init -q -b main . && git init -q --bare -b main ../remote.git && git remote add origin "$PWD/../remote.git"
@@ -33,7 +33,7 @@ class Repository:
         with (self.top / "factorywager.toml").open("a") as file:
             file.write(f'[agents]\nfiles = ["{self.top.parent}/remote.git"]\n')
         self.outside(_SETUP)
-        assert shop("allow").status == 0
+        shop.fw("allow")
 
     def outside(self, script: str) -> str:
         done = subprocess.run(
@@ -47,7 +47,7 @@ class Repository:
         assert done.returncode == 0, done.stderr
         return done.stdout
 
-    def inside(self, script: str) -> Done:
+    def inside(self, script: str) -> Result:
         done = self.shop.behind("sh", "-ec", script, options=["--contain"])
         assert done.status == 0, done.err
         assert "cannot finish" not in done.err

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from .command_line import Done
 from .parts import require
+from .runner import Result
 
 _NOBODY = "54321"  # a uid that no passwd file has
 
@@ -49,7 +49,7 @@ class Sandbox:
         if subprocess.run([*outer, unshare, "--user", "true"], capture_output=True, check=False).returncode != 0:
             pytest.skip("needs root, or user namespaces, to make a place like a container")
 
-    def run(self, *lines: Sequence[str]) -> list[Done]:
+    def run(self, *lines: Sequence[str]) -> list[Result]:
         """Each command line, one after the other, in one and the same place; each has a value on its stdin."""
         done = subprocess.run(
             [*self._argv, sys.executable, "-c", _INSIDE],
@@ -61,4 +61,4 @@ class Sandbox:
             check=False,
         )
         assert done.returncode == 0, done.stderr
-        return [Done(status, out.encode(), err) for status, out, err in json.loads(done.stdout)]
+        return [Result(status, out.encode(), err) for status, out, err in json.loads(done.stdout)]

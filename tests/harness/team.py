@@ -24,8 +24,7 @@ def begin(command: CommandLine) -> None:
     """A team of two in the command's directory, with one entry, ``token``."""
     have_key(command)
     for line in (("team", "init", "alice"), ("team", "add", "bob", SOMEBODY), ("set", "token", "--store", "team")):
-        done = command(*line, stdin=b"made-up")
-        assert done.status == 0, done.err
+        command.fw(*line, stdin="made-up")
 
 
 def share(command: CommandLine) -> None:
@@ -33,8 +32,7 @@ def share(command: CommandLine) -> None:
     have_key(command)
     (command.directory / "factorywager.toml").write_text('[project]\nname = "p"\n[secrets.MINE]\n[secrets.THEIRS]\n')
     for line in (("team", "init", "alice"), ("set", "MINE"), ("set", "THEIRS", "--store", "team")):
-        done = command(*line, stdin=b"made-up")
-        assert done.status == 0, done.err
+        command.fw(*line, stdin="made-up")
 
 
 def pair(command: CommandLine) -> None:
@@ -53,5 +51,5 @@ def turn_back(command: CommandLine) -> None:
     """After `begin`: remove Bob, and then restore the file that had him."""
     file = command.directory / "factorywager.team"
     before = file.read_bytes()
-    assert command("team", "remove", "bob").status == 0
+    command.fw("team remove bob")
     file.write_bytes(before)

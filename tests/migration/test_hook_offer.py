@@ -114,8 +114,7 @@ def test_import_suggests_fw_integrate_only_for_a_suitable_start_hook_that_is_off
 def test_setup_suggests_no_start_hook_with_store_profile_or_dry_run_option(shop: CommandLine, options: str) -> None:
     import_files(shop, _ENV | _NODE)
     forget_checkouts()
-    done = shop("setup", *options.split())
-    assert done.status == 0
+    done = shop.fw("setup", *options.split())
     assert ("fw integrate" in done.err) == (not options)
 
 
@@ -123,10 +122,9 @@ def test_no_hook_is_offered_for_a_value_that_it_cannot_load(shop: CommandLine) -
     import_files(shop, _ENV | _NODE)
     with (shop.directory / "factorywager.toml").open("a") as manifest:
         manifest.write('[secrets.TLS_KEY]\nas = { file = "tls.key" }\n')
-    shop("set", "TLS_KEY", stdin=OTHER.encode())
+    shop.fw("set TLS_KEY", stdin=OTHER)
     forget_checkouts()
-    done = shop("setup")
-    assert done.status == 0
+    done = shop.fw("setup")
     assert "fw integrate" not in done.err
 
 
@@ -142,7 +140,7 @@ def test_no_hook_is_offered_if_an_app_names_an_unrelated_service(shop: CommandLi
 def test_setup_run_by_an_agent_does_not_reinstall_a_missing_start_hook(shop: CommandLine) -> None:
     import_files(shop, _ENV | _PYTHON)
     turn_on(shop, "emptied-python")
-    assert ["hook" in shop("setup", env=env).err for env in ({BROKER_ENV: "1"}, {})] == [False, True]
+    assert ["hook" in shop.fw("setup", env=env).err for env in ({BROKER_ENV: "1"}, {})] == [False, True]
 
 
 def test_find_unloadable_reports_leased_prompted_and_file_secrets_also_of_monorepo_apps(checkout: Checkout) -> None:
@@ -221,7 +219,7 @@ def test_import_and_check_warn_of_a_turborepo_that_drops_the_secrets(
         "node_modules/turbo/package.json": {"version": version},
     }
     write(shop, _ENV | _NODE | {name: json.dumps(document) for name, document in turbo.items()})
-    for done in (shop("import", "--yes"), shop("check")):
+    for done in (shop.fw("import --yes"), shop.fw("check")):
         assert done.status == 0
         assert (done.out.decode() + done.err).count('"TURBO_FW_*"') == is_warned
 
@@ -231,17 +229,17 @@ def test_updating_start_hooks_does_not_enable_disabled_ones_or_write_in_a_dry_ru
     kept, emptied = (plant_python_hook(root / name, root) for name in ("kept", "emptied"))
     os.unlink(emptied.path)
     modules = [Path(hook.site_packages, "factorywager_start.py") for hook in (kept, emptied)]
-    shop("integrate", "node", "--dry-run")
+    shop.fw("integrate node --dry-run")
     assert [bool(module.read_text()) for module in modules] == [False, False]
-    assert shop("integrate", "node").status == 0
+    shop.fw("integrate node")
     assert [bool(module.read_text()) for module in modules] == [True, False]
-    shop("integrate", "node", "--undo")
-    shop("run", "--changes", "--", "node")
+    shop.fw("integrate node --undo")
+    shop.fw("run --changes -- node", status=1)
     assert not is_node_hook_on()
 
 
 def test_integrate_says_that_tests_get_the_secrets(shop: CommandLine) -> None:
-    assert ".env.test" in shop("integrate", "node", "--dry-run").err
+    assert ".env.test" in shop.fw("integrate node --dry-run").err
 
 
 @pytest.mark.parametrize("options", [(), ("--dry-run",)])
@@ -250,7 +248,7 @@ def test_import_undo_revokes_allow_shell_but_keeps_the_manifest_trusted(
 ) -> None:
     write(shop, _ENV | _NODE | {"factorywager.toml": '[project]\nname = "shop"\n'})
     for words in (("import", "--yes"), ("allow", "--shell"), ("import", "--undo", *options)):
-        assert shop(*words).status == 0
+        shop.fw(*words)
     (record,) = Path.home().glob(".local/state/factorywager/allowed/*")
     assert json.loads(record.read_text()).keys() & {"shell", "digests"} == {"digests", *(["shell"] if options else [])}
 

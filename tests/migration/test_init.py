@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import subprocess
 import tomllib
@@ -97,8 +96,7 @@ def _written(directory: Path) -> dict[str, Any]:
 
 
 def test_init_declares_the_variables_found_in_code_and_config_files(command: CommandLine, project: Path) -> None:
-    done = command("init", "--json")
-    assert done.status == 0, done.err
+    done = command.fw("init --json")
     assert _written(project)["secrets"] == {
         "SPEC_KEY": {"about": "of secretspec"},
         "SPEC_LEVEL": {
@@ -124,10 +122,10 @@ def test_init_declares_the_variables_found_in_code_and_config_files(command: Com
         "EMPTY": {"required": False},
         "SENTRY_DSN": {"required": False},
     }
-    document = json.loads(done.out)
+    document = done.json()
     (stripe,) = [each for each in document["variables"] if each["name"] == "STRIPE_KEY"]
     assert stripe["found"] == [".env.example:4", ".env:3", "app.py:2"]
-    assert command("schema", "--values").status == 0
+    command.fw("schema --values")
 
 
 def test_init_converts_secretspec_s_groups_and_defaults(command: CommandLine) -> None:
@@ -148,7 +146,7 @@ LEVEL = { description = "v" }
 [profiles.production]
 LEVEL = { required = true }
 """)
-    assert command("init").status == 0
+    command.fw("init")
     written = _written(command.directory)
     assert written["secrets"] == {
         "PASSWORD": {"about": "p"},
@@ -161,9 +159,9 @@ LEVEL = { required = true }
         "account": {"at_least_one": ["PASSWORD", "ACCESS_TOKEN"]},
         "other": {"at_least_one": ["ACCESS_TOKEN", "LAST_TOKEN"]},
     }
-    assert command("set", "--service", written["project"].get("service", "x"), "access-token", stdin=b"x").status == 0
-    assert command("setup").status == 0  # makes the key
-    assert command("check").status == 0
+    command.fw("set --service", written["project"].get("service", "x"), "access-token", stdin="x")
+    command.fw("setup")  # makes the key
+    command.fw("check")
 
 
 @pytest.mark.long
@@ -172,25 +170,24 @@ def test_init_declares_a_profile_for_each_dotenv_file_and_suggests_importing_the
         (command.directory / f".env.{profile}").write_text(f"API_TOKEN=made-up-{profile}\n")
     with (command.directory / ".env.production").open("a") as file:
         file.write("SENTRY_TOKEN=made-up-too\nPORT=443\n")
-    done = command("init")
+    done = command.fw("init", status=None)
     written = _written(command.directory)
     assert written["profiles"].keys() == {"development", "production"}
     port = {"type": "port", "required": ["production"], "secret": False, "chain": ["store", "env", "dotenv-of-profile"]}
     assert written["secrets"] == {"API_TOKEN": {}, "SENTRY_TOKEN": {"required": ["production"]}, "PORT": port}
-    missing = command("run", "--profile", "production", "--", "true")
+    missing = command.fw("run --profile production -- true", status=None)
     assert "`fw import .env.production` to move" in missing.err
     lines = re.findall(r"`fw (import [^`]*)`", done.err)
-    assert [command(*line.split()).status for line in lines] == [0]
+    assert [command.fw(line, status=None).status for line in lines] == [0]
     for profile in written["profiles"]:
-        done = command("run", "--profile", profile, "--", "printenv", "API_TOKEN")
-        assert done.status == 0, done.err
-        assert done.out.decode() == f"made-up-{profile}\n", done.err
-    assert command("run", "--profile", "production", "--", "printenv", "PORT").out == b"443\n"
+        done = command.fw("run --profile", profile, "--", "printenv", "API_TOKEN")
+        assert done.text == f"made-up-{profile}\n", done.err
+    assert command.fw("run --profile production -- printenv PORT").out == b"443\n"
 
 
 def test_init_writes_and_prints_no_secret_value(command: CommandLine, project: Path) -> None:
-    done = command("init")
-    everything = (project / "factorywager.toml").read_text() + done.out.decode() + done.err
+    done = command.fw("init")
+    everything = (project / "factorywager.toml").read_text() + done.text + done.err
     for each in (*_SECRETS, "info-of-mine", "made-up-default", "YWdl", "db.internal", "token=abc"):
         assert each not in everything, each
 
@@ -201,22 +198,22 @@ def test_init_reports_non_secret_settings_that_teammates_will_be_asked_for(comma
     said = (
         "with 3 variables. Teammates will be asked for PORT, LEVEL unless you add a `default` under [secrets.PORT].\n"
     )
-    assert said in command("init", "--dry-run").err
-    assert said in command("migrate", "--replace", "--declare").err
+    assert said in command.fw("init --dry-run").err
+    assert said in command.fw("migrate --replace --declare").err
     file = command.directory / "factorywager.toml"
     file.write_text(re.sub(r"(\[secrets\.(?:PORT|LEVEL)\]\n)", r'\1default = "80"\n', file.read_text()))
     (command.directory / ".env").unlink()  # as after a clone
-    assert command("setup").err == "No required values are missing.\n"
+    assert command.fw("setup").err == "No required values are missing.\n"
 
 
 def test_init_and_fw_run_suggest_importing_the_dotenv_file_that_has_the_values(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made-up-1\nPORT=80\n")
-    assert "run `fw import .env` to move the secrets to the store.\n" in command("init").err
-    done = command("run", "--", "true")
+    assert "run `fw import .env` to move the secrets to the store.\n" in command.fw("init").err
+    done = command.fw("run -- true", status=3)
     assert "`fw import .env` to move the values" in done.err
-    assert command("import", ".env").status == 0
+    command.fw("import .env")
     assert "made-up-1" not in (command.directory / ".env").read_text()
-    assert command("run", "--", "true").status == 0
+    command.fw("run -- true")
 
 
 @pytest.mark.parametrize("declaration", ["{}", "{ secret = false }"])
@@ -227,22 +224,22 @@ def test_import_command_that_fw_run_suggests_also_moves_a_declared_non_secret_va
     (command.directory / "factorywager.toml").write_text(
         f'[project]\nname = "shop"\n[secrets]\nREGION = {declaration}\n'
     )
-    (line,) = re.findall(r"`fw (import [^`]*)`", command("run", "--", "true").err)
-    assert command(*line.split()).status == 0
-    assert command("run", "--", "printenv", "REGION").out == b"north\n"
+    (line,) = re.findall(r"`fw (import [^`]*)`", command.fw("run -- true", status=3).err)
+    command.fw(line)
+    assert command.fw("run -- printenv REGION").out == b"north\n"
 
 
 def test_a_value_that_op_dotenvx_or_sops_supplies_is_declared_optional(command: CommandLine) -> None:
     """`op run --env-file .env`, `dotenvx run` and `sops exec-env` give it to the program."""
     sops = "sops_version=3.9.0\nsops_mac=ENC[AES256_GCM,data:a,iv:b,tag:c,type:str]\n"
     (command.directory / ".env").write_text(f"API_TOKEN=op://Dev/shop/token\nSTRIPE_KEY=encrypted:BE9Y7LKA\n{sops}")
-    assert command("migrate", "--replace", "--declare").status == 0
+    command.fw("migrate --replace --declare")
     assert _written(command.directory)["secrets"] == {name: {"required": False} for name in ("API_TOKEN", "STRIPE_KEY")}
-    assert command("run", "--", "true").status == 0
+    command.fw("run -- true")
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_TOKEN]\n')
-    assert "hint: run `fw setup API_TOKEN` to enter a value" in command("run", "--", "true").err
-    assert command("set", "api-token", stdin=b"made-up-1").status == 0
-    assert command("run", "--", "true").err == ""
+    assert "hint: run `fw setup API_TOKEN` to enter a value" in command.fw("run -- true", status=3).err
+    command.fw("set api-token", stdin="made-up-1")
+    assert command.fw("run -- true").err == ""
 
 
 @pytest.mark.external
@@ -251,7 +248,7 @@ def test_run_in_a_worktree_suggests_copying_the_main_worktree_s_dotenv(command: 
     git = ["git", "-c", "user.name=a", "-c", "user.email=a@example.com"]
     (command.directory / ".env").write_text("API_TOKEN=made-up-token-1234567\nPORT=80\n")
     (command.directory / ".gitignore").write_text(".env\n/other\n")
-    assert command("migrate", "--replace", "--declare").status == 0
+    command.fw("migrate --replace --declare")
     for each in (["init", "-q"], ["add", "."], ["commit", "-qm", "a"], ["worktree", "add", "-q", "other"]):
         subprocess.run([*git, *each], cwd=command.directory, check=True, timeout=60)
     done = command.shell("cd other && factorywager run -- true")
@@ -268,11 +265,11 @@ def test_symfony_s_default_values_are_not_treated_as_secrets(command: CommandLin
     (command.directory / ".env.local").write_text("DATABASE_URL=postgresql://app:made-up-1@127.0.0.1/app\n")
     assert (
         "To move the secrets in .env.local, run `fw import .env.local`."
-        in command("migrate", "--replace", "--declare").err
+        in command.fw("migrate --replace --declare").err
     )
-    assert "`fw import .env.local` to move" in command("run", "--", "true").err
-    assert command("migrate", "--replace", "--declare", ".env.local").status == 0
-    done = command("run", "--", "printenv", "DATABASE_URL", "MAILER_DSN")
+    assert "`fw import .env.local` to move" in command.fw("run -- true", status=3).err
+    command.fw("migrate --replace --declare .env.local")
+    done = command.fw("run -- printenv DATABASE_URL MAILER_DSN")
     assert (done.out, done.err) == (b"postgresql://app:made-up-1@127.0.0.1/app\nnull://null\n", "")
 
 
@@ -280,13 +277,13 @@ def test_migrate_suggests_importing_env_local_if_dotenv_has_only_settings(comman
     """Next.js has settings in `.env`, which is committed, and secrets in `.env.local`."""
     (command.directory / ".env").write_text("PORT=80\n")
     (command.directory / ".env.local").write_text("API_TOKEN=made-up-token-1234567\n")
-    assert command("migrate", "--replace", "--declare").err.endswith(
+    assert command.fw("migrate --replace --declare").err.endswith(
         "To move the secrets in .env.local, run `fw import .env.local`.\n"
     )
-    missing = command("run", "--", "true").err
+    missing = command.fw("run -- true", status=3).err
     assert "`fw import .env.local` to move" in missing
-    assert command("migrate", "--replace", "--declare", ".env.local").status == 0
-    assert command("run", "--", "printenv", "API_TOKEN", "PORT").out == b"made-up-token-1234567\n80\n"
+    command.fw("migrate --replace --declare .env.local")
+    assert command.fw("run -- printenv API_TOKEN PORT").out == b"made-up-token-1234567\n80\n"
 
 
 @pytest.mark.parametrize(
@@ -302,57 +299,53 @@ def test_migrate_of_dev_vars_declares_the_variable_that_makes_wrangler_read_the_
     """`wrangler dev` 4.86 gives it the environment only with this variable, and only without a `.dev.vars`."""
     (command.directory / file).write_text(text)
     (command.directory / ".dev.vars").write_text("API_TOKEN=made-up-token-1234567\n")
-    done = command("migrate", "--replace", "--declare", ".dev.vars")
+    done = command.fw("migrate --replace --declare .dev.vars")
     assert "Move the remaining settings from .dev.vars to .env, then delete .dev.vars: " in done.err
     written = _written(command.directory)["secrets"]
     assert written.pop("CLOUDFLARE_INCLUDE_PROCESS_ENV").items() >= {"secret": False, "default": "true"}.items()
     assert written == {"API_TOKEN": {}}
-    done = command("run", "--", "printenv", "CLOUDFLARE_INCLUDE_PROCESS_ENV", "API_TOKEN")
+    done = command.fw("run -- printenv CLOUDFLARE_INCLUDE_PROCESS_ENV API_TOKEN")
     assert done.out == b"true\nmade-up-token-1234567\n"
-    assert "CLOUDFLARE" not in command("check", "--code").err
+    assert "CLOUDFLARE" not in command.fw("check --code").err
 
 
 @pytest.mark.parametrize(("file", "text"), [("wrangler.toml", "["), ("wrangler.json", "{"), ("wrangler.jsonc", "[]")])
 def test_init_succeeds_despite_an_invalid_wrangler_config(command: CommandLine, file: str, text: str) -> None:
     (command.directory / file).write_text(text)
-    done = command("init")
-    assert done.status == 0
+    done = command.fw("init")
     assert (f"skipped {file}" in done.err) == (text != "[]")
 
 
 def test_init_does_not_overwrite_an_existing_manifest(command: CommandLine, project: Path) -> None:
-    assert command("init").status == 0
+    command.fw("init")
     before = (project / "factorywager.toml").read_bytes()
-    again = command("init")
-    assert again.status == 12
+    again = command.fw("init", status=12)
     assert again.out == b""
     assert (project / "factorywager.toml").read_bytes() == before
     (project / "factorywager.toml").unlink()
     (project / "pyproject.toml").write_text('[tool.factorywager.project]\nname = "p"\n')
-    assert command("init").status == 12
+    command.fw("init", status=12)
     assert not (project / "factorywager.toml").exists()
 
 
 def test_a_dry_run_of_init_writes_nothing(command: CommandLine, project: Path) -> None:
-    done = command("init", "--dry-run")
-    assert done.status == 0
+    done = command.fw("init --dry-run")
     assert "Would write factorywager.toml" in done.err
     assert not (project / "factorywager.toml").exists()
 
 
 def test_init_with_from_option_reads_only_the_given_files(command: CommandLine, project: Path) -> None:
-    assert command("init", "--from", ".env.example", "--from", "app.py").status == 0
+    command.fw("init --from .env.example --from app.py")
     assert list(_written(project)["secrets"]) == ["DATABASE_URL", "STRIPE_KEY", "NEXT_PUBLIC_SITE", "SENTRY_DSN"]
 
 
 def test_init_skips_an_unparsable_file_with_a_warning(command: CommandLine, project: Path) -> None:
     (project / "fnox.toml").write_text("[secrets\n")
-    done = command("init")
-    assert done.status == 0
+    done = command.fw("init")
     assert "warning: skipped fnox.toml" in done.err
     assert "SPEC_KEY" in _written(project)["secrets"]
     (project / "factorywager.toml").unlink()
-    assert command("init", "--from", "fnox.toml").status == 14
+    command.fw("init --from fnox.toml", status=14)
     assert not (project / "factorywager.toml").exists()
 
 
@@ -363,20 +356,19 @@ def test_init_below_a_project_declares_what_is_not_inherited(command: CommandLin
     (command.directory / "factorywager.toml").write_text('[project]\nname = "all"\n[secrets.SHARED]\n')
     (inner / ".env.example").write_text("SHARED=\nOWN=\n")
     command.directory = inner
-    assert command("init").status == 0
+    command.fw("init")
     assert _written(inner) == {"project": {"name": "api", "service": "all.api"}, "secrets": {"OWN": {}}}
 
 
 def test_init_after_migrate_declares_the_migrated_service_and_entry_names(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made_up_token_123456\nPORT=80\n")
-    migrated = command("migrate", "--replace", "--service", "com.example.shop", "--map", "API_TOKEN=the-token")
-    assert migrated.status == 0, migrated.err
-    assert command("init").status == 0
+    command.fw("migrate --replace --service com.example.shop --map API_TOKEN=the-token")
+    command.fw("init")
     made = _written(command.directory)
     assert made["project"] == {"name": "shop", "service": "com.example.shop"}
     port = {"type": "port", "secret": False, "chain": _STAYS}
     assert made["secrets"] == {"API_TOKEN": {"name": "the-token"}, "PORT": port}
-    ran = command("run", "--", "sh", "-c", "echo $API_TOKEN $PORT")
+    ran = command.fw("run -- sh -c", "echo $API_TOKEN $PORT")
     assert ran.out == b"made_up_token_123456 80\n", ran.err
 
 
@@ -399,12 +391,11 @@ g = { exactly_one = ["A"] }
 def test_add_inserts_the_declaration_and_keeps_all_other_lines(command: CommandLine) -> None:
     file = command.directory / "factorywager.toml"
     file.write_text(_FILE)
-    done = command("add", "B", "--about", 'say "hi"', "--type", "{ int = { min = 1 } }", "--optional", "--json")
-    assert done.status == 0, done.err
+    done = command.fw("add B --about", 'say "hi"', "--type", "{ int = { min = 1 } }", "--optional", "--json")
     lines = file.read_text().splitlines()
     new = ["[secrets.B]", 'about = "say \\"hi\\""', "type = { int = { min = 1 } }", "required = false", ""]
     assert lines == [*_FILE.splitlines()[:7], *new, *_FILE.splitlines()[7:]]
-    assert json.loads(done.out)["line"] == lines.index("[secrets.B]") + 1
+    assert done.json()["line"] == lines.index("[secrets.B]") + 1
 
 
 def test_add_rejects_a_variable_that_is_already_declared(command: CommandLine) -> None:
@@ -414,10 +405,9 @@ def test_add_rejects_a_variable_that_is_already_declared(command: CommandLine) -
     inner.mkdir()
     (inner / "factorywager.toml").write_text("[secrets.C]\n")
     command.directory = inner
-    done = command("add", "A")
-    assert done.status == 12
+    done = command.fw("add A", status=12)
     assert "factorywager.toml:5" in done.err
-    assert command("add", "C").status == 12
+    command.fw("add C", status=12)
     assert (inner / "factorywager.toml").read_text() == "[secrets.C]\n"
 
 
@@ -436,13 +426,12 @@ def test_add_writes_nothing_for_invalid_arguments_or_a_dry_run(
 ) -> None:
     file = command.directory / "factorywager.toml"
     file.write_text(_FILE)
-    assert command("add", *line).status == status
+    command.fw("add", *line, status=status)
     assert file.read_text() == _FILE
 
 
 def test_add_without_a_project_fails_and_suggests_init(command: CommandLine) -> None:
-    done = command("add", "B")
-    assert done.status == 3
+    done = command.fw("add B", status=3)
     assert "fw project init" in done.err
 
 
@@ -529,36 +518,34 @@ def test_infer_type_proposes_a_type_that_accepts_the_value(name: str, text: str,
 @pytest.mark.parametrize("treatment", ["--replace", "--keep"])
 def test_migrate_declares_what_it_moves(command: CommandLine, treatment: str) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made_up_token_123456\nDATABASE_PASSWORD=made-up\nLEVEL=info\n")
-    done = command("migrate", "--declare", treatment, "--dry-run")
+    done = command.fw("migrate --declare", treatment, "--dry-run")
     assert "Would write factorywager.toml with 3 variables" in done.err
-    done = command("migrate", "--declare", treatment)
-    assert done.status == 0, done.err
+    done = command.fw("migrate --declare", treatment)
     assert "Wrote factorywager.toml with 3 variables" in done.err, done.err
     assert _written(command.directory)["project"]["service"] == f"local.{command.directory.name}"
-    assert command("run", "--only", "DATABASE_PASSWORD", "printenv", "DATABASE_PASSWORD").out == b"made-up\n"
+    assert command.fw("run --only DATABASE_PASSWORD printenv DATABASE_PASSWORD").out == b"made-up\n"
     with (command.directory / ".env").open("a") as file:
         file.write("NEW_URL=https://me:made-up@example.com\n")
-    done = command("migrate", "--declare", treatment)
-    assert done.status == 0, done.err
+    done = command.fw("migrate --declare", treatment)
     assert "Declared NEW_URL in factorywager.toml" in done.err, done.err
     assert _written(command.directory)["secrets"]["NEW_URL"] == {"type": "url"}
-    assert command("run", "--only", "NEW_URL", "printenv", "NEW_URL").out == b"https://me:made-up@example.com\n"
+    assert command.fw("run --only NEW_URL printenv NEW_URL").out == b"https://me:made-up@example.com\n"
 
 
 def test_init_finds_what_was_migrated_before_there_was_a_project(command: CommandLine) -> None:
     """In the guide's own service some entries have names of their own."""
     (command.directory / ".env").write_text("API_TOKEN=made_up_token_123456\nDATABASE_PASSWORD=made-up\nLEVEL=info\n")
-    assert command("migrate", "--secrets").status == 0
-    assert command("init").status == 0
-    assert command("run", "printenv", "DATABASE_PASSWORD", "LEVEL").out == b"made-up\ninfo\n"
+    command.fw("migrate --secrets")
+    command.fw("init")
+    assert command.fw("run printenv DATABASE_PASSWORD LEVEL").out == b"made-up\ninfo\n"
 
 
 def test_migrate_moves_values_to_the_projects_service(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made_up_token_123456\n")
-    assert command("init").status == 0
-    assert command("check").status == 3
-    assert command("migrate", "--all", "--replace").status == 0
-    assert command("check").status == 0
+    command.fw("init")
+    command.fw("check", status=3)
+    command.fw("migrate --all --replace")
+    command.fw("check")
 
 
 def test_two_variables_never_share_an_entry_by_accident(command: CommandLine) -> None:
@@ -567,16 +554,16 @@ def test_two_variables_never_share_an_entry_by_accident(command: CommandLine) ->
     (command.directory / ".env").write_text(text)
     for lines in (["init", "migrate --replace"], ["import"]):
         for line in lines:
-            assert command(*line.split()).status == 0
+            command.fw(line)
         for name, stored in (("TF_VAR_db_password", b"made-up-one\n"), ("TF_VAR_DB_PASSWORD", b"made-up-two\n")):
-            assert command("run", "--", "printenv", name).out == stored
-            assert command("get", name).out == stored
-        assert command("import", "--undo").status == 0
+            assert command.fw("run -- printenv", name).out == stored
+            assert command.fw("get", name).out == stored
+        command.fw("import --undo")
         assert (command.directory / ".env").read_text() == text
-    command("init")
-    command("set", "TF_VAR_db_password", stdin=b"one")
-    command("set", "TF_VAR_DB_PASSWORD", stdin=b"two")
-    assert command("run", "--", "printenv", "TF_VAR_db_password").out == b"one\n"
+    command.fw("init")
+    command.fw("set TF_VAR_db_password", stdin="one")
+    command.fw("set TF_VAR_DB_PASSWORD", stdin="two")
+    assert command.fw("run -- printenv TF_VAR_db_password").out == b"one\n"
 
 
 def test_init_reports_the_fnox_and_secretspec_profiles_that_it_does_not_convert(command: CommandLine) -> None:
@@ -584,7 +571,7 @@ def test_init_reports_the_fnox_and_secretspec_profiles_that_it_does_not_convert(
     (command.directory / "secretspec.toml").write_text(
         "[profiles.default]\nC = {}\n[profiles.ci]\nC = { required = false }\n[profiles.demo]\nC = {}\n"
     )
-    done = command("init")
+    done = command.fw("init", status=None)
     assert list(_written(command.directory)["profiles"]) == ["ci"]
     dropped = [line.split() for line in done.err.splitlines() if "not taken over" in line]
     assert [(words[4], words[15]) for words in dropped] == [("secretspec.toml", "demo;"), ("fnox.toml", "staging;")]

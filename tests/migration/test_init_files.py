@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import cProfile
-import json
 import re
 import tomllib
 
@@ -36,11 +35,11 @@ def test_files_that_a_file_includes_are_read(
     command: CommandLine, file: str, text: str, other: str, shared: str
 ) -> None:
     (command.directory / file).write_text(text)
-    missing = command("init", "--dry-run", "--json")
+    missing = command.fw("init --dry-run --json", status=None)
     assert "warning: skipped " in missing.err
     (command.directory / other).parent.mkdir(exist_ok=True)
     (command.directory / other).write_text(shared)
-    names = [each["name"] for each in json.loads(command("init", "--json").out)["variables"]]
+    names = [each["name"] for each in command.fw("init --json").json()["variables"]]
     assert names == ["A", "SHARED"]
 
 
@@ -52,8 +51,8 @@ def test_init_reads_envrc_and_the_files_that_it_loads(command: CommandLine) -> N
     )
     (command.directory / "infra/values.env").write_text("LEVEL=info\n")
     (command.directory / "infra/.envrc").write_text("export API_TOKEN=made-up-2\nsource_env ..\n")
-    done = command("init", "--json")
-    found = {each["name"]: each["found"][0] for each in json.loads(done.out)["variables"]}
+    done = command.fw("init --json", status=None)
+    found = {each["name"]: each["found"][0] for each in done.json()["variables"]}
     assert found == {
         "DB_PASSWORD": ".envrc:1",
         "MADE": ".envrc:2",
@@ -71,7 +70,7 @@ def test_init_ignores_backup_copies_of_dotenv_files(command: CommandLine) -> Non
     (command.directory / ".env").write_text("API_TOKEN=a1\n")
     for name in ("bak", "old", "orig", "backup", "swp", "local.bak", "production.old", "bak2", "20240131"):
         (command.directory / f".env.{name}").write_text("API_TOKEN=b2\nGONE=1\n")
-    done = command("init")
+    done = command.fw("init", status=None)
     written = tomllib.loads((command.directory / "factorywager.toml").read_text())
     assert written.keys() == {"project", "secrets"}
     assert written["secrets"].keys() == {"API_TOKEN"}

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 
 import pytest
@@ -18,24 +17,31 @@ def test_migrate_never_replaces_a_1password_dotenvx_or_shell_reference(command: 
     kept = "API_TOKEN=op://Private/api/token\nB_TOKEN=encrypted:BDqDBibm4wsYqMpCjTQ6BsDHmMadg9K3\nC_TOKEN=${HOME}\n"
     for options in (["--secrets"], ["--all"], ["--only", "API_TOKEN"], ["--map", "API_TOKEN=x"]):
         file.write_text(f"{kept}DB_PASSWORD=made-up\n")
-        done = command("migrate", *options, "--replace", "--force", "--json", "--service", "com.example.a")
+        done = command.fw(
+            "migrate",
+            *options,
+            "--replace",
+            "--force",
+            "--json",
+            "--service",
+            "com.example.a",
+            status=(EXIT_FOUND if "API_TOKEN" in options[-1] else 0),
+        )
         assert kept in file.read_text(), options
-        document = json.loads(done.out)
+        document = done.json()
         why = {one["variable"]: one["why"] for one in document["left"]}
         assert why["API_TOKEN"] == "a reference of 1Password (op://)"
         assert why["B_TOKEN"] == "encrypted by dotenvx"
         assert why["C_TOKEN"] == "built from ${HOME}, which this file does not set"
-        assert done.status == (EXIT_FOUND if "API_TOKEN" in options[-1] else 0), (options, done.err)
-    listed = json.loads(command("list", "--service", "com.example.a", "--json").out)
+    listed = command.fw("list --service com.example.a --json").json()
     assert [entry["name"] for entry in listed] == ["db-password"]
 
 
 def test_migrate_reports_each_skipped_variable_with_its_reason(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_KEY=changeme\nVITE_KEY=a\nPORT=1\nDB_PASSWORD=made-up\n")
-    done = command("migrate", "--secrets", "--dry-run")
-    assert done.status == 0
+    done = command.fw("migrate --secrets --dry-run")
     assert "Skipped API_KEY: a placeholder" in done.err
-    document = json.loads(command("migrate", "--secrets", "--dry-run", "--json").out)
+    document = command.fw("migrate --secrets --dry-run --json").json()
     assert [(one["variable"], one["why"].partition(":")[0]) for one in document["left"]] == [
         ("API_KEY", "a placeholder"),
         ("VITE_KEY", "public"),
@@ -45,15 +51,13 @@ def test_migrate_reports_each_skipped_variable_with_its_reason(command: CommandL
 
 def test_migrate_does_not_print_nothing_to_migrate_if_a_secret_remains(command: CommandLine) -> None:
     (command.directory / ".env").write_text("PGPASSWORD=made-up\nDB_PASSWORD=${OTHER:-made-up}\n")
-    done = command("migrate")
-    assert done.status == EXIT_FOUND
+    done = command.fw("migrate", status=EXIT_FOUND)
     assert "Skipped DB_PASSWORD: " in done.err
     assert "Nothing to migrate" not in done.err
-    done = command("migrate", "--secrets", "--dry-run")
-    assert done.status == EXIT_FOUND  # the text of the default stays in the file
+    command.fw("migrate --secrets --dry-run", status=EXIT_FOUND)  # the text of the default stays in the file
     (command.directory / ".env").write_text("PGPASSWORD=made-up\n")
-    assert command("migrate", "--secrets", "--except", "PGPASSWORD").status == 0
-    assert command("migrate", "--secrets", "--force").status == 0
+    command.fw("migrate --secrets --except PGPASSWORD")
+    command.fw("migrate --secrets --force")
 
 
 def test_an_example_file_has_nothing_to_migrate(command: CommandLine) -> None:
@@ -61,20 +65,17 @@ def test_an_example_file_has_nothing_to_migrate(command: CommandLine) -> None:
     text += "JWT_SECRET=supersecret\nDB_PASS=password123\nKEY=xxxx-xxxx\nAWS_ACCESS_KEY_ID=AKIAIOSFODNN7EXAMPLE\n"
     text += "AWS_SECRET_ACCESS_KEY=wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY\n"
     (command.directory / ".env.example").write_text(text)
-    done = command("migrate", "--secrets", "--json", ".env.example")
-    assert done.status == 0
-    assert json.loads(done.out)["entries"] == []
+    done = command.fw("migrate --secrets --json .env.example")
+    assert done.json()["entries"] == []
 
 
 def test_migrate_reports_a_probable_secret_that_was_not_selected(command: CommandLine) -> None:
     (command.directory / ".env").write_text("A_TOKEN=made-up-1\nB_TOKEN=made-up-2\nC_TOKEN=${X:-made-up-3}\nPORT=1\n")
-    done = command("migrate", "--only", "A_TOKEN")
-    assert done.status == 0
+    done = command.fw("migrate --only A_TOKEN")
     assert "Not selected, but probably secret: B_TOKEN\n" in done.err
     assert "Skipped C_TOKEN: " in done.err
     assert "PORT" not in done.err
-    done = command("migrate", "--from-env", env={"MADE_UP_API_TOKEN": "made-up-4", "DATABASE_USER": "wager"})
-    assert done.status == 0
+    done = command.fw("migrate --from-env", env={"MADE_UP_API_TOKEN": "made-up-4", "DATABASE_USER": "wager"})
     assert "Not selected, but probably secret: MADE_UP_API_TOKEN" in done.err
     assert "PWD" not in done.err
     assert "made-up-4" not in done.err
@@ -83,22 +84,21 @@ def test_migrate_reports_a_probable_secret_that_was_not_selected(command: Comman
 @pytest.mark.long
 def test_second_migrate_reports_that_every_secret_is_already_a_reference(command: CommandLine) -> None:
     (command.directory / ".env").write_text("A_TOKEN=made-up-1\nPORT=1\n")
-    first = command("migrate", "--replace")
+    first = command.fw("migrate --replace", status=None)
     assert "Replaced the secrets in .env with references" in first.err
     assert first.err.index("will get the reference") < first.err.index("Replaced the secrets")
     for options in ([], ["--secrets"], ["--replace"], ["--dry-run"]):
-        done = command("migrate", *options)
-        assert done.status == 0
+        done = command.fw("migrate", *options)
         assert "already a reference.\n" in done.err
         assert "warning" not in done.err
-    done = command("migrate", "--all", "--except", "PORT", "--replace")
+    done = command.fw("migrate --all --except PORT --replace", status=None)
     assert "Nothing was changed." in done.err
 
 
 def test_a_second_migrate_reports_a_remaining_duplicate_line_again(command: CommandLine) -> None:
     (command.directory / ".env").write_text("A_TOKEN=made-up-1\nA_TOKEN=made-up-2\n")
-    command("migrate", "--replace")
-    done = command("migrate")
+    command.fw("migrate --replace")
+    done = command.fw("migrate", status=None)
     assert "Skipped A_TOKEN: duplicate lines with different values" in done.err
 
 
@@ -123,17 +123,17 @@ def test_migrate_reports_a_different_secret_left_on_a_duplicate_line_for_the_sam
     for values, status in ((("made-up-1", "made-up-2"), EXIT_FOUND), (("made-up-3", "made-up-3"), 0)):
         (command.directory / file).write_text(text.format(*values))
         for options in (["--dry-run"], ["--replace"], []):  # the last finds references
-            done = command("migrate", file, *options, "--json", "--service", f"com.example.status-{status}")
-            assert done.status == status, (options, done.err)
-            left = [one["looks_like"] for one in json.loads(done.out)["left"] if one["why"] == DUPLICATES_STAY_REMARK]
+            done = command.fw(
+                "migrate", file, *options, "--json", "--service", f"com.example.status-{status}", status=status
+            )
+            left = [one["looks_like"] for one in done.json()["left"] if one["why"] == DUPLICATES_STAY_REMARK]
             assert any(left) == (status == EXIT_FOUND), options
 
 
 def test_a_secret_in_a_shell_array_is_skipped_and_reported(command: CommandLine) -> None:
     (command.directory / "a.sh").write_text("plugins=(git)\nTOKENS=(made-up-1 'made-up-2')\nB_TOKEN=$(pass show b)\n")
-    done = command("migrate", "a.sh", "--json")
-    left = {one["variable"]: one["looks_like"] for one in json.loads(done.out)["left"]}
-    assert done.status == EXIT_FOUND
+    done = command.fw("migrate a.sh --json", status=EXIT_FOUND)
+    left = {one["variable"]: one["looks_like"] for one in done.json()["left"]}
     assert left == {"plugins": None, "TOKENS": "name", "B_TOKEN": None}
 
 
@@ -141,12 +141,10 @@ def test_a_secret_in_a_shell_array_is_skipped_and_reported(command: CommandLine)
 def test_the_same_note_for_many_values_is_printed_once(command: CommandLine) -> None:
     secret = "apiVersion: v1\nkind: Secret\ndata:\n" + "".join(f"  k{n}: bWFkZSB1cA==\n" for n in range(60))
     (command.directory / "s.yaml").write_text(secret)
-    done = command("migrate", "--replace", "s.yaml")
-    assert done.status == 0
+    done = command.fw("migrate --replace s.yaml")
     assert done.err.count("decoded from base64") == 1
     (command.directory / "a.csv").write_text("name,value,notes\n" + "".join(f"n{n},made-up,\n" for n in range(60)))
-    done = command("migrate", "--all", "a.csv", "--service", "com.example.csv")
-    assert done.status == 0
+    done = command.fw("migrate --all a.csv --service com.example.csv")
     assert len(done.err.splitlines()) < 10, done.err
 
 
@@ -156,18 +154,17 @@ def test_delete_warns_if_a_migrated_file_refers_to_the_entry(
     file, before = command.directory / ".env", "A_TOKEN=made-up-1\nA_TOKEN_2=made-up-2\n"
     file.write_text(before)
     shared = ("--service", "com.factorywager.cli")
-    command("migrate", "--replace", *shared)
+    command.fw("migrate --replace", *shared)
     said = f"{file} refers to com.factorywager.cli/a-token; "
     for options in (["--dry-run", *shared], [*shared]):
-        done = command("delete", "a-token", *options)
-        assert done.status == 0, done.err
+        done = command.fw("delete a-token", *options)
         assert done.err.count(said) == 1, done.err
     (shown,) = re.findall(r"`fw (secret migrate --undo --run \w+)`", done.err)
-    assert command(*shown.split()).status == 0
+    command.fw(shown)
     assert file.read_text() == before
-    command("migrate", "--replace", "--force", *shared)
+    command.fw("migrate --replace --force", *shared)
     file.write_text("A_TOKEN=\nA_TOKEN_2=fw://com.factorywager.cli/a-token-2\n")  # it refers to the other one only
-    assert "refers to" not in command("delete", "a-token", *shared).err
+    assert "refers to" not in command.fw("delete a-token", *shared, status=None).err
 
 
 @pytest.mark.parametrize(
@@ -185,13 +182,12 @@ def test_delete_warns_if_a_migrated_file_refers_to_the_entry(
 def test_a_secret_in_a_comment_is_skipped_and_reported(file: str, text: str, line: int, command: CommandLine) -> None:
     (command.directory / file).write_text(text)
     for options in (["--dry-run"], ["--replace"], []):
-        done = command("migrate", file, *options)
+        done = command.fw("migrate", file, *options, status=EXIT_FOUND)
         said = done.err.count(f"Skipped line {line}: contains a secret in a comment")
-        assert done.status == EXIT_FOUND, done.err
         assert said == 1, done.err
-        assert "Xk29" not in done.err + done.out.decode()
+        assert "Xk29" not in done.err + done.text
     (command.directory / file).write_text(text.replace("Xk29vqLw7Tz", "changeme"))
-    assert command("migrate", file, "--force").status == 0
+    command.fw("migrate", file, "--force")
 
 
 def test_a_secret_in_a_value_with_variable_expansion_is_reported(command: CommandLine) -> None:
@@ -203,9 +199,8 @@ def test_a_secret_in_a_value_with_variable_expansion_is_reported(command: Comman
         "      API_TOKEN: ${API_TOKEN:?must be set}\n"
         "      JWT_SECRET: arn:aws:secretsmanager:eu-west-1:123456789012:secret:prod/jwt-Kq9vT2\n"
     )
-    done = command("migrate", "--secrets", "--json", "compose.yaml")
-    assert done.status == EXIT_FOUND
-    lines = [one["variable"] for one in json.loads(done.out)["left"] if one["variable"].startswith("line ")]
+    done = command.fw("migrate --secrets --json compose.yaml", status=EXIT_FOUND)
+    lines = [one["variable"] for one in done.json()["left"] if one["variable"].startswith("line ")]
     assert lines == ["line 4", "line 5"]
     assert b"Kq9vT2" not in done.out
 
@@ -216,48 +211,46 @@ def test_a_value_that_contains_another_secret_is_moved_too(command: CommandLine)
         "DB_PASSWORD=Kq9vT2xLw8Zr01\nHEALTH=check --as app/Kq9vT2xLw8Zr01\nADMIN_PASSWORD=production\n"
         "STAGE=production-eu\n"
     )
-    assert command("import").status == 0
+    command.fw("import")
     text = (command.directory / ".env").read_text()
     assert "\nSTAGE=production-eu\n" in text
     assert "Kq9vT2xLw8Zr01" not in text
-    assert command("run", "--", "printenv", "HEALTH").out == b"check --as app/Kq9vT2xLw8Zr01\n"
+    assert command.fw("run -- printenv HEALTH").out == b"check --as app/Kq9vT2xLw8Zr01\n"
 
 
 def test_an_unmovable_value_that_contains_a_secret_is_reported(command: CommandLine) -> None:
     (command.directory / "app.yaml").write_text(
         "password: Kq9vT2xLw8Zr01\ncheck: ${TOOL} --as app/Kq9vT2xLw8Zr01\nother: plain\n"
     )
-    done = command("migrate", "--secrets", "--json", "--replace", "app.yaml")
-    assert done.status == EXIT_FOUND
-    assert "check" in [one["variable"] for one in json.loads(done.out)["left"] if one["looks_like"]]
+    done = command.fw("migrate --secrets --json --replace app.yaml", status=EXIT_FOUND)
+    assert "check" in [one["variable"] for one in done.json()["left"] if one["looks_like"]]
 
 
 @pytest.mark.external
 def test_migrate_warns_that_secrets_of_a_committed_file_remain_in_git_history(command: CommandLine) -> None:
     require("git")
     (command.directory / ".env").write_text("API_TOKEN=Kq9vT2xLw8Zr01\n")
-    assert "still in the git history" not in command("migrate", "--replace", "--declare").err
-    assert command("import", "--undo").status == 0
+    assert "still in the git history" not in command.fw("migrate --replace --declare", status=None).err
+    command.fw("import --undo")
     command.shell("git init -q && git add -f .env && git -c user.name=a -c user.email=a@example.com commit -q -m a")
     assert (
         "still in the git history of .env. Run `fw scan` to see which ones to rotate"
-        in command("migrate", "--replace", "--declare").err
+        in command.fw("migrate --replace --declare", status=None).err
     )
 
 
 @pytest.mark.parametrize("name", ["import", "migrate"])
 def test_a_mistyped_variable_gets_a_suggestion(name: str, command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made-up-1234567\n")
-    done = command(name, "--only", "API_TOKN")
-    assert done.status == 3
+    done = command.fw(name, "--only", "API_TOKN", status=3)
     assert done.err.splitlines()[-1] == "hint: did you mean API_TOKEN?"
 
 
 def test_migrate_prints_readable_reasons_but_keeps_the_original_labels_in_json(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made-up-1234567\nVITE_NAME=shop\n")
-    done = command("migrate", "--dry-run")
+    done = command.fw("migrate --dry-run", status=None)
     assert b"name suggests a secret" in done.out
     assert "Skipped VITE_NAME: public (exposed to the browser)." in done.err
-    document = json.loads(command("migrate", "--dry-run", "--json").out)
+    document = command.fw("migrate --dry-run --json").json()
     assert document["entries"][0]["looks_like"] == "name"
     assert document["left"][0]["why"] == "public: it becomes part of web pages"

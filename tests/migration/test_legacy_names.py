@@ -27,32 +27,31 @@ def write(command: CommandLine, **changes: str) -> None:
 def earlier(command: CommandLine) -> CommandLine:
     """A service as that version's `migrate` has left it."""
     for name, value in DATABASE.items():
-        assert command("set", get_legacy_name(f"DATABASE_{name}"), "--service", OWN, stdin=value.encode()).status == 0
+        command.fw("set", get_legacy_name(f"DATABASE_{name}"), "--service", OWN, stdin=value)
     return command
 
 
 def test_migrate_exits_with_12_if_the_legacy_entry_name_holds_a_different_value(earlier: CommandLine) -> None:
     """It became a second entry, and `get-db` went on with the first."""
     write(earlier, PASSWORD="second-password")
-    done = earlier("migrate", "--service", OWN)
-    assert done.status == 12
+    done = earlier.fw("migrate --service", OWN, status=12)
     assert "a different value is already stored for db-password" in done.err
-    assert earlier("migrate", "--force", "--service", OWN).status == 0
-    assert earlier("get-db", "--url", "--service", OWN).out == b"postgresql://u:second-password@h:5432/d\n"
-    assert b"database-" not in earlier("list", "--names", "--service", OWN).out
+    earlier.fw("migrate --force --service", OWN)
+    assert earlier.fw("get-db --url --service", OWN).out == b"postgresql://u:second-password@h:5432/d\n"
+    assert b"database-" not in earlier.fw("list --names --service", OWN).out
 
 
 def test_get_db_uses_the_newer_entry_if_both_the_legacy_and_the_current_name_exist(earlier: CommandLine) -> None:
     """As 1.4.0.dev0 left them, which made the second."""
-    earlier("set", "database-password", "--service", OWN, stdin=b"second-password")
+    earlier.fw("set database-password --service", OWN, stdin="second-password")
     with Secrets("vault", service=OWN) as secrets:
         for password in ("second-password", "third-password"):
             url = f"postgresql://u:{password}@h:5432/d"
-            assert earlier("get-db", "--url", "--service", OWN).out.decode() == f"{url}\n"
+            assert earlier.fw("get-db --url --service", OWN).text == f"{url}\n"
             assert HybridConfig(secrets).get_database_url() == url
             secrets.set("db-password", "third-password")
     write(earlier, PASSWORD="third-password")
-    assert b'"name": "db-password"' in earlier("migrate", "--json", "--service", OWN).out
+    assert b'"name": "db-password"' in earlier.fw("migrate --json --service", OWN).out
 
 
 @pytest.mark.parametrize("names", [("db-password", "database-password"), ("database-password", "db-password")])
@@ -60,10 +59,9 @@ def test_get_and_hybrid_config_fall_back_between_legacy_and_current_entry_names(
     command: CommandLine, monkeypatch: pytest.MonkeyPatch, names: tuple[str, str]
 ) -> None:
     there, asked = names
-    assert command("get", asked, "--service", OWN).status == 3
-    command("set", there, "--service", OWN, stdin=b"made-up")
-    done = command("get", asked, "--service", OWN)
-    assert done.status == 0
+    command.fw("get", asked, "--service", OWN, status=3)
+    command.fw("set", there, "--service", OWN, stdin="made-up")
+    done = command.fw("get", asked, "--service", OWN)
     assert done.out == b"made-up\n"
     assert done.err.startswith(f"warning: {OWN}/{asked} not found")
     with Secrets("vault", service=OWN) as secrets:
@@ -77,35 +75,35 @@ def test_get_and_hybrid_config_fall_back_between_legacy_and_current_entry_names(
 
 def test_generate_jwt_does_not_replace_a_migrated_signing_key(command: CommandLine) -> None:
     (command.directory / ".env").write_text("JWT_SECRET=made-up-secret\n")
-    assert command("migrate", "--service", OWN).status == 0
-    assert command("generate-jwt", "--service", OWN).status == 12
-    assert command("get", "jwt-signing-key", "--service", OWN).out == b"made-up-secret\n"
+    command.fw("migrate --service", OWN)
+    command.fw("generate-jwt --service", OWN, status=12)
+    assert command.fw("get jwt-signing-key --service", OWN).out == b"made-up-secret\n"
 
 
 def test_db_password_and_database_password_get_separate_entries(command: CommandLine) -> None:
     """DB_PASSWORD has the name that DATABASE_PASSWORD had."""
-    command("set", "db-password", "--service", OWN, stdin=b"made-up-1")
+    command.fw("set db-password --service", OWN, stdin="made-up-1")
     (command.directory / ".env").write_text("DB_PASSWORD=made-up-1\nDATABASE_PASSWORD=made-up-2\n")
-    assert command("migrate", "--service", OWN).status == 0
-    assert command("get", "database-password", "--service", OWN).out == b"made-up-2\n"
+    command.fw("migrate --service", OWN)
+    assert command.fw("get database-password --service", OWN).out == b"made-up-2\n"
 
 
 def test_migrate_in_a_project_with_a_legacy_entry_updates_the_value_for_run_and_get_db(earlier: CommandLine) -> None:
     declared = '[project]\nname = "shop"\nservice = "com.example.shop"\n\n[secrets.DATABASE_PASSWORD]\n'
     (earlier.directory / "factorywager.toml").write_text(declared)
     write(earlier, PASSWORD="second-password")
-    assert earlier("migrate", "--only", "DATABASE_PASSWORD").status == 0
-    assert earlier("run", "--", "printenv", "DATABASE_PASSWORD").out == b"second-password\n"
-    assert b":second-password@" in earlier("get-db", "--url", "--service", OWN).out
+    earlier.fw("migrate --only DATABASE_PASSWORD")
+    assert earlier.fw("run -- printenv DATABASE_PASSWORD").out == b"second-password\n"
+    assert b":second-password@" in earlier.fw("get-db --url --service", OWN).out
 
 
 def test_init_declares_the_legacy_entry_name_if_that_entry_exists(earlier: CommandLine) -> None:
     write(earlier)
-    assert earlier("init", "--service", OWN).status == 0
+    earlier.fw("init --service", OWN)
     assert 'name = "db-password"' in (earlier.directory / "factorywager.toml").read_text()
-    assert earlier("run", "--", "printenv", "DATABASE_PASSWORD").out == b"first-password\n"
+    assert earlier.fw("run -- printenv DATABASE_PASSWORD").out == b"first-password\n"
     write(earlier, PASSWORD="second-password")
-    assert earlier("migrate").status == 12
+    earlier.fw("migrate", status=12)
 
 
 @pytest.mark.parametrize("service", [OWN, SERVICE])

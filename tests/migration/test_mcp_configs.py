@@ -201,33 +201,33 @@ def test_servers_get_the_same_values_and_no_other_secret(fw: CommandLine) -> Non
     file.chmod(0o640)
     (fw.directory / ".mcp.json").symlink_to(file.name)
     original, before = file.read_bytes(), observe_servers(fw, file, INHERITED="fw://local.project/stripe-secret-key")
-    assert "would report:\nMoved 6 secrets" in fw("import", ".mcp.json", "--dry-run").out.decode()
+    assert "would report:\nMoved 6 secrets" in fw.fw("import .mcp.json --dry-run").text
     assert file.read_bytes() == original
-    done = fw("import", ".mcp.json", "--yes", "--json")
-    assert [each["outcome"] for each in json.loads(done.out)["entries"]] == ["migrated"] * 6
+    done = fw.fw("import .mcp.json --yes --json", status=None)
+    assert [each["outcome"] for each in done.json()["entries"]] == ["migrated"] * 6
     for text in (TOKEN, OTHER, URL, str(fw.directory)):
-        assert text not in file.read_text() + done.out.decode() + done.err
-    assert fw("import").status == 0
+        assert text not in file.read_text() + done.text + done.err
+    fw.fw("import")
     assert 'service = "local.project"\n' in (fw.directory / "factorywager.toml").read_text()
     assert observe_servers(fw, file, INHERITED="fw://local.project/stripe-secret-key") == before
     assert file.stat().st_mode & 0o777 == 0o640
-    assert b"Nothing was changed" in fw("import", ".mcp.json").out
-    assert fw("import", "--undo", ".mcp.json").status == 0
+    assert b"Nothing was changed" in fw.fw("import .mcp.json").out
+    fw.fw("import --undo .mcp.json")
     assert file.read_bytes() == original
     assert (fw.directory / ".mcp.json").is_symlink() is True
-    assert b"github" not in fw("list", "--service", "local.project.mcp").out
+    assert b"github" not in fw.fw("list --service local.project.mcp").out
 
 
 @long
 def test_reimport_reuses_the_fw_run_wrapper_and_needs_force_flag_for_a_changed_token(fw: CommandLine) -> None:
     file = write_config(fw.directory / ".mcp.json", a=make_server(URL, TOKEN=TOKEN, API_KEY=UUID))
     before = observe_servers(fw, file)
-    assert b"Left 2 secrets in plaintext" in fw("import", ".mcp.json", "--only", "TOKEN").out
-    assert fw("import", ".mcp.json").status == 0
+    assert b"Left 2 secrets in plaintext" in fw.fw("import .mcp.json --only TOKEN").out
+    fw.fw("import .mcp.json")
     assert (observe_servers(fw, file), file.read_text().count('"run"')) == (before, 1)
     file.write_text(file.read_text().replace("fw://local.project.mcp/claude.a.token", OTHER))
-    assert "a different value is already stored" in fw("import", ".mcp.json").err
-    assert fw("import", ".mcp.json", "--force").status == 0
+    assert "a different value is already stored" in fw.fw("import .mcp.json", status=None).err
+    fw.fw("import .mcp.json --force")
     assert observe_servers(fw, file)["a"][1]["TOKEN"] == OTHER
 
 
@@ -237,16 +237,15 @@ def test_a_renewed_token_is_imported_if_it_replaced_the_only_reference(fw: Comma
     server = make_server(TOKEN=TOKEN) if place == "variable" else make_server("--token", TOKEN)
     file = write_config(fw.directory / ".mcp.json", a=server)
     twin = write_config(fw.directory / "twin.json", a=json.loads(json.dumps(server).replace(TOKEN, OTHER)))
-    assert fw("import", ".mcp.json").status == 0
+    fw.fw("import .mcp.json")
     imported = file.read_text()
     file.write_text(imported.replace("fw://local.project.mcp/claude.a.token", OTHER))
 
-    done = fw("import", ".mcp.json", "--force")
+    fw.fw("import .mcp.json --force")
 
-    assert done.status == 0, done.err
     assert file.read_text() == imported
     assert observe_servers(fw, file) == observe_servers(fw, twin)
-    assert fw("import", "--undo", "--all", ".mcp.json").status == 0
+    fw.fw("import --undo --all .mcp.json")
     assert load_json(file.read_text()) == load_json(twin.read_text())
 
 
@@ -255,9 +254,8 @@ def test_import_reports_secrets_left_in_plaintext_and_exits_20(fw: CommandLine) 
     remote = {"url": "https://a.test/mcp", "headers": {"Authorization": f"Bearer {OTHER}"}}
     file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN), remote=remote)
     file.write_text(f'// "API_KEY": "{UUID}"\n{file.read_text()}')
-    done = fw("import", ".mcp.json")
+    done = fw.fw("import .mcp.json", status=20)
     said = " ".join(done.err.split())
-    assert done.status == 20
     assert b"Left 2 secrets in plaintext" in done.out
     assert "Authorization (remote) stays in .mcp.json: a remote server has no command to wrap; run `fw set " in said
     assert "line 1 stays in .mcp.json: a comment" in said
@@ -269,15 +267,14 @@ def test_import_reports_secrets_left_in_plaintext_and_exits_20(fw: CommandLine) 
 def test_undo_keeps_what_the_agent_wrote_since(fw: CommandLine, has_record: bool) -> None:
     file = write_config(Path(fw.env["HOME"], ".claude.json"), a=make_server(URL, TOKEN=TOKEN))
     original = json.loads(file.read_text())
-    assert fw("import", str(file)).status == 0
+    fw.fw("import", str(file))
     changed = {"numStartups": 7, **json.loads(file.read_text())}
     assert os.path.isabs(changed["mcpServers"]["a"]["command"])
     assert json.loads(start_server(fw, changed["mcpServers"]["a"], PATH="/bin").stdout)[1]["TOKEN"] == TOKEN
     file.write_text(json.dumps(changed))
     if not has_record:
-        assert fw("migrate", "--forget", str(file)).status == 0
-    done = fw("import", "--undo", *([] if has_record else ["--all"]), str(file))
-    assert done.status == 0, done.err
+        fw.fw("migrate --forget", str(file))
+    done = fw.fw("import --undo", *([] if has_record else ["--all"]), str(file))
     assert json.loads(file.read_text()) == {"numStartups": 7, **original}, done.err
 
 
@@ -285,22 +282,22 @@ def test_undo_keeps_what_the_agent_wrote_since(fw: CommandLine, has_record: bool
 @pytest.mark.smoke
 def test_undo_does_not_drop_the_token_of_a_deleted_server(fw: CommandLine) -> None:
     file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
-    fw("import", ".mcp.json")
+    fw.fw("import .mcp.json")
     write_config(file)
-    assert "no longer refers to every imported secret" in fw("import", "--undo").err
-    assert fw("get", "fw://local.project.mcp/claude.a.token").out.strip() == TOKEN.encode()
+    assert "no longer refers to every imported secret" in fw.fw("import --undo", status=None).err
+    assert fw.fw("get fw://local.project.mcp/claude.a.token").out.strip() == TOKEN.encode()
 
 
 @long
 def test_undo_all_does_not_write_another_projects_secret(fw: CommandLine) -> None:
-    fw("set", "fw://other/token", stdin=TOKEN.encode())
+    fw.fw("set fw://other/token", stdin=TOKEN)
     entry = {
         "command": "fw",
         "args": ["run", "--no-project", "--only", "A", "--", "x"],
         "env": {"A": "fw://other/token"},
     }
     file = write_config(fw.directory / ".mcp.json", a=entry)
-    assert fw("import", "--undo", "--all").status == 20
+    fw.fw("import --undo --all", status=20)
     assert TOKEN not in file.read_text()
 
 
@@ -309,43 +306,43 @@ def test_codex_undo_restores_the_file(fw: CommandLine) -> None:
     file = fw.directory / ".codex/config.toml"
     file.parent.mkdir()
     file.write_text(text := f'[mcp_servers.a]\ncommand = "x"\n\n[mcp_servers.a.env]\nTOKEN = "{TOKEN}"\n')
-    assert fw("import", ".codex/config.toml").status == 0
+    fw.fw("import .codex/config.toml")
     assert "DBUS_SESSION_BUS_ADDRESS" in tomllib.loads(file.read_text())["mcp_servers"]["a"]["env_vars"]
-    assert fw("import", "--undo").status == 0
+    fw.fw("import --undo")
     assert file.read_text() == text
 
 
 @long
 def test_imported_server_masks_its_token_under_the_broker_and_reports_a_deleted_token(fw: CommandLine) -> None:
     file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
-    fw("import", ".mcp.json")
+    fw.fw("import .mcp.json")
     entry = json.loads(file.read_text())["mcpServers"]["a"]
     done = start_server(fw, entry, FACTORYWAGER_BROKER="http://127.0.0.1:1")
     assert done.returncode == 0
     assert TOKEN not in done.stdout
     assert "[masked:TOKEN]" in done.stdout
-    fw("delete", "fw://local.project.mcp/claude.a.token", "--yes")
+    fw.fw("delete fw://local.project.mcp/claude.a.token --yes")
     assert "fw set fw://local.project.mcp/claude.a.token" in start_server(fw, entry).stderr
 
 
 @long
 def test_import_without_arguments_and_scan_suggest_importing_the_mcp_config(fw: CommandLine) -> None:
     write_config(fw.directory / ".cursor/mcp.json", a=make_server(TOKEN=TOKEN))
-    assert "`fw import .cursor/mcp.json`" in fw("import").err
-    assert "`fw import .cursor/mcp.json`" in fw("scan", ".").err
+    assert "`fw import .cursor/mcp.json`" in fw.fw("import", status=None).err
+    assert "`fw import .cursor/mcp.json`" in fw.fw("scan .", status=None).err
 
 
 @long
 def test_import_keeps_the_token_in_the_file_if_fw_is_not_in_path(fw: CommandLine) -> None:
     file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
-    assert "fw is not in PATH" in fw("import", ".mcp.json", env={"PATH": str(fw.directory)}).err
+    assert "fw is not in PATH" in fw.fw("import .mcp.json", env={"PATH": str(fw.directory)}, status=None).err
     assert TOKEN in file.read_text()
 
 
 @long
 @pytest.mark.parametrize("line", ["--resolve-args", "--no-project --broker", "--no-project --only UNSET_NAME"])
 def test_run_rejects_options_without_effect(fw: CommandLine, line: str) -> None:
-    assert fw("run", *line.split(), "--", "true").status == 2
+    fw.fw("run", *line.split(), "--", "true", status=2)
 
 
 _KILL = """
@@ -370,9 +367,9 @@ def test_a_killed_import_loses_nothing_and_resumes(fw: CommandLine, phase: str) 
     killed = subprocess.run([sys.executable, "-c", _KILL, phase], env=fw.env, cwd=fw.directory, timeout=60, check=False)
     assert killed.returncode == -signal.SIGKILL
     assert observe_servers(fw, file) == before
-    assert fw("migrate", "--resume").status == 0
+    fw.fw("migrate --resume")
     assert TOKEN not in file.read_text()
     assert observe_servers(fw, file) == before
-    assert fw("import", "--undo").status == 0
+    fw.fw("import --undo")
     assert file.read_bytes() == original
     assert os.listdir(fw.directory) == [".mcp.json"]

@@ -60,10 +60,9 @@ def _write(command: CommandLine, text: str) -> Path:
 
 
 def _run(command: CommandLine) -> dict[str, str]:
-    done = command("run", "--", *_DUMP)
-    assert done.status == 0
+    done = command.fw("run --", *_DUMP)
     assert done.err == ""
-    return json.loads(done.out)
+    return done.json()
 
 
 @pytest.mark.long
@@ -81,38 +80,35 @@ def test_import_stores_the_values_and_undo_restores_the_references(
     file = _write(command, text)
     if package:
         (command.directory / "package.json").write_text(json.dumps({"dependencies": {package: "*"}}))
-    done = command("import", "--resolve-op", env={"ITEM": "shop"})
-    assert done.status == 0, done.err
+    done = command.fw("import --resolve-op", env={"ITEM": "shop"})
     assert len(log.read_text().splitlines()) == 3
     token, password, key, _ = _FIELDS.values()
     expected = {"TOKEN": token, "SAME": token, "SSH": key, "BARE": password, "DEFAULT": password}
     expected |= {"URL": f"postgres://app:{password}@db/shop", "BRACES": f"Bearer {password}"}
     expected |= {"GLUED": f"{password}-x"} | ({} if package else {"BUILT": f"https://app:{password}@example.com"})
     assert expected.items() <= _run(command).items()
-    assert password not in file.read_text() + done.err + done.out.decode()
-    assert command("import", "--undo", *(["--all"] if package else [])).status == 0
+    assert password not in file.read_text() + done.err + done.text
+    command.fw("import --undo", *(["--all"] if package else []))
     assert file.read_text() == text
 
 
 @pytest.mark.external
 def test_undo_does_not_call_committed_references_plaintext(command: CommandLine) -> None:
     _write(command, _SIMPLE)
-    assert command("import", "--resolve-op").status == 0
+    command.fw("import --resolve-op")
     commit(command, ".env")
-    done = command("import", "--undo")
-    assert done.status == 0
+    done = command.fw("import --undo")
     assert "plaintext" not in done.err
 
 
 def test_import_does_not_call_op_without_consent(command: CommandLine, log: Path) -> None:
     file = _write(command, _MIXED)
-    done = command("import", "--all")
-    assert done.status == 20
+    done = command.fw("import --all", status=20)
     assert "--resolve-op" in done.err
     assert "TOKEN=op://dev/shop/token" in file.read_text()
-    assert command("allow").status == 0  # it covers the manifest, and a pull can change .env alone
-    assert command("import").status == 20
-    command("run", "--", "true")
+    command.fw("allow")  # it covers the manifest, and a pull can change .env alone
+    command.fw("import", status=20)
+    command.fw("run -- true")
     assert not log.exists()
 
 
@@ -149,8 +145,7 @@ def test_import_keeps_a_reference_that_it_cannot_resolve_and_says_why(
     command: CommandLine, reference: str, message: str
 ) -> None:
     file = _write(command, f"TOKEN={reference}\n")
-    done = command("import", "--resolve-op", env={"API_KEY": "Vx8Rm2Kq9TzLw4Hn"})
-    assert done.status == 20
+    done = command.fw("import --resolve-op", env={"API_KEY": "Vx8Rm2Kq9TzLw4Hn"}, status=20)
     assert file.read_text() == f"TOKEN={reference}\n"
     assert message in done.err
 
@@ -165,7 +160,7 @@ def test_import_changes_no_file_if_op_is_missing_signed_out_or_cannot_find_the_i
     file = _write(command, text)
     if fault == "signed out":
         del command.env["OP_SESSION_test"]
-    done = command("import", "--resolve-op", env={"PATH": "/none"} if fault == "missing" else None)
+    done = command.fw("import --resolve-op", env=({"PATH": "/none"} if fault == "missing" else None), status=None)
     assert done.status not in (0, 20)
     assert message in done.err
     assert (os.listdir(command.directory), file.read_text()) == ([".env"], text)
@@ -178,8 +173,8 @@ def test_fw_run_and_export_omit_an_unresolved_1password_reference_with_a_warning
     command: CommandLine, words: list[str]
 ) -> None:
     _write(command, _MIXED)
-    command("import")
-    done = command(*words)
+    command.fw("import", status=20)
+    done = command.fw(*words)
     assert b"Vx8Rm2Kq9TzLw4Hn" in done.out
     assert b"op://" not in done.out
     assert "TOKEN in .env is a 1Password reference" in done.err
@@ -194,7 +189,7 @@ def test_fw_run_and_export_omit_an_unresolved_1password_reference_with_a_warning
 )
 def test_the_library_warns_of_an_unresolved_1password_reference(command: CommandLine, code: str, is_set: bool) -> None:
     _write(command, _MIXED)
-    command("import")
+    command.fw("import", status=20)
     done = command.shell(f'"$PYTHON" -c "{code}; import os; print(\'TOKEN\' in os.environ)"')
     assert done.out == f"{is_set}\n".encode()
     assert "1Password reference" in done.err
@@ -204,12 +199,11 @@ def test_fw_run_warns_of_1password_references_in_an_env_file_unless_the_command_
     command: CommandLine, log: Path
 ) -> None:
     _write(command, _SIMPLE)
-    done = command("run", "--env-file", ".env", "--", *_DUMP)
-    assert done.status == 0
+    done = command.fw("run --env-file .env --", *_DUMP)
     assert b"op://" in done.out
     assert "fw import .env" in done.err
-    assert command("run", "--env-file", ".env", "--except", "TOKEN", "--", "true").err == ""
-    assert "1Password" not in command("run", "--env-file", ".env", "--", "op", "run", "next").err
+    assert command.fw("run --env-file .env --except TOKEN -- true").err == ""
+    assert "1Password" not in command.fw("run --env-file .env -- op run next", status=1).err
     assert log.read_text() == "next\n"
 
 
@@ -219,16 +213,15 @@ def test_fw_run_warns_once_of_a_1password_reference_in_a_shell_variable(
 ) -> None:
     if is_declared:
         (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets]\nTOKEN = {}\n')
-    done = command("run", "--", "true", env={"TOKEN": "op://dev/shop/token"})
-    assert done.status == 0
+    done = command.fw("run -- true", env={"TOKEN": "op://dev/shop/token"})
     assert done.err.count("1Password reference") == 1
 
 
 @pytest.mark.parametrize("value", ["op://dev/shop/token", "postgres://a:op://dev/shop/token@db"])
 def test_migrate_does_not_store_a_reference(command: CommandLine, value: str) -> None:
     _write(command, f"TOKEN={value}\n")
-    assert "1Password" in command("migrate", "--all").err
-    assert command("get", "token").status != 0
+    assert "1Password" in command.fw("migrate --all", status=None).err
+    command.fw("get token", status=3)
 
 
 @pytest.mark.parametrize("selection", ["--only TOKEN", "--except PASSWORD"])
@@ -236,5 +229,5 @@ def test_import_resolves_only_1password_references_selected_by_only_or_except_op
     command: CommandLine, log: Path, selection: str
 ) -> None:
     _write(command, f"{_SIMPLE}PASSWORD=op://dev/shop/db/password\n")
-    command("import", "--resolve-op", *selection.split())
+    command.fw("import --resolve-op", *selection.split())
     assert log.read_text() == "op://dev/shop/token\n"

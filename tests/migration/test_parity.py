@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 
 import pytest
@@ -30,11 +29,11 @@ def test_program_under_fw_run_gets_the_same_variables_as_before_the_import(text:
     env = command.directory / ".env"
     env.write_text(text)
     before = dict(dotenv_values(env))
-    assert command("import").status in (0, 20)  # 20: what looks like a secret has to stay
+    command.fw("import", status=(0, 20))  # 20: what looks like a secret has to stay
     assert "API_KEY" not in dotenv_values(env)
-    done = command("run", "--", sys.executable, "-c", _PROGRAM, *before)
-    assert json.loads(done.out) == before, done.err
-    assert command("import", "--undo").status == 0
+    done = command.fw("run --", sys.executable, "-c", _PROGRAM, *before, status=None)
+    assert done.json() == before, done.err
+    command.fw("import --undo")
     assert env.read_text() == text
 
 
@@ -48,12 +47,11 @@ def test_a_variable_only_in_code_or_another_profile_is_not_required(command: Com
     }
     for name, text in files.items():
         (command.directory / name).write_text(text)
-    done = command("migrate", "--replace", "--declare")
+    done = command.fw("migrate --replace --declare", status=None)
     assert "To move the secrets in .env.production, run" in done.err
-    shown = command("run", "--", "sh", "-c", "echo $API_KEY ${PORT-none}")
+    shown = command.fw("run -- sh -c", "echo $API_KEY ${PORT-none}", status=None)
     assert shown.out == b"kjhsdf87sdfkjh234 none\n", shown.err  # .env.local decides on PORT in programs that read it
-    missing = command("run", "--profile", "production", "--", "true")
-    assert missing.status == 3
+    missing = command.fw("run --profile production -- true", status=3)
     assert "SENTRY_TOKEN is missing" in missing.err
 
 
@@ -64,44 +62,42 @@ def test_import_stores_env_production_in_the_production_profile_in_either_order(
     (command.directory / ".env").write_text(_KEY)
     production = command.directory / ".env.production"
     production.write_text("API_KEY=made-up-production-1\n")
-    refused = command("migrate", "--replace", "--declare", *files)
+    refused = command.fw("migrate --replace --declare", *files, status=None)
     assert refused.err.endswith("hint: migrate the files one at a time\n")
     for file in files:
-        assert command("import", file).status == 0
-    assert command("run", "--", "printenv", "API_KEY").out == b"kjhsdf87sdfkjh234\n"
-    assert command("run", "--profile", "production", "--", "printenv", "API_KEY").out == b"made-up-production-1\n"
+        command.fw("import", file)
+    assert command.fw("run -- printenv API_KEY").out == b"kjhsdf87sdfkjh234\n"
+    assert command.fw("run --profile production -- printenv API_KEY").out == b"made-up-production-1\n"
     for _ in files:
-        assert command("import", "--undo").status == 0
+        command.fw("import --undo")
     assert not (command.directory / "factorywager.toml").exists()
 
 
 def test_migrate_rejects_the_file_of_an_undeclared_profile(command: CommandLine) -> None:
     (command.directory / ".env.production").write_text("API_KEY=made-up-production-1\n")
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n')
-    refused = command("migrate", "--replace", "--declare", ".env.production")
-    assert refused.status == 2
+    refused = command.fw("migrate --replace --declare .env.production", status=2)
     assert "[profiles]" in refused.err
 
 
 def test_run_warns_of_a_file_that_has_another_value(command: CommandLine) -> None:
     env = command.directory / ".env"
     env.write_text(f"{_KEY}PORT=3000\n")
-    assert command("migrate", "--replace", "--declare").status == 0
-    assert command("run", "--", "true").err == ""
-    assert command("run", "--", "true", env={"PORT": "5000"}).err == ""  # the user has chosen it
+    command.fw("migrate --replace --declare")
+    assert command.fw("run -- true", status=None).err == ""
+    assert command.fw("run -- true", env={"PORT": "5000"}, status=None).err == ""  # the user has chosen it
     with env.open("a") as file:
         file.write("API_KEY=made-up-and-later\nOTHER=1\n")
-    done = command("run", "--", "printenv", "API_KEY")
+    done = command.fw("run -- printenv API_KEY", status=None)
     assert done.out == b"kjhsdf87sdfkjh234\n"
     assert ".env has different values for API_KEY, which the command will not get; run `fw import" in done.err
     assert "made-up" not in done.err
-    assert command("run", "--", "true").err == ""  # a script is told once
-    refused = command("migrate", "--replace", "--declare")
-    assert refused.status == 12
+    assert command.fw("run -- true", status=None).err == ""  # a script is told once
+    refused = command.fw("migrate --replace --declare", status=12)
     assert "--force" in refused.err
     assert "--service" not in refused.err
-    assert command("migrate", "--replace", "--declare", "--force").status == 0
-    assert command("run", "--", "printenv", "API_KEY").out == b"made-up-and-later\n"
+    command.fw("migrate --replace --declare --force")
+    assert command.fw("run -- printenv API_KEY").out == b"made-up-and-later\n"
 
 
 def test_fw_run_passes_the_values_that_migrate_left_in_the_dotenv_file(command: CommandLine) -> None:
@@ -109,10 +105,10 @@ def test_fw_run_passes_the_values_that_migrate_left_in_the_dotenv_file(command: 
     (command.directory / ".env").write_text(
         f"{_KEY}B_TOKEN=made-up-b\nC_URL=redis://:${{C_PASSWORD:-made-up-c}}@localhost\n"
     )
-    done = command("migrate", "--replace", "--declare", "--except", "B_TOKEN")
+    done = command.fw("migrate --replace --declare --except B_TOKEN", status=None)
     assert "Skipped C_URL: " in done.err
     assert "Teammates will be asked" not in done.err  # they have to type every secret
     line = 'echo "$API_KEY $B_TOKEN $C_URL"'
-    assert command("run", "--", "sh", "-c", line).out == b"kjhsdf87sdfkjh234 made-up-b redis://:made-up-c@localhost\n"
-    assert command("migrate", "--replace", "--declare", "--only", "B_TOKEN").status == 0
-    assert command("run", "--", "printenv", "B_TOKEN").out == b"made-up-b\n"
+    assert command.fw("run -- sh -c", line).out == b"kjhsdf87sdfkjh234 made-up-b redis://:made-up-c@localhost\n"
+    command.fw("migrate --replace --declare --only B_TOKEN")
+    assert command.fw("run -- printenv B_TOKEN").out == b"made-up-b\n"

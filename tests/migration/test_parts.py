@@ -24,8 +24,8 @@ def _within(command: CommandLine, part: str) -> CommandLine:
 
 
 def _delivered(command: CommandLine, part: str) -> str:
-    done = _within(command, part)("run", "--", "sh", "-c", "echo $DATABASE_URL $PORT")
-    return done.out.decode() + done.err
+    done = _within(command, part).fw("run -- sh -c", "echo $DATABASE_URL $PORT", status=None)
+    return done.output
 
 
 @pytest.mark.long
@@ -36,51 +36,48 @@ def test_each_subproject_gets_its_own_values_in_any_migration_order(
 ) -> None:
     for part in order:
         for line in lines:
-            done = _within(repository, part)(*line.split())
-            assert done.status == 0, done.err
+            _within(repository, part).fw(line)
     for number, part in enumerate(_PARTS, 1):
         assert _delivered(repository, part) == f"postgres://app:made-up-{part}@db/x 300{number}\n"
-        assert _within(repository, part)("get", "database-url").out == f"postgres://app:made-up-{part}@db/x\n".encode()
+        assert _within(repository, part).fw("get database-url").out == f"postgres://app:made-up-{part}@db/x\n".encode()
 
 
 def test_fw_run_in_a_subproject_fails_rather_than_use_the_parent_projects_secret(repository: CommandLine) -> None:
     """As on the machine of a colleague, who has stored the value of the root only."""
     for part in _PARTS:
-        assert _within(repository, part)("import").status == 0
+        _within(repository, part).fw("import")
     web = _within(repository, "web")
-    assert web("delete", "database-url").status == 0
-    missing = web("run", "--", "true")
-    assert missing.status == 3
+    web.fw("delete database-url")
+    missing = web.fw("run -- true", status=3)
     assert "DATABASE_URL is missing" in missing.err
-    assert web("set", "DATABASE_URL", stdin=b"postgres://app:made-up@db/new").status == 0
+    web.fw("set DATABASE_URL", stdin="postgres://app:made-up@db/new")
     assert _delivered(repository, ".").startswith("postgres://app:made-up-.@db/x")
 
 
 def test_fw_run_warns_of_differing_dotenv_values_in_a_subproject_that_was_not_imported(repository: CommandLine) -> None:
-    assert repository("migrate", "--replace", "--declare").status == 0
+    repository.fw("migrate --replace --declare")
     assert "warning: .env has different values for DATABASE_URL, PORT" in _delivered(repository, "web")
 
 
 def test_a_file_is_imported_from_the_folder_above(repository: CommandLine) -> None:
     (repository.directory / "web/package.json").write_text('{"scripts": {"start": "node server.js"}}')
-    done = repository("migrate", "--replace", "--declare", "web/.env")
+    done = repository.fw("migrate --replace --declare web/.env", status=None)
     assert "Wrote web/factorywager.toml" in done.err
     assert "Start your app in web with `fw run -- npm start`" in done.err
-    assert repository("migrate", "--replace", "--declare").status == 0
-    refused = repository("migrate", "--replace", "--declare", "api/.env")
-    assert refused.status == 12
+    repository.fw("migrate --replace --declare")
+    refused = repository.fw("migrate --replace --declare api/.env", status=12)
     assert "run the command in api to store its secrets separately" in refused.err
     assert [_delivered(repository, part)[22:25] for part in (".", "web")] == ["-.@", "-we"]
 
 
 def test_import_in_a_subfolder_without_code_adds_its_secrets_to_the_parent_project(repository: CommandLine) -> None:
-    assert repository("import").status == 0
+    repository.fw("import")
     folder = repository.directory / "settings"
     folder.mkdir()
     (folder / ".env").write_text("MAIL_TOKEN=made-up-1234567\n")
-    assert _within(repository, "settings")("import").status == 0
+    _within(repository, "settings").fw("import")
     assert not (repository.directory / "settings/factorywager.toml").exists()
-    assert repository("run", "--", "printenv", "MAIL_TOKEN").out == b"made-up-1234567\n"
+    assert repository.fw("run -- printenv MAIL_TOKEN").out == b"made-up-1234567\n"
 
 
 def test_import_in_a_second_worktree_conflicts_until_a_local_manifest_renames_the_entry(command: CommandLine) -> None:

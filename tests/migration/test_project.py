@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import tempfile
 from pathlib import Path
 
@@ -34,7 +33,7 @@ def _occupy(name: str, value: str = "of another folder") -> None:
     """Migrate another folder's value into the shared service, so that `migrate` gives the folder its own."""
     other = Path(tempfile.mkdtemp(dir=Path.home()))
     (other / ".env").write_text(f"OTHER={value}\n")
-    assert CommandLine(other)("migrate", "--map", f"OTHER={name}").status == 0
+    CommandLine(other).fw("migrate --map", f"OTHER={name}")
 
 
 def _file(command: CommandLine) -> str:
@@ -47,10 +46,10 @@ def test_init_and_migrate_produce_the_same_manifest_in_either_order(shop: Comman
     _occupy("database-url")
     for lines in (["init", "migrate --replace"], ["migrate --replace", "init"], ["migrate --replace --declare"]):
         for line in lines:
-            assert shop(*line.split()).status == 0
+            shop.fw(line)
         made.append(_file(shop))
-        assert shop("run", "--", "printenv", "SESSION_SECRET").out == b"made-up\nin two lines\n"
-        assert shop("migrate", "--undo").status == 0
+        assert shop.fw("run -- printenv SESSION_SECRET").out == b"made-up\nin two lines\n"
+        shop.fw("migrate --undo")
         assert env.read_text() == _ENV
         (shop.directory / "factorywager.toml").unlink(missing_ok=True)
     assert made[0] == made[1] == made[2]
@@ -63,7 +62,7 @@ def test_migrate_with_declare_flag_turns_each_secrets_dotenv_line_into_a_comment
     text = _ENV.removeprefix("# of the shop\n").encode()
     raw = {"plain": text, "crlf": text.replace(b"\n", b"\r\n"), "bom": b"\xef\xbb\xbf" + text}[form]
     env.write_bytes(raw)
-    assert shop("migrate", "--replace", "--declare").status == 0
+    shop.fw("migrate --replace --declare")
     service = f"local.{shop.directory.name}"
     assert env.read_text("utf-8-sig").splitlines() == [
         f"# export DATABASE_URL=fw://{service}/database-url  # main",
@@ -71,7 +70,7 @@ def test_migrate_with_declare_flag_turns_each_secrets_dotenv_line_into_a_comment
         f"# SESSION_SECRET=fw://{service}/session-secret",
     ]
     assert dotenv_values(env, encoding="utf-8-sig") == {"PORT": "3000"}
-    assert shop("migrate", "--undo").status == 0
+    shop.fw("migrate --undo")
     assert env.read_bytes() == raw
 
 
@@ -82,32 +81,31 @@ def test_import_does_not_activate_earlier_duplicate_lines(end: str, shop: Comman
         ["\ufeffA_TOKEN='made", "up", "one'", "PORT=3000", "export A_TOKEN=made-up-2", "A_TOKEN=made-up-3", ""]
     ).encode()
     env.write_bytes(raw)
-    done = shop("import")
-    assert done.status == 20  # the earlier values stay
+    done = shop.fw("import", status=20)  # the earlier values stay
     assert "an earlier line for A_TOKEN stays in .env" in done.err
     assert dotenv_values(env, encoding="utf-8-sig") == {"PORT": "3000"}
-    assert shop("run", "--", "printenv", "A_TOKEN").out == b"made-up-3\n"
+    assert shop.fw("run -- printenv A_TOKEN").out == b"made-up-3\n"
     with env.open("ab") as file:
         file.write(b"LATER=1\n")
-    assert shop("import", "--undo").status == 0
+    shop.fw("import --undo")
     assert dotenv_values(env, encoding="utf-8-sig") == {"A_TOKEN": "made-up-3", "PORT": "3000", "LATER": "1"}
 
 
 def test_undo_restores_the_manifest_unless_it_was_edited(shop: CommandLine) -> None:
     file = shop.directory / "factorywager.toml"
-    assert shop("migrate", "--replace", "--declare").status == 0
+    shop.fw("migrate --replace --declare")
     with (shop.directory / ".env").open("a") as env:
         env.write(f"GITHUB_TOKEN={_TOKEN}\n")
     before = _file(shop)
-    assert shop("migrate", "--replace", "--declare").status == 0
+    shop.fw("migrate --replace --declare")
     assert "[secrets.GITHUB_TOKEN]" in _file(shop)
-    assert b"factorywager.toml  restored" in shop("migrate", "--undo").out
+    assert b"factorywager.toml  restored" in shop.fw("migrate --undo").out
     assert _file(shop) == before
     (shop.directory / ".env").write_text(
         shop.directory.joinpath(".env").read_text().replace(f"GITHUB_TOKEN={_TOKEN}\n", "")
     )
     file.write_text(f"{before}# mine\n")
-    done = shop("migrate", "--undo")
+    done = shop.fw("migrate --undo")
     assert b"factorywager.toml  kept" in done.out
     assert "Kept factorywager.toml: it was edited after the migration" in done.err
     assert (shop.directory / ".env").read_text() == _ENV
@@ -116,12 +114,12 @@ def test_undo_restores_the_manifest_unless_it_was_edited(shop: CommandLine) -> N
 @pytest.mark.external
 def test_migrate_gives_a_folder_without_a_manifest_its_own_service_on_a_name_conflict(shop: CommandLine) -> None:
     _occupy("database-url")
-    assert shop("migrate", "--secrets").status == 0
-    assert shop("get", "database-url").out == b"postgres://app:made-up@db/shop\n"
-    assert "Stored local." in shop("set", "other", stdin=b"x").err
-    assert shop("migrate", "--forget").status == 0
-    assert shop("get", "database-url").status == 0
-    assert shop("migrate", "--secrets").status == 0
+    shop.fw("migrate --secrets")
+    assert shop.fw("get database-url").out == b"postgres://app:made-up@db/shop\n"
+    assert "Stored local." in shop.fw("set other", stdin="x").err
+    shop.fw("migrate --forget")
+    shop.fw("get database-url")
+    shop.fw("migrate --secrets")
     inner = shop.directory / "src"
     inner.mkdir()
     assert shop.shell("cd src && factorywager get database-url").out == b"postgres://app:made-up@db/shop\n"
@@ -129,9 +127,9 @@ def test_migrate_gives_a_folder_without_a_manifest_its_own_service_on_a_name_con
 
 def test_undo_returns_the_folder_to_the_shared_service(shop: CommandLine) -> None:
     _occupy("database-url")
-    assert shop("migrate", "--secrets").status == 0
-    assert shop("migrate", "--undo").status == 0
-    assert "Stored com.factorywager.cli/other" in shop("set", "other", stdin=b"x").err
+    shop.fw("migrate --secrets")
+    shop.fw("migrate --undo")
+    assert "Stored com.factorywager.cli/other" in shop.fw("set other", stdin="x").err
 
 
 @pytest.mark.parametrize("shared", ["made-up", "of another folder"])
@@ -226,8 +224,8 @@ def test_projects_with_non_latin_names_get_different_services(command: CommandLi
         folder.mkdir()
         (folder / ".env").write_text(f"API_TOKEN={_TOKEN}\n")
         here = CommandLine(folder)
-        assert here("import").status == 0
-        (listed,) = json.loads(here("list", "--json").out)
+        here.fw("import")
+        (listed,) = here.fw("list --json").json()
         found[name] = listed["service"]
     assert found["Bücher"] == "local.b-cher"
     assert len(set(found.values())) == 4
@@ -241,13 +239,13 @@ def test_two_projects_with_one_name_have_entries_of_their_own(command: CommandLi
         folder.mkdir(parents=True)
         (folder / "package.json").write_text('{"name": "app"}')
         (folder / ".env").write_text(f"API_TOKEN=made-up-token-{number}\n")
-        assert CommandLine(folder)("import").status == 0
+        CommandLine(folder).fw("import")
     for number, folder in enumerate(homes):
         here = CommandLine(folder)
-        assert here("run", "--", "printenv", "API_TOKEN").out.decode() == f"made-up-token-{number}\n"
-        assert here("import", "--undo").status == 0
-        assert here("import").status == 0
-    listed = json.loads(command("list", "--all", "--json").out)
+        assert here.fw("run -- printenv API_TOKEN").text == f"made-up-token-{number}\n"
+        here.fw("import --undo")
+        here.fw("import")
+    listed = command.fw("list --all --json").json()
     assert {each["service"] for each in listed} == {"local.app", "local.blog", "local.blog-2"}
 
 
@@ -263,17 +261,17 @@ def test_the_work_trees_of_a_repository_share_its_entries(command: CommandLine) 
         folder = command.directory / name
         (folder / "package.json").write_text('{"name": "app"}')
         (folder / ".env").write_text("API_TOKEN=made-up-token\n")
-        assert CommandLine(folder)("migrate", "--secrets").status == 0
-    listed = json.loads(command("list", "--all", "--json").out)
+        CommandLine(folder).fw("migrate --secrets")
+    listed = command.fw("list --all --json").json()
     assert sorted(each["service"] for each in listed) == ["com.factorywager.cli", "local.app"]
 
 
 def test_fw_run_passes_a_newly_imported_secret_and_older_shared_service_references(command: CommandLine) -> None:
     """An earlier version has moved the first ones into the service that all projects shared then."""
-    command("set", "a-token", "--service", "com.factorywager.cli", stdin=b"made-up-a")
+    command.fw("set a-token --service com.factorywager.cli", stdin="made-up-a")
     (command.directory / ".env").write_text(f"A_TOKEN=fw://com.factorywager.cli/a-token\nNEW_TOKEN={_TOKEN}\n")
-    assert command("import").status == 0
-    assert command("run", "--", "sh", "-c", "echo $A_TOKEN $NEW_TOKEN").out.decode() == f"made-up-a {_TOKEN}\n"
+    command.fw("import")
+    assert command.fw("run -- sh -c", "echo $A_TOKEN $NEW_TOKEN").text == f"made-up-a {_TOKEN}\n"
 
 
 def test_undoing_one_of_two_migrations_keeps_the_folders_service_selected(command: CommandLine) -> None:
@@ -284,16 +282,16 @@ def test_undoing_one_of_two_migrations_keeps_the_folders_service_selected(comman
     _occupy("one-token")
     for file, name in ((".env", "ONE_TOKEN"), (".env.local", "TWO_TOKEN")):
         (inner.directory / file).write_text(f"{name}={_TOKEN}\n")
-        assert inner("migrate", "--secrets", file).status == 0
-    _, first, _ = json.loads(inner("migrate", "--list", "--json").out)["migrations"]
-    assert inner("migrate", "--undo", "--run", first["run"]).status == 0
-    assert inner("get", "two-token").out.decode() == f"{_TOKEN}\n"
-    assert "Stored local.inner/" in inner("set", "THREE_TOKEN", stdin=b"x").err
+        inner.fw("migrate --secrets", file)
+    _, first, _ = inner.fw("migrate --list --json").json()["migrations"]
+    inner.fw("migrate --undo --run", first["run"])
+    assert inner.fw("get two-token").text == f"{_TOKEN}\n"
+    assert "Stored local.inner/" in inner.fw("set THREE_TOKEN", stdin="x").err
 
 
 def test_get_works_in_a_subfolder_with_a_255_character_name(shop: CommandLine) -> None:
     _occupy("database-url")
-    assert shop("migrate", "--secrets").status == 0
+    shop.fw("migrate --secrets")
     inner = shop.directory / ("x" * 255)
     inner.mkdir()
-    assert CommandLine(inner)("get", "database-url").status == 0
+    CommandLine(inner).fw("get database-url")

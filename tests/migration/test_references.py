@@ -17,77 +17,74 @@ def shop(command: CommandLine) -> CommandLine:
 
 
 def _delivered(command: CommandLine) -> str:
-    done = command("run", "--", "sh", "-c", "echo $DATABASE_URL $API_TOKEN $PORT")
-    return done.out.decode() + done.err
+    done = command.fw("run -- sh -c", "echo $DATABASE_URL $API_TOKEN $PORT", status=None)
+    return done.output
 
 
 @pytest.mark.parametrize("treatment", ["--keep", "--replace"])
 def test_import_copies_shared_entries_into_the_project_s_service(treatment: str, shop: CommandLine) -> None:
     env = shop.directory / ".env"
-    assert shop("migrate", "--secrets", treatment, "--service", _SHARED).status == 0  # as earlier versions did
+    shop.fw("migrate --secrets", treatment, "--service", _SHARED)  # as earlier versions did
     migrated = env.read_text()
-    done = shop("import")
-    assert done.status == 0, done.err
+    shop.fw("import")
     service = f"local.{shop.directory.name}"
     assert (
         env.read_text().split("\n", 2)[2]
         == f"# DATABASE_URL=fw://{service}/database-url\n# API_TOKEN=fw://{service}/api-token\nPORT=3000\n"
     )
     assert _delivered(shop) == "postgres://app:made-up@db/shop made-up-1234567 3000\n"
-    assert shop("get", "--service", _SHARED, "api-token").out == b"made-up-1234567\n"  # for scripts elsewhere
-    assert shop("import", "--undo").status == 0
+    assert shop.fw("get --service", _SHARED, "api-token").out == b"made-up-1234567\n"  # for scripts elsewhere
+    shop.fw("import --undo")
     assert env.read_text() == migrated
-    assert shop("import", "--undo").status == 0
+    shop.fw("import --undo")
     assert env.read_text() == _ENV
-    assert shop("list", "--all").out == b""
+    assert shop.fw("list --all").out == b""
 
 
 def test_import_recreates_a_deleted_manifest(shop: CommandLine) -> None:
     """As after a change to a branch that does not have it."""
     file = shop.directory / "factorywager.toml"
-    assert shop("import").status == 0
+    shop.fw("import")
     before = file.read_text()
     file.unlink()
-    refused = shop("run", "--", "echo", "started")
-    assert refused.status == 3
+    refused = shop.fw("run -- echo started", status=3)
     assert refused.out == b""
     assert "DATABASE_URL, API_TOKEN" in refused.err
     assert "`fw import`" in refused.err
-    assert shop("run", "--", "echo", "started", env={"DATABASE_URL": "x", "API_TOKEN": "x"}).out == b"started\n"
-    assert shop("get", "api-token").out == b"made-up-1234567\n"
-    assert shop("import").status == 0
+    assert shop.fw("run -- echo started", env={"DATABASE_URL": "x", "API_TOKEN": "x"}).out == b"started\n"
+    assert shop.fw("get api-token").out == b"made-up-1234567\n"
+    shop.fw("import")
     assert file.read_text() == before
     assert _delivered(shop) == "postgres://app:made-up@db/shop made-up-1234567 3000\n"
-    assert b"removed factorywager.toml" in shop("import", "--undo").out
+    assert b"removed factorywager.toml" in shop.fw("import --undo").out
 
 
 def test_a_handwritten_commented_reference_is_ignored(command: CommandLine) -> None:
     (command.directory / ".env").write_text("# API_TOKEN=fw://com.example/api-token\n")
-    assert command("run", "--", "echo", "started").out == b"started\n"
-    assert command("init").status == 0
-    assert command("run", "--", "echo", "started").out == b"started\n"
+    assert command.fw("run -- echo started").out == b"started\n"
+    command.fw("init")
+    assert command.fw("run -- echo started").out == b"started\n"
 
 
 def test_declare_writes_a_manifest_for_a_file_with_only_settings(command: CommandLine) -> None:
     (command.directory / ".env").write_text("PORT=3000\n")
-    assert "`fw import`" in command("run", "--", "true").err
-    done = command("migrate", "--replace", "--declare")
-    assert done.status == 0
+    assert "`fw import`" in command.fw("run -- true", status=None).err
+    done = command.fw("migrate --replace --declare")
     assert "Wrote factorywager.toml with 1 variable" in done.err
-    assert command("run", "--", "printenv", "PORT").out == b"3000\n"
+    assert command.fw("run -- printenv PORT").out == b"3000\n"
     (command.directory / "factorywager.toml").unlink()
     (command.directory / ".env").write_text("")
-    command("migrate", "--replace", "--declare")
+    command.fw("migrate --replace --declare")
     assert not (command.directory / "factorywager.toml").exists()
 
 
 def test_import_takes_env_local_where_there_is_no_env(command: CommandLine) -> None:
     """Next.js begins with this file alone."""
     (command.directory / ".env.local").write_text("API_TOKEN=made-up-1234567\nPORT=3000\n")
-    assert "run `fw import`" in command("run", "--", "true").err
-    assert command("import").status == 0
-    assert command("run", "--", "printenv", "API_TOKEN").out == b"made-up-1234567\n"
-    assert command("import", "--undo").status == 0
+    assert "run `fw import`" in command.fw("run -- true", status=None).err
+    command.fw("import")
+    assert command.fw("run -- printenv API_TOKEN").out == b"made-up-1234567\n"
+    command.fw("import --undo")
 
 
 def test_import_treats_a_symlinked_dotenv_as_the_project_s_file(command: CommandLine) -> None:
@@ -95,7 +92,7 @@ def test_import_treats_a_symlinked_dotenv_as_the_project_s_file(command: Command
     shared.mkdir()
     (shared / ".env").write_text("API_TOKEN=made-up-1234567\n")
     (command.directory / ".env").symlink_to("shared/.env")
-    done = command("import")
+    done = command.fw("import")
     assert b"fw run -- COMMAND" in done.out
     assert b"Import more files" not in done.out
-    assert command("run", "--", "printenv", "API_TOKEN").out == b"made-up-1234567\n"
+    assert command.fw("run -- printenv API_TOKEN").out == b"made-up-1234567\n"

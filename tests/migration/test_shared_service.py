@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-
 import pytest
 
 from harness.command_line import CommandLine
@@ -20,13 +18,12 @@ def _folder(command: CommandLine, name: str, password: str) -> CommandLine:
 
 def _migrate(folder: CommandLine, *options: str) -> str:
     """The service that was used."""
-    done = folder("migrate", "--json", *options)
-    assert done.status == 0, done.err
-    return json.loads(done.out)["service"]
+    done = folder.fw("migrate --json", *options)
+    return done.json()["service"]
 
 
 def _shared_password(command: CommandLine) -> str:
-    return command("get", "db-password", "--service", SHARED, "--no-newline").out.decode()
+    return command.fw("get db-password --service", SHARED, "--no-newline").text
 
 
 @pytest.mark.parametrize("treatment", ["--keep", "--blank", "--replace"])
@@ -38,11 +35,11 @@ def test_migrate_uses_the_shared_service_in_a_git_clone_without_a_manifest(
     (shop.directory / ".git").mkdir()
     (shop.directory / ".git/config").write_text('[remote "origin"]\n\turl = https://example.com/acme/shop.git\n')
     assert _migrate(shop, treatment) == SHARED
-    assert command("get-token").out == b"made-up-token\n"
+    assert command.fw("get-token").out == b"made-up-token\n"
     for name in ("db-password", "DATABASE_PASSWORD", "database-password"):
-        assert shop("get", name).out == b"made-up-1\n"
-    assert shop("migrate", "--undo").status == 0
-    assert json.loads(command("list", "--all", "--json").out) == []
+        assert shop.fw("get", name).out == b"made-up-1\n"
+    shop.fw("migrate --undo")
+    assert command.fw("list --all --json").json() == []
 
 
 @pytest.mark.parametrize("options", [(), ("--force",), ("--force", "--replace")])
@@ -52,24 +49,22 @@ def test_a_second_folder_with_another_value_gets_its_own_service(
     assert _migrate(_folder(command, "shop", "made-up-1"), "--blank") == SHARED
     blog = _folder(command, "blog", "made-up-2")
     assert _migrate(blog, "--dry-run", *options) == "local.blog"
-    assert blog("get", "DATABASE_PASSWORD").out == b"made-up-1\n"  # the dry run recorded nothing
-    done = blog("migrate", *options)
-    assert done.status == 0
+    assert blog.fw("get DATABASE_PASSWORD").out == b"made-up-1\n"  # the dry run recorded nothing
+    done = blog.fw("migrate", *options)
     assert f"{SHARED} already has a different value for DATABASE_PASSWORD" in done.err
     assert "its own service, local.blog" in done.err
-    assert blog("get", "DATABASE_PASSWORD").out == b"made-up-2\n"
+    assert blog.fw("get DATABASE_PASSWORD").out == b"made-up-2\n"
     assert _shared_password(command) == "made-up-1"
-    assert blog("migrate", "--forget").status == 0
+    blog.fw("migrate --forget")
     assert _migrate(_folder(command, "blog", "made-up-1"), "--force") == "local.blog"
 
 
 def test_migrate_overwrites_a_value_stored_by_fw_set_only_with_force_flag(command: CommandLine) -> None:
-    command("set", "db-password", stdin=b"made-up-0")
+    command.fw("set db-password", stdin="made-up-0")
     shop = _folder(command, "shop", "made-up-1")
-    refused = shop("migrate")
-    assert refused.status == 12
+    refused = shop.fw("migrate", status=12)
     assert "--force" in refused.err
-    assert shop("get", "db-password").out == b"made-up-0\n"
+    assert shop.fw("get db-password").out == b"made-up-0\n"
     assert _migrate(shop, "--force") == SHARED
     assert _shared_password(command) == "made-up-1"
 
@@ -78,7 +73,7 @@ def test_migrate_overwrites_the_same_folders_earlier_value_only_with_force_flag(
     assert _migrate(_folder(command, "shop", "made-up-1")) == SHARED
     assert _migrate(_folder(command, "shop", "made-up-1"), "--blank") == SHARED
     shop = _folder(command, "shop", "made-up-2")
-    refused = shop("migrate")
+    refused = shop.fw("migrate", status=None)
     assert refused.status != 0
     assert "--force" in refused.err
     assert _shared_password(command) == "made-up-1"
@@ -92,7 +87,7 @@ def test_folders_share_an_equal_secret_until_one_migrates_a_new_value_to_its_own
 ) -> None:
     for name in ("shop", "blog"):
         assert _migrate(_folder(command, name, "made-up-1"), "--blank") == SHARED
-    done = _folder(command, changed, "made-up-2")("migrate", "--force")
+    done = _folder(command, changed, "made-up-2").fw("migrate --force", status=None)
     assert f"its own service, local.{changed}" in done.err
     assert f"secrets migrated from this folder earlier are in the service {SHARED}" in done.err
     assert _shared_password(command) == "made-up-1"
@@ -101,9 +96,8 @@ def test_folders_share_an_equal_secret_until_one_migrates_a_new_value_to_its_own
 def test_migrate_exits_with_12_rather_than_overwrite_the_value_of_a_forgotten_migration(command: CommandLine) -> None:
     shop = _folder(command, "shop", "made-up-1")
     assert _migrate(shop) == SHARED
-    assert shop("migrate", "--forget").status == 0
-    refused = _folder(command, "shop", "made-up-2")("migrate")
-    assert refused.status == 12
+    shop.fw("migrate --forget")
+    refused = _folder(command, "shop", "made-up-2").fw("migrate", status=12)
     assert "--service" in refused.err
     assert _shared_password(command) == "made-up-1"
 
@@ -111,9 +105,9 @@ def test_migrate_exits_with_12_rather_than_overwrite_the_value_of_a_forgotten_mi
 def test_a_later_import_makes_a_project_with_its_own_service(command: CommandLine) -> None:
     shop = _folder(command, "shop", "made-up-1")
     assert _migrate(shop) == SHARED
-    assert shop("import").status == 0
-    assert shop("set", "DATABASE_PASSWORD", stdin=b"made-up-2").status == 0
-    assert shop("run", "--", "printenv", "DATABASE_PASSWORD").out == b"made-up-2\n"
+    shop.fw("import")
+    shop.fw("set DATABASE_PASSWORD", stdin="made-up-2")
+    assert shop.fw("run -- printenv DATABASE_PASSWORD").out == b"made-up-2\n"
     assert _shared_password(command) == "made-up-1"
 
 
@@ -122,7 +116,7 @@ def test_init_after_migrate_uses_the_shared_service_and_warns_that_others_can_ov
 ) -> None:
     shop = _folder(command, "shop", "made-up-1")
     assert _migrate(shop, "--blank") == SHARED
-    done = shop("init", "--json")
-    assert json.loads(done.out)["project"] == "shop"
+    done = shop.fw("init --json", status=None)
+    assert done.json()["project"] == "shop"
     assert "where other projects can overwrite them" in done.err
-    assert shop("run", "--", "printenv", "DATABASE_PASSWORD").out == b"made-up-1\n"
+    assert shop.fw("run -- printenv DATABASE_PASSWORD").out == b"made-up-1\n"

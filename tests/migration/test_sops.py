@@ -12,8 +12,9 @@ from pathlib import Path
 import pytest
 
 from harness.backups import KEY
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
 from harness.parts import require_from_conda
+from harness.runner import Result
 from harness.terminal import at_terminal
 
 pytestmark = pytest.mark.external
@@ -57,13 +58,12 @@ def _read_added(command: CommandLine, printed: bytes) -> dict[str, str]:
 
 
 def _run(command: CommandLine, *options: str) -> dict[str, str]:
-    done = command("run", *options, "--", *_DUMP)
-    assert done.status == 0
+    done = command.fw("run", *options, "--", *_DUMP)
     assert done.err == ""
     return _read_added(command, done.out)
 
 
-def _succeed(done: Done) -> str:
+def _succeed(done: Result) -> str:
     assert done.status == 0, done.err
     assert "Xk29" not in done.out.decode() + done.err
     return done.out.decode() + done.err
@@ -86,17 +86,17 @@ def test_run_gives_the_values_of_exec_env(command: CommandLine, encrypted_as: st
     assert expected["DB_PASSWORD"] == "Xk29 #fjq8Zm"
     file = (command.directory / encrypted_as).rename(command.directory / name)
     words = ["import"] if name == ".env" else ["import", name]
-    _succeed(command(*words, "--dry-run"))
+    _succeed(command.fw(*words, "--dry-run", status=None))
     assert os.listdir(command.directory) == [name]
-    _succeed(command(*words))
+    _succeed(command.fw(*words, status=None))
     assert _run(command) == expected
     assert file.read_bytes() == before
     written = [*command.directory.rglob("*"), *Path(command.env["HOME"]).rglob("*")]
     assert not any(b"Xk29" in path.read_bytes() for path in written if path.is_file())
-    assert "Nothing was changed" in _succeed(command(*words))
-    _succeed(command("import", "--undo"))
+    assert "Nothing was changed" in _succeed(command.fw(*words, status=None))
+    _succeed(command.fw("import --undo", status=None))
     assert (os.listdir(command.directory), file.read_bytes()) == ([name], before)
-    assert b"db-password" not in command("list", "--all", "--json").out
+    assert b"db-password" not in command.fw("list --all --json").out
 
 
 @pytest.mark.parametrize(
@@ -110,38 +110,37 @@ def test_import_reads_sops_files_that_exec_env_cannot_use(
     command: CommandLine, name: str, text: str, profile: str
 ) -> None:
     _encrypt(command, name, text)
-    assert f"fw import {name}" in command("import").err
-    _succeed(command("import", name))
+    assert f"fw import {name}" in command.fw("import", status=None).err
+    _succeed(command.fw("import", name, status=None))
     assert _run(command, "--profile", profile) == {"DB_PASSWORD": "Xk29fjq8Zm"}
 
 
 def test_import_warns_of_an_empty_sops_value_and_fw_run_starts_without_it(command: CommandLine) -> None:
     _encrypt(command, ".env.production", "DB_PASSWORD=Xk29\nEMPTY=\n")
-    assert "EMPTY is empty" in _succeed(command("import", ".env.production"))
+    assert "EMPTY is empty" in _succeed(command.fw("import .env.production"))
     assert _run(command, "--profile", "production") == {"DB_PASSWORD": "Xk29"}
 
 
 @pytest.mark.long
 def test_a_changed_file_needs_force_and_undo_restores_the_value(command: CommandLine) -> None:
     _encrypt(command, ".env", "DB_PASSWORD=Xk29old\nPORT=1\n")
-    _succeed(command("import", "--except", "PORT"))
+    _succeed(command.fw("import --except PORT", status=None))
     _encrypt(command, ".env", "DB_PASSWORD=Xk29new\n")
-    assert "--force" in command("import").err
-    _succeed(command("import", "--force"))
+    assert "--force" in command.fw("import", status=None).err
+    _succeed(command.fw("import --force", status=None))
     assert _run(command) == {"DB_PASSWORD": "Xk29new"}
-    _succeed(command("import", "--undo"))
+    _succeed(command.fw("import --undo", status=None))
     assert _run(command) == {"DB_PASSWORD": "Xk29old"}
-    _succeed(command("import", "--undo"))  # the file no longer has this value, so the store keeps it
-    assert b"db-password" in command("list", "--all", "--json").out
+    _succeed(command.fw("import --undo", status=None))  # the file no longer has this value, so the store keeps it
+    assert b"db-password" in command.fw("list --all --json").out
 
 
 def test_two_files_with_different_values_do_not_share_an_entry(command: CommandLine) -> None:
     _encrypt(command, "a.yaml", "DB_PASSWORD: Xk29one\n")
     _encrypt(command, "b.yaml", "DB_PASSWORD: Xk29two\n")
-    done = command("import", "a.yaml", "b.yaml", "--force")
-    assert done.status == 12
+    done = command.fw("import a.yaml b.yaml --force", status=12)
     assert "DB_PASSWORD has different values in these files" in done.err
-    assert json.loads(command("list", "--all", "--json").out) == []
+    assert command.fw("list --all --json").json() == []
 
 
 def test_an_import_fails_if_run_would_give_another_value(command: CommandLine) -> None:
@@ -151,17 +150,15 @@ def test_an_import_fails_if_run_would_give_another_value(command: CommandLine) -
         '[secrets.DB_PASSWORD]\nchain = ["old", "store"]\n'
     )
     before = _encrypt(command, ".env", "DB_PASSWORD=Xk29\n")
-    done = command("import")
-    assert done.status == 12
+    done = command.fw("import", status=12)
     assert "would not give DB_PASSWORD the same value as sops" in done.err
     assert (command.directory / ".env").read_bytes() == before
 
 
 def test_import_reports_variables_that_cannot_be_delivered(command: CommandLine) -> None:
     _encrypt(command, ".env", "GOOD=Xk29\nexport BAD=Xk29\nTOKEN=op://dev/shop/token\n")
-    done = command("import", "--json")
-    assert done.status == 20
-    assert [each["variable"] for each in json.loads(done.out)["left"]] == ["export BAD", "TOKEN"]
+    done = command.fw("import --json", status=20)
+    assert [each["variable"] for each in done.json()["left"]] == ["export BAD", "TOKEN"]
     assert _run(command) == {"GOOD": "Xk29"}
 
 
@@ -169,9 +166,9 @@ def test_import_reports_variables_that_cannot_be_delivered(command: CommandLine)
 def test_a_sops_file_must_be_imported_separately_from_plaintext_files(command: CommandLine) -> None:
     before = _encrypt(command, ".env", "DB_PASSWORD=Xk29 #fjq8Zm\n")
     (command.directory / ".env.local").write_text("API_TOKEN=Rk3vQ9xLm2Rt7YwB\n")
-    assert "separately" in command("import", ".env", ".env.local").err
-    assert "fw import .env" in _succeed(command("import"))
-    _succeed(command("import", ".env"))
+    assert "separately" in command.fw("import .env .env.local", status=None).err
+    assert "fw import .env" in _succeed(command.fw("import", status=None))
+    _succeed(command.fw("import .env", status=None))
     assert _run(command) == {"DB_PASSWORD": "Xk29 #fjq8Zm", "API_TOKEN": "Rk3vQ9xLm2Rt7YwB"}
     assert (command.directory / ".env").read_bytes() == before
 
@@ -186,7 +183,9 @@ def test_import_and_migrate_write_nothing_if_sops_is_missing_or_cannot_decrypt(
     raw = _encrypt(command, ".env", _DOTENV)
     if fault == "mac":
         (command.directory / ".env").write_bytes(raw.replace(b"Vx8Rm2", b"Vx8Rm3"))
-    done = command(verb, ".env", env={"sops": {"PATH": "/none"}, "key": {"XDG_CONFIG_HOME": "/none"}}.get(fault))
+    done = command.fw(
+        verb, ".env", env={"sops": {"PATH": "/none"}, "key": {"XDG_CONFIG_HOME": "/none"}}.get(fault), status=None
+    )
     assert done.status not in (0, 20)
     assert message in done.err
     assert os.listdir(command.directory) == [".env"]
@@ -201,11 +200,11 @@ def test_import_refers_nested_values_to_migrate_which_stores_them(
     command: CommandLine, name: str, text: str, count: int
 ) -> None:
     _encrypt(command, name, text)
-    assert f"`fw secret migrate {name}`" in command("import", name).err
-    entries = json.loads(_succeed(command("migrate", name, "--json", "--service", "com.example.a", "--quiet")))[
+    assert f"`fw secret migrate {name}`" in command.fw("import", name, status=2).err
+    entries = json.loads(_succeed(command.fw("migrate", name, "--json", "--service", "com.example.a", "--quiet")))[
         "entries"
     ]
-    values = [command("get", each["name"], "--service", "com.example.a").out for each in entries]
+    values = [command.fw("get", each["name"], "--service", "com.example.a").out for each in entries]
     assert len(values) == count
     assert b"Xk29fjq8Zm\n" in values
 
@@ -213,17 +212,16 @@ def test_import_refers_nested_values_to_migrate_which_stores_them(
 @pytest.mark.parametrize("source", [".env", "-"])
 def test_migrate_copies_the_values(command: CommandLine, source: str) -> None:
     before = _encrypt(command, ".env", _DOTENV)
-    assert "plaintext" not in _succeed(command("migrate", source, "--all", stdin=before))
-    assert command("get", "db-password").out == b"Xk29 #fjq8Zm\n"
-    assert command("get", "tls-key").out == b"one\ntwo\n"
-    assert command("get", "sops-mac").status != 0
+    assert "plaintext" not in _succeed(command.fw("migrate", source, "--all", stdin=before))
+    assert command.fw("get db-password").out == b"Xk29 #fjq8Zm\n"
+    assert command.fw("get tls-key").out == b"one\ntwo\n"
+    command.fw("get sops-mac", status=3)
 
 
 @pytest.mark.parametrize("line", ["migrate .env --all --replace", "migrate --blank", "run --env-file .env -- true"])
 def test_commands_that_need_plaintext_reject_the_file(command: CommandLine, line: str) -> None:
     before = _encrypt(command, ".env", _DOTENV)
-    done = command(*line.split())
-    assert done.status != 0
+    done = command.fw(line, status=2)
     assert "encrypted with sops" in done.err
     assert (command.directory / ".env").read_bytes() == before
 
@@ -233,9 +231,9 @@ def test_migrate_from_stdin_reports_sops_values_that_dotenv_parsing_would_alter(
     command: CommandLine, value: str
 ) -> None:
     _encrypt(command, ".env", f"PLAIN=Rk3vQ9\nDB_PASSWORD={value}\n")
-    done = command("migrate", "-", "--format", "dotenv", "--all", stdin=_sops(command, "decrypt", ".env"))
+    done = command.fw("migrate - --format dotenv --all", stdin=_sops(command, "decrypt", ".env"))
     assert "DB_PASSWORD" in done.err
-    assert "if this is sops output" in done.err or command("get", "db-password").status != 0
+    assert "if this is sops output" in done.err or command.fw("get db-password", status=None).status != 0
     assert "PLAIN" not in done.err
 
 
@@ -255,6 +253,6 @@ def test_sops_can_prompt_at_the_terminal(command: CommandLine) -> None:
 @pytest.mark.parametrize("option", ["--only=DB_PASSWORD", "--except=PORT"])
 def test_a_variable_that_is_left_out_is_not_stored(command: CommandLine, option: str) -> None:
     _encrypt(command, ".env", "DB_PASSWORD=Xk29fjq8Zm\nPORT=3000\n")
-    _succeed(command("import", option))
-    assert command("get", "DB_PASSWORD").out == b"Xk29fjq8Zm\n"
-    assert command("get", "PORT").out == b""
+    _succeed(command.fw("import", option, status=None))
+    assert command.fw("get DB_PASSWORD").out == b"Xk29fjq8Zm\n"
+    assert command.fw("get PORT").out == b""

@@ -75,8 +75,8 @@ def create_environment(user, name=".venv"):
 def set_up_python(user, *groups):
     write(user, ENV, PYTHON, *groups)
     create_environment(user)
-    user.do("import")
-    user.do("integrate python")
+    user.fw("import")
+    user.fw("integrate python")
 
 
 def gets_secret(user, python=".venv/bin/python"):
@@ -88,7 +88,7 @@ def find_start(text):
 
 
 def list_warnings(user):
-    return json.loads(user.do("check --json"))["warnings"]
+    return user.fw("check --json").json()["warnings"]
 
 
 def follow_hint(user, warning):
@@ -107,7 +107,7 @@ def test_an_accepted_python_hook_starts_the_app_until_the_undo(user, shell):
     assert imported.text.index("Moved 1 secret") < imported.text.index("[y/N]") < imported.text.index(".env.test")
     assert imported.text.count(".env.test") == 1
     assert shell.type("python main.py").text == f"got {SECRET}\n"
-    assert "Would turn off the Python hook" in user.fw("import --undo --dry-run").err
+    assert "Would turn off the Python hook" in user.fw("import --undo --dry-run", status=None).err
     assert gets_secret(user)
     assert "Turned off the Python hook in .venv." in shell.type("fw import --undo").text
     assert not list(user.directory.rglob("factorywager_start*"))
@@ -161,13 +161,12 @@ def test_non_interactive_import_only_suggests_fw_integrate(user, shell, line):
 @pytest.mark.smoke
 def test_no_hook_is_offered_without_a_virtual_environment_or_to_an_agent(user):
     write(user, ENV, PYTHON)
-    assert "integrate" not in user.do("import")
+    assert "integrate" not in user.fw("import").text
     create_environment(user)
     shutil.rmtree(user.home / ".local/state/factorywager/folders")  # as in a new clone
     done = user.fw("agent run -- fw setup")
-    assert done.status == 0
     assert "integrate" not in done.err
-    assert "fw integrate python" in user.fw("setup").err
+    assert "fw integrate python" in user.fw("setup", status=None).err
 
 
 @pytest.mark.long
@@ -184,7 +183,7 @@ def test_a_failing_integration_leaves_the_import_successful(user, shell):
 @pytest.mark.smoke
 def test_setup_offers_the_hook_in_a_new_clone(user, shell):
     write(user, ENV, PYTHON)
-    user.do("import")
+    user.fw("import")
     user.shell("git add . && git commit -qm a && git worktree add -q ../other && cp .env ../other")
     user.directory = user.home / "other"
     create_environment(user)
@@ -197,9 +196,9 @@ def test_setup_offers_the_hook_in_a_new_clone(user, shell):
 def test_setup_puts_the_hook_back_into_a_new_environment(user):
     set_up_python(user)
     create_environment(user)
-    user.do("setup --dry-run")
+    user.fw("setup --dry-run")
     assert not gets_secret(user)
-    user.do("setup")
+    user.fw("setup")
     assert gets_secret(user)
 
 
@@ -208,11 +207,11 @@ def test_setup_puts_the_hook_back_into_a_new_environment(user):
 def test_undo_keeps_the_python_hook_until_no_dotenv_file_is_imported(user):
     set_up_python(user)
     write(user, {".env.production": f"API_TOKEN={SECRET[::-1]}\n"})
-    user.do("import .env.production")
-    user.do("import --undo")
+    user.fw("import .env.production")
+    user.fw("import --undo")
     assert gets_secret(user)
     user.shell("git add factorywager.toml && git commit -qm a")
-    user.do("import --undo --all")
+    user.fw("import --undo --all")
     assert (user.directory / "factorywager.toml").exists()
     assert not list(user.directory.rglob("factorywager_start*"))
 
@@ -236,7 +235,7 @@ def test_check_warns_that_a_recreated_virtualenv_lacks_the_python_hook(user, nam
 def test_check_and_doctor_warn_if_a_start_hook_points_to_a_deleted_fw_executable(user, runtime):
     write(user, ENV, PYTHON, NODE)
     create_environment(user)
-    user.do("import")
+    user.fw("import")
     old = user.home / "old"
     old.mkdir()
     for name in ("fw", "factorywager"):
@@ -248,20 +247,20 @@ def test_check_and_doctor_warn_if_a_start_hook_points_to_a_deleted_fw_executable
     shutil.rmtree(old)
     (warning,) = list_warnings(user)
     assert "a copy of fw that no longer exists" in warning
-    assert "a copy of fw that no longer exists" in user.do("doctor")
+    assert "a copy of fw that no longer exists" in user.fw("doctor").text
     follow_hint(user, warning)
     assert list_warnings(user) == []
-    assert "no longer exists" not in user.do("doctor")
+    assert "no longer exists" not in user.fw("doctor").text
 
 
 @pytest.mark.long
 def test_check_warns_if_the_node_hook_is_on_but_the_worktree_was_not_set_up(user):
     write(user, ENV, NODE)
-    user.do("import")
+    user.fw("import")
     user.shell("git add . && git commit -qm a && git worktree add -q ../other && cp .env ../other")
     user.directory = user.home / "other"
     assert list_warnings(user) == []
-    user.do("integrate node")
+    user.fw("integrate node")
     (warning,) = list_warnings(user)
     follow_hint(user, warning)
     assert list_warnings(user) == []
@@ -287,18 +286,20 @@ def test_setup_run_by_an_agent_does_not_make_start_hooks_trust_the_worktree(user
     set_up_python(user)
     user.shell("git add . && git commit -qm a && git worktree add -q ../other && cp .env ../other")
     user.directory = user.home / "other"
-    user.do("agent run -- fw setup")
+    user.fw("agent run -- fw setup")
     create_environment(user)
-    assert user.fw("agent run -- fw integrate python").status != 0
-    assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py").err
+    assert user.fw("agent run -- fw integrate python", status=None).status != 0
+    assert (
+        "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py", status=None).err
+    )
 
 
 @pytest.mark.long
 def test_check_warns_of_an_npm_script_that_overwrites_node_options(user):
     write(user, ENV, NODE, {"package.json": json.dumps({"scripts": OVERWRITING})})
-    user.do("import")
+    user.fw("import")
     assert list_warnings(user) == []
-    user.do("integrate node")
+    user.fw("integrate node")
     (warning,) = list_warnings(user)
     assert warning.startswith("package.json overwrites NODE_OPTIONS in dev,")
     kept = OVERWRITING["dev"].replace("--no-warnings", '"$NODE_OPTIONS --no-warnings"')
@@ -313,11 +314,11 @@ def test_check_warns_that_start_hooks_cannot_load_a_protected_or_file_secret(use
     set_up_python(user)
     if reason == "protected":
         user.prepare_protection()
-        user.do("protect API_TOKEN")
+        user.fw("protect API_TOKEN")
     else:
         with (user.directory / "factorywager.toml").open("a") as manifest:
             manifest.write('\n[secrets.TLS_KEY]\nas = { file = "tls.key" }\n')
-        user.do("set TLS_KEY", SECRET)
+        user.fw("set TLS_KEY", stdin=SECRET)
     assert not gets_secret(user)
     (warning,) = list_warnings(user)
     assert f"is {reason}; start your programs with `fw run`" in warning
@@ -325,11 +326,11 @@ def test_check_warns_that_start_hooks_cannot_load_a_protected_or_file_secret(use
 
 @pytest.mark.long
 def test_doctor_finds_an_interpreter_that_skips_the_hook(user):
-    assert "start hooks" not in json.loads(user.do("doctor --json"))["sections"]
+    assert "start hooks" not in user.fw("doctor --json").json()["sections"]
     set_up_python(user)
-    assert ".venv runs the hook" in user.do("doctor")
+    assert ".venv runs the hook" in user.fw("doctor").text
     next(user.directory.rglob("factorywager_start.pth")).write_text("")
-    (finding,) = json.loads(user.do("doctor --json"))["sections"]["start hooks"]
+    (finding,) = user.fw("doctor --json").json()["sections"]["start hooks"]
     assert "does not run factorywager_start.pth" in finding["detail"]
     follow_hint(user, finding["hint"])
     assert gets_secret(user)
@@ -340,8 +341,8 @@ def test_import_mentions_a_python_launch_json_but_check_does_not_warn_of_it(user
     launch = {"type": "debugpy", "request": "launch", "program": "main.py", "envFile": "${workspaceFolder}/.env"}
     write(user, ENV, PYTHON, {".vscode/launch.json": json.dumps({"configurations": [launch]})})
     create_environment(user)
-    assert "launch.json (editor)" in user.fw("import").err
-    assert "fw integrate python" in " ".join(user.fw("import --dry-run").err.split())
+    assert "launch.json (editor)" in user.fw("import", status=None).err
+    assert "fw integrate python" in " ".join(user.fw("import --dry-run", status=None).err.split())
     assert list_warnings(user) == []
 
 
@@ -361,10 +362,9 @@ def test_import_warns_once_of_scripts_that_still_need_fw_run_with_a_hook(user, s
 @pytest.mark.parametrize("command", ["import", "migrate"])
 def test_undo_removes_the_python_hook_even_if_the_manifest_is_kept(user, command):
     set_up_python(user, SHELL_READERS)
-    user.do("set NEW_TOKEN", SECRET[::-1])
+    user.fw("set NEW_TOKEN", stdin=SECRET[::-1])
     user.shell("git add . && git commit -qm a && git worktree add -q ../other && cp .env ../other")
     done = user.fw(f"{command} --undo")
-    assert done.status == 0, done.err
     assert (user.directory / "factorywager.toml").exists()
     assert user.start(".venv/bin/python", "main.py").err == ""
     assert "Turned off the Python hook in .venv." in done.err
@@ -377,7 +377,7 @@ def test_check_and_doctor_warn_of_a_python_hook_installed_for_another_home_direc
     user.env["HOME"] = str(tmp_path / "new")
     assert not gets_secret(user)
     (warning,) = list_warnings(user)
-    assert "was turned on for another home directory" in user.do("doctor")
+    assert "was turned on for another home directory" in user.fw("doctor").text
     follow_hint(user, warning)
     assert list_warnings(user) == []
     assert gets_secret(user)
@@ -388,8 +388,8 @@ def run_as_agent(user, script):
     checkout = user.directory
     user.directory = user.home / "blog"
     write(user, ENV)
-    user.do("import")
-    user.do(["agent", "run", "--", "sh", "-ec", f"cd {checkout}; {script}"])
+    user.fw("import")
+    user.fw("agent run -- sh -ec", f"cd {checkout}; {script}")
     user.directory = checkout
 
 
@@ -398,26 +398,30 @@ def run_as_agent(user, script):
 def test_import_run_by_an_agent_does_not_make_start_hooks_trust_the_checkout(user, step):
     write(user, ENV, PYTHON)
     create_environment(user)
-    user.do("integrate node")
+    user.fw("integrate node")
     run_as_agent(user, "fw import --yes")
-    assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py").err
-    user.do(step)
-    assert SECRET in user.do("run --changes -- python main.py")
+    assert (
+        "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py", status=None).err
+    )
+    user.fw(step)
+    assert SECRET in user.fw("run --changes -- python main.py").text
 
 
 @pytest.mark.long
 def test_migrate_run_by_an_agent_stores_the_secret_but_start_hooks_distrust_the_folder(user):
     write(user, ENV)
-    user.do("integrate node")
+    user.fw("integrate node")
     write(user, {"../old/.env": f"API_TOKEN={SECRET[::-1]}\n"})
     user.shell("cd ../old && fw migrate .env")  # takes the name in the shared service
     run_as_agent(user, "fw migrate .env")
-    assert user.do("get API_TOKEN") == f"{SECRET}\n"
-    service = json.loads(user.do("list --json"))[0]["service"]
+    assert user.fw("get API_TOKEN").text == f"{SECRET}\n"
+    service = user.fw("list --json").json()[0]["service"]
     write(
         user, {"factorywager.toml": f'[project]\nname = "shop"\nservice = "{service}"\n[secrets]\nAPI_TOKEN = {{}}\n'}
     )
-    assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py").err
+    assert (
+        "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py", status=None).err
+    )
 
 
 @pytest.mark.long
@@ -425,10 +429,10 @@ def test_migrate_run_by_an_agent_stores_the_secret_but_start_hooks_distrust_the_
 def test_check_warns_of_a_newly_added_node_loader_unless_the_preload_script_covers_it(user, has_preload):
     first = "require('dotenv').config({override: true})" if has_preload else "require('@dotenvx/dotenvx').config()"
     write(user, ENV, {".env.test": "API_TOKEN=test\n", "package.json": "{}", "first.js": first})
-    user.do("import")
+    user.fw("import")
     write(user, NODE)
-    assert (SECRET in user.do("run -- node --env-file=.env app.js")) or not has_preload
-    assert ("preload.cjs" in user.do("run -- env")) == has_preload
+    assert (SECRET in user.fw("run -- node --env-file=.env app.js").text) or not has_preload
+    assert ("preload.cjs" in user.fw("run -- env").text) == has_preload
     assert any("does not get API_TOKEN" in warning for warning in list_warnings(user)) != has_preload
 
 
@@ -436,8 +440,7 @@ def test_check_warns_of_a_newly_added_node_loader_unless_the_preload_script_cove
 @pytest.mark.parametrize("files", [NODE, PYTHON], ids=["node", "python"])
 def test_undo_all_in_a_node_project_advises_removing_the_node_hook(user, files):
     write(user, ENV, files)
-    user.do("import")
-    user.do("integrate node")
+    user.fw("import")
+    user.fw("integrate node")
     done = user.fw("import --undo --all")
-    assert done.status == 0
     assert ("`fw integrate node --undo`" in done.err) == (files is NODE)

@@ -30,7 +30,7 @@ def test_every_variable_is_found_where_it_was_migrated_to(
     """`--service` had the guide's names in every service, where `HybridConfig` looks for others."""
     file = command.directory / ".env"
     file.write_text("".join(f"{variable}={value}\n" for variable, value in KEPT[service].items()))
-    assert command("migrate", "--all", "--replace", "--service", service).status == 0
+    command.fw("migrate --all --replace --service", service)
     assert not [value for value in KEPT[service].values() if value in file.read_text()]
     config = HybridConfig(Secrets("vault", service=service))
     elsewhere = HybridConfig(Secrets("memory", service=service))  # as in a container, with the variables only
@@ -48,8 +48,8 @@ def test_the_guide_s_short_entry_names_apply_only_in_the_shared_service(command:
         (OWN, b"database-host\ndatabase-password\n"),
         (standard_names.SERVICE, b"db-host\ndb-password\n"),
     ):
-        assert command("migrate", "--service", service).status == 0
-        assert command("list", "--names", "--service", service).out == names
+        command.fw("migrate --service", service)
+        assert command.fw("list --names --service", service).out == names
 
 
 @pytest.mark.parametrize(
@@ -65,12 +65,12 @@ def test_variable_for_name_inverts_name_for_variable(service: str, variable: str
 
 def test_no_entry_looks_like_an_option(command: CommandLine) -> None:
     (command.directory / ".env").write_text("_AUTH=made-up\n")
-    assert command("migrate", "--all", "--service", OWN).status == 0
-    assert command("get", "--service", OWN, "_auth").out == b"made-up\n"
+    command.fw("migrate --all --service", OWN)
+    assert command.fw("get --service", OWN, "_auth").out == b"made-up\n"
 
 
 def test_the_entry_name_of_an_npmrc_key_has_no_quotes(command: CommandLine) -> None:
     """A shell would take them: `get "//registry…"` found nothing."""
     (command.directory / ".npmrc").write_text("//registry.example/:_authToken=npm_made_up_1\n")
-    assert command("migrate", ".npmrc").status == 0
-    assert command("get", "//registry.example/:-authtoken").out == b"npm_made_up_1\n"
+    command.fw("migrate .npmrc")
+    assert command.fw("get //registry.example/:-authtoken").out == b"npm_made_up_1\n"

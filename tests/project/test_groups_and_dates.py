@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from datetime import UTC, datetime
 
 import pytest
@@ -31,9 +30,8 @@ def _begun(command: CommandLine, text: str) -> CommandLine:
 
 def test_setup_prompts_for_the_secrets_of_an_exactly_one_group_until_one_is_set(command: CommandLine) -> None:
     _begun(command, _GROUP)
-    done = command("check")
-    assert done.status == 3
-    assert "group login: exactly one of TOKEN, KEY must be set (currently set: none)" in done.out.decode()
+    done = command.fw("check", status=3)
+    assert "group login: exactly one of TOKEN, KEY must be set (currently set: none)" in done.text
     terminal = at_terminal(command, "setup")
     terminal.expect("Value for TOKEN: ")
     terminal.type("\n")
@@ -41,9 +39,8 @@ def test_setup_prompts_for_the_secrets_of_an_exactly_one_group_until_one_is_set(
     terminal.type("made-up\n")
     assert terminal.end() == 0, terminal.screen
     assert "OTP" not in terminal.screen
-    done = command("check", "--json")
-    assert done.status == 0
-    assert {each["name"]: each["status"] for each in json.loads(done.out)["variables"]} == {
+    done = command.fw("check --json")
+    assert {each["name"]: each["status"] for each in done.json()["variables"]} == {
         "TOKEN": "missing_optional",
         "KEY": "resolved",
         "OTP": "would_ask",
@@ -52,24 +49,22 @@ def test_setup_prompts_for_the_secrets_of_an_exactly_one_group_until_one_is_set(
 
 def test_prompted_secret_passes_check_but_fails_run_without_a_terminal(command: CommandLine) -> None:
     _begun(command, _GROUP.partition("[groups]")[0].replace("[secrets.TOKEN]\n[secrets.KEY]\n", ""))
-    assert command("check").status == 0
-    done = command("run", "--", "true")
-    assert done.status == 3
+    command.fw("check")
+    done = command.fw("run -- true", status=3)
     assert "OTP is missing" in done.err
 
 
 def test_setup_of_a_composed_value_asks_for_its_parts(command: CommandLine) -> None:
     _begun(command, '[project]\nname = "com.example.shop"\n[secrets.PART]\n[secrets.WHOLE]\ncompose = "a ${PART}"\n')
-    done = command("check")
+    done = command.fw("check", status=None)
     assert "`fw setup PART`" in done.err
-    done = command("setup", "WHOLE", "--dry-run")
+    done = command.fw("setup WHOLE --dry-run", status=None)
     assert "PART would be stored" in done.err
 
 
 def test_setup_gives_no_warning_for_a_declared_name_and_type(command: CommandLine) -> None:
     _begun(command, '[project]\nname = "shop"\n[secrets.DOCUMENT]\ntype = "json"\n')
-    done = command("setup", "DOCUMENT", stdin=b'{"a": 1}')
-    assert done.status == 0
+    done = command.fw("setup DOCUMENT", stdin=b'{"a": 1}')
     assert "warning" not in done.err
 
 
@@ -80,12 +75,12 @@ def test_a_git_credential_is_readable_only_by_an_allowed_project(command: Comman
         '[secrets.OF_ALICE]\nfrom = "git:https://alice@git.example.com"\n',
     )
     said = b"protocol=https\nhost=git.example.com\nusername=alice\npassword=made-up-1\npassword_expiry_utc=4102444800\n"
-    assert command("helper", "git", "store", stdin=said).status == 0
-    done = command("check")
+    command.fw("helper git store", stdin=said)
+    done = command.fw("check", status=None)
     assert done.status != 0
-    assert "git:https://git.example.com is outside this project" in done.out.decode()
-    assert command("allow").status == 0
-    assert command("run", "--", "sh", "-c", "echo $GITHUB_TOKEN $OF_ALICE").out == b"made-up-1 made-up-1\n"
+    assert "git:https://git.example.com is outside this project" in done.text
+    command.fw("allow")
+    assert command.fw("run -- sh -c", "echo $GITHUB_TOKEN $OF_ALICE").out == b"made-up-1 made-up-1\n"
 
 
 @pytest.mark.parametrize(
@@ -148,12 +143,11 @@ def test_check_and_explain_say_when_a_value_is_due(command: CommandLine) -> None
         "[secrets.A]\n[secrets.B]\nexpires = 2020-01-31\n",
     )
     for name in ("a", "b"):
-        assert command("set", name, "--service", "com.example.shop", stdin=b"made-up").status == 0
-    done = command("check")
-    assert done.status == 0
-    assert "A is due" not in done.out.decode()
-    assert "A is due for rotation on 20" in command("check", "--verbose").out.decode()
-    assert "B has been due for rotation since 2020-01-31 (expires; expiry date 2020-01-31)" in done.out.decode()
-    explained = command("explain", "B").out.decode()
+        command.fw("set", name, "--service", "com.example.shop", stdin="made-up")
+    done = command.fw("check")
+    assert "A is due" not in done.text
+    assert "A is due for rotation on 20" in command.fw("check --verbose").text
+    assert "B has been due for rotation since 2020-01-31 (expires; expiry date 2020-01-31)" in done.text
+    explained = command.fw("explain B").text
     assert "It has been due for rotation since 2020-01-31" in explained
     assert 'rotate_after = "90d"  (factorywager.toml:4:1)' in explained

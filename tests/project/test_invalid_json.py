@@ -13,7 +13,7 @@ TOKEN = "made_up_7Qb2aZ93kLm4"
 
 def test_a_truncated_cache_of_the_manifest_is_ignored(command, tmp_path):
     (tmp_path / ".env").write_text(f"API_TOKEN={TOKEN}\n")
-    assert command("import").status == command("run", "--", "true").status == 0
+    assert command.fw("import", status=None).status == command.fw("run -- true", status=None).status == 0
     cached = list(Path(command.env["HOME"]).rglob("manifests/*.json"))
     assert cached
     for path in cached:

@@ -221,7 +221,7 @@ def reader(command: CommandLine) -> CommandLine:
     """A user with Python and Node.js, in a project that has one secret and the files of the editors guide."""
     command.env["PATH"] = _list_programs()
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_KEY]\n')
-    assert command("set", "API_KEY", stdin=b"example-key").status == 0
+    command.fw("set API_KEY", stdin="example-key")
     _write_files((GUIDES / "editors.md").read_text(), command.directory)
     return command
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import sys
 from pathlib import Path
@@ -30,8 +29,7 @@ def _at_home(command: CommandLine, home: Path) -> None:
 
 
 def _done(command: CommandLine, *words: str) -> str:
-    done = command(*words)
-    assert done.status == 0, done.err
+    done = command.fw(*words)
     return done.err
 
 
@@ -56,7 +54,7 @@ def test_migrations_and_integrations_are_undone_in_a_home_that_has_moved(
     if old_home_is_left:  # of a user whom the machine still has, with nothing in it
         old.mkdir()
     _at_home(command, new)
-    (run,) = json.loads(command("migrate", "--list", "--json").out)["migrations"]
+    (run,) = command.fw("migrate --list --json").json()["migrations"]
     assert run["files"] == [str(new / "shop/.env")]
     _done(command, "migrate", "--undo")
     _done(command, "integrate", "npm", "--undo")

@@ -13,7 +13,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from harness.command_line import Done
+from harness.runner import Result
 
 BUS = "the session bus"  # in a line's environment: the address of one with the home's own GNOME Keyring
 
@@ -64,7 +64,7 @@ class Check(NamedTuple):
         return any(BUS in line.env.values() for line in self.lines)
 
 
-Run = Callable[[Line], Done]
+Run = Callable[[Line], Result]
 
 
 def read_check(document: Mapping[str, Any]) -> Check:
@@ -78,7 +78,7 @@ def answers(check: Check, run: Run, home: Path) -> list[Any]:
     return told + [{"file": name, **_content(_bytes(home / name))} for name in check.files]
 
 
-def _answer(line: Line, done: Done) -> dict[str, Any]:
+def _answer(line: Line, done: Result) -> dict[str, Any]:
     answer: dict[str, Any] = {"line": " ".join(line.words), "status": done.status}
     if line.without is None:
         return answer

@@ -19,7 +19,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
-from harness.command_line import Done
+from harness.runner import Result
 
 from .checks import Check, Line, answers
 from .place import desktop, environment, inside, machine
@@ -77,7 +77,9 @@ class Filling:
         done = self._run(Line([*words[: len(words) - option], "--help"]))
         return done.status == 0 and (not option or words[-1] in done.out.decode())
 
-    def do(self, *words: str, at: str = "home", env: Mapping[str, str] = {}, stdin: str = "", status: int = 0) -> Done:
+    def do(
+        self, *words: str, at: str = "home", env: Mapping[str, str] = {}, stdin: str = "", status: int = 0
+    ) -> Result:
         """Run one command, which must end with this status."""
         return self._ended(self._run(Line(words, at, env, stdin)), status)
 
@@ -117,10 +119,10 @@ class Filling:
     def _python(self) -> str:
         return str(self._program.with_name("python"))
 
-    def _run(self, line: Line, program: Sequence[str] = ()) -> Done:
+    def _run(self, line: Line, program: Sequence[str] = ()) -> Result:
         return self._run_in(self.home, self.bus, line, program, alone=False)
 
-    def _run_in(self, home: Path, bus: str, line: Line, program: Sequence[str] = (), *, alone: bool = True) -> Done:
+    def _run_in(self, home: Path, bus: str, line: Line, program: Sequence[str] = (), *, alone: bool = True) -> Result:
         done = subprocess.run(
             [*inside(home, line.at, alone=alone), *(program or [line.program or str(self._program)]), *line.words],
             input=line.stdin.encode(),
@@ -130,10 +132,10 @@ class Filling:
             check=False,
             start_new_session=True,
         )
-        return Done(done.returncode, done.stdout, done.stderr.decode())
+        return Result(done.returncode, done.stdout, done.stderr.decode())
 
     @staticmethod
-    def _ended(done: Done, status: int) -> Done:
+    def _ended(done: Result, status: int) -> Result:
         assert done.status == status, f"status {done.status}\n{done.out.decode(errors='replace')}{done.err}"
         return done
 

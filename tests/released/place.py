@@ -18,9 +18,9 @@ from pathlib import Path
 
 import pytest
 
-from harness.command_line import Done
 from harness.parts import require
 from harness.preloaded import Preloaded
+from harness.runner import Result
 from harness.servers.bus import Bus
 from harness.servers.gnome_keyring import GnomeKeyring
 
@@ -116,12 +116,12 @@ class Place:
         subprocess.run(["sh", "-ec", change, "sh", self.home, plain], check=True, timeout=60)
         self._behind = int(time.time()) - made
 
-    def run(self, line: Line, bus: str = "") -> Done:
+    def run(self, line: Line, bus: str = "") -> Result:
         """Give this command line to today's program, or to the one that it names."""
         env = {**self._env, "CLOCK_BEHIND": str(self._behind), **line.variables(bus)}
         if line.program:
             argv = [*inside(self.home, line.at), *require(line.program), *line.words]
             done = subprocess.run(argv, input=line.stdin.encode(), capture_output=True, env=env, timeout=_PATIENCE)
-            return Done(done.returncode, done.stdout, done.stderr.decode())
+            return Result(done.returncode, done.stdout, done.stderr.decode())
         status, out, err = self._programs.run(line.words, line.stdin.encode(), env, Path(MOUNT, line.at), _PATIENCE)
-        return Done(status, out, err.decode())
+        return Result(status, out, err.decode())

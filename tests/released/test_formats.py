@@ -129,8 +129,7 @@ def _home(command: CommandLine) -> Path:
 
 
 def _done(command: CommandLine, line: str, stdin: bytes = b"") -> bytes:
-    done = command(*line.split(), stdin=stdin)
-    assert done.status == 0, done.err
+    done = command.fw(line, stdin=stdin)
     return done.out
 
 
@@ -240,8 +239,8 @@ def test_what_a_later_version_has_stored_is_refused_and_left_as_it_is(
     path.write_bytes(later)
     before = _files(_home(command), command.directory)
     for line in refused:
-        done = command(*line.split(), stdin=b"another")
-        assert (done.status, REFUSAL in done.err, "upgrade factorywager" in done.err) == (10, True, True), done
+        done = command.fw(line, stdin="another", status=10)
+        assert ((REFUSAL in done.err), ("upgrade factorywager" in done.err)) == (True, True), done
         assert "backup" not in done.err
         assert _files(_home(command), command.directory) == before, line
 

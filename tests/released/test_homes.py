@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.command_line import Done
+from harness.runner import Result
 from released.sessions import RELEASES
 
 from .checks import Line, answers, differences, read_check
@@ -77,7 +77,7 @@ def test_answers_as_the_released_program_did(home: Place, release: str, name: st
     with ExitStack() as stack:
         bus = stack.enter_context(desktop(home.home)) if check.needs_keyring else ""
 
-        def run(line: Line) -> Done:
+        def run(line: Line) -> Result:
             done = home.run(line, bus)
             said.append(done.err)
             return done

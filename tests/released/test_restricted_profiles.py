@@ -42,9 +42,9 @@ def run_release(request, tmp_path):
 
 def test_a_release_fails_loudly_after_the_restriction(tmp_path, run_release):
     alice, bob, _ = found_team(tmp_path)
-    bob.do("team pull API_KEY")  # a development copy, which production would inherit
+    bob.fw("team pull API_KEY")  # a development copy, which production would inherit
     assert run_release(bob, "get API_KEY", profile="default").returncode == 0
-    alice.do("team restrict production bob")
+    alice.fw("team restrict production bob")
     alice.share()
     bob.git("pull -q")
     before = bob.read_files()
@@ -58,33 +58,33 @@ def test_a_release_fails_loudly_after_the_restriction(tmp_path, run_release):
 
 def test_a_release_s_value_in_the_main_file_is_a_conflict(tmp_path, run_release):
     alice, bob, carol = found_team(tmp_path)
-    alice.do("team restrict production bob")
-    alice.do("set API_KEY --profile production --store team --yes", "rotated3Er4Ty5U")
+    alice.fw("team restrict production bob")
+    alice.fw("set API_KEY --profile production --store team --yes", stdin="rotated3Er4Ty5U")
     alice.share()
     done = run_release(carol, "set API_KEY --store team", NEW)
     assert done.returncode == 0, done
     carol.git("commit -qam change", "pull -q --no-edit", "push -q")
     bob.git("pull -q")
-    assert bob.fw(GET).status == 12
+    bob.fw(GET, status=12)
     team = bob.read_team()
     assert ([each["by"] for each in team["conflicts"]], len(team["exposed"])) == ([["alice", "carol"]], 1)
-    bob.do("team resolve API_KEY carol --profile production")
+    bob.fw("team resolve API_KEY carol --profile production")
     team = bob.read_team()
-    assert (bob.do(GET), team["conflicts"], len(team["exposed"])) == (f"{NEW}\n", [], 1)
+    assert (bob.fw(GET).text, team["conflicts"], len(team["exposed"])) == (f"{NEW}\n", [], 1)
     bob.share()
     carol.git("pull -q")
-    assert carol.fw(f"{GET} --store team").status == 4
+    carol.fw(f"{GET} --store team", status=4)
 
 
 def test_a_release_s_removal_is_listed_as_unfinished(tmp_path, run_release):
     alice, _, carol = found_team(tmp_path)
-    alice.do("team restrict production bob")
+    alice.fw("team restrict production bob")
     alice.share()
     carol.git("pull -q")
     run_release(carol, "team remove bob")  # which needs no manifest
     carol.share()
     alice.git("pull -q")
     assert alice.read_team()["profiles"][0]["leavers"] == ["bob"]
-    assert alice.fw("set API_KEY --profile production --store team --yes", NEW).status == 12
-    alice.do("team remove bob")
-    alice.do("set API_KEY --profile production --store team --yes", NEW)
+    alice.fw("set API_KEY --profile production --store team --yes", stdin=NEW, status=12)
+    alice.fw("team remove bob")
+    alice.fw("set API_KEY --profile production --store team --yes", stdin=NEW)

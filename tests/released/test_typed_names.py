@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import shlex
 
@@ -38,7 +37,7 @@ def shop(command: CommandLine) -> CommandLine:
 
 
 def _list_names(shop: CommandLine) -> list[str]:
-    return shop("list", "--names").out.decode().split()
+    return shop.fw("list --names").text.split()
 
 
 @pytest.mark.long
@@ -47,21 +46,20 @@ def test_every_reader_finds_a_new_secret_by_its_typed_name(keyring, shop: Comman
     daemon = keyring.start()
     shop.env |= {**daemon.bus.env, "FACTORYWAGER_STORE": "secret-service"}
     shop.env["EDITOR"] = """sh -c 'printf example-edited > "$0"'"""
-    assert shop("set", "source", stdin=b"example-source").status == 0
+    shop.fw("set source", stdin="example-source")
     for name, line in CREATING.items():
-        done = shop(*line.format(name).split(), stdin=f"example-{name}".encode())
-        assert done.status == 0, done.err
-    stored = {row["name"]: row["value"] for row in json.loads(shop("list", "--json", "--show").out)}
+        shop.fw(line.format(name), stdin=f"example-{name}")
+    stored = {row["name"]: row["value"] for row in shop.fw("list --json --show").json()}
     assert stored.keys() == CREATING.keys()
     values = [stored[name] for name in CREATING]
 
     with Secrets("secret-service") as secrets:
         assert [secrets.get(SERVICE, name) for name in CREATING] == values
     references = {f"X_{name}": f"fw://{SERVICE}/{name}" for name in CREATING}
-    assert shop("run", "--", "printenv", *references, env=references).out.decode().split() == values
+    assert shop.fw("run -- printenv", *references, env=references).text.split() == values
     calls = [{"verb": "get", "args": [{"service": SERVICE, "name": name}]} for name in CREATING]
     assert Bun(daemon.bus.env).run(calls) == [{"value": value} for value in values]
-    assert shop("run", "--", "printenv", "API_TOKEN").out == b"example-API_TOKEN\n"
+    assert shop.fw("run -- printenv API_TOKEN").out == b"example-API_TOKEN\n"
 
 
 @pytest.mark.parametrize(
@@ -71,23 +69,23 @@ def test_every_reader_finds_a_new_secret_by_its_typed_name(keyring, shop: Comman
 def test_the_spelling_of_1_5_0_stays_the_only_entry(
     shop: CommandLine, typed: str, stored: str, options: tuple[str, ...]
 ) -> None:
-    shop("set", stored, stdin=b"example-old")
-    assert shop("get", typed, *options).out == b"example-old\n"
-    assert shop("set", typed, *options, stdin=b"example-new").status == 0
-    assert (_list_names(shop), shop("get", stored).out) == ([stored], b"example-new\n")
-    assert shop("delete", typed, *options).status == 0
+    shop.fw("set", stored, stdin="example-old")
+    assert shop.fw("get", typed, *options).out == b"example-old\n"
+    shop.fw("set", typed, *options, stdin="example-new")
+    assert (_list_names(shop), shop.fw("get", stored).out) == ([stored], b"example-new\n")
+    shop.fw("delete", typed, *options)
     assert _list_names(shop) == []
 
 
 def test_set_names_the_command_that_restores_the_typed_name(shop: CommandLine) -> None:
-    shop("set", "oauth-token", stdin=b"example-old")
-    warning = shop("set", "oauth_token", stdin=b"example-new").err
-    assert shop(*shlex.split(re.findall(r"to rename it, run `fw (.*?)`", warning)[0])).status == 0
+    shop.fw("set oauth-token", stdin="example-old")
+    warning = shop.fw("set oauth_token", stdin="example-new", status=None).err
+    shop.fw(*shlex.split(re.findall(r"to rename it, run `fw (.*?)`", warning)[0]))
     assert _list_names(shop) == ["oauth_token"]
-    assert shop("get", "oauth_token", "--version", "1").out == b"example-old\n"
+    assert shop.fw("get oauth_token --version 1").out == b"example-old\n"
 
 
 def test_set_says_under_which_name_a_declared_variable_is_stored(shop: CommandLine) -> None:
-    assert "stored name" not in shop("set", "API_TOKEN", stdin=b"example-old").err
-    assert "by its stored name, api-token" in shop("set", "API_TOKEN", *SHOP, stdin=b"example-new").err
+    assert "stored name" not in shop.fw("set API_TOKEN", stdin="example-old", status=None).err
+    assert "by its stored name, api-token" in shop.fw("set API_TOKEN", *SHOP, stdin="example-new", status=None).err
     assert _list_names(shop) == ["api-token"]

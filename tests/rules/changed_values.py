@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 from pathlib import Path
 
@@ -31,7 +30,7 @@ def import_shop(user, loader="load_dotenv", **files):
         ".env": EXAMPLE.replace("API_TOKEN=\n", f"API_TOKEN={OLD}\n").replace("8000", "3000"),
     } | {f".env.{mode}": text for mode, text in files.items()}
     write_project(user, user.home / "shop", texts)
-    user.do(["import", ".env", *(f".env.{mode}" for mode in files)])
+    user.fw("import .env", *(f".env.{mode}" for mode in files))
     user.shell("git add -A; git commit -qm Import")
     return user.directory / ".env"
 
@@ -39,9 +38,9 @@ def import_shop(user, loader="load_dotenv", **files):
 def share_with_bob(ann):
     """Return a teammate who has cloned the project and set it up."""
     bob = User(ann.home.parent / "bob")
-    (ann.home / "bob.pub").write_text(bob.do("team key"))
+    (ann.home / "bob.pub").write_text(bob.fw("team key").text)
     for line in ("team init ann", "allow", "team push --yes", f"team add bob {ann.home}/bob.pub"):
-        ann.do(line)
+        ann.fw(line)
     ann.shell("git add -A; git commit -qm Share")
     bob.shell(f"git clone -q {ann.directory} shop")
     bob.directory = bob.home / "shop"
@@ -50,15 +49,13 @@ def share_with_bob(ann):
 
 def start_app(user, *options):
     """Return the app's variables, and the warnings of `run`."""
-    done = user.fw(["run", *options, "--", sys.executable, "app.py"])
-    assert done.status == 0, done.err
-    return json.loads(done.out), done.err
+    done = user.fw("run", *options, "--", sys.executable, "app.py")
+    return done.json(), done.err
 
 
 def change(user, line, stdin=NEW, **env):
     """Run a command that must succeed, and return its warnings."""
-    done = user.fw(line, stdin, **env)
-    assert done.status == 0, done.err
+    done = user.fw(line, stdin=stdin, env=env)
     assert not any(value in done.err for value in (OLD, NEW, OTHER))
     return [row for row in done.err.splitlines() if row.startswith("warning:")]
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 
 from .user import User
@@ -26,28 +25,25 @@ class Colleague(User):
 
     def change(self, value, name="API_KEY"):
         """Give a production secret a new value, and commit it."""
-        self.do(f"set {name} {PRODUCTION} --yes", value)
-        self.do(f"team push {name} {PRODUCTION}")
+        self.fw(f"set {name} {PRODUCTION} --yes", stdin=value)
+        self.fw(f"team push {name} {PRODUCTION}")
         self.shell("git add -A; git commit -qm change")
 
     def deploy(self):
-        self.do(["push", "command", *PRODUCTION.split(), "--yes", "--", "tee", self.host / "{name}"])
+        self.fw("push command", *PRODUCTION.split(), "--yes", "--", "tee", self.host / "{name}")
 
     def read_host(self, name="API_KEY"):
         return (self.host / name).read_text()
 
     def report(self, line, status=0, stdin="", **env):
         """Run a command that must exit with this status, and return all of its output on one line."""
-        done = self.fw(line, stdin, **env)
-        text = " ".join((done.out.decode() + done.err).split())
-        assert done.status == status, text
-        return text
+        done = self.fw(line, stdin=stdin, env=env, status=status)
+        return " ".join((done.output).split())
 
     def plan(self, line, status=0, **env):
         """Run `fw push`, and return each secret's action, or the reason for skipping it."""
-        done = self.fw(f"push --json {line}", **env)
-        assert done.status == status, done
-        targets = json.loads(done.out)["targets"]
+        done = self.fw(f"push --json {line}", env=env, status=status)
+        targets = done.json()["targets"]
         return {each["name"]: each["reason"] or each["action"] for target in targets for each in target["secrets"]}
 
     def follow(self, text, start):
@@ -63,12 +59,12 @@ def start_team(root, *names):
         f"git init -q --bare -b main {founder.origin}; git init -q -b main; git remote add origin {founder.origin}\n"
         f"echo '.env*' > .gitignore; echo API_KEY=dev7Qx2Lm9Rt4Kp > .env; echo API_KEY={OLD} > .env.production"
     )
-    founder.do("import --yes .env .env.production")
+    founder.fw("import --yes .env .env.production")
     founder.share()
     for line in (f"team init {founder.name}", "team push API_KEY", f"team push API_KEY {PRODUCTION}"):
-        founder.do(line)
+        founder.fw(line)
     for each in others:
-        founder.do(["team", "add", each.name, each.do("team key").strip()])
+        founder.fw("team add", each.name, each.fw("team key").text.strip())
     founder.share()
     for each in others:
         each.shell(f"git clone -q {each.origin} .")

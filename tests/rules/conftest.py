@@ -31,8 +31,8 @@ def alice(tmp_path):
     texts = {".gitignore": ".env*\n", ".env": f"API_KEY={OLD}\n", ".env.production": f"API_KEY={LIVE}\n"}
     write_project(user, user.home / "shop", texts)
     for line in ("import .env .env.production", "team init alice", "team push API_KEY"):
-        user.do(line)
-    user.do(f"team push API_KEY {PRODUCTION}")
+        user.fw(line)
+    user.fw(f"team push API_KEY {PRODUCTION}")
     return user
 
 
@@ -40,7 +40,7 @@ def alice(tmp_path):
 def bob(alice):
     """He has no copies."""
     user = User(alice.home.parent / "bob")
-    alice.do(["team", "add", "bob", user.do("team key").strip()])
+    alice.fw("team add bob", user.fw("team key").text.strip())
     commit(alice)
     user.shell(f"git clone -q {alice.directory} shop")
     user.directory = user.home / "shop"

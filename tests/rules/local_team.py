@@ -6,11 +6,10 @@ The members share one checkout, without git. The host is a folder. The terminal,
 
 from __future__ import annotations
 
-import json
 import os
 import shutil
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import chdir, closing, contextmanager
 from pathlib import Path
 from unittest.mock import patch
@@ -27,10 +26,10 @@ from factorywager.model.locked import LockedBuffer
 from factorywager.stores.vault.store import VaultStore
 from harness import protection
 from harness.colleagues import DEVELOPMENT, LIVE
-from harness.command_line import Done
 from harness.default_store import remember_vault
 from harness.homes import build_home_variables
-from harness.in_process import run_in_process
+from harness.in_process import capture_main
+from harness.runner import Result, Runner
 from harness.team import SOMEBODY
 
 NEW = "next3Bv7Xc1Zq9Wd"
@@ -104,7 +103,7 @@ class _Target(Generated):
         return self._team.root / "valid" / self.secret(Secret(value.bytes)).reveal()
 
 
-class Member:
+class Member(Runner):
     def __init__(self, team: LocalTeam, name: str) -> None:
         self._team = team
         self.home = team.root / name
@@ -117,43 +116,33 @@ class Member:
         self.env |= {"XDG_RUNTIME_DIR": str(self.home / "fw"), "NO_COLOR": "1"}
         remember_vault(self.home / "fw")
 
-    def fw(self, line: str, stdin: str = "", **env: str) -> Done:
-        """Run a command without a terminal."""
-        return self._run(line, stdin, None, env)
-
-    def do(self, line: str, stdin: str = "", **env: str) -> str:
-        """The same for a command that must succeed; returns standard output."""
-        done = self.fw(line, stdin, **env)
-        assert done.status == 0, done
-        return done.out.decode().strip()
-
-    def answer(self, line: str, *answers: Answer) -> Done:
+    def answer(self, line: str, *answers: Answer) -> Result:
         """Run a command at a terminal. It must ask exactly one question for each answer."""
         terminal = _Terminal(answers)
-        done = self._run(line, "", terminal, {"FACTORYWAGER_INTERACTIVE": "1"})
+        done = self._run(line.split(), b"", terminal, {"FACTORYWAGER_INTERACTIVE": "1"})
         assert not terminal.answers, done
         return done
 
     def read(self, options: str = IN_TEAM, name: str = "API_KEY") -> str:
-        return self.do(f"get {name} {options}")
+        return self.fw(f"get {name} {options}").text.strip()
 
     def read_own(self, options: str = PRODUCTION, name: str = "API_KEY") -> str:
         return self.read(f"{options} --store vault", name)
 
     def share(self, value: str, options: str = PRODUCTION, name: str = "API_KEY") -> None:
         """Store a value, and push it to the team."""
-        self.do(f"set {name} {options}", value)
-        self.do(f"team push {name} {options} --force")
+        self.fw(f"set {name} {options}", stdin=value)
+        self.fw(f"team push {name} {options} --force")
 
-    def push(self, options: str = PRODUCTION, host: str = "host", **env: str) -> Done:
+    def push(self, options: str = PRODUCTION, host: str = "host", **env: str) -> Result:
         """Push to a folder. That fails while the folder is missing."""
-        return self.fw(f"push command {options} --yes -- tee {self._team.root / host}/{{name}}", **env)
+        return self.fw(f"push command {options} --yes -- tee {self._team.root / host}/{{name}}", env=env, status=None)
 
     def protect(self) -> None:
         """Protect the copy of the production value. It unlocks without a question."""
         with patch.dict(os.environ, self.env, clear=True), closing(VaultStore()) as store:
             protection.create_key(store)
-        self.do(f"protect API_KEY {PRODUCTION}")
+        self.fw(f"protect API_KEY {PRODUCTION}")
 
     def forget_copies(self) -> None:
         """Lose the record of which entries are copies of the team's."""
@@ -161,23 +150,28 @@ class Member:
 
     def read_checklist(self, options: str = "") -> tuple[dict[str, str], str]:
         """Return the step of each entry, as ``production/api-key`` or ``api-key``, and the problems."""
-        document = json.loads(self.do(f"rotate --exposed --dry-run --json {options}"))
+        document = self.fw(f"rotate --exposed --dry-run --json {options}").json()
         steps = {f"{each['service']}/{each['name']}".partition("/")[2]: each["step"] for each in document["checklist"]}
         return steps, "\n".join(document["problems"])
 
-    def _run(self, line: str, stdin: str, terminal: _Terminal | None, env: dict[str, str]) -> Done:
+    def _execute(self, arguments: Sequence[str], stdin: bytes, env: Mapping[str, str]) -> Result:
+        return self._run(arguments, stdin, None, env)
+
+    def _run(
+        self, arguments: Sequence[str], stdin: bytes, terminal: _Terminal | None, env: Mapping[str, str]
+    ) -> Result:
         def unlock(record, purpose, *, allowed):
             return protection.make_unlocker().ask(record, ())
 
         with (
-            patch.dict(os.environ, self.env | env, clear=True),
+            patch.dict(os.environ, {**self.env, **env}, clear=True),
             patch("os.isatty", lambda number: terminal is not None and number in (0, 2)),
             patch("factorywager.system.terminal.prompts._open", lambda: terminal),
             patch("factorywager.middleware.protection.key_prompt.prompt_for_key", unlock),
             patch("factorywager.addons.rotation.commands.opening.make", self._team.make_driver),
             chdir(self.directory),
         ):
-            done = run_in_process(line.split(), stdin)
+            done = capture_main(arguments, stdin)
         assert done.status != EXIT_BUG, done
         return done
 
@@ -215,7 +209,7 @@ class LocalTeam:
     def declare(self, text: str) -> None:
         """Append lines to the manifest, which Alice then trusts."""
         self.manifest.write_text(f"{self.manifest.read_text()}\n{text}\n")
-        self.alice.do(f"allow {PRODUCTION}")
+        self.alice.fw(f"allow {PRODUCTION}")
 
     @contextmanager
     def on_branch(self) -> Iterator[None]:
@@ -230,9 +224,9 @@ class LocalTeam:
     def make_conflict(self, name: str = "API_KEY", options: str = PRODUCTION, value: str = OTHER) -> None:
         """Merge two changes of an entry, as git does: Alice's to `NEW`, and Carol's to ``value``."""
         with self.on_branch():
-            self.alice.do(f"set {name} {options} --store team", NEW)
+            self.alice.fw(f"set {name} {options} --store team", stdin=NEW)
             lines = self.file.read_text().splitlines(keepends=True)
-        self.carol.do(f"set {name} {options} --store team", value)
+        self.carol.fw(f"set {name} {options} --store team", stdin=value)
         self.file.write_text("".join(dict.fromkeys(lines + self.file.read_text().splitlines(keepends=True))))
 
 
@@ -254,16 +248,16 @@ def declare_drivers(team: LocalTeam) -> None:
     """The development value is generated. The production value has a target."""
     production = '[secrets.API_KEY.profile.production]\nrotate = { driver = "command", command = "mock" }'
     team.declare(f'rotate = {{ driver = "generated" }}\n{production}')
-    team.carol.do(f"allow {PRODUCTION}")
+    team.carol.fw(f"allow {PRODUCTION}")
 
 
 def remove_bob(team: LocalTeam) -> None:
-    team.alice.do("team remove bob")
+    team.alice.fw("team remove bob")
 
 
 def replace_values(team: LocalTeam) -> None:
     """After the other two steps: only the old production value is left, to revoke."""
-    assert team.alice.fw("rotate --exposed --yes").status == NEEDS_ATTENTION
+    team.alice.fw("rotate --exposed --yes", status=NEEDS_ATTENTION)
 
 
 def _create_team(team: LocalTeam) -> None:
@@ -271,9 +265,13 @@ def _create_team(team: LocalTeam) -> None:
         (team.root / folder).mkdir()
     (team.root / "valid" / LIVE).touch()
     team.manifest.write_text(_MANIFEST)
-    for line in ("team init alice", f"team add bob {SOMEBODY}", f"team add carol {team.carol.do('team key')}"):
-        team.alice.do(line)
+    for line in (
+        "team init alice",
+        f"team add bob {SOMEBODY}",
+        f"team add carol {team.carol.fw('team key').text.strip()}",
+    ):
+        team.alice.fw(line)
     team.alice.share(DEVELOPMENT, "")
     team.alice.share(LIVE)
-    team.alice.do(f"allow {PRODUCTION}")
+    team.alice.fw(f"allow {PRODUCTION}")
     assert team.alice.push().status == 0

@@ -31,7 +31,7 @@ def clone_stranger(user, manifest=MANIFEST, folder="demo"):
 
 
 def read_owners_value(user):
-    return user.do("get api-key --service local.api").strip()
+    return user.fw("get api-key --service local.api").text.strip()
 
 
 REWRITE = "git checkout -q --orphan new; git commit -qm new; git branch -D main; git reflog expire --all --expire=now"

@@ -11,13 +11,13 @@ SYNCED = MANIFEST + '[sync.shared]\nstore = "team"\n'
 
 def create_team(user, folder, value, manifest=MANIFEST):
     create(user, folder, manifest)
-    user.do("team init ada")
-    user.do("set API_KEY --store team", value)
+    user.fw("team init ada")
+    user.fw("set API_KEY --store team", stdin=value)
 
 
 def keep_apart(user):
     """Follow the hint of the error."""
-    line = re.search("add the line `(.*?)`", user.fw("get API_KEY").err)[1]
+    line = re.search("add the line `(.*?)`", user.fw("get API_KEY", status=None).err)[1]
     (user.directory / "factorywager.local.toml").write_text(f"{line}\n")
 
 

@@ -25,17 +25,17 @@ class ShopTeam:
         ada.shell("git tag before-import; git push -q --tags")
         (shop / ".env").write_text(format_lines(DEV) + "PORT=3000\n")
         (shop / ".env.production").write_text(format_lines(LIVE))
-        ada.do("import --yes .env .env.production")
-        ada.do("team init ada")
-        ada.do(["team", "push", *DEV])
-        ada.do(["team", "push", *LIVE, *PRODUCTION.split()])
+        ada.fw("import --yes .env .env.production")
+        ada.fw("team init ada")
+        ada.fw("team push", *DEV)
+        ada.fw("team push", *LIVE, *PRODUCTION.split())
         self.share()
 
     def share(self):
         self.ada.shell("git add -A; git commit -qm Change; git push -q origin HEAD")
 
     def restrict(self, *members):
-        self.ada.do(["team", "restrict", "production", *members])
+        self.ada.fw("team restrict production", *members)
         self.share()
 
     def clone(self, name, user=None):
@@ -48,7 +48,7 @@ class ShopTeam:
     def join(self, name, user=None):
         """Return a new member who has a clone, and no copies."""
         user = self.clone(name, user)
-        self.ada.do(["team", "add", name, user.do("team key").strip()])
+        self.ada.fw("team add", name, user.fw("team key").text.strip())
         self.share()
         user.shell("git pull -q")
         return user

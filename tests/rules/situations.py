@@ -49,10 +49,10 @@ class World:
         """Create the project and import it, with each situation's steps at their times."""
         self._take(situations, "plan")
         write_project(self.user, self.root, self.texts)
-        self.user.do("set first --service com.example.earlier", make_value("an earlier day"))
+        self.user.fw("set first --service com.example.earlier", stdin=make_value("an earlier day"))
         self._take(situations, "before_import")
         self.user.directory = self.root
-        self.user.do(["import", *(name for name in self.texts if ".env" in name)])
+        self.user.fw("import", *(name for name in self.texts if ".env" in name))
         self.user.shell("git add -A; git commit -qm Import")
         self._take(situations, "after_import")
         self.user.directory = self.root / self.below
@@ -86,14 +86,14 @@ def _import_other_project(world):
     lines = "".join(f"{name}={make_value(f'blog {name}')}\n" for name in (TOKEN, PASSWORD))
     if not (world.user.home / "blog").exists():
         write_project(world.user, world.user.home / "blog", {".env": f"{lines}PORT=4000\n"})
-        world.user.do("import")
+        world.user.fw("import")
     world.user.directory = world.user.home / "blog"
 
 
 def _load_hook(user):
     manifest = user.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace(f"{TOKEN} = {{}}", f'{TOKEN} = {{ deliver = "shell" }}'))
-    user.do("allow")
+    user.fw("allow")
     user.env = parse_environment(user.shell('eval "$(fw hook bash)"; eval "$PROMPT_COMMAND" >&2; env -0'))
     assert "FACTORYWAGER_HOOK" in user.env
 
@@ -160,7 +160,7 @@ class NestedRun:
 
     def before_import(world):
         _import_other_project(world)
-        world.user.env = parse_environment(world.user.do("run -- env -0"))
+        world.user.env = parse_environment(world.user.fw("run -- env -0").text)
 
 
 class ShellHook:
@@ -189,14 +189,13 @@ class TeamFounder:
 
     def after_import(world):
         user, mate = world.user, User(world.folder / "teammate")
-        (world.folder / "mate.pub").write_text(mate.do("team key"))
+        (world.folder / "mate.pub").write_text(mate.fw("team key").text)
         for line in ("team init ada", "allow", "allow --profile default", f"team add mate {world.folder}/mate.pub"):
-            user.do(line)
+            user.fw(line)
         synced = user.fw("sync apply --profile default")
-        assert synced.status == 0
         assert ("local.shop/production" in synced.err) == (".env.production" in world.texts)
         mate.directory = world.root
-        mate.do(f"set {PASSWORD} --store team", make_value("from a teammate"))
+        mate.fw(f"set {PASSWORD} --store team", stdin=make_value("from a teammate"))
         world.elsewhere[world.values[PASSWORD]] = PASSWORD
         world.values[PASSWORD], world.sources[PASSWORD] = make_value("from a teammate"), "team"
         user.shell("git add -A; git commit -qm Share")
@@ -210,11 +209,11 @@ class TeamColleague:
 
     def after_import(world):
         founder, world.user = world.user, world.teammate
-        (world.folder / "mate.pub").write_text(world.user.do("team key"))
-        founder.do("team init founder")
-        founder.do(f"team add ada {world.folder}/mate.pub")
-        for service, _, name in (each.rpartition("/") for each in founder.do("list --all --names").split()):
-            founder.do(f"copy {name} --service {service} --to-store team")
+        (world.folder / "mate.pub").write_text(world.user.fw("team key").text)
+        founder.fw("team init founder")
+        founder.fw(f"team add ada {world.folder}/mate.pub")
+        for service, _, name in (each.rpartition("/") for each in founder.fw("list --all --names").text.split()):
+            founder.fw(f"copy {name} --service {service} --to-store team")
         founder.shell("git add -A; git commit -qm Share")
         world.clone(world.user)
         world.root = world.user.directory
@@ -234,7 +233,7 @@ class Worktree:
         with (world.root / ".env").open("a") as file:
             file.write(f"NEW_TOKEN={world.values['NEW_TOKEN']}\n")
         world.user.directory = world.root
-        world.user.do("import")
+        world.user.fw("import")
         world.user.shell("git commit -qam 'Import more'")
 
 
@@ -255,7 +254,7 @@ class EditedFile:
 class Protected:
     def enter(world):
         world.user.prepare_protection()
-        world.user.do(f"protect {TOKEN}")
+        world.user.fw(f"protect {TOKEN}")
 
 
 class FarSide:
@@ -272,7 +271,7 @@ class FarSide:
         line = ["forward", folder / "forwarded", "--", "sh", "-c", f"echo > {folder}/ready; cat {folder}/finish"]
 
         def serve():
-            done = near.fw(line)
+            done = near.fw(line, status=None)
             if done.status:
                 (folder / "ready").write_text(done.err)
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import traceback
 from contextlib import ExitStack
 
@@ -24,7 +23,7 @@ from .user import parse_environment
 
 def read_delivered(world):
     """Return what an app gets: each variable, or else that of the reference on its line."""
-    environment, found = parse_environment(world.user.do("run -- env -0")), {}
+    environment, found = parse_environment(world.user.fw("run -- env -0").text), {}
     assert make_value("stripe") not in environment.values()  # see `EditedFile`
     for name in world.values:
         line = dotenv_values(world.root / world.files.get(name, ".env"), interpolate=False).get(name, "")
@@ -34,28 +33,28 @@ def read_delivered(world):
 
 def check_run(world):
     assert read_delivered(world) == world.values
-    assert world.user.do("run -- printenv PORT") == "3000\n"
-    world.user.do("check")
+    assert world.user.fw("run -- printenv PORT").text == "3000\n"
+    world.user.fw("check")
 
 
 def check_get(world):
-    assert {name: world.user.do(f"get -n {name}") for name in world.values} == world.values
-    assert world.user.do("get PORT") == "3000\n"
+    assert {name: world.user.fw(f"get -n {name}").text for name in world.values} == world.values
+    assert world.user.fw("get PORT").text == "3000\n"
 
 
 def check_export(world):
-    exported = json.loads(world.user.do("export --secrets --format json"))
+    exported = world.user.fw("export --secrets --format json").json()
     assert {name: exported.get(name) for name in world.values} == world.values
     assert exported.get("STRIPE_KEY") == ("sk_test_dummy" if EditedFile in world.situations else None)
 
 
 def check_list(world):
-    assert set(map(name_entry, world.values)) <= {row["name"] for row in json.loads(world.user.do("list --json"))}
-    assert json.loads(world.user.do(f"list {PASSWORD} --json"))
+    assert set(map(name_entry, world.values)) <= {row["name"] for row in world.user.fw("list --json").json()}
+    assert world.user.fw(f"list {PASSWORD} --json").json()
 
 
 def check_status(world):
-    status = json.loads(world.user.do("status --json"))
+    status = world.user.fw("status --json").json()
     assert status["missing"] == []
     assert set(map(name_entry, world.values)) <= {each["name"] for each in status["found"]}, status
 
@@ -68,7 +67,7 @@ def check_ui(world):
 
 def check_explain(world):
     for name in world.values:
-        explained = json.loads(world.user.do(f"explain {name} --json"))
+        explained = world.user.fw(f"explain {name} --json").json()
         assert world.sources.get(name, world.store) in explained["source"], explained
 
 
@@ -86,9 +85,8 @@ def _plant_copies(world, situations):
 def check_scan(world):
     planted = _plant_copies(world, world.situations)
     try:
-        done = world.user.fw("scan .")
-        said = done.out.decode() + done.err
-        assert done.status == 20, said
+        done = world.user.fw("scan .", status=20)
+        said = done.output
         assert [name for name in planted if name not in said] == [], said
         assert "protected" in said or Protected not in world.situations or FarSide in world.situations
     finally:
@@ -98,7 +96,7 @@ def check_scan(world):
 def check_commit_hook(world):
     planted = _plant_copies(world, world.situations)
     try:
-        world.user.do("scan --install-hook")
+        world.user.fw("scan --install-hook")
         done = world.user.start("sh", "-c", "git add planted-* && git commit -m Leak")
         said = done.out.decode() + done.err
         assert done.status == 1, said
@@ -109,30 +107,29 @@ def check_commit_hook(world):
 
 
 def check_rotate(world):
-    world.user.do(f"rotate {TOKEN} --driver generated")
+    world.user.fw(f"rotate {TOKEN} --driver generated")
     rotated = read_delivered(world)[TOKEN]
     assert rotated != world.values[TOKEN]
-    assert world.user.do(f"get -n {TOKEN}") == rotated
-    world.user.do(f"rotate {TOKEN} --undo")
+    assert world.user.fw(f"get -n {TOKEN}").text == rotated
+    world.user.fw(f"rotate {TOKEN} --undo")
     assert read_delivered(world) == world.values
 
 
 def check_set(world):
-    listed = json.loads(world.user.do(f"list {PASSWORD} --json"))[0]
+    listed = world.user.fw(f"list {PASSWORD} --json").json()[0]
     for name, option in ((TOKEN, ""), (PASSWORD, f"--service {listed['service']}")):
-        world.user.do(f"set {name} {option}", make_value(f"set {name}"))
+        world.user.fw(f"set {name} {option}", stdin=make_value(f"set {name}"))
         world.values[name] = make_value(f"set {name}")
     assert read_delivered(world) == world.values
 
 
 def check_delete(world):
     """Another place may have a value too, and then `delete` says so."""
-    world.user.do(f"set {PASSWORD}", make_value("deleted"))
+    world.user.fw(f"set {PASSWORD}", stdin=make_value("deleted"))
     deleted = world.user.fw(f"delete {PASSWORD}")
-    done = world.user.fw("run -- env")
-    world.user.do(f"set {PASSWORD}", world.values[PASSWORD])
-    assert deleted.status == 0, deleted
-    assert make_value("deleted") not in done.out.decode(), deleted
+    done = world.user.fw("run -- env", status=None)
+    world.user.fw(f"set {PASSWORD}", stdin=world.values[PASSWORD])
+    assert make_value("deleted") not in done.text, deleted
     assert done.status == 3 or "still has a value" in deleted.err, (deleted, done)
 
 
@@ -140,16 +137,15 @@ def check_protect(world):
     world.user.prepare_protection()
     secrets = {world.values[TOKEN], *(value for value, name in world.elsewhere.items() if name == TOKEN)}
     done = world.user.fw(f"protect {TOKEN}")
-    said = done.out.decode() + done.err
-    assert done.status == 0, said
-    readable = [row for row in json.loads(world.user.do("list --all --show --json")) if row["value"] in secrets]
+    said = done.output
+    readable = [row for row in world.user.fw("list --all --show --json").json() if row["value"] in secrets]
     assert [row for row in readable if row["service"] not in said] == [], said
     assert not (world.root / "factorywager.team").exists() or "team" in said
     assert world.user.fw(f"get {TOKEN} --no-input").out == b""
     assert read_delivered(world) == world.values
     if Protected not in world.situations:
-        world.user.do(f"protect --undo {TOKEN}")
-        assert world.user.do(f"get -n {TOKEN} --no-input") == world.values[TOKEN]
+        world.user.fw(f"protect --undo {TOKEN}")
+        assert world.user.fw(f"get -n {TOKEN} --no-input").text == world.values[TOKEN]
 
 
 def check_push(world):
@@ -157,31 +153,30 @@ def check_push(world):
     host, names = world.folder / "host", [word for name in world.values for word in ("--only", name)]
     host.mkdir()
     profile = world.user.env.get("FACTORYWAGER_PROFILE", "default")
-    world.user.do(["push", "command", "--profile", profile, *names, "--yes", "--", "tee", host / "{name}"])
+    world.user.fw("push command --profile", profile, *names, "--yes", "--", "tee", host / "{name}")
     assert {file.name: file.read_text() for file in host.iterdir()} == world.values
-    world.user.do("push --check")
-    assert "old value" not in world.user.fw("status").err
-    done = world.user.fw(f"set {PASSWORD}", make_value("not pushed"))
+    world.user.fw("push --check")
+    assert "old value" not in world.user.fw("status", status=None).err
+    done = world.user.fw(f"set {PASSWORD}", stdin=make_value("not pushed"), status=None)
     assert f"still has the old value of {PASSWORD}" in done.err, done
-    assert world.user.fw("push --check").status == 20
-    world.user.do(f"set {PASSWORD}", world.values[PASSWORD])
-    world.user.do("push --check")
-    world.user.do("push command --forget")
+    world.user.fw("push --check", status=20)
+    world.user.fw(f"set {PASSWORD}", stdin=world.values[PASSWORD])
+    world.user.fw("push --check")
+    world.user.fw("push command --forget")
 
 
 def check_integrate_undo(world):
     credentials = world.user.home / ".git-credentials"
     credentials.write_text(line := f"https://ada:{make_value('git')}@git.example.com\n")
-    world.user.do("integrate git")
+    world.user.fw("integrate git")
     assert not credentials.exists() or make_value("git") not in credentials.read_text()
-    world.user.do("integrate git --undo")
+    world.user.fw("integrate git --undo")
     assert credentials.read_text() == line
 
 
 def check_import_undo(world):
     world.user.directory = world.root
     done = world.user.fw("import --undo --all")
-    assert done.status == 0, done
     written = {name: dotenv_values(world.root / world.files.get(name, ".env")).get(name) for name in world.values}
     if profile := world.user.env.get("FACTORYWAGER_PROFILE"):
         written |= dotenv_values(world.root / f".env.{profile}")
@@ -204,7 +199,7 @@ REJECTED = {
 
 
 def check_rejected(world, line, word):
-    done = world.user.fw(line, make_value("rejected"))
+    done = world.user.fw(line, stdin=make_value("rejected"), status=None)
     assert done.status != 0, done
     assert word in done.err, done
     assert read_delivered(world) == world.values

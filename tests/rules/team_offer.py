@@ -39,4 +39,4 @@ def start(user, line, value=NEW):
 
 
 def read_value(user, name="API_KEY", options=""):
-    return parse_environment(user.do(f"run {options} -- env -0")).get(name)
+    return parse_environment(user.fw(f"run {options} -- env -0").text).get(name)

@@ -384,14 +384,14 @@ class Shell:
             user.directory = (user.directory / folder).resolve()
         if line == "protect":
             user.prepare_protection()
-            user.do("protect API_TOKEN --profile default")
+            user.fw("protect API_TOKEN --profile default")
         elif line in PROGRAMS:
             return user.start("python", "-c", PROGRAMS[line])
         elif line.startswith("export "):
             name, _, value = line.removeprefix("export ").partition("=")
             user.env[name] = value
         elif line.startswith("fw "):
-            return user.fw(shlex.split(line)[1:], given or stdin)
+            return user.fw(shlex.split(line)[1:], stdin=(given or stdin), status=None)
         elif line:
             return user.start("bash", "-ec", line)
         return None
@@ -408,7 +408,7 @@ class Shell:
     def read_delivered(self, variable, place=""):
         self.user.directory = self.root / place if "/" in place else self.root
         profile = "default" if "/" in place else place or "default"
-        return parse_environment(self.user.do(f"run --profile {profile} -- env -0")).get(variable)
+        return parse_environment(self.user.fw(f"run --profile {profile} -- env -0").text).get(variable)
 
 
 @pytest.fixture(scope="module")
@@ -420,7 +420,7 @@ def snapshots(tmp_path_factory):
     shell.require_success("fw import .env .env.production apps/web/.env")
     shell.require_success("git add -A; git commit -qm Import")
     shutil.copytree(folder, folder.with_name("alone"), symlinks=True)
-    (folder / "mate.pub").write_text(shell.mate.do("team key"))
+    (folder / "mate.pub").write_text(shell.mate.fw("team key").text)
     for line in (
         "fw team init ada",
         f"fw team add mate {folder}/mate.pub",
@@ -505,7 +505,7 @@ def test_an_error_mentions_an_unreadable_entry_only_once(snapshots):
     shell = open_shell(snapshots, "team")
     stranger = User(snapshots / "stranger")
     stranger.directory = shell.root
-    assert stranger.fw("get API_TOKEN").err.count("local.shop/api-token") == 1
+    assert stranger.fw("get API_TOKEN", status=None).err.count("local.shop/api-token") == 1
 
 
 @pytest.mark.long
@@ -523,7 +523,7 @@ def test_check_at_a_monorepo_root_prints_manifest_lines_that_enable_an_apps_prof
     with (shell.root / "factorywager.toml").open("a") as manifest:
         print(*lines, sep="\n", file=manifest)
     if inherits:
-        delivered = parse_environment(shell.user.do("run --profile staging -- env -0")).values()
+        delivered = parse_environment(shell.user.fw("run --profile staging -- env -0").text).values()
         assert NEW in delivered
         assert TOKEN in delivered
         assert WEB not in delivered
@@ -544,7 +544,7 @@ def test_set_at_a_monorepo_root_suggests_the_apps_folder_for_an_apps_variable(sn
     assert "`cd apps/web && fw set WEB_SECRET`" in done.err
     assert shell.read_output(set_value("WEB_SECRET")).count("keeps its own value") == 1
     shell.require_success(find_commands(done.err)[0], NEW)
-    assert shell.user.do("get WEB_SECRET").strip() == NEW
+    assert shell.user.fw("get WEB_SECRET").text.strip() == NEW
 
 
 @pytest.mark.long

@@ -46,7 +46,7 @@ def test_the_app_gets_the_secrets_of_both_branches(tmp_path):
     ann.shell("git branch start")
     for name, value in (("A_TOKEN", NEW), ("B_TOKEN", OTHER)):
         ann.shell(f"git checkout -qb with-{name} start")
-        ann.do(f"set {name}", value)
+        ann.fw(f"set {name}", stdin=value)
         ann.shell("git commit -qam Add")
     ann.shell("git merge -q --no-edit with-A_TOKEN")
     values, warnings = start_app(ann)

@@ -33,15 +33,15 @@ def ann(tmp_path):
 
 
 def share_value(ann, bob, name):
-    ann.do(f"set {name}", NEW)
-    ann.do(f"team push {name}")
+    ann.fw(f"set {name}", stdin=NEW)
+    ann.fw(f"team push {name}")
     ann.shell("git commit -qam Change")
     bob.shell("git pull -q")
 
 
 def follow_advice(user, warning):
     (command,) = re.findall(r"run `fw ([^`]+)`", warning)
-    user.do(command)
+    user.fw(command)
 
 
 def replace_line(file, name, new):
@@ -87,7 +87,7 @@ def test_app_gets_the_new_value_after_each_command_that_stores_a_secret(ann, lin
     editor.write_text(f'#!/bin/sh\nprintf {NEW} > "$1"\n')
     editor.chmod(0o755)
     assert change(ann, line, EDITOR=str(editor)) == []
-    stored = ann.do("get -n fw://local.shop/mail-password")
+    stored = ann.fw("get -n fw://local.shop/mail-password").text
     assert stored
     assert start_app(ann)[0]["MAIL_PASSWORD"] == stored
 
@@ -96,10 +96,10 @@ def test_app_gets_the_new_value_after_each_command_that_stores_a_secret(ann, lin
 @pytest.mark.parametrize("line", ["rotate API_TOKEN --driver generated", "secret restore API_TOKEN"])
 def test_app_gets_the_value_after_rotate_or_secret_restore_even_if_its_dotenv_line_was_blank(ann, line):
     file = import_shop(ann)
-    ann.do("set API_TOKEN", OTHER)
+    ann.fw("set API_TOKEN", stdin=OTHER)
     replace_line(file, "API_TOKEN", "API_TOKEN=")
     assert change(ann, line) == []
-    assert start_app(ann)[0]["API_TOKEN"] == ann.do("get -n API_TOKEN") != OTHER
+    assert start_app(ann)[0]["API_TOKEN"] == ann.fw("get -n API_TOKEN").text != OTHER
 
 
 @pytest.mark.long
@@ -107,7 +107,7 @@ def test_app_gets_the_value_after_rotate_or_secret_restore_even_if_its_dotenv_li
 def test_set_of_a_protected_secret_updates_its_blank_dotenv_line_without_prompting(ann):
     file = import_shop(ann, "dotenv_values")
     ann.prepare_protection()
-    ann.do("protect API_TOKEN")
+    ann.fw("protect API_TOKEN")
     replace_line(file, "API_TOKEN", "API_TOKEN=")
     assert change(ann, "set API_TOKEN", FACTORYWAGER_INTERACTIVE="0") == []
     assert start_app(ann)[0]["API_TOKEN"] == NEW
@@ -129,7 +129,7 @@ def test_non_interactive_set_warns_of_and_keeps_a_hand_written_or_commented_out_
 @pytest.mark.parametrize("line", [f"API_TOKEN={OTHER}", "# # API_TOKEN=fw://local.shop/api-token"])
 def test_interactive_secret_restore_replaces_a_hand_edited_dotenv_line_only_if_confirmed(ann, line, answer):
     file = import_shop(ann)
-    ann.do("set API_TOKEN", NEW)
+    ann.fw("set API_TOKEN", stdin=NEW)
     replace_line(file, "API_TOKEN", line)
     answer_at_terminal(ann, "secret restore API_TOKEN", "[y/N]", answer)
     assert (line in file.read_text()) == (answer == "")
@@ -189,7 +189,7 @@ def test_set_warns_of_a_url_that_godotenv_cannot_build(ann):
         ".env": f"API_TOKEN={OLD}\nDB_PASSWORD=\nDB_URL=postgres://app:${{DB_PASSWORD}}@db/shop\n",
     }
     write_project(ann, ann.home / "shop", texts)
-    ann.do("import")
+    ann.fw("import")
     (warning,) = change(ann, "set DB_PASSWORD")
     assert "godotenv builds DB_URL without" in warning
 
@@ -213,15 +213,15 @@ def test_a_job_at_a_monorepos_root_gets_the_stored_value_for_a_sample(ann):
         "apps/api/.env": f"API_TOKEN={OLD}\n",
     }
     write_project(ann, ann.home / "shop", texts)
-    ann.do("import")
+    ann.fw("import")
     ann.shell("git add -A; git commit -qm Import; git clone -q . ../job; cp apps/api/.env.example ../job/apps/api/.env")
     ann.directory = ann.home / "job"
-    assert ann.do("run -- printenv API_TOKEN") == f"{OLD}\n"
+    assert ann.fw("run -- printenv API_TOKEN").text == f"{OLD}\n"
     colleague = User(ann.home.parent / "bob")
     colleague.directory = ann.directory
-    assert "pipe one value at a time" in colleague.fw("setup").err
-    ann.do("setup")
-    assert ann.do("run --only API_TOKEN -- printenv API_TOKEN") == f"{OLD}\n"
+    assert "pipe one value at a time" in colleague.fw("setup", status=None).err
+    ann.fw("setup")
+    assert ann.fw("run --only API_TOKEN -- printenv API_TOKEN").text == f"{OLD}\n"
 
 
 def test_set_warns_if_an_app_s_blank_line_hides_a_shared_value(ann):
@@ -232,12 +232,12 @@ def test_set_warns_if_an_app_s_blank_line_hides_a_shared_value(ann):
         "apps/api/.env": f"API_TOKEN={OLD}\nMAIL_PASSWORD=\n",
     }
     write_project(ann, ann.home / "shop", texts)
-    ann.do("import")
+    ann.fw("import")
     (warning,) = change(ann, "set MAIL_PASSWORD")
     assert "MAIL_PASSWORD has a line in apps/api/.env:4" in warning
     ann.directory /= "apps/api"
     replace_line(ann.directory / ".env", "MAIL_PASSWORD", "")
-    assert ann.do("run -- printenv MAIL_PASSWORD") == f"{NEW}\n"
+    assert ann.fw("run -- printenv MAIL_PASSWORD").text == f"{NEW}\n"
 
 
 def test_set_move_and_delete_change_no_file_in_a_dry_run(ann):
@@ -251,7 +251,7 @@ def test_set_move_and_delete_change_no_file_in_a_dry_run(ann):
 def test_app_still_gets_a_new_secret_after_switching_to_a_branch_that_does_not_declare_it(ann):
     import_shop(ann)
     ann.shell("git checkout -qb topic")
-    ann.do("set MAIL_TOKEN", NEW)
+    ann.fw("set MAIL_TOKEN", stdin=NEW)
     ann.shell("git commit -qam Mail; git checkout -q -")
     assert start_app(ann)[0]["MAIL_TOKEN"] == NEW
 
@@ -282,9 +282,9 @@ def test_undeclare_warns_if_another_profile_still_has_a_value(ann):
 
 def test_deleting_an_optional_secret_unsets_it(ann):
     import_shop(ann, "dotenv_values")
-    ann.do("project add MAIL_TOKEN --optional")
-    ann.do("set MAIL_TOKEN", NEW)
-    ann.do("delete MAIL_TOKEN")
+    ann.fw("project add MAIL_TOKEN --optional")
+    ann.fw("set MAIL_TOKEN", stdin=NEW)
+    ann.fw("delete MAIL_TOKEN")
     assert "MAIL_TOKEN" not in start_app(ann)[0]
 
 
@@ -292,14 +292,14 @@ def test_deleting_an_optional_secret_unsets_it(ann):
 @each_loader
 def test_secret_move_renames_the_variable_and_keeps_its_description(ann, loader):
     import_shop(ann, loader)
-    ann.do("project add MAIL_TOKEN --about Mailgun")
-    ann.do("set MAIL_TOKEN", NEW)
+    ann.fw("project add MAIL_TOKEN --about Mailgun")
+    ann.fw("set MAIL_TOKEN", stdin=NEW)
     assert change(ann, "secret move MAIL_TOKEN SMTP_TOKEN") == []
     values, warnings = start_app(ann)
     assert "MAIL_TOKEN" not in values
     assert values["SMTP_TOKEN"] == NEW
     assert warnings == ""
-    assert "Mailgun" in ann.do("project explain SMTP_TOKEN")
+    assert "Mailgun" in ann.fw("project explain SMTP_TOKEN").text
 
 
 @pytest.mark.long
@@ -314,7 +314,7 @@ def test_set_in_the_production_profile_does_not_change_dotenv_or_development_val
     assert change(ann, f"set {name} --profile production") == []
     assert start_app(ann, "--profile", "production")[0][name] == NEW
     assert (file.read_bytes(), start_app(ann)[0].get(name)) == (before[0], before[1][0].get(name))
-    assert ann.fw("check").status == 0
+    ann.fw("check")
 
 
 def test_undeclare_warns_of_a_line_built_from_the_removed_variable(ann):
@@ -340,10 +340,10 @@ def test_project_add_and_project_remove_still_succeed_after_secret_move(ann, loa
         "project add NEW_TOKEN --about Mailgun",
         "project remove API_TOKEN",
     ):
-        ann.do(line)
+        ann.fw(line)
     assert start_app(ann)[0]["NEW_TOKEN"] == OLD
-    assert "Mailgun" in ann.do("project explain NEW_TOKEN")
-    assert ann.fw("project add NEW_TOKEN").status == 12
+    assert "Mailgun" in ann.fw("project explain NEW_TOKEN").text
+    ann.fw("project add NEW_TOKEN", status=12)
 
 
 @pytest.mark.long
@@ -381,7 +381,7 @@ def test_delete_in_a_profile_removes_the_variable_from_that_profiles_dotenv_file
     import_shop(ann, production=f"API_TOKEN={OTHER}\n")
     (warning,) = change(ann, "delete API_TOKEN --profile production")
     assert "which this profile inherits" in warning
-    ann.do("import --undo --all")
+    ann.fw("import --undo --all")
     assert "API_TOKEN" not in (ann.directory / ".env.production").read_text()
 
 
@@ -390,16 +390,16 @@ def test_set_warns_if_the_loader_cannot_read_the_profile_s_value(ann, name):
     import_shop(ann, "dotenv_values", production=f"API_TOKEN={OTHER}\n")
     (warning,) = change(ann, f"set {name} --profile production")
     assert f"takes {name} from .env, not from production" in warning
-    assert name in ann.fw("check --profile production").err
-    ann.do(re.findall(r"`fw ([^`]+)`", warning)[0])
+    assert name in ann.fw("check --profile production", status=None).err
+    ann.fw(re.findall(r"`fw ([^`]+)`", warning)[0])
     assert f"{name}={NEW}" in (ann.directory / "FILE").read_text()
 
 
 def test_restore_warns_of_a_secret_that_is_not_declared(ann):
     import_shop(ann)
     backup, sheet = ann.home / "backup.age", ann.home / "sheet.txt"
-    sheet.write_text(ann.do(f"store backup {backup} --sheet"))
-    ann.do("delete API_TOKEN --undeclare")
+    sheet.write_text(ann.fw(f"store backup {backup} --sheet").text)
+    ann.fw("delete API_TOKEN --undeclare")
     (warning,) = change(ann, f"store restore {backup} --key {sheet}")
     assert "does not declare API_TOKEN" in warning
 
@@ -420,10 +420,10 @@ def test_set_warns_if_env_development_overrides_the_value(ann):
 def test_set_warns_of_a_value_that_the_loader_would_alter(ann):
     texts = {"package.json": '{"dependencies":{"next":"15"}}', ".env.local": f"API_TOKEN={OLD}\n"}
     write_project(ann, ann.home / "shop", texts)
-    ann.do("import")
+    ann.fw("import")
     (warning,) = change(ann, "set API_TOKEN", "pa$&word")
     assert "`fw run` will fail" in warning
-    assert ann.fw("run -- true").status == 12
+    ann.fw("run -- true", status=12)
 
 
 def test_a_profiles_new_line_turns_a_tracked_comment_into_a_reference(ann):
@@ -433,14 +433,14 @@ def test_a_profiles_new_line_turns_a_tracked_comment_into_a_reference(ann):
         ".env.production": f"OTHER_TOKEN={OTHER}\n",
     }
     write_project(ann, ann.home / "shop", texts)
-    ann.do("import .env .env.production")
+    ann.fw("import .env .env.production")
     ann.shell("git add -A; git commit -qm Import")
     assert change(ann, "set API_TOKEN --profile production") == []
-    done = ann.fw("run -- env -0")
-    variables = parse_environment(done.out.decode())
+    done = ann.fw("run -- env -0", status=None)
+    variables = parse_environment(done.text)
     assert "API_TOKEN" not in variables
     assert "API_TOKEN, OTHER_TOKEN are also passed with production's value" in done.err
-    assert ann.fw("run -- true").err == ""
+    assert ann.fw("run -- true", status=None).err == ""
     for file, value in ((".env", OLD), (".env.production", NEW)):
         (reference,) = re.findall(r"API_TOKEN=\$\{(\w+)\}", (ann.directory / file).read_text())
         assert variables[reference] == value
@@ -465,9 +465,9 @@ def test_set_delivers_a_new_secret_even_if_the_manifest_has_a_dotenv_variables_l
 def test_every_run_warns_if_a_team_value_has_no_dotenv_line(ann, loader, name):
     import_shop(ann, loader)
     bob = share_with_bob(ann)
-    bob.do("setup")
+    bob.fw("setup")
     share_value(ann, bob, name)
-    assert name in bob.fw("check").err
+    assert name in bob.fw("check", status=None).err
     (warning,) = start_app(bob)[1].splitlines()
     assert name in warning
     assert start_app(bob)[1] == f"{warning}\n"
@@ -479,7 +479,7 @@ def test_every_run_warns_if_a_team_value_has_no_dotenv_line(ann, loader, name):
 def test_app_gets_a_secret_pulled_by_name_even_if_its_dotenv_line_was_blank(ann):
     import_shop(ann)
     bob = share_with_bob(ann)
-    bob.do("setup")
+    bob.fw("setup")
     share_value(ann, bob, "MAIL_PASSWORD")
     assert change(bob, "team pull MAIL_PASSWORD") == []
     assert start_app(bob)[0]["MAIL_PASSWORD"] == NEW
@@ -490,10 +490,10 @@ def test_app_gets_a_secret_pulled_by_name_even_if_its_dotenv_line_was_blank(ann)
 def test_a_full_pull_adds_missing_lines_and_warns_of_blank_ones(ann, line):
     import_shop(ann, "dotenv_values")
     bob = share_with_bob(ann)
-    bob.do("setup")
+    bob.fw("setup")
     share_value(ann, bob, "MAIL_PASSWORD")
     share_value(ann, bob, "NEW_TOKEN")
-    bob.do("allow")
+    bob.fw("allow")
     (warning,) = change(bob, line)
     assert "MAIL_PASSWORD is empty in .env" in warning
     values, _ = start_app(bob)
@@ -504,10 +504,10 @@ def test_a_full_pull_adds_missing_lines_and_warns_of_blank_ones(ann, line):
 def test_pruning_a_secret_that_a_teammate_has_removed_removes_its_line(ann):
     import_shop(ann, "dotenv_values")
     bob = share_with_bob(ann)
-    bob.do("setup")
-    bob.do("team pull API_TOKEN")
-    ann.do("delete API_TOKEN --undeclare")
-    ann.do("team push API_TOKEN --prune")
+    bob.fw("setup")
+    bob.fw("team pull API_TOKEN")
+    ann.fw("delete API_TOKEN --undeclare")
+    ann.fw("team push API_TOKEN --prune")
     ann.shell("git commit -qam Remove")
     bob.shell("git pull -q")
     assert change(bob, "team pull API_TOKEN --prune") == []
@@ -518,8 +518,8 @@ def test_pruning_a_secret_that_a_teammate_has_removed_removes_its_line(ann):
 def test_restoring_a_backup_adds_the_missing_line(ann):
     file = import_shop(ann, "dotenv_values")
     backup, sheet = ann.home / "backup.age", ann.home / "sheet.txt"
-    sheet.write_text(ann.do(f"store backup {backup} --sheet"))
-    ann.do("delete API_TOKEN")
+    sheet.write_text(ann.fw(f"store backup {backup} --sheet").text)
+    ann.fw("delete API_TOKEN")
     replace_line(file, "API_TOKEN", "")
     change(ann, f"store restore {backup} --key {sheet}")
     assert start_app(ann)[0]["API_TOKEN"] == OLD
@@ -530,7 +530,7 @@ def test_a_job_that_copies_the_example_gets_a_warning_with_a_working_fix(ann):
     import_shop(ann, "dotenv_values")
     job = share_with_bob(ann)
     shutil.copy(job.directory / ".env.example", job.directory / ".env")
-    assert "API_TOKEN" in job.fw("check").err
+    assert "API_TOKEN" in job.fw("check", status=None).err
     (warning,) = start_app(job)[1].splitlines()
     follow_advice(job, warning)
     assert start_app(job)[0]["API_TOKEN"] == OLD
@@ -552,23 +552,23 @@ def test_set_in_a_fresh_copy_of_the_example_keeps_the_other_stored_values(ann):
 def test_run_warns_a_teammate_who_lacks_the_profile_s_file(ann):
     import_shop(ann, production=f"API_TOKEN={OTHER}\nPORT=80\n")
     bob = share_with_bob(ann)
-    ann.do("allow --profile production")
-    ann.do("team push --yes --profile production")
+    ann.fw("allow --profile production")
+    ann.fw("team push --yes --profile production")
     ann.shell("git add -A; git commit -qm Production")
     bob.shell("git pull -q; cp .env.example .env")
-    bob.do("allow --profile production")
-    assert ".env.production not found" in bob.fw("run --profile production -- true").err  # as in a CI job
-    bob.do("allow")
-    bob.do("setup")
-    assert ".env.production not found" in bob.fw("run --profile production -- true").err
+    bob.fw("allow --profile production")
+    assert ".env.production not found" in bob.fw("run --profile production -- true", status=None).err  # as in a CI job
+    bob.fw("allow")
+    bob.fw("setup")
+    assert ".env.production not found" in bob.fw("run --profile production -- true", status=None).err
 
 
 @pytest.mark.long
 def test_a_shell_variable_is_used_until_the_teammate_pulls_the_secret(ann):
     import_shop(ann, "dotenv_values")
     bob = share_with_bob(ann)
-    bob.do("setup")
+    bob.fw("setup")
     bob.env["API_TOKEN"] = NEW
     assert start_app(bob)[0]["API_TOKEN"] == NEW
-    bob.do("team pull API_TOKEN")
+    bob.fw("team pull API_TOKEN")
     assert start_app(bob)[0]["API_TOKEN"] == OLD

@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from harness.colleagues import Colleague
-from harness.command_line import Done
 from harness.loader_apps import APPS
 from harness.loaders import Values, parse_output
+from harness.runner import Result
 
 pytestmark = [pytest.mark.long, pytest.mark.smoke]
 
@@ -38,19 +38,19 @@ class Shop:
         self.is_next = loader == "next"
         self.alice, self.server, self.job = (Colleague(root, name) for name in ("alice", "server", "job"))
         self._import_project(secrets_file)
-        self.alice.do("team init alice")
-        self.alice.do("team push API_KEY")
+        self.alice.fw("team init alice")
+        self.alice.fw("team push API_KEY")
         for member in (self.server, self.job):
-            self.alice.do(f"team add {member.name} {member.do('team key')}")
-        self.alice.do("team restrict production server")
-        self.alice.do(f"allow {PRODUCTION}")
-        self.shared = self.alice.fw(f"team push {PRODUCTION} --yes")
+            self.alice.fw(f"team add {member.name} {member.fw('team key').text}")
+        self.alice.fw("team restrict production server")
+        self.alice.fw(f"allow {PRODUCTION}")
+        self.shared = self.alice.fw(f"team push {PRODUCTION} --yes", status=None)
         self.alice.git("add -f .env.production .env.example")
         self.alice.share()
         self.alice.git("branch -q -u origin/main")
         self.server.clone()
         self.job.clone()
-        self.job.do("setup", CI="true")
+        self.job.fw("setup", env={"CI": "true"})
 
         ssh = self.alice.home / "ssh"
         ssh.write_text(f'#!/bin/sh\ncd "{self.server.home}" && exec sh -c "$2"\n')
@@ -70,7 +70,7 @@ class Shop:
         self.append(".env.production", "BUCKET=live")
         key = LIVE["API_KEY"].replace("$", r"\$") if self.is_next else LIVE["API_KEY"]
         self.append(secrets_file, f"API_KEY={key}")
-        self.alice.do(f"import --yes {base} {secrets_file}")
+        self.alice.fw(f"import --yes {base} {secrets_file}")
 
     def append(self, name: str, text: str) -> None:
         with (self.alice.directory / name).open("a") as file:
@@ -94,19 +94,18 @@ class Shop:
 
     def push(self) -> tuple[Values, str]:
         line = find_in_manual("docs/guides/deploy.md", r"^fw push (command .* ssh .*)")
-        done = self.alice.fw(["push", "--yes", *shlex.split(line)])
-        assert done.status == 0, done
+        done = self.alice.fw("push --yes", *shlex.split(line))
         script = find_in_manual("docs/guides/deploy.md", r"^for file in .*")
         if not self.is_next:
             script += "; " + find_in_manual("docs/reference/deploy.md", r"`(ln -s .*?)`")
-        return self._load_on_server(script), done.out.decode() + done.err
+        return self._load_on_server(script), done.output
 
     def start_server(self) -> tuple[Values, str]:
-        done = self.server.fw(["run", *PRODUCTION.split(), "--", *self.probe])
+        done = self.server.fw("run", *PRODUCTION.split(), "--", *self.probe, status=None)
         return parse_output(done.out, NAMES), done.err
 
-    def build_pull_request(self) -> Done:
-        return self.job.fw(["run", "--", *self.probe, "build"], CI="true")
+    def build_pull_request(self) -> Result:
+        return self.job.fw("run --", *self.probe, "build", env={"CI": "true"}, status=None)
 
     def _load_on_server(self, script: str) -> Values:
         output = self.server.shell(f"{script}; {shlex.join(self.probe)}; git clean -qfx")
@@ -133,15 +132,14 @@ def test_a_server_gets_production_s_values_and_a_warning_for_inherited_ones(tmp_
 
     built = shop.build_pull_request()
     assert (parse_output(built.out, NAMES)["API_KEY"], built.err) == (DEV_KEY, "")
-    refused = shop.job.fw(f"run {PRODUCTION} -- true", CI="true")
-    assert refused.status == 4
+    refused = shop.job.fw(f"run {PRODUCTION} -- true", env={"CI": "true"}, status=4)
     assert "team add" not in refused.err
 
     # Following the warnings completes the profile.
     own = {"NGROK_AUTHTOKEN": "live4Tq9Wm3Xe7Ka", "SKIP_LOGIN": "false"}
     shop.append(".env.production", "SKIP_LOGIN=false")
-    shop.alice.do(f"set NGROK_AUTHTOKEN {PRODUCTION}", own["NGROK_AUTHTOKEN"])
-    assert "warning" not in shop.alice.fw(f"team push {PRODUCTION} --yes").err
+    shop.alice.fw(f"set NGROK_AUTHTOKEN {PRODUCTION}", stdin=own["NGROK_AUTHTOKEN"])
+    assert "warning" not in shop.alice.fw(f"team push {PRODUCTION} --yes", status=None).err
     shop.update_clones()
     for values, messages in (shop.export(target), shop.push(), shop.start_server()):
         assert values == LIVE | own
@@ -154,7 +152,7 @@ def test_export_and_push_warn_of_references_in_a_committed_env_production_until_
     for values, messages in (shop.export(), shop.push(), shop.push()):  # the second push changes nothing
         assert values["API_KEY"] != LIVE["API_KEY"]
         assert advice in messages
-    assert advice in shop.alice.fw(f"export --secrets --format docker {PRODUCTION}").err
+    assert advice in shop.alice.fw(f"export --secrets --format docker {PRODUCTION}", status=None).err
     refused = shop.build_pull_request()
     assert refused.status == 4
     assert advice in refused.err

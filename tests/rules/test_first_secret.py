@@ -5,8 +5,6 @@ The app is the real python-dotenv.
 
 from __future__ import annotations
 
-import json
-
 import pytest
 
 from .changed_values import APPS, NEW, OLD, answer_at_terminal, change, each_loader, start_app
@@ -43,21 +41,21 @@ def read_files(user):
 @each_loader
 def test_set_delivers_the_first_secret_after_importing_only_samples_also_in_a_clone(ann, loader):
     commit_shop(ann, make_app(loader=loader))
-    assert "Fill in a secret:    fw set " in ann.do("import")
-    assert "Nothing was changed" in ann.do("import")
+    assert "Fill in a secret:    fw set " in ann.fw("import").text
+    assert "Nothing was changed" in ann.fw("import").text
     assert start_app(ann)[1] == ""
-    ann.do("check")
+    ann.fw("check")
     assert change(ann, "set OPENAI_API_KEY") == []
     values, warnings = start_app(ann)
     assert (values["OPENAI_API_KEY"], values["DB_PASSWORD"], warnings) == (NEW, "minioadmin", "")
-    assert "warning" not in ann.fw("check").err
+    assert "warning" not in ann.fw("check", status=None).err
 
     ann.shell("git add -A; git commit -qm Import")
     bob = User(ann.home.parent / "bob")
     bob.shell(f"git clone -q {ann.directory} shop")
     bob.directory = bob.home / "shop"
-    bob.do("set OPENAI_API_KEY", OLD)
-    bob.do("setup")
+    bob.fw("set OPENAI_API_KEY", stdin=OLD)
+    bob.fw("setup")
     values, warnings = start_app(bob)
     assert (values["OPENAI_API_KEY"], values["PORT"], warnings) == (OLD, "8000", "")
 
@@ -75,7 +73,7 @@ def test_set_delivers_the_first_secret_after_importing_only_samples_also_in_a_cl
 )
 def test_import_creates_a_manifest_only_if_a_line_is_a_secret_s_placeholder(ann, text, options, is_set_up):
     commit_shop(ann, make_app(text))
-    assert json.loads(ann.do(f"import --json {options}"))["entries"] == []
+    assert ann.fw(f"import --json {options}").json()["entries"] == []
     assert (ann.directory / "factorywager.toml").exists() is is_set_up
     assert (ann.directory / ".env").read_bytes() == text.encode()
 
@@ -84,10 +82,10 @@ def test_import_creates_a_manifest_only_if_a_line_is_a_secret_s_placeholder(ann,
 def test_a_dry_run_or_undone_import_leaves_the_files_unchanged(ann, undo):
     commit_shop(ann, make_app())
     before = read_files(ann)
-    assert "Dry run: nothing was changed." in ann.do("import --dry-run")
+    assert "Dry run: nothing was changed." in ann.fw("import --dry-run").text
     assert read_files(ann) == before
-    ann.do("import")
-    ann.do(f"import {undo}")
+    ann.fw("import")
+    ann.fw(f"import {undo}")
     assert read_files(ann) == before
 
 
@@ -95,10 +93,10 @@ def test_a_dry_run_or_undone_import_leaves_the_files_unchanged(ann, undo):
 @pytest.mark.parametrize("steps", [["--undo --all"], ["--undo", "--undo --all"]])
 def test_undo_all_writes_back_a_secret_that_was_set_after_the_import(ann, loader, steps):
     commit_shop(ann, make_app(loader=loader))
-    ann.do("import")
-    ann.do("set OPENAI_API_KEY", NEW)
+    ann.fw("import")
+    ann.fw("set OPENAI_API_KEY", stdin=NEW)
     for step in steps:
-        ann.do(f"import {step}")
+        ann.fw(f"import {step}")
     assert (ann.directory / ".env").read_text() == EXAMPLE.replace("KEY=", f"KEY={NEW}")
 
 
@@ -114,13 +112,13 @@ def test_import_at_a_terminal_asks_before_it_creates_the_manifest(ann, answer, i
 def test_import_of_sample_values_prepares_each_monorepo_app_for_fw_set(ann, api_text):
     commit_shop(ann, make_app(api_text, folder="apps/api/") | make_app(folder="apps/web/"))
     before = read_files(ann)
-    ann.do("import")
-    ann.do("import --undo")
+    ann.fw("import")
+    ann.fw("import --undo")
     assert read_files(ann) == before
-    assert "cd apps/web && fw set " in ann.do("import")
-    assert "Nothing was changed" in ann.do("import")
-    ann.do("check")
-    assert ann.fw("run -- true").err == ""
+    assert "cd apps/web && fw set " in ann.fw("import").text
+    assert "Nothing was changed" in ann.fw("import").text
+    ann.fw("check")
+    assert ann.fw("run -- true", status=None).err == ""
     root = ann.directory
     ann.directory = root / "apps/web"
     assert change(ann, "set OPENAI_API_KEY") == []

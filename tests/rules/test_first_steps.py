@@ -44,10 +44,10 @@ def answer(user, line, question, text):
 
 def test_run_and_check_give_one_advice_for_a_shadowed_line(ada):
     write(ada, {**FILES, **NEXT, ".env.local": f"API_TOKEN={OTHER}\n"})
-    ada.do("import")
+    ada.fw("import")
     (ada.directory / ".env.local").unlink()
-    warning = ada.fw("run -- true").err
-    report = ada.fw("check").err
+    warning = ada.fw("run -- true", status=None).err
+    report = ada.fw("check", status=None).err
     assert warning in report
     assert report.count("used to override") == 1
     answer(ada, list_commands(warning)[-1], "[y/N]", "y")
@@ -56,7 +56,7 @@ def test_run_and_check_give_one_advice_for_a_shadowed_line(ada):
 
 def test_hint_after_deleting_env_local_is_to_remove_the_stale_placeholder_then_run_setup(ada):
     write(ada, {**FILES, ".env.local": f"API_TOKEN={OTHER}\n"})
-    ada.do("import")
+    ada.fw("import")
     (ada.directory / ".env.local").unlink()
     app = "from factorywager.contrib.dotenv import dotenv_values; print(dotenv_values('.env')['API_TOKEN'])"
     assert "remove that line, and run `fw setup`" in ada.start("python", "-c", app).err
@@ -67,24 +67,25 @@ def test_hint_after_deleting_env_local_is_to_remove_the_stale_placeholder_then_r
 
 def test_importing_env_keys_advises_dotenvx_decrypt(ada):
     write(ada, {**FILES, ".env.keys": f"DOTENV_PRIVATE_KEY={(TOKEN + OTHER).encode().hex()[:64]}\n"})
-    done = ada.fw("import .env.keys")
-    assert done.status == 20
+    done = ada.fw("import .env.keys", status=20)
     assert "its name" not in done.err
     assert "`dotenvx decrypt`" in done.err
-    ada.do(list_commands(done.err)[0])  # .env is as that command leaves it
-    assert ada.do(f"run {PRINT}").strip() == TOKEN
+    ada.fw(list_commands(done.err)[0])  # .env is as that command leaves it
+    assert ada.fw(f"run {PRINT}").text.strip() == TOKEN
 
 
 def test_the_first_hint_on_a_new_computer_is_to_restore_the_backup(ada, tmp_path):
     write(ada, FILES)
     for line in ("import", "team init ada", "team push API_TOKEN --yes"):
-        ada.do(line)
+        ada.fw(line)
     ada.shell("fw store backup ../saved/ --sheet > ../sheet")
     laptop = User(tmp_path / "laptop")
     laptop.directory = ada.directory
-    (first,) = {list_commands(laptop.fw(line).err)[0] for line in (f"run {PRINT}", "get API_TOKEN --store team")}
-    laptop.do(first.replace("FILE", "../saved --key ../sheet"))
-    assert laptop.do("get API_TOKEN --store team").strip() == TOKEN
+    (first,) = {
+        list_commands(laptop.fw(line, status=None).err)[0] for line in (f"run {PRINT}", "get API_TOKEN --store team")
+    }
+    laptop.fw(first.replace("FILE", "../saved --key ../sheet"))
+    assert laptop.fw("get API_TOKEN --store team").text.strip() == TOKEN
 
 
 @pytest.mark.parametrize(
@@ -94,38 +95,38 @@ def test_the_first_hint_on_a_new_computer_is_to_restore_the_backup(ada, tmp_path
 )
 def test_fw_run_and_check_suggest_fw_allow_before_fw_setup_if_setup_needs_permission(ada, name, keys):
     write(ada, {"factorywager.toml": f'[project]\nname = "shop"\n[secrets]\n{name} = {keys}\n'})
-    allow, setup = list_commands(ada.fw("run -- true").err)
-    assert list_commands(ada.fw("check").err) == [allow, setup]
-    assert list_commands(ada.fw(setup, TOKEN).err) == [allow]
-    ada.do(allow)
-    ada.do(setup, TOKEN)
-    assert ada.do(f"run -- printenv {name}").strip() == TOKEN
+    allow, setup = list_commands(ada.fw("run -- true", status=None).err)
+    assert list_commands(ada.fw("check", status=None).err) == [allow, setup]
+    assert list_commands(ada.fw(setup, stdin=TOKEN, status=None).err) == [allow]
+    ada.fw(allow)
+    ada.fw(setup, stdin=TOKEN)
+    assert ada.fw(f"run -- printenv {name}").text.strip() == TOKEN
 
 
 @pytest.mark.parametrize("call", ["import factorywager; factorywager.load()", "from factorywager import load; load()"])
 def test_import_recognizes_factorywager_load_as_a_loader(ada, call):
     write(ada, {**FILES, "src/app.py": "import factorywager\n"})
-    assert "Found nothing that loads" in ada.fw("import --dry-run").err
+    assert "Found nothing that loads" in ada.fw("import --dry-run", status=None).err
     (ada.directory / "src/app.py").write_text(f"{call}\nimport os\nprint(os.environ['API_TOKEN'], os.environ['PORT'])")
-    assert "Found nothing that loads" not in ada.fw("import").err
+    assert "Found nothing that loads" not in ada.fw("import", status=None).err
     assert ada.shell("python src/app.py").split() == [TOKEN, "3000"]
 
 
 def test_run_warns_that_an_unshared_profile_may_inherit_secrets(ada, tmp_path):
     write(ada, {**FILES, ".env.production": f"API_TOKEN={OTHER}\nPORT=80\n"})
     bob = User(tmp_path / "bob")
-    key = bob.do("team key").strip()
+    key = bob.fw("team key").text.strip()
     for line in ("import .env .env.production", "team init ada", f"team add bob {key}", "team push API_TOKEN --yes"):
-        ada.do(line)
+        ada.fw(line)
     bob.directory = ada.directory
     bob.shell("mv .env.production ..")
     start = f"run --profile production {PRINT} PORT"
-    done = bob.fw(start)
-    assert done.out.decode().split() == [TOKEN, "3000"]
+    done = bob.fw(start, status=None)
+    assert done.text.split() == [TOKEN, "3000"]
     assert "gets the settings of .env, and may inherit its secrets; get it from" in done.err
     bob.shell("mv ../.env.production .")
-    answer(bob, list_commands(bob.fw(start).err)[0], "Value for API_TOKEN", OTHER)
-    assert bob.do(start).split() == [OTHER, "80"]
+    answer(bob, list_commands(bob.fw(start, status=None).err)[0], "Value for API_TOKEN", OTHER)
+    assert bob.fw(start).text.split() == [OTHER, "80"]
 
 
 @pytest.mark.parametrize(
@@ -139,12 +140,12 @@ def test_run_warns_that_an_unshared_profile_may_inherit_secrets(ada, tmp_path):
 def test_the_advice_for_a_line_that_loaders_parse_differently_works(ada, file, profile, start, why):
     seed = f"require('dotenv').config({{ path: '{file}' }})\n"
     write(ada, {**FILES, **NEXT, "seed.js": seed, file: f"API_TOKEN={TOKEN}\nDB_PASSWORD={start}{OTHER}\n"})
-    assert why in ada.fw(f"import {file} --json").out.decode()
-    advice = ada.fw(f"import {file}").err
+    assert why in ada.fw(f"import {file} --json").text
+    advice = ada.fw(f"import {file}", status=None).err
     assert "remove it from this line" in advice
     ada.shell(f"sed -i 's/^DB_PASSWORD=.*/DB_PASSWORD=/' {file}")
     for command in list_commands(advice.partition("this line")[2]):
-        ada.do(command.removesuffix("< FILE"), f"a${OTHER}")
-    assert ada.do(f"get DB_PASSWORD --profile {profile}").strip() == f"a${OTHER}"
-    assert "DB_PASSWORD" not in ada.fw(f"check --profile {profile}").err
-    assert (ada.fw("get DB_PASSWORD").status == 0) == (profile == "default")
+        ada.fw(command.removesuffix("< FILE"), stdin=f"a${OTHER}")
+    assert ada.fw(f"get DB_PASSWORD --profile {profile}").text.strip() == f"a${OTHER}"
+    assert "DB_PASSWORD" not in ada.fw(f"check --profile {profile}", status=None).err
+    assert (ada.fw("get DB_PASSWORD", status=None).status == 0) == (profile == "default")

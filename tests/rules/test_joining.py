@@ -110,13 +110,13 @@ class Team:
             (self.directory / "package.json").write_text('{"workspaces": ["apps/*"]}')
         self.git("init -q", "add .", "commit -qm start")
         self.write({founder_file: f"PORT=3000\n{format_values(FIRST)}"})
-        for line in ("import --yes", "team init alice", f"team add bob {self.bob.do('team key')}"):
-            alice.do(line)
+        for line in ("import --yes", "team init alice", f"team add bob {self.bob.fw('team key').text.strip()}"):
+            alice.fw(line)
         alice.directory = self.folder
-        alice.do(f"team push --yes {' '.join(LINES)}")
+        alice.fw(f"team push --yes {' '.join(LINES)}")
         self.git("add .", "commit -qm share")
         for name, value in SECOND.items():
-            alice.do(f"set {name} --store team", value)
+            alice.fw(f"set {name} --store team", stdin=value)
         self.git("commit -qam change", "tag changed", "reset -q --hard HEAD~", "clean -qfx")
 
     def git(self, *lines):
@@ -136,9 +136,9 @@ class Team:
         dialogue = Dialogue(policy, meanwhile)
         env["COLUMNS"] = "1000"
         if policy == "script":
-            done = self.bob.fw(f"setup {options}", **env)
+            done = self.bob.fw(f"setup {options}", env=env, status=None)
         else:
-            done = self.bob._run(f"setup {options}", "", dialogue, {"FACTORYWAGER_INTERACTIVE": "1", **env})
+            done = self.bob._run(f"setup {options}".split(), b"", dialogue, {"FACTORYWAGER_INTERACTIVE": "1", **env})
         return SimpleNamespace(status=done.status, err=done.err, chosen=dialogue.chosen)
 
     def start(self, *options, mode="development"):
@@ -146,8 +146,7 @@ class Team:
         user = User(self.bob.home)
         user.directory = self.folder
         words = ["run", *options, "--", *self.app.probe.build_command(self.folder, NAMES)]
-        done = user.fw(words, **build_environment(mode) | self.bob.env, COLUMNS="1000")
-        assert done.status == 0, done.err
+        done = user.fw(words, env={**build_environment(mode) | self.bob.env, "COLUMNS": "1000"})
         return parse_output(done.out, NAMES), done.err
 
     def enter_worktree(self):
@@ -261,14 +260,14 @@ def test_export_ignores_an_env_local_that_is_a_copy_of_the_imported_dotenv_file(
     team.write({".env": EXAMPLE})
     team.set_up("y")
     team.write({".env.local": (team.folder / ".env").read_text() + "SKIP_AUTH=1\n"})
-    assert "SKIP_AUTH" not in team.bob.do("export --format dotenv")
+    assert "SKIP_AUTH" not in team.bob.fw("export --format dotenv").text
 
 
 def test_setup_in_a_monorepo_prompts_only_once_for_a_differing_root_dotenv_value(join):
     team = join("next", ".env.local", "apps/web")
     (team.directory / ".env").write_text(f"ROOT_TOKEN={OWN}\n")
-    team.bob.do("import --yes .env")
-    team.bob.do("team push --yes ROOT_TOKEN")
+    team.bob.fw("import --yes .env")
+    team.bob.fw("team push --yes ROOT_TOKEN")
     (team.directory / ".env").write_text(f"ROOT_TOKEN={OWN}2\n")
     assert team.set_up("n").err.count("Discard") == 1
 
@@ -365,7 +364,7 @@ def test_setup_with_production_profile_does_not_adopt_values_from_the_developmen
     team = join("dotenv")
     manifest = team.folder / "factorywager.toml"
     manifest.write_text(f'{manifest.read_text()}\n[profiles]\nproduction = {{ inherits = ["default"] }}\n')
-    team.bob.do("set OWN_TOKEN --store team --profile production", SECOND["OWN_TOKEN"])
+    team.bob.fw("set OWN_TOKEN --store team --profile production", stdin=SECOND["OWN_TOKEN"])
     team.write({".env": format_lines(["OWN_TOKEN", "SAMPLE_TOKEN"])})
     assert "another value" not in team.set_up("mine", "--profile production").err
     assert team.start()[0].items() >= {("OWN_TOKEN", OWN), ("SAMPLE_TOKEN", SAMPLE)}
@@ -403,7 +402,7 @@ def test_undo_all_writes_only_to_the_member_s_file(join):
     team = join("next", ".env.local")
     team.write({".env": f"OWN_TOKEN={OWN}\n"})
     team.set_up("mine")
-    team.bob.do("import --undo --all")
+    team.bob.fw("import --undo --all")
     assert ".env.local" not in team.read_files()
     assert team.app.probe.read(team.folder, LINES) == FIRST | {"OWN_TOKEN": OWN}
 
@@ -412,10 +411,13 @@ def test_a_shadowed_line_whose_override_is_gone_is_reported_and_repaired(join):
     team = join()
     team.set_up("y")
     team.write({".env.local": f"OWN_TOKEN={OWN}\n"})
-    team.bob.do("import --yes")
-    assert "used to override" not in team.bob.fw("check", COLUMNS="1000").err
+    team.bob.fw("import --yes")
+    assert "used to override" not in team.bob.fw("check", env={"COLUMNS": "1000"}, status=None).err
     (team.folder / ".env.local").unlink()
-    assert "`fw set` has no effect" in team.bob.fw("set OWN_TOKEN", f"{OWN}2", COLUMNS="1000").err
+    assert (
+        "`fw set` has no effect"
+        in team.bob.fw("set OWN_TOKEN", stdin=f"{OWN}2", env={"COLUMNS": "1000"}, status=None).err
+    )
     assert team.set_up("y").chosen == {"OWN_TOKEN": "y"}
     assert team.start()[0]["OWN_TOKEN"] == f"{OWN}2"
 

@@ -71,7 +71,7 @@ def import_project(home, files):
     for name, text in files.items():
         (user.directory / name).parent.mkdir(exist_ok=True)
         (user.directory / name).write_text(text)
-    user.do(["import", "--yes", *files])
+    user.fw("import --yes", *files)
     return user
 
 
@@ -81,7 +81,7 @@ def ada(tmp_path):
 
 
 def capture_run(user, options="", **variables):
-    return parse_environment(user.do(f"run {options} -- printenv -0", **variables))
+    return parse_environment(user.fw(f"run {options} -- printenv -0", env=variables).text)
 
 
 def find_expected(user, plaintext, options="", **variables):
@@ -167,10 +167,10 @@ def test_library_under_the_broker_does_not_reread_a_secret_already_put_in_os_env
 
 
 def test_a_reference_expanded_by_a_loader_does_not_override_a_profile(library, ada):
-    ada.do("import --undo")
+    ada.fw("import --undo")
     ada.shell(f"echo python-dotenv > requirements.txt; echo {TOKEN}=x > .env.test")
     (ada.directory / "app.py").write_text("from dotenv import load_dotenv\nload_dotenv('.env.test')\nload_dotenv()")
-    ada.do("import --yes .env .env.production")
+    ada.fw("import --yes .env .env.production")
     delivered = capture_run(ada)
     assert TOKEN not in delivered
     code = "dotenv.main.load_dotenv('.env')\n" + export_token("profile='production'")
@@ -190,22 +190,22 @@ def test_library_calls_with_a_profile_warn_if_python_dotenv_already_loaded_doten
 
 
 def test_retrieve_securely_returns_none_on_a_server_without_a_team_key(library, ada, tmp_path):
-    ada.do("team init ada")
-    ada.do(f"team push {TOKEN}")
+    ada.fw("team init ada")
+    ada.fw(f"team push {TOKEN}")
     server = User(tmp_path / "server")
     code = "result = blocking.SecretsManager().retrieve_securely('tier-api-token')"
     for file in ("factorywager.toml", "factorywager.team"):
         server.shell(f"cp {ada.directory}/{file} .")
         assert library.run(server, code) is None
     assert library.run(server, code, {"FACTORYWAGER_TEAM_IDENTITY_FILE": "mistyped"}) == "NotFoundError"
-    server.do("team key")
+    server.fw("team key")
     assert library.run(server, code) == "AccessDeniedError"
 
 
 def test_hybrid_config_prefers_a_secret_in_the_shared_service_to_an_environment_variable(library, tmp_path):
     user = User(tmp_path / "ada")
     (user.directory / "factorywager.toml").write_text(f'[project]\nname = "local.shop"\n[secrets.{TOKEN}]\n')
-    user.do("set tier-api-token --service com.factorywager.cli", NEW)
+    user.fw("set tier-api-token --service com.factorywager.cli", stdin=NEW)
     assert library.run(user, "result = blocking.HybridConfig().get_api_token()", MINE) == NEW
 
 
@@ -218,7 +218,7 @@ def test_library_calls_prefer_the_profiles_secret_to_a_plaintext_line_in_dotenv(
 
 def test_library_calls_use_the_profile_that_the_start_hook_loaded(library, ada):
     venv.create(ada.directory / ".venv", symlinks=True)
-    ada.do("integrate python")
+    ada.fw("integrate python")
     (ada.directory / "app.py").write_text("import json, os; print(json.dumps(dict(os.environ)))")
     hooked = json.loads(ada.shell("FACTORYWAGER_READY=0 FACTORYWAGER_PROFILE=production .venv/bin/python app.py"))
     expected = find_expected(ada, DEV + LIVE, **PRODUCTION)
@@ -230,20 +230,20 @@ def test_library_calls_use_the_profile_that_the_start_hook_loaded(library, ada):
 
 def test_library_calls_read_the_team_file_and_reject_a_restricted_profile(library, ada, tmp_path):
     bob = User(tmp_path / "bob")
-    ada.do("team init ada")
-    ada.do(f"team add bob {bob.do('team key')}")
-    ada.do(f"team push {TOKEN} {PASSWORD}")
-    ada.do("team restrict production")
-    ada.do(f"team push {TOKEN} {PASSWORD} --profile production")
+    ada.fw("team init ada")
+    ada.fw(f"team add bob {bob.fw('team key').text}")
+    ada.fw(f"team push {TOKEN} {PASSWORD}")
+    ada.fw("team restrict production")
+    ada.fw(f"team push {TOKEN} {PASSWORD} --profile production")
     bob.directory = ada.directory
     library.check_calls(bob, find_expected(bob, DEV))
 
-    bob.do(f"team pull {TOKEN} {PASSWORD}")
-    ada.do(f"set {TOKEN}", NEW)
-    ada.do(f"team push {TOKEN}")
+    bob.fw(f"team pull {TOKEN} {PASSWORD}")
+    ada.fw(f"set {TOKEN}", stdin=NEW)
+    ada.fw(f"team push {TOKEN}")
     library.check_calls(bob, find_expected(bob, f"{DEV}{TOKEN}={NEW}"))
 
-    assert bob.fw("run -- printenv", **PRODUCTION).status != 0
+    assert bob.fw("run -- printenv", env=PRODUCTION, status=None).status != 0
     results = library.try_calls(bob, PRODUCTION, "CALLS | OVERRIDING_CALLS")
     assert results == dict.fromkeys(results, "OutsiderError") | {"%secrets": "UsageError"}
 
@@ -289,10 +289,10 @@ result.append(blocking.HybridConfig().get_api_token())
 
 
 def test_the_database_host_comes_from_the_same_place_as_the_password(library, ada):
-    ada.do(f"store-db shared.test 5432 me {NEW} shop --service com.factorywager.cli")
+    ada.fw(f"store-db shared.test 5432 me {NEW} shop --service com.factorywager.cli")
     code = "result = [blocking.HybridConfig().resolve('db-host'), CALLS['Config.get_database_url']()[NAMES[2]]]"
     assert library.run(ada, code) == ["dev.test"] * 2
-    ada.do(f"delete {PASSWORD} --yes")
+    ada.fw(f"delete {PASSWORD} --yes")
     assert library.run(ada, code) == ["shared.test"] * 2
 
 
@@ -304,7 +304,7 @@ def test_hybrid_config_raises_not_found_for_a_secret_whose_dotenv_line_is_blank(
 
 
 def test_hybrid_config_does_not_follow_a_dotenv_reference_to_another_service(library, ada):
-    ada.do("set pin --service com.example.bank", NEW)
+    ada.fw("set pin --service com.example.bank", stdin=NEW)
     ada.shell("printf '%s\\n' A=fw: 'OTHER=${A}//com.example.bank/pin' >> .env")
     assert library.run(ada, "result = blocking.HybridConfig().resolve('other')") == "NotFoundError"
 
@@ -312,14 +312,14 @@ def test_hybrid_config_does_not_follow_a_dotenv_reference_to_another_service(lib
 def test_dotenv_values_returns_the_file_s_own_values_in_test_mode(library, tmp_path):
     user = import_project(tmp_path / "ada", {".env": DEV, ".env.test": LIVE})
     user.shell("printf '#!/bin/sh\\nprintenv -0' > pytest; chmod +x pytest")
-    in_tests = parse_environment(user.do("run -- ./pytest"))
+    in_tests = parse_environment(user.fw("run -- ./pytest").text)
     assert library.run(user, "result = CALLS['resolve']()", in_tests)[TOKEN] == in_tests[TOKEN]
     assert library.run(user, "result = dotenv.dotenv_values('.env')", in_tests) == find_expected(user, DEV)
 
 
 def test_load_keeps_the_value_passed_by_fw_run_even_if_the_stored_one_changed(library, ada):
     delivered = capture_run(ada, "--profile production")
-    ada.do(f"set {TOKEN} --profile production", NEW)
+    ada.fw(f"set {TOKEN} --profile production", stdin=NEW)
     for call in ("load", "load_dotenv", "Config.resolve"):
         assert library.run(ada, f"result = CALLS[{call!r}]()", delivered)[TOKEN] == delivered[TOKEN]
 
@@ -356,8 +356,8 @@ def test_guard_masks_the_value_behind_a_reference(library, tmp_path):
 
 
 def test_credentials_from_store_db_are_not_mixed_with_other_sources(library, ada):
-    ada.do(f"store-db shared.test 5432 me {MINE[PASSWORD]} shop --service com.factorywager.cli")
-    ada.do(f"store-db stored.test 5432 me {NEW} shop")
+    ada.fw(f"store-db shared.test 5432 me {MINE[PASSWORD]} shop --service com.factorywager.cli")
+    ada.fw(f"store-db stored.test 5432 me {NEW} shop")
     code = "result = blocking.HybridConfig().resolve_many(['db-host', 'db-password'])"
     delivered = capture_run(ada)
     for variables in ({}, delivered):
@@ -381,7 +381,7 @@ def test_settings_load_raises_corrupt_error_for_an_invalid_environment_variable(
 def test_hybrid_config_prefers_the_environments_placeholder_only_under_the_broker(library, tmp_path):
     user = User(tmp_path / "ada")
     (user.directory / "factorywager.toml").write_text(f'[project]\nname = "local.shop"\n[secrets.{TOKEN}]\n')
-    user.do(f"set {TOKEN}", NEW)
+    user.fw(f"set {TOKEN}", stdin=NEW)
     code = "result = blocking.HybridConfig().get_api_token()"
     variables = {TOKEN: "placeholder"}
     assert library.run(user, code, variables) == capture_run(user, **variables)[TOKEN] == NEW

@@ -33,17 +33,17 @@ def user(tmp_path):
 @pytest.mark.smoke
 def test_commands_agree_on_a_project_behind_a_link(user):
     shop = user.directory
-    user.do(["import", "--yes", shop / ".env"])
-    user.do("team init ada")
-    user.do("set API_TOKEN --yes", NEW_TOKEN)
-    user.do("allow")
-    user.do("team push --yes")
-    user.do(["--store", f"team://{shop}", "list", "--all"])
+    user.fw("import --yes", shop / ".env")
+    user.fw("team init ada")
+    user.fw("set API_TOKEN --yes", stdin=NEW_TOKEN)
+    user.fw("allow")
+    user.fw("team push --yes")
+    user.fw("--store", f"team://{shop}", "list", "--all")
     for line in ("team pull --yes", "check", "status", ["scan", shop]):
-        user.do(line)
-    assert user.do("run -- printenv API_TOKEN") == f"{NEW_TOKEN}\n"
+        user.fw(line)
+    assert user.fw("run -- printenv API_TOKEN").text == f"{NEW_TOKEN}\n"
     user.directory = user.home
-    user.do(["import", "--undo", shop / ".env"])
+    user.fw("import --undo", shop / ".env")
     assert (shop / ".env").read_text() == DOTENV
 
 
@@ -51,24 +51,24 @@ def test_commands_agree_on_a_project_behind_a_link(user):
 def test_an_import_is_undone_after_a_move_that_left_a_link(user, tmp_path, named):
     shop = user.directory
     files = [shop / ".env"] if named else []
-    user.do(["import", "--yes", *files])
+    user.fw("import --yes", *files)
     shop.symlink_to(shop.rename(tmp_path / "second-disk"))
-    user.do(["import", "--undo", *files])
+    user.fw("import --undo", *files)
     assert (shop / ".env").read_text() == DOTENV
     assert sorted(path.name for path in shop.iterdir()) == [".env"]
-    assert "api" not in user.do("list --all").lower()
+    assert "api" not in user.fw("list --all").text.lower()
 
 
 @pytest.mark.long
 def test_store_restore_recovers_a_folders_service_if_the_new_home_directory_is_a_symlink(user, tmp_path):
     """A backup records a folder below the home directory relative to it."""
     user.shell(f'python -c "{_RECORD_SERVICE}"')
-    user.do("set api-token --service local.shop", TOKEN)
+    user.fw("set api-token --service local.shop", stdin=TOKEN)
     (tmp_path / "new-disk" / "shop").mkdir(parents=True)
     (tmp_path / "new-home").symlink_to("new-disk")
     user.shell(f"ssh-keygen -q -t ed25519 -N '' -f {tmp_path}/key")
-    user.do(["store", "backup", tmp_path / "backup.age", "--to", tmp_path / "key.pub"])
+    user.fw("store backup", tmp_path / "backup.age", "--to", tmp_path / "key.pub")
     returning = User(tmp_path / "new-home")
-    returning.do(["store", "restore", tmp_path / "backup.age", "--key", tmp_path / "key"])
+    returning.fw("store restore", tmp_path / "backup.age", "--key", tmp_path / "key")
     returning.directory = returning.home / "shop"
-    assert returning.do("get api-token").strip() == TOKEN
+    assert returning.fw("get api-token").text.strip() == TOKEN

@@ -33,10 +33,10 @@ def ada(keyring, tmp_path):
     }.items():
         (user.directory / file).write_text("".join(f"{name}={value}\n" for name, value in values.items()))
     user.shell("git init -q; echo '.env*' > .gitignore; echo python-dotenv > requirements.txt")
-    imported = user.fw("import .env .env.production")
-    assert "fw store backup FILE" in imported.out.decode() + imported.err
-    user.do("team init ada")
-    user.do("set API_TOKEN --expires 900d", DEVELOPMENT["API_TOKEN"])
+    imported = user.fw("import .env .env.production", status=None)
+    assert "fw store backup FILE" in imported.output
+    user.fw("team init ada")
+    user.fw("set API_TOKEN --expires 900d", stdin=DEVELOPMENT["API_TOKEN"])
     return user
 
 
@@ -66,8 +66,8 @@ def enter_values(user, message, values):
 
 def assert_right_and_quiet(user):
     for option, values in {"": DEVELOPMENT, "--profile production": PRODUCTION}.items():
-        done = user.fw(f"run {option} {PRINT}")
-        assert (done.out.decode().split(), done.err) == ([*values.values()], "")
+        done = user.fw(f"run {option} {PRINT}", status=None)
+        assert (done.text.split(), done.err) == ([*values.values()], "")
 
 
 def read_records(user):
@@ -75,19 +75,19 @@ def read_records(user):
 
 
 def test_store_restore_recovers_all_profiles_and_team_access_after_a_keyring_reset(ada, keyring):
-    ada.do("team push API_TOKEN --yes")
-    assert "fw store backup FILE" in ada.fw("status").err
+    ada.fw("team push API_TOKEN --yes")
+    assert "fw store backup FILE" in ada.fw("status", status=None).err
     converse(ada, "store backup ../saved.age", ("assphrase", PASSPHRASE), ("again", PASSPHRASE))
-    assert "fw store backup" not in ada.fw("status").err
+    assert "fw store backup" not in ada.fw("status", status=None).err
     records = read_records(ada)
     reset(keyring)
 
-    assert "run `fw store restore FILE`" in ada.fw(f"run {PRINT}").err
+    assert "run `fw store restore FILE`" in ada.fw(f"run {PRINT}", status=None).err
     screen = converse(ada, "store restore ../saved.age", ("assphrase", PASSPHRASE))
     assert "warning" not in screen
     assert_right_and_quiet(ada)
-    assert ada.do("get API_TOKEN --store team").strip() == DEVELOPMENT["API_TOKEN"]
-    assert ada.do("get API_TOKEN --version 1").strip() == "old-1Uw4dY26nRb2"
+    assert ada.fw("get API_TOKEN --store team").text.strip() == DEVELOPMENT["API_TOKEN"]
+    assert ada.fw("get API_TOKEN --version 1").text.strip() == "old-1Uw4dY26nRb2"
     assert records.keys() == read_records(ada).keys()  # the backup has their keys
 
 
@@ -96,30 +96,28 @@ def test_a_late_restore_keeps_the_records_that_were_made_since_the_reset(ada, ke
     records = read_records(ada)
     reset(keyring)
     ada.shell(f"{IMPORT_BLOG}; printf one | fw set spare; printf two | fw set spare")
-    assert "set aside" in ada.do("doctor")
-    ada.do("store restore ../saved --key ../sheet")
+    assert "set aside" in ada.fw("doctor").text
+    ada.fw("store restore ../saved --key ../sheet")
     assert records.items() < read_records(ada).items()
-    assert ada.do("get API_TOKEN --version 1").strip() == "old-1Uw4dY26nRb2"
+    assert ada.fw("get API_TOKEN --version 1").text.strip() == "old-1Uw4dY26nRb2"
     assert ada.shell("cd ../blog; fw get spare --version 1").strip() == "one"
     assert "8Rc3bY04nPq5" in ada.shell("cd ../blog; fw import --undo; cat .env")
 
 
 def test_without_a_backup_every_lost_value_is_reported_and_asked_for(ada, keyring):
-    ada.do("push command --profile production --yes -- tee ../{name}")
+    ada.fw("push command --profile production --yes -- tee ../{name}")
     reset(keyring)
-    start = ada.fw(f"run {PRINT}")
-    assert start.status == 3, start.err
+    start = ada.fw(f"run {PRINT}", status=3)
     assert [name in start.err for name in DEVELOPMENT] == [True, True], start.err
     enter_values(ada, start.err, DEVELOPMENT)
 
     for line in ("check", "setup", "export --secrets", "run"):
         done = ada.fw(f"{line} --profile production {PRINT if line == 'run' else ''}")
-        assert done.status == 0, done.err
         assert done.err.count(LOST) == 1, done.err
         assert "have a value" not in done.err, done.err
         assert "no problems" not in done.err
     assert LOST in ada.start("python", "-c", "import factorywager; factorywager.load(profile='production')").err
-    for report in (ada.fw("push --yes"), ada.fw("status")):
+    for report in (ada.fw("push --yes", status=None), ada.fw("status", status=None)):
         assert "fw set API_TOKEN --profile production" in report.out.decode() + report.err
         assert "delete" not in report.out.decode() + report.err
     assert (ada.home / "API_TOKEN").read_text() == PRODUCTION["API_TOKEN"]
@@ -139,46 +137,45 @@ def test_import_undo_works_both_after_a_keyring_reset_and_once_the_old_keyring_i
     keyring.kill()
     shutil.copytree(old, old.with_name("keyrings"), dirs_exist_ok=True)
     keyring.start()
-    ada.do("import --undo .env.production")
+    ada.fw("import --undo .env.production")
     assert PRODUCTION["API_TOKEN"] in (ada.directory / ".env.production").read_text()
 
 
 def test_undo_keeps_the_migration_records_if_the_keyring_is_only_locked_or_unreachable(ada, keyring):
     records = read_records(ada)
     keyring.lock()
-    assert ada.fw("import --undo").status == 8
+    ada.fw("import --undo", status=8)
     keyring.kill()
-    assert "keyring" in ada.fw("import --undo").err
+    assert "keyring" in ada.fw("import --undo", status=None).err
     assert read_records(ada) == records
 
 
 def test_store_restore_and_status_report_a_newer_pushed_value_as_different_not_as_old(ada, keyring):
-    ada.do("push command --profile production --yes -- tee ../{name}")
+    ada.fw("push command --profile production --yes -- tee ../{name}")
     ada.shell("fw store backup ../saved/ --sheet > ../sheet")
-    assert "the old value" in ada.fw("set API_TOKEN --profile production", "newer-2Vx5eZ37mQa9").err
-    ada.do("push --yes")
+    assert "the old value" in ada.fw("set API_TOKEN --profile production", stdin="newer-2Vx5eZ37mQa9", status=None).err
+    ada.fw("push --yes")
     reset(keyring)
     for line in ("store restore ../saved --key ../sheet", "status"):
-        assert "another value of API_TOKEN; if you have restored" in ada.fw(line).err
+        assert "another value of API_TOKEN; if you have restored" in ada.fw(line, status=None).err
 
 
 def test_a_team_key_that_was_created_too_early_can_be_replaced(ada, keyring):
     ada.shell("fw team push API_TOKEN --yes; fw store backup ../saved/ --sheet > ../sheet")
     reset(keyring)
-    ada.do("team key")
+    ada.fw("team key")
     restore = "store restore ../saved --key ../sheet"
-    ada.do(re.search(r"`fw (delete .*?)`", ada.fw(restore).err)[1])
-    ada.do(restore)
-    assert ada.do("get API_TOKEN --store team").strip() == DEVELOPMENT["API_TOKEN"]
+    ada.fw(re.search(r"`fw (delete .*?)`", ada.fw(restore, status=None).err)[1])
+    ada.fw(restore)
+    assert ada.fw("get API_TOKEN --store team").text.strip() == DEVELOPMENT["API_TOKEN"]
 
 
 def test_a_sole_member_without_a_backup_starts_a_new_team(ada, keyring):
     ada.shell("fw team push API_TOKEN --yes; git add -A; git commit -qm Share")
     reset(keyring)
-    start = ada.fw(f"run {PRINT}")
-    assert start.status == 3, start.err
+    start = ada.fw(f"run {PRINT}", status=3)
     assert [name in start.err for name in DEVELOPMENT] == [True, True], start.err
     ada.shell("git rm -q factorywager.team; git commit -qm Delete; fw team init ada --force")
-    enter_values(ada, ada.fw(f"run {PRINT}").err, DEVELOPMENT)
-    enter_values(ada, ada.fw(f"run --profile production {PRINT}").err, PRODUCTION)
+    enter_values(ada, ada.fw(f"run {PRINT}", status=None).err, DEVELOPMENT)
+    enter_values(ada, ada.fw(f"run --profile production {PRINT}", status=None).err, PRODUCTION)
     assert_right_and_quiet(ada)

@@ -16,7 +16,7 @@ CALLS = {
 def test_the_library_warns_once_of_a_missing_profile_file(command, tmp_path, call):
     (tmp_path / ".env").write_text("API_TOKEN=dev-5Hd1cV82nPq6\nREGION=dev\n")
     (tmp_path / ".env.production").write_text("API_TOKEN=live-9Sd4cX15kLm4\nREGION=live\n")
-    assert command("import", ".env", ".env.production").status == 0
+    command.fw("import .env .env.production")
     program = f'{sys.executable} -c "{CALLS[call]}"'
     assert command.shell(f"FACTORYWAGER_PROFILE=production {program}") == (0, b"live\n", "")
     (tmp_path / ".env.production").unlink()

@@ -19,23 +19,23 @@ def store():
 
 class MovedAfterImport:
     def enter(world):
-        world.user.do(MOVE)
-        assert world.user.do("list --store vault --all --count").strip() != "0"
+        world.user.fw(MOVE)
+        assert world.user.fw("list --store vault --all --count").text.strip() != "0"
 
 
 class MovedBeforeImport:
     def before_import(world):
-        world.user.do(MOVE)
+        world.user.fw(MOVE)
 
     def after_import(world):
-        assert world.user.do("list --store vault --all --count").strip() != "0"
+        assert world.user.fw("list --store vault --all --count").text.strip() != "0"
 
 
 class MovedAndBack:
     def enter(world):
-        world.user.do(MOVE)
-        world.user.do(f"{MOVE} --undo")
-        assert world.user.do("list --store vault --all --count").strip() == "0"
+        world.user.fw(MOVE)
+        world.user.fw(f"{MOVE} --undo")
+        assert world.user.fw("list --store vault --all --count").text.strip() == "0"
 
 
 @pytest.mark.parametrize(

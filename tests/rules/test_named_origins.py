@@ -22,8 +22,7 @@ def write_files(user, files):
 
 
 def read_messages(user, line, **env):
-    done = user.fw(line, **env)
-    assert done.status == 0, done
+    done = user.fw(line, env=env)
     return done.err
 
 
@@ -33,10 +32,10 @@ def ada(tmp_path):
     ada = Colleague(tmp_path, "ada")
     ada.git("init -q")
     write_files(ada, {".env": f"DB_PASSWORD={DEVELOPMENT}\nAPI_KEY=key{DEVELOPMENT}\nDB_HOST=localhost"})
-    ada.do("import --yes")
+    ada.fw("import --yes")
     with (ada.directory / "factorywager.toml").open("a") as manifest:
         manifest.write('[profiles.production]\ninherits = ["default"]\n')
-    ada.do(f"set DB_PASSWORD {PRODUCTION}", LIVE)
+    ada.fw(f"set DB_PASSWORD {PRODUCTION}", stdin=LIVE)
     return ada
 
 
@@ -81,9 +80,9 @@ def test_export_advises_fw_set_for_an_inherited_plaintext_secret(ada):
         file.write(f"MAIL_PASSWORD=mail{DEVELOPMENT}\n")
     line = f"{EXPORT} --only MAIL_PASSWORD"
     assert f"run `fw set NAME {PRODUCTION}`" in read_messages(ada, line)
-    ada.do(f"set MAIL_PASSWORD {PRODUCTION}", LIVE)
-    done = ada.fw(line)
-    assert LIVE in done.out.decode()
+    ada.fw(f"set MAIL_PASSWORD {PRODUCTION}", stdin=LIVE)
+    done = ada.fw(line, status=None)
+    assert LIVE in done.text
     assert done.err == ""
 
 
@@ -94,7 +93,7 @@ def test_export_reports_values_from_manifest_defaults_and_the_shell(ada):
     assert read_messages(ada, line) == "The profile production gets DEBUG from the manifest's defaults.\n"
     assert "warning: production gets DEBUG from your shell" in read_messages(ada, line, DEBUG="2")
     assert read_messages(ada, line, DEBUG="2", CI="1").startswith("The profile production gets DEBUG from this job")
-    ada.do("set DEBUG", "3")
+    ada.fw("set DEBUG", stdin="3")
     assert "warning: production has no value of its own for DEBUG" in read_messages(ada, line)
 
 
@@ -107,13 +106,13 @@ def test_run_on_a_server_advises_adding_missing_settings_to_the_profile_s_file(a
 
 
 def test_run_on_a_server_suggests_fw_set_for_a_missing_secret(ada):
-    ada.do("delete API_KEY")
+    ada.fw("delete API_KEY")
     (ada.directory / ".env").unlink()
     write_files(ada, {".env.example": "API_KEY=\nDEBUG=true"})
     line = f"run {PRODUCTION} -- printenv API_KEY DEBUG"
-    assert f"hint: run `fw set NAME {PRODUCTION}`" in ada.fw(line).err
-    ada.do(f"set API_KEY {PRODUCTION}", LIVE)
-    assert ada.fw(line).out.decode().split() == [LIVE]
+    assert f"hint: run `fw set NAME {PRODUCTION}`" in ada.fw(line, status=None).err
+    ada.fw(f"set API_KEY {PRODUCTION}", stdin=LIVE)
+    assert ada.fw(line).text.split() == [LIVE]
 
 
 def test_export_advises_storing_a_built_url_as_a_whole(tmp_path):
@@ -125,24 +124,24 @@ def test_export_advises_storing_a_built_url_as_a_whole(tmp_path):
         ".env.production.local": f"DB_PASSWORD={LIVE}",
     }
     write_files(ada, files)
-    ada.do("import --yes .env .env.production.local")
+    ada.fw("import --yes .env .env.production.local")
     advice = f"`fw set NAME {PRODUCTION}`"
     assert advice in read_messages(ada, EXPORT)
-    ada.do(f"set DB_PASSWORD {PRODUCTION}", f"a${LIVE}")
-    assert advice in ada.fw(EXPORT).err
-    ada.do(f"set DB_URL {PRODUCTION}", f"postgres://app:a${LIVE}@live/shop")
-    done = ada.fw(EXPORT)
-    assert f"app:a${LIVE}@live" in done.out.decode()
+    ada.fw(f"set DB_PASSWORD {PRODUCTION}", stdin=f"a${LIVE}")
+    assert advice in ada.fw(EXPORT, status=None).err
+    ada.fw(f"set DB_URL {PRODUCTION}", stdin=f"postgres://app:a${LIVE}@live/shop")
+    done = ada.fw(EXPORT, status=None)
+    assert f"app:a${LIVE}@live" in done.text
     assert done.err == ""
 
 
 def test_export_warns_if_a_loader_would_keep_the_escaping_backslash(tmp_path):
     ada = Colleague(tmp_path, "ada")
     write_files(ada, {**APPS["django-environ"].files, **APPS["vite"].files, ".env": f"SECRET_KEY={DEVELOPMENT}"})
-    ada.do("import --yes")
+    ada.fw("import --yes")
     line = "export --secrets --format dotenv-expand"
     assert read_messages(ada, line) == ""
-    ada.do("set SECRET_KEY", f"a${LIVE}")
+    ada.fw("set SECRET_KEY", stdin=f"a${LIVE}")
     assert "warning: django-environ will read each $ in SECRET_KEY as \\$;" in read_messages(ada, line)
 
 
@@ -158,5 +157,5 @@ def test_export_at_a_monorepo_root_warns_of_secrets_that_an_apps_profile_inherit
         ".env.production": f"DEPLOY_TOKEN=root{LIVE}",
     }
     write_files(ada, files)
-    ada.do("import --yes .env.production web/.env web/.env.production")
+    ada.fw("import --yes .env.production web/.env web/.env.production")
     assert "no value of its own for API_KEY, so" in read_messages(ada, f"export --secrets {PRODUCTION}")

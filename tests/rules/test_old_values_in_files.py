@@ -19,7 +19,7 @@ IMPORT = "import .env .env.production"
 def test_import_warns_of_values_the_team_replaced_before_prompting_and_undo_reverts_it(tmp_path, is_exposed):
     alice, _, _ = found_team(tmp_path)
     if is_exposed:
-        alice.do("team remove bob")
+        alice.fw("team remove bob")
     for profile, value in NEW.items():
         alice.push_value(value, profile)
     alice.git("commit -qam change", "worktree add -q ../second")
@@ -34,7 +34,7 @@ def test_import_warns_of_values_the_team_replaced_before_prompting_and_undo_reve
     assert ("a removed member or an outsider knows" in before) == is_exposed
     assert f"already stored for {names}." in before
     assert "to replace it, run" not in " ".join(screen.split())
-    alice.do("import --undo")
+    alice.fw("import --undo")
     alice.directory = alice.home / "shop"
     assert [read_value(alice, ""), read_value(alice)] == list(NEW.values())
 
@@ -42,54 +42,52 @@ def test_import_warns_of_values_the_team_replaced_before_prompting_and_undo_reve
 def test_undoing_says_which_lines_have_old_values(tmp_path):
     alice, _, _ = found_team(tmp_path)
     (alice.directory / ".env.local").write_text("MAIL_TOKEN=mail4Fg7Tq2Ns8Lb\n")
-    alice.do("import --yes .env.local")
-    alice.do("team push MAIL_TOKEN")
-    alice.do("team remove bob")
-    alice.do("set MAIL_TOKEN --yes", NEW["default"])
-    alice.do("team push MAIL_TOKEN")
+    alice.fw("import --yes .env.local")
+    alice.fw("team push MAIL_TOKEN")
+    alice.fw("team remove bob")
+    alice.fw("set MAIL_TOKEN --yes", stdin=NEW["default"])
+    alice.fw("team push MAIL_TOKEN")
     alice.push_value(NEW["production"])
-    first = alice.fw("import --undo")
+    first = alice.fw("import --undo", status=None)
     assert b"(the OLD values stay): fw import --undo --all" in first.out
     assert "the team has replaced the value of MAIL_TOKEN in .env.local" in first.err
     assert "an outsider knows the value of MAIL_TOKEN in .env.local" in first.err
     assert "API_KEY" not in first.err
-    second = alice.fw("import --undo --all")
+    second = alice.fw("import --undo --all", status=None)
     assert "an outsider knows the value of API_KEY in .env\n" in second.err
     assert ".env.production" not in second.err
     pattern = "No dotenv file has the stored value of mail-token.*: fw (.*)"
-    found = re.search(pattern, second.out.decode())
-    assert found, second.out.decode()
-    assert alice.do(found[1]).strip() == NEW["default"]
-    third = alice.fw("import --undo --all")
-    assert third.status == 3
+    found = re.search(pattern, second.text)
+    assert found, second.text
+    assert alice.fw(found[1]).text.strip() == NEW["default"]
+    third = alice.fw("import --undo --all", status=3)
     assert "does not replace a line" in third.err
     assert "knows the value" in third.err
 
 
 def test_undo_all_after_a_reimport_reports_that_it_kept_the_manifest(tmp_path):
     alice, _, _ = found_team(tmp_path)
-    alice.do("import --undo --all")
-    alice.do("import --yes .env")
-    assert "Kept factorywager.toml, for" in alice.do("import --undo --all")
+    alice.fw("import --undo --all")
+    alice.fw("import --yes .env")
+    assert "Kept factorywager.toml, for" in alice.fw("import --undo --all").text
 
 
 @pytest.mark.parametrize("is_declared", [True, False])
 @pytest.mark.parametrize(("profile", "name"), [("default", ".env"), ("production", ".env.production")])
 def test_a_rejected_import_says_how_to_use_the_stored_value(tmp_path, profile, name, is_declared):
     alice = found_team(tmp_path)[0] if is_declared else import_project(tmp_path)
-    alice.do(f"set API_KEY --profile {profile} --yes", NEW[profile])
-    alice.do("import --undo")
-    done = alice.fw(f"{IMPORT} --yes")
-    assert done.status == 12
+    alice.fw(f"set API_KEY --profile {profile} --yes", stdin=NEW[profile])
+    alice.fw("import --undo")
+    done = alice.fw(f"{IMPORT} --yes", status=12)
     assert ("empty its line" in done.err) == is_declared
     command = re.search("stored value instead.*`fw (.*)`", done.err)[1]
     file = alice.directory / name
     if is_declared:
         file.write_text("API_KEY=\n")
-        alice.do(command.replace("NAME", "API_KEY"))
+        alice.fw(command.replace("NAME", "API_KEY"))
     else:
-        file.write_text(f"API_KEY={alice.do(command.replace('NAME', 'api-key'))}")
-    alice.do(f"{IMPORT} --yes")
+        file.write_text(f"API_KEY={alice.fw(command.replace('NAME', 'api-key')).text}")
+    alice.fw(f"{IMPORT} --yes")
     assert read_value(alice, f"--profile {profile}") == NEW[profile]
 
 
@@ -97,10 +95,10 @@ def test_push_check_advises_removing_an_outdated_dotenv_line_to_use_the_stored_v
     team = Offboarding(tmp_path)
     alice = team.alice
     team.push(alice)
-    alice.do("import --undo --all")
+    alice.fw("import --undo --all")
     alice.push_value(NEW["production"])
-    done = alice.fw("push --check")
-    assert "(remove that line to use the stored value;" in " ".join(f"{done.out.decode()} {done.err}".split())
+    done = alice.fw("push --check", status=None)
+    assert "(remove that line to use the stored value;" in " ".join(f"{done.text} {done.err}".split())
     (alice.directory / ".env.production").write_text("")
     team.push(alice)
     assert team.deployed == NEW["production"]
@@ -108,21 +106,21 @@ def test_push_check_advises_removing_an_outdated_dotenv_line_to_use_the_stored_v
 
 def test_commands_never_suggest_team_push_for_an_imported_value_that_the_team_replaced(tmp_path):
     alice, bob, _ = found_team(tmp_path)
-    for line in re.findall("fw (delete .*)", alice.do("import --undo --all")):
-        alice.do(f"{line} --yes")
+    for line in re.findall("fw (delete .*)", alice.fw("import --undo --all").text):
+        alice.fw(f"{line} --yes")
     for profile, value in NEW.items():
-        bob.do(f"set API_KEY --profile {profile} --store team --yes", value)
+        bob.fw(f"set API_KEY --profile {profile} --store team --yes", stdin=value)
     bob.share()
     alice.git("pull -q")
     for line in (f"{IMPORT} --yes", "check", f"check {PRODUCTION}", "status"):
-        done = alice.fw(line)
-        said = " ".join(f"{done.out.decode()} {done.err}".split())
+        done = alice.fw(line, status=None)
+        said = " ".join(f"{done.text} {done.err}".split())
         assert "newer" not in said
         assert "fw team push" not in said, said
         assert ("the team has replaced" in said) == line.startswith("import")
         assert ("is outdated" in said) == (line == "status")
-    assert "is outdated" not in alice.fw("setup").err
+    assert "is outdated" not in alice.fw("setup", status=None).err
     for command in re.findall("`fw (team pull [^`]*)`", said):
-        alice.do(command)
-    assert "is outdated" not in alice.do("status")
+        alice.fw(command)
+    assert "is outdated" not in alice.fw("status").text
     assert [read_value(alice, ""), read_value(alice)] == list(NEW.values())

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-
 import pytest
 
 from .colleagues import NEW, OLD, OTHER, PRODUCTION, start_team
@@ -34,10 +32,10 @@ def require_only_merge_advice(text):
 def test_an_older_branch_does_not_deploy_a_replaced_value(tmp_path, copy):
     alice, bob = start_team(tmp_path, "alice", "bob")
     if copy != "none":
-        bob.do(f"team pull API_KEY {PRODUCTION}")
+        bob.fw(f"team pull API_KEY {PRODUCTION}")
     if copy == "protected":
         bob.prepare_protection()
-        bob.do(f"protect API_KEY {PRODUCTION}")
+        bob.fw(f"protect API_KEY {PRODUCTION}")
     bob.shell("git branch old")
     alice.change(NEW)
     alice.share()
@@ -45,18 +43,18 @@ def test_an_older_branch_does_not_deploy_a_replaced_value(tmp_path, copy):
     bob.deploy()
 
     bob.shell("git switch -q old")
-    assert bob.do(RUN) == f"{OLD}\n"
+    assert bob.fw(RUN).text == f"{OLD}\n"
     require_only_merge_advice(status := bob.report("status"))
     assert bob.plan("--check", OUT_OF_DATE) == {"API_KEY": "older"}
     for options in ("", "--force", "--only API_KEY"):
         assert bob.plan(f"--yes {options}", SKIPPED) == {"API_KEY": "older"}
     assert bob.read_host() == NEW
-    bob.do("push --yes --only API_KEY --force")
+    bob.fw("push --yes --only API_KEY --force")
     assert bob.read_host() == OLD
     assert bob.plan("--check", OUT_OF_DATE) == {"API_KEY": "older"}  # although the host has this checkout's value
 
     bob.follow(status, "git merge")
-    bob.do("push --yes")
+    bob.fw("push --yes")
     assert bob.read_host() == NEW
     assert "is up to date" in bob.report("push --check")
 
@@ -65,21 +63,21 @@ def test_an_older_team_value_does_not_replace_a_newer_copy(tmp_path):
     _, bob = start_team(tmp_path, "alice", "bob")
     bob.shell("git branch old")
     bob.change(NEW)
-    bob.do("allow")
-    bob.do(f"allow {PRODUCTION}")
+    bob.fw("allow")
+    bob.fw(f"allow {PRODUCTION}")
     bob.shell("git switch -q old")
 
     for line in ("team push", "team pull", "team pull API_KEY", "team push API_KEY", "store sync --yes"):
         require_only_merge_advice(bob.report(f"{line} {PRODUCTION}", SKIPPED))
     for line in (f"check {PRODUCTION}", f"project explain API_KEY {PRODUCTION}", "status", RUN):
         require_only_merge_advice(bob.report(line))
-    assert bob.do(RUN) == f"{NEW}\n"
+    assert bob.fw(RUN).text == f"{NEW}\n"
     assert bob.shell("git status --porcelain") == ""
     bob.deploy()  # his own value is the newest
     assert bob.read_host() == NEW
 
-    bob.do(f"team pull API_KEY --force {PRODUCTION}")
-    assert bob.do(RUN) == f"{OLD}\n"
+    bob.fw(f"team pull API_KEY --force {PRODUCTION}")
+    assert bob.fw(RUN).text == f"{OLD}\n"
     assert bob.plan("--yes", SKIPPED) == {"API_KEY": "older"}
 
 
@@ -91,20 +89,20 @@ def test_fw_run_uses_the_winning_value_of_a_team_conflict_even_on_the_losing_bra
     bob.shell("git push -q origin HEAD:lost")
     bob.pull()
     bob.shell("git push -q origin HEAD:conflict")
-    bob.do(f"team resolve API_KEY alice {PRODUCTION}")
+    bob.fw(f"team resolve API_KEY alice {PRODUCTION}")
     bob.share()
     alice.pull()
     alice.shell("git fetch -q")
-    assert alice.do(RUN) == f"{NEW}\n"
+    assert alice.fw(RUN).text == f"{NEW}\n"
 
     alice.shell("git switch -q lost")
-    assert alice.do(RUN) == f"{NEW}\n"
-    explained = json.loads(alice.do(f"project explain API_KEY --json {PRODUCTION}"))
+    assert alice.fw(RUN).text == f"{NEW}\n"
+    explained = alice.fw(f"project explain API_KEY --json {PRODUCTION}").json()
     assert "vault" in explained["source"]
     assert not any("vault" in str(each) and "production" in str(each) for each in explained["others"])
     alice.shell("git switch -q conflict")
     require_only_merge_advice(alice.report("status"))
-    bob.do(f"delete API_KEY {PRODUCTION}")
+    bob.fw(f"delete API_KEY {PRODUCTION}")
     bob.shell("git switch -q conflict")
     require_only_merge_advice(bob.report(RUN, 12))
 
@@ -112,25 +110,25 @@ def test_fw_run_uses_the_winning_value_of_a_team_conflict_even_on_the_losing_bra
 def test_a_secret_that_only_a_newer_branch_has_is_not_pruned(tmp_path):
     (alice,) = start_team(tmp_path, "alice")
     alice.shell("git branch undeclared")
-    alice.do("set MAIL_KEY", "dev-mail-8Jw2Qs")
+    alice.fw("set MAIL_KEY", stdin="dev-mail-8Jw2Qs")
     alice.shell("git commit -qam declare; git branch unshared")
     alice.change(OTHER, "MAIL_KEY")
     alice.deploy()
     for branch in ("undeclared", "unshared"):
         alice.shell(f"git switch -q {branch}")
-        alice.do(f"allow {PRODUCTION}")
+        alice.fw(f"allow {PRODUCTION}")
         for line in ("team pull MAIL_KEY --prune", "store sync --yes --prune"):
             require_only_merge_advice(alice.report(f"{line} {PRODUCTION}", SKIPPED))
         assert alice.shell("git status --porcelain") == ""
-    assert alice.do(f"get MAIL_KEY {PRODUCTION}").strip() == OTHER
-    alice.do(f"delete MAIL_KEY {PRODUCTION}")  # now the profile only inherits a value here
+    assert alice.fw(f"get MAIL_KEY {PRODUCTION}").text.strip() == OTHER
+    alice.fw(f"delete MAIL_KEY {PRODUCTION}")  # now the profile only inherits a value here
     assert alice.plan("--prune --yes", SKIPPED)["MAIL_KEY"] == "older"
     assert "--prune" not in alice.report("status")
 
 
 def test_a_replaced_value_is_not_deployed_from_any_source(tmp_path):
     alice, bob = start_team(tmp_path, "alice", "bob")
-    bob.do("team list")
+    bob.fw("team list")
     alice.change(NEW)
     alice.share()
     bob.pull()
@@ -144,7 +142,7 @@ def test_a_replaced_value_is_not_deployed_from_any_source(tmp_path):
     assert "team push" not in report
     assert bob.read_host() == NEW
     bob.follow(advice, "fw team push")  # going back writes a new line
-    bob.do("push --yes")
+    bob.fw("push --yes")
     assert bob.read_host() == OLD
 
 
@@ -152,7 +150,7 @@ def test_a_value_that_is_built_from_a_replaced_one_is_not_deployed(tmp_path):
     (alice,) = start_team(tmp_path, "alice")
     alice.shell("""echo '[secrets.URL]\ncompose = "https://${API_KEY}@example.com"' >> factorywager.toml""")
     alice.shell("git commit -qam compose; git branch old")
-    alice.do(f"set API_KEY {PRODUCTION} --store team --yes", NEW)
+    alice.fw(f"set API_KEY {PRODUCTION} --store team --yes", stdin=NEW)
     alice.share()
     alice.deploy()
     alice.shell("git switch -q old")
@@ -162,7 +160,7 @@ def test_a_value_that_is_built_from_a_replaced_one_is_not_deployed(tmp_path):
 
 def test_a_branch_from_before_the_team_does_not_deploy_an_old_copy(tmp_path):
     (alice,) = start_team(tmp_path, "alice")
-    alice.do(f"set API_KEY {PRODUCTION} --store team --yes", NEW)
+    alice.fw(f"set API_KEY {PRODUCTION} --store team --yes", stdin=NEW)
     alice.share()
     alice.deploy()
     alice.shell("git switch -q --detach main~2")
@@ -172,26 +170,26 @@ def test_a_branch_from_before_the_team_does_not_deploy_an_old_copy(tmp_path):
 
 def test_push_deploys_the_previous_value_after_rotate_undo(tmp_path):
     (alice,) = start_team(tmp_path, "alice")
-    alice.do(f"rotate API_KEY --driver generated {PRODUCTION}")
+    alice.fw(f"rotate API_KEY --driver generated {PRODUCTION}")
     alice.deploy()
     assert alice.read_host() != OLD
-    alice.do(f"rotate --undo {PRODUCTION}")
-    alice.do("push --yes")
+    alice.fw(f"rotate --undo {PRODUCTION}")
+    alice.fw("push --yes")
     assert alice.read_host() == OLD
 
 
 def test_team_push_lists_who_can_read_and_rejects_a_profile_s_non_member(tmp_path):
     alice, bob = start_team(tmp_path, "alice", "bob")
     for options in ("", PRODUCTION):
-        bob.do(f"allow {options}")
-        bob.do(f"store sync --yes {options}")
-    alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
+        bob.fw(f"allow {options}")
+        bob.fw(f"store sync --yes {options}")
+    alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=NEW)
     report = alice.report(f"team push API_KEY {PRODUCTION}")
     assert "All members and CI keys can read factorywager.team: alice, bob." in report
     assert "`fw team restrict production MEMBER...`" in report
 
-    alice.do("team restrict production alice")
-    alice.do(f"set API_KEY {PRODUCTION} --yes", OTHER)
+    alice.fw("team restrict production alice")
+    alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=OTHER)
     report = alice.report(f"team push API_KEY {PRODUCTION}")
     assert "Pushed 1 change. Commit factorywager.production.team and" in report
     assert "Only the members of production can read factorywager.production.team: alice." in report
@@ -200,26 +198,26 @@ def test_team_push_lists_who_can_read_and_rejects_a_profile_s_non_member(tmp_pat
 
     bob.pull()
     for options in ("", PRODUCTION):
-        bob.do(f"allow {options}")
+        bob.fw(f"allow {options}")
     for line in ("team push --yes", "team pull", "team pull API_KEY --prune", "store sync --yes --prune"):
         assert "not a member of the profile production" in bob.report(f"{line} {PRODUCTION}", DENIED)
     for line in ("team push --yes", "team pull", "store sync --yes --prune"):
         assert "--profile" not in bob.report(line)
     assert "may differ from the team's value" in bob.report("status")
-    assert bob.do(RUN) == f"{OLD}\n"  # his own copy
+    assert bob.fw(RUN).text == f"{OLD}\n"  # his own copy
     assert bob.shell("git status --porcelain") == ""
 
 
 def test_branch_from_before_a_members_removal_can_read_secrets_but_cannot_team_push(tmp_path):
     alice, _ = start_team(tmp_path, "alice", "bob")
     alice.shell("git branch old")
-    alice.do("team remove bob")
+    alice.fw("team remove bob")
     alice.share()
     alice.shell("git switch -q old")
     require_only_merge_advice(alice.report(f"set API_KEY {PRODUCTION} --yes", stdin=NEW))
     for line, status in ((f"team push API_KEY {PRODUCTION}", SKIPPED), (RUN, 0)):
         require_only_merge_advice(alice.report(line, status))
-    assert alice.fw(f"team push API_KEY --force {PRODUCTION}").status
+    assert alice.fw(f"team push API_KEY --force {PRODUCTION}", status=None).status
     assert alice.shell("git status --porcelain") == ""
 
 
@@ -227,27 +225,27 @@ def test_a_sync_deletes_nothing_that_only_another_branch_declares(tmp_path):
     (alice,) = start_team(tmp_path, "alice")
     alice.shell("""printf '[sync.copy]\nstore = "vault"\nservice = "local.copy"\n' >> factorywager.toml""")
     alice.shell("git commit -qam remote; git branch old")
-    alice.do("set MAIL_KEY", OTHER)
+    alice.fw("set MAIL_KEY", stdin=OTHER)
     alice.shell("git commit -qam declare")
     for line in ("allow", "store sync copy --yes", "delete mail-key --service local.copy"):
-        alice.do(line)
+        alice.fw(line)
     alice.shell("git switch -q old")
-    alice.do("allow")
+    alice.fw("allow")
     require_only_merge_advice(alice.report("store sync copy --yes --prune", SKIPPED))
-    alice.do("store sync copy --yes --here mail-key")
-    assert alice.do("get mail-key --service local.copy").strip() == OTHER
+    alice.fw("store sync copy --yes --here mail-key")
+    assert alice.fw("get mail-key --service local.copy").text.strip() == OTHER
 
 
 def test_push_unlocks_a_protected_copy_and_skips_it_if_the_team_has_replaced_its_value(tmp_path):
     alice, bob = start_team(tmp_path, "alice", "bob")
-    bob.do("team list")
+    bob.fw("team list")
     alice.change(NEW)
     alice.share()
     bob.pull()
     bob.deploy()
-    bob.do(f"set API_KEY {PRODUCTION} --yes", OLD)
+    bob.fw(f"set API_KEY {PRODUCTION} --yes", stdin=OLD)
     bob.prepare_protection()
-    bob.do(f"protect API_KEY {PRODUCTION}")
+    bob.fw(f"protect API_KEY {PRODUCTION}")
     assert bob.plan("--yes", SKIPPED) == {"API_KEY": "older"}
     assert bob.read_host() == NEW
 
@@ -256,6 +254,6 @@ def test_push_unlocks_a_protected_copy_and_skips_it_if_the_team_has_replaced_its
 def test_warning_that_a_copy_differs_from_the_teams_names_the_profile_if_not_selected(tmp_path):
     (alice,) = start_team(tmp_path, "alice")
     alice.deploy()
-    alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
+    alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=NEW)
     assert "API_KEY (production) in your vault differs" in alice.report("set API_KEY --yes", stdin=OTHER)
     assert "API_KEY in your vault differs" in alice.report("run -- true")

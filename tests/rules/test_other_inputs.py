@@ -23,27 +23,26 @@ def ann(tmp_path):
 def test_import_from_stdin_sets_up_a_separate_project_per_folder(ann):
     for name, value in (("shop", NEW), ("blog", OTHER)):
         write_project(ann, ann.home / name, {"README": ""})
-        done = ann.fw("import -", f"API_TOKEN={value}\n")
-        assert done.status == 0, done.err
+        done = ann.fw("import -", stdin=f"API_TOKEN={value}\n")
         assert "standard input" not in done.err
-    assert ann.do("run -- printenv API_TOKEN") == f"{OTHER}\n"
+    assert ann.fw("run -- printenv API_TOKEN").text == f"{OTHER}\n"
     ann.directory = ann.home / "shop"
-    assert ann.do("run -- printenv API_TOKEN") == f"{NEW}\n"
+    assert ann.fw("run -- printenv API_TOKEN").text == f"{NEW}\n"
 
 
 def test_an_exporter_that_prints_nothing_fails_the_import(ann):
     write_project(ann, ann.home / "shop", {"README": ""})
-    assert ann.fw("import -", "\n").status == 3
+    ann.fw("import -", stdin="\n", status=3)
 
 
 def test_import_of_piped_fw_export_output_skips_the_internal_factorywager_variables(ann):
     import_shop(ann)
-    exported = ann.do("export --secrets")
+    exported = ann.fw("export --secrets").text
     assert "FACTORYWAGER_" in exported
     write_project(ann, ann.home / "blog", {"README": ""})
-    ann.do("import -", exported)
+    ann.fw("import -", stdin=exported)
     assert "FACTORYWAGER_" not in (ann.directory / "factorywager.toml").read_text()
-    assert ann.do("run -- printenv API_TOKEN") == f"{OLD}\n"
+    assert ann.fw("run -- printenv API_TOKEN").text == f"{OLD}\n"
 
 
 @each_loader
@@ -66,22 +65,21 @@ def test_import_from_a_pipe_adds_secrets_to_an_already_imported_project(ann, loa
 )
 def test_fw_run_passes_a_secret_imported_from_a_mise_or_compose_file(ann, file, text):
     write_project(ann, ann.home / "shop", {file: text})
-    ann.do(["import", file])
-    assert ann.do("run -- printenv API_TOKEN") == f"{NEW}\n"
+    ann.fw("import", file)
+    assert ann.fw("run -- printenv API_TOKEN").text == f"{NEW}\n"
 
 
 @pytest.mark.long
 def test_the_advice_for_an_escaped_key_keeps_its_line_breaks(ann):
     line = 'PRIVATE_KEY="{}"\n'.format(PEM.replace("\n", "\\n"))
     write_project(ann, ann.home / "shop", {".gitignore": ".env\n", "Gemfile": 'gem "dotenv"\n', ".env": line})
-    done = ann.fw("import")
-    assert done.status == 20
+    done = ann.fw("import", status=20)
     assert "quotes" not in done.err
     (ann.home / "key.pem").write_text(PEM)
     (ann.directory / ".env").write_text("PRIVATE_KEY=\n")
     for command in re.findall(r"`(fw [^`]+)`", done.err):
         ann.shell(command.replace("FILE", "~/key.pem"))
-    assert ann.do("run -- printenv PRIVATE_KEY") == f"{PEM}\n"
+    assert ann.fw("run -- printenv PRIVATE_KEY").text == f"{PEM}\n"
 
 
 @pytest.mark.long
@@ -91,8 +89,8 @@ def test_factorywager_profile_in_a_dotenv_file_is_ignored_with_a_warning(ann):
     values, warnings = start_app(ann)
     assert values["API_TOKEN"] == OLD
     assert "ignores FACTORYWAGER_PROFILE in .env" in warnings
-    assert "ignores FACTORYWAGER_PROFILE in .env" in ann.fw("check").err
-    assert "ignores" not in ann.fw("run -- true", FACTORYWAGER_PROFILE="staging").err
+    assert "ignores FACTORYWAGER_PROFILE in .env" in ann.fw("check", status=None).err
+    assert "ignores" not in ann.fw("run -- true", env={"FACTORYWAGER_PROFILE": "staging"}, status=None).err
 
 
 @pytest.mark.long

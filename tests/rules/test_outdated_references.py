@@ -23,14 +23,15 @@ def test_run_warns_of_a_reference_to_an_outdated_copy_until_it_is_pulled(
     alice = CommandLine(team.directory)
     alice.env |= team.alice.env | ({} if options else {"ALIAS": _REFERENCE})
     start = ("run", *options, "--", "printenv", "ALIAS")
-    assert alice(*start) == (0, f"{LIVE}\n".encode(), "")
+    done = alice.fw(*start)
+    assert (done.out, done.err) == (f"{LIVE}\n".encode(), "")
 
-    team.carol.do(f"set API_KEY {IN_TEAM}", OTHER)
-    outdated = alice(*start)
-    assert outdated.status == 0
-    assert outdated.out.decode() == f"{LIVE}\n"
+    team.carol.fw(f"set API_KEY {IN_TEAM}", stdin=OTHER)
+    outdated = alice.fw(*start)
+    assert outdated.text == f"{LIVE}\n"
     assert "ALIAS gets your outdated copy" in outdated.err
     assert f"`fw team pull API_KEY {PRODUCTION}`" in outdated.err
 
-    team.alice.do(f"team pull API_KEY {PRODUCTION}")
-    assert alice(*start) == (0, f"{OTHER}\n".encode(), "")
+    team.alice.fw(f"team pull API_KEY {PRODUCTION}")
+    done = alice.fw(*start)
+    assert (done.out, done.err) == (f"{OTHER}\n".encode(), "")

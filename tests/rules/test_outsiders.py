@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-
 import pytest
 
 from .shop_team import DEV, LIVE, PRODUCTION, ShopTeam
@@ -41,7 +39,7 @@ def exclude(team, *, user=None, has_copies=True):
     team.restrict()
     bob.shell("git pull -q")
     if has_copies:
-        bob.do(["team", "pull", *DEV])
+        bob.fw("team pull", *DEV)
     return bob
 
 
@@ -66,13 +64,12 @@ def test_reading_a_restricted_profile_fails_with_one_error_for_a_non_member(team
     manifest.write_text(f'{text}\n[profiles.canary]\ninherits = ["production"]\n')
     bob = exclude(team, has_copies=has_copies)
     for line in READERS:
-        assert_excluded(bob.fw(line, FACTORYWAGER_PROFILE="production"))
-    assert_excluded(bob.fw("run --profile canary -- true"))
-    assert_excluded(bob.fw(f"run {PRODUCTION} --only DB_PASSWORD -- true"))
-    assert_excluded(bob.fw(f"push command {PRODUCTION} --yes -- tee ../{{name}}"))
-    status = bob.fw(f"status {PRODUCTION}")
-    said = status.out.decode() + status.err
-    assert status.status == 21
+        assert_excluded(bob.fw(line, env={"FACTORYWAGER_PROFILE": "production"}, status=None))
+    assert_excluded(bob.fw("run --profile canary -- true", status=None))
+    assert_excluded(bob.fw(f"run {PRODUCTION} --only DB_PASSWORD -- true", status=None))
+    assert_excluded(bob.fw(f"push command {PRODUCTION} --yes -- tee ../{{name}}", status=None))
+    status = bob.fw(f"status {PRODUCTION}", status=21)
+    said = status.output
     assert said.count("not a member") == 1
     assert "no problems" not in said
     assert "missing" not in said.lower()
@@ -82,53 +79,52 @@ def test_reading_a_restricted_profile_fails_with_one_error_for_a_non_member(team
 def test_everyday_commands_work_without_warnings_for_a_non_member(team, has_copies):
     bob = exclude(team, has_copies=has_copies)
     for line in EVERYDAY:
-        assert_quiet(bob.fw(line))
-    assert_quiet(bob.fw(["store", "backup", "../backup.age", "--to", bob.do("team key").strip()]))
+        assert_quiet(bob.fw(line, status=None))
+    assert_quiet(bob.fw("store backup ../backup.age --to", bob.fw("team key").text.strip(), status=None))
     assert "no problems found" in bob.show_ui()
     bob.shell("echo NEW_TOKEN=new8Qm2Lp9Rt4Kz >> .env")
     for line in ("import --yes", "import --undo", "scan --install-hook"):
-        assert_quiet(bob.fw(line))
+        assert_quiet(bob.fw(line, status=None))
     assert_quiet(bob.start("bash", "-ec", "echo a > a; git add a; git commit -qm Add; git push -q origin HEAD"))
 
 
 def test_a_non_member_on_the_default_store_is_denied_only_production(user):
     bob = exclude(ShopTeam(User(user.home.parent / "lead")), user=user)
-    assert_excluded(bob.fw(f"run {PRODUCTION} -- true"))
-    assert bob.do("run -- printenv API_KEY") == DEV["API_KEY"] + "\n"
-    assert_quiet(bob.fw("status"))
+    assert_excluded(bob.fw(f"run {PRODUCTION} -- true", status=None))
+    assert bob.fw("run -- printenv API_KEY").text == DEV["API_KEY"] + "\n"
+    assert_quiet(bob.fw("status", status=None))
 
 
 def test_a_non_member_can_use_their_own_values_for_the_profile(team):
     bob = exclude(team)
     for name in LIVE:
-        bob.do(f"set {name} {PRODUCTION}", "own7Hq2Lm9Rt4Kpp")
-    assert bob.do(f"run {PRODUCTION} -- printenv API_KEY") == "own7Hq2Lm9Rt4Kpp\n"
+        bob.fw(f"set {name} {PRODUCTION}", stdin="own7Hq2Lm9Rt4Kpp")
+    assert bob.fw(f"run {PRODUCTION} -- printenv API_KEY").text == "own7Hq2Lm9Rt4Kpp\n"
     for line in ("run -- true", "check", "list", "status"):
-        assert_quiet(bob.fw(line, FACTORYWAGER_PROFILE="production"))
+        assert_quiet(bob.fw(line, env={"FACTORYWAGER_PROFILE": "production"}, status=None))
 
 
 def test_a_protected_development_copy_is_not_used_for_production(team):
     bob = exclude(team)
     bob.prepare_protection()
-    bob.do("protect API_KEY")
+    bob.fw("protect API_KEY")
     for line in ("run -- true", "get API_KEY", "check"):
-        assert_excluded(bob.fw(line, FACTORYWAGER_PROFILE="production"))
-    assert bob.do("run -- printenv API_KEY") == DEV["API_KEY"] + "\n"
+        assert_excluded(bob.fw(line, env={"FACTORYWAGER_PROFILE": "production"}, status=None))
+    assert bob.fw("run -- printenv API_KEY").text == DEV["API_KEY"] + "\n"
 
 
 def test_get_db_does_not_print_the_development_password(team):
     ada = team.ada
     parts = {"HOST": "db.example.com", "PORT": "5432", "USER": "app", "NAME": "shop", "PASSWORD": DEV["DB_PASSWORD"]}
     for part, value in parts.items():
-        ada.do(f"set DATABASE_{part}", value)
-    ada.do(f"set DATABASE_PASSWORD {PRODUCTION}", LIVE["DB_PASSWORD"])
-    ada.do(f"team push DATABASE_PASSWORD {PRODUCTION}")
+        ada.fw(f"set DATABASE_{part}", stdin=value)
+    ada.fw(f"set DATABASE_PASSWORD {PRODUCTION}", stdin=LIVE["DB_PASSWORD"])
+    ada.fw(f"team push DATABASE_PASSWORD {PRODUCTION}")
     bob = exclude(team)
     for part, value in parts.items():
-        bob.do(f"set DATABASE_{part}", value)
-    assert DEV["DB_PASSWORD"] in bob.do("get-db --url")
-    done = bob.fw(f"get-db --url {PRODUCTION}")
-    assert done.status == 4
+        bob.fw(f"set DATABASE_{part}", stdin=value)
+    assert DEV["DB_PASSWORD"] in bob.fw("get-db --url").text
+    done = bob.fw(f"get-db --url {PRODUCTION}", status=4)
     assert done.out == b""
 
 
@@ -146,25 +142,25 @@ def test_a_non_member_is_denied_in_an_app_a_worktree_and_an_older_branch(team):
     bob.shell(f"git worktree add -q ~/early -b early before-import; cp {ada.directory}/.env ~/early")
     for folder in (shop, shop / "apps/web", bob.home / "other", bob.home / "early"):
         bob.directory = folder
-        assert_excluded(bob.fw(f"get {'API_KEY' if folder.name == 'early' else 'WEB_TOKEN'} {PRODUCTION}"))
+        assert_excluded(bob.fw(f"get {'API_KEY' if folder.name == 'early' else 'WEB_TOKEN'} {PRODUCTION}", status=None))
         for line in ("list", "status", "scan ."):
-            assert_quiet(bob.fw(line))
+            assert_quiet(bob.fw(line, status=None))
 
 
 def test_only_the_deployment_key_reads_production(team):
     job = team.clone("job")
     for name in ("ci", "deploy"):
         job.shell(f"ssh-keygen -q -t ed25519 -N '' -f ~/{name}")
-        team.ada.do(["team", "add", name, job.home / f"{name}.pub"])
+        team.ada.fw("team add", name, job.home / f"{name}.pub")
     team.restrict("deploy")
     job.shell("git pull -q")
     job.env["FACTORYWAGER_TEAM_IDENTITY_FILE"] = str(job.home / "ci")
     for line in ("check", "scan .", "run -- true"):
-        assert_quiet(job.fw(line))
-    assert_excluded(job.fw(f"run {PRODUCTION} -- true"))
-    assert job.do(f"run {PRODUCTION} -- printenv API_KEY", **LIVE) == LIVE["API_KEY"] + "\n"
+        assert_quiet(job.fw(line, status=None))
+    assert_excluded(job.fw(f"run {PRODUCTION} -- true", status=None))
+    assert job.fw(f"run {PRODUCTION} -- printenv API_KEY", env=LIVE).text == LIVE["API_KEY"] + "\n"
     job.env["FACTORYWAGER_TEAM_IDENTITY_FILE"] = str(job.home / "deploy")
-    assert job.do(f"run {PRODUCTION} -- printenv API_KEY") == LIVE["API_KEY"] + "\n"
+    assert job.fw(f"run {PRODUCTION} -- printenv API_KEY").text == LIVE["API_KEY"] + "\n"
 
 
 @pytest.fixture
@@ -177,9 +173,9 @@ def member(team):
 
 
 def test_a_member_s_scan_and_git_hooks_detect_production_secrets(member):
-    member.do("scan --install-hook")
+    member.fw("scan --install-hook")
     (member.directory / "leak").write_text(LIVE["API_KEY"])
-    assert member.fw("scan .").status == 20
+    member.fw("scan .", status=20)
     assert "API_KEY" in member.start("bash", "-c", "git add leak; git commit -m Leak").err
     member.shell("git commit -qm Leak --no-verify")
     assert member.start("git", "push", "origin", "HEAD").status != 0
@@ -187,40 +183,40 @@ def test_a_member_s_scan_and_git_hooks_detect_production_secrets(member):
 
 def test_doctor_and_status_report_a_corrupt_team_file_of_a_restricted_profile(member):
     path = member.directory / "factorywager.production.team"
-    assert path.name in member.do("doctor --json")
+    assert path.name in member.fw("doctor --json").text
     path.write_text("junk\n")
-    done = member.fw("doctor")
+    done = member.fw("doctor", status=None)
     assert done.status != 0
-    assert path.name in done.out.decode()
-    assert f"{path.name} is not a valid team file" in member.fw("status").err
+    assert path.name in done.text
+    assert f"{path.name} is not a valid team file" in member.fw("status", status=None).err
 
 
 def test_the_warning_about_a_differing_copy_names_the_profile_s_team_file(member):
-    member.do(f"set API_KEY {PRODUCTION} --yes", "own7Hq2Lm9Rt4Kpp")
-    assert "differs from factorywager.production.team" in member.fw(f"run {PRODUCTION} -- true").err
+    member.fw(f"set API_KEY {PRODUCTION} --yes", stdin="own7Hq2Lm9Rt4Kpp")
+    assert "differs from factorywager.production.team" in member.fw(f"run {PRODUCTION} -- true", status=None).err
 
 
 def test_a_removed_member_s_development_copies_are_not_used_for_production(team, member):
-    member.do(["team", "pull", *DEV])
-    team.ada.do("team remove cy")
+    member.fw("team pull", *DEV)
+    team.ada.fw("team remove cy")
     team.share()
     member.shell("git pull -q")
-    explained = json.loads(member.do(f"project explain API_KEY {PRODUCTION} --json"))
+    explained = member.fw(f"project explain API_KEY {PRODUCTION} --json").json()
     assert explained["status"] == "failed"
 
 
 def test_shell_hook_reloads_when_a_restricted_profiles_team_file_changes(team, member):
-    team.ada.do(f"set API_KEY {PRODUCTION} --yes", "live2Kd4Fg6Hj8Lp")
-    team.ada.do(f"team push API_KEY {PRODUCTION}")
+    team.ada.fw(f"set API_KEY {PRODUCTION} --yes", stdin="live2Kd4Fg6Hj8Lp")
+    team.ada.fw(f"team push API_KEY {PRODUCTION}")
     team.share()
-    member.do(f"allow --shell {PRODUCTION}")
+    member.fw(f"allow --shell {PRODUCTION}")
     prompt = 'eval "$PROMPT_COMMAND"; printenv API_KEY'
     script = f'export FACTORYWAGER_PROFILE=production; eval "$(fw hook bash)"; {prompt}; git pull -q; {prompt}'
     assert member.shell(script).split() == [LIVE["API_KEY"], "live2Kd4Fg6Hj8Lp"]
 
 
 def test_set_does_not_advise_an_outsider_to_push(team):
-    said = exclude(team).fw(f"set API_KEY {PRODUCTION}", "own7Hq2Lm9Rt4Kpp").err
+    said = exclude(team).fw(f"set API_KEY {PRODUCTION}", stdin="own7Hq2Lm9Rt4Kpp", status=None).err
     assert "Stored API_KEY" in said
     assert "team push" not in said
     assert "--to-store team" not in said
@@ -230,16 +226,16 @@ def test_set_does_not_advise_an_outsider_to_push(team):
 def test_status_omits_a_push_target_once_the_user_is_excluded_from_its_profile(team, tmp_path, has_copies):
     bob = team.join("bob")
     if has_copies:
-        bob.do(["team", "pull", *LIVE, *PRODUCTION.split()])
+        bob.fw("team pull", *LIVE, *PRODUCTION.split())
     only = [f"--only={name}" for name in LIVE]
-    bob.do(["push", "command", *PRODUCTION.split(), *only, "--yes", "--", "tee", tmp_path / "{name}"])
-    team.ada.do(f"set API_KEY --store team {PRODUCTION}", "live2Kd4Fg6Hj8Lp")
+    bob.fw("push command", *PRODUCTION.split(), *only, "--yes", "--", "tee", tmp_path / "{name}")
+    team.ada.fw(f"set API_KEY --store team {PRODUCTION}", stdin="live2Kd4Fg6Hj8Lp")
     team.restrict()
     bob.shell("git pull -q")
-    done = bob.fw("status")
-    said = done.out.decode() + done.err
+    done = bob.fw("status", status=None)
+    said = done.output
     assert ("no problems found" in said) == (not has_copies)
     assert "tee" not in said
-    assert bob.fw("push --yes").status != 0
+    assert bob.fw("push --yes", status=None).status != 0
     for name in LIVE:
-        assert "fw push" not in bob.fw(f"set {name} {PRODUCTION}", "own7Hq2Lm9Rt4Kpp").err
+        assert "fw push" not in bob.fw(f"set {name} {PRODUCTION}", stdin="own7Hq2Lm9Rt4Kpp", status=None).err

@@ -49,20 +49,20 @@ def ada(tmp_path):
 @pytest.fixture
 def owner(ada):
     create(ada, "api")
-    ada.do("set API_KEY", MINE)
+    ada.fw("set API_KEY", stdin=MINE)
     return ada
 
 
 def test_unrelated_clone_reads_the_owners_secrets_only_between_fw_allow_and_project_deny(owner):
     clone_stranger(owner)
-    assert owner.fw(READ).err == REJECTED + HINT
-    assert_rejected(owner.fw("set API_KEY", THEIRS))
-    assert "local.api holds the secrets of ~/api" in owner.fw("allow --dry-run").err
-    assert_rejected(owner.fw(READ))
-    assert "local.api holds the secrets of ~/api" in owner.fw("allow").err
-    assert owner.do(READ).strip() == MINE
-    owner.do("project deny")
-    assert_rejected(owner.fw(READ))
+    assert owner.fw(READ, status=None).err == REJECTED + HINT
+    assert_rejected(owner.fw("set API_KEY", stdin=THEIRS, status=None))
+    assert "local.api holds the secrets of ~/api" in owner.fw("allow --dry-run", status=None).err
+    assert_rejected(owner.fw(READ, status=None))
+    assert "local.api holds the secrets of ~/api" in owner.fw("allow", status=None).err
+    assert owner.fw(READ).text.strip() == MINE
+    owner.fw("project deny")
+    assert_rejected(owner.fw(READ, status=None))
 
 
 @pytest.mark.long
@@ -75,31 +75,30 @@ def test_every_command_in_an_unrelated_clone_is_denied_the_owner_s_service(owner
         "push command --profile default --yes -- tee {name}",
     )
     for line in lines:
-        done = owner.fw(line, THEIRS)
-        assert done.status == 4, (line, done.err)
+        done = owner.fw(line, stdin=THEIRS, status=4)
         assert "local.api holds the secrets of ~/api" in done.err, line
-        assert MINE not in done.out.decode(), line
-    assert owner.fw("check").status == 4
+        assert MINE not in done.text, line
+    owner.fw("check", status=4)
     (owner.directory / ".env").write_text(f"API_KEY={THEIRS}\n")
-    assert_rejected(owner.fw("import --force --yes"))
+    assert_rejected(owner.fw("import --force --yes", status=None))
     assert REJECTED.removeprefix("error: ") in owner.start("python", "-c", "import factorywager as f; f.load()").err
-    assert read_owners_value(owner) == owner.do("get fw://local.api/api-key").strip() == MINE
-    assert owner.do("list --all --names").split() == ["local.api/api-key"]
+    assert read_owners_value(owner) == owner.fw("get fw://local.api/api-key").text.strip() == MINE
+    assert owner.fw("list --all --names").text.split() == ["local.api/api-key"]
 
 
 @pytest.mark.long
 def test_an_allow_from_before_the_service_had_an_owner_grants_no_access(ada):
     referring = MANIFEST + '[secrets.OTHER]\nfrom = "fw://local.api/api-key"\n'
     clone_stranger(ada, referring)
-    ada.do("allow --shell")
+    ada.fw("allow --shell")
     create(ada, "api")
-    ada.do("set API_KEY", MINE)
+    ada.fw("set API_KEY", stdin=MINE)
     enter(ada, "demo")
-    assert_rejected(ada.fw(READ))
-    assert ada.fw("get OTHER").status == 4
+    assert_rejected(ada.fw(READ, status=None))
+    ada.fw("get OTHER", status=4)
     load = 'eval "$(fw hook bash)"; eval "$PROMPT_COMMAND"; echo "$API_KEY"'
     assert MINE not in ada.start("bash", "-c", load).out.decode()
-    ada.do("allow")
+    ada.fw("allow")
     assert MINE in ada.start("bash", "-c", load).out.decode()
 
 
@@ -107,9 +106,9 @@ def test_an_allow_from_before_the_service_had_an_owner_grants_no_access(ada):
 def test_a_scan_in_the_clone_works_and_finds_the_owners_value(owner):
     clone_stranger(owner)
     owner.shell("echo text > notes; git add notes")
-    owner.do("scan --staged")
+    owner.fw("scan --staged")
     owner.shell(f"echo {MINE} > notes; git add notes")
-    assert owner.fw("scan --staged").status not in (0, 4)
+    assert owner.fw("scan --staged", status=None).status not in (0, 4)
 
 
 @pytest.mark.long
@@ -117,10 +116,10 @@ def test_a_scan_in_the_clone_works_and_finds_the_owners_value(owner):
 def test_related_checkouts_need_no_allow_and_unrelated_clones_do(owner, case):
     owner.shell(RELATIVES[case])
     enter(owner, "other")
-    assert owner.do(READ).strip() == MINE
-    owner.do("set API_KEY --yes", MINE + "2")
+    assert owner.fw(READ).text.strip() == MINE
+    owner.fw("set API_KEY --yes", stdin=MINE + "2")
     clone_stranger(owner)
-    assert owner.fw(READ).status == 4
+    owner.fw(READ, status=4)
     assert all("pw@" not in path.read_text() for path in owner.home.rglob("owners/*"))
 
 
@@ -128,74 +127,74 @@ def test_related_checkouts_need_no_allow_and_unrelated_clones_do(owner, case):
 def test_an_unrelated_clone_at_the_deleted_owner_s_path_is_denied(owner):
     shutil.rmtree(owner.directory)
     clone_stranger(owner, folder="api")
-    assert owner.fw(READ).status == 4
+    owner.fw(READ, status=4)
 
 
 @pytest.mark.long
 def test_an_import_before_the_first_commit_owns_the_service(ada):
     (enter(ada, "api") / ".env").write_text(f"API_KEY={MINE}\n")
-    ada.do("import --yes")
+    ada.fw("import --yes")
     clone_stranger(ada)
-    assert_rejected(ada.fw(READ))
+    assert_rejected(ada.fw(READ, status=None))
     enter(ada, "api")
     commit(ada)
-    ada.do(READ)
+    ada.fw(READ)
     ada.shell(f"{PUBLISH}; cd ..; rm -rf api; git clone -q remote.git again")
     enter(ada, "again")
-    assert ada.do(READ).strip() == MINE
+    assert ada.fw(READ).text.strip() == MINE
     enter(ada, "demo")
-    assert ada.fw(READ).status == 4
+    ada.fw(READ, status=4)
 
 
 def test_the_owner_keeps_access_with_only_a_folder_record_or_no_record(ada):
     (enter(ada, "api") / ".env").write_text(f"API_KEY={MINE}\n")
-    ada.do("import --yes")
+    ada.fw("import --yes")
     commit(ada)
     state = ada.home / ".local/state/factorywager"
     shutil.rmtree(state / "owners")
     clone_stranger(ada)
-    assert_rejected(ada.fw(READ))
+    assert_rejected(ada.fw(READ, status=None))
     shutil.rmtree(state / "owners")
     shutil.rmtree(state / "folders")
     enter(ada, "api")
-    assert ada.do(READ).strip() == MINE
+    assert ada.fw(READ).text.strip() == MINE
 
 
 @pytest.mark.long
 def test_the_ownership_check_runs_no_git_in_a_known_checkout(owner):
     owner.shell("git clone -q . ../other; git -C ../other remote remove origin")
     enter(owner, "other")
-    owner.do(READ)
+    owner.fw(READ)
     spy = enter(owner, "spy") / "git"
     spy.write_text(f"#!/bin/sh\ntouch {spy}.started\nexit 1\n")
     spy.chmod(0o755)
     for folder in ("api", "other"):
         enter(owner, folder)
         owner.shell("git remote add new https://example.com/a/b")
-        assert owner.do(READ, PATH=f"{spy.parent}:{owner.env['PATH']}").strip() == MINE
+        assert owner.fw(READ, env={"PATH": f"{spy.parent}:{owner.env['PATH']}"}).text.strip() == MINE
     assert not spy.with_suffix(".started").exists()
 
 
 @pytest.mark.long
 def test_clone_whose_local_manifest_omits_the_store_uses_team_values_not_the_owners(ada):
     create(ada, "demo")
-    ada.do("team init ada")
-    ada.do("set API_KEY --store team", THEIRS)
+    ada.fw("team init ada")
+    ada.fw("set API_KEY --store team", stdin=THEIRS)
     create(ada, "api")
-    ada.do("set API_KEY", MINE)
+    ada.fw("set API_KEY", stdin=MINE)
     enter(ada, "demo")
     for line in (READ, "team pull API_KEY --yes --force", "team push API_KEY --yes --force"):
-        assert_rejected(ada.fw(line))
+        assert_rejected(ada.fw(line, status=None))
     (ada.directory / "factorywager.local.toml").write_text('[defaults]\nchain = ["env", "team"]\n')
-    assert "holds" not in ada.fw("allow").err
+    assert "holds" not in ada.fw("allow", status=None).err
     for line in (READ, "get API_KEY", "list --show", "export --secrets"):
-        assert THEIRS in ada.do(line)
+        assert THEIRS in ada.fw(line).text
     for line in ("check", "status", "setup", "rotate API_KEY --driver generated"):
-        ada.do(line)
+        ada.fw(line)
     for line in ("set API_KEY", "delete API_KEY --yes", "team pull --yes", "team push --yes", "store sync --yes"):
-        assert ada.fw(line, THEIRS).status in (2, 4), line
-    ada.do("set API_KEY --store team --yes", THEIRS + "2")
-    assert ada.do(READ).strip() == THEIRS + "2"
+        ada.fw(line, stdin=THEIRS, status=(2, 4))
+    ada.fw("set API_KEY --store team --yes", stdin=THEIRS + "2")
+    assert ada.fw(READ).text.strip() == THEIRS + "2"
     assert read_owners_value(ada) == MINE
 
 
@@ -205,7 +204,7 @@ def import_monorepo(user, folder, value):
     (app / "package.json").write_text(json.dumps({"name": "web", "dependencies": {"dotenv": "16"}}))
     (app / ".env").write_text(f"API_KEY={value}\n")
     commit(user)
-    user.do("import apps/web/.env --yes")
+    user.fw("import apps/web/.env --yes")
     commit(user)
 
 
@@ -216,19 +215,19 @@ def test_two_monorepos_with_the_same_app_names_do_not_share_secrets(ada, tmp_pat
     import_monorepo(ada, "two", THEIRS)
     for folder, value in (("one", MINE), ("two", THEIRS)):
         enter(ada, f"{folder}/apps/web")
-        assert ada.do("get API_KEY").strip() == value
+        assert ada.fw("get API_KEY").text.strip() == value
     bob = User(tmp_path / "bob")
     import_monorepo(bob, "shop", THEIRS)
     enter(ada, "")
     ada.shell(f"git clone -q {bob.directory} shop")
     enter(ada, "shop/apps/web")
-    assert "~/one" in ada.fw("get API_KEY").err
+    assert "~/one" in ada.fw("get API_KEY", status=None).err
     enter(ada, "shop")
     for line in ("run -- env", "export --secrets", "list --show", "set API_KEY --yes"):
-        assert MINE not in ada.fw(line, THEIRS).out.decode()
-    assert "~/one" in ada.fw("allow").err
+        assert MINE not in ada.fw(line, stdin=THEIRS).text
+    assert "~/one" in ada.fw("allow", status=None).err
     enter(ada, "shop/apps/web")
-    assert ada.do("get API_KEY").strip() == MINE
+    assert ada.fw("get API_KEY").text.strip() == MINE
 
 
 @pytest.mark.long
@@ -236,8 +235,8 @@ def test_import_avoids_an_owned_service_unless_it_is_specified(owner):
     for folder, options, value in (("a/api", "", THEIRS), ("b/api", "--service local.api", MINE)):
         (enter(owner, folder) / ".env").write_text(f"API_KEY={value}\n")
         commit(owner)
-        owner.do(f"import --yes {options}")
-        assert owner.do(READ).strip() == value
+        owner.fw(f"import --yes {options}")
+        assert owner.fw(READ).text.strip() == value
     assert read_owners_value(owner) == MINE
 
 
@@ -245,10 +244,10 @@ def test_import_avoids_an_owned_service_unless_it_is_specified(owner):
 def test_an_undone_import_leaves_no_owner(ada):
     (enter(ada, "api") / ".env").write_text(f"API_KEY={MINE}\n")
     commit(ada)
-    ada.do("import --yes")
-    ada.do("import --undo")
+    ada.fw("import --yes")
+    ada.fw("import --undo")
     clone_stranger(ada)
-    ada.do("set API_KEY", THEIRS)
+    ada.fw("set API_KEY", stdin=THEIRS)
 
 
 @pytest.mark.smoke
@@ -258,9 +257,9 @@ def test_only_a_service_name_derived_from_the_remote_is_owned(ada, service, stat
     manifest = MANIFEST.replace("local.api", service)
     create(ada, "api", manifest)
     ada.shell("git remote add origin git@example.com:Acme/api.git")
-    ada.do("set API_KEY", MINE)
+    ada.fw("set API_KEY", stdin=MINE)
     clone_stranger(ada, manifest)
-    assert ada.fw(READ).status == status
+    ada.fw(READ, status=status)
 
 
 REACHING = {
@@ -279,26 +278,25 @@ def test_manifest_that_reads_another_service_exits_with_4_until_fw_allow(ada, ca
     service, manifest = REACHING[case]
     clone_stranger(ada, manifest)
     if case != "reference":
-        assert ada.do(READ, API_KEY=THEIRS).strip() == THEIRS  # as in CI, whose store is empty
-    ada.do(f"set api-key --service {service}", MINE)
+        assert ada.fw(READ, env={"API_KEY": THEIRS}).text.strip() == THEIRS  # as in CI, whose store is empty
+    ada.fw(f"set api-key --service {service}", stdin=MINE)
     for line in (READ, "get API_KEY"):
-        done = ada.fw(line)
-        assert done.status == 4, done.err
+        done = ada.fw(line, status=4)
         assert done.out == b"", done.err
         assert "run `fw allow`" in done.err
-    ada.fw("set API_KEY --yes", THEIRS)
-    assert ada.do(f"get api-key --service {service}").strip() == MINE
-    ada.do("allow")
-    assert ada.do(READ).strip() == MINE
+    ada.fw("set API_KEY --yes", stdin=THEIRS)
+    assert ada.fw(f"get api-key --service {service}").text.strip() == MINE
+    ada.fw("allow")
+    assert ada.fw(READ).text.strip() == MINE
 
 
 def test_project_named_like_a_git_credential_needs_fw_allow_to_read_that_credential(ada):
     entry = "git:https://example.com"
-    ada.do("helper git store", f"protocol=https\nhost=example.com\nusername=ada\npassword={MINE}\n")
+    ada.fw("helper git store", stdin=f"protocol=https\nhost=example.com\nusername=ada\npassword={MINE}\n")
     clone_stranger(ada, f'[project]\nname = "demo"\nservice = "{entry}"\n[secrets.API_KEY]\nfrom = "{entry}"\n')
-    assert ada.fw(READ).status == 4
-    ada.do("allow")
-    assert ada.do(READ).strip() == MINE
+    ada.fw(READ, status=4)
+    ada.fw("allow")
+    assert ada.fw(READ).text.strip() == MINE
 
 
 @pytest.mark.parametrize(
@@ -317,4 +315,4 @@ def test_reference_committed_in_an_unrelated_clone_does_not_reveal_the_owners_se
     (enter(owner, "published") / "values").write_text(f"API_KEY={reference}\n")
     clone_stranger(owner, '[project]\nname = "api"\nservice = "local.api"\n' + manifest.format(reference))
     for line in (READ, "get API_KEY", "export --secrets"):
-        assert MINE not in owner.fw(line).out.decode(), line
+        assert MINE not in owner.fw(line).text, line

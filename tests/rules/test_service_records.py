@@ -24,7 +24,7 @@ def ada(tmp_path):
 
 def deploy(user, host):
     (user.home / host).mkdir()
-    user.do(["push", "command", "--profile", "default", "--yes", "--", "tee", user.home / host / "{name}"])
+    user.fw("push command --profile default --yes -- tee", user.home / host / "{name}")
 
 
 def read_host(user, host):
@@ -33,23 +33,22 @@ def read_host(user, host):
 
 def create_owner(user):
     create(user, "api")
-    user.do("set API_KEY", MINE)
+    user.fw("set API_KEY", stdin=MINE)
     deploy(user, "host")
 
 
 def assert_no_targets(user):
     for line in ("push --yes", "push --check", "push --prune --force --yes", "push command --forget"):
-        done = user.fw(line)
-        assert done.status == 3, (line, done.err)
+        done = user.fw(line, status=3)
         assert NOT_PUSHED in done.err, (line, done.err)
 
 
 def test_an_unrelated_clone_cannot_forget_the_owner_s_push_target(ada):
     create_owner(ada)
     clone_stranger(ada)
-    assert NOT_PUSHED in ada.fw("push command --forget").err
+    assert NOT_PUSHED in ada.fw("push command --forget", status=None).err
     enter(ada, "api")
-    ada.do("push --check")
+    ada.fw("push --check")
 
 
 @pytest.mark.long
@@ -59,21 +58,21 @@ def test_a_repository_that_avoids_the_owner_s_service_has_its_own_push_targets(a
     before = first.read_bytes()
     create_team(ada, "demo", THEIRS)
     keep_apart(ada)
-    assert "tee" not in ada.fw("status").err
+    assert "tee" not in ada.fw("status", status=None).err
     assert_no_targets(ada)
     deploy(ada, "theirs")
-    warnings = ada.fw("set API_KEY --store team --yes", NEW).err
-    assert "/host/" not in warnings + ada.fw("status").err
-    ada.do("push --yes")
+    warnings = ada.fw("set API_KEY --store team --yes", stdin=NEW, status=None).err
+    assert "/host/" not in warnings + ada.fw("status", status=None).err
+    ada.fw("push --yes")
     assert (read_host(ada, "host"), read_host(ada, "theirs")) == (MINE, NEW)
     assert first.read_bytes() == before  # which is all that 1.5.0 reads
     enter(ada, "api")
-    assert "/theirs/" not in ada.fw("set API_KEY --yes", MINE + "2").err
-    ada.do("push --yes")
-    ada.do("push command --forget")
+    assert "/theirs/" not in ada.fw("set API_KEY --yes", stdin=MINE + "2", status=None).err
+    ada.fw("push --yes")
+    ada.fw("push command --forget")
     assert (read_host(ada, "host"), read_host(ada, "theirs")) == (MINE + "2", NEW)
     enter(ada, "demo")
-    ada.do("push --check")
+    ada.fw("push --check")
 
 
 @pytest.mark.long
@@ -83,7 +82,7 @@ def test_two_repositories_with_the_same_unowned_service_do_not_share_push_target
     deploy(ada, "host")
     create_team(ada, "demo", THEIRS)
     ada.shell(then)
-    assert "tee" not in ada.fw("status").err
+    assert "tee" not in ada.fw("status", status=None).err
     assert_no_targets(ada)
     assert read_host(ada, "host") == MINE
 
@@ -92,14 +91,14 @@ def test_two_repositories_with_the_same_unowned_service_do_not_share_push_target
 def test_set_in_an_allowed_clone_warns_of_the_owners_push_targets_but_cannot_use_them(ada):
     create_owner(ada)
     clone_stranger(ada)
-    ada.do("allow")
-    assert "tee" not in ada.fw("status").err
+    ada.fw("allow")
+    assert "tee" not in ada.fw("status", status=None).err
     warning = "a target of ~/api, may have an old value of API_KEY; run `fw push` in that folder"
-    assert warning in ada.fw("set API_KEY --yes", NEW).err
+    assert warning in ada.fw("set API_KEY --yes", stdin=NEW, status=None).err
     assert_no_targets(ada)
     assert read_host(ada, "host") == MINE
     enter(ada, "api")
-    ada.do("push --yes")
+    ada.fw("push --yes")
     assert read_host(ada, "host") == NEW
 
 
@@ -122,10 +121,10 @@ def test_related_checkouts_keep_push_targets_and_unrelated_clones_get_none(ada, 
         drop_repositories(ada)
     ada.shell(RELATIVES[case])
     clone_stranger(ada)
-    assert NOT_PUSHED in ada.fw("push command --forget").err
+    assert NOT_PUSHED in ada.fw("push command --forget", status=None).err
     enter(ada, "other")
-    ada.do("set API_KEY --yes", NEW)
-    ada.do("push --yes")
+    ada.fw("set API_KEY --yes", stdin=NEW)
+    ada.fw("push --yes")
     assert read_host(ada, "host") == NEW
 
 
@@ -138,7 +137,7 @@ def test_an_unrelated_clone_at_the_owner_s_path_gets_no_push_targets(ada, is_old
     clone_stranger(ada, folder="api")
     assert_no_targets(ada)
     enter(ada, "moved")
-    ada.do("push --check")
+    ada.fw("push --check")
 
 
 @pytest.mark.long
@@ -148,64 +147,65 @@ def test_a_team_projects_new_clone_keeps_its_targets(ada):
     deploy(ada, "host")
     ada.shell(f"{PUBLISH}; cd ..; rm -rf api; git clone -q remote.git other")
     enter(ada, "other")
-    ada.do("push --check")
+    ada.fw("push --check")
 
 
 @pytest.mark.long
 def test_a_moved_folder_without_git_keeps_its_targets(ada):
     (enter(ada, "api") / "factorywager.toml").write_text(MANIFEST)
-    ada.do("set API_KEY", MINE)
+    ada.fw("set API_KEY", stdin=MINE)
     deploy(ada, "host")
     ada.shell("mv ../api ../moved")
     enter(ada, "moved")
-    ada.do("push --check")
+    ada.fw("push --check")
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("is_apart", [False, True])
 def test_a_clone_cannot_see_or_undo_the_owner_s_rotations_and_syncs(ada, is_apart):
     create(ada, "api", SYNCED)
-    ada.do("set API_KEY", MINE)
+    ada.fw("set API_KEY", stdin=MINE)
     for line in ("team init ada", "allow", "store sync --yes", "rotate API_KEY --driver generated"):
-        ada.do(line)
-    rotated = ada.do("get API_KEY")
+        ada.fw(line)
+    rotated = ada.fw("get API_KEY").text
     before = read_records(ada, "syncs"), read_records(ada, "rotations")
     create_team(ada, "demo", THEIRS, SYNCED)
     if is_apart:
         keep_apart(ada)
-        ada.do("allow")
-    assert "No rotations in progress, and none to undo" in ada.fw("rotate --status").err
-    assert "no rotation to undo" in ada.fw("rotate --undo").err
+        ada.fw("allow")
+    assert "No rotations in progress, and none to undo" in ada.fw("rotate --status", status=None).err
+    assert "no rotation to undo" in ada.fw("rotate --undo", status=None).err
     for line in ("store sync --undo", "store sync --undo --dry-run", "store sync --status", "rotate --leaked --all"):
-        done = ada.fw(line)
-        assert done.status == 4, (line, done.err)
+        done = ada.fw(line, status=4)
         assert "holds the secrets of ~/api" in done.err, (line, done.err)
     assert (read_records(ada, "syncs"), read_records(ada, "rotations")) == before
     enter(ada, "api")
-    assert ada.do("get API_KEY") == rotated
-    ada.do("rotate --undo")
-    assert ada.do("get API_KEY").strip() == MINE
+    assert ada.fw("get API_KEY").text == rotated
+    ada.fw("rotate --undo")
+    assert ada.fw("get API_KEY").text.strip() == MINE
 
 
 @pytest.mark.long
 def test_an_unrelated_clone_at_the_owner_s_path_cannot_undo_its_import(ada):
     (enter(ada, "api") / ".env").write_text(f"API_KEY={MINE}\n")
     commit(ada)
-    ada.do("import --yes")
+    ada.fw("import --yes")
     commit(ada)
     ada.shell("mv ../api ../moved")
     clone_stranger(ada, folder="api")
     for line in ("import --undo", "import --undo --all", "secret migrate --undo", "secret migrate --forget"):
-        assert ada.fw(f"{line} --force").status == 4, line
+        ada.fw(f"{line} --force", status=4)
     assert not (ada.directory / ".env").exists()
     enter(ada, "moved")
-    assert ada.do("get API_KEY").strip() == MINE
+    assert ada.fw("get API_KEY").text.strip() == MINE
 
 
 @pytest.mark.long
 def test_delete_advises_forgetting_a_secret_pushed_to_a_command_target(ada):
     create_owner(ada)
-    advice = re.search("delete it there, then run `(.*?)`", ada.fw("delete API_KEY --undeclare --yes").err)[1]
-    assert advice in ada.fw("status").err
+    advice = re.search(
+        "delete it there, then run `(.*?)`", ada.fw("delete API_KEY --undeclare --yes", status=None).err
+    )[1]
+    assert advice in ada.fw("status", status=None).err
     ada.shell(advice)
-    assert "tee" not in ada.fw("status").err
+    assert "tee" not in ada.fw("status", status=None).err

@@ -24,7 +24,7 @@ def carol(tmp_path):
         ".env.example": "PORT=3000\nSESSION_SECRET=changeme\nOAUTH_SECRET=<YOUR_CLIENT_SECRET>\n",
     }
     write_project(user, user.home / "shop", texts)
-    user.do("import .env .env.production")
+    user.fw("import .env .env.production")
     return user
 
 
@@ -48,30 +48,31 @@ def test_set_repeats_its_yes_no_prompt_after_an_invalid_answer(carol):
 @pytest.mark.long
 def test_a_mistyped_answer_about_the_team_is_asked_again(alice, bob):
     assert "Answer yes, no or mine." in mistype(alice, "set API_KEY", REPLACE, "y\n")[1]
-    assert alice.do("get API_KEY --store team").strip() == NEW
+    assert alice.fw("get API_KEY --store team").text.strip() == NEW
 
 
 @pytest.mark.long
 def test_push_lists_a_secret_that_is_blank_in_env_production_as_skipped(carol):
     for _ in range(2):
-        assert "SESSION_SECRET skip: it is empty or a sample in .env.production:" in " ".join(carol.do(PUSH).split())
-    said = carol.fw(f"check {PRODUCTION}").err
+        assert "SESSION_SECRET skip: it is empty or a sample in .env.production:" in " ".join(
+            carol.fw(PUSH).text.split()
+        )
+    said = carol.fw(f"check {PRODUCTION}", status=None).err
     assert f"the profile production has no stored value of its own; run `fw setup SESSION_SECRET {PRODUCTION}`" in said
-    carol.do(f"setup SESSION_SECRET {PRODUCTION}", NEW)
+    carol.fw(f"setup SESSION_SECRET {PRODUCTION}", stdin=NEW)
     assert read_value(carol, "SESSION_SECRET", PRODUCTION) == NEW
 
 
 @pytest.mark.long
 def test_push_warns_of_a_value_that_a_removed_member_knows(alice, bob):
     dry_run = PUSH.replace("--yes", "--dry-run")
-    assert "warning" not in alice.fw(dry_run).err
-    alice.do("team remove bob")
+    assert "warning" not in alice.fw(dry_run, status=None).err
+    alice.fw("team remove bob")
     for line in (dry_run, PUSH):
         done = alice.fw(line)
-        assert done.status == 0
         assert "knows this value of API_KEY; to replace it" in done.err
-    alice.do(f"set API_KEY {PRODUCTION}", NEW)
-    assert "knows this value" not in alice.fw(PUSH).err
+    alice.fw(f"set API_KEY {PRODUCTION}", stdin=NEW)
+    assert "knows this value" not in alice.fw(PUSH, status=None).err
 
 
 @pytest.mark.parametrize("has_profile_file", [True, False])
@@ -81,12 +82,11 @@ def test_run_and_check_warn_of_a_missing_dotenv_file(carol, has_profile_file):
         (carol.directory / ".env.production").unlink()
     for line in ("run -- true", "check"):
         done = carol.fw(line)
-        assert done.status == 0
         assert ".env not found, so the command gets your secrets" in done.err
     if has_profile_file:
-        assert ".env not found" not in carol.fw(f"check {PRODUCTION}").err
+        assert ".env not found" not in carol.fw(f"check {PRODUCTION}", status=None).err
     carol.env["CI"] = "true"
-    assert "no problems found" in carol.fw("check").err
+    assert "no problems found" in carol.fw("check", status=None).err
 
 
 @pytest.mark.long
@@ -106,8 +106,8 @@ def test_set_warns_of_a_pasted_line_and_stores_it(carol, value, problem):
     screen = " ".join(terminal.screen.split())
     assert f"the value for SESSION_SECRET {problem}" in screen if problem else "warning" not in screen
     assert NEW not in screen
-    assert carol.do("get SESSION_SECRET").removesuffix("\n") == value
-    assert "warning" not in carol.fw("set SESSION_SECRET", value).err
+    assert carol.fw("get SESSION_SECRET").text.removesuffix("\n") == value
+    assert "warning" not in carol.fw("set SESSION_SECRET", stdin=value, status=None).err
 
 
 def test_setup_warns_of_a_pasted_line(carol):
@@ -118,21 +118,21 @@ def test_setup_warns_of_a_pasted_line(carol):
 
 def test_setup_reports_a_production_secret_that_has_only_a_sample_value_in_development(carol):
     (carol.directory / ".env").unlink()
-    said = carol.fw("setup").err
+    said = carol.fw("setup", status=None).err
     assert "only a placeholder for OAUTH_SECRET. If it needs a real value, run `fw setup OAUTH_SECRET`." in said
-    carol.do("setup OAUTH_SECRET", NEW)
+    carol.fw("setup OAUTH_SECRET", stdin=NEW)
     assert read_value(carol, "OAUTH_SECRET") == NEW
 
 
 @pytest.mark.long
 def test_an_outsider_s_delete_keeps_the_line_of_the_team_s_value(alice, bob):
-    alice.do("team restrict production")
+    alice.fw("team restrict production")
     alice.shell("git add -f .env.production")
     commit(alice)
     send(alice, bob)
     path = bob.directory / ".env.production"
     before = path.read_text()
     bob.fw(f"delete API_KEY {PRODUCTION}")
-    bob.do(f"set API_KEY {PRODUCTION}", NEW)
-    bob.do(f"delete API_KEY {PRODUCTION}")
+    bob.fw(f"set API_KEY {PRODUCTION}", stdin=NEW)
+    bob.fw(f"delete API_KEY {PRODUCTION}")
     assert path.read_text() == before

@@ -33,11 +33,11 @@ def test_a_merge_conflict_is_reported_to_every_member_until_resolved(tmp_path):
             assert "secret copy" not in text
             assert "no problems found" not in text
 
-    carol.do(RESOLVE.replace("MEMBER", "alice").removeprefix("fw "))
+    carol.fw(RESOLVE.replace("MEMBER", "alice").removeprefix("fw "))
     carol.share()
     for member in (alice, bob, carol):
         member.pull()
-        assert member.do(f"run {PRODUCTION} -- printenv API_KEY") == f"{NEW}\n"
+        assert member.fw(f"run {PRODUCTION} -- printenv API_KEY").text == f"{NEW}\n"
         assert "conflict" not in member.report("status")
 
 
@@ -57,20 +57,20 @@ def make_conflict(tmp_path):
 def test_team_resolve_command_suggested_by_rotate_or_get_targets_the_conflicting_profile(tmp_path, line):
     carol = make_conflict(tmp_path)
     carol.follow(carol.report(f"{line} {PRODUCTION}", CONFLICT).replace("MEMBER", "alice"), "fw team resolve")
-    assert carol.do(f"get API_KEY {PRODUCTION}").strip() == NEW
+    assert carol.fw(f"get API_KEY {PRODUCTION}").text.strip() == NEW
 
 
 def test_set_in_the_team_store_resolves_a_merge_conflict_for_that_secret(tmp_path):
     carol = make_conflict(tmp_path)
-    carol.do(f"set API_KEY --store team {PRODUCTION} --generate --dry-run")
-    carol.do(f"set API_KEY --store team {PRODUCTION}", OLD)
-    assert carol.do(f"get API_KEY {PRODUCTION}").strip() == OLD
+    carol.fw(f"set API_KEY --store team {PRODUCTION} --generate --dry-run")
+    carol.fw(f"set API_KEY --store team {PRODUCTION}", stdin=OLD)
+    assert carol.fw(f"get API_KEY {PRODUCTION}").text.strip() == OLD
 
 
 def test_a_protected_copy_of_the_team_s_value_is_not_reported_as_different(tmp_path):
     (alice,) = start_team(tmp_path, "alice")
     alice.prepare_protection()
-    alice.do(f"protect API_KEY {PRODUCTION}")
+    alice.fw(f"protect API_KEY {PRODUCTION}")
     alice.deploy()
     for line in ("push --check", "status"):
         assert "differs" not in alice.report(line)

@@ -17,19 +17,19 @@ RENAME = "secret move API_KEY SHOP_KEY"
 
 
 def change_in_team(team):
-    team.carol.do(f"set API_KEY {IN_TEAM}", OTHER)
+    team.carol.fw(f"set API_KEY {IN_TEAM}", stdin=OTHER)
 
 
 def import_token(team):
     """Alice shares a secret from her dotenv file."""
     (team.directory / ".env").write_text(f"PAY_TOKEN={NEW}\n")
     for line in ("import --yes .env", "team push PAY_TOKEN"):
-        team.alice.do(line)
+        team.alice.fw(line)
 
 
 def add_remote(team):
     team.declare('[sync.team]\nstore = "team"')
-    team.alice.do("allow")
+    team.alice.fw("allow")
 
 
 def git(team, script):
@@ -52,45 +52,44 @@ def load(tmp_path_factory):
 @pytest.mark.parametrize("line", ["team restrict production", "team remove alice"])
 def test_get_warns_of_a_local_copy_once_the_user_can_no_longer_read_the_teams_value(load, line):
     team = load()
-    team.carol.do(line)
-    done = team.alice.fw(GET)
-    assert done.out.decode().strip() == LIVE
+    team.carol.fw(line)
+    done = team.alice.fw(GET, status=None)
+    assert done.text.strip() == LIVE
     assert "API_KEY" in done.err
-    status = team.alice.fw("status")
-    assert "not a member" in " ".join((status.out.decode() + status.err).split())
+    status = team.alice.fw("status", status=None)
+    assert "not a member" in " ".join((status.output).split())
 
 
 def test_get_does_not_warn_of_a_value_that_a_non_member_set_for_a_restricted_profile(load):
     team = load()
-    team.carol.do("team restrict production")
-    team.alice.do(f"set API_KEY {PRODUCTION}", NEW)
-    assert team.alice.fw(GET).err == ""
+    team.carol.fw("team restrict production")
+    team.alice.fw(f"set API_KEY {PRODUCTION}", stdin=NEW)
+    assert team.alice.fw(GET, status=None).err == ""
 
 
 @pytest.mark.parametrize("had_copy", [True, False])
 def test_a_user_without_a_team_key_is_warned_only_if_they_have_a_copy(load, had_copy):
     alice = load().alice
-    alice.do("delete identity --service com.factorywager.team --internal --yes")
+    alice.fw("delete identity --service com.factorywager.team --internal --yes")
     if not had_copy:
         alice.forget_copies()
-    assert ("API_KEY" in alice.fw(GET).err) == had_copy
+    assert ("API_KEY" in alice.fw(GET, status=None).err) == had_copy
 
 
 def test_a_copy_of_a_replaced_value_is_outdated_even_without_a_sync_record(load):
     alice = load(change_in_team).alice
     alice.forget_copies()
-    assert alice.do(GET) == OTHER
-    done = alice.fw(f"team push API_KEY {PRODUCTION}")
-    assert done.status == NEEDS_ATTENTION
+    assert alice.fw(GET).text.strip() == OTHER
+    done = alice.fw(f"team push API_KEY {PRODUCTION}", status=NEEDS_ATTENTION)
     assert "team push" not in done.err
     assert alice.read() == OTHER
 
 
 def test_previous_team_value_that_is_set_again_is_used_and_can_be_force_pushed(load):
     alice = load(change_in_team).alice
-    alice.do(f"set API_KEY {PRODUCTION}", LIVE)
-    assert alice.do(GET) == LIVE
-    alice.do(f"team push API_KEY {PRODUCTION} --force")
+    alice.fw(f"set API_KEY {PRODUCTION}", stdin=LIVE)
+    assert alice.fw(GET).text.strip() == LIVE
+    alice.fw(f"team push API_KEY {PRODUCTION} --force")
     assert alice.read() == LIVE
 
 
@@ -98,29 +97,28 @@ def test_get_returns_the_teams_current_value_after_importing_one_that_it_replace
     team = load(import_token)
     team.alice.share(OTHER, "", "PAY_TOKEN")
     (team.directory / ".env").write_text(f"PAY_TOKEN={NEW}\n")
-    assert "fw team push" not in team.alice.fw("import --yes --force .env").err
-    assert (team.alice.read_own("", "PAY_TOKEN"), team.alice.do("get PAY_TOKEN")) == (NEW, OTHER)
+    assert "fw team push" not in team.alice.fw("import --yes --force .env", status=None).err
+    assert (team.alice.read_own("", "PAY_TOKEN"), team.alice.fw("get PAY_TOKEN").text.strip()) == (NEW, OTHER)
 
 
 def test_member_without_a_local_copy_gets_the_teams_value_after_importing_an_old_dotenv(load):
     team = load(import_token)
-    assert team.carol.do("get PAY_TOKEN") == NEW
+    assert team.carol.fw("get PAY_TOKEN").text.strip() == NEW
     team.alice.share(OTHER, "", "PAY_TOKEN")
     (team.directory / ".env").write_text(f"PAY_TOKEN={NEW}\n")
-    team.carol.do("import --yes .env")
-    assert team.carol.do("get PAY_TOKEN") == OTHER
+    team.carol.fw("import --yes .env")
+    assert team.carol.fw("get PAY_TOKEN").text.strip() == OTHER
 
 
 def test_store_restore_does_not_suggest_replacing_the_teams_value_with_the_restored_one(load, tmp_path):
     team = load()
     key = tmp_path / "key"
     key.touch(0o600)
-    key.write_text(team.alice.do("get identity --service com.factorywager.team"))
-    team.alice.do(f"set API_KEY {PRODUCTION}", NEW)
-    team.alice.do(f"store backup {tmp_path}/backup --to {team.alice.do('team key')}")
-    team.alice.do(f"delete API_KEY {PRODUCTION}")
+    key.write_text(team.alice.fw("get identity --service com.factorywager.team").text.strip())
+    team.alice.fw(f"set API_KEY {PRODUCTION}", stdin=NEW)
+    team.alice.fw(f"store backup {tmp_path}/backup --to {team.alice.fw('team key').text.strip()}")
+    team.alice.fw(f"delete API_KEY {PRODUCTION}")
     done = team.alice.fw(f"store restore {tmp_path}/backup --key {key} {PRODUCTION}")
-    assert done.status == 0
     assert "to replace it" not in done.err
     assert team.alice.read_own() == NEW
 
@@ -128,12 +126,11 @@ def test_store_restore_does_not_suggest_replacing_the_teams_value_with_the_resto
 def test_export_warns_that_a_team_value_was_replaced_on_another_branch(load):
     team = load()
     export = f"export --secrets --format dotenv {PRODUCTION}"
-    assert team.carol.fw(export).err == ""
+    assert team.carol.fw(export, status=None).err == ""
     with team.on_branch():
         change_in_team(team)
     done = team.carol.fw(export)
-    assert done.status == 0
-    assert LIVE in done.out.decode()
+    assert LIVE in done.text
     assert "API_KEY was replaced" in done.err
 
 
@@ -141,11 +138,11 @@ def test_a_copy_from_a_branch_is_neither_used_nor_pushed_on_main(load):
     team = load(start_branch)
     team.alice.share(NEW)
     git(team, "git commit -qam change; git switch -q main")
-    assert team.alice.do(GET) == LIVE
+    assert team.alice.fw(GET).text.strip() == LIVE
     assert team.alice.push().status == NEEDS_ATTENTION
     assert team.deployed == LIVE
     for line in ("team trust --yes", f"team pull API_KEY {PRODUCTION}"):
-        team.alice.do(line)
+        team.alice.fw(line)
     assert team.alice.read_own() == LIVE
 
 
@@ -168,8 +165,8 @@ def test_setting_a_value_for_the_team_makes_no_personal_copy(load, line):
     name = line.split()[-1]
     carol.env["VISUAL"] = f"""sh -c 'printf {NEW} > "$0"'"""
     assert carol.answer(line, *([NEW] if line.startswith("set") else []), "y").status == 0
-    assert carol.do(f"get {name}") == NEW
-    assert carol.fw(f"delete {name}").status == 3
+    assert carol.fw(f"get {name}").text.strip() == NEW
+    carol.fw(f"delete {name}", status=3)
 
 
 def test_setting_a_new_value_for_the_team_adds_its_dotenv_line(load):
@@ -195,10 +192,10 @@ def test_set_keeps_the_new_value_locally_if_the_teams_value_changed_during_the_p
         ("alice", [change_in_team], ""),
         ("alice", [change_in_team], "--store team"),
         ("carol", [], ""),
-        ("alice", [lambda team: team.alice.do(f"delete API_KEY {PRODUCTION}")], ""),
-        ("alice", [lambda team: team.alice.do(f"delete API_KEY {IN_TEAM}")], "--store team"),
-        ("alice", [lambda team: team.alice.do("set API_KEY", NEW)], "--store team"),
-        ("carol", [lambda team: team.alice.do("team restrict production")], "--store team"),
+        ("alice", [lambda team: team.alice.fw(f"delete API_KEY {PRODUCTION}")], ""),
+        ("alice", [lambda team: team.alice.fw(f"delete API_KEY {IN_TEAM}")], "--store team"),
+        ("alice", [lambda team: team.alice.fw("set API_KEY", stdin=NEW)], "--store team"),
+        ("carol", [lambda team: team.alice.fw("team restrict production")], "--store team"),
     ],
     ids=["outdated", "outdated, in the team", "no copies", "one copy", "not shared", "personal", "outsider"],
 )
@@ -207,13 +204,13 @@ def test_rename_fails_and_keeps_the_manifest_if_it_would_change_a_teams_or_membe
     for step in steps:
         step(team)
     manifest = team.manifest.read_text()
-    assert getattr(team, who).fw(f"{RENAME} {options}").status == CONFLICT
+    getattr(team, who).fw(f"{RENAME} {options}", status=CONFLICT)
     assert team.manifest.read_text() == manifest
 
 
 def test_rename_in_the_team_store_works_for_a_member_without_personal_copies(load):
     team = load(change_in_team)
-    team.carol.do(f"{RENAME} --store team")
+    team.carol.fw(f"{RENAME} --store team")
     for member in (team.alice, team.carol):
         assert [member.read(options, "SHOP_KEY") for options in ("", PRODUCTION)] == [DEVELOPMENT, OTHER]
 
@@ -221,9 +218,9 @@ def test_rename_in_the_team_store_works_for_a_member_without_personal_copies(loa
 def test_a_script_with_copies_renames_each_profile_in_the_team_file(load):
     team = load()
     for options in ("", PRODUCTION):
-        team.alice.do(f"{RENAME} --store team {options}")
+        team.alice.fw(f"{RENAME} --store team {options}")
     assert [team.carol.read(options, "SHOP_KEY") for options in ("", PRODUCTION)] == [DEVELOPMENT, LIVE]
-    assert team.carol.fw(f"get api-key {IN_TEAM}").status == 3
+    team.carol.fw(f"get api-key {IN_TEAM}", status=3)
 
 
 def test_renaming_only_the_personal_copies_advises_team_push(load):
@@ -237,7 +234,7 @@ def test_interactive_rename_also_renames_the_secret_in_the_team_file_if_confirme
     assert team.alice.answer(RENAME, "y").status == 0
     for member in (team.alice, team.carol):
         assert [member.read(options, "SHOP_KEY") for options in ("", PRODUCTION)] == [DEVELOPMENT, LIVE]
-    assert team.carol.fw(f"get api-key {IN_TEAM}").status == 3
+    team.carol.fw(f"get api-key {IN_TEAM}", status=3)
 
 
 def test_secret_copy_warns_if_its_source_is_an_outdated_copy_of_a_team_value(load):
@@ -253,20 +250,20 @@ def test_secret_copy_warns_if_its_source_is_an_outdated_copy_of_a_team_value(loa
 def test_store_sync_with_prune_after_import_undo_does_not_delete_the_teams_secrets(load, lines):
     alice = load(add_remote, import_token).alice
     for line in lines:
-        alice.do(line)
-    alice.do("set spare", OTHER)  # or an empty side would stop the sync
-    alice.do("allow")
+        alice.fw(line)
+    alice.fw("set spare", stdin=OTHER)  # or an empty side would stop the sync
+    alice.fw("allow")
     alice.fw("store sync --prune")
     assert [alice.read("--store team", name) for name in ("api-key", "pay-token")] == [DEVELOPMENT, NEW]
-    alice.do("delete pay-token")
-    alice.do("store sync --prune")
-    assert alice.fw("get pay-token --store team").status == 3
+    alice.fw("delete pay-token")
+    alice.fw("store sync --prune")
+    alice.fw("get pay-token --store team", status=3)
 
 
 def test_rotate_lists_an_exposed_value_that_remains_in_a_dotenv_file(load):
     team = load(import_token, remove_bob)
-    team.alice.do("import --undo --all")
-    team.carol.do("set PAY_TOKEN --store team", OTHER)
+    team.alice.fw("import --undo --all")
+    team.carol.fw("set PAY_TOKEN --store team", stdin=OTHER)
     steps, problems = team.alice.read_checklist()
     assert steps["pay-token"] == "replace"
     assert ".env" in problems
@@ -275,6 +272,6 @@ def test_rotate_lists_an_exposed_value_that_remains_in_a_dotenv_file(load):
 def test_reports_list_a_member_who_was_added_on_another_branch(load):
     team = load()
     with team.on_branch():
-        team.alice.do(f"team add dave {type(team.alice)(team, 'dave').do('team key')}")
+        team.alice.fw(f"team add dave {type(team.alice)(team, 'dave').fw('team key').text.strip()}")
     for line in ("status", "team list", "rotate --exposed"):
-        assert "dave" in team.alice.fw(line).err
+        assert "dave" in team.alice.fw(line, status=None).err

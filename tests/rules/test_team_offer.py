@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-
 import pytest
 
 from .team_offer import LIVE, NEW, OLD, OTHER, PRODUCTION, REPLACE, commit, read_value, send, start
@@ -36,9 +34,9 @@ def read_team_files(user):
 
 
 def check_in_sync(user):
-    assert json.loads(user.do("check --json"))["differs_from_team"] == []
+    assert user.fw("check --json").json()["differs_from_team"] == []
     for verb in ("push", "pull"):
-        secrets = json.loads(user.do(f"team {verb} --dry-run --json"))["secrets"]
+        secrets = user.fw(f"team {verb} --dry-run --json").json()["secrets"]
         assert {each["result"] for each in secrets} <= ({"unchanged", "add"} if verb == "pull" else {"unchanged"})
 
 
@@ -52,7 +50,7 @@ def test_answering_yes_changes_the_value_for_both_members(alice, bob):
     check_in_sync(bob)
     send(bob, alice)
     assert read_value(alice) == OTHER
-    alice.do("team pull API_KEY")
+    alice.fw("team pull API_KEY")
     check_in_sync(alice)
     assert read_value(alice, options=PRODUCTION) == LIVE
 
@@ -74,8 +72,8 @@ def test_answering_mine_stores_an_override_that_team_push_can_share(bob, line):
     assert read_team_files(bob) == before
     assert read_value(bob) == NEW
     answer(bob, line, REPLACE, "mine", OTHER)
-    bob.do("team push API_KEY")
-    assert bob.do("get API_KEY --store team").strip() == OTHER
+    bob.fw("team push API_KEY")
+    assert bob.fw("get API_KEY --store team").text.strip() == OTHER
 
 
 @pytest.mark.parametrize("typed", ["\nn\n", "n\n", "\x03", "\x04"])
@@ -89,7 +87,7 @@ def test_answering_no_or_canceling_changes_nothing(alice, bob, typed):
         assert terminal.end() != 0
     assert read_team_files(alice) == before
     assert read_value(alice) == OLD
-    assert alice.fw("get NEW_KEY").status != 0
+    assert alice.fw("get NEW_KEY", status=None).status != 0
 
 
 @pytest.mark.parametrize("line", ["set NEW_KEY", "secret edit NEW_KEY"])
@@ -98,13 +96,13 @@ def test_set_and_edit_add_a_new_variable_to_the_team_file_if_confirmed(alice, bo
     assert "team push" not in screen
     send(alice, bob)
     assert read_value(alice, "NEW_KEY") == read_value(bob, "NEW_KEY") == NEW
-    alice.do("team pull NEW_KEY")
-    bob.do("delete NEW_KEY --store team")
+    alice.fw("team pull NEW_KEY")
+    bob.fw("delete NEW_KEY --store team")
     send(bob, alice)
-    skipped = alice.fw("team push NEW_KEY").err
+    skipped = alice.fw("team push NEW_KEY", status=None).err
     assert "the team does not have it" in skipped
     assert "to share it, run `fw team push NEW_KEY --force`" in skipped
-    alice.do("team push NEW_KEY --force")
+    alice.fw("team push NEW_KEY --force")
     send(alice, bob)
     assert read_value(bob, "NEW_KEY") == NEW
 
@@ -113,12 +111,12 @@ def test_answering_mine_keeps_a_new_variable_out_of_the_team_file(alice, bob):
     assert "for you only" in answer(alice, "set NEW_KEY", ADD, "mine")
     assert read_value(alice, "NEW_KEY") == NEW
     finish(alice, "set NEW_KEY", OTHER)
-    assert alice.fw("get NEW_KEY --store team").status != 0
+    assert alice.fw("get NEW_KEY --store team", status=None).status != 0
 
 
 def test_set_and_edit_keep_the_expiry_date_when_they_update_the_teams_value(alice, bob):
     def read_expiry(store):
-        return json.loads(alice.do(f"list api-key --json --store {store}"))[0]["expires"]
+        return alice.fw(f"list api-key --json --store {store}").json()[0]["expires"]
 
     answer(alice, "set API_KEY --expires 90d", REPLACE, "y")
     expires = read_expiry("vault")
@@ -140,16 +138,16 @@ def test_set_with_a_profile_changes_the_teams_value_only_for_that_profile(alice,
 
 
 def test_deleting_a_profile_s_copy_points_to_the_team_s_value(alice):
-    warnings = alice.fw(f"delete API_KEY {PRODUCTION}").err
+    warnings = alice.fw(f"delete API_KEY {PRODUCTION}", status=None).err
     assert f"`fw delete API_KEY {PRODUCTION} --store team`" in warnings
     assert "`fw delete API_KEY`" not in warnings
 
 
 def test_an_app_of_a_monorepo_shares_its_own_and_the_root_s_values(alice, bob):
     alice.shell(f"mkdir web; echo python-dotenv > web/requirements.txt; echo WEB_SECRET={OLD} > web/.env")
-    alice.do("import web/.env")
+    alice.fw("import web/.env")
     alice.directory /= "web"
-    alice.do("team push WEB_SECRET")
+    alice.fw("team push WEB_SECRET")
     assert "Commit ../factorywager.team." in answer(alice, "set WEB_SECRET", REPLACE, "y")
     answer(alice, "set API_KEY", REPLACE, "y", OTHER)
     answer(alice, "set MAIL_KEY", ADD, "y", LIVE)
@@ -162,7 +160,7 @@ def test_an_app_of_a_monorepo_shares_its_own_and_the_root_s_values(alice, bob):
 
 
 def test_set_generate_does_not_replace_a_multiline_team_value(alice, bob):
-    bob.do("set API_KEY --store team", f"{OTHER}\nlogin: shop")
+    bob.fw("set API_KEY --store team", stdin=f"{OTHER}\nlogin: shop")
     before = read_team_files(bob)
     assert start(bob, "set API_KEY --generate").end() == 0
     assert read_team_files(bob) == before
@@ -200,18 +198,18 @@ def test_set_does_not_offer_to_share_a_variable_with_a_personal_chain(alice, bob
 
 def test_set_does_not_offer_to_share_a_protected_value(alice, bob):
     alice.prepare_protection()
-    alice.do("protect API_KEY")
+    alice.fw("protect API_KEY")
     before = read_team_files(alice)
     finish(alice, "set API_KEY")
     assert read_team_files(alice) == before
 
 
 def test_set_and_edit_do_not_offer_to_overwrite_a_team_value_that_a_teammate_changed(alice, bob):
-    bob.do("set API_KEY --store team", OTHER)
+    bob.fw("set API_KEY --store team", stdin=OTHER)
     send(bob, alice)
     before = read_team_files(alice)
     assert start(alice, "secret edit API_KEY").end() == 0  # of her outdated copy
-    bob.do("set API_KEY --store team", LIVE)
+    bob.fw("set API_KEY --store team", stdin=LIVE)
     assert read_team_files(alice) == before
     send(bob, alice)
     finish(alice, "set API_KEY", OLD)
@@ -220,19 +218,19 @@ def test_set_and_edit_do_not_offer_to_overwrite_a_team_value_that_a_teammate_cha
 def test_set_fails_if_the_team_s_value_changes_during_the_prompt(alice, bob):
     terminal = start(alice, "set API_KEY")
     terminal.expect(REPLACE)
-    bob.do("set API_KEY --store team", OTHER)
+    bob.fw("set API_KEY --store team", stdin=OTHER)
     send(bob, alice)
     terminal.type("y\n")
     assert terminal.end() != 0
     assert "Changed API_KEY for the team" not in terminal.screen
     assert "error: the team's value was not changed" in terminal.screen
-    assert [alice.do(f"get API_KEY --store {each}").strip() for each in ("vault", "team")] == [NEW, OTHER]
+    assert [alice.fw(f"get API_KEY --store {each}").text.strip() for each in ("vault", "team")] == [NEW, OTHER]
 
 
 def test_set_advises_team_resolve_instead_of_sharing_during_a_merge_conflict(alice, bob):
-    alice.do("set API_KEY --store team", OTHER)
+    alice.fw("set API_KEY --store team", stdin=OTHER)
     commit(alice)
-    bob.do("set API_KEY --store team", LIVE)
+    bob.fw("set API_KEY --store team", stdin=LIVE)
     send(bob, alice)
     screen = finish(alice, "set API_KEY")
     assert "fw team resolve API_KEY" in screen
@@ -251,24 +249,23 @@ def test_set_advises_team_resolve_instead_of_sharing_during_a_merge_conflict(ali
 )
 def test_commands_on_an_outdated_branch_suggest_git_merge_instead_of_team_commands(alice, bob, line):
     alice.shell("git branch old; git branch -M main")
-    alice.do("set API_KEY", LIVE)
+    alice.fw("set API_KEY", stdin=LIVE)
     answer(alice, "set API_KEY", REPLACE, "y", OTHER)
     commit(alice)
     alice.shell("git switch -q old")
-    text = finish(alice, line) if line.startswith("set") else alice.fw(line).err
+    text = finish(alice, line) if line.startswith("set") else alice.fw(line, status=None).err
     assert "this checkout is older than one that you have used or fetched; run `git merge main`" in text
     assert not any(advice in text for advice in ("team push API_KEY", "team pull", "--store team", SHARE))
 
 
 def test_set_in_a_restricted_profile_names_its_members_and_team_file_and_warns_non_members(alice, bob):
-    alice.do("team restrict production")
+    alice.fw("team restrict production")
     screen = answer(alice, f"set API_KEY {PRODUCTION}", "for the team (alice)? [y/n/mine]: ", "y")
     assert "for the team. Commit factorywager.production.team." in screen
     send(alice, bob)
-    assert "production (restricted)" in bob.fw("status").err
+    assert "production (restricted)" in bob.fw("status", status=None).err
     for name in ("API_KEY", "NEW_KEY"):
-        done = bob.fw(f"set {name} {PRODUCTION}", OTHER)
-        assert done.status == 0
+        done = bob.fw(f"set {name} {PRODUCTION}", stdin=OTHER)
         assert "not a member of the profile production" in done.err
         assert "team push" not in done.err
         assert SHARE not in done.err

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import subprocess
 import sys
 from datetime import datetime
@@ -29,24 +28,24 @@ def read_start_messages(member):
 
 
 def change_in_team(team):
-    team.carol.do(f"{SET} {IN_TEAM}", OTHER)
+    team.carol.fw(f"{SET} {IN_TEAM}", stdin=OTHER)
 
 
 def change_copy(team):
-    team.alice.do(SET, LIVE)
+    team.alice.fw(SET, stdin=LIVE)
 
 
 def add_line_in_team(team):
-    team.carol.do(f"{SET} {IN_TEAM}", f"{OTHER}\nlogin: shop")
+    team.carol.fw(f"{SET} {IN_TEAM}", stdin=f"{OTHER}\nlogin: shop")
 
 
 def change_on_branch(team):
     with team.on_branch():
-        team.alice.do(f"{SET} {IN_TEAM}", OTHER)
+        team.alice.fw(f"{SET} {IN_TEAM}", stdin=OTHER)
 
 
 def delete_in_team(team):
-    team.carol.do(f"delete API_KEY {IN_TEAM}")
+    team.carol.fw(f"delete API_KEY {IN_TEAM}")
 
 
 def keep_personal(team):
@@ -55,12 +54,12 @@ def keep_personal(team):
 
 def use_one_service(team):
     team.manifest.write_text(team.manifest.read_text().replace('"team"\n', '"team"\nservice = "local.shop"\n'))
-    team.alice.do(f"{SET} {PRODUCTION}", DEVELOPMENT)
+    team.alice.fw(f"{SET} {PRODUCTION}", stdin=DEVELOPMENT)
 
 
 def protect_copy(team):
     team.alice.protect()
-    team.carol.do(f"{SET} {PRODUCTION} {IN_TEAM}", OTHER)
+    team.carol.fw(f"{SET} {PRODUCTION} {IN_TEAM}", stdin=OTHER)
 
 
 def forget_copies(team):
@@ -111,7 +110,7 @@ def test_a_new_variable_is_shared_only_after_a_yes(load, answer, is_shared):
     alice = load().alice
     alice.answer("set NEW_KEY", NEW, answer)
     assert alice.read("", "NEW_KEY") == NEW
-    assert (alice.fw(f"get NEW_KEY {IN_TEAM}").status == 0) == is_shared
+    assert (alice.fw(f"get NEW_KEY {IN_TEAM}", status=None).status == 0) == is_shared
 
 
 @pytest.mark.parametrize(("answer", "shared"), [("y", NEW), ("mine", DEVELOPMENT)])
@@ -169,7 +168,7 @@ def test_set_generate_without_a_personal_copy_keeps_a_multiline_team_value(load)
 
 def test_non_interactive_secret_edit_changes_the_personal_copy_but_not_the_teams_value(load):
     alice = load().alice
-    alice.do(EDIT)
+    alice.fw(EDIT)
     assert (alice.read_own(""), alice.read(IN_TEAM)) == (NEW, DEVELOPMENT)
 
 
@@ -190,7 +189,7 @@ def test_set_prompt_to_share_names_the_profile_selected_by_environment_variable(
 )
 def test_set_fails_if_the_teams_value_or_members_change_during_the_prompt(load, line, shared):
     team = load()
-    done = team.alice.answer(SET, NEW, lambda: team.carol.do(line, OTHER), "y")
+    done = team.alice.answer(SET, NEW, lambda: team.carol.fw(line, stdin=OTHER), "y")
     assert done.status == CONFLICT
     assert team.alice.read(IN_TEAM) == shared
 
@@ -199,7 +198,7 @@ def test_the_team_s_value_gets_an_expiry_date_and_keeps_it(load):
     alice = load().alice
 
     def read_expiry():
-        return json.loads(alice.do(f"list api-key --json {IN_TEAM}"))[0]["expires"]
+        return alice.fw(f"list api-key --json {IN_TEAM}").json()[0]["expires"]
 
     alice.answer(f"{SET} --expires 90d", NEW, "y")
     expires = read_expiry()
@@ -212,10 +211,10 @@ def test_the_team_s_value_gets_an_expiry_date_and_keeps_it(load):
 @pytest.mark.parametrize(("line", "answers"), [(EDIT, ("y",)), (SET, (NEW, "y"))], ids=["edit", "set"])
 def test_secret_edit_keeps_an_expired_team_values_expiry_date_but_set_clears_it(load, line, answers):
     alice = load().alice
-    alice.do(f"{SET} {IN_TEAM} --expires 30d", DEVELOPMENT)
+    alice.fw(f"{SET} {IN_TEAM} --expires 30d", stdin=DEVELOPMENT)
     with patch.object(team_offer, "datetime", Mock(now=lambda zone: datetime.max.replace(tzinfo=zone))):
         alice.answer(line, *answers)
-    (entry,) = json.loads(alice.do(f"list api-key --json {IN_TEAM}"))
+    (entry,) = alice.fw(f"list api-key --json {IN_TEAM}").json()
     assert alice.read(IN_TEAM) == NEW
     assert bool(entry["expires"]) == (line == EDIT)
 
@@ -231,8 +230,8 @@ def test_run_does_not_warn_of_a_chosen_personal_value(load):
     assert "warning" not in alice.answer(SET, NEW, "mine").err
     assert read_start_messages(alice) == ""
     for line in ("check", "export --format json --secrets"):
-        assert DIFFERS in alice.fw(line).err
-    assert json.loads(alice.do("check --json"))["differs_from_team"] == ["API_KEY"]
+        assert DIFFERS in alice.fw(line, status=None).err
+    assert alice.fw("check --json").json()["differs_from_team"] == ["API_KEY"]
     change_in_team(team)
     assert read_start_messages(alice) == ""
     alice.answer(SET, NEW)
@@ -242,11 +241,11 @@ def test_run_does_not_warn_of_a_chosen_personal_value(load):
 def test_a_value_set_by_a_script_warns_that_it_differs_from_the_team_s(load):
     alice = load().alice
     alice.answer(SET, NEW, "mine")
-    assert "still has a different value" in alice.fw(SET, OTHER).err
+    assert "still has a different value" in alice.fw(SET, stdin=OTHER, status=None).err
     assert DIFFERS in read_start_messages(alice)
 
 
 def test_run_silently_uses_the_team_s_value_over_an_outdated_copy(load):
     alice = load(change_in_team).alice
     assert (read_start_messages(alice), alice.read("")) == ("", OTHER)
-    assert "is outdated" in alice.do("status")
+    assert "is outdated" in alice.fw("status").text

@@ -37,15 +37,15 @@ def deploy_on_branch(team):
 
 
 def give_carol_a_copy(team):
-    team.carol.do("team pull API_KEY")
+    team.carol.fw("team pull API_KEY")
 
 
 def remove_carol(team):
-    team.alice.do("team remove carol")
+    team.alice.fw("team remove carol")
 
 
 def exclude_carol(team):
-    team.alice.do("team restrict production")
+    team.alice.fw("team restrict production")
 
 
 def damage_file(team):
@@ -54,10 +54,10 @@ def damage_file(team):
 
 def replace_file(team):
     """With that of a new, empty team, of which Carol is a member too."""
-    key = team.carol.do("team key")
+    key = team.carol.fw("team key").text.strip()
     team.file.unlink()
-    team.alice.do("team init alice --force")
-    team.alice.do(f"team add carol {key}")
+    team.alice.fw("team init alice --force")
+    team.alice.fw(f"team add carol {key}")
 
 
 def read_shell_first(team):
@@ -75,7 +75,7 @@ def load(tmp_path_factory):
 @pytest.mark.parametrize(("value", "deployed"), [(LIVE, NEW), (OTHER, OTHER)], ids=["replaced", "never shared"])
 def test_push_deploys_a_personal_copy_unless_the_team_has_replaced_that_value(load, value, deployed):
     team = load(deploy_new_value)
-    team.alice.do(f"set API_KEY {PRODUCTION}", value)
+    team.alice.fw(f"set API_KEY {PRODUCTION}", stdin=value)
     team.alice.push()
     assert team.deployed == deployed
 
@@ -83,14 +83,14 @@ def test_push_deploys_a_personal_copy_unless_the_team_has_replaced_that_value(lo
 @pytest.mark.parametrize("options", [PRODUCTION, IN_TEAM])
 def test_push_from_an_older_branch_keeps_the_newer_value_on_the_host(load, options):
     team = load(deploy_on_branch)
-    team.alice.do(f"delete API_KEY {PRODUCTION}")
+    team.alice.fw(f"delete API_KEY {PRODUCTION}")
     team.alice.push(options)
     assert team.deployed == NEW
 
 
 def test_a_branch_from_before_the_team_deploys_no_replaced_value(load):
     team = load(deploy_new_value)
-    team.alice.do(f"set API_KEY {PRODUCTION}", LIVE)
+    team.alice.fw(f"set API_KEY {PRODUCTION}", stdin=LIVE)
     commit = "git -c user.name=Ada -c user.email=ada@example.com commit -q --allow-empty -m"
     script = f"git init -q; {commit} start; git branch early; git add .; {commit} team; git switch -q early"
     manifest = team.manifest.read_text().partition("[sources")[0]
@@ -103,7 +103,7 @@ def test_a_branch_from_before_the_team_deploys_no_replaced_value(load):
 def test_a_value_that_is_built_from_a_replaced_one_is_not_pushed(load):
     team = load(deploy_new_value)
     team.declare('[secrets.API_URL]\ncompose = "https://app:${API_KEY}@example.test"')
-    team.alice.do(f"set API_KEY {PRODUCTION}", LIVE)
+    team.alice.fw(f"set API_KEY {PRODUCTION}", stdin=LIVE)
     team.alice.push()
     assert not (team.root / "host/API_URL").exists()
 
@@ -112,7 +112,7 @@ def test_a_locked_copy_of_a_replaced_value_is_not_pushed(load):
     team = load()
     team.alice.protect()
     with team.on_branch():
-        team.alice.do(f"set API_KEY {IN_TEAM}", NEW)
+        team.alice.fw(f"set API_KEY {IN_TEAM}", stdin=NEW)
     (team.root / "second").mkdir()
     assert b"older" in team.alice.push(f"{PRODUCTION} --dry-run", "second").out  # this does not unlock it
     team.alice.push(host="second")
@@ -123,7 +123,7 @@ def test_a_locked_copy_of_a_replaced_value_is_not_pushed(load):
 def test_push_deploys_a_shell_variables_value_unless_the_team_has_replaced_it(load, value, deployed):
     team = load(deploy_new_value, read_shell_first)
     for line in (f"delete API_KEY {options}" for options in (PRODUCTION, IN_TEAM)):
-        team.alice.do(line)
+        team.alice.fw(line)
     team.alice.push(f"{PRODUCTION} --only API_KEY", API_KEY=value)
     assert team.deployed == deployed
 
@@ -135,7 +135,7 @@ def test_push_from_an_older_branch_does_not_overwrite_a_value_deployed_from_a_ne
     if is_inherited:
         team.alice.share(OTHER, "", "PAY_TOKEN")
     with team.on_branch():
-        team.alice.do(f"set PAY_TOKEN {IN_TEAM}", NEW)
+        team.alice.fw(f"set PAY_TOKEN {IN_TEAM}", stdin=NEW)
         team.alice.push()
     done = team.alice.push(f"{PRODUCTION} --only PAY_TOKEN")
     assert (team.root / "host/PAY_TOKEN").read_text() == NEW
@@ -149,7 +149,7 @@ def test_push_with_only_option_skips_an_inherited_value_that_the_team_has_replac
     team.declare("[secrets.PAY_TOKEN]")
     team.alice.share(OTHER, "", "PAY_TOKEN")
     team.alice.share(NEW, "", "PAY_TOKEN")
-    team.alice.do("set PAY_TOKEN", OTHER)
+    team.alice.fw("set PAY_TOKEN", stdin=OTHER)
     team.alice.push(f"{PRODUCTION} --only PAY_TOKEN")
     assert not (team.root / "host/PAY_TOKEN").exists()
 
@@ -161,7 +161,7 @@ def test_push_with_only_option_skips_an_inherited_value_that_the_team_has_replac
 def test_an_older_checkout_s_value_is_not_synced(load, store):
     team = load(deploy_on_branch)
     team.declare(f'[sync.company]\nstore = "{"team" if store == "vault" else "vault"}"')
-    team.alice.fw(f"sync apply {PRODUCTION} --store {store}")
+    team.alice.fw(f"sync apply {PRODUCTION} --store {store}", status=22)
     assert team.alice.read_own() == NEW
 
 
@@ -170,7 +170,7 @@ def test_a_sync_in_an_older_checkout_deletes_no_copy(load):
     team.declare('[sync.company]\nstore = "team"')
     with team.on_branch():
         team.alice.share(NEW, "", "pay-token")
-    team.alice.fw("sync apply --prune")
+    team.alice.fw("sync apply --prune", status=4)
     assert team.alice.read_own("", "pay-token") == NEW
 
 
@@ -226,7 +226,7 @@ def test_find_older_changes_detects_a_newer_entry_or_manifest_elsewhere(
 @pytest.mark.parametrize("lose_access", [remove_carol, exclude_carol, damage_file, replace_file])
 def test_a_development_copy_does_not_replace_an_unreadable_value(load, lose_access):
     carol = load(give_carol_a_copy, lose_access).carol
-    done = carol.fw(f"get API_KEY {PRODUCTION}")
+    done = carol.fw(f"get API_KEY {PRODUCTION}", status=None)
     assert done.status != 0
     assert done.out == b""
     assert carol.read("") == DEVELOPMENT
@@ -238,27 +238,27 @@ def test_a_member_gets_the_profile_s_value_not_the_development_copy(load):
 
 def test_get_returns_the_teams_value_instead_of_an_outdated_personal_copy(load):
     team = load()
-    team.carol.do(f"set API_KEY {IN_TEAM}", NEW)
+    team.carol.fw(f"set API_KEY {IN_TEAM}", stdin=NEW)
     assert team.alice.read(PRODUCTION) == NEW
 
 
 def test_the_environment_is_used_only_if_the_team_s_value_is_unreadable(load):
     team = load(give_carol_a_copy)
     team.declare('chain = ["store", "env", "team"]')
-    assert team.carol.do(f"get API_KEY {PRODUCTION}", API_KEY=OTHER) == LIVE
+    assert team.carol.fw(f"get API_KEY {PRODUCTION}", env={"API_KEY": OTHER}).text.strip() == LIVE
     remove_carol(team)
-    assert team.carol.do(f"get API_KEY {PRODUCTION}", API_KEY=OTHER) == OTHER
+    assert team.carol.fw(f"get API_KEY {PRODUCTION}", env={"API_KEY": OTHER}).text.strip() == OTHER
 
 
 def test_an_outsider_gets_their_own_value_for_the_profile(load):
     carol = load(give_carol_a_copy, remove_carol).carol
-    carol.do(f"set API_KEY {PRODUCTION}", OTHER)
+    carol.fw(f"set API_KEY {PRODUCTION}", stdin=OTHER)
     assert carol.read(PRODUCTION) == OTHER
 
 
 def test_non_member_gets_the_development_value_if_production_has_none_of_its_own(load):
     team = load(give_carol_a_copy)
-    team.alice.do(f"delete API_KEY {IN_TEAM}")
+    team.alice.fw(f"delete API_KEY {IN_TEAM}")
     remove_carol(team)
     assert team.carol.read(PRODUCTION) == DEVELOPMENT
 
@@ -266,22 +266,21 @@ def test_non_member_gets_the_development_value_if_production_has_none_of_its_own
 def test_export_of_a_restricted_profile_fails_for_a_non_member_even_if_the_secret_is_optional(load):
     team = load(exclude_carol)
     team.declare("required = false")
-    assert team.carol.fw(f"export --secrets {PRODUCTION}").status == 4
+    team.carol.fw(f"export --secrets {PRODUCTION}", status=4)
 
 
 def test_an_outsider_is_not_advised_to_push_over_the_team_s_value(load):
     team = load()
     team.carol.push()
     exclude_carol(team)
-    assert "`fw push" not in team.carol.fw(f"set API_KEY {PRODUCTION}", OTHER).err
+    assert "`fw push" not in team.carol.fw(f"set API_KEY {PRODUCTION}", stdin=OTHER).err
 
 
 @pytest.mark.parametrize("name", ["alice", "carol"], ids=["with a copy", "without"])
 def test_the_hint_for_a_conflict_has_the_profile_of_the_conflict(load, name):
     team = load()
     team.make_conflict()
-    done = getattr(team, name).fw(f"get API_KEY {PRODUCTION}")
-    assert done.status == CONFLICT
+    done = getattr(team, name).fw(f"get API_KEY {PRODUCTION}", status=CONFLICT)
     assert done.out == b""
     assert f"team resolve API_KEY MEMBER {PRODUCTION}" in done.err
 
@@ -290,16 +289,15 @@ def test_a_conflict_resolved_on_another_branch_gets_no_resolve_hint(load):
     team = load()
     team.make_conflict()
     with team.on_branch():
-        team.carol.do(f"team resolve API_KEY alice {PRODUCTION}")
-    done = team.carol.fw(f"get API_KEY {PRODUCTION}")
-    assert done.status == CONFLICT
+        team.carol.fw(f"team resolve API_KEY alice {PRODUCTION}")
+    done = team.carol.fw(f"get API_KEY {PRODUCTION}", status=CONFLICT)
     assert "team resolve" not in done.err
 
 
 def test_status_suggests_team_resolve_even_if_a_newer_personal_copy_exists(load):
     team = load()
     team.make_conflict()
-    team.alice.do(f"set API_KEY {PRODUCTION}", NEW)
+    team.alice.fw(f"set API_KEY {PRODUCTION}", stdin=NEW)
     assert "team resolve" in team.alice.fw("status").err
 
 
@@ -307,7 +305,7 @@ def test_status_suggests_team_resolve_even_if_a_newer_personal_copy_exists(load)
 def test_find_service_returns_none_if_the_source_reads_another_service_or_file(load, setting):
     team = load()
     with team.on_branch():
-        team.alice.do(f"delete API_KEY {IN_TEAM}")
+        team.alice.fw(f"delete API_KEY {IN_TEAM}")
         other = shutil.copy(team.file, team.root)
     if setting == "service":
         team.manifest.write_text(team.manifest.read_text().replace('"team"\n', '"team"\nservice = "company"\n'))

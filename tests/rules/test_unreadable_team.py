@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 
 import pytest
@@ -23,7 +22,7 @@ def team(tmp_path):
 
 def store_copies(user):
     for name, value in DEV.items():
-        user.do(f"set {name}", value)
+        user.fw(f"set {name}", stdin=value)
     return user
 
 
@@ -34,7 +33,7 @@ def edit_team_file(user, change):
 
 def make_leaver(team):
     bob = store_copies(team.join("bob"))
-    team.ada.do("team remove bob")
+    team.ada.fw("team remove bob")
     team.share()
     bob.shell("git pull -q")
     return bob
@@ -59,11 +58,11 @@ def make_newer(team):
 def make_foreign(team):
     """A stranger has replaced the file with that of a new, empty team, of which Bob is a member too."""
     bob = store_copies(team.join("bob"))
-    bob.do("team list")
+    bob.fw("team list")
     stranger = User(bob.home.parent / "stranger")
-    stranger.do("project init")
-    stranger.do("team init eve")
-    stranger.do(["team", "add", "bob", bob.do("team key").strip()])
+    stranger.fw("project init")
+    stranger.fw("team init eve")
+    stranger.fw("team add bob", bob.fw("team key").text.strip())
     edit_team_file(bob, lambda _: (stranger.directory / "factorywager.team").read_text())
     return bob
 
@@ -77,7 +76,7 @@ def make_deleted(team):
 
 def assert_fails_for_production(user):
     (user.directory / "template").write_text("{{ API_KEY }}\n")
-    results = [user.fw(line, FACTORYWAGER_PROFILE="production") for line in READERS]
+    results = [user.fw(line, env={"FACTORYWAGER_PROFILE": "production"}, status=None) for line in READERS]
     results.append(user.start("env", "FACTORYWAGER_PROFILE=production", sys.executable, "-c", LOAD))
     for done in results:
         said = done.out.decode() + done.err
@@ -90,40 +89,42 @@ def assert_fails_for_production(user):
 def test_development_copies_are_not_used_for_production(team, make):
     bob = make(team)
     assert_fails_for_production(bob)
-    assert bob.do("run -- printenv API_KEY") == DEV["API_KEY"] + "\n"
+    assert bob.fw("run -- printenv API_KEY").text == DEV["API_KEY"] + "\n"
 
 
 def test_explain_status_and_push_do_not_choose_the_development_copy(team):
     bob = make_leaver(team)
-    explained = json.loads(bob.do(f"project explain API_KEY {PRODUCTION} --json"))
+    explained = bob.fw(f"project explain API_KEY {PRODUCTION} --json").json()
     assert explained["status"] == "failed"
     assert any("not used here" in each["state"] for each in explained["others"])
-    assert bob.fw(f"status {PRODUCTION}").status != 0
-    pushed = bob.fw(f"push command {PRODUCTION} --yes --only API_KEY -- tee {bob.home}/pushed")
+    assert bob.fw(f"status {PRODUCTION}", status=None).status != 0
+    pushed = bob.fw(f"push command {PRODUCTION} --yes --only API_KEY -- tee {bob.home}/pushed", status=None)
     assert pushed.status != 0
     assert not (bob.home / "pushed").exists()
 
 
 def test_a_former_member_still_gets_a_value_that_production_inherits(team):
-    assert make_leaver(team).do(f"get MAIL_TOKEN {PRODUCTION}") == DEV["MAIL_TOKEN"] + "\n"
+    assert make_leaver(team).fw(f"get MAIL_TOKEN {PRODUCTION}").text == DEV["MAIL_TOKEN"] + "\n"
 
 
 @pytest.mark.parametrize("make", [make_leaver, make_keyless])
 def test_user_without_team_access_gets_production_values_from_the_shell_or_their_own_store(team, make):
     bob = make(team)
-    assert bob.do(f"run {PRODUCTION} -- printenv API_KEY", **LIVE) == LIVE["API_KEY"] + "\n"
-    assert bob.do(f"get API_KEY {PRODUCTION}", **LIVE) == LIVE["API_KEY"] + "\n"
-    assert bob.fw(f"run -- fw run {PRODUCTION} -- true").status != 0  # those are not the user's own variables
+    assert bob.fw(f"run {PRODUCTION} -- printenv API_KEY", env=LIVE).text == LIVE["API_KEY"] + "\n"
+    assert bob.fw(f"get API_KEY {PRODUCTION}", env=LIVE).text == LIVE["API_KEY"] + "\n"
+    assert (
+        bob.fw(f"run -- fw run {PRODUCTION} -- true", status=None).status != 0
+    )  # those are not the user's own variables
     for name, value in LIVE.items():
-        bob.do(f"set {name} {PRODUCTION}", value)
-    assert bob.do(f"run {PRODUCTION} -- printenv API_KEY") == LIVE["API_KEY"] + "\n"
+        bob.fw(f"set {name} {PRODUCTION}", stdin=value)
+    assert bob.fw(f"run {PRODUCTION} -- printenv API_KEY").text == LIVE["API_KEY"] + "\n"
 
 
 def test_a_job_without_a_team_key_works_from_its_environment(team):
     job, values = team.clone("job"), DEV | LIVE
-    assert job.do(f"run {PRODUCTION} -- printenv API_KEY", **values) == LIVE["API_KEY"] + "\n"
+    assert job.fw(f"run {PRODUCTION} -- printenv API_KEY", env=values).text == LIVE["API_KEY"] + "\n"
     for line in (f"check {PRODUCTION}", "scan .", f"scan . {PRODUCTION}"):
-        job.do(line, **values)
+        job.fw(line, env=values)
 
 
 @pytest.mark.parametrize("inherits", ['["default"]', "[]"])
@@ -140,7 +141,7 @@ def test_a_line_in_env_local_is_not_used_for_production(team):
     (bob.directory / "package.json").write_text('{"dependencies": {"next": "15"}}')
     (bob.directory / ".env").write_text(format_lines(DEV))
     (bob.directory / ".env.local").write_text(format_lines(DEV))
-    assert bob.fw(f"run {PRODUCTION} -- true").status == 3
+    bob.fw(f"run {PRODUCTION} -- true", status=3)
 
 
 def test_a_default_and_values_built_from_it_are_not_used_for_production(team):
@@ -152,17 +153,16 @@ def test_a_default_and_values_built_from_it_are_not_used_for_production(team):
     )
     manifest = bob.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("DB_PASSWORD = {}", declarations))
-    bob.do("set QUEUE_URL", "amqp://app:${DB_PASSWORD:-dev-fallback}@queue")
+    bob.fw("set QUEUE_URL", stdin="amqp://app:${DB_PASSWORD:-dev-fallback}@queue")
     for name in ("DB_PASSWORD", "DB_URL", "QUEUE_URL"):
-        done = bob.fw(f"get {name} {PRODUCTION}")
-        assert done.status == 3, name
+        done = bob.fw(f"get {name} {PRODUCTION}", status=3)
         assert done.out == b"", name
         assert "team key" in done.err
 
 
 def test_the_shell_hook_loads_no_development_value(team):
     bob = make_leaver(team)
-    bob.do(f"allow --shell {PRODUCTION}")
+    bob.fw(f"allow --shell {PRODUCTION}")
     script = 'export FACTORYWAGER_PROFILE=production; eval "$(fw hook bash)"; eval "$PROMPT_COMMAND"; env'
     done = bob.start("bash", "-c", script)
     assert "not a member" in done.err

@@ -10,11 +10,11 @@ import sys
 import tempfile
 from pathlib import Path
 
-from harness.command_line import Done
 from harness.homes import build_home_variables
 from harness.parts import require
 from harness.preloaded import Preloaded
 from harness.protection import PASSPHRASE
+from harness.runner import Result, Runner, check_status
 
 _PINENTRY = f"""#!/bin/sh
 echo OK
@@ -40,7 +40,7 @@ def start_machine(source=None):
     return Preloaded([unshare, *user, "--mount", "sh", "-c", _PRIVATE_RUN, str(runtime)], env), runtime
 
 
-class User:
+class User(Runner):
     def __init__(self, home, bus=None):
         """With a bus, the user is at a desktop; without one, on a machine that has no keyring."""
         self._machine, _ = start_machine()
@@ -56,27 +56,19 @@ class User:
             self.env["DBUS_SESSION_BUS_ADDRESS"] = bus.address
         (home / ".gitconfig").write_text("[user]\nname = Ada\nemail = ada@example.com\n[safe]\ndirectory = *\n")
 
-    def fw(self, line, stdin="", **env):
-        """Run `fw` with the words of a line, or a list of them."""
-        return self._run("factorywager", line, stdin, env)
-
-    def do(self, line, stdin="", **env):
-        """The same for a command that must succeed; returns standard output."""
-        return _require_success(line, self.fw(line, stdin, **env))
-
     def start(self, *words):
         """Run another program."""
-        return self._run("rules.inside", ["execute", *words], "", {})
+        return self._run("rules.inside", ["execute", *words])
 
     def run_module(self, module, *words):
         """Run a module of the tests as a program, which must succeed."""
-        return _require_success(module, self._run(module, words, "", {}))
+        return _require_success(module, self._run(module, words))
 
     def shell(self, script):
         return _require_success(script, self.start("bash", "-ec", script))
 
     def show_ui(self):
-        return _require_success("ui", self._run("rules.inside", ["show_ui"], "", {}))
+        return _require_success("ui", self._run("rules.inside", ["show_ui"]))
 
     def prepare_protection(self):
         """Create the key for protected secrets. A mock of pinentry answers its prompts."""
@@ -85,13 +77,16 @@ class User:
             program.parent.mkdir()
             program.write_text(_PINENTRY)
             program.chmod(0o755)
-            _require_success("create_key", self._run("rules.inside", ["create_key", str(program)], "", {}))
+            _require_success("create_key", self._run("rules.inside", ["create_key", str(program)]))
         self.env["DISPLAY"] = ":made-up"
 
-    def _run(self, module, line, stdin, env):
-        words = line.split() if isinstance(line, str) else [*map(str, line)]
-        status, out, err = self._machine.run(words, stdin.encode(), self.env | env, self.directory, 300, module)
-        return Done(status, out, err.decode())
+    def _execute(self, arguments, stdin, env):
+        return self._run("factorywager", arguments, stdin, env)
+
+    def _run(self, module, words, stdin=b"", env=None):
+        environment = {**self.env, **(env or {})}
+        status, out, err = self._machine.run([*map(str, words)], stdin, environment, self.directory, 300, module)
+        return Result(status, out, err.decode())
 
 
 def parse_environment(text):
@@ -100,5 +95,5 @@ def parse_environment(text):
 
 
 def _require_success(line, done):
-    assert done.status == 0, f"`{line}` exited with {done.status}:\n{done.out.decode()}{done.err}"
-    return done.out.decode()
+    check_status([line], done)
+    return done.text

@@ -16,5 +16,5 @@ def import_project(user, files, *words):
     user.directory = user.home / "shop"
     write(user, files)
     user.shell("git init -q")
-    user.do(["import", "--yes", *words])
+    user.fw("import --yes", *words)
     return user

@@ -28,7 +28,7 @@ _WAYS = {
 @pytest.mark.parametrize("name", BEHAVIOURS)
 def test_a_command_behaves_as_without_run(command: CommandLine, name: str, way: str) -> None:
     require("bash")
-    assert command("set", "token", stdin=VALUE.encode()).status == 0
+    command.fw("set token", stdin=VALUE)
     env = {**command.env, "TOKEN": "fw://com.factorywager.cli/token"}
     bare = BEHAVIOURS[name](Caller([], env))
     if (name, way) == ("variables added", "watched on a Mac"):  # the mark by which it finds the command's processes
@@ -39,7 +39,7 @@ def test_a_command_behaves_as_without_run(command: CommandLine, name: str, way: 
 @pytest.mark.long
 def test_mask_hides_secrets_on_stdout_stderr_and_a_terminal(command: CommandLine) -> None:
     require("bash")
-    assert command("set", "token", stdin=VALUE.encode()).status == 0
+    command.fw("set token", stdin=VALUE)
     env = {**command.env, "TOKEN": "fw://com.factorywager.cli/token"}
     caller = Caller([sys.executable, "-m", "factorywager", "run", "--mask"], env)
     script = 'echo "<$TOKEN>"; echo "<$TOKEN>" >&2; printf %s "$TOKEN" | base64'
@@ -53,13 +53,13 @@ def test_mask_hides_secrets_on_stdout_stderr_and_a_terminal(command: CommandLine
 
 
 def test_mask_report_counts_each_masked_secret_per_output_stream(command: CommandLine) -> None:
-    assert command("set", "token", stdin=VALUE.encode()).status == 0
+    command.fw("set token", stdin=VALUE)
     env = {"TOKEN": "fw://com.factorywager.cli/token"}
     script = "echo $TOKEN; echo $TOKEN $TOKEN; echo $TOKEN >&2"
-    done = command("run", "--mask-report", "--mask-with", "***", "sh", "-c", script, env=env)
+    done = command.fw("run --mask-report --mask-with *** sh -c", script, env=env, status=None)
     assert done.out == b"***\n*** ***\n"
     assert done.err == "***\nMasked TOKEN 1 time in standard error.\nMasked TOKEN 3 times in standard output.\n"
-    assert command("run", "--mask-report", "true", env=env).err == "Nothing was masked.\n"
+    assert command.fw("run --mask-report true", env=env, status=None).err == "Nothing was masked.\n"
     caller = Caller([sys.executable, "-m", "factorywager", "run", "--mask-report"], {**command.env, **env})
     assert b"Masked TOKEN 1 time in the terminal's output" in caller.on_terminal(["sh", "-c", "echo $TOKEN"]).text
 
@@ -67,7 +67,7 @@ def test_mask_report_counts_each_masked_secret_per_output_stream(command: Comman
 @pytest.mark.long
 def test_a_run_within_a_run_masks_its_own_values_too(command: CommandLine) -> None:
     for name in ("outer", "inner"):
-        assert command("set", name, stdin=f"made_up_{name}_7Qb2aZ".encode()).status == 0
+        command.fw("set", name, stdin=f"made_up_{name}_7Qb2aZ")
     ours = [sys.executable, "-m", "factorywager", "run", "--mask", "--"]
     env = {**command.env, "OUTER": "fw://com.factorywager.cli/outer"}
     script = ["sh", "-c", "echo $OUTER $INNER; test -t 1 && echo terminal"]
@@ -78,21 +78,21 @@ def test_a_run_within_a_run_masks_its_own_values_too(command: CommandLine) -> No
 
 def test_run_mask_exits_126_or_127_if_the_command_cannot_start(command: CommandLine) -> None:
     (command.directory / "data").write_text("x")
-    assert command("run", "--mask", "no-such-command").status == 127
-    assert command("run", "--mask", "./data").status == 126
+    command.fw("run --mask no-such-command", status=127)
+    command.fw("run --mask ./data", status=126)
 
 
 @pytest.mark.external
 def test_run_mask_works_without_the_hyperscan_module(command: CommandLine) -> None:
     lines = []
     for number in range(6):
-        assert command("set", f"t{number}", stdin=f"{VALUE}{number}".encode()).status == 0
+        command.fw("set", f"t{number}", stdin=f"{VALUE}{number}")
         lines.append(f"T{number}=fw://com.factorywager.cli/t{number}\n")
     (command.directory / ".env").write_text("".join(lines))
     (command.directory / "sitecustomize.py").write_text("import sys; sys.modules['hyperscan'] = None\n")
     script = "echo $T0 $T1 $T2"
-    done = command(
-        "run", "--mask", "--env-file", ".env", "sh", "-c", script, env={"PYTHONPATH": str(command.directory)}
+    done = command.fw(
+        "run --mask --env-file .env sh -c", script, env={"PYTHONPATH": str(command.directory)}, status=None
     )
     assert done.out == b"[masked:T0] [masked:T1] [masked:T2]\n"
     assert done.err == ""

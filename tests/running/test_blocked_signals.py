@@ -72,7 +72,7 @@ def start(command: CommandLine) -> Iterator[Start]:
 def _declare_script(command: CommandLine, kind: str, script: str) -> None:
     (command.directory / "factorywager.toml").write_text(_PROJECT.format(kind=kind))
     (command.directory / "script").write_text(_USE_TUNNEL + script)
-    assert command("allow").status == 0
+    command.fw("allow")
 
 
 def test_source_command_can_receive_signals_when_run_watch_reruns_it(command, start):
@@ -109,7 +109,7 @@ def test_lease_script_can_receive_signals_when_run_renews_the_lease(command, sta
 def _start_unread(command: CommandLine, start: Start, script: str) -> tuple[subprocess.Popen[bytes], int]:
     """Return `fw run --mask` and its command's process ID, once there is more output than our pipe holds."""
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.TOKEN]\n')
-    assert command("set", "TOKEN", stdin=b"made-up-1").status == 0
+    command.fw("set TOKEN", stdin="made-up-1")
     process = start("run", "--mask", "sh", "-c", script)
     app = int(line(process))
     eventually((command.directory / "written").exists, "the command has written its output")

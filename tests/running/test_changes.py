@@ -55,7 +55,7 @@ def shop(user):
 
 def ask(user, line=ASK, **variables):
     """Return the variables that a hook would set."""
-    entries = user.do(line, **variables).split("\0")
+    entries = user.fw(line, env=variables).text.split("\0")
     return dict(entry.split("=", 1) for entry in entries if "=" in entry)
 
 
@@ -68,8 +68,7 @@ def read_reference(user, name, file=".env"):
 
 
 def check_nothing_is_loaded(user, reason, command):
-    done = user.fw(ASK)
-    assert done.status == 1
+    done = user.fw(ASK, status=1)
     assert done.out == b""
     assert reason in done.err
     assert done.err.endswith("starts without this project's secrets\n")
@@ -80,10 +79,10 @@ def check_nothing_is_loaded(user, reason, command):
 def test_changes_returns_what_run_sets_but_only_once_hooks_are_on(user):
     import_project(user, SHOP)
     check_nothing_is_loaded(user, "no start hook is set up in this home directory", "run")
-    before = parse_environment(user.do("run -- env -0"))
+    before = parse_environment(user.fw("run -- env -0").text)
     assert MARK not in before
     turn_on_hooks(user)
-    assert parse_environment(user.do("run -- env -0")) == before | {MARK: "off"}
+    assert parse_environment(user.fw("run -- env -0").text) == before | {MARK: "off"}
     given = ask(user)
     assert given.popitem() == (MARK, "on")
     different = {name for name, _ in (user.env | given).items() ^ before.items()}
@@ -111,13 +110,16 @@ def test_run_changes_gives_a_variable_loaded_from_env_test_the_secret_of_env_tes
 
 
 def test_an_empty_variable_of_unknown_origin_is_replaced_with_a_warning(shop):
-    done = shop.fw(ASK, API_KEY="", PORT="1")
+    done = shop.fw(ASK, env={"API_KEY": "", "PORT": "1"}, status=None)
     assert f"\0API_KEY={KEY}\0".encode() in b"\0" + done.out
     assert "ignoring the empty API_KEY" in done.err
 
 
 def test_run_says_once_that_it_replaces_an_empty_variable(shop):
-    first, second = (shop.fw("run --only API_KEY -- printenv API_KEY", API_KEY="", PORT="1") for _ in range(2))
+    first, second = (
+        shop.fw("run --only API_KEY -- printenv API_KEY", env={"API_KEY": "", "PORT": "1"}, status=None)
+        for _ in range(2)
+    )
     assert (first.out, second.out) == (f"{KEY}\n".encode(),) * 2
     assert "ignoring the empty API_KEY" in first.err
     assert "ignoring" not in second.err
@@ -157,14 +159,14 @@ def test_run_changes_reports_many_missing_secrets_as_a_count(shop):
 @pytest.mark.smoke
 def test_a_protected_value_brings_up_no_prompt(shop):
     shop.prepare_protection()
-    shop.do("protect API_KEY")
+    shop.fw("protect API_KEY")
     check_nothing_is_loaded(shop, "API_KEY could not be read: this secret is protected", "run")
 
 
 def test_run_changes_fails_on_an_optional_leased_secret_without_requesting_the_lease(shop):
     lease = '[sources.lender]\nkind = "lease"\ncommand = ["touch", "asked"]\n'
     append(shop, "factorywager.toml", f'TOKEN = {{ chain = ["lender"], required = false }}\n{lease}')
-    shop.do("allow")
+    shop.fw("allow")
     check_nothing_is_loaded(shop, "TOKEN is leased", "run")
     assert not (shop.directory / "asked").exists()
 
@@ -172,7 +174,7 @@ def test_run_changes_fails_on_an_optional_leased_secret_without_requesting_the_l
 def test_run_changes_fails_once_an_optional_file_secret_has_a_value(shop):
     append(shop, "factorywager.toml", 'TLS_KEY = { as = { file = "key.pem" }, required = false }\n')
     assert ask(shop)["DATABASE_URL"] == URL
-    shop.do("set TLS_KEY", OTHER_KEY)
+    shop.fw("set TLS_KEY", stdin=OTHER_KEY)
     check_nothing_is_loaded(shop, "TLS_KEY is passed as a file", "run")
 
 
@@ -196,7 +198,8 @@ def test_changes_returns_nothing_in_an_unrecorded_checkout(shop):
     shop.directory = shop.home / "copy"
     check_nothing_is_loaded(shop, "not imported or set up", "setup")
     shop.directory = shop.home
-    assert shop.fw(ASK) == (1, b"", "")
+    done = shop.fw(ASK, status=1)
+    assert (done.out, done.err) == (b"", "")
 
 
 def test_run_changes_updates_the_dotenv_file_once_a_new_env_test_sets_the_same_secret(user):
@@ -209,10 +212,10 @@ def test_run_changes_updates_the_dotenv_file_once_a_new_env_test_sets_the_same_s
 
 
 def test_the_audit_log_records_a_start_like_a_run(shop):
-    shop.do("audit on")
-    shop.do("run -- true")
-    shop.do("run --changes -- true")
-    records = json.loads(shop.do("audit show --json"))
+    shop.fw("audit on")
+    shop.fw("run -- true")
+    shop.fw("run --changes -- true")
+    records = shop.fw("audit show --json").json()
     run, start = ((each["operation"], each["names"], each["purpose"]) for each in records if each["command"] == "run")
     assert start == run
 
@@ -223,18 +226,20 @@ def test_the_audit_log_records_a_start_like_a_run(shop):
 def test_changes_fails_below_a_run_even_if_its_marker_variable_is_unset(shop, outer):
     hidden = f"-u {MARK} -u FACTORYWAGER_BROKER -u FACTORYWAGER_BROKER_ENV"
     script = f"env {hidden} sh -c 'fw {ASK} 2>&1; echo $?'; true"
-    assert shop.do([*outer.split(), "--", "sh", "-c", script]) == "1\n"
+    assert shop.fw(outer, "--", "sh", "-c", script).text == "1\n"
 
 
 @pytest.mark.long
 @pytest.mark.smoke
 def test_run_treats_variables_from_a_start_hook_like_those_from_an_outer_run(shop):
-    outer = parse_environment(shop.do("run -- env -0"))
+    outer = parse_environment(shop.fw("run -- env -0").text)
     given = ask(shop)
-    shop.do("set DB_PASSWORD", OTHER_KEY)
+    shop.fw("set DB_PASSWORD", stdin=OTHER_KEY)
     for options in ("", "--except DB_PASSWORD", "--only API_KEY"):
         below_run, below_hook = (
-            parse_environment(shop.do(f"run {options} -- env -0 -u FACTORYWAGER_DELIVERED -u {LOADED}", **variables))
+            parse_environment(
+                shop.fw(f"run {options} -- env -0 -u FACTORYWAGER_DELIVERED -u {LOADED}", env=variables).text
+            )
             for variables in (outer, given)
         )
         assert below_hook == below_run
@@ -253,7 +258,8 @@ def test_is_below_run_detects_a_process_started_with_hooks_off_or_under_the_brok
 
 
 def test_run_changes_exits_with_1_and_prints_nothing_under_an_agent(shop):
-    assert shop.fw(ASK, **{BROKER_ENV: "1"}) == (1, b"", "")
+    done = shop.fw(ASK, env={BROKER_ENV: "1"}, status=1)
+    assert (done.out, done.err) == (b"", "")
 
 
 def test_run_changes_exits_with_2_if_stdout_is_a_terminal(shop):
@@ -288,21 +294,21 @@ def blog(user):
 def test_settings_are_left_to_the_loader_unless_a_profile_is_selected(blog):
     assert "TITLE" not in ask(blog)
     assert ask(blog, FACTORYWAGER_PROFILE="production").items() >= {"TITLE": "blog", "PORT": "80"}.items()
-    outer = parse_environment(blog.do("run -- env -0"))
-    assert "TITLE" not in blog.do(ASK, **outer | {MARK: "on"}).split("\0")
+    outer = parse_environment(blog.fw("run -- env -0").text)
+    assert "TITLE" not in blog.fw(ASK, env=outer | {MARK: "on"}).text.split("\0")
 
 
 def test_variables_that_the_dotenv_loader_set_are_replaced_only_if_a_profile_is_selected(blog):
     loaded = ask(blog) | {"API_KEY": KEY, "TITLE": "blog", "PORT": "3000"}
-    assert {"API_KEY", "TITLE", "PORT"}.isdisjoint(blog.do("run --changes -- jest", **loaded).split("\0"))
+    assert {"API_KEY", "TITLE", "PORT"}.isdisjoint(blog.fw("run --changes -- jest", env=loaded).text.split("\0"))
     assert "TITLE" not in list_marked(loaded | ask(blog, **loaded))
     line = "run --profile production -- printenv API_KEY PORT"
-    assert blog.do(line, **loaded).split() == [OTHER_KEY, "80"]
-    assert blog.do(line, **loaded | {"PORT": "1"}).split() == [OTHER_KEY, "1"]
+    assert blog.fw(line, env=loaded).text.split() == [OTHER_KEY, "80"]
+    assert blog.fw(line, env=loaded | {"PORT": "1"}).text.split() == [OTHER_KEY, "1"]
 
 
 def test_run_changes_does_not_refill_a_secret_emptied_after_an_earlier_start_hook(blog):
-    done = blog.fw(ASK, **ask(blog) | {"API_KEY": "", "TITLE": "blog", "PORT": "3000"})
+    done = blog.fw(ASK, env=ask(blog) | {"API_KEY": "", "TITLE": "blog", "PORT": "3000"})
     assert done.err == ""
     assert b"\0API_KEY=" not in b"\0" + done.out
 
@@ -314,7 +320,7 @@ def test_run_changes_does_not_restore_a_secret_unset_after_an_earlier_start_hook
     assert "DATABASE_URL" in ask(shop, **given | {LOADED: ""})
     shop.directory = shop.home / "blog"
     write(shop, {".env": f"DATABASE_URL={URL}\n"})
-    shop.do("import --yes")
+    shop.fw("import --yes")
     assert "DATABASE_URL" in ask(shop, **given)
 
 
@@ -344,13 +350,13 @@ def test_run_changes_ignores_hook_control_variables_in_a_dotenv_file(user):
 
 def test_run_changes_unsets_a_deliver_never_secret_but_not_factorywager_passphrase(shop):
     append(shop, "factorywager.toml", 'DEPLOY_KEY = { deliver = "never", required = false }\n')
-    entries = shop.do(ASK, DEPLOY_KEY=KEY, FACTORYWAGER_PASSPHRASE="example").split("\0")[:-1]
+    entries = shop.fw(ASK, env={"DEPLOY_KEY": KEY, "FACTORYWAGER_PASSPHRASE": "example"}).text.split("\0")[:-1]
     assert [entry for entry in entries if "=" not in entry] == ["DEPLOY_KEY"]
 
 
 def test_run_changes_warns_if_a_shell_script_sourced_the_dotenv_file_without_secrets(user):
     turn_on_hooks(import_project(user, {".env": f"API_KEY={KEY}\nPORT=3000\n", "start.sh": "source .env\n"}))
     read = {"API_KEY": "", "PORT": "3000"}
-    assert "API_KEY" in user.fw(ASK, **read).err
-    assert user.fw("run --changes -- node --env-file=.env app.js", **read).err == ""
-    assert user.fw(ASK, **ask(user) | read).err == ""
+    assert "API_KEY" in user.fw(ASK, env=read).err
+    assert user.fw("run --changes -- node --env-file=.env app.js", env=read).err == ""
+    assert user.fw(ASK, env=ask(user) | read).err == ""

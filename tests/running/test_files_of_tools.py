@@ -25,9 +25,9 @@ def given(command: CommandLine) -> Callable[..., str]:
     def run(variable: str, text: str, *argv: str) -> str:
         declared = f'[project]\nname = "com.example.shop"\n[secrets.LOGIN]\nas = {{ variable = "{variable}" }}\n'
         (command.directory / "factorywager.toml").write_text(declared)
-        assert command("set", "--service", "com.example.shop", "login", stdin=text.encode()).status == 0
-        done = command("run", "--", *argv)
-        return done.out.decode() + done.err
+        command.fw("set --service com.example.shop login", stdin=text)
+        done = command.fw("run --", *argv, status=None)
+        return done.output
 
     return run
 

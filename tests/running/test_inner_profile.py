@@ -31,8 +31,7 @@ def test_run_warns_if_a_script_sets_another_profile_without_fw(
     write(command, {"package.json": json.dumps({"scripts": scripts}), "bin/npm": "#!/bin/sh\necho $API_TOKEN\n"})
     (command.directory / "bin/npm").chmod(0o755)
 
-    done = command("run", *options, "--", "npm", "run", "live", env={"PATH": str(command.directory / "bin")})
-    assert done.status == 0, done.err
-    assert done.out.decode().strip() == (OTHER if options else SECRET)
+    done = command.fw("run", *options, "--", "npm", "run", "live", env={"PATH": str(command.directory / "bin")})
+    assert done.text.strip() == (OTHER if options else SECRET)
     assert ("fw run --profile production" in done.err) == is_warned
     assert bool(done.err) == is_warned

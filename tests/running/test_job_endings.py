@@ -66,7 +66,7 @@ def shop(command: CommandLine) -> CommandLine:
     command.directory /= "shop"
     command.directory.mkdir()
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_TOKEN]\n')
-    assert command("set", "API_TOKEN", stdin=b"made-up-token-0").status == 0
+    command.fw("set API_TOKEN", stdin="made-up-token-0")
     return command
 
 
@@ -208,7 +208,7 @@ def test_restarts_leak_no_descriptors(shop: CommandLine, window: Window) -> None
     counts = []
     for run in range(2):
         if run:
-            assert shop("set", "API_TOKEN", stdin=b"made-up-token-1").status == 0
+            shop.fw("set API_TOKEN", stdin="made-up-token-1")
         window.read_number(f"start{run}")
         window.type(f"{run}\n")
         window.read_number(f"got{run}")

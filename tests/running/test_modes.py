@@ -112,6 +112,5 @@ def test_the_sandbox_accepts_options_with_empty_or_default_values(word: str) -> 
     ],
 )
 def test_a_rejected_option_is_a_usage_error(line: str, message: str, command: CommandLine) -> None:
-    done = command("run", *line.split())
-    assert done.status == 2
+    done = command.fw("run", *line.split(), status=2)
     assert done.err.startswith(f"error: {message}")

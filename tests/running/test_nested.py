@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import sys
 from pathlib import Path
@@ -30,7 +29,7 @@ def projects(command: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> 
     for name, url, port in (("shop", SHOP, 3000), ("blog", BLOG, 4000)):
         write(command, {f"{name}/.env": f"DATABASE_URL={url}\nPORT={port}\n"})
         command.directory = top / name
-        assert command("import").status == 0
+        command.fw("import")
         command.directory = top
     command.directory = top / "shop"
     return command
@@ -38,9 +37,8 @@ def projects(command: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> 
 
 def enter(command: CommandLine, *options: str, env: dict[str, str] | None = None) -> None:
     """Continue in the environment of `fw run -- bash`."""
-    done = command("run", *options, "--", "env", "-0", env=env)
-    assert done.status == 0, done.err
-    command.env |= dict(each.split("=", 1) for each in done.out.decode().split("\0") if each)
+    done = command.fw("run", *options, "--", "env", "-0", env=env)
+    command.env |= dict(each.split("=", 1) for each in done.text.split("\0") if each)
 
 
 def move(command: CommandLine, name: str) -> None:
@@ -48,17 +46,17 @@ def move(command: CommandLine, name: str) -> None:
 
 
 def show(command: CommandLine, *options: str, env: dict[str, str] | None = None) -> str:
-    return command("run", *options, "--", *SHOW.split(), env=env).out.decode().strip()
+    return command.fw("run", *options, "--", *SHOW.split(), env=env).text.strip()
 
 
 def test_nested_run_in_another_project_gets_that_project_s_values_and_not_the_outer_ones(projects: CommandLine) -> None:
     enter(projects)
     move(projects, "blog")
-    assert projects("run", "--", "printenv", "DATABASE_URL", "PORT").out.decode().split() == [BLOG, "4000"]
+    assert projects.fw("run -- printenv DATABASE_URL PORT").text.split() == [BLOG, "4000"]
     assert show(projects, env={"DATABASE_URL": "mine"}) == "mine"
-    assert projects("delete", "DATABASE_URL").status == 0
+    projects.fw("delete DATABASE_URL")
     lines = ("run -- true", "check", "export --secrets", "get DATABASE_URL")
-    assert [projects(*line.split()).status for line in lines] == [3] * 4
+    assert [projects.fw(line, status=None).status for line in lines] == [3] * 4
 
 
 def test_nested_run_unsets_an_outer_variable_that_the_inner_project_s_dotenv_loader_sets(projects: CommandLine) -> None:
@@ -66,18 +64,18 @@ def test_nested_run_unsets_an_outer_variable_that_the_inner_project_s_dotenv_loa
     write(projects, {f"../wiki/{name}": text for name, text in NEXT.items()})
     write(projects, {"../wiki/.env": f"DATABASE_URL={NEW}\nPORT=1\n", "../wiki/.env.test": "DATABASE_URL=a\nPORT=2\n"})
     move(projects, "wiki")
-    assert projects("import").status == 0
-    assert projects("run", "--", "printenv", "DATABASE_URL", "PORT").out == b""
+    projects.fw("import")
+    assert projects.fw("run -- printenv DATABASE_URL PORT").out == b""
 
 
 def test_nested_run_in_the_same_project_sees_a_secret_changed_or_deleted_since_the_outer_run(
     projects: CommandLine,
 ) -> None:
     enter(projects)
-    assert projects("set", "DATABASE_URL", stdin=NEW.encode()).status == 0
+    projects.fw("set DATABASE_URL", stdin=NEW)
     assert show(projects) == NEW
-    assert projects("delete", "DATABASE_URL").status == 0
-    assert projects("run", "--", "true").status == 3
+    projects.fw("delete DATABASE_URL")
+    projects.fw("run -- true", status=3)
 
 
 def test_outer_value_is_replaced_in_another_project_even_after_an_intermediate_run(projects: CommandLine) -> None:
@@ -97,19 +95,19 @@ def test_a_variable_set_by_the_caller_survives_nested_runs(projects: CommandLine
 
 def test_the_outer_run_s_profile_and_env_file_apply_within_its_project(projects: CommandLine) -> None:
     write(projects, {".env.staging": f"DATABASE_URL={NEW}\n", "extra": "PORT=9\n"})
-    assert projects("import", ".env.staging").status == 0
+    projects.fw("import .env.staging")
     enter(projects, "--profile", "staging", "--env-file", "extra")
-    assert projects("run", "--", "printenv", "DATABASE_URL", "PORT").out.decode().split() == [NEW, "9"]
+    assert projects.fw("run -- printenv DATABASE_URL PORT").text.split() == [NEW, "9"]
     assert show(projects, "--profile", "default") == SHOP
     move(projects, "blog")
-    assert projects("run", "--", "printenv", "DATABASE_URL", "PORT").out.decode().split() == [BLOG, "4000"]
+    assert projects.fw("run -- printenv DATABASE_URL PORT").text.split() == [BLOG, "4000"]
 
 
 def test_the_outer_run_s_value_is_used_if_the_store_is_unreachable(projects: CommandLine, tmp_path: Path) -> None:
     enter(projects)
     unreachable = {"FACTORYWAGER_STORE": "secret-service", "DBUS_SESSION_BUS_ADDRESS": f"unix:path={tmp_path}/none"}
-    done = projects("run", "--", *SHOW.split(), env=unreachable)
-    assert done.out.decode().strip() == SHOP
+    done = projects.fw("run --", *SHOW.split(), env=unreachable, status=None)
+    assert done.text.strip() == SHOP
     assert "an outer `fw run`" in done.err
     move(projects, "blog")
     assert show(projects, env=unreachable) == ""
@@ -133,9 +131,9 @@ def test_record_of_delivered_variables_differs_between_users_with_different_keys
     projects: CommandLine, tmp_path: Path
 ) -> None:
     records = [
-        projects(
-            "run", "--", "printenv", DELIVERED_VARIABLE, env={"XDG_STATE_HOME": str(tmp_path / name)}
-        ).out.rpartition(b".")[2]
+        projects.fw("run -- printenv", DELIVERED_VARIABLE, env={"XDG_STATE_HOME": str(tmp_path / name)}).out.rpartition(
+            b"."
+        )[2]
         for name in ("a", "a", "b")
     ]
     assert records[0] == records[1] != records[2]
@@ -145,7 +143,7 @@ def test_record_of_delivered_variables_differs_between_users_with_different_keys
 def test_run_replaces_another_project_s_values_that_the_shell_has_loaded(projects: CommandLine, words: str) -> None:
     manifest = projects.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("DATABASE_URL = {}", 'DATABASE_URL = { deliver = "shell" }'))
-    assert projects("allow").status == 0
+    projects.fw("allow")
     write(projects, {"script": f'watch_file() {{ :; }}; eval "$(fw {words})"; {SHOW}; cd ../blog; fw run -- {SHOW}'})
     assert projects.shell("bash script").out.decode().split() == [SHOP, BLOG]
 
@@ -165,28 +163,27 @@ def test_load_replaces_outer_values_and_a_nested_run_replaces_its_values(project
 
 def test_explain_and_check_name_the_source_that_run_uses(projects: CommandLine) -> None:
     def find_sources(**env: str) -> set[str]:
-        checked = json.loads(projects("check", "--json", env=env).out)["variables"][0]
-        return {checked["source"], json.loads(projects("explain", "DATABASE_URL", "--json", env=env).out)["source"]}
+        checked = projects.fw("check --json", env=env).json()["variables"][0]
+        return {checked["source"], projects.fw("explain DATABASE_URL --json", env=env).json()["source"]}
 
     assert find_sources(DATABASE_URL="mine") == {"env ($DATABASE_URL)"}
-    assert b"database-url): not used here" in projects("explain", "DATABASE_URL", env={"DATABASE_URL": "mine"}).out
-    assert projects("explain", "PORT").out.startswith(b"PORT comes from .env:4.")
+    assert b"database-url): not used here" in projects.fw("explain DATABASE_URL", env={"DATABASE_URL": "mine"}).out
+    assert projects.fw("explain PORT").out.startswith(b"PORT comes from .env:4.")
     manifest = projects.directory / "factorywager.toml"
     manifest.write_text(
         manifest.read_text().replace("loaders = []", "").replace("[dotenv]", '[dotenv]\nloaders = ["bun"]')
     )
     write(projects, {".env": f"DATABASE_URL={NEW}\n"})
     assert find_sources() == {str(projects.directory / ".env")}
-    assert projects("delete", "DATABASE_URL").status == 0
+    projects.fw("delete DATABASE_URL")
     write(projects, {".env": "DATABASE_URL='postgres://app:pa$$word@db/app'\n"})
-    assert projects("check").status == projects("run", "--", "true").status == 0
+    assert projects.fw("check", status=None).status == projects.fw("run -- true", status=None).status == 0
 
 
 def test_export_all_includes_secrets_stored_in_the_team_file(command: CommandLine) -> None:
     write(command, {".env": f"DATABASE_URL={SHOP}\n"})
-    assert [command(*line.split()).status for line in ("team init me", "import --store team")] == [0, 0]
-    done = command("export", "--all", "--format", "bitwarden")
-    assert done.status == 0, done.err
+    assert [command.fw(line, status=None).status for line in ("team init me", "import --store team")] == [0, 0]
+    done = command.fw("export --all --format bitwarden")
     assert SHOP.encode() in done.out, done.err
 
 
@@ -214,17 +211,17 @@ def test_the_library_reads_the_profile_of_the_run(projects: CommandLine) -> None
     for name in ("blog", "shop"):
         move(projects, name)
         write(projects, {".env.production": f"DATABASE_URL={NEW}\n", "app.py": LIBRARY_READS})
-        assert projects("import", ".env.production").status == 0
-    done = projects("run", "--profile", "production", "--", sys.executable, "app.py")
-    assert done.out.decode().split() == ["[masked:DATABASE_URL]", NEW, NEW, NEW, SHOP, BLOG, NEW], done.err
+        projects.fw("import .env.production")
+    done = projects.fw("run --profile production --", sys.executable, "app.py", status=None)
+    assert done.text.split() == ["[masked:DATABASE_URL]", NEW, NEW, NEW, SHOP, BLOG, NEW], done.err
 
 
 @pytest.mark.long
 @pytest.mark.smoke
 def test_the_library_reads_the_store_of_the_run(keyring, projects: CommandLine) -> None:
     projects.env |= {"DBUS_SESSION_BUS_ADDRESS": keyring.start().bus.address, "FACTORYWAGER_STORE": "vault"}
-    assert projects("set", "DATABASE_URL", "--store", "secret-service", stdin=NEW.encode()).status == 0
+    projects.fw("set DATABASE_URL --store secret-service", stdin=NEW)
     code = "from factorywager.blocking import resolve; print(resolve('DATABASE_URL'))"
     for options, expected in (((), SHOP), (("--store", "secret-service"), NEW)):
-        done = projects("run", *options, "--", sys.executable, "-c", code)
-        assert done.out.decode().split() == [expected], done.err
+        done = projects.fw("run", *options, "--", sys.executable, "-c", code, status=None)
+        assert done.text.split() == [expected], done.err

@@ -28,8 +28,7 @@ def test_shell_hook_sets_node_options_only_if_the_node_hook_is_on_and_outside_ru
     plan_service_record(str(command.directory), "shop", SET_UP).write()
     if is_on:
         plant_node_hook()
-    done = command("hook", "bash", "--update", env=variables)
-    assert done.status == 0
+    done = command.fw("hook bash --update", env=variables)
     assert (b"--require" in done.out) == is_added
     assert list_hook_files() == [locate_node_hook()] * is_on
 
@@ -39,7 +38,7 @@ def test_shell_hook_suggests_setup_and_omits_the_node_hook_in_a_checkout_that_is
 ) -> None:
     write(command, _FILES)
     plant_node_hook()
-    done = command("hook", "bash", "--update")
+    done = command.fw("hook bash --update", status=None)
     assert b"--require" not in done.out
     assert "fw setup" in done.err
 

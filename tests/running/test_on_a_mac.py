@@ -21,7 +21,7 @@ _PROJECT = '[project]\nname = "com.example.shop"\n[secrets.TLS_KEY]\nas = { file
 @pytest.fixture
 def project(command: CommandLine) -> CommandLine:
     (command.directory / "factorywager.toml").write_text(_PROJECT)
-    assert command("set", "--service", "com.example.shop", "tls-key", stdin=KEY.encode()).status == 0
+    command.fw("set --service com.example.shop tls-key", stdin=KEY)
     return command
 
 
@@ -54,7 +54,7 @@ def test_the_ram_disk_is_removed_when_run_is_killed(project: CommandLine) -> Non
         folder = Path(line(process).decode().strip()).parent
         volume = folder.resolve()
         assert volume.parent == Path("/dev/shm")
-        assert project("run", "true").status == 0  # as other tests do meanwhile
+        project.fw("run true")  # as other tests do meanwhile
         assert (folder / "tls.key").exists()
     finally:
         process.kill()
@@ -79,4 +79,4 @@ def test_edit_saves_the_editor_s_changes(project: CommandLine) -> None:
     project.env |= {"EDITOR": "sed -i s/two/three/", "TMPDIR": os.environ["HOME"]}
     done = project.on_a_mac("edit", "--service", "com.example.shop", "tls-key")
     assert done.status == 0, done.err
-    assert project("get", "--service", "com.example.shop", "tls-key").out.decode() == KEY.replace("two", "three") + "\n"
+    assert project.fw("get --service com.example.shop tls-key").text == KEY.replace("two", "three") + "\n"

@@ -52,23 +52,22 @@ def project(command: CommandLine) -> CommandLine:
     subprocess.run(["git", "init", "-q", command.directory], check=True, timeout=60)
     (command.directory / "factorywager.toml").write_text(_FILE)
     for name, value in (("api-token", TOKEN), ("tls-key", KEY)):
-        assert command("set", "--service", "com.example.shop", name, stdin=value.encode()).status == 0
+        command.fw("set --service com.example.shop", name, stdin=value)
     return command
 
 
 def test_run_passes_deliverable_variables_and_removes_inherited_undeliverable_ones(project: CommandLine) -> None:
     outer = {"BOOTSTRAP": "b", "BY_NAME": "n", "DB_HOST": "db.example.com"}
-    assert project("run", *_SHOW, env=outer).out.decode() == f"{TOKEN},db.example.com,,\n"
-    assert project("run", *_SHOW).out.decode() == f"{TOKEN},localhost,,\n"
+    assert project.fw("run", *_SHOW, env=outer).text == f"{TOKEN},db.example.com,,\n"
+    assert project.fw("run", *_SHOW).text == f"{TOKEN},localhost,,\n"
 
 
 @pytest.mark.parametrize("option", [("--scope", "web"), ("--only", "DB_HOST"), ("--except", "API_TOKEN")])
 def test_an_excluded_variable_is_removed_even_if_the_caller_sets_it(
     project: CommandLine, option: tuple[str, str]
 ) -> None:
-    done = project("run", *option, *_SHOW, env={"API_TOKEN": "outer"})
+    done = project.fw("run", *option, *_SHOW, env={"API_TOKEN": "outer"})
     assert done.out == b",localhost,,\n", done.err
-    assert done.status == 0, done.err
 
 
 @pytest.mark.parametrize(
@@ -82,14 +81,13 @@ def test_an_excluded_variable_is_removed_even_if_the_caller_sets_it(
 def test_only_option_reports_why_it_skips_a_variable_that_may_not_be_delivered(
     project: CommandLine, line: str, reason: str
 ) -> None:
-    done = project(*line.split())
-    assert done.status == 0, done.err
+    done = project.fw(line)
     assert reason in done.err, done.err
 
 
 def test_env_file_cannot_set_a_declared_variable(project: CommandLine) -> None:
     (project.directory / ".env").write_text("DB_HOST=other\nBOOTSTRAP=b\nPLAIN=plain\n")
-    done = project("run", "--env-file", ".env", "sh", "-c", 'echo "$DB_HOST,$BOOTSTRAP,$PLAIN"')
+    done = project.fw("run --env-file .env sh -c", 'echo "$DB_HOST,$BOOTSTRAP,$PLAIN"', status=None)
     assert done.out == b"localhost,,plain\n"
     assert "ignoring BOOTSTRAP, DB_HOST from --env-file" in done.err
 
@@ -99,10 +97,10 @@ def test_only_and_except_accept_either_name_of_a_secret_passed_as_a_file(project
     said = _FILE + '[secrets.TLS_KEY]\nas = { file = "tls.key", variable = "TLS_KEY_FILE" }\n'
     (project.directory / "factorywager.toml").write_text(said)
     show = ("sh", "-c", 'echo "$API_TOKEN,$TLS_KEY,$(head -c 5 "$TLS_KEY_FILE")"')
-    done = project("run", "--only", name, *show)
-    assert (done.out.decode(), done.err) == (f",,{KEY[:5]}\n", "")
-    done = project("run", "--except", name, *show, env={"TLS_KEY_FILE": "/dev/null"})
-    assert done.out.decode() == f"{TOKEN},,\n", done.err
+    done = project.fw("run --only", name, *show, status=None)
+    assert (done.text, done.err) == (f",,{KEY[:5]}\n", "")
+    done = project.fw("run --except", name, *show, env={"TLS_KEY_FILE": "/dev/null"}, status=None)
+    assert done.text == f"{TOKEN},,\n", done.err
 
 
 @pytest.mark.long
@@ -117,31 +115,27 @@ def test_run_mask_fails_if_it_cannot_write_the_output(project: CommandLine) -> N
 def test_only_and_except_accept_an_optional_variable_without_a_value(project: CommandLine, option: str) -> None:
     with (project.directory / "factorywager.toml").open("a") as file:
         file.write("[secrets.MAYBE]\nrequired = false\n")
-    done = project("run", option, "MAYBE", "printenv", "MAYBE")
-    assert done.status == 1
+    done = project.fw("run", option, "MAYBE", "printenv", "MAYBE", status=1)
     assert done.err == ""
 
 
 def test_run_starts_nothing_if_a_secret_is_missing(project: CommandLine) -> None:
-    assert project("delete", "--service", "com.example.shop", "api-token", "--yes").status == 0
-    done = project("run", "touch", "started")
-    assert done.status == 3
+    project.fw("delete --service com.example.shop api-token --yes")
+    done = project.fw("run touch started", status=3)
     assert "API_TOKEN" in done.err
     assert not (project.directory / "started").exists()
 
 
 def test_a_named_command_runs_once_its_project_is_allowed(project: CommandLine) -> None:
-    refused = project("run", "@show", "word")
-    assert refused.status == 4
+    refused = project.fw("run @show word", status=4)
     assert refused.out == b""
-    assert project("allow").status == 0
-    assert project("run", "@show", "word").out == b"localhost,,word\n"
-    assert project("run", "@hidden").out == b"[masked:API_TOKEN]\n"
-    unknown = project("run", "@nothing")
-    assert unknown.status == 2
+    project.fw("allow")
+    assert project.fw("run @show word").out == b"localhost,,word\n"
+    assert project.fw("run @hidden").out == b"[masked:API_TOKEN]\n"
+    unknown = project.fw("run @nothing", status=2)
     assert "use one of: @show, @hidden" in unknown.err
-    assert "hint: did you mean @show?" in project("run", "@shwo").err
-    assert project("run", "@watched").status == 0
+    assert "hint: did you mean @show?" in project.fw("run @shwo", status=2).err
+    project.fw("run @watched")
 
 
 def test_a_profile_can_demand_a_reason(project: CommandLine) -> None:
@@ -149,22 +143,21 @@ def test_a_profile_can_demand_a_reason(project: CommandLine) -> None:
         "[secrets.API_TOKEN]", '[profiles]\nprod = { inherits = ["default"], reason = "required" }\n[secrets.API_TOKEN]'
     )
     (project.directory / "factorywager.toml").write_text(manifest)
-    assert project("run", "true").status == 0
+    project.fw("run true")
     for words in (["run", "touch", "started"], ["export", "--secrets"], ["check"]):
-        refused = project(words[0], "--profile", "prod", *words[1:])
-        assert refused.status == 2, words
+        refused = project.fw(words[0], "--profile", "prod", *words[1:], status=2)
         assert refused.out == b"", words
         assert "a reason is required" in refused.err
     assert not (project.directory / "started").exists()
-    given = project("run", "--profile", "prod", "--reason", "ticket 7", "printenv", "API_TOKEN")
-    assert given.out.decode() == f"{TOKEN}\n"
-    assert project("run", "--profile", "prod", "true", env={"FACTORYWAGER_REASON": " "}).status == 2
-    assert project("run", "--profile", "prod", "true", env={"FACTORYWAGER_REASON": "deploy"}).status == 0
+    given = project.fw("run --profile prod --reason", "ticket 7", "printenv", "API_TOKEN")
+    assert given.text == f"{TOKEN}\n"
+    project.fw("run --profile prod true", env={"FACTORYWAGER_REASON": " "}, status=2)
+    project.fw("run --profile prod true", env={"FACTORYWAGER_REASON": "deploy"})
 
 
 def test_scope_profile_and_named_commands_fail_without_a_project(command: CommandLine) -> None:
     for words in (["--scope", "web", "true"], ["--profile", "dev", "true"], ["@web"]):
-        assert command("run", *words).status == 3
+        command.fw("run", *words, status=3)
 
 
 # --- values as files ------------------------------------------------------------------------
@@ -179,9 +172,8 @@ def with_key(project: CommandLine) -> CommandLine:
 @pytest.mark.parametrize("where", ["memory", "folder"])
 def test_run_delivers_a_file_secret_with_mode_400_and_deletes_it_afterwards(with_key: CommandLine, where: str) -> None:
     script = 'cat "$TLS_KEY"; echo; stat -L -c %a "$TLS_KEY"; echo "$TLS_KEY"; echo "$TLS_KEY" >&2; exit 5'
-    done = with_key("run", "--files", where, "sh", "-c", script)
-    assert done.status == 5
-    key, _, rest = done.out.decode().partition("\n400\n")
+    done = with_key.fw("run --files", where, "sh", "-c", script, status=5)
+    key, _, rest = done.text.partition("\n400\n")
     assert key == KEY
     assert not os.path.exists(rest.strip())
     assert (rest.strip().rpartition("/")[2] == "tls.key") == (where == "folder")
@@ -189,11 +181,10 @@ def test_run_delivers_a_file_secret_with_mode_400_and_deletes_it_afterwards(with
 
 def test_a_memory_file_cannot_be_modified(with_key: CommandLine) -> None:
     code = "import os; os.chmod(os.environ['TLS_KEY'], 0o600); os.open(os.environ['TLS_KEY'], os.O_RDWR)"
-    done = with_key("run", "--files=memory", sys.executable, "-c", code)
-    reading = with_key(
-        "run", "--files=memory", sys.executable, "-c", "import os; os.truncate(os.environ['TLS_KEY'], 0)"
+    done = with_key.fw("run --files=memory", sys.executable, "-c", code)
+    reading = with_key.fw(
+        "run --files=memory", sys.executable, "-c", "import os; os.truncate(os.environ['TLS_KEY'], 0)", status=1
     )
-    assert reading.status != 0
     assert "PermissionError" in done.err + reading.err
 
 
@@ -206,8 +197,8 @@ def test_ssh_keygen_reads_a_delivered_key_file_that_was_stored_without_its_final
     file = with_key.directory / "id"
     subprocess.run([keygen, "-q", "-t", "ed25519", "-N", "", "-C", "", "-f", file], check=True, timeout=60)
     key = file.read_bytes().removesuffix(b"\n")
-    assert with_key("set", "--service", "com.example.shop", "tls-key", "--yes", stdin=key).status == 0
-    shown = with_key("run", "--files", where, "sh", "-c", 'ssh-keygen -y -f "$TLS_KEY"')
+    with_key.fw("set --service com.example.shop tls-key --yes", stdin=key)
+    shown = with_key.fw("run --files", where, "sh", "-c", 'ssh-keygen -y -f "$TLS_KEY"')
     assert shown.out.split() == file.with_suffix(".pub").read_bytes().split(), shown.err
 
 
@@ -234,7 +225,7 @@ def test_files_vanish_when_run_is_killed(with_key: CommandLine, options: list[st
 def test_node_can_resolve_the_path_of_a_file(with_key: CommandLine) -> None:
     """As google-auth-library does."""
     code = "fs.readFileSync(fs.realpathSync(process.env.TLS_KEY), 'utf8')"
-    assert with_key("run", *require("node"), "-p", code).out.decode().strip() == KEY
+    assert with_key.fw("run", *require("node"), "-p", code).text.strip() == KEY
 
 
 @pytest.mark.parametrize("mount", ["ro", "size=4k"], ids=["read-only", "full"])
@@ -257,7 +248,7 @@ def test_the_next_run_removes_only_abandoned_files(with_key: CommandLine) -> Non
         starting.mkdir()
         process, _, path = _started(with_key)
         try:
-            assert with_key("run", "test", "-f", path).status == 0
+            with_key.fw("run test -f", path)
             process.send_signal(signal.SIGSTOP)
             os.waitpid(process.pid, os.WUNTRACED)
             for child in Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split():
@@ -266,7 +257,7 @@ def test_the_next_run_removes_only_abandoned_files(with_key: CommandLine) -> Non
             process.kill()
             process.communicate(timeout=WAIT_TIMEOUT)
         assert os.path.exists(path)
-        eventually(lambda: with_key("run", "test", "-f", path).status == 1, "the file is gone")
+        eventually(lambda: with_key.fw("run test -f", path, status=1).status == 1, "the file is gone")
         assert unlocked.exists()
         assert starting.exists()
 
@@ -320,7 +311,7 @@ def test_run_without_a_project_warns_of_unresolved_references_in_dotenv(command:
     """Without a manifest, ``.env`` is read only if the user asks for it: it may be another person's."""
     (command.directory / ".env").write_text("TOKEN=fw://com.factorywager.cli/token\nLEVEL=debug\n")
     said = "the references in .env were not resolved"
-    assert said in command("run", "true").err
-    assert said not in command("run", "true", env={"TOKEN": "set"}).err
+    assert said in command.fw("run true").err
+    assert said not in command.fw("run true", env={"TOKEN": "set"}).err
     (command.directory / ".env").write_text("LEVEL=debug\n")
-    assert said not in command("run", "true").err
+    assert said not in command.fw("run true").err

@@ -21,7 +21,7 @@ VALUE = "made_up_7Qb2aZ93kQ"
 @pytest.fixture
 def stored(command: CommandLine) -> CommandLine:
     for service, name, value in (("com.example.a", "token", VALUE), ("com.example.b", "db/password", "zwei €")):
-        assert command("set", "--service", service, name, stdin=value.encode()).status == 0
+        command.fw("set --service", service, name, stdin=value)
     return command
 
 
@@ -34,28 +34,25 @@ def test_references_in_files_and_in_the_environment_become_values(stored: Comman
     (stored.directory / "two.env").write_text("B=second\n")
     env = {"C": "fw://com.example.b/db%2Fpassword", "B": "outer"}
     script = 'printf "%s|" "$A" "$PLAIN" "$B" "$C"'
-    done = stored("run", "--env-file", "one.env", "--env-file", "two.env", "--", "sh", "-c", script, env=env)
-    assert done.status == 0
+    done = stored.fw("run --env-file one.env --env-file two.env -- sh -c", script, env=env)
     assert done.err == ""
-    assert done.out.decode() == f"{VALUE}|x y|second|zwei €|"
+    assert done.text == f"{VALUE}|x y|second|zwei €|"
 
 
 def test_run_with_only_or_except_option_filters_the_variables_of_an_env_file(stored: CommandLine) -> None:
     (stored.directory / ".env").write_text("A=fw://com.example.a/token\nB=fw://com.example.a/nothing\nC=c\n")
     show = ("--", "sh", "-c", 'printf "%s|" "$A" "$B" "$C"')
-    assert stored("run", "--env-file", ".env", "--only", "A", *show).out.decode() == f"{VALUE}|||"
-    hidden = stored("run", "--env-file", ".env", "--except", "B", "--except", "D", *show, env={"D": "d"})
-    assert (hidden.out.decode(), hidden.err) == (f"{VALUE}||c|", "")
-    wrong = stored("run", "--env-file", ".env", "--only", "a", *show)
-    assert wrong.status == 2
+    assert stored.fw("run --env-file .env --only A", *show).text == f"{VALUE}|||"
+    hidden = stored.fw("run --env-file .env --except B --except D", *show, env={"D": "d"}, status=None)
+    assert (hidden.text, hidden.err) == (f"{VALUE}||c|", "")
+    wrong = stored.fw("run --env-file .env --only a", *show, status=2)
     assert wrong.out == b""
     assert "unknown variable: a" in wrong.err
 
 
 def test_run_lists_all_missing_entries_and_starts_nothing(stored: CommandLine) -> None:
     env = {"A": "fw://com.example.a/tokne", "B": "fw://com.example.x/y"}
-    done = stored("run", "--", "touch", "started", env=env)
-    assert done.status == 3
+    done = stored.fw("run -- touch started", env=env, status=3)
     assert "A refers to com.example.a/tokne (did you mean token?)" in done.err
     assert "B refers to com.example.x/y" in done.err
     assert not (stored.directory / "started").exists()
@@ -64,15 +61,13 @@ def test_run_lists_all_missing_entries_and_starts_nothing(stored: CommandLine) -
 @pytest.mark.parametrize("value", ["fw://", "fw://a/b/c", "http://user:fw://com.example.a/token@host/"])
 def test_run_starts_nothing_if_a_reference_is_malformed(stored: CommandLine, value: str) -> None:
     (stored.directory / ".env").write_text(f"A={value}\n")
-    done = stored("run", "--env-file", ".env", "--", "touch", "started")
-    assert done.status in (2, 14)
+    done = stored.fw("run --env-file .env -- touch started", status=(2, 14))
     assert "A in the env file" in done.err
     assert not (stored.directory / "started").exists()
 
 
 def test_run_rejects_a_reference_to_a_reserved_service(stored: CommandLine) -> None:
-    done = stored("run", "--", "env", env={"A": "fw://com.factorywager.vault/x"})
-    assert done.status == 4
+    done = stored.fw("run -- env", env={"A": "fw://com.factorywager.vault/x"}, status=4)
     assert done.out == b""
     assert "cannot read A: the service com.factorywager.vault is reserved" in done.err
 
@@ -81,7 +76,7 @@ def test_arguments_after_the_command_name_are_passed_unchanged(command: CommandL
     show = "import sys; print(sys.argv[1:])"
     words = ["", "a b", "--", "-v", "--mask", "--help", "\udcff"]
     for line in (["--", sys.executable, "-c", show, *words], [sys.executable, "-c", show, *words]):
-        assert command("run", *line).out.decode().strip() == repr(words)
+        assert command.fw("run", *line).text.strip() == repr(words)
 
 
 @pytest.mark.parametrize(
@@ -108,8 +103,7 @@ def test_run_exits_like_a_shell_if_the_command_cannot_start(
         path = command.directory / name
         path.write_text(text)
         path.chmod(mode)
-    done = command("run", *line)
-    assert done.status == status
+    done = command.fw("run", *line, status=status)
     assert said in done.err
 
 
@@ -119,14 +113,12 @@ def test_a_too_large_environment_fails_and_names_the_largest_variables(command: 
     # 32 pages with the name, the = and the end (linux/binfmts.h: MAX_ARG_STRLEN)
     path = command.directory / "large.env"
     path.write_text(f"LARGE={'x' * (131_072 - 7)}\n")
-    assert command("run", "--env-file", "large.env", "--", "true").status == 0
+    command.fw("run --env-file large.env -- true")
     path.write_text(f"LARGE={'x' * (131_072 - 6)}\n")
-    one = command("run", "--env-file", "large.env", "--", "true")
-    assert one.status == 126
+    one = command.fw("run --env-file large.env -- true", status=126)
     assert "the limit for one variable is 131,072 bytes, exceeded by LARGE (131,073 bytes)" in one.err
     path.write_text("".join(f"V{number}={'x' * (100_000 + number)}\n" for number in range(80)))
-    many = command("run", "--env-file", "large.env", "--", "true")
-    assert many.status == 126
+    many = command.fw("run --env-file large.env -- true", status=126)
     assert "the largest variables are V79 (100,084 bytes)" in many.err
     assert "xxx" not in one.err + many.err
 
@@ -145,8 +137,7 @@ def test_run_passes_non_utf8_environment_variables_unchanged(command: CommandLin
 
 @pytest.mark.parametrize("given", ["-", "."])
 def test_an_unusable_env_file_is_rejected(command: CommandLine, given: str) -> None:
-    done = command("run", "--env-file", given, "--", "true", stdin=b"A=b\n")
-    assert done.status == 2
+    command.fw("run --env-file", given, "--", "true", stdin="A=b\n", status=2)
 
 
 @pytest.mark.external
@@ -161,7 +152,7 @@ def test_env_file_accepts_process_substitution(stored: CommandLine) -> None:
 
 def test_no_value_is_in_an_argument_list_or_in_what_is_printed(stored: CommandLine) -> None:
     env = {"A": "fw://com.example.a/token"}
-    done = stored("run", "--", "cat", "/proc/self/cmdline", "/proc/self/comm", env=env)
+    done = stored.fw("run -- cat /proc/self/cmdline /proc/self/comm", env=env)
     assert VALUE.encode() not in done.out
 
 
@@ -182,7 +173,7 @@ def test_the_command_has_a_session_keyring_of_its_own(command: CommandLine) -> N
     search = "from factorywager.system.keyctl import *; print(keyctl(10, SESSION, b'user', b'factorywager:test', 0))"
     try:
         outside = subprocess.run([sys.executable, "-c", search], env=command.env, capture_output=True, timeout=60)
-        inside = command("run", "--", sys.executable, "-c", search)
+        inside = command.fw("run --", sys.executable, "-c", search)
     finally:
         keyctl.keyctl(3, key)  # revoke
     assert int(outside.stdout) == key
@@ -195,14 +186,14 @@ def test_an_unlocked_vault_is_locked_for_the_command(command: CommandLine, tmp_p
     phrase.touch(0o600)
     phrase.write_text("made up of several words\n")
     given = {"FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(phrase)}
-    assert command("vault", "init", "--mode", "passphrase", env=given).status == 0
-    assert command("set", "token", stdin=VALUE.encode(), env=given).status == 0
-    if command("vault", "unlock", "--for", "5m", env=given).status != 0:
+    command.fw("vault init --mode passphrase", env=given)
+    command.fw("set token", stdin=VALUE, env=given)
+    if command.fw("vault unlock --for 5m", env=given, status=None).status != 0:
         pytest.skip("this kernel keeps no key")
     try:
         env = {"TOKEN": "fw://com.factorywager.cli/token", "FACTORYWAGER_INTERACTIVE": "0"}
-        assert command("run", "--", "printenv", "TOKEN", env=env).out.decode().strip() == VALUE
-        inner = command("run", "--", sys.executable, "-m", "factorywager", "get", "token", env=env)
+        assert command.fw("run -- printenv TOKEN", env=env).text.strip() == VALUE
+        inner = command.fw("run --", sys.executable, "-m", "factorywager", "get", "token", env=env, status=None)
         assert (inner.status, inner.out) != (0, VALUE.encode() + b"\n")
     finally:
-        command("vault", "lock", env=given)
+        command.fw("vault lock", env=given)

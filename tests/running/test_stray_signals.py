@@ -51,7 +51,7 @@ program()
 )
 def test_run_mask_dies_of_the_command_s_signal_even_if_a_second_thread_receives_signals(command, event, number):
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_TOKEN]\n')
-    assert command("set", "API_TOKEN", stdin=b"made-up-1").status == 0
+    command.fw("set API_TOKEN", stdin="made-up-1")
     done = subprocess.run(
         [sys.executable, "-c", _FW_WITH_ANOTHER_THREAD.format(event=event), "run", "--mask", "sleep", "600"],
         env=command.env,

@@ -49,7 +49,7 @@ def project(command: CommandLine) -> CommandLine:
 
 
 def _set(command: CommandLine, name: str, value: str) -> None:
-    assert command("set", "--service", "com.example.shop", name, "--yes", stdin=value.encode()).status == 0
+    command.fw("set --service com.example.shop", name, "--yes", stdin=value)
 
 
 def _overwrite(path: Path, text: str) -> None:
@@ -143,9 +143,9 @@ def test_an_unrelated_change_or_invalid_manifest_does_not_restart_the_command(
 
 
 def test_watch_exits_with_the_status_of_a_command_that_exits(project: CommandLine) -> None:
-    assert project("run", "--watch", "sh", "-c", "exit 5").status == 5
-    assert project("run", "--watch", "no-such-command").status == 127
-    assert project("run", "--watch", "sh", "-c", "kill -USR1 $$").status == -signal.SIGUSR1
+    project.fw("run --watch sh -c", "exit 5", status=5)
+    project.fw("run --watch no-such-command", status=127)
+    project.fw("run --watch sh -c", "kill -USR1 $$", status=-signal.SIGUSR1)
 
 
 def test_a_named_command_uses_its_declared_watch_mode_and_signal(project: CommandLine, start: Start) -> None:
@@ -154,7 +154,7 @@ def test_a_named_command_uses_its_declared_watch_mode_and_signal(project: Comman
     )
     path = project.directory / "factorywager.toml"
     path.write_text(_FILE + commands)
-    assert project("allow").status == 0
+    project.fw("allow")
     process = start("@web")
     assert _says(process)[1] == "made-up-1"
     _overwrite(path, (_FILE + commands).replace("localhost", "db.example.com"))
@@ -162,7 +162,7 @@ def test_a_named_command_uses_its_declared_watch_mode_and_signal(project: Comman
     assert (
         b"has changed since you trusted it" in process.stderr.readline()
     )  # a file that has changed must be allowed again
-    assert project("allow").status == 0
+    project.fw("allow")
     assert _says(process) == ["got", "SIGUSR1"]
     assert _says(process)[1:3] == ["made-up-1", "db.example.com"]
 
@@ -181,7 +181,7 @@ def test_a_command_can_get_a_signal_instead_of_a_restart(project: CommandLine, s
         _FILE.replace("[secrets.API_TOKEN]", "[secrets.API_TOKEN]\nas = { file = 'token' }")
         + f'[commands]\nweb = {{ run = ["{sys.executable}", "program.py"], watch = "signal" }}\n'
     )
-    assert project("allow").status == 0
+    project.fw("allow")
     for where in ("memory", "folder"):
         process = start("--files", where, "@web")
         pid, value = _says(process)
@@ -195,11 +195,11 @@ def test_watch_restarts_the_previous_command_if_the_edited_command_cannot_start(
     text = _FILE + f'[commands]\nweb = {{ run = ["{sys.executable}", "program.py"], watch = "restart" }}\n'
     path = project.directory / "factorywager.toml"
     path.write_text(text)
-    assert project("allow").status == 0
+    project.fw("allow")
     process = start("@web")
     _says(process)
     _overwrite(path, text.replace(sys.executable, "no-such-command"))
-    assert project("allow").status == 0
+    project.fw("allow")
     assert _says(process) == ["got", "SIGTERM"]
     assert _says(process)[1] == "made-up-1"
     assert "restarting the previous command" in _ends(process)[1]
@@ -208,8 +208,7 @@ def test_watch_restarts_the_previous_command_if_the_edited_command_cannot_start(
 def test_watch_rejects_a_pipe_as_env_file(project: CommandLine) -> None:
     fifo = project.directory / "fifo"
     os.mkfifo(fifo)
-    refused = project("run", "--watch", "--env-file", "fifo", "true")
-    assert refused.status == 2
+    refused = project.fw("run --watch --env-file fifo true", status=2)
     assert "not a regular file" in refused.err
 
 

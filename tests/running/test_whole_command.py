@@ -35,7 +35,7 @@ Start = Callable[..., "subprocess.Popen[bytes]"]
 @pytest.fixture
 def shop(command: CommandLine) -> CommandLine:
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_TOKEN]\n')
-    assert command("set", "API_TOKEN", stdin=b"made-up-1").status == 0
+    command.fw("set API_TOKEN", stdin="made-up-1")
     return command
 
 
@@ -59,7 +59,7 @@ def start(shop: CommandLine) -> Iterator[Start]:
 
 
 def _change(shop: CommandLine) -> None:
-    assert shop("set", "API_TOKEN", stdin=b"made-up-2").status == 0
+    shop.fw("set API_TOKEN", stdin="made-up-2")
 
 
 @pytest.mark.long

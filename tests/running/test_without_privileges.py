@@ -23,7 +23,7 @@ _PROJECT = '[project]\nname = "com.example.shop"\n[secrets.KEY]\n'
 @pytest.fixture
 def project(command: CommandLine) -> CommandLine:
     (command.directory / "factorywager.toml").write_text(f'{_PROJECT}as = {{ file = "key" }}\n')
-    assert command("set", "--service", "com.example.shop", "key", stdin=_VALUE.encode()).status == 0
+    command.fw("set --service com.example.shop key", stdin=_VALUE)
     return command
 
 

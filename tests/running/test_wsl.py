@@ -42,27 +42,27 @@ def test_wslenv_keeps_the_user_s_entries(monkeypatch: pytest.MonkeyPatch, before
 def _import_project(command: CommandLine) -> None:
     command.env["WSL_DISTRO_NAME"] = "Ubuntu"
     (command.directory / ".env").write_bytes(f"API_TOKEN={TOKEN}\r\nPORT=3000\r\n".encode())
-    assert command("import", "--yes").status == 0
+    command.fw("import --yes")
 
 
 @pytest.mark.external
 def test_run_lists_its_variables_in_wslenv(command: CommandLine) -> None:
     _import_project(command)
     show = ("--", "printenv", "WSLENV")
-    assert command("run", *show, env={"WSLENV": "MINE/p"}).out == b"MINE/p:API_TOKEN/w:PORT/w\n"
-    assert command("run", *show, env={"API_TOKEN": "mine"}).out == b"API_TOKEN/w:PORT/w\n"
-    assert command("run", "--no-inherit", *show).out == b"API_TOKEN/w:PORT/w\n"
-    assert command("run", *show, env={"WSL_DISTRO_NAME": ""}).out == b""
+    assert command.fw("run", *show, env={"WSLENV": "MINE/p"}).out == b"MINE/p:API_TOKEN/w:PORT/w\n"
+    assert command.fw("run", *show, env={"API_TOKEN": "mine"}).out == b"API_TOKEN/w:PORT/w\n"
+    assert command.fw("run --no-inherit", *show).out == b"API_TOKEN/w:PORT/w\n"
+    assert command.fw("run", *show, env={"WSL_DISTRO_NAME": ""}).out == b""
 
 
 @pytest.mark.long
 def test_nested_runs_the_hook_and_load_set_wslenv(command: CommandLine) -> None:
     _import_project(command)
     inner = (sys.executable, "-m", "factorywager", "run", "--except", "API_TOKEN")
-    assert command("run", "--", *inner, "--", "printenv", "WSLENV").out == b"PORT/w\n"
+    assert command.fw("run --", *inner, "--", "printenv", "WSLENV").out == b"PORT/w\n"
     code = "import os, factorywager; factorywager.load(); print(os.environ['WSLENV'])"
     assert command.shell(f'"$PYTHON" -c "{code}"').out == b"API_TOKEN/w:PORT/w\n"
-    assert command("allow", "--shell").status == 0
+    command.fw("allow --shell")
     prompt = 'eval "$("$PYTHON" -m factorywager hook bash --update)"; printenv WSLENV'
     shown = command.shell(f"WSLENV=MINE/p bash -c '{prompt}; cd /; {prompt}'")
     assert shown.out == b"MINE/p:API_TOKEN/w:PORT/w\nMINE/p\n"
@@ -73,12 +73,12 @@ def test_a_secret_as_a_file_has_a_path_that_windows_can_open(command: CommandLin
     command.env["WSL_DISTRO_NAME"] = "Ubuntu"
     manifest = '[project]\nname = "shop"\n[secrets]\nKEY = { as = { file = "key.pem", variable = "KEY_FILE" } }\n'
     (command.directory / "factorywager.toml").write_text(manifest)
-    assert command("set", "KEY", stdin=TOKEN.encode()).status == 0
+    command.fw("set KEY", stdin=TOKEN)
     program = command.directory / "app.exe"  # a mock
     program.write_text("#!/bin/sh\nprintenv WSLENV KEY_FILE\n")
     program.chmod(0o755)
-    assert command("run", "--files=memory", "--", "printenv", "KEY_FILE").out.startswith(b"/proc/")
-    listed, path = command("run", "--files=memory", "--", "./app.exe").out.split()
+    assert command.fw("run --files=memory -- printenv KEY_FILE").out.startswith(b"/proc/")
+    listed, path = command.fw("run --files=memory -- ./app.exe").out.split()
     assert (listed, os.path.basename(path)) == (b"KEY_FILE/wp", b"key.pem")
 
 
@@ -109,13 +109,13 @@ def test_project_on_a_windows_drive_works_if_its_path_is_typed_in_a_different_le
     command: CommandLine, drive: Path
 ) -> None:
     _import_project(command)
-    assert command("allow", "--shell").status == 0
+    command.fw("allow --shell")
     command.directory = drive / "shop"
-    assert command("run", "--", "printenv", "API_TOKEN").out == f"{TOKEN}\n".encode()
-    assert TOKEN.encode() in command("hook", "bash", "--update").out
-    assert command("vault", "backup", str(drive), "--sheet").status == 0
-    assert [command(name).status for name in ("check", "status")] == [0, 0]
-    assert command("import", "--undo").status == 0
+    assert command.fw("run -- printenv API_TOKEN").out == f"{TOKEN}\n".encode()
+    assert TOKEN.encode() in command.fw("hook bash --update").out
+    command.fw("vault backup", str(drive), "--sheet")
+    assert [command.fw(name, status=None).status for name in ("check", "status")] == [0, 0]
+    command.fw("import --undo")
     assert TOKEN in (drive / "Shop/.env").read_text()
 
 
@@ -125,9 +125,9 @@ def test_a_windows_drive_is_never_treated_as_private(command: CommandLine, drive
     _import_project(command)
     (command.directory / "template").write_text("{{ API_TOKEN }}")
     for words in (("export", "--secrets"), ("inject", "template")):
-        assert "other users may be able to read out" in command(*words, "-o", "out", "--force").err
-        assert "other users" not in command(*words, "-o", str(drive.parent / "out"), "--force").err
-    assert "does not support named pipes" in command("env-file", "pipe").err
-    rejected = command("vault", "init", env={"FACTORYWAGER_HOME": str(drive / "vault")})
+        assert "other users may be able to read out" in command.fw(*words, "-o", "out", "--force", status=None).err
+        assert "other users" not in command.fw(*words, "-o", str(drive.parent / "out"), "--force", status=None).err
+    assert "does not support named pipes" in command.fw("env-file pipe", status=None).err
+    rejected = command.fw("vault init", env={"FACTORYWAGER_HOME": str(drive / "vault")}, status=None)
     assert "no file permissions" in rejected.err
     assert "chmod" not in rejected.err

@@ -33,7 +33,7 @@ def test_store_unlock_after_logout_exits_with_10_and_suggests_keyctl_new_session
     passphrase.touch(0o600)
     passphrase.write_text("a made-up passphrase")
     env = {"FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(passphrase)}
-    assert command("store", "init", "--mode", "passphrase", env=env).status == 0
+    command.fw("store init --mode passphrase", env=env)
     for variables in ({}, env):
         command.env |= variables
         done = command.shell(f"\"$PYTHON\" -c '{_AFTER_LOGOUT}' store unlock")
@@ -58,7 +58,7 @@ def test_run_and_doctor_work_if_the_home_directory_is_inaccessible(command: Comm
     command.env = {name: text for name, text in command.env.items() if not name.startswith("XDG_")}
     command.env |= {"HOME": str(home), "FACTORYWAGER_STORE": "vault", "FACTORYWAGER_HOME": str(tmp_path / "vault")}
     (tmp_path / ".env").write_text("API_TOKEN=made-up-4Fq9zLx27\n")
-    assert command("import", "--yes").status == 0
+    command.fw("import --yes")
     unprivileged = f"{require('setpriv')[0]} --bounding-set=-all --inh-caps=-all" if os.geteuid() == 0 else ""
     fw = f'{unprivileged} "$PYTHON" -m factorywager'
     try:
@@ -84,6 +84,5 @@ def test_a_failed_backup_is_retried_and_reported(command: CommandLine) -> None:
     assert verified.returncode == 0
     assert unit.name not in verified.stderr
     os.utime(unit, (0, 0))
-    done = command("doctor")
-    assert done.status == 0
+    done = command.fw("doctor")
     assert b"has saved no backup" in done.out

@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 
 from harness.age_keys import PASSPHRASE, create_age_key, create_ssh_key, format_rsa_key, protect_file, run_age
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
+from harness.runner import Result
 from harness.terminal import at_terminal
 
 pytestmark = pytest.mark.external
@@ -18,15 +19,15 @@ RSA = ("-t", "rsa", "-b", "2048")
 
 @pytest.fixture(autouse=True)
 def secret(command: CommandLine) -> None:
-    assert command("set", "token", stdin=b"one").status == 0
+    command.fw("set token", stdin="one")
 
 
-def back_up(command: CommandLine, to: str) -> Done:
-    return command("vault", "backup", "file", "--force", "--to", to)
+def back_up(command: CommandLine, to: str) -> Result:
+    return command.fw("vault backup file --force --to", to, status=None)
 
 
-def restore(command: CommandLine, key: str = "key", *, stdin: bytes = b"") -> Done:
-    done = command("vault", "restore", "file", "--key", key, stdin=stdin)
+def restore(command: CommandLine, key: str = "key", *, stdin: bytes = b"") -> Result:
+    done = command.fw("vault restore file --key", key, stdin=stdin, status=None)
     assert (done.status == 0) == ("1 already matched the backup" in done.err), done.err
     return done
 
@@ -105,7 +106,7 @@ def test_restore_accepts_ssh_keys_in_each_format(command: CommandLine, options: 
     key = command.directory / "key"
     create_ssh_key(key, *options)
     assert back_up(command, "key.pub").status == 0
-    assert "encrypted to an SSH key" in command("vault", "restore", "file").err
+    assert "encrypted to an SSH key" in command.fw("vault restore file", status=None).err
     for contents in (key.read_bytes(), key.read_bytes().replace(b"\n", b"\r\n"), key.read_bytes() + b"my laptop\n"):
         key.write_bytes(contents)
         assert age_opens(command)
@@ -194,7 +195,7 @@ def test_backup_rejects_the_recipients_that_age_rejects(command: CommandLine) ->
     ):
         (command.directory / "list").write_text(contents)
         assert run_age("-R", command.directory / "list").returncode != 0, contents
-        for done in (back_up(command, "list"), command("vault", "backup", "file", f"--to={contents}")):
+        for done in (back_up(command, "list"), command.fw("vault backup file", f"--to={contents}", status=None)):
             assert done.status == 2, done.err
             assert message in done.err, done.err
             assert "hunter2" not in done.err
@@ -217,7 +218,9 @@ def armored(command: CommandLine) -> str:
     """A backup of several chunks that `age --armor` has encrypted to the file ``key``."""
     text, public = create_age_key()
     (command.directory / "key").write_text(text)
-    assert command("set", "token", stdin=b"made-up " * 20_000).status == back_up(command, public).status == 0
+    assert (
+        command.fw("set token", stdin=b"made-up " * 20_000, status=None).status == back_up(command, public).status == 0
+    )
     plain = run_age("-d", "-i", command.directory / "key", command.directory / "file").stdout
     return run_age("--armor", "-r", public, stdin=plain).stdout.decode()
 

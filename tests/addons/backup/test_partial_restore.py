@@ -22,16 +22,15 @@ def test_restore_skips_an_ambiguous_entry_and_restores_the_lost_ones(keyring: Gn
     entries = [bun_attributes(service, name) for service in _SERVICES for name in ("one", "two")]
     with keyring.start().raw() as raw:
         items = [raw.create(attributes, b"saved") for attributes in entries]
-        (tmp_path / "sheet").write_bytes(command("store", "backup", "file", "--sheet").out)
+        (tmp_path / "sheet").write_bytes(command.fw("store backup file --sheet").out)
         for item in items:
             raw.delete(item)
         raw.create(entries[0], b"")  # as when the keyring is killed during a write
         raw.create(entries[2], b"newer")
         raw.create(entries[2], b"other")
         for options in (["--dry-run"], []):
-            done = command("store", "restore", "file", "--key", "sheet", *options)
-            output = done.err + done.out.decode()
-            assert done.status == 13, output
+            done = command.fw("store restore file --key sheet", *options, status=13)
+            output = done.err + done.text
             assert "5 of 6" in output, output
             assert "com.example.b/one" in output, output
         values = [sorted(map(raw.value, raw.search(attributes))) for attributes in entries]

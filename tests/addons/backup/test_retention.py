@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import shutil
 import time
@@ -22,13 +21,12 @@ _NAMES = ("db-password", "stripe-key", "github-token")
 def _fill(command: CommandLine, *names: str, value: bytes = b"made-up") -> None:
     (command.directory / "backups").mkdir(exist_ok=True)
     for name in names:
-        assert command("set", name, stdin=value).status == 0
+        command.fw("set", name, stdin=value)
 
 
 def _back_up(command: CommandLine) -> str:
-    done = command("vault", "backup", "backups", "--to", str(KEY.public), "--keep", "1", "--json")
-    assert done.status == 0, done.err
-    return str(json.loads(done.out)["file"])
+    done = command.fw("vault backup backups --to", str(KEY.public), "--keep", "1", "--json")
+    return str(done.json()["file"])
 
 
 def _list(command: CommandLine) -> set[str]:
@@ -57,16 +55,16 @@ def test_keep_option_retains_the_last_backup_made_before_the_vault_was_lost(
     _back_up(command)
     latest = _back_up(command)
     assert _list(command) == {good, latest}
-    assert good in command("vault", "backup", "backups", "--to", str(KEY.public), "--keep", "1").err
-    status = command("status")
-    assert good in status.out.decode() + status.err
+    assert good in command.fw("vault backup backups --to", str(KEY.public), "--keep", "1", status=None).err
+    status = command.fw("status", status=None)
+    assert good in status.output
     (command.directory / "key").write_text(f"{KEY}\n")
-    assert command("vault", "restore", good, "--key", "key").status == 0
+    command.fw("vault restore", good, "--key", "key")
     if anew != _NAMES:
         latest = _back_up(command)
         assert _list(command) == {latest}
-        status = command("status")
-        assert "backups" not in status.out.decode() + status.err
+        status = command.fw("status", status=None)
+        assert "backups" not in status.output
 
 
 def test_keep_option_retains_a_larger_older_backup_that_has_no_index(command: CommandLine) -> None:
@@ -83,7 +81,7 @@ def test_keep_option_retains_no_extra_backup_after_ordinary_updates_and_deletion
     _fill(command, *_NAMES)
     _back_up(command)
     _fill(command, *_NAMES, value=b"rotated")
-    assert command("delete", _NAMES[0]).status == 0
+    command.fw("delete", _NAMES[0])
     latest = _back_up(command)
     assert _list(command) == {latest}
 
@@ -110,7 +108,7 @@ def test_the_last_backup_of_a_single_lost_entry_stays_for_ninety_days(command: C
 def test_keep_retains_the_backup_of_a_lost_entry_that_was_once_deleted(command: CommandLine) -> None:
     _fill(command, *_NAMES)
     _back_up(command)
-    assert command("delete", _NAMES[0]).status == 0
+    command.fw("delete", _NAMES[0])
     _fill(command, _NAMES[0])
     good = _back_up(command)
     _lose(_NAMES[0])
@@ -122,7 +120,7 @@ def test_keep_retains_the_backup_of_a_lost_entry_that_was_once_deleted(command: 
 def test_keep_retains_no_extra_backup_after_purge_or_rename(command: CommandLine, words: str) -> None:
     _fill(command, *_NAMES)
     _back_up(command)
-    assert command(*words.split()).status == 0
+    command.fw(words)
     latest = _back_up(command)
     assert _list(command) == {latest}
 

@@ -13,8 +13,8 @@ from harness.terminal import Terminal, at_terminal
 
 
 def print_sheets(command: CommandLine, *options: str) -> list[str]:
-    assert command("set", "token", stdin=b"one").status == 0
-    return command("vault", "backup", "file", "--force", *options).out.decode().split("\n\n\n")
+    command.fw("set token", stdin="one")
+    return command.fw("vault backup file --force", *options).text.split("\n\n\n")
 
 
 def list_rows(sheet: str) -> list[str]:
@@ -115,6 +115,5 @@ def test_restore_reads_a_key_file_that_has_title_lines_and_several_recovery_shee
         (f"{first}\n{mistyped}", 2, "error: word 6 of recovery sheet 2 is misspelled"),
     ):
         (command.directory / "sheet").write_text(text)
-        done = command("vault", "restore", "file", "--key", "sheet")
-        assert done.status == status, done.err
+        done = command.fw("vault restore file --key sheet", status=status)
         assert message in done.err, done.err

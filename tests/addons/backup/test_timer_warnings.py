@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import plistlib
 import re
@@ -28,7 +27,7 @@ def _install(command: CommandLine, kind: str) -> Path:
     """Write a timer as `--install-timer` does on its system; returns the folder of the backups."""
     folder = command.directory / ("R&D's backups" if kind == "task" else "R&D's 100% $backups")
     folder.mkdir()
-    assert command("set", "token", stdin=b"example-value").status == 0
+    command.fw("set token", stdin="example-value")
     words = ["vault", "backup", str(folder), "--store=vault", f"--to={KEY}", "--keep=5"]
     timer = ScheduledCommand("factorywager-backup-0", "", str(folder), words, _select_settings(command), "daily")
     if kind == "cron":
@@ -55,7 +54,7 @@ def _age_records(command: CommandLine) -> None:
 
 
 def _list_warnings(command: CommandLine) -> list[str]:
-    warnings: list[str] = json.loads(command("status", "--json").out)["warnings"]
+    warnings: list[str] = command.fw("status --json").json()["warnings"]
     return warnings
 
 
@@ -68,7 +67,7 @@ def test_status_warns_until_the_timer_has_saved_a_backup(command: CommandLine, k
         (warning,) = _list_warnings(command)
         assert f"no backup to {folder}" in warning
         assert KINDS[kind] in warning
-        assert command("vault", "backup", str(folder), "--store=vault", f"--to={KEY}").status == 0
+        command.fw("vault backup", str(folder), "--store=vault", f"--to={KEY}")
         assert _list_warnings(command) == []
 
 
@@ -77,16 +76,16 @@ def test_status_warns_until_the_timer_has_saved_a_backup(command: CommandLine, k
 def test_status_checks_only_the_timers_own_backup_folder(command: CommandLine) -> None:
     folder = command.directory / "backups"
     folder.mkdir()
-    assert command("set", "token", stdin=b"example-value").status == 0
+    command.fw("set token", stdin="example-value")
     assert command.on_a_mac("vault", "backup", "backups", "--store=vault", f"--to={KEY}", "--install-timer").status == 0
     assert _list_warnings(command) == []
     _age_records(command)
-    assert command("vault", "backup", ".", f"--to={KEY}").status == 0
+    command.fw("vault backup .", f"--to={KEY}")
     folder.rmdir()
-    assert "that folder is missing" in command("status").err
+    assert "that folder is missing" in command.fw("status", status=None).err
     (agent,) = Path(command.env["HOME"], "Library/LaunchAgents").iterdir()
     agent.write_text("<plist")
-    assert f"cannot read the backup timer {agent}" in command("status").err
+    assert f"cannot read the backup timer {agent}" in command.fw("status", status=None).err
     agent.unlink()
     assert _list_warnings(command) == []
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import struct
 from collections.abc import Callable
 from pathlib import Path
@@ -53,8 +52,8 @@ def test_host_with_a_rule_is_listed_as_blocked_only_for_plain_http(command: Comm
     (command.directory / "factorywager.toml").write_text(f'{_PROJECT}[secrets.KEY]\nrequests = ["a.test"]\n')
     blocked = BlockedHosts(str(command.directory), None, lambda host, port: port == 443)
     assert [blocked.record("a.test", port, ()) for port in (443, 80)] == ["a.test", "a.test:80"]
-    assert [each["host"] for each in json.loads(command("rule", "list", "--json").out)["hosts"]] == ["a.test:80"]
-    assert "No request has used KEY yet; if a server answers 401" in command("rule", "list").err
+    assert [each["host"] for each in command.fw("rule list --json").json()["hosts"]] == ["a.test:80"]
+    assert "No request has used KEY yet; if a server answers 401" in command.fw("rule list", status=None).err
 
 
 def test_redact_host_replaces_secrets_in_a_host_name_with_a_wildcard() -> None:
@@ -116,21 +115,24 @@ def test_rule_add_with_host_option_keeps_the_project_trusted(
 ) -> None:
     for name, text in files.items():
         (command.directory / name).write_text(text)
-    assert command("allow").status == 0
+    command.fw("allow")
     terminal = at_terminal(command, "rule", "add", "--host", "a.test")
     terminal.expect("Add this rule?")
     terminal.type("y\n")
     assert terminal.end() == 0, terminal.screen
-    listed = json.loads(command("rule", "list", "--json").out)
+    listed = command.fw("rule list --json").json()
     assert listed["allowed"] is True
     assert listed["hosts"][-1]["host"] == "a.test"
     assert '"a.test"' in (command.directory / changed).read_text()
-    assert "a.test is already listed in" in command("rule", "add", "--host", "a.test").err
+    assert "a.test is already listed in" in command.fw("rule add --host a.test", status=None).err
 
 
 def test_rule_add_with_host_option_fails_for_an_invalid_host_or_without_a_terminal(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(_PROJECT)
     wrong = [[], ["NAME", "--host", "a.test"], ["--host", "https://a.test"], ["--host", "a.test/path"]]
-    assert [command("rule", "add", *each).status for each in wrong] == [2] * 4
-    assert "run this in a terminal: fw agent rule add --host a.test" in command("rule", "add", "--host", "a.test").err
+    assert [command.fw("rule add", *each, status=None).status for each in wrong] == [2] * 4
+    assert (
+        "run this in a terminal: fw agent rule add --host a.test"
+        in command.fw("rule add --host a.test", status=None).err
+    )
     assert (command.directory / "factorywager.toml").read_text() == _PROJECT

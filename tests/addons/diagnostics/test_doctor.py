@@ -14,10 +14,9 @@ def test_doctor_reports_damaged_configuration_files(command: CommandLine) -> Non
         command.directory / "factorywager.toml": "<<<<<<< HEAD\n[project]\n",
         config / "stores.toml": "[other\n",
     }
-    assert command("doctor").status == 0
+    command.fw("doctor")
     for path, text in files.items():
         path.write_text(text)
-        done = command("doctor")
-        assert done.status == 14, done
-        assert path.name in done.out.decode(), done
+        done = command.fw("doctor", status=14)
+        assert path.name in done.text, done
         path.unlink()

@@ -17,7 +17,7 @@ from harness.command_line import CommandLine
 
 def test_shadowed_dotenv_value_is_not_forwarded_if_the_project_has_no_dotenv_files(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets]\nAPI_KEY = {}\n')
-    assert command("allow").status == 0
+    command.fw("allow")
     snapshot = ForwardedSecrets()
     operations = Operations(MemoryStore())
     with closing(open_resolver(operations, load_project(str(command.directory)))) as resolver:

@@ -16,11 +16,11 @@ from addons.forwarding.conftest import LOGIN, PASSWORD, TOKEN, Machines
 from addons.rotation.ssh_server import Server
 from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.stores.vault.store import VaultStore
-from harness.command_line import Done
 from harness.pages.transcript import check_transcripts
 from harness.parts import require
 from harness.process import Process, eventually
 from harness.protection import PASSPHRASE, protect
+from harness.runner import Result
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("sshd")]
 
@@ -59,7 +59,7 @@ class Box:
     def configure(self, lines: str) -> None:
         self.config.write_text(f"{self.config.read_text()}Host box\n{lines}\n")
 
-    def __call__(self, *words: str, stdin: bytes = b"") -> Done:
+    def __call__(self, *words: str, stdin: bytes = b"") -> Result:
         return self.machines.here("ssh", "-F", str(self.config), *words, stdin=stdin)
 
     def connect(self) -> tuple[Process, Path, Path]:

@@ -22,5 +22,5 @@ def shop(command: CommandLine, lending: Lending) -> CommandLine:
     """A project that may have credentials made, as a user who may do no more than that."""
     (command.directory / "factorywager.toml").write_text(LENT)
     command.env.update(BAO_ADDR=lending.server.address, BAO_TOKEN=lending.token)
-    assert command("allow").status == 0
+    command.fw("allow")
     return command

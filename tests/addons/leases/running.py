@@ -52,7 +52,7 @@ def outlives_its_lease(directory: Path, example: str, variable: str, env: Mappin
         services.value = second
         file = shop.directory / "factorywager.toml"
         file.write_text(f'{file.read_text()}\n{example}requests = ["GET {API}/user"]\n')
-        assert shop("allow").status == 0
+        shop.fw("allow")
         asks = f'curl -sSf --retry 60 --retry-delay 1 --retry-all-errors -H "Authorization: Bearer ${variable}"'
         done = shop.behind("sh", "-c", f'echo "${variable}"; {asks} https://{API}/user', env=env)
         placeholder, answer = done.out.decode().split("\n", 1)

@@ -269,15 +269,14 @@ def declare(command: CommandLine, means: str = f'role = "{ROLE}deploy"', auth: s
     text = f'[project]\nname = "shop"\n[sources.deploy]\nkind = "lease"\naws = {{ {means} }}\n{auth}\n'
     text += "".join(f'[secrets.{name}]\nchain = ["deploy"]\n{more}\n' for name in NAMES)
     (command.directory / "factorywager.toml").write_text(text)
-    assert command("allow").status == 0
+    command.fw("allow")
 
 
 @pytest.mark.long
 def test_fw_run_gives_the_command_a_session_of_the_configured_role(shop: CommandLine) -> None:
-    done = shop("run", sys.executable, "-c", WHO)
-    assert done.status == 0, done.err
+    done = shop.fw("run", sys.executable, "-c", WHO)
     assert re.fullmatch(rb"arn:aws:sts::123456789012:assumed-role/deploy/[\w+=,.@-]{2,64}\n", done.out)
-    assert shop("lease", "list").out == b""
+    assert shop.fw("lease list").out == b""
 
 
 @pytest.mark.long
@@ -286,8 +285,7 @@ def test_fw_run_gives_the_command_a_session_of_the_users_own_key_if_no_role_is_s
 ) -> None:
     account.check(after=1000)  # the double gives everybody the session of AWS's documentation, which it does not know
     declare(shop, means="")
-    done = shop("run", "printenv", "AWS_ACCESS_KEY_ID", "AWS_SESSION_TOKEN")
-    assert done.status == 0, done.err
+    done = shop.fw("run printenv AWS_ACCESS_KEY_ID AWS_SESSION_TOKEN")
     assert done.out.split()[0] == b"AKIAIOSFODNN7EXAMPLE"
     assert len(done.out.split()[1]) > 100
 
@@ -301,40 +299,35 @@ def test_a_stored_access_key_is_used_to_assume_the_role(shop: CommandLine, accou
     for name in NAMES[:2]:
         del shop.env[name]
     declare(shop, auth='auth = { key = "store:aws-deployer" }')
-    missing = shop("run", "true")
-    assert missing.status == 3
+    missing = shop.fw("run true", status=3)
     assert "aws-deployer" in missing.err
-    assert shop("set", "aws-deployer", "--service", "shop", stdin=value.encode()).status == 0
-    done = shop("run", sys.executable, "-c", WHO)
+    shop.fw("set aws-deployer --service shop", stdin=value)
+    done = shop.fw("run", sys.executable, "-c", WHO, status=None)
     assert b":assumed-role/deploy/" in done.out, done.err
-    assert shop("set", "aws-deployer", "--service", "shop", "--yes", stdin=b"made-up").status == 0
-    wrong = shop("run", "true")
-    assert wrong.status == 14
+    shop.fw("set aws-deployer --service shop --yes", stdin="made-up")
+    wrong = shop.fw("run true", status=14)
     assert "aws configure export-credentials" in wrong.err
 
 
 @pytest.mark.long
 def test_fw_run_does_not_start_the_command_if_aws_denies_the_session(shop: CommandLine, account: Account) -> None:
     declare(shop, means=f'role = "{ROLE}admin"')
-    denied = shop("run", "touch", "started")
-    assert denied.status == 4
+    denied = shop.fw("run touch started", status=4)
     assert "AWS denied permission to create a session for AWS role admin" in denied.err
-    unknown = shop("run", "touch", "started", env={"AWS_ACCESS_KEY_ID": "AKIAMADEUPMADEUPMADE"})
-    assert unknown.status == 7
+    unknown = shop.fw("run touch started", env={"AWS_ACCESS_KEY_ID": "AKIAMADEUPMADEUPMADE"}, status=7)
     assert "AWS does not recognize your access key" in unknown.err
     assert account.key["SecretAccessKey"] not in denied.err + unknown.err
     assert not (shop.directory / "started").exists()
-    assert shop("lease", "list").out == b""
+    assert shop.fw("lease list").out == b""
 
 
 @pytest.mark.long
 def test_the_next_run_silently_clears_the_lease_of_a_killed_run(shop: CommandLine) -> None:
-    assert shop("run", "sh", "-c", f"(kill -KILL $PPID); {STAYS}").status == -9
-    assert "exited" in shop("lease", "list").out.decode()
-    done = shop("run", "true")
-    assert done.status == 0
+    shop.fw("run sh -c", f"(kill -KILL $PPID); {STAYS}", status=-9)
+    assert "exited" in shop.fw("lease list").text
+    done = shop.fw("run true")
     assert done.err == ""
-    assert shop("lease", "list").out == b""
+    assert shop.fw("lease list").out == b""
     assert [*Path(shop.env["FACTORYWAGER_HOME"]).rglob("run-*")] == []
 
 
@@ -346,12 +339,12 @@ def test_lease_revoke_fails_for_an_aws_session_and_reports_when_it_expires(shop:
     )
     try:
         process.wait_for_line("begun")
-        refused = shop("lease", "revoke", "deploy")
+        refused = shop.fw("lease revoke deploy", status=None)
         assert refused.status != 0
         assert "AWS cannot revoke this lease; it expires in 60 min" in refused.err
         assert not re.search("^Revoked", refused.err, re.M)
-        assert json.loads(shop("lease", "revoke", "deploy", "--json").out)["revoked"] == []
-        assert "running" in shop("lease", "list").out.decode()
+        assert shop.fw("lease revoke deploy --json").json()["revoked"] == []
+        assert "running" in shop.fw("lease list").text
         process.write(b"\n")
         process.wait_for_line(":assumed-role/deploy/")
     finally:

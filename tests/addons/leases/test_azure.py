@@ -49,7 +49,7 @@ def shop(command: CommandLine, server: Entra) -> CommandLine:
 
 def _declare(command: CommandLine, resource: str) -> None:
     (command.directory / "factorywager.toml").write_text(PROJECT.replace(RESOURCE, resource))
-    assert command("allow").status == 0
+    command.fw("allow")
 
 
 def _az(command: CommandLine, script: str) -> None:
@@ -62,25 +62,25 @@ def _az(command: CommandLine, script: str) -> None:
 @pytest.mark.parametrize("form", [RESOURCE, f"{RESOURCE}/.default"])
 def test_a_command_gets_a_token_for_the_resource(shop: CommandLine, form: str) -> None:
     _declare(shop, form)
-    done = shop("run", "printenv", VARIABLE)
-    assert done.out.decode().strip() == TOKEN, done.err
-    assert shop("lease", "list").out == b""
+    done = shop.fw("run printenv", VARIABLE)
+    assert done.text.strip() == TOKEN, done.err
+    assert shop.fw("lease list").out == b""
 
 
 def test_throttling_is_tried_again(shop: CommandLine, server: Entra) -> None:
     server.logins += [refused_login(429, "temporarily_unavailable", 90055), refused_login(503, "", 90033)]
-    assert shop("run", "true").status == 0
+    shop.fw("run true")
     assert server.logins == []
 
 
 def _is_refused(command: CommandLine, said: str, hint: str) -> None:
-    refused = command("run", "touch", "started")
+    refused = command.fw("run touch started", status=None)
     assert refused.status != 0
     assert said in refused.err
     assert hint in refused.err
     assert "made-up-value" not in refused.err
     assert not (command.directory / "started").exists()
-    assert command("lease", "list").out == b""
+    assert command.fw("lease list").out == b""
 
 
 @pytest.mark.parametrize(
@@ -141,12 +141,12 @@ echo '{json.dumps({"accessToken": TOKEN, member: said[member]})}'""",
     )
     with running(shop, f'echo "${VARIABLE}"') as process:
         process.wait_for_line(TOKEN)
-        assert f"Azure {RESOURCE}" in shop("lease", "list").out.decode()
-        refused = shop("lease", "revoke", "postgres")
+        assert f"Azure {RESOURCE}" in shop.fw("lease list").text
+        refused = shop.fw("lease revoke postgres", status=None)
         assert refused.status != 0
         assert re.search(r"Azure cannot revoke this lease; it expires in (20|19) min", refused.err)
         assert "`duration`" not in refused.err
-    assert shop("lease", "list").out == b""
+    assert shop.fw("lease list").out == b""
 
 
 def test_the_token_request_goes_to_microsoft_by_default_and_requires_tls() -> None:

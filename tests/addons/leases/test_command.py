@@ -20,23 +20,22 @@ chain = [{ source = "lender", name = "token" }]
 @pytest.fixture
 def lent(command: CommandLine) -> CommandLine:
     (command.directory / "factorywager.toml").write_text(_PROJECT)
-    assert command("allow").status == 0
+    command.fw("allow")
     return command
 
 
 def test_output_from_the_revoke_command_is_ignored(lent: CommandLine) -> None:
     answer = """{"values": {"token": "made-up"}}"""
     (lent.directory / "lend").write_text(f"if [ $1 = obtain ]; then echo '{answer}'; else echo OK; fi\n")
-    done = lent("run", "printenv", "TOKEN")
-    assert done.status == 0
+    done = lent.fw("run printenv TOKEN")
     assert done.out == b"made-up\n"
     assert "could not be revoked" not in done.err
-    assert lent("lease", "list").out == b""
+    assert lent.fw("lease list").out == b""
 
 
 def test_a_failed_obtain_command_is_reported_with_its_exit_status(lent: CommandLine) -> None:
     (lent.directory / "lend").write_text("echo no user is left; exit 3\n")
-    done = lent("run", "true")
+    done = lent.fw("run true", status=None)
     assert "`sh obtain` exited with status 3" in done.err
     assert "run the command yourself to see its error message" in done.err
-    assert "no user is left" not in done.out.decode() + done.err  # its output may hold a credential
+    assert "no user is left" not in done.output  # its output may hold a credential

@@ -58,8 +58,8 @@ def shop(apps: GitHubApps, command: CommandLine) -> CommandLine:
 def _declare(command: CommandLine, apps: GitHubApps, more: str = "") -> None:
     text = LENT.replace("URL", apps.url).replace("APP", CLIENT) + more
     (command.directory / "factorywager.toml").write_text(text)
-    assert command("set", "github-app", stdin=pem(key_of(0)).encode()).status == 0
-    assert command("allow").status == 0
+    command.fw("set github-app", stdin=pem(key_of(0)))
+    command.fw("allow")
 
 
 class User:
@@ -89,26 +89,23 @@ class User:
 
 
 def test_a_token_is_revoked_when_its_run_exits(shop: CommandLine, apps: GitHubApps) -> None:
-    done = shop("run", "printenv", "GITHUB_TOKEN")
-    assert done.status == 0, done.err
+    done = shop.fw("run printenv GITHUB_TOKEN")
     assert done.err == ""
     assert done.out.startswith(b"ghs_")
     assert apps.asked == [{"repositories": ["shop"], "permissions": {"contents": "read"}}]
     assert apps.valid == set()
-    assert shop("lease", "list").out == b""
+    assert shop.fw("lease list").out == b""
 
 
 @pytest.mark.long
 def test_the_next_run_revokes_the_token_of_a_killed_run(shop: CommandLine, apps: GitHubApps) -> None:
-    done = shop("run", "sh", "-c", f'echo "$GITHUB_TOKEN"; (kill -KILL $PPID); {STAYS}')
-    assert done.status == -9, done.err
-    assert apps.valid == {done.out.decode().strip()}
-    assert "GitHub acme" in shop("lease", "list").out.decode()
-    again = shop("run", "true")
-    assert again.status == 0
+    done = shop.fw("run sh -c", f'echo "$GITHUB_TOKEN"; (kill -KILL $PPID); {STAYS}', status=-9)
+    assert apps.valid == {done.text.strip()}
+    assert "GitHub acme" in shop.fw("lease list").text
+    again = shop.fw("run true")
     assert again.err == ""
     assert apps.valid == set()
-    assert shop("lease", "list").out == b""
+    assert shop.fw("lease list").out == b""
 
 
 @pytest.mark.long
@@ -117,8 +114,8 @@ def test_lease_revoke_invalidates_the_token_of_a_command_that_is_still_running(
 ) -> None:
     with running(shop, 'echo "$GITHUB_TOKEN"') as process:
         assert apps.valid == {process.wait_for_line("ghs_")}
-        assert "running" in shop("lease", "list").out.decode()
-        assert shop("lease", "revoke", "bot").status == 0
+        assert "running" in shop.fw("lease list").text
+        shop.fw("lease revoke bot")
         assert apps.valid == set()
     assert process.errors == []
 

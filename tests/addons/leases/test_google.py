@@ -57,28 +57,28 @@ def _login(server: ServiceAccounts, directory: Path) -> dict[str, str]:
 def _declare(command: CommandLine, more: str = "") -> None:
     text = PROJECT.replace(f'"{ACCOUNT}"', f'"{ACCOUNT}"{more}')
     (command.directory / "factorywager.toml").write_text(text)
-    assert command("allow").status == 0
+    command.fw("allow")
 
 
 def test_a_command_gets_a_token_of_the_account(deploying: CommandLine, server: ServiceAccounts) -> None:
-    done = deploying("run", "printenv", VARIABLE)
-    assert done.out.decode().strip() == server.issued[-1], done.err
+    done = deploying.fw("run printenv", VARIABLE, status=None)
+    assert done.text.strip() == server.issued[-1], done.err
     assert server.asked[-1] == {"scope": ["https://www.googleapis.com/auth/cloud-platform"], "lifetime": "3600s"}
-    assert deploying("lease", "list").out == b""
+    assert deploying.fw("lease list").out == b""
 
 
 def test_the_token_request_has_the_configured_scopes_and_duration(
     deploying: CommandLine, server: ServiceAccounts
 ) -> None:
     _declare(deploying, ', scopes = ["devstorage.read_only", "https://mail.google.com/"], duration = "10m"')
-    assert deploying("run", "true").status == 0
+    deploying.fw("run true")
     scopes = ["https://www.googleapis.com/auth/devstorage.read_only", "https://mail.google.com/"]
     assert server.asked[-1] == {"scope": scopes, "lifetime": "600s"}
 
 
 def test_throttling_is_tried_again(deploying: CommandLine, server: ServiceAccounts) -> None:
     server.faults += [refusal(429, "RESOURCE_EXHAUSTED"), refusal(503, "UNAVAILABLE")]
-    assert deploying("run", "true").status == 0
+    deploying.fw("run true")
     assert server.faults == []
 
 
@@ -106,13 +106,13 @@ def test_a_rejected_token_request_fails_with_a_hint(
 
 
 def _is_refused(command: CommandLine, said: str, hint: str) -> None:
-    refused = command("run", "touch", "started")
+    refused = command.fw("run touch started", status=None)
     assert refused.status != 0
     assert said in refused.err
     assert hint in refused.err
     assert "made-up-value" not in refused.err
     assert not (command.directory / "started").exists()
-    assert command("lease", "list").out == b""
+    assert command.fw("lease list").out == b""
 
 
 def test_token_duration_over_one_hour_fails_without_the_lifetime_extension_policy(
@@ -121,7 +121,7 @@ def test_token_duration_over_one_hour_fails_without_the_lifetime_extension_polic
     _declare(deploying, ', duration = "12h"')
     _is_refused(deploying, "limited to one hour", "allowServiceAccountCredentialLifetimeExtension")
     server.lasting.add(ACCOUNT)
-    assert deploying("run", "true").status == 0
+    deploying.fw("run true")
     server.lasting.clear()
     _declare(deploying, ', duration = "13h"')
     _is_refused(deploying, "at most 12 hours", "`duration`")
@@ -139,11 +139,11 @@ def test_lease_revoke_fails_and_reports_when_the_token_expires(deploying: Comman
     server.lifetimes = [600]
     with running(deploying, "echo started") as process:
         process.wait_for_line("started")
-        assert f"Google Cloud {ACCOUNT}" in deploying("lease", "list").out.decode()
-        refused = deploying("lease", "revoke", "deploy")
+        assert f"Google Cloud {ACCOUNT}" in deploying.fw("lease list").text
+        refused = deploying.fw("lease revoke deploy", status=None)
         assert refused.status != 0
         assert "Google Cloud cannot revoke this lease; it expires in 10 min" in refused.err
-    assert deploying("lease", "list").out == b""
+    assert deploying.fw("lease list").out == b""
 
 
 def test_the_token_request_goes_to_google_by_default_and_requires_tls() -> None:

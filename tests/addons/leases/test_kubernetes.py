@@ -52,8 +52,8 @@ def deployer(cluster: Namespace) -> None:
 def shop(cluster: Namespace, command: CommandLine) -> CommandLine:
     (command.directory / "factorywager.toml").write_text(LENT)
     command.env |= cluster.environment
-    assert command("set", "other", stdin=b"made-up").status == 0  # makes the vault, which is said once
-    assert command("allow").status == 0
+    command.fw("set other", stdin="made-up")  # makes the vault, which is said once
+    command.fw("allow")
     return command
 
 
@@ -68,26 +68,23 @@ def _wait_until_revoked(cluster: Namespace, token: str) -> None:
 
 @pytest.mark.smoke
 def test_a_token_is_revoked_when_its_run_exits(shop: CommandLine, cluster: Namespace) -> None:
-    done = shop("run", "printenv", "CLUSTER_TOKEN")
-    assert done.status == 0, done.err
+    done = shop.fw("run printenv CLUSTER_TOKEN")
     assert done.err == ""
-    _wait_until_revoked(cluster, done.out.decode().strip())
+    _wait_until_revoked(cluster, done.text.strip())
     assert cluster.read_secrets() == {}
-    assert shop("lease", "list").out == b""
+    assert shop.fw("lease list").out == b""
 
 
 def test_the_next_run_revokes_the_token_of_a_killed_run(shop: CommandLine, cluster: Namespace) -> None:
-    done = shop("run", "sh", "-c", f'echo "$CLUSTER_TOKEN"; (kill -KILL $PPID); {STAYS}')
-    assert done.status == -9, done.err
-    left = done.out.decode().strip()
+    done = shop.fw("run sh -c", f'echo "$CLUSTER_TOKEN"; (kill -KILL $PPID); {STAYS}', status=-9)
+    left = done.text.strip()
     assert cluster.accepts(left)
-    assert "Kubernetes deployer" in shop("lease", "list").out.decode()
-    again = shop("run", "true")
-    assert again.status == 0
+    assert "Kubernetes deployer" in shop.fw("lease list").text
+    again = shop.fw("run true")
     assert again.err == ""
     _wait_until_revoked(cluster, left)
     assert cluster.read_secrets() == {}
-    assert shop("lease", "list").out == b""
+    assert shop.fw("lease list").out == b""
 
 
 def test_lease_revoke_invalidates_the_token_of_a_command_that_is_still_running(
@@ -96,20 +93,19 @@ def test_lease_revoke_invalidates_the_token_of_a_command_that_is_still_running(
     with running(shop, 'echo "$CLUSTER_TOKEN"') as process:
         token = process.wait_for_line("eyJ")
         assert cluster.accepts(token)
-        assert "running" in shop("lease", "list").out.decode()
-        assert shop("lease", "revoke", "cluster").status == 0
+        assert "running" in shop.fw("lease list").text
+        shop.fw("lease revoke cluster")
         _wait_until_revoked(cluster, token)
     assert process.errors == []
 
 
 def test_a_user_who_cannot_create_secrets_gets_an_irrevocable_token(shop: CommandLine, cluster: Namespace) -> None:
     cluster.log_in(_TOKENS)
-    done = shop("run", "printenv", "CLUSTER_TOKEN")
-    assert done.status == 0
+    done = shop.fw("run printenv CLUSTER_TOKEN")
     assert done.err == ""
-    assert cluster.accepts(done.out.decode().strip())
-    assert shop("run", "sh", "-c", f"(kill -KILL $PPID); {STAYS}").status == -9
-    revoked = shop("lease", "revoke", "cluster")
+    assert cluster.accepts(done.text.strip())
+    shop.fw("run sh -c", f"(kill -KILL $PPID); {STAYS}", status=-9)
+    revoked = shop.fw("lease revoke cluster", status=None)
     assert revoked.status != 0
     assert (
         "without permission to create Secrets, Kubernetes cannot revoke this lease; it expires in 60 min" in revoked.err
@@ -123,7 +119,7 @@ def test_the_broker_puts_a_token_into_requests(cluster: Namespace, tmp_path: Pat
         services.value = "eyJ"  # how a JWT begins
         rule = f'requests = ["GET {API}/user"]\n'
         (shop.directory / "factorywager.toml").write_text(LENT + rule)
-        assert shop("allow").status == 0
+        shop.fw("allow")
         script = f'echo "$CLUSTER_TOKEN"; curl -sS -H "Authorization: Bearer $CLUSTER_TOKEN" https://{API}/user'
         done = shop.behind("sh", "-c", script, env=cluster.environment)
         shown, answer = done.out.decode().splitlines()

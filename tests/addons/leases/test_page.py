@@ -31,7 +31,7 @@ def _block(kind: str, holding: str) -> str:
 def test_the_commands_of_the_leases_guide_run_as_written(shop: CommandLine, lending: Lending) -> None:
     declared = _block("toml", "sources.database")
     (shop.directory / "factorywager.toml").write_text(f'[project]\nname = "shop"\n{declared}')
-    assert shop("set", "other", stdin=b"made-up").status == 0  # makes the vault, which is said once
+    shop.fw("set other", stdin="made-up")  # makes the vault, which is said once
     check_transcripts(GUIDE, shop.shell)
     lending.are_gone()
 
@@ -61,28 +61,26 @@ def test_the_documented_redis_script_creates_and_removes_a_user(command: Command
         (command.directory / name).write_text(text)
         (command.directory / name).chmod(0o755)
     command.env["PATH"] = f"{command.directory}:{command.env['PATH']}"
-    assert command("allow").status == 0
+    command.fw("allow")
 
     def users() -> str:
         return subprocess.run(["redis-cli", "acl", "users"], env=command.env, capture_output=True, text=True).stdout
 
     reads = 'REDISCLI_AUTH=$REDIS_PASSWORD redis-cli --user "$REDIS_USER" get shop:1 && echo "$REDIS_USER"'
-    done = command("run", "sh", "-c", reads)
-    assert done.status == 0, done.err
-    answer, user = done.out.decode().splitlines()
+    done = command.fw("run sh -c", reads)
+    answer, user = done.text.splitlines()
     assert (answer, user[:3]) == ("", "fw-")
     assert users() == "default\n"
-    assert command("run", "sh", "-c", f"(kill -KILL $PPID); {STAYS}").status == -9
+    command.fw("run sh -c", f"(kill -KILL $PPID); {STAYS}", status=-9)
     assert "fw-" in users()
-    assert command("lease", "cleanup").status == 0
+    command.fw("lease cleanup")
     assert users() == "default\n"
-    assert command("lease", "list").out == b""
+    assert command.fw("lease list").out == b""
 
 
 @pytest.mark.parametrize("source", ["bot", "cluster"])
 def test_the_documented_issuer_declarations_pass_check(command: CommandLine, source: str) -> None:
     declared = _block("toml", f"sources.{source}")
     (command.directory / "factorywager.toml").write_text(f'[project]\nname = "shop"\n{declared}')
-    checked = command("check", "--verbose")
-    assert checked.status == 0, checked.err
-    assert "is only available to `fw run`" in checked.out.decode()
+    checked = command.fw("check --verbose")
+    assert "is only available to `fw run`" in checked.text

@@ -75,7 +75,7 @@ class Lender:
 @pytest.fixture
 def lender(command: CommandLine) -> Iterator[Lender]:
     (command.directory / "factorywager.toml").write_text(_PROJECT)
-    assert command("allow").status == 0
+    command.fw("allow")
     lender = Lender(command)
     yield lender
     lender.close()
@@ -145,14 +145,13 @@ def test_fw_run_revokes_a_replacement_lease_that_arrives_after_the_command_has_e
     _interrupt_while_obtaining(process, app, lender)
 
     assert lender.list_valid() == []
-    listed = command("lease", "list")
-    assert listed.status == 0
+    listed = command.fw("lease list")
     assert listed.out == b""
 
 
 def test_fw_run_with_broker_revokes_a_pending_replacement_lease_even_if_interrupted_twice(command, lender, start):
     (command.directory / "factorywager.toml").write_text(f'{_PROJECT}requests = ["GET api.example.com/user"]\n')
-    assert command("allow").status == 0
+    command.fw("allow")
     lender.answer("first", _BRIEF)
     process = start("--broker")
     app = int(process.wait_for_line(" ").split()[1])
@@ -164,10 +163,10 @@ def test_fw_run_with_broker_revokes_a_pending_replacement_lease_even_if_interrup
 
 
 def test_fw_run_revokes_a_lease_requested_on_reload_that_arrives_after_the_command_has_exited(command, lender, start):
-    assert command("set", "TOKEN", stdin=b"stored").status == 0
+    command.fw("set TOKEN", stdin="stored")
     process = start()
     app = int(process.wait_for_line("stored").split()[1])
-    assert command("delete", "TOKEN", "--yes").status == 0
+    command.fw("delete TOKEN --yes")
     lender.wait_for_request(1)
 
     _interrupt_while_obtaining(process, app, lender)
@@ -176,12 +175,12 @@ def test_fw_run_revokes_a_lease_requested_on_reload_that_arrives_after_the_comma
 
 
 def test_fw_run_replaces_an_expiring_lease_that_it_first_obtained_on_a_reload(command, lender, start):
-    assert command("set", "TOKEN", stdin=b"stored").status == 0
+    command.fw("set TOKEN", stdin="stored")
     process = start()
     process.wait_for_line("stored")
     lender.answer("first", _BRIEF)
     lender.answer("second")
 
-    assert command("delete", "TOKEN", "--yes").status == 0
+    command.fw("delete TOKEN --yes")
 
     process.wait_for_line("second")

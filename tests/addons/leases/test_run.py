@@ -40,16 +40,15 @@ ENDS = {
 @pytest.mark.parametrize("how", ENDS)
 def test_a_leased_database_user_is_removed_however_the_run_ends(shop: CommandLine, lending: Lending, how: str) -> None:
     script, status = ENDS[how]
-    done = shop("run", "sh", "-c", f'echo "$DB_USER $DB_PASSWORD"; {script}')
-    assert done.status == status, done.err
-    user, password = done.out.decode().split()
+    done = shop.fw("run sh -c", f'echo "$DB_USER $DB_PASSWORD"; {script}', status=status)
+    user, password = done.text.split()
     if how == "run is killed":
         assert lending.accepts(user, password)
-        assert "exited" in shop("lease", "list").out.decode()
-        assert shop("run", "true").status == 0  # which revokes what the other has left
+        assert "exited" in shop.fw("lease list").text
+        shop.fw("run true")  # which revokes what the other has left
     lending.are_gone()
     assert not lending.accepts(user, password)
-    assert shop("lease", "list").out == b""
+    assert shop.fw("lease list").out == b""
 
 
 @pytest.mark.long
@@ -72,34 +71,31 @@ def test_a_leased_database_user_is_removed_on_macos_too(shop: CommandLine, lendi
 def test_no_database_user_is_left_after_many_runs(shop: CommandLine, lending: Lending) -> None:
     for turn in range(often(500)):
         how = random.choice(list(ENDS))
-        done = shop("run", "sh", "-c", f'echo "$DB_USER"; {ENDS[how][0]}')
-        assert done.status == ENDS[how][1], done.err
+        done = shop.fw("run sh -c", f'echo "$DB_USER"; {ENDS[how][0]}', status=ENDS[how][1])
         if how == "run is killed":
-            assert done.out.decode().strip() in lending.users()
+            assert done.text.strip() in lending.users()
         elif turn % 10 == 0:
             lending.are_gone()  # with that of the run before, if it was killed
-    assert shop("lease", "cleanup").status == 0
+    shop.fw("lease cleanup")
     lending.are_gone()
-    assert shop("lease", "list").out == b""
+    assert shop.fw("lease list").out == b""
 
 
 def test_no_lease_is_left_if_the_command_cannot_start(shop: CommandLine, lending: Lending) -> None:
-    assert shop("run", "no-such-command").status == 127
+    shop.fw("run no-such-command", status=127)
     lending.are_gone()
-    assert shop("lease", "list").out == b""
+    assert shop.fw("lease list").out == b""
 
 
 def test_lease_is_obtained_only_by_fw_run_and_only_in_a_trusted_project(shop: CommandLine, lending: Lending) -> None:
     before = {*lending.users()}
-    checked = shop("check", "--verbose")
-    assert checked.status == 0, checked.err
-    assert "is only available to `fw run`" in checked.out.decode()
+    checked = shop.fw("check --verbose")
+    assert "is only available to `fw run`" in checked.text
     for words in (["export", "--secrets"], ["env-file", "--print"]):
-        assert shop(*words).status != 0
-    assert shop("run", "--except", "DB_USER", "--except", "DB_PASSWORD", "true").status == 0
-    assert shop("deny").status == 0
-    refused = shop("run", "true")
-    assert refused.status == 4
+        assert shop.fw(*words, status=None).status != 0
+    shop.fw("run --except DB_USER --except DB_PASSWORD true")
+    shop.fw("deny")
+    refused = shop.fw("run true", status=4)
     assert "fw allow" in refused.err
     assert {*lending.users()} <= before
 
@@ -108,7 +104,7 @@ def test_lease_is_obtained_only_by_fw_run_and_only_in_a_trusted_project(shop: Co
 def test_a_leased_password_is_not_on_disk_or_in_fw_s_cmdline_or_environment(
     shop: CommandLine, lending: Lending
 ) -> None:
-    assert shop("audit", "on").status == 0
+    shop.fw("audit on")
     argv = ["env", "-C", str(shop.directory), sys.executable, "-m", "factorywager", "run", "--"]
     script = 'echo "$DB_PASSWORD $PPID"; read line'
     process = Process([*argv, "sh", "-c", script], env=shop.env, stdin=b"")
@@ -120,11 +116,11 @@ def test_a_leased_password_is_not_on_disk_or_in_fw_s_cmdline_or_environment(
         places += [each for home in homes for each in home.rglob("*") if each.is_file()]
         assert len(places) > 5
         assert [str(each) for each in places if password.encode() in each.read_bytes()] == []
-        (lease,) = [line.split()[0] for line in shop("lease", "list").out.decode().splitlines()[1:]]
-        assert "running" in shop("lease", "list").out.decode()
-        assert shop("lease", "cleanup").status == 0
+        (lease,) = [line.split()[0] for line in shop.fw("lease list").text.splitlines()[1:]]
+        assert "running" in shop.fw("lease list").text
+        shop.fw("lease cleanup")
         assert lending.users() != []
-        assert shop("lease", "revoke", lease).status == 0
+        shop.fw("lease revoke", lease)
         lending.are_gone()
     finally:
         process.close_stdin()
@@ -137,13 +133,13 @@ def test_fw_run_watch_keeps_the_lease_when_another_secret_restarts_the_command(
     shop: CommandLine, lending: Lending
 ) -> None:
     (shop.directory / "factorywager.toml").write_text(f"{LENT}[secrets.OTHER]\n")
-    assert shop("allow").status == 0
-    assert shop("set", "other", "--service", "shop", stdin=b"first").status == 0
+    shop.fw("allow")
+    shop.fw("set other --service shop", stdin="first")
     argv = ["env", "-C", str(shop.directory), sys.executable, "-m", "factorywager", "run", "--watch", "--"]
     process = Process([*argv, "sh", "-c", f'echo "$DB_USER $OTHER"; {STAYS}'], env=shop.env)
     try:
         user = process.wait_for_line(" first").split()[0]
-        assert shop("set", "other", "--service", "shop", "--yes", stdin=b"second").status == 0
+        shop.fw("set other --service shop --yes", stdin="second")
         assert process.wait_for_line(" second").split()[0] == user
         assert user in lending.users()
     finally:
@@ -156,7 +152,7 @@ def test_fw_run_watch_restarts_the_command_with_a_new_lease_when_the_old_one_exp
     shop: CommandLine, lending: Lending
 ) -> None:
     (shop.directory / "factorywager.toml").write_text(LENT.replace("creds/shop", "creds/brief"))
-    assert shop("allow").status == 0
+    shop.fw("allow")
     argv = ["env", "-C", str(shop.directory), sys.executable, "-m", "factorywager", "run", "--watch", "--"]
     process = Process([*argv, "sh", "-c", f'echo "$DB_USER"; {STAYS}'], env=shop.env)
     try:
@@ -177,11 +173,11 @@ def test_fw_run_watch_restarts_the_command_with_a_new_lease_when_the_old_one_exp
 )
 def test_run_starts_nothing_if_a_lease_cannot_be_obtained(shop: CommandLine, path: str, said: str) -> None:
     (shop.directory / "factorywager.toml").write_text(LENT.replace("database/creds/shop", path))
-    assert shop("allow").status == 0
-    refused = shop("run", "touch", "started")
+    shop.fw("allow")
+    refused = shop.fw("run touch started", status=None)
     assert said in refused.err
     assert not (shop.directory / "started").exists()
-    assert shop("lease", "list").out == b""
+    assert shop.fw("lease list").out == b""
 
 
 def test_a_certificate_is_issued_with_request_parameters_and_then_revoked(shop: CommandLine, lending: Lending) -> None:
@@ -189,10 +185,9 @@ def test_a_certificate_is_issued_with_request_parameters_and_then_revoked(shop: 
     text += 'request = { common_name = "shop.example" }\n'
     text += '[secrets.SERIAL]\nchain = [{ source = "certificates", name = "serial_number" }]\n'
     (shop.directory / "factorywager.toml").write_text(text)
-    assert shop("allow").status == 0
-    done = shop("run", "printenv", "SERIAL")
-    assert done.status == 0, done.err
-    place = f"pki/cert/{done.out.decode().strip()}"
+    shop.fw("allow")
+    done = shop.fw("run printenv SERIAL")
+    place = f"pki/cert/{done.text.strip()}"
     eventually(lambda: lending.server.api("GET", place)[1]["data"]["revocation_time"], "it is revoked", within=60)
 
 
@@ -200,9 +195,9 @@ def test_a_token_of_an_openbao_role_is_revoked_after_the_run(shop: CommandLine, 
     text = '[project]\nname = "shop"\n[sources.ci]\nkind = "lease"\npath = "auth/token/create/shop"\n'
     text += '[secrets.CI_TOKEN]\nchain = [{ source = "ci", name = "token" }]\n'
     (shop.directory / "factorywager.toml").write_text(text)
-    assert shop("allow").status == 0
-    done = shop("run", "printenv", "CI_TOKEN")
-    token = done.out.decode().strip()
+    shop.fw("allow")
+    done = shop.fw("run printenv CI_TOKEN", status=None)
+    token = done.text.strip()
     assert token.startswith("s."), done.err
     assert lending.server.api("POST", "auth/token/lookup", {"token": token})[0] == 403
 

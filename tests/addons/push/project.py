@@ -48,15 +48,13 @@ class Shop:
 
     def fw(self, line, status=0, *, stdin="", env=None):
         """Run a command, and return its stdout and stderr."""
-        done = self.command(*shlex.split(line), stdin=stdin.encode(), env=env)
-        assert done.status == status, done
-        return done.out.decode() + done.err
+        done = self.command.fw(*shlex.split(line), stdin=stdin, env=env, status=status)
+        return done.output
 
     def plan(self, line, status=0, **options):
         """Run `fw push`, and return each secret's action, or the reason for skipping it."""
-        done = self.command("push", "--json", *shlex.split(line), **options)
-        assert done.status == status, done
-        targets = json.loads(done.out)["targets"]
+        done = self.command.fw("push --json", *shlex.split(line), **options, status=status)
+        targets = done.json()["targets"]
         return {each["name"]: each["reason"] or each["action"] for target in targets for each in target["secrets"]}
 
     @property

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from harness.command_line import Done
 from harness.deployment import HOSTS, Deployment
 from harness.mocks.hosts.host import TOKEN
 from harness.mocks.hosts.vercel import Vercel
+from harness.runner import Result
 
 pytestmark = pytest.mark.long
 
@@ -36,7 +36,7 @@ def pushed(machine: Deployment) -> Deployment:
     return machine
 
 
-def _read_plan(done: Done) -> dict[str, str]:
+def _read_plan(done: Result) -> dict[str, str]:
     """Return each secret's action, or the reason if it is skipped."""
     (target,) = json.loads(done.out)["targets"]
     return {row["name"]: row["reason"] or row["action"] for row in target["secrets"]}

@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import ArgumentValueError, ConflictError, PlatformError
-from harness.command_line import Done
 from harness.deployment import VERSIONS, Deployment
 from harness.mocks.hosts.cloudflare import Cloudflare
+from harness.runner import Result
 
 from .wrangler_cases import CASES, find_destination
 
@@ -42,7 +42,7 @@ def shop(machine: Deployment) -> Deployment:
     return machine
 
 
-def _push(machine: Deployment, line: str, status: int = 0, **variables: str) -> Done:
+def _push(machine: Deployment, line: str, status: int = 0, **variables: str) -> Result:
     done = machine.run("fw", "push", "--timeout", "300", *shlex.split(line), env=variables, timeout=900)
     assert done.status == status, done
     return done

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import PlatformError
-from harness.command_line import Done
 from harness.deployment import HOSTS, Deployment
+from harness.runner import Result
 
 pytestmark = pytest.mark.long
 
@@ -27,7 +27,7 @@ def machine(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Deployme
         yield machine
 
 
-def _assert_failure(done: Done, *texts: str) -> None:
+def _assert_failure(done: Result, *texts: str) -> None:
     assert done.status == PlatformError.exit_status, done.err
     assert all(text in done.err for text in texts), done.err
     assert not any(text in done.err for text in ("Traceback", "\x1b", "example-value")), done.err

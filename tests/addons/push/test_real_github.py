@@ -11,11 +11,11 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import ConflictError, PlatformError
-from harness.command_line import Done
 from harness.deployment import Deployment
 from harness.mocks.hosts.github import GitHub
 from harness.mocks.hosts.host import TOKEN
 from harness.parts import require
+from harness.runner import Result
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
 
@@ -31,7 +31,7 @@ def machine(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Deployme
         yield machine
 
 
-def _expect(done: Done, status: int, *texts: str) -> None:
+def _expect(done: Result, status: int, *texts: str) -> None:
     assert done.status == status, done.err
     assert all(text in done.err for text in texts), done.err
 

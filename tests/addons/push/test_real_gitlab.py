@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import PlatformError
-from harness.command_line import Done
 from harness.deployment import Deployment
 from harness.pages.journey import parts, read_steps
+from harness.runner import Result
 
 pytestmark = pytest.mark.long
 
@@ -30,11 +30,11 @@ def machine(tmp_path: Path) -> Iterator[Deployment]:
         yield machine
 
 
-def _push(machine: Deployment, options: str = "", line: str = PUSH.line) -> Done:
+def _push(machine: Deployment, options: str = "", line: str = PUSH.line) -> Result:
     return machine.run("sh", "-c", line.replace(" -- ", f" --yes {options} -- "))
 
 
-def _assert_failed(machine: Deployment, done: Done, message: str) -> None:
+def _assert_failed(machine: Deployment, done: Result, message: str) -> None:
     assert done.status == PlatformError.exit_status, done
     assert message in done.err
     assert "Pushed" not in done.err

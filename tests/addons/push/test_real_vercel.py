@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import ConflictError
-from harness.command_line import Done
 from harness.deployment import VERSIONS, Deployment
 from harness.mocks.hosts.vercel import Vercel
+from harness.runner import Result
 
 pytestmark = [pytest.mark.long, pytest.mark.release]
 
@@ -35,7 +35,7 @@ def _link_folder(machine: Deployment, project: str, team: str = Vercel.TEAM, fol
     machine.write_file(f"{folder}/.vercel/project.json", json.dumps({"orgId": team, "projectId": project}))
 
 
-def _read_plan(done: Done) -> dict[str, str]:
+def _read_plan(done: Result) -> dict[str, str]:
     (target,) = json.loads(done.out)["targets"]
     return {each["name"]: each["reason"] or each["action"] for each in target["secrets"]}
 

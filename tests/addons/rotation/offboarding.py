@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 from pathlib import Path
 
@@ -77,15 +76,15 @@ class Offboarding:
         manifest.with_name("factorywager.production.toml").write_text(f"[secrets.API_KEY]\n{door}\n")
 
     def remove_bob(self) -> None:
-        self.alice.do("team remove bob")
+        self.alice.fw("team remove bob")
         self.alice.share()
         self.carol.git("pull -q")
         for user in (self.alice, self.carol):
-            user.do("allow")
-            user.do(f"allow {PRODUCTION}")
+            user.fw("allow")
+            user.fw(f"allow {PRODUCTION}")
 
     def push(self, user: Colleague) -> None:
-        user.do(f"push command {PRODUCTION} --yes -- {self.root}/deploy {{name}}")
+        user.fw(f"push command {PRODUCTION} --yes -- {self.root}/deploy {{name}}")
 
     @property
     def deployed(self) -> str:
@@ -98,12 +97,12 @@ class Offboarding:
 
 def read_steps(user: Colleague, options: str = "--dry-run") -> dict[str, str]:
     """Run the command, and return the step of each profile."""
-    checklist = json.loads(user.fw(f"{EXPOSED} --json {options}").out)["checklist"]
+    checklist = user.fw(f"{EXPOSED} --json {options}").json()["checklist"]
     return {each["service"].partition("/")[2] or "default": each["step"] for each in checklist}
 
 
 def read_value(user: Colleague, options: str = PRODUCTION) -> str:
-    return user.do(f"get API_KEY {options}").strip()
+    return user.fw(f"get API_KEY {options}").text.strip()
 
 
 def answer(user: User, line: str, *dialogue: tuple[str, str | None]) -> tuple[int, str]:

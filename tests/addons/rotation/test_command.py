@@ -268,7 +268,7 @@ def test_rotate_plan_prints_each_secret_on_one_line_in_an_80_column_terminal(com
         '[project]\nname = "local.shop"\n[secrets.SESSION_KEY]\nrotate_after = "30d"\n'
         'rotate = { driver = "generated" }\n'
     )
-    assert command("set", "SESSION_KEY", stdin=b"example").status == 0
+    command.fw("set SESSION_KEY", stdin="example")
     terminal = at_terminal(command, "rotate", "--plan", COLUMNS="80")
     assert terminal.end() == 0
     assert re.search(r"SESSION_KEY .* \d{4}-\d\d-\d\d \d\d:\d\d ", terminal.screen), terminal.screen

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import json
 import shutil
 from pathlib import Path
 
@@ -43,29 +42,26 @@ def test_rotate_exposed_with_yes_flag_replaces_and_pushes_but_revokes_only_with_
     user = getattr(team, name)
     team.push(user)
     assert is_in_status(user)
-    done = user.fw(f"{EXPOSED} --yes")
+    done = user.fw(f"{EXPOSED} --yes", status=22)
     new = read_value(user, IN_TEAM)
-    assert done.status == 22, done
     assert team.deployed == new, done
     assert team.valid == {LIVE, new}, done
     assert read_value(user, "") == read_value(user, "--store team") != DEVELOPMENT
     assert is_in_status(user)
     done = user.fw(FINISH)
-    assert done.status == 0, done
     assert team.valid == {new}, done
     assert FINISHED in done.err, done
     assert "warning" not in done.err, done
     assert read_value(user) == new
     assert not is_in_status(user)
-    assert user.fw("run -- true").err == ""
+    assert user.fw("run -- true", status=None).err == ""
 
 
 @pytest.mark.long
 def test_exposed_only_lists_secrets_without_a_terminal_or_yes(team: Offboarding) -> None:
     files = team.alice.read_files()
     for options, status in (("", 22), ("--no-wait", 22), ("--dry-run", 0), ("--dry-run --yes --no-wait", 0)):
-        done = team.alice.fw(f"{EXPOSED} {options}")
-        assert done.status == status
+        done = team.alice.fw(f"{EXPOSED} {options}", status=status)
         assert done.out.count(b"to replace") == 2
         assert "Nothing was changed" in done.err
     assert (team.alice.read_files(), team.valid) == (files, {LIVE})
@@ -76,10 +72,10 @@ def test_a_failed_push_keeps_the_old_value_valid(team: Offboarding) -> None:
     (team.root / "down").touch()
     assert read_steps(team.alice, "--yes --no-wait") == {"default": "done", "production": "deploy"}
     for line in (f"rotate --resume {PRODUCTION}", f"rotate --due {IN_TEAM}", f"rotate API_KEY --leaked {PRODUCTION}"):
-        assert "`fw rotate --exposed`" in team.alice.fw(line).err
+        assert "`fw rotate --exposed`" in team.alice.fw(line, status=None).err
     assert team.deployed == LIVE in team.valid
     (team.root / "down").unlink()
-    team.alice.do(FINISH)
+    team.alice.fw(FINISH)
     assert {team.deployed} == team.valid != {LIVE}
 
 
@@ -88,26 +84,26 @@ def test_a_failed_push_keeps_the_old_value_valid(team: Offboarding) -> None:
 def test_rotate_exposed_does_not_push_a_value_from_a_shell_variable(team: Offboarding, value: str) -> None:
     manifest = team.alice.directory / "factorywager.production.toml"
     manifest.write_text(f'{manifest.read_text()}chain = ["env", "store", "team"]\n')
-    team.alice.do(f"allow {PRODUCTION}")
-    assert team.alice.fw(FINISH, API_KEY=value).status == 0
+    team.alice.fw(f"allow {PRODUCTION}")
+    team.alice.fw(FINISH, env={"API_KEY": value})
     assert team.valid == {team.deployed} == {read_value(team.alice)}
     assert team.deployed not in (NEW, LIVE)
 
 
 @pytest.mark.long
 def test_rotate_exposed_keeps_a_personal_override_and_does_not_push_it(team: Offboarding) -> None:
-    team.alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
+    team.alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=NEW)
     assert b"gets your own value" in team.alice.fw(FINISH).out
     assert read_value(team.alice) == NEW
     assert team.deployed == LIVE
     assert LIVE in team.valid
-    team.alice.do(f"team pull API_KEY --force {PRODUCTION}")
-    team.alice.do(FINISH)
+    team.alice.fw(f"team pull API_KEY --force {PRODUCTION}")
+    team.alice.fw(FINISH)
 
 
 @pytest.mark.long
 def test_rotate_exposed_does_not_revoke_a_value_that_a_second_secret_still_has(team: Offboarding) -> None:
-    team.alice.do(f"set SECOND_KEY {IN_TEAM}", LIVE)
+    team.alice.fw(f"set SECOND_KEY {IN_TEAM}", stdin=LIVE)
     assert b"has the old value too" in team.alice.fw(FINISH).out
     assert LIVE in team.valid
 
@@ -123,7 +119,7 @@ def test_interactive_run_continues_after_a_declined_push(manual: Offboarding) ->
     assert read_steps(manual.alice) == {"production": "deploy"}
     second = [("Make 1 change", "y"), ("Revoke the old value", "y"), ("revoked it?", "n")]
     assert (answer(manual.alice, EXPOSED, *second)[0], manual.deployed) == (22, NEW)
-    assert manual.alice.fw(FINISH).status == 22  # only the user knows whether it is revoked
+    manual.alice.fw(FINISH, status=22)  # only the user knows whether it is revoked
     status, screen = answer(manual.alice, EXPOSED, ("Revoke the old value", "y"), ("revoked it?", "y"))
     assert "from this computer.\nRevoke the old values of API_KEY (production)?" in screen
     assert status == 0
@@ -135,29 +131,27 @@ def test_interactive_run_continues_after_a_declined_push(manual: Offboarding) ->
 def test_rotate_exposed_rejects_a_new_value_that_is_exposed_too(manual: Offboarding) -> None:
     line = f"{EXPOSED} API_KEY {PRODUCTION} --yes"
     for value in (LIVE, DEVELOPMENT):
-        assert "that value is exposed too" in manual.alice.fw(line, value).err
+        assert "that value is exposed too" in manual.alice.fw(line, stdin=value, status=None).err
         assert read_steps(manual.alice) == {"default": "replace", "production": "replace"}
-    manual.alice.fw(line, NEW)
+    manual.alice.fw(line, stdin=NEW)
     assert (read_steps(manual.alice), manual.deployed) == ({"default": "replace", "production": "revoke"}, NEW)
-    manual.alice.do(f"secret revoke API_KEY {PRODUCTION} --done")
+    manual.alice.fw(f"secret revoke API_KEY {PRODUCTION} --done")
     done = manual.alice.fw(f"{line} --no-wait")
-    assert done.status == 0, done
     assert FINISHED not in done.err, done
 
 
 @pytest.mark.long
 def test_rotate_exposed_is_limited_by_the_profile_option_but_not_by_the_profile_variable(team: Offboarding) -> None:
     done = team.alice.fw(f"{FINISH} {PRODUCTION}")
-    assert done.status == 0
     assert FINISHED not in done.err
     assert read_steps(team.alice) == {"default": "replace"}
-    assert FINISHED in team.alice.fw(FINISH, FACTORYWAGER_PROFILE="production").err
+    assert FINISHED in team.alice.fw(FINISH, env={"FACTORYWAGER_PROFILE": "production"}, status=None).err
 
 
 @pytest.mark.long
 def test_exposed_asks_before_a_rotation_that_causes_downtime(team: Offboarding) -> None:
     (team.root / "single").touch()
-    assert "cannot be rotated without downtime" in team.alice.fw(FINISH).err
+    assert "cannot be rotated without downtime" in team.alice.fw(FINISH, status=None).err
     assert answer(team.alice, FINISH, ("now?", "n"))[0] == 22
     assert team.valid == {LIVE}
     assert answer(team.alice, FINISH, ("now?", "y"))[0] == 0
@@ -167,10 +161,9 @@ def test_exposed_asks_before_a_rotation_that_causes_downtime(team: Offboarding) 
 @pytest.mark.long
 def test_rotate_exposed_updates_a_passphrase_protected_local_copy_and_keeps_it_protected(team: Offboarding) -> None:
     team.alice.prepare_protection()
-    team.alice.do(f"protect API_KEY {PRODUCTION}")
+    team.alice.fw(f"protect API_KEY {PRODUCTION}")
     team.push(team.alice)
     done = team.alice.fw(FINISH)
-    assert done.status == 0, done
     assert "warning" not in done.err, done
     assert {read_value(team.alice, f"{PRODUCTION} --store vault")} == {team.deployed} == team.valid != {LIVE}
     assert b"your copy only" in team.alice.fw(f"list {PRODUCTION}").out
@@ -179,7 +172,7 @@ def test_rotate_exposed_updates_a_passphrase_protected_local_copy_and_keeps_it_p
 @pytest.mark.long
 def test_rotate_undo_puts_the_secret_back_on_the_exposed_checklist(team: Offboarding) -> None:
     team.alice.fw(f"{EXPOSED} --yes")
-    team.alice.do(f"rotate --undo --yes {PRODUCTION}")
+    team.alice.fw(f"rotate --undo --yes {PRODUCTION}")
     assert (read_value(team.alice), read_value(team.alice, IN_TEAM), team.valid) == (LIVE, LIVE, {LIVE})
     assert read_steps(team.alice) == {"production": "replace"}
 
@@ -188,12 +181,12 @@ def test_rotate_undo_puts_the_secret_back_on_the_exposed_checklist(team: Offboar
 def test_rotate_exposed_can_finish_after_git_checkout_discards_its_team_file_change(team: Offboarding) -> None:
     team.alice.fw(f"{EXPOSED} --yes")
     team.alice.git("checkout factorywager.team")
-    done = team.alice.fw(FINISH)
+    done = team.alice.fw(FINISH, status=None)
     assert done.status != 0, done
     assert LIVE in team.valid, done
     assert "fw team trust" in done.err, done
-    team.alice.do("team trust --yes")
-    team.alice.do(FINISH)
+    team.alice.fw("team trust --yes")
+    team.alice.fw(FINISH)
     assert team.valid == {team.deployed} == {read_value(team.alice, IN_TEAM)}
 
 
@@ -202,10 +195,10 @@ def test_exposed_finishes_after_a_teammate_has_rotated_again(team: Offboarding) 
     team.alice.fw(f"{EXPOSED} --yes")
     team.alice.share()
     team.carol.git("pull -q")
-    team.carol.do(f"rotate API_KEY {PRODUCTION}")
+    team.carol.fw(f"rotate API_KEY {PRODUCTION}")
     team.carol.share()
     team.alice.git("pull -q")
-    team.alice.do(FINISH)
+    team.alice.fw(FINISH)
     assert team.valid == {team.deployed} == {read_value(team.carol)}
 
 
@@ -214,21 +207,19 @@ def test_exposed_finishes_after_a_teammate_has_rotated_again(team: Offboarding) 
 def test_exposed_is_unfinished_until_the_teammates_own_hosts_are_updated(team: Offboarding, is_hidden: bool) -> None:
     if is_hidden:  # her copy then counts as a value of her own, which wins over the team's
         shutil.rmtree(next(team.alice.home.rglob("team-copies")))
-    team.carol.do(FINISH)
+    team.carol.fw(FINISH)
     team.carol.share()
     team.alice.git("pull -q")
-    done = team.alice.fw(FINISH)
-    assert done.status == 22
+    done = team.alice.fw(FINISH, status=22)
     assert FINISHED not in done.err
     assert "(profile production" in done.err
 
 
 @pytest.mark.long
 def test_exposed_suggests_resume_for_a_waiting_ordinary_rotation(team: Offboarding) -> None:
-    team.alice.do(f"rotate API_KEY {PRODUCTION} --overlap 12h")
+    team.alice.fw(f"rotate API_KEY {PRODUCTION} --overlap 12h")
     team.push(team.alice)
-    done = team.alice.fw(FINISH)
-    assert done.status == 22, done
+    done = team.alice.fw(FINISH, status=22)
     assert f"`fw rotate API_KEY --resume {PRODUCTION}`" in done.err, done
 
 
@@ -236,17 +227,16 @@ def test_exposed_suggests_resume_for_a_waiting_ordinary_rotation(team: Offboardi
 def test_rotate_exposed_also_pushes_a_url_composed_from_the_rotated_secret(team: Offboarding) -> None:
     manifest = team.alice.directory / "factorywager.production.toml"
     manifest.write_text(f'{manifest.read_text()}[secrets.API_URL]\ncompose = "https://app:${{API_KEY}}@example.com"\n')
-    team.alice.do(f"allow {PRODUCTION}")
+    team.alice.fw(f"allow {PRODUCTION}")
     team.push(team.alice)
-    team.alice.do(FINISH)
+    team.alice.fw(FINISH)
     assert (team.root / "host/API_URL").read_text() == f"https://app:{team.deployed}@example.com"
 
 
 @pytest.mark.long
 def test_exposed_fails_on_an_older_branch_and_suggests_a_merge(team: Offboarding) -> None:
     team.alice.git("checkout -qb old HEAD~1")
-    done = team.alice.fw(FINISH)
-    assert done.status == 12
+    done = team.alice.fw(FINISH, status=12)
     assert FINISHED not in done.err
     assert "git merge" in done.err
     assert team.valid == {LIVE}
@@ -254,40 +244,38 @@ def test_exposed_fails_on_an_older_branch_and_suggests_a_merge(team: Offboarding
 
 @pytest.mark.long
 def test_merge_conflict_is_reported_and_the_secret_stays_listed_once_resolved(team: Offboarding) -> None:
-    team.carol.do("set API_KEY --store team", DEVELOPMENT)
+    team.carol.fw("set API_KEY --store team", stdin=DEVELOPMENT)
     team.carol.share()
-    team.alice.do("set API_KEY --store team", NEW)
+    team.alice.fw("set API_KEY --store team", stdin=NEW)
     team.alice.git("commit -qam change", "pull -q --no-edit")
-    done = team.alice.fw(FINISH)
-    assert done.status == 22, done
-    assert "`fw team resolve API_KEY MEMBER`" in done.out.decode() + done.err, done
-    team.alice.do("team resolve API_KEY carol")
+    done = team.alice.fw(FINISH, status=22)
+    assert "`fw team resolve API_KEY MEMBER`" in done.output, done
+    team.alice.fw("team resolve API_KEY carol")
     assert read_steps(team.alice) == {"default": "replace"}
 
 
 @pytest.mark.long
 def test_rotate_exposed_lists_a_secret_that_was_copied_from_an_exposed_one(team: Offboarding) -> None:
-    team.alice.do(f"secret copy API_KEY SECOND_KEY {IN_TEAM}")
-    names = [each["name"] for each in json.loads(team.alice.do(f"{EXPOSED} --dry-run --json"))["checklist"]]
+    team.alice.fw(f"secret copy API_KEY SECOND_KEY {IN_TEAM}")
+    names = [each["name"] for each in team.alice.fw(f"{EXPOSED} --dry-run --json").json()["checklist"]]
     assert sorted(names) == ["api-key", "api-key", "second-key"]
 
 
 @pytest.mark.long
 def test_exposed_lists_the_members_who_can_rotate_a_restricted_profile(team: Offboarding) -> None:
-    team.alice.do("team restrict production")
+    team.alice.fw("team restrict production")
     team.alice.share()
     team.carol.git("pull -q")
-    team.carol.do("allow")
-    done = team.carol.fw(FINISH)
-    assert done.status == 22, done
+    team.carol.fw("allow")
+    done = team.carol.fw(FINISH, status=22)
     assert FINISHED not in done.err, done
     assert "one of its members (alice)" in done.err, done
     assert read_value(team.carol, "") != DEVELOPMENT
     assert team.valid == {LIVE}
     team.carol.share()
     team.alice.git("pull -q")
-    team.alice.do(f"allow {PRODUCTION}")
-    assert FINISHED in team.alice.fw(FINISH).err
+    team.alice.fw(f"allow {PRODUCTION}")
+    assert FINISHED in team.alice.fw(FINISH, status=None).err
     assert team.valid == {team.deployed} != {LIVE}
 
 
@@ -296,36 +284,35 @@ def test_member_who_lost_profile_access_can_finish_rotate_exposed_once_added_aga
     team.carol.fw(f"{EXPOSED} --yes")
     team.carol.share()
     team.alice.git("pull -q")
-    team.alice.do("team restrict production")
+    team.alice.fw("team restrict production")
     team.alice.share()
     team.carol.git("pull -q")
-    for done in (team.carol.fw("status"), team.carol.fw(FINISH)):
+    for done in (team.carol.fw("status", status=None), team.carol.fw(FINISH, status=None)):
         said = " ".join((done.out.decode() + done.err).split())
         assert "may still be valid; to finish, ask a member of production (alice) to add you" in said
         assert "error:" not in said
-    team.alice.do(f"team add carol {PRODUCTION}")
+    team.alice.fw(f"team add carol {PRODUCTION}")
     team.alice.share()
     team.carol.git("pull -q")
-    team.carol.do(f"allow {PRODUCTION}")
+    team.carol.fw(f"allow {PRODUCTION}")
     team.carol.fw(FINISH)
     assert LIVE not in team.valid
-    assert FINISHED in team.carol.fw(FINISH).err  # the restriction has exposed her first new value too
+    assert FINISHED in team.carol.fw(FINISH, status=None).err  # the restriction has exposed her first new value too
     assert team.valid == {read_value(team.carol)}
 
 
 @pytest.mark.long
 def test_exposed_reports_an_unfinished_member_removal(tmp_path: Path) -> None:
     team = Offboarding(tmp_path)
-    team.alice.do("team restrict production bob")
+    team.alice.fw("team restrict production bob")
     team.alice.share()
     team.carol.git("pull -q")
-    assert team.carol.fw("team remove bob").status == 22
+    team.carol.fw("team remove bob", status=22)
     team.carol.share()
     team.alice.git("pull -q")
-    done = team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes", NEW)
-    assert done.status == 22
+    team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes", stdin=NEW, status=22)
     assert read_value(team.alice) == LIVE
-    assert "`fw team remove bob`" in team.alice.fw(FINISH).err
+    assert "`fw team remove bob`" in team.alice.fw(FINISH, status=None).err
 
 
 @pytest.mark.long
@@ -336,20 +323,20 @@ def test_rotate_exposed_in_one_monorepo_app_rotates_the_secrets_of_every_app(tmp
     for app in ("web", "api"):
         (root / "apps" / app).mkdir(parents=True)
         (root / "apps" / app / ".env").write_text(f"SESSION_SECRET={app}8Hq2Lm5Rt1xq\n")
-    alice.do("import --yes apps/web/.env apps/api/.env")
+    alice.fw("import --yes apps/web/.env apps/api/.env")
     for app in ("web", "api"):
         alice.directory = root / "apps" / app
         manifest = alice.directory / "factorywager.toml"
         generated = 'SESSION_SECRET = { rotate = { driver = "generated" } }'
         manifest.write_text(manifest.read_text().replace("SESSION_SECRET = {}", generated))
-        alice.do("team push SESSION_SECRET")
-        alice.do(f"push command --profile default --only SESSION_SECRET --yes -- tee {tmp_path}/host/{app}-{{name}}")
-    alice.do("team remove bob")
+        alice.fw("team push SESSION_SECRET")
+        alice.fw(f"push command --profile default --only SESSION_SECRET --yes -- tee {tmp_path}/host/{app}-{{name}}")
+    alice.fw("team remove bob")
     assert sorted(read_steps(alice, "--yes").values()) == ["done", "replace"]
     for app in ("web", "api"):
         alice.directory = root / "apps" / app
         deployed = (tmp_path / "host" / f"{app}-SESSION_SECRET").read_text()
-        assert alice.do("get SESSION_SECRET --store vault").strip() == deployed != f"{app}8Hq2Lm5Rt1xq"
+        assert alice.fw("get SESSION_SECRET --store vault").text.strip() == deployed != f"{app}8Hq2Lm5Rt1xq"
 
 
 @pytest.mark.release
@@ -363,7 +350,6 @@ def test_exposed_can_be_resumed_after_a_kill_at_any_write(team: Offboarding, tmp
         assert LIVE not in team.valid or is_in_status(team.alice), writes
         done = team.alice.fw(f"{FINISH} {PRODUCTION}")
         values = {team.deployed, read_value(team.alice, IN_TEAM), read_value(team.alice, f"{PRODUCTION} --store vault")}
-        assert done.status == 0, (writes, done)
         assert values == team.valid, (writes, done)
         assert LIVE not in values, (writes, done)
         shutil.rmtree(team.root)
@@ -373,14 +359,13 @@ def test_exposed_can_be_resumed_after_a_kill_at_any_write(team: Offboarding, tmp
 
 @pytest.mark.parametrize("options", ["--leaked", "--all", "--undo", "--due", "--overlap 1h", "--driver generated"])
 def test_exposed_rejects_incompatible_options(command: CommandLine, options: str) -> None:
-    assert command("rotate", "--exposed", *options.split()).status == 2
+    command.fw("rotate --exposed", *options.split(), status=2)
 
 
 @pytest.mark.long
 def test_exposed_works_on_a_team_file_without_a_manifest(command: CommandLine) -> None:
     begin(command)
-    assert command("team", "remove", "bob").status == 0
-    assert command("rotate", "--exposed").status == 22
-    done = command("rotate", "--exposed", "token", "--driver", "generated", "--yes", "--store", "team")
-    assert done.status == 0, done
+    command.fw("team remove bob")
+    command.fw("rotate --exposed", status=22)
+    done = command.fw("rotate --exposed token --driver generated --yes --store team")
     assert FINISHED in done.err, done

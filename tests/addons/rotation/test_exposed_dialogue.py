@@ -17,7 +17,7 @@ MENU = "[q]uit? [s]"
 
 
 def test_rotate_exposed_stores_a_much_shorter_value_only_after_confirmation(manual: Offboarding) -> None:
-    assert "much shorter than the old one" in manual.alice.fw(REPLACE, "null").err
+    assert "much shorter than the old one" in manual.alice.fw(REPLACE, stdin="null", status=None).err
     assert (read_value(manual.alice), manual.deployed) == (LIVE, LIVE)
     dialogue = [(MENU, "e"), ("value for", "s"), ("anyway?", ""), ("value for", "4821"), ("anyway?", "y")]
     _, screen = answer(manual.alice, f"{EXPOSED} {PRODUCTION}", *dialogue, ("Make 1 change", "n"))
@@ -30,10 +30,10 @@ def test_noninteractive_rotate_exposed_rejects_a_value_without_the_old_token_for
     old = "SK" + "3f9a1c7e5b2d8046" * 2
     team.alice.push_value(old)
     team.remove_bob()
-    assert "the format of the old one (Twilio API key)" in team.alice.fw(REPLACE, NEW).err
+    assert "the format of the old one (Twilio API key)" in team.alice.fw(REPLACE, stdin=NEW, status=None).err
     assert read_value(team.alice) == old
     new = "SK" + "70c4e2a9d6b1f853" * 2
-    team.alice.fw(REPLACE, new)
+    team.alice.fw(REPLACE, stdin=new)
     assert read_value(team.alice) == new
 
 
@@ -44,9 +44,9 @@ def test_rotate_exposed_menu_asks_again_if_the_answer_is_not_a_listed_choice(man
 
 
 def test_shared_development_value_is_rejected_for_a_restricted_profile(manual: Offboarding) -> None:
-    manual.alice.do("team restrict production")
-    manual.alice.do("set API_KEY --store team", NEW)
-    assert "that value is exposed too" in manual.alice.fw(REPLACE, NEW).err
+    manual.alice.fw("team restrict production")
+    manual.alice.fw("set API_KEY --store team", stdin=NEW)
+    assert "that value is exposed too" in manual.alice.fw(REPLACE, stdin=NEW, status=None).err
     assert read_value(manual.alice) == LIVE
 
 
@@ -55,11 +55,10 @@ def test_rotate_undo_warns_about_the_host_only_if_the_new_value_was_pushed(
     manual: Offboarding, is_pushed: bool
 ) -> None:
     if is_pushed:
-        manual.alice.fw(REPLACE, NEW)
+        manual.alice.fw(REPLACE, stdin=NEW)
     else:
         answer(manual.alice, f"{EXPOSED} {PRODUCTION}", (MENU, "e"), ("value for", NEW), ("Make 1 change", "n"))
     done = manual.alice.fw(f"rotate API_KEY --undo {PRODUCTION}")
-    assert done.status == 0
     assert read_value(manual.alice) == LIVE
     assert manual.deployed == (NEW if is_pushed else LIVE)
     assert ("(profile production) may still have the value of API_KEY" in done.err) == is_pushed, done
@@ -68,15 +67,15 @@ def test_rotate_undo_warns_about_the_host_only_if_the_new_value_was_pushed(
 def test_secret_redeclared_as_public_is_removed_from_the_checklist(manual: Offboarding) -> None:
     alice = manual.alice
     for options in (f"{PRODUCTION} --store team", PRODUCTION, "--store team", "--undeclare"):
-        alice.do(f"delete API_KEY {options}")
-    alice.do(f"project add API_KEY --public --default {LIVE}")
-    alice.do(f"push --forget --only API_KEY {PRODUCTION}")
+        alice.fw(f"delete API_KEY {options}")
+    alice.fw(f"project add API_KEY --public --default {LIVE}")
+    alice.fw(f"push --forget --only API_KEY {PRODUCTION}")
     assert read_steps(alice) == {}
-    assert alice.fw(EXPOSED).status == 0
+    alice.fw(EXPOSED)
     assert manual.deployed == LIVE
-    done = alice.fw("status")
-    assert "API_KEY" not in done.out.decode() + done.err, done
+    done = alice.fw("status", status=None)
+    assert "API_KEY" not in done.output, done
     alice.share()
     manual.carol.git("pull -q")
     for user in (alice, manual.carol):
-        assert user.do(f"run {PRODUCTION} -- printenv API_KEY").strip() == LIVE
+        assert user.fw(f"run {PRODUCTION} -- printenv API_KEY").text.strip() == LIVE

@@ -30,19 +30,19 @@ def deploy_token_on_branch(team) -> None:
 
 
 def abandon_branch(team) -> None:
-    team.alice.do("team trust --yes")
+    team.alice.fw("team trust --yes")
 
 
 def replace_copy(team) -> None:
-    team.alice.do(f"set pay-token {PRODUCTION}", NEW)
+    team.alice.fw(f"set pay-token {PRODUCTION}", stdin=NEW)
 
 
 def forget_host(team) -> None:
-    team.alice.do(f"push command --forget --only PAY_TOKEN {PRODUCTION}")
+    team.alice.fw(f"push command --forget --only PAY_TOKEN {PRODUCTION}")
 
 
 def replace_in_team(team) -> None:
-    team.carol.do(f"set API_KEY {IN_TEAM}", NEW)
+    team.carol.fw(f"set API_KEY {IN_TEAM}", stdin=NEW)
 
 
 @pytest.fixture
@@ -55,7 +55,7 @@ def load(tmp_path_factory):
 def test_checklist_lists_an_exposed_value_on_another_git_branch_until_it_is_revoked(load):
     alice = load(deploy_token_on_branch, replace_copy, forget_host).alice
     assert alice.read_checklist()[0][TOKEN] == "replace"
-    alice.do(f"secret revoke pay-token {PRODUCTION} --done")
+    alice.fw(f"secret revoke pay-token {PRODUCTION} --done")
     assert TOKEN not in alice.read_checklist()[0]
 
 
@@ -68,7 +68,7 @@ def test_checklist_lists_an_exposed_value_that_is_left_in_the_personal_store(loa
 def test_checklist_lists_exposed_local_copies_after_the_team_file_entries_are_deleted(load):
     alice = load(remove_bob).alice
     for options in ("--store team", IN_TEAM):
-        alice.do(f"delete API_KEY {options} --yes")
+        alice.fw(f"delete API_KEY {options} --yes")
     assert alice.read_checklist()[0] == {"api-key": "replace", "production/api-key": "replace"}
 
 
@@ -93,16 +93,16 @@ def test_checklist_lists_an_exposed_previous_version_that_is_still_deployed(load
 
 def test_checklist_reports_a_deployed_value_that_it_cannot_check(load):
     alice = load(deploy_token_on_branch, abandon_branch).alice
-    alice.do(f"delete pay-token {PRODUCTION} --yes")
+    alice.fw(f"delete pay-token {PRODUCTION} --yes")
     assert "PAY_TOKEN" in alice.read_checklist(PRODUCTION)[1]
 
 
 def test_secret_deleted_by_the_team_is_listed_while_deployed(load):
     team = load()
     team.declare('[secrets.PAY_TOKEN]\nname = "payments"\nrequired = false')
-    team.alice.do(f"set PAY_TOKEN {IN_TEAM}", PAY)
+    team.alice.fw(f"set PAY_TOKEN {IN_TEAM}", stdin=PAY)
     team.carol.push()
-    team.alice.do(f"delete PAY_TOKEN {IN_TEAM} --yes")
+    team.alice.fw(f"delete PAY_TOKEN {IN_TEAM} --yes")
     remove_bob(team)
     assert team.carol.read_checklist()[0]["production/payments"] == "deploy"
 
@@ -110,7 +110,7 @@ def test_secret_deleted_by_the_team_is_listed_while_deployed(load):
 def test_checklist_omits_a_deployed_value_that_was_never_in_the_team_file(load):
     team = load(remove_bob)
     team.declare("[secrets.PAY_TOKEN]")
-    team.alice.do(f"set PAY_TOKEN {PRODUCTION}", PAY)
+    team.alice.fw(f"set PAY_TOKEN {PRODUCTION}", stdin=PAY)
     team.alice.push()
     replace_copy(team)
     assert team.alice.read_checklist() == ({"api-key": "replace", "production/api-key": "replace"}, "")
@@ -121,7 +121,7 @@ def test_checklist_lists_an_exposed_local_copy_only_if_it_overrides_the_team_val
     alice = load(remove_bob, replace_in_team).alice
     alice.forget_copies()
     if not is_outdated:
-        alice.do(f"set API_KEY {PRODUCTION}", LIVE)
+        alice.fw(f"set API_KEY {PRODUCTION}", stdin=LIVE)
     assert ("production/api-key" in alice.read_checklist()[0]) != is_outdated
 
 
@@ -129,17 +129,17 @@ def test_checklist_lists_a_local_copy_of_an_undeclared_secret_only_if_the_user_s
     team = load()
     team.alice.share(PAY, name="pay-token")
     remove_bob(team)
-    team.carol.do(f"set pay-token {IN_TEAM}", OTHER)
+    team.carol.fw(f"set pay-token {IN_TEAM}", stdin=OTHER)
     assert TOKEN not in team.alice.read_checklist()[0]
-    team.alice.do(f"set pay-token {PRODUCTION}", PAY)
+    team.alice.fw(f"set pay-token {PRODUCTION}", stdin=PAY)
     assert TOKEN in team.alice.read_checklist()[0]
 
 
 def test_restricting_a_profile_marks_a_copy_of_its_old_value_as_exposed(load):
     team = load()
-    team.alice.do("team restrict production carol")
+    team.alice.fw("team restrict production carol")
     replace_in_team(team)
-    team.alice.do(f"set API_KEY {PRODUCTION}", LIVE)
+    team.alice.fw(f"set API_KEY {PRODUCTION}", stdin=LIVE)
     steps, problems = team.alice.read_checklist()
     assert steps == {"production/api-key": "replace"}
     assert "tee" in problems
@@ -158,8 +158,8 @@ def test_checklist_lists_an_exposed_local_copy_whose_profile_was_on_an_abandoned
 @pytest.mark.parametrize(("store", "value"), [("vault", LIVE), ("team", LIVE), ("vault", OTHER)])
 def test_storing_an_exposed_value_warns(load, store, value):
     alice = load(remove_bob, replace_in_team).alice
-    alice.do(f"set API_KEY {PRODUCTION}", NEW)
-    said = alice.fw(f"set API_KEY {PRODUCTION} --store {store}", value).err
+    alice.fw(f"set API_KEY {PRODUCTION}", stdin=NEW)
+    said = alice.fw(f"set API_KEY {PRODUCTION} --store {store}", stdin=value).err
     assert ("--exposed" in said) == (value == LIVE)
     assert ("`fw push" in said) == (value != LIVE)
 
@@ -183,10 +183,10 @@ def test_deploying_an_exposed_value_warns(load):
 def test_checklist_lists_a_deployed_restricted_profile_value_that_equals_a_development_value(load):
     """Every member may know a development value, so it is exposed only as the value of a restricted profile."""
     team = load()
-    team.alice.do("team restrict production")
+    team.alice.fw("team restrict production")
     team.declare("[secrets.PAY_TOKEN]\n[secrets.MAIL_TOKEN]")
     for entry in (f"PAY_TOKEN {PRODUCTION}", "MAIL_TOKEN"):
-        team.alice.do(f"set {entry}", DEVELOPMENT)
+        team.alice.fw(f"set {entry}", stdin=DEVELOPMENT)
     team.alice.push(f"{PRODUCTION} --only PAY_TOKEN --only MAIL_TOKEN")
     replace_copy(team)
     assert team.alice.read_checklist()[0][TOKEN] == "deploy"

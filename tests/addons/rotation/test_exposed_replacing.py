@@ -42,7 +42,7 @@ def share_token(team) -> None:
 def share_urls(team) -> None:
     """All have the production password."""
     for name, host in (("main-url", "db.test"), ("second-url", "db.test"), ("far-url", "far.test")):
-        team.alice.do(f"set {name} {IN_TEAM}", make_url(LIVE, host))
+        team.alice.fw(f"set {name} {IN_TEAM}", stdin=make_url(LIVE, host))
 
 
 @pytest.fixture
@@ -63,8 +63,7 @@ def urls(tmp_path_factory):
 @pytest.mark.parametrize(("options", "status"), [("--no-wait", NEEDS_ATTENTION), ("--dry-run --yes --no-wait", 0)])
 def test_rotate_exposed_changes_nothing_in_a_dry_run_or_in_a_script_without_yes_flag(team, options, status):
     before = team.file.read_bytes()
-    done = team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} {options}")
-    assert done.status == status
+    done = team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} {options}", status=status)
     assert done.err.count("error") == 0
     assert team.file.read_bytes() == before
     assert team.valid == {LIVE}
@@ -81,23 +80,23 @@ def test_rotate_exposed_changes_nothing_in_a_dry_run_or_in_a_script_without_yes_
 @pytest.mark.long
 @pytest.mark.smoke
 def test_rotate_exposed_replaces_only_secrets_selected_by_name_service_or_profile(team, options, left):
-    assert team.alice.fw(f"{FINISH} {options}").status == 0
+    team.alice.fw(f"{FINISH} {options}")
     assert list(team.alice.read_checklist()[0]) == left
 
 
 def test_rotate_exposed_lists_all_profiles_even_if_the_profile_variable_is_set(team):
-    assert team.alice.fw(f"{EXPOSED} --dry-run", FACTORYWAGER_PROFILE="production").out.count(b"API_KEY") == 2
+    assert team.alice.fw(f"{EXPOSED} --dry-run", env={"FACTORYWAGER_PROFILE": "production"}).out.count(b"API_KEY") == 2
 
 
 def test_exposed_fails_for_an_unknown_secret_name(team):
-    assert team.alice.fw(f"{FINISH} API_KYE").status == 3
+    team.alice.fw(f"{FINISH} API_KYE", status=3)
 
 
 def test_rotate_exposed_reads_the_new_value_from_stdin_only_if_a_secret_name_is_given(manual):
     before = manual.file.read_bytes()
-    assert manual.alice.fw(FINISH, NEW).status == NEEDS_ATTENTION
+    manual.alice.fw(FINISH, stdin=NEW, status=NEEDS_ATTENTION)
     assert manual.file.read_bytes() == before
-    manual.alice.fw(REPLACE, NEW)
+    manual.alice.fw(REPLACE, stdin=NEW, status=22)
     assert manual.alice.read() == manual.deployed == NEW
 
 
@@ -125,38 +124,37 @@ def test_rotate_exposed_generates_a_value_only_if_the_user_confirms_that_no_prov
 def test_rotate_exposed_replaces_a_provider_token_only_with_a_token_of_the_same_format(tmp_path_factory):
     alice = load_team(tmp_path_factory, share_token, remove_bob).alice
     alice.answer(REPLACE, "g", "s")  # the first is no valid answer
-    alice.fw(REPLACE, NEW)
+    alice.fw(REPLACE, stdin=NEW)
     assert alice.read() == TOKEN
-    alice.fw(REPLACE, TOKEN.replace("3f9a", "70c4"))
+    alice.fw(REPLACE, stdin=TOKEN.replace("3f9a", "70c4"))
     assert alice.read() != TOKEN
 
 
 @pytest.mark.parametrize("value", [make_url(DEVELOPMENT), "null"], ids=["part is exposed", "short"])
 def test_noninteractive_rotate_exposed_rejects_a_short_or_partly_exposed_new_value(manual, value):
-    done = manual.alice.fw(REPLACE, value)
-    assert done.status == NEEDS_ATTENTION
+    done = manual.alice.fw(REPLACE, stdin=value, status=NEEDS_ATTENTION)
     assert "not replaced" in done.err
     assert manual.alice.read() == LIVE
 
 
 def test_rotate_exposed_rejects_an_exposed_previous_version_as_the_new_value(manual):
     manual.alice.share(OTHER, "")
-    manual.alice.fw(REPLACE, DEVELOPMENT)
+    manual.alice.fw(REPLACE, stdin=DEVELOPMENT, status=22)
     assert manual.alice.read() == LIVE
 
 
 @pytest.mark.long
 @pytest.mark.smoke
 def test_rotate_exposed_rejects_a_new_value_that_contains_an_unrevoked_exposed_value(manual):
-    manual.alice.fw(REPLACE, NEW)
-    manual.alice.fw(f"{EXPOSED} API_KEY --yes", make_url(LIVE))
+    manual.alice.fw(REPLACE, stdin=NEW)
+    manual.alice.fw(f"{EXPOSED} API_KEY --yes", stdin=make_url(LIVE))
     assert manual.alice.read("--store team") == DEVELOPMENT
 
 
 def test_rotate_exposed_rejects_a_development_value_as_the_new_value_of_a_restricted_profile(manual):
-    manual.alice.do("team restrict production")
-    manual.alice.do("set API_KEY --store team", NEW)
-    manual.alice.fw(REPLACE, NEW)
+    manual.alice.fw("team restrict production")
+    manual.alice.fw("set API_KEY --store team", stdin=NEW)
+    manual.alice.fw(REPLACE, stdin=NEW, status=22)
     assert manual.alice.read() == LIVE
 
 
@@ -169,7 +167,7 @@ def test_rotate_exposed_lets_the_user_confirm_a_short_value_but_never_an_exposed
 @pytest.mark.parametrize("facts", [Facts(overlap=False), Facts(overlap=True, at_once=True)], ids=["single", "at once"])
 def test_rotate_exposed_with_yes_flag_still_needs_confirmation_for_downtime(team, facts):
     team.facts = facts
-    team.alice.fw(REPLACE)
+    team.alice.fw(REPLACE, status=22)
     assert "downtime" in team.alice.answer(REPLACE, "n").err
     assert (team.alice.read(), team.valid) == (LIVE, {LIVE})
 
@@ -182,7 +180,7 @@ def test_rotate_exposed_pushes_the_new_value_after_the_user_accepts_downtime(tea
 
 def test_downtime_warning_lists_the_other_secrets_that_would_break(urls):
     urls.facts = Facts(overlap=False)
-    said = urls.alice.fw(f"{EXPOSED} main-url {PRODUCTION} --yes").err
+    said = urls.alice.fw(f"{EXPOSED} main-url {PRODUCTION} --yes", status=22).err
     assert "far-url" in said
     assert "second-url" not in said
     assert "API_KEY" not in said
@@ -190,7 +188,7 @@ def test_downtime_warning_lists_the_other_secrets_that_would_break(urls):
 
 def test_rotate_exposed_writes_the_new_password_only_to_urls_of_the_same_server(urls):
     alice = urls.alice
-    alice.fw(f"{EXPOSED} main-url {PRODUCTION} --yes --also API_KEY")
+    alice.fw(f"{EXPOSED} main-url {PRODUCTION} --yes --also API_KEY", status=22)
     (password,) = urls.valid - {LIVE}
     values = [alice.read(name=name) for name in ("API_KEY", "main-url", "second-url", "far-url")]
     assert values == [password, make_url(password), make_url(password), make_url(LIVE, "far.test")]
@@ -204,7 +202,9 @@ def test_rotate_exposed_with_generated_driver_does_not_update_urls_with_the_old_
 
 @pytest.mark.parametrize(("driver", "option"), [("postgresql", "roles"), ("rabbitmq", "users")])
 def test_rotate_exposed_does_not_alternate_accounts_if_a_second_secret_has_the_password(urls, driver, option):
-    urls.alice.fw(f"{EXPOSED} main-url {PRODUCTION} --yes --driver {driver} --with {option}=a --with {option}=b")
+    urls.alice.fw(
+        f"{EXPOSED} main-url {PRODUCTION} --yes --driver {driver} --with {option}=a --with {option}=b", status=22
+    )
     assert (urls.alice.read(name="main-url"), urls.valid) == (make_url(LIVE), {LIVE})
 
 
@@ -225,14 +225,14 @@ def test_rotate_exposed_with_driver_option_overrides_the_manifest_and_shows_no_m
 
 
 def test_rotate_exposed_does_not_run_the_driver_of_an_untrusted_manifest(team):
-    team.alice.do("deny")
-    assert team.alice.fw(f"{REPLACE} --no-wait", NEW).status == NEEDS_ATTENTION
+    team.alice.fw("deny")
+    team.alice.fw(f"{REPLACE} --no-wait", stdin=NEW, status=NEEDS_ATTENTION)
     assert (team.alice.read(), team.valid) == (LIVE, {LIVE})
 
 
 def test_interrupted_replacement_resumes_and_keeps_the_old_value_valid(team):
     team.is_target_down = True
-    assert "target is down" in team.alice.fw(f"{REPLACE} --no-wait").err
+    assert "target is down" in team.alice.fw(f"{REPLACE} --no-wait", status=None).err
     assert team.alice.read_checklist(PRODUCTION)[0] == {"production/api-key": "replace"}
     team.is_target_down = False
     team.alice.fw(REPLACE)
@@ -248,7 +248,7 @@ def test_secret_stays_in_the_replace_step_if_its_copy_was_not_updated(team):
 def test_secret_returns_to_the_replace_step_after_an_interrupted_undo(tmp_path_factory):
     team = load_team(tmp_path_factory, remove_bob, declare_drivers, replace_values)
     with patch.object(TeamStore, "set_many", side_effect=UnavailableError("locked")):
-        assert team.alice.fw(f"rotate --undo --yes {PRODUCTION}").status != 0
+        assert team.alice.fw(f"rotate --undo --yes {PRODUCTION}", status=None).status != 0
     assert team.alice.read_checklist()[0] == {"production/api-key": "replace"}
 
 

@@ -34,7 +34,7 @@ KEY = "production/api-key"
 
 
 def enter_value(team) -> None:
-    team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes", NEW)
+    team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes", stdin=NEW)
 
 
 def decline_push(team) -> None:
@@ -42,20 +42,20 @@ def decline_push(team) -> None:
 
 
 def finish(team) -> None:
-    team.alice.do(FINISH)
+    team.alice.fw(FINISH)
 
 
 def finish_as_carol(team) -> None:
-    team.carol.do(FINISH)
+    team.carol.fw(FINISH)
 
 
 def deploy_built_value(team) -> None:
     """Production has since lost its own value of one part, and inherits that of development."""
     team.declare('[secrets.LOGIN]\n[secrets.API_URL]\ncompose = "https://${LOGIN}:${API_KEY}@example.test"')
     for options, value in (("", NEW), (PRODUCTION, OTHER)):
-        team.alice.do(f"set LOGIN {options}", value)
+        team.alice.fw(f"set LOGIN {options}", stdin=value)
     team.alice.push()
-    team.alice.do(f"delete LOGIN {PRODUCTION}")
+    team.alice.fw(f"delete LOGIN {PRODUCTION}")
 
 
 def edit_push_record(team, **fields) -> None:
@@ -81,7 +81,7 @@ def test_rotate_exposed_with_yes_flag_replaces_and_pushes_and_with_no_wait_flag_
     team = load(replace_values)
     assert team.valid == {LIVE, team.deployed} != {LIVE}
     assert team.alice.read_checklist() == ({KEY: "revoke"}, "")
-    assert team.alice.fw(FINISH).status == 0
+    team.alice.fw(FINISH)
     assert team.valid == {team.deployed} == {team.alice.read_own()}
 
 
@@ -99,7 +99,7 @@ def test_generated_value_stays_unfinished_until_the_user_confirms(load):
 
 def test_old_value_reused_during_the_prompt_is_not_revoked(load):
     team = load(replace_values)
-    team.alice.answer(EXPOSED, lambda: team.carol.do(f"set second {IN_TEAM}", LIVE), "y")
+    team.alice.answer(EXPOSED, lambda: team.carol.fw(f"set second {IN_TEAM}", stdin=LIVE), "y")
     assert LIVE in team.valid
 
 
@@ -107,7 +107,7 @@ def test_old_value_reused_during_the_prompt_is_not_revoked(load):
 @pytest.mark.smoke
 def test_value_pushed_during_the_prompt_is_not_revoked(load):
     team = load(decline_push)
-    team.alice.do("set API_KEY --store team", DEVELOPMENT)
+    team.alice.fw("set API_KEY --store team", stdin=DEVELOPMENT)
     team.alice.answer(EXPOSED, "r", "n", team.alice.push, "y")
     assert LIVE in team.valid
 
@@ -119,7 +119,7 @@ def test_rotate_exposed_does_not_push_or_revoke_secrets_of_an_unselected_profile
     team = load()
     team.alice.answer(f"{EXPOSED} {PRODUCTION}", "r", answer, *["n"] * (answer == "y"))
     deployed = team.deployed
-    team.alice.do(f"{FINISH} API_KEY")
+    team.alice.fw(f"{FINISH} API_KEY")
     assert team.deployed == deployed
     assert LIVE in team.valid
 
@@ -128,7 +128,7 @@ def test_rotate_exposed_does_not_push_or_revoke_secrets_of_an_unselected_profile
 @pytest.mark.smoke
 def test_entered_value_is_finished_once_the_user_confirms_the_revocation(tmp_path_factory):
     alice = load_team(tmp_path_factory, remove_bob, enter_value).alice
-    assert alice.fw(f"{FINISH} {PRODUCTION}").status == NEEDS_ATTENTION
+    alice.fw(f"{FINISH} {PRODUCTION}", status=NEEDS_ATTENTION)
     with patch.object(revoking, "revoke_at_issuer", wraps=revoking.revoke_at_issuer) as revoke:
         assert alice.answer(f"{EXPOSED} {PRODUCTION}", "y", "n").status == NEEDS_ATTENTION
     assert revoke.call_args.kwargs == {"yes": False}
@@ -137,8 +137,8 @@ def test_entered_value_is_finished_once_the_user_confirms_the_revocation(tmp_pat
 
 def test_secret_revoke_done_finishes_the_exposed_rotation(tmp_path_factory):
     alice = load_team(tmp_path_factory, remove_bob, enter_value).alice
-    alice.do(f"secret revoke API_KEY {PRODUCTION} --done")
-    assert alice.fw(f"{FINISH} {PRODUCTION}").status == 0
+    alice.fw(f"secret revoke API_KEY {PRODUCTION} --done")
+    alice.fw(f"{FINISH} {PRODUCTION}")
 
 
 # --- other holders of the old value -----------------------------------------------------------------
@@ -147,8 +147,8 @@ def test_secret_revoke_done_finishes_the_exposed_rotation(tmp_path_factory):
 @pytest.mark.parametrize("store", ["vault", "team"])
 def test_old_value_is_not_revoked_while_a_second_stored_secret_contains_it(load, store):
     team = load(replace_values)
-    team.alice.do(f"set second {PRODUCTION} --store {store}", f"https://app:{LIVE}@example.test")
-    assert team.alice.fw(FINISH).status == NEEDS_ATTENTION
+    team.alice.fw(f"set second {PRODUCTION} --store {store}", stdin=f"https://app:{LIVE}@example.test")
+    team.alice.fw(FINISH, status=NEEDS_ATTENTION)
     assert LIVE in team.valid
 
 
@@ -160,7 +160,7 @@ def test_old_value_is_not_revoked_while_it_is_deployed_for_a_second_profile(load
     (team.root / "second").mkdir()
     assert team.alice.push("--profile default", "second").status == 0
     shutil.rmtree(team.root / "second")
-    assert team.alice.fw(FINISH).status == NEEDS_ATTENTION
+    team.alice.fw(FINISH, status=NEEDS_ATTENTION)
     assert LIVE in team.valid
 
 
@@ -178,7 +178,7 @@ def test_a_declined_push_keeps_the_old_value_valid(load):
 
 def test_deploy_step_remains_after_the_removed_member_is_added_again(load):
     alice = load(decline_push).alice
-    alice.do(f"team add bob {SOMEBODY}")
+    alice.fw(f"team add bob {SOMEBODY}")
     assert alice.read_checklist()[0] == {KEY: "deploy"}
 
 
@@ -201,7 +201,7 @@ def test_rotate_exposed_in_the_monorepo_root_pushes_to_the_hosts_of_member_apps(
 def test_old_value_is_not_revoked_if_the_check_of_deployed_values_is_canceled(load):
     team = load(replace_values)
     with patch.object(exposed_hosts, "find_deployed_values", side_effect=CanceledError("canceled")):
-        assert team.alice.fw(FINISH).status == CanceledError.exit_status
+        team.alice.fw(FINISH, status=CanceledError.exit_status)
         assert LIVE in team.valid
 
 
@@ -215,7 +215,7 @@ def test_old_value_is_not_revoked_if_the_store_that_was_pushed_from_is_unavailab
         return serve(operations, *arguments)
 
     with patch.object(Operations, "serving", serve_team):
-        assert team.alice.fw(FINISH).status == UnavailableError.exit_status
+        team.alice.fw(FINISH, status=UnavailableError.exit_status)
         assert LIVE in team.valid
 
 
@@ -223,7 +223,7 @@ def test_old_value_is_not_revoked_if_the_store_that_was_pushed_from_is_unavailab
 def test_rotate_exposed_pushes_only_the_replaced_secrets_and_does_not_prune(load, force):
     alice = load(decline_push).alice
     with patch.object(exposed_hosts, "update_target") as update:
-        alice.fw(f"{FINISH} {'--force' * force}")
+        alice.fw(f"{FINISH} {'--force' * force}", status=22)
     request = update.call_args.args[3]
     assert list(request.only) == ["API_KEY"]
     assert request.force == force
@@ -245,15 +245,14 @@ def test_rotate_exposed_does_not_push_to_a_host_that_lacks_the_exposed_secret(lo
 def test_a_failed_push_keeps_the_old_value_valid_and_is_reported(load):
     team = load(decline_push)
     shutil.rmtree(team.root / "host")
-    done = team.alice.fw(FINISH)
-    assert done.status == NEEDS_ATTENTION
+    done = team.alice.fw(FINISH, status=NEEDS_ATTENTION)
     assert "error" in done.err
     assert LIVE in team.valid
 
 
 def test_a_host_that_cannot_be_compared_keeps_the_old_value_valid(load):
     team = load(replace_values, lose_host_folder)
-    assert team.alice.fw(FINISH).status == NEEDS_ATTENTION
+    team.alice.fw(FINISH, status=NEEDS_ATTENTION)
     assert LIVE in team.valid
 
 
@@ -267,7 +266,7 @@ def test_rotate_exposed_updates_a_host_that_was_pushed_to_from_the_team_store(lo
     team = load()
     (team.root / "second").mkdir()
     team.carol.push(IN_TEAM, "second")
-    team.carol.do(f"{FINISH} {PRODUCTION}")
+    team.carol.fw(f"{FINISH} {PRODUCTION}")
     assert team.valid == {(team.root / "second/API_KEY").read_text()} != {LIVE}
 
 
@@ -275,8 +274,8 @@ def test_rotate_exposed_updates_a_host_that_was_pushed_to_from_the_team_store(lo
 @pytest.mark.smoke
 def test_rotate_exposed_does_not_deploy_a_personal_override(load):
     team = load()
-    team.alice.do(f"set API_KEY {PRODUCTION}", NEW)
-    done = team.alice.fw(f"{FINISH} {PRODUCTION}")
+    team.alice.fw(f"set API_KEY {PRODUCTION}", stdin=NEW)
+    done = team.alice.fw(f"{FINISH} {PRODUCTION}", status=None)
     assert team.alice.read_own() == NEW
     assert team.deployed == LIVE
     assert LIVE in team.valid
@@ -287,7 +286,7 @@ def test_rotate_exposed_suggests_force_flag_for_a_variable_that_the_last_push_sk
     team = load(decline_push)
     edit_push_record(team, skipped={"API_KEY": "profile"})
     with patch.object(exposed_hosts, "update_target"):
-        done = team.alice.fw(FINISH)
+        done = team.alice.fw(FINISH, status=22)
     assert b"--force" in done.out
     assert LIVE in team.valid
 
@@ -307,16 +306,16 @@ def test_rotate_exposed_with_force_flag_does_not_push_a_skipped_url_with_a_devel
 def test_old_value_is_not_revoked_while_a_second_variable_on_the_host_has_it(load):
     team = load(replace_values)
     team.declare("[secrets.SECOND_KEY]")
-    team.alice.do(f"set SECOND_KEY {PRODUCTION}", LIVE)
+    team.alice.fw(f"set SECOND_KEY {PRODUCTION}", stdin=LIVE)
     team.alice.push()
-    team.alice.do(f"set SECOND_KEY {PRODUCTION}", OTHER)
-    assert team.alice.fw(FINISH).status == NEEDS_ATTENTION
+    team.alice.fw(f"set SECOND_KEY {PRODUCTION}", stdin=OTHER)
+    team.alice.fw(FINISH, status=NEEDS_ATTENTION)
     assert LIVE in team.valid
 
 
 def test_rotate_exposed_does_not_push_a_production_url_composed_from_a_development_value(load):
     team = load(deploy_built_value)
-    team.alice.fw(f"{FINISH} {PRODUCTION}")
+    team.alice.fw(f"{FINISH} {PRODUCTION}", status=22)
     assert OTHER in (team.root / "host/API_URL").read_text()
     assert LIVE in team.valid
 
@@ -329,7 +328,7 @@ def test_old_value_stays_valid_while_a_host_has_an_undeclared_variable_with_it(l
     team.declare('[secrets.API_URL]\ncompose = "https://app:${API_KEY}@example.test"')
     team.alice.push()
     team.manifest.write_text(manifest)
-    team.alice.do(f"allow {PRODUCTION}")
+    team.alice.fw(f"allow {PRODUCTION}")
     team.alice.fw(f"{FINISH} {PRODUCTION}")
     assert team.valid == {LIVE, team.deployed} != {LIVE}
 
@@ -341,7 +340,7 @@ def test_rotate_exposed_fails_on_a_branch_whose_team_file_lacks_the_member_remov
     team = load_team(tmp_path_factory)
     with team.on_branch():
         remove_bob(team)
-    assert team.alice.fw(FINISH).status == CONFLICT
+    team.alice.fw(FINISH, status=CONFLICT)
 
 
 @pytest.mark.parametrize("is_hidden", [False, True], ids=["outdated copy", "copy that counts as her own"])
@@ -353,16 +352,15 @@ def test_checklist_reports_a_host_that_lacks_a_teammates_rotation(load, is_hidde
 
 
 def test_exposed_needs_attention_if_a_host_cannot_be_compared(load):
-    assert load(finish, lose_host_folder).alice.fw(FINISH).status == NEEDS_ATTENTION
+    load(finish, lose_host_folder).alice.fw(FINISH, status=NEEDS_ATTENTION)
 
 
 @pytest.mark.parametrize("name", ["alice", "carol"], ids=["own store", "team file"])
 def test_rotate_exposed_suggests_resume_if_a_normal_rotation_is_in_its_overlap_period(load, name):
     team = load()
     user = getattr(team, name)
-    user.do(f"rotate API_KEY {PRODUCTION} --overlap 12h")
-    done = user.fw(f"{FINISH} {PRODUCTION}")
-    assert done.status == NEEDS_ATTENTION
+    user.fw(f"rotate API_KEY {PRODUCTION} --overlap 12h")
+    done = user.fw(f"{FINISH} {PRODUCTION}", status=NEEDS_ATTENTION)
     assert "--resume" in done.err
     assert LIVE in team.valid
 
@@ -376,22 +374,25 @@ def test_checklist_reports_a_merge_conflict_in_an_unexposed_entry(load):
 def test_damaged_team_file_line_is_reported_with_a_profile_selected(load):
     team = load(finish)
     team.file.write_text(f"{team.file.read_text()}junk\n")
-    done = team.alice.fw(f"{FINISH} {PRODUCTION}")
-    assert done.status == NEEDS_ATTENTION
+    done = team.alice.fw(f"{FINISH} {PRODUCTION}", status=NEEDS_ATTENTION)
     assert "team repair" in done.err
 
 
 def test_exposed_needs_attention_if_the_user_cannot_read_a_profile(tmp_path_factory):
     team = load_team(tmp_path_factory)
-    team.alice.do("team restrict production")
-    assert team.carol.fw(FINISH).status == team.carol.fw(f"{FINISH} {PRODUCTION}").status == NEEDS_ATTENTION
+    team.alice.fw("team restrict production")
+    assert (
+        team.carol.fw(FINISH, status=None).status
+        == team.carol.fw(f"{FINISH} {PRODUCTION}", status=None).status
+        == NEEDS_ATTENTION
+    )
     (team.directory / "factorywager.production.team").write_text("junk\n")
-    assert team.alice.fw(FINISH).status != 0
+    assert team.alice.fw(FINISH, status=None).status != 0
 
 
 def test_checklist_reports_a_profile_that_a_removed_member_can_still_read(tmp_path_factory):
     team = load_team(tmp_path_factory)
-    team.alice.do("team restrict production bob")
+    team.alice.fw("team restrict production bob")
     team.carol.fw("team remove bob")
     assert "team remove bob" in team.alice.read_checklist()[1]
 
@@ -401,7 +402,7 @@ def test_checklist_reports_a_profile_that_a_removed_member_can_still_read(tmp_pa
 def test_unfinished_rotation_is_reported_after_losing_access_to_its_profile(load):
     team = load()
     team.carol.fw(f"{EXPOSED} {PRODUCTION} --yes")
-    team.alice.do("team restrict production")
+    team.alice.fw("team restrict production")
     for line in ("status", FINISH):
         assert b"may still be valid" in team.carol.fw(line).out
     assert LIVE in team.valid
@@ -418,7 +419,7 @@ def test_status_reports_a_rotation_that_waits_for_a_host(load, name):
     user = getattr(team, name)
     user.push()
     assert user.answer(f"rotate API_KEY {PRODUCTION}", "n").status == NEEDS_ATTENTION
-    done = user.fw("status")
+    done = user.fw("status", status=None)
     assert "--resume" in done.err
 
 
@@ -429,4 +430,4 @@ def test_manual_revocation_is_recorded_in_the_team_store_and_the_personal_vault(
     with patch.object(leaks, "record_revocation", wraps=leaks.record_revocation) as record:
         alice.answer(f"{EXPOSED} {PRODUCTION}", "y", "y")
     assert {call.args[0].name for call in record.call_args_list} == {"team", "vault"}
-    assert "no previous" in alice.fw(f"secret revoke API_KEY {PRODUCTION} --store vault --dry-run").err
+    assert "no previous" in alice.fw(f"secret revoke API_KEY {PRODUCTION} --store vault --dry-run", status=None).err

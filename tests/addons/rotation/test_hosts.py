@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 from pathlib import Path
 
@@ -10,7 +9,7 @@ import pytest
 
 from addons.rotation.offboarding import PRODUCTION, Offboarding, answer, read_value
 from harness.colleagues import LIVE, Colleague
-from harness.command_line import Done
+from harness.runner import Result
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
 
@@ -23,7 +22,7 @@ HOST = "(profile production)"
 def shop(tmp_path: Path) -> Offboarding:
     shop = Offboarding(tmp_path)
     shop.declare_drivers()
-    shop.alice.do(f"allow {PRODUCTION}")
+    shop.alice.fw(f"allow {PRODUCTION}")
     shop.push(shop.alice)
     return shop
 
@@ -40,14 +39,13 @@ def follow_push(user: Colleague, text: str) -> None:
 def make_due(shop: Offboarding) -> None:
     with (shop.alice.directory / "factorywager.production.toml").open("a") as file:
         file.write("expires = 2020-01-01\n")
-    shop.alice.do(f"allow {PRODUCTION}")
+    shop.alice.fw(f"allow {PRODUCTION}")
 
 
-def rotate_by_timer(shop: Offboarding) -> Done:
+def rotate_by_timer(shop: Offboarding) -> Result:
     """Start a rotation that waits for the host."""
     make_due(shop)
-    done = shop.alice.fw(TIMER)
-    assert done.status == 22, done
+    done = shop.alice.fw(TIMER, status=22)
     assert LIVE in shop.valid, done
     return done
 
@@ -60,22 +58,20 @@ def read_records(user: Colleague) -> list[Path]:
 def test_rotate_due_revokes_the_old_value_only_after_the_new_value_is_pushed(shop: Offboarding) -> None:
     alice = shop.alice
     done = alice.fw(f"{ROTATE} --dry-run")
-    assert done.status == 0, done
     assert HOST in done.err, done
     assert answer(alice, ROTATE, ("anyway?", "n"))[0] == 22
-    assert HOST in alice.fw(f"rotate --due --dry-run {PRODUCTION}").err
-    assert HOST in alice.fw(f"rotate --resume --dry-run {PRODUCTION}").err
-    shown = json.loads(alice.fw(f"rotate --due --json {PRODUCTION}").out)
+    assert HOST in alice.fw(f"rotate --due --dry-run {PRODUCTION}", status=None).err
+    assert HOST in alice.fw(f"rotate --resume --dry-run {PRODUCTION}", status=None).err
+    shown = alice.fw(f"rotate --due --json {PRODUCTION}").json()
     assert shown["rotations"][0]["state"] == "draining"
     assert HOST in shown["problems"][0]
-    done = alice.fw(TIMER)
-    assert done.status == 22, done
+    done = alice.fw(TIMER, status=22)
     assert shop.valid == {LIVE, read_value(alice)}, done
-    assert "API_KEY is waiting" in alice.fw("status").err
+    assert "API_KEY is waiting" in alice.fw("status", status=None).err
     follow_push(alice, done.err)
-    assert alice.fw(TIMER).status == 0
+    alice.fw(TIMER)
     assert shop.valid == {shop.deployed}
-    assert "is waiting" not in alice.fw("status").err
+    assert "is waiting" not in alice.fw("status", status=None).err
 
 
 @pytest.mark.parametrize("way", ["hint", "forget", "terminal", "leaked", "script"])
@@ -88,16 +84,16 @@ def test_rotation_waiting_for_a_host_finishes_after_push_or_push_forget_or_an_ov
     if way == "hint":
         follow(alice, done.err, "--yes")
     elif way == "forget":
-        alice.do(f"push command --forget {PRODUCTION}")
-        alice.do(TIMER)
+        alice.fw(f"push command --forget {PRODUCTION}")
+        alice.fw(TIMER)
     elif way == "terminal":
         assert answer(alice, resume, ("anyway?", "n"))[0] == 22
         assert LIVE in shop.valid
         assert answer(alice, resume, ("anyway?", "y"))[0] == 0
     elif way == "leaked":
-        alice.do(f"{ROTATE} --leaked")
+        alice.fw(f"{ROTATE} --leaked")
     else:
-        alice.do(resume)
+        alice.fw(resume)
     assert shop.valid == {read_value(alice)}
 
 
@@ -105,12 +101,11 @@ def test_rotate_due_skips_a_deployed_secret_if_old_and_new_values_cannot_both_be
     alice = shop.alice
     (shop.root / "single").touch()
     make_due(shop)
-    done = alice.fw(TIMER)
-    assert done.status == 22, done
+    done = alice.fw(TIMER, status=22)
     assert shop.valid == {LIVE}, done
     assert read_value(alice) == LIVE, done
     assert HOST in done.err, done
-    assert json.loads(alice.do(f"{ROTATE} --status --json"))["rotations"] == []
+    assert alice.fw(f"{ROTATE} --status --json").json()["rotations"] == []
     follow(alice, done.err, "--yes")
     assert shop.valid == {read_value(alice)} != {LIVE}
 
@@ -121,10 +116,9 @@ def test_rotate_due_does_not_resume_a_rotation_that_would_invalidate_the_deploye
     door = shop.root / "open"
     script = door.read_text().replace('["install"', '["mint", "install"') + 'elif verb == "mint":\n    MINT\n'
     door.write_text(script.replace("MINT", "sys.exit(3)"))
-    assert alice.fw(f"{ROTATE} --yes").status != 0
+    assert alice.fw(f"{ROTATE} --yes", status=None).status != 0
     door.write_text(script.replace("MINT", 'print("other8Zt3Wq5Ly1Mc")'))
-    done = alice.fw(TIMER)
-    assert done.status == 22, done
+    done = alice.fw(TIMER, status=22)
     assert shop.valid == {LIVE}, done
     follow(alice, done.err, "--yes")
     assert shop.valid == {read_value(alice)} != {LIVE}
@@ -132,7 +126,7 @@ def test_rotate_due_does_not_resume_a_rotation_that_would_invalidate_the_deploye
 
 def test_rotation_in_the_monorepo_root_waits_for_a_push_to_the_host_of_a_member_app(shop: Offboarding) -> None:
     alice, root = shop.alice, shop.alice.directory
-    alice.do(f"push command --forget {PRODUCTION}")
+    alice.fw(f"push command --forget {PRODUCTION}")
     manifest = root / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("[project]", '[project]\nmembers = ["web"]'))
     alice.directory = root / "web"
@@ -141,18 +135,18 @@ def test_rotation_in_the_monorepo_root_waits_for_a_push_to_the_host_of_a_member_
     shop.push(alice)
     alice.directory = root
     follow_push(alice, rotate_by_timer(shop).err)
-    assert alice.fw(TIMER).status == 0
+    alice.fw(TIMER)
     assert shop.valid == {shop.deployed}
 
 
 def test_rotate_undo_asks_for_confirmation_only_if_the_new_value_may_be_deployed(shop: Offboarding) -> None:
     alice = shop.alice
     for line in (f"{ROTATE} --overlap 1h", f"{ROTATE} --undo", f"{ROTATE} --overlap 1h", "push --yes"):
-        alice.do(line)
+        alice.fw(line)
     assert answer(alice, f"{ROTATE} --undo", ("anyway?", "n"))[0] == 22
     assert shop.valid == {LIVE, shop.deployed}
-    alice.do(f"{ROTATE} --undo")
-    alice.do("push --yes")
+    alice.fw(f"{ROTATE} --undo")
+    alice.fw("push --yes")
     assert (shop.valid, shop.deployed) == ({LIVE}, LIVE)
 
 
@@ -160,12 +154,11 @@ def test_rotate_due_keeps_the_old_value_valid_after_a_failed_push_or_a_damaged_p
     alice = shop.alice
     rotate_by_timer(shop)
     (shop.root / "down").touch()
-    assert alice.fw("push --yes").status != 0
-    assert alice.fw(TIMER).status == 22
+    assert alice.fw("push --yes", status=None).status != 0
+    alice.fw(TIMER, status=22)
     for path in read_records(alice):
         path.write_text("{")
-    done = alice.fw(TIMER)
-    assert done.status == 22, done
+    done = alice.fw(TIMER, status=22)
     assert "is damaged" in done.err, done
     assert LIVE in shop.valid, done
 
@@ -173,14 +166,13 @@ def test_rotate_due_keeps_the_old_value_valid_after_a_failed_push_or_a_damaged_p
 def test_rotation_waits_for_the_host_even_outside_the_project(shop: Offboarding) -> None:
     alice = shop.alice
     rotate_by_timer(shop)
-    (row,) = json.loads(alice.do(f"{ROTATE} --status --json"))["rotations"]
+    (row,) = alice.fw(f"{ROTATE} --status --json").json()["rotations"]
     alice.directory = alice.home
     timer = f"rotate --due --service {row['service']}"
-    done = alice.fw(timer)
-    assert done.status == 22, done
+    done = alice.fw(timer, status=22)
     assert LIVE in shop.valid, done
     follow_push(alice, done.err)
-    assert alice.fw(timer).status == 0
+    alice.fw(timer)
     assert shop.valid == {shop.deployed}
 
 
@@ -192,13 +184,13 @@ def test_rotation_of_a_team_only_secret_waits_for_hosts_pushed_from_the_personal
     carol = shop.carol
     shop.alice.share()
     carol.git("pull -q")
-    carol.do(f"allow {PRODUCTION}")
-    carol.do(f"push command {PRODUCTION} {store} --yes -- {shop.root}/deploy {{name}}")
+    carol.fw(f"allow {PRODUCTION}")
+    carol.fw(f"push command {PRODUCTION} {store} --yes -- {shop.root}/deploy {{name}}")
     for line in (ROTATE, f"rotate --resume {PRODUCTION}"):
         exit_status, output = answer(carol, line, ("anyway?", "n"))
         assert exit_status == 22, output
         assert LIVE in shop.valid, output
-    status = carol.fw(f"status {store}").err
+    status = carol.fw(f"status {store}", status=None).err
     assert "API_KEY is waiting" in status
     follow_push(carol, output)
     follow(carol, status, "--resume")
@@ -208,22 +200,21 @@ def test_rotation_of_a_team_only_secret_waits_for_hosts_pushed_from_the_personal
 def test_rotate_warns_of_the_host_of_a_protected_value(shop: Offboarding) -> None:
     alice = shop.alice
     alice.prepare_protection()
-    alice.do(f"protect API_KEY {PRODUCTION}")
-    alice.do("push --yes")
-    assert "in use on" in alice.fw(ROTATE).err
-    alice.do("push --yes")
+    alice.fw(f"protect API_KEY {PRODUCTION}")
+    alice.fw("push --yes")
+    assert "in use on" in alice.fw(ROTATE, status=None).err
+    alice.fw("push --yes")
     assert shop.valid == {shop.deployed}
 
 
 def test_rotate_warns_of_the_host_of_an_inherited_composed_value(shop: Offboarding) -> None:
     alice = shop.alice
-    alice.do(f"push command --forget {PRODUCTION}")
+    alice.fw(f"push command --forget {PRODUCTION}")
     with (alice.directory / "factorywager.toml").open("a") as file:
         file.write('[secrets.TOKEN]\n[secrets.URL]\ncompose = "https://app:${TOKEN}@example.com"\n')
-    alice.do("set TOKEN", LIVE)
-    alice.do(f"push command {PRODUCTION} --only URL --yes -- {shop.root}/deploy {{name}}")
+    alice.fw("set TOKEN", stdin=LIVE)
+    alice.fw(f"push command {PRODUCTION} --only URL --yes -- {shop.root}/deploy {{name}}")
     done = alice.fw(f"rotate TOKEN --driver command --with command={shop.root}/open")
-    assert done.status == 0, done
     assert "in use on" in done.err, done
     follow_push(alice, done.err)
     (new,) = shop.valid
@@ -234,21 +225,20 @@ def test_rotation_waits_for_the_push_of_a_dotenv_variable_that_interpolates_the_
     alice = shop.alice
     with (alice.directory / ".env.production").open("a") as file:
         file.write("URL=https://app:${API_KEY}@example.com\n")
-    alice.do("push --yes")
+    alice.fw("push --yes")
     rotate_by_timer(shop)
-    alice.do("push --only API_KEY --yes")
-    assert alice.fw(TIMER).status == 22
+    alice.fw("push --only API_KEY --yes")
+    alice.fw(TIMER, status=22)
     assert LIVE in shop.valid
-    alice.do("push --yes")
-    assert alice.fw(TIMER).status == 0
+    alice.fw("push --yes")
+    alice.fw(TIMER)
     assert shop.valid == {shop.deployed}
 
 
 def test_rotate_does_not_warn_if_no_deployed_value_is_revoked(shop: Offboarding) -> None:
     alice = shop.alice
-    alice.do("set API_KEY --yes", "other8Zt3Wq5Ly1Mc")
+    alice.fw("set API_KEY --yes", stdin="other8Zt3Wq5Ly1Mc")
     (shop.root / "door/other8Zt3Wq5Ly1Mc").touch()
     for line in (f"rotate API_KEY --driver command --with command={shop.root}/open", f"{ROTATE} --driver generated"):
         done = alice.fw(line)
-        assert done.status == 0, done
         assert "in use on" not in done.err, done

@@ -30,7 +30,7 @@ def read_both(user: Colleague) -> set[str]:
 
 def rotate_as_carol(team: Offboarding) -> str:
     team.carol.git("pull -q")
-    team.carol.do(ROTATE)
+    team.carol.fw(ROTATE)
     team.carol.share()
     team.alice.git("pull -q")
     return read_value(team.carol)
@@ -42,40 +42,39 @@ def test_rotate_fails_in_an_older_checkout(team: Offboarding, name: str, change:
     user = getattr(team, name)
     if change == "line":
         rotate_as_carol(team)
-        team.alice.do(f"team pull {PRODUCTION}")
+        team.alice.fw(f"team pull {PRODUCTION}")
     valid = team.valid
     user.git("checkout -qb old", "checkout HEAD~1 -- factorywager.team")
     for options in ("", "--dry-run", "--leaked"):
-        done = user.fw(f"{ROTATE} {options}")
-        assert done.status == 12, done
+        done = user.fw(f"{ROTATE} {options}", status=12)
         assert "older" in done.err, done
         assert team.valid == valid, done
 
 
 def test_rotate_starts_from_the_team_value_if_the_local_copy_is_outdated(team: Offboarding) -> None:
     current = rotate_as_carol(team)
-    team.alice.do(ROTATE)
+    team.alice.fw(ROTATE)
     assert read_both(team.alice) == team.valid != {current}
-    team.alice.do(f"rotate --undo {PRODUCTION}")
+    team.alice.fw(f"rotate --undo {PRODUCTION}")
     assert read_both(team.alice) == team.valid == {current}
 
 
 def test_undo_needs_force_after_a_teammates_later_rotation(team: Offboarding) -> None:
-    team.alice.do(f"{ROTATE} --driver generated")
+    team.alice.fw(f"{ROTATE} --driver generated")
     team.alice.share()
     team.carol.git("pull -q")
-    team.carol.do(f"{ROTATE} --driver generated")
+    team.carol.fw(f"{ROTATE} --driver generated")
     team.carol.share()
     team.alice.git("pull -q")
-    assert team.alice.fw(f"rotate --undo {PRODUCTION}").status == 12
+    team.alice.fw(f"rotate --undo {PRODUCTION}", status=12)
     assert read_value(team.alice) == read_value(team.carol)
-    team.alice.do(f"rotate --undo --force {PRODUCTION}")
+    team.alice.fw(f"rotate --undo --force {PRODUCTION}")
     assert read_both(team.alice) == {LIVE}
 
 
 def test_rotate_undo_needs_no_secret_name_for_a_member_without_local_copies(team: Offboarding) -> None:
-    team.carol.do(ROTATE)
-    team.carol.do(f"rotate --undo {PRODUCTION}")
+    team.carol.fw(ROTATE)
+    team.carol.fw(f"rotate --undo {PRODUCTION}")
     assert {read_value(team.carol)} == team.valid == {LIVE}
     assert len(team.carol.read_team()["exposed"]) == 2
 
@@ -85,7 +84,7 @@ def test_rotate_resume_updates_the_team_file_after_a_kill_at_any_write(team: Off
     for writes in itertools.count(1):
         if not run_killed(team.alice, ROTATE, writes):
             break
-        team.alice.do(f"rotate --resume {PRODUCTION}")
+        team.alice.fw(f"rotate --resume {PRODUCTION}")
         assert read_both(team.alice) == team.valid, writes
         shutil.rmtree(team.root)
         shutil.copytree(saved, team.root, symlinks=True)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from contextlib import closing
 
 import pytest
@@ -19,44 +18,43 @@ ALL = ("rotate", "--leaked", "--all")
 
 @pytest.fixture
 def fw(command: CommandLine) -> CommandLine:
-    assert command("generate-jwt").status == 0
+    command.fw("generate-jwt")
     for name, value in (("api-key", "made-up-1Qa7"), ("fw://local.shop/stripe", "made-up-2Ws8"), ("region", "west")):
-        assert command("set", name, stdin=value.encode()).status == 0
-    assert command("set", "alias", stdin=b"fw://local.shop/stripe").status == 0
+        command.fw("set", name, stdin=value)
+    command.fw("set alias", stdin="fw://local.shop/stripe")
     return command
 
 
 def read_steps(fw: CommandLine, *options: str) -> dict[str, str]:
-    return {each["name"]: each["step"] for each in json.loads(fw(*ALL, "--json", *options).out)["checklist"]}
+    return {each["name"]: each["step"] for each in fw.fw(*ALL, "--json", *options).json()["checklist"]}
 
 
 def test_leaked_all_only_warns_and_lists_without_a_terminal(fw: CommandLine) -> None:
-    key = fw("get", "jwt-signing-key").out
-    done = fw(*ALL)
-    assert done.status == 22
+    key = fw.fw("get jwt-signing-key").out
+    done = fw.fw(*ALL, status=22)
     assert done.err.startswith("warning: first clean the affected machine")
     assert read_steps(fw) == dict.fromkeys(["api-key", "jwt-signing-key", "region", "stripe"], "replace")
-    assert fw("get", "jwt-signing-key").out == key
-    assert fw("status").status == 0
+    assert fw.fw("get jwt-signing-key").out == key
+    fw.fw("status")
 
 
 @pytest.mark.long
 def test_leaked_all_with_yes_flag_rotates_a_generated_key_once_even_if_run_twice(fw: CommandLine) -> None:
-    keys = [fw("get", "jwt-signing-key").out]
+    keys = [fw.fw("get jwt-signing-key").out]
     for _ in range(2):
-        assert fw(*ALL, "--yes").status == 22
-        keys.append(fw("get", "jwt-signing-key").out)
+        fw.fw(*ALL, "--yes", status=22)
+        keys.append(fw.fw("get jwt-signing-key").out)
     assert keys[0] != keys[1] == keys[2]
     assert read_steps(fw) == {"api-key": "replace", "jwt-signing-key": "done", "region": "replace", "stripe": "replace"}
 
 
 @pytest.mark.long
 def test_set_delete_and_revoke_advance_the_checklist(fw: CommandLine) -> None:
-    fw(*ALL, "--yes")
-    fw("set", "api-key", stdin=b"made-up-new")
-    fw("delete", "fw://local.shop/stripe")
+    fw.fw(*ALL, "--yes")
+    fw.fw("set api-key", stdin="made-up-new")
+    fw.fw("delete fw://local.shop/stripe")
     assert [read_steps(fw)[name] for name in ("api-key", "stripe")] == ["revoke", "revoke"]
-    fw("revoke", "api-key", "--done")
+    fw.fw("revoke api-key --done")
     assert read_steps(fw)["api-key"] == "done"
 
 
@@ -77,9 +75,9 @@ def test_interactive_checklist_can_be_quit_and_resumed(fw: CommandLine) -> None:
     assert read_steps(fw) == {"api-key": "revoke", "jwt-signing-key": "done", "region": "ignored", "stripe": "replace"}
     second = [("2 secrets to go", "y"), ("revoked it?", "y"), ("stripe: [e]", "e"), ("New value", "made-up-too")]
     assert answer(*second, ("revoked it?", "y")) == 0
-    assert fw("get", "fw://local.shop/stripe").out == b"made-up-too\n"
-    assert fw("status").status == 0
-    assert fw(*ALL, "--yes").status == 0
+    assert fw.fw("get fw://local.shop/stripe").out == b"made-up-too\n"
+    fw.fw("status")
+    fw.fw(*ALL, "--yes")
     assert set(read_steps(fw, "--force", "--dry-run").values()) == {"replace"}
 
 
@@ -101,13 +99,13 @@ def test_protected_secret_is_rotated_after_one_passphrase_prompt(command: Comman
 def test_leaked_all_uses_the_driver_declared_in_the_manifest(command: CommandLine) -> None:
     manifest = '[project]\nname = "shop"\n[secrets.SESSION_KEY]\nrotate = { driver = "generated" }\n'
     (command.directory / "factorywager.toml").write_text(manifest)
-    command("set", "SESSION_KEY", stdin=b"made-up-3Ed9")
-    command("set", "other", "--service", "com.factorywager.cli", stdin=b"made-up-4Rf0")
+    command.fw("set SESSION_KEY", stdin="made-up-3Ed9")
+    command.fw("set other --service com.factorywager.cli", stdin="made-up-4Rf0")
     assert read_steps(command, "--yes") == {"session-key": "done", "other": "replace"}
-    assert "error" not in command(*ALL, "--yes").err
+    assert "error" not in command.fw(*ALL, "--yes", status=None).err
     assert read_steps(command, "--service", "com.factorywager.cli") == {"other": "replace"}
 
 
 @pytest.mark.parametrize("line", ["--all", "--leaked --all NAME", "--leaked --all --undo", "--due --yes"])
 def test_rotate_rejects_invalid_combinations_with_all_or_yes(command: CommandLine, line: str) -> None:
-    assert command("rotate", *line.split()).status == 2
+    command.fw("rotate", *line.split(), status=2)

@@ -21,8 +21,8 @@ def alice(tmp_path: Path) -> Colleague:
 
 
 def test_undo_fails_if_another_profile_was_rotated_later(alice: Colleague) -> None:
-    alice.do(ROTATE)
-    alice.do(f"{ROTATE} {PRODUCTION}")
+    alice.fw(ROTATE)
+    alice.fw(f"{ROTATE} {PRODUCTION}")
     before = (read_value(alice, ""), read_value(alice))
     status, screen = answer(alice, "rotate --undo")
     text = " ".join(screen.split())
@@ -30,16 +30,15 @@ def test_undo_fails_if_another_profile_was_rotated_later(alice: Colleague) -> No
     assert UNDO_PRODUCTION in text
     assert "`fw rotate API_KEY --undo`" in text
     assert (read_value(alice, ""), read_value(alice)) == before
-    assert "value of API_KEY (production)." in alice.fw(UNDO_PRODUCTION[4:-1]).err
-    alice.do("rotate --undo")
+    assert "value of API_KEY (production)." in alice.fw(UNDO_PRODUCTION[4:-1], status=None).err
+    alice.fw("rotate --undo")
     assert (read_value(alice, ""), read_value(alice)) == (DEVELOPMENT, LIVE)
 
 
 def test_noninteractive_undo_restores_the_default_profile_and_warns_of_a_later_rotation(alice: Colleague) -> None:
-    alice.do(ROTATE)
-    alice.do(f"{ROTATE} {PRODUCTION}")
+    alice.fw(ROTATE)
+    alice.fw(f"{ROTATE} {PRODUCTION}")
     done = alice.fw("rotate --undo")
-    assert done.status == 0
     assert UNDO_PRODUCTION in done.err
     assert "old value of API_KEY." in done.err
     assert read_value(alice, "") == DEVELOPMENT
@@ -50,13 +49,12 @@ def test_noninteractive_undo_restores_the_default_profile_and_warns_of_a_later_r
 def test_rotate_undo_with_a_secret_name_or_profile_option_undoes_only_that_rotation(
     alice: Colleague, selection: str
 ) -> None:
-    alice.do(ROTATE)
-    alice.do(f"{ROTATE} {PRODUCTION}")
-    assert "old value of API_KEY." in alice.fw(f"rotate --undo {selection}").err
+    alice.fw(ROTATE)
+    alice.fw(f"{ROTATE} {PRODUCTION}")
+    assert "old value of API_KEY." in alice.fw(f"rotate --undo {selection}", status=None).err
     assert read_value(alice, "") == DEVELOPMENT
     assert read_value(alice) != LIVE
-    done = alice.fw("rotate --undo")
-    assert done.status == 3, done
+    done = alice.fw("rotate --undo", status=3)
     assert UNDO_PRODUCTION in done.err, done
 
 
@@ -64,10 +62,9 @@ def test_status_and_resume_report_another_profiles_rotation(tmp_path: Path) -> N
     team = Offboarding(tmp_path)
     team.declare_drivers()
     team.remove_bob()
-    team.alice.do(f"rotate API_KEY {PRODUCTION} --overlap 1h")
+    team.alice.fw(f"rotate API_KEY {PRODUCTION} --overlap 1h")
     for option in ("--status", "--resume"):
         done = team.alice.fw(f"rotate {option}")
-        assert done.status == 0, done
         assert "No rotations" not in done.err, done
         assert f"; run `fw rotate API_KEY {option} {PRODUCTION}`" in done.err
     assert b"draining" in team.alice.fw(f"rotate API_KEY --status {PRODUCTION}").out
@@ -75,14 +72,14 @@ def test_status_and_resume_report_another_profiles_rotation(tmp_path: Path) -> N
 
 def test_rotate_reports_the_team_file_of_a_restricted_profile(tmp_path: Path) -> None:
     alice = Offboarding(tmp_path).alice
-    alice.do("team restrict production carol")
+    alice.fw("team restrict production carol")
     for line in (ROTATE, "rotate --undo"):
-        done = alice.fw(f"{line} {PRODUCTION}")
+        done = alice.fw(f"{line} {PRODUCTION}", status=None)
         assert "Also updated API_KEY (production) in factorywager.production.team;" in done.err
-    alice.do("delete API_KEY --yes")
-    alice.do(f"delete API_KEY {PRODUCTION} --yes")
-    assert "add `--store team`" in alice.fw(f"secret history API_KEY {PRODUCTION}").err
-    assert "git" in alice.fw(f"secret history API_KEY {PRODUCTION} --store team").err
+    alice.fw("delete API_KEY --yes")
+    alice.fw(f"delete API_KEY {PRODUCTION} --yes")
+    assert "add `--store team`" in alice.fw(f"secret history API_KEY {PRODUCTION}", status=None).err
+    assert "git" in alice.fw(f"secret history API_KEY {PRODUCTION} --store team", status=None).err
 
 
 @pytest.mark.parametrize("name", ["alice", "carol"])
@@ -90,16 +87,15 @@ def test_rotate_fails_for_an_inherited_secret_and_suggests_the_profile_that_stor
     tmp_path: Path, name: str
 ) -> None:
     team = Offboarding(tmp_path)
-    team.alice.do("project add NEW_TOKEN")
-    team.alice.do("set NEW_TOKEN --yes", "new4Gh7Jk2Lp9Sd")
-    team.alice.do("team push NEW_TOKEN")
-    team.alice.do("team restrict production carol")
+    team.alice.fw("project add NEW_TOKEN")
+    team.alice.fw("set NEW_TOKEN --yes", stdin="new4Gh7Jk2Lp9Sd")
+    team.alice.fw("team push NEW_TOKEN")
+    team.alice.fw("team restrict production carol")
     team.alice.share()
     team.carol.git("pull -q")
     user = getattr(team, name)
-    done = user.fw(f"rotate NEW_TOKEN --driver generated {PRODUCTION}")
-    assert done.status == 3, done
+    done = user.fw(f"rotate NEW_TOKEN --driver generated {PRODUCTION}", status=3)
     assert "is stored in" not in done.err, done
     assert "is inherited" in done.err, done
     assert "pass `--profile default`" in done.err
-    user.do("rotate NEW_TOKEN --driver generated --profile default")
+    user.fw("rotate NEW_TOKEN --driver generated --profile default")

@@ -69,9 +69,8 @@ def test_issuer_url_needs_tls_unless_it_is_loopback() -> None:
 def leaked(command: CommandLine, issuer: Issuer) -> CommandLine:
     """A token that stands in a file and was replaced after that."""
     (command.directory / "notes").write_text(GITHUB)
-    assert command("set", "token", stdin=GITHUB.encode()).status == 0
-    done = command("rotate", "token", "--leaked", "--at", issuer.url, stdin=OTHER.encode())
-    assert done.status == 0
+    command.fw("set token", stdin=GITHUB)
+    done = command.fw("rotate token --leaked --at", issuer.url, stdin=OTHER)
     assert issuer.requests == []  # there was no prompt
     assert "The old value stays valid until it is revoked. Delete it in GitHub" in done.err
     assert "fw secret revoke token" in done.err
@@ -82,22 +81,20 @@ def test_noninteractive_revoke_sends_the_old_token_to_its_issuer_only_with_yes_f
     leaked: CommandLine, issuer: Issuer
 ) -> None:
     for options, status in ((("--dry-run",), 0), ((), 9)):
-        assert leaked("revoke", "token", "--at", issuer.url, *options).status == status
+        leaked.fw("revoke token --at", issuer.url, *options, status=status)
         assert issuer.requests == []
-    assert leaked("scan", "notes").status == 20
-    done = leaked("revoke", "token", "--at", issuer.url, "--yes")
-    assert done.status == 0
+    leaked.fw("scan notes", status=20)
+    done = leaked.fw("revoke token --at", issuer.url, "--yes")
     assert issuer.valid == set()
     assert "GitHub revoked the old value of com.factorywager.cli/token" in done.err
-    assert leaked("scan", "notes").status == 0
-    assert leaked("scan", "notes", "--earlier").status == 20
+    leaked.fw("scan notes")
+    leaked.fw("scan notes --earlier", status=20)
 
 
 def test_a_value_that_another_entry_has_is_not_revoked(leaked: CommandLine, issuer: Issuer) -> None:
     url = f"https://user:{GITHUB}@example.com/"
-    assert leaked("set", "remote", "--service", "com.example.other", stdin=url.encode()).status == 0
-    done = leaked("revoke", "token", "--at", issuer.url, "--yes")
-    assert done.status == 12
+    leaked.fw("set remote --service com.example.other", stdin=url)
+    done = leaked.fw("revoke token --at", issuer.url, "--yes", status=12)
     assert issuer.requests == []
     assert "still used by com.example.other/remote" in done.err
 
@@ -113,17 +110,16 @@ def test_revoke_fails_if_the_current_value_still_contains_the_token(
     present: str, leaked: CommandLine, issuer: Issuer
 ) -> None:
     """Only the text around the token was changed."""
-    assert leaked("set", "token", stdin=present.encode()).status == 0
-    assert leaked("revoke", "token", "--at", issuer.url, "--yes").status == 12
+    leaked.fw("set token", stdin=present)
+    leaked.fw("revoke token --at", issuer.url, "--yes", status=12)
     assert issuer.requests == []
-    assert b"old value" not in leaked("scan", "notes").out
+    assert b"old value" not in leaked.fw("scan notes", status=20).out
 
 
 def test_restored_value_is_not_marked_as_revoked(leaked: CommandLine, issuer: Issuer) -> None:
-    assert leaked("restore", "token", "1").status == 0
-    done = leaked("revoke", "token", "--done")
-    assert done.status == 0
-    assert leaked("scan", "notes").status == 20  # it is the present one
+    leaked.fw("restore token 1")
+    leaked.fw("revoke token --done")
+    leaked.fw("scan notes", status=20)  # it is the present one
     assert issuer.requests == []
 
 
@@ -144,7 +140,7 @@ def test_revoke_asks_before_sending_the_token_to_its_issuer(
 
 @pytest.mark.parametrize("refuses", [0, 503])
 def test_leak_rotation_offers_to_revoke_the_old_value(refuses: int, command: CommandLine, issuer: Issuer) -> None:
-    assert command("set", "token", stdin=GITHUB.encode()).status == 0
+    command.fw("set token", stdin=GITHUB)
     issuer.refuses = refuses
     line = [sys.executable, "-m", "factorywager", "rotate", "token", "--leaked", "--at", issuer.url]
     terminal = Terminal(line, env=command.env, directory=command.directory, size=(200, 50))
@@ -160,7 +156,7 @@ def test_leak_rotation_offers_to_revoke_the_old_value(refuses: int, command: Com
 def _replace_token(command: CommandLine, issuer: Issuer) -> None:
     (token,) = issuer.valid
     for value in (token, PASSWORD):
-        assert command("set", "token", stdin=value.encode()).status == 0
+        command.fw("set token", stdin=value)
 
 
 @pytest.mark.parametrize("issuer", ["crates.io"], indirect=True)
@@ -169,8 +165,7 @@ def test_revoke_gives_manual_instructions_if_crates_io_rejects_a_scoped_token(
 ) -> None:
     _replace_token(command, issuer)
     issuer.refuses = 403
-    done = command("revoke", "token", "--at", issuer.url, "--yes")
-    assert done.status == 9
+    done = command.fw("revoke token --at", issuer.url, "--yes", status=9)
     assert "the token has scopes" in done.err
     assert "Account Settings, API Tokens" in done.err
 
@@ -179,7 +174,7 @@ def test_revoke_gives_manual_instructions_if_crates_io_rejects_a_scoped_token(
 @pytest.mark.parametrize("issuer", ["Google"], indirect=True)
 def test_revoke_warns_that_google_revokes_the_whole_grant(command: CommandLine, issuer: Issuer) -> None:
     _replace_token(command, issuer)
-    assert "same grant" in command("revoke", "token", "--at", issuer.url, "--dry-run").err
+    assert "same grant" in command.fw("revoke token --at", issuer.url, "--dry-run", status=None).err
     line = [sys.executable, "-m", "factorywager", "revoke", "token", "--at", issuer.url]
     terminal = Terminal(line, env=command.env, directory=command.directory, size=(80, 50))
     terminal.expect("[y/N]:")
@@ -201,12 +196,12 @@ def gitlab() -> Iterator[Issuer]:
 
 def _replace(command: CommandLine, old: str, new: str = "made-up-new-value") -> None:
     for value in (old, new):
-        assert command("set", "ci", stdin=value.encode()).status == 0
+        command.fw("set ci", stdin=value)
 
 
 def _is_searched(command: CommandLine, secret: str) -> bool:
     (command.directory / "copy.txt").write_text(f"{secret}\n")
-    return {0: False, 20: True}[command("scan", "copy.txt").status]
+    return {0: False, 20: True}[command.fw("scan copy.txt", status=None).status]
 
 
 @pytest.mark.parametrize(
@@ -221,8 +216,7 @@ def _is_searched(command: CommandLine, secret: str) -> bool:
 def test_every_token_in_a_value_is_revoked(old: str, command: CommandLine, gitlab: Issuer) -> None:
     _replace(command, old)
     assert _is_searched(command, WRITE)
-    done = command("revoke", "ci", "--yes", "--at", gitlab.url)
-    assert done.status == 0
+    command.fw("revoke ci --yes --at", gitlab.url)
     assert gitlab.valid == set()
     assert not _is_searched(command, WRITE)
 
@@ -233,21 +227,19 @@ def test_scan_still_searches_for_a_password_after_the_token_in_the_same_json_is_
 ) -> None:
     _replace(command, json.dumps({"token": READ, "password": PASSWORD}))
     for _ in range(2):  # the second attempt does not send the token again
-        done = command("revoke", "ci", "--yes", "--at", gitlab.url)
-        assert done.status == 9
+        done = command.fw("revoke ci --yes --at", gitlab.url, status=9)
         assert len(gitlab.requests) == 1
         assert "Revoke the other secrets in it with their issuers" in done.err
     assert _is_searched(command, READ) is False
     assert _is_searched(command, PASSWORD) is True
-    assert command("revoke", "ci", "--done").status == 0
+    command.fw("revoke ci --done")
     assert not _is_searched(command, PASSWORD)
 
 
 @pytest.mark.long
 def test_revoke_skips_a_token_still_in_use_and_revokes_the_other(command: CommandLine, gitlab: Issuer) -> None:
     _replace(command, json.dumps({"read": READ, "write": WRITE}), json.dumps({"read": READ}))
-    done = command("revoke", "ci", "--yes", "--at", gitlab.url)
-    assert done.status == 12
+    done = command.fw("revoke ci --yes --at", gitlab.url, status=12)
     assert gitlab.valid == {READ}
     assert "GitLab revoked token 2 in the old value" in done.err
 
@@ -256,8 +248,7 @@ def test_revoke_with_at_option_sends_nothing_if_the_value_has_tokens_of_several_
     command: CommandLine, gitlab: Issuer
 ) -> None:
     _replace(command, json.dumps({"gitlab": READ, "github": GITHUB}))
-    done = command("revoke", "ci", "--yes", "--at", gitlab.url)
-    assert done.status == 9
+    done = command.fw("revoke ci --yes --at", gitlab.url, status=9)
     assert gitlab.requests == []
     assert "tokens from several issuers" in done.err
 
@@ -271,7 +262,6 @@ def test_find_secrets_also_returns_secrets_that_no_issuer_can_revoke(form: str, 
 
 @pytest.mark.long
 def test_rotating_one_secret_of_a_leaked_value_warns_of_the_others(command: CommandLine) -> None:
-    assert command("set", "ci", stdin=json.dumps({"token": READ, "password": PASSWORD}).encode()).status == 0
-    done = command("rotate", "ci", "--leaked", "--driver", "generated", "--with", "member=password")
-    assert done.status == 0, done.err
+    command.fw("set ci", stdin=json.dumps({"token": READ, "password": PASSWORD}))
+    done = command.fw("rotate ci --leaked --driver generated --with member=password")
     assert "still contains other leaked secrets; replace token too" in done.err

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 from pathlib import Path
 
@@ -30,10 +29,10 @@ def team(tmp_path: Path) -> Offboarding:
 
 def deploy_token(team: Offboarding) -> None:
     alice = team.alice
-    alice.do("project add PAY_TOKEN --optional")
-    alice.do(f"set PAY_TOKEN {PRODUCTION} --yes", PAY)
-    alice.do(f"team push PAY_TOKEN {PRODUCTION}")
-    alice.do(f"allow {PRODUCTION}")
+    alice.fw("project add PAY_TOKEN --optional")
+    alice.fw(f"set PAY_TOKEN {PRODUCTION} --yes", stdin=PAY)
+    alice.fw(f"team push PAY_TOKEN {PRODUCTION}")
+    alice.fw(f"allow {PRODUCTION}")
     team.push(alice)
     alice.share()
 
@@ -47,19 +46,17 @@ def offboard_beside_branch(team: Offboarding) -> None:
 
 def read_advice(user: Colleague) -> str:
     """Run the checklist, which must not be finished, and return what it says is left."""
-    done = user.fw(f"{FINISH} --json")
-    assert done.status == 22, done.err
+    done = user.fw(f"{FINISH} --json", status=22)
     assert FINISHED not in done.err, done.err
-    return "\n".join(json.loads(done.out)["problems"])
+    return "\n".join(done.json()["problems"])
 
 
 def follow(user: Colleague, advice: str, command: str, stdin: str = "") -> None:
-    user.fw(re.findall(rf"`fw ({command} [^`]*)`", advice)[0], stdin)
+    user.fw(re.findall(rf"`fw ({command} [^`]*)`", advice)[0], stdin=stdin)
 
 
 def check_finished(user: Colleague) -> None:
     done = user.fw(FINISH)
-    assert done.status == 0, done
     assert FINISHED in done.err, done
     assert b"exposed" not in user.fw("status").out
 
@@ -72,9 +69,9 @@ def test_rotate_exposed_lists_a_value_on_another_git_branch_until_it_is_rotated(
     assert b"another branch has an exposed value" in alice.fw("status").out
     alice.share()
     alice.git("merge -q --no-edit pay")
-    alice.do(f"allow {PRODUCTION}")
+    alice.fw(f"allow {PRODUCTION}")
     alice.fw(f"team resolve PAY_TOKEN alice {PRODUCTION}")
-    alice.do(f"rotate PAY_TOKEN {PRODUCTION} --exposed --yes --no-wait --driver generated")
+    alice.fw(f"rotate PAY_TOKEN {PRODUCTION} --exposed --yes --no-wait --driver generated")
     assert (team.root / "host/PAY_TOKEN").read_text() != PAY
     check_finished(alice)
 
@@ -85,7 +82,7 @@ def test_rotate_exposed_still_lists_a_value_after_its_git_branch_is_deleted(team
     offboard_beside_branch(team)
     alice.git("branch -qD pay", "push -q origin :pay")
     assert "`fw team trust`" in read_advice(alice)
-    alice.do("team trust --yes")
+    alice.fw("team trust --yes")
     advice = read_advice(alice)
     assert "your vault has an exposed value" in advice
     assert b"your vault has an exposed value" in alice.fw("status").out
@@ -94,17 +91,17 @@ def test_rotate_exposed_still_lists_a_value_after_its_git_branch_is_deleted(team
     advice = read_advice(alice)
     assert re.search("exposed.* still has PAY_TOKEN", advice)
     assert b"an exposed value is deployed" in alice.fw("status").out
-    alice.do(f"push command --forget --only PAY_TOKEN {PRODUCTION}")
+    alice.fw(f"push command --forget --only PAY_TOKEN {PRODUCTION}")
     check_finished(alice)
 
 
 def test_rotate_exposed_stops_listing_a_secret_on_a_git_branch_once_it_is_revoked_and_unused(team: Offboarding) -> None:
     alice = team.alice
     offboard_beside_branch(team)
-    alice.do(f"set pay-token {PRODUCTION} --yes", NEW)
-    alice.do(f"push command --forget --only PAY_TOKEN {PRODUCTION}")
+    alice.fw(f"set pay-token {PRODUCTION} --yes", stdin=NEW)
+    alice.fw(f"push command --forget --only PAY_TOKEN {PRODUCTION}")
     assert "the branch pay;" in read_advice(alice)
-    alice.do(f"secret revoke pay-token {PRODUCTION} --done")
+    alice.fw(f"secret revoke pay-token {PRODUCTION} --done")
     check_finished(alice)
 
 
@@ -112,10 +109,10 @@ def test_deleted_secret_is_listed_while_a_host_has_it(team: Offboarding) -> None
     alice, carol = team.alice, team.carol
     deploy_token(team)
     carol.git("pull -q")
-    carol.do(f"allow {PRODUCTION}")
+    carol.fw(f"allow {PRODUCTION}")
     team.push(carol)
-    alice.do(f"delete PAY_TOKEN {PRODUCTION} --store team --yes")
-    alice.do(f"delete PAY_TOKEN {PRODUCTION} --yes")
+    alice.fw(f"delete PAY_TOKEN {PRODUCTION} --store team --yes")
+    alice.fw(f"delete PAY_TOKEN {PRODUCTION} --yes")
     team.remove_bob()
     assert "an exposed value is deployed" in read_advice(alice)
     alice.share()
@@ -126,18 +123,18 @@ def test_deleted_secret_is_listed_while_a_host_has_it(team: Offboarding) -> None
 
 def test_deployed_secret_that_was_never_shared_is_not_listed(team: Offboarding) -> None:
     alice = team.alice
-    alice.do("project add PAY_TOKEN --optional")
-    alice.do(f"set PAY_TOKEN {PRODUCTION} --yes", PAY)
+    alice.fw("project add PAY_TOKEN --optional")
+    alice.fw(f"set PAY_TOKEN {PRODUCTION} --yes", stdin=PAY)
     team.remove_bob()
     team.push(alice)
-    alice.do(f"set PAY_TOKEN {PRODUCTION} --yes", NEW)
+    alice.fw(f"set PAY_TOKEN {PRODUCTION} --yes", stdin=NEW)
     check_finished(alice)
 
 
 def test_exposed_stays_unfinished_if_a_host_cannot_be_checked(team: Offboarding) -> None:
     team.remove_bob()
     team.push(team.alice)
-    team.alice.do(FINISH)
+    team.alice.fw(FINISH)
     (path,) = team.alice.home.rglob("pushes/*/*.json")
     path.write_text(re.sub(r'"folder": ?"[^"]*"', '"folder": "gone"', path.read_text()))
     assert "the folder gone does not exist" in read_advice(team.alice)
@@ -154,12 +151,12 @@ def test_status_lists_exposed_values_beside_a_damaged_push_record(team: Offboard
 def test_rotate_exposed_lists_an_exposed_personal_override_but_not_an_outdated_local_copy(team: Offboarding) -> None:
     alice = team.alice
     team.remove_bob()
-    team.carol.do(FINISH)
+    team.carol.fw(FINISH)
     team.carol.share()
     alice.git("pull -q")
     check_finished(alice)
-    alice.do(f"team pull {PRODUCTION}")
-    assert KNOWN in alice.fw(f"set API_KEY {PRODUCTION} --yes", LIVE).err
+    alice.fw(f"team pull {PRODUCTION}")
+    assert KNOWN in alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=LIVE, status=None).err
     follow(alice, read_advice(alice), "team pull")
     check_finished(alice)
 
@@ -167,30 +164,29 @@ def test_rotate_exposed_lists_an_exposed_personal_override_but_not_an_outdated_l
 def test_exposed_does_not_suggest_pushing_a_personal_value(team: Offboarding) -> None:
     team.remove_bob()
     team.push(team.alice)
-    team.alice.do(f"set API_KEY {PRODUCTION} --yes", NEW)
-    done = team.alice.fw(FINISH)
-    assert done.status == 22, done
+    team.alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=NEW)
+    done = team.alice.fw(FINISH, status=22)
     assert team.deployed == LIVE, done
     assert b"gets your own value" in done.out, done
-    assert "`fw push" not in done.err + team.alice.fw("status").err
+    assert "`fw push" not in done.err + team.alice.fw("status", status=None).err
 
 
 def test_restoring_an_exposed_value_with_undo_or_set_warns_and_does_not_suggest_fw_push(team: Offboarding) -> None:
     alice = team.alice
     team.remove_bob()
     team.push(alice)
-    alice.do(FINISH)
-    done = alice.fw(f"rotate --undo --yes {PRODUCTION}")
+    alice.fw(FINISH)
+    done = alice.fw(f"rotate --undo --yes {PRODUCTION}", status=None)
     assert read_value(alice) == LIVE, done
     assert KNOWN in done.err, done
     assert "`fw push" not in done.err, done
-    assert "`fw push" not in alice.fw("status").err
-    alice.do(FINISH)
+    assert "`fw push" not in alice.fw("status", status=None).err
+    alice.fw(FINISH)
     status, screen = answer(alice, f"set API_KEY {PRODUCTION}", ("Value for", LIVE), ("Change it", "y"))
     assert status == 0, screen
     assert KNOWN in screen, screen
     assert "`fw push" not in screen, screen
-    done = alice.fw(f"set API_KEY {PRODUCTION} --yes", NEW)
+    done = alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=NEW, status=None)
     assert KNOWN not in done.err, done
     assert "`fw push" in done.err, done
 

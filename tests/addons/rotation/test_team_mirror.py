@@ -33,16 +33,16 @@ UNDO = f"rotate --undo {PRODUCTION} --yes"
 
 
 def rotate_both(team) -> None:
-    team.alice.do("rotate API_KEY")
-    team.alice.do(ROTATE)
+    team.alice.fw("rotate API_KEY")
+    team.alice.fw(ROTATE)
 
 
 def change_in_team(team) -> None:
-    team.carol.do("set API_KEY --store team", NEW)
+    team.carol.fw("set API_KEY --store team", stdin=NEW)
 
 
 def rotate_as_carol(team) -> None:
-    team.carol.do(ROTATE)
+    team.carol.fw(ROTATE)
 
 
 @pytest.fixture
@@ -53,9 +53,9 @@ def load(tmp_path_factory):
 @pytest.mark.parametrize("store", ["vault", "team"])
 def test_rotate_and_undo_change_both_the_team_file_and_the_local_copy(load, store):
     team = load()
-    team.alice.do(f"{ROTATE} --store {store}")
+    team.alice.fw(f"{ROTATE} --store {store}")
     assert team.valid == {team.alice.read(), team.alice.read_own()} != {LIVE}
-    team.alice.do(f"{UNDO} --store {store}")
+    team.alice.fw(f"{UNDO} --store {store}")
     assert team.valid == {team.alice.read(), team.alice.read_own()} == {LIVE}
 
 
@@ -64,18 +64,18 @@ def test_rotate_and_undo_change_both_the_team_file_and_the_local_copy(load, stor
 def test_teammates_later_change_takes_precedence_over_a_rotated_local_copy(load):
     team = load()
     team.alice.protect()
-    team.alice.do(f"{FINISH} {PRODUCTION}")
-    team.carol.do(f"set API_KEY {IN_TEAM}", NEW)
+    team.alice.fw(f"{FINISH} {PRODUCTION}")
+    team.carol.fw(f"set API_KEY {IN_TEAM}", stdin=NEW)
     assert (team.alice.read_own(), team.alice.read(PRODUCTION)) == (team.deployed, NEW)
 
 
 def test_personal_override_and_team_value_are_rotated_independently(load):
     alice = load().alice
-    alice.do("set API_KEY", NEW)
-    alice.do("rotate API_KEY")
+    alice.fw("set API_KEY", stdin=NEW)
+    alice.fw("rotate API_KEY")
     assert alice.read("--store team") == DEVELOPMENT
     own = alice.read_own("")
-    alice.do("rotate API_KEY --store team")
+    alice.fw("rotate API_KEY --store team")
     assert alice.read_own("") == own
 
 
@@ -83,20 +83,19 @@ def test_rotation_creates_no_local_copy_for_a_member_without_one(load):
     carol = load().carol
     assert "own value" not in carol.fw(f"{FINISH} {PRODUCTION}").err
     assert carol.read() != LIVE
-    assert carol.fw("get api-key --service local.shop/production").status == 3
+    carol.fw("get api-key --service local.shop/production", status=3)
 
 
 @pytest.mark.parametrize("store", ["vault", "team"])
 def test_a_rotation_starts_from_the_team_s_value_not_an_old_copy(load, store):
     team = load(rotate_as_carol)
-    team.alice.do(f"{ROTATE} --store {store}")
+    team.alice.fw(f"{ROTATE} --store {store}")
     assert team.valid == {team.alice.read()} == {team.alice.read_own()}
 
 
 def test_a_dry_run_does_not_update_an_outdated_copy(load):
     alice = load(rotate_as_carol).alice
     done = alice.fw(f"{ROTATE} --dry-run")
-    assert done.status == 0
     assert "Updated" not in done.err
     assert alice.read_own() == LIVE
 
@@ -105,7 +104,7 @@ def test_a_dry_run_does_not_update_an_outdated_copy(load):
 def test_rotate_updates_an_outdated_local_copy_even_if_it_is_not_recorded_as_a_copy(tmp_path_factory, line):
     alice = load_team(tmp_path_factory, declare_drivers, change_in_team, remove_bob).alice
     alice.forget_copies()
-    alice.do(f"{line} API_KEY")
+    alice.fw(f"{line} API_KEY")
     assert alice.read_own("") == alice.read("--store team")
 
 
@@ -124,14 +123,14 @@ def test_rotating_a_secret_read_only_from_the_personal_store_keeps_the_team_file
     team = load_team(tmp_path_factory)
     team.declare('chain = ["store"]')
     before = team.file.read_bytes()
-    team.alice.do("rotate API_KEY --driver generated")
+    team.alice.fw("rotate API_KEY --driver generated")
     assert team.file.read_bytes() == before
 
 
 def test_team_rotation_does_not_update_another_repositorys_entry(load):
     alice = load().alice
     with patch.object(Session, "is_foreign", lambda session, service, store=None: store == "vault"):
-        alice.do("rotate API_KEY --store team")
+        alice.fw("rotate API_KEY --store team")
     assert alice.read_own("") == DEVELOPMENT != alice.read("--store team")
 
 
@@ -139,34 +138,34 @@ def test_team_rotation_does_not_update_another_repositorys_entry(load):
 def test_rotate_fails_on_a_branch_whose_team_file_is_outdated(load, store):
     team = load()
     with team.on_branch():
-        team.alice.do(f"set API_KEY {IN_TEAM}", NEW)
-    assert team.alice.fw(f"{ROTATE} --store {store}").status == CONFLICT
+        team.alice.fw(f"set API_KEY {IN_TEAM}", stdin=NEW)
+    team.alice.fw(f"{ROTATE} --store {store}", status=CONFLICT)
     assert team.valid == {LIVE}
 
 
 @pytest.mark.parametrize("store", ["vault", "team"])
 def test_rotate_fails_if_the_team_file_cannot_be_written(tmp_path_factory, store):
     team = load_team(tmp_path_factory, declare_drivers)
-    team.alice.do("team restrict production bob")
-    team.carol.fw("team remove bob")
-    team.alice.do(f"allow {PRODUCTION}")
-    assert team.alice.fw(f"{ROTATE} --store {store}").status == CONFLICT
+    team.alice.fw("team restrict production bob")
+    team.carol.fw("team remove bob", status=22)
+    team.alice.fw(f"allow {PRODUCTION}")
+    team.alice.fw(f"{ROTATE} --store {store}", status=CONFLICT)
     assert team.valid == {LIVE}
 
 
 @pytest.mark.parametrize(("first", "second"), [("vault", "team"), ("team", "vault")])
 def test_unfinished_rotation_in_the_vault_or_team_store_blocks_a_new_rotation_in_the_other(load, first, second):
     team = load()
-    team.alice.do(f"{ROTATE} --overlap 12h --store {first}")
+    team.alice.fw(f"{ROTATE} --overlap 12h --store {first}")
     valid = team.valid
-    assert team.alice.fw(f"{ROTATE} --store {second}").status == CONFLICT
+    team.alice.fw(f"{ROTATE} --store {second}", status=CONFLICT)
     assert team.valid == valid
 
 
 def test_rotate_undo_finds_a_team_file_rotation_without_the_store_option(load):
     team = load(rotate_as_carol)
-    assert team.carol.fw(f"{UNDO} --store vault").status == 3
-    team.carol.do(UNDO)
+    team.carol.fw(f"{UNDO} --store vault", status=3)
+    team.carol.fw(UNDO)
     assert {team.carol.read()} == team.valid == {LIVE}
 
 
@@ -174,10 +173,10 @@ def test_rotate_undo_finds_a_team_file_rotation_without_the_store_option(load):
 @pytest.mark.smoke
 def test_rotate_undo_picks_the_latest_rotation_across_the_vault_and_the_team_store(load):
     team = load()
-    team.alice.do(f"{ROTATE} --store team")
+    team.alice.fw(f"{ROTATE} --store team")
     between = team.alice.read()
-    team.alice.do(ROTATE)
-    team.alice.do(UNDO)
+    team.alice.fw(ROTATE)
+    team.alice.fw(UNDO)
     assert team.valid == {team.alice.read()} == {between}
 
 
@@ -186,7 +185,7 @@ def test_rotate_undo_picks_the_latest_rotation_across_the_vault_and_the_team_sto
 def test_undo_does_not_skip_another_profiles_later_rotation(load):
     alice = load(rotate_both).alice
     assert alice.answer("rotate --undo").status == CONFLICT
-    assert PRODUCTION in alice.fw("rotate --undo").err
+    assert PRODUCTION in alice.fw("rotate --undo", status=None).err
     assert alice.read_own("") == DEVELOPMENT
     assert alice.read() != LIVE
 
@@ -201,38 +200,40 @@ def test_an_undo_changes_only_the_selected_profile(load, selection):
 
 def test_rotate_undo_exits_with_3_if_only_a_different_profile_or_secret_was_rotated(load):
     alice = load().alice
-    alice.do("rotate API_KEY")
-    assert [alice.fw(line).status for line in (UNDO, "rotate other --undo")] == [3, 3]
+    alice.fw("rotate API_KEY")
+    assert [alice.fw(line, status=3).status for line in (UNDO, "rotate other --undo")] == [3, 3]
 
 
 @pytest.mark.parametrize("verb", ["--undo", "--resume --no-wait"])
 def test_a_dry_run_of_undo_or_resume_changes_nothing(load, verb):
     team = load()
-    team.alice.do(f"{ROTATE} --overlap 12h")
+    team.alice.fw(f"{ROTATE} --overlap 12h")
     valid = team.valid
-    team.alice.do(f"rotate {verb} {PRODUCTION} --yes --dry-run")
+    team.alice.fw(f"rotate {verb} {PRODUCTION} --yes --dry-run")
     assert team.valid == valid
 
 
 def test_rotate_resume_keeps_the_old_value_valid_during_the_overlap_or_while_it_is_deployed(load):
     team = load()
-    team.alice.do(f"{ROTATE} --overlap 12h --store team")
-    team.alice.do(f"rotate --resume {PRODUCTION} --yes")
+    team.alice.fw(f"{ROTATE} --overlap 12h --store team")
+    team.alice.fw(f"rotate --resume {PRODUCTION} --yes")
     team.alice.answer(f"rotate --resume {PRODUCTION} --no-wait", "n")
     assert LIVE in team.valid
-    assert "tee" in team.alice.fw(f"rotate --resume {PRODUCTION} --no-wait --dry-run").err
-    assert PRODUCTION in team.alice.fw("rotate --resume").err
+    assert "tee" in team.alice.fw(f"rotate --resume {PRODUCTION} --no-wait --dry-run", status=None).err
+    assert PRODUCTION in team.alice.fw("rotate --resume", status=None).err
 
 
 def test_rotate_undo_fails_and_keeps_a_value_that_was_set_after_the_rotation(load):
     alice = load(rotate_both).alice
     alice.share(OTHER, "")
-    assert [alice.fw(f"rotate API_KEY --undo {options}").status for options in ("--dry-run", "")] == [CONFLICT] * 2
+    assert [alice.fw(f"rotate API_KEY --undo {options}", status=None).status for options in ("--dry-run", "")] == [
+        CONFLICT
+    ] * 2
     assert alice.read_own("") == OTHER
 
 
 def test_rotate_undo_to_an_exposed_value_warns_that_the_host_has_the_undone_value(load):
-    assert "that you have just replaced" in load(replace_values).alice.fw(UNDO).err
+    assert "that you have just replaced" in load(replace_values).alice.fw(UNDO, status=None).err
 
 
 @pytest.mark.parametrize("is_replaced", [False, True])

@@ -23,19 +23,17 @@ def project(command: CommandLine) -> CommandLine:
     command.directory /= 'it\'s "50 %" $HOME'
     command.directory.mkdir()
     (command.directory / "factorywager.toml").write_text('[project]\nname = "com.example.timer"\n')
-    assert command("set", "token", stdin=b"made-up").status == 0
+    command.fw("set token", stdin="made-up")
     return command
 
 
 def test_systemd_accepts_the_units(project: CommandLine) -> None:
     (analyze,) = require("systemd-analyze")
     units = Path(project.env["HOME"], ".config/systemd/user")
-    dry = project("rotate", "--install-timer", "systemd", "--dry-run")
-    assert dry.status == 0
+    dry = project.fw("rotate --install-timer systemd --dry-run")
     assert dry.err.startswith("Would write") is True
     assert units.exists() is False
-    done = project("rotate", "--install-timer", "systemd", "--store", "vault")
-    assert done.status == 0, done.err
+    done = project.fw("rotate --install-timer systemd --store vault")
     (timer,) = units.glob("*.timer")
     assert f"{timer.name}` to start the timer" in done.err
     service = timer.with_suffix(".service")
@@ -48,7 +46,7 @@ def test_systemd_accepts_the_units(project: CommandLine) -> None:
 
 
 def test_generated_crontab_line_runs_successfully(project: CommandLine) -> None:
-    line = project("rotate", "--install-timer", "cron").out.decode().rstrip("\n")
+    line = project.fw("rotate --install-timer cron").text.rstrip("\n")
     assert line.startswith("17 * * * * ")
     assert "%" not in line.replace(r"\%", "")
     command = line.split(" ", 5)[5].replace(r"\%", "%")  # as crontab(5) says
@@ -58,7 +56,7 @@ def test_generated_crontab_line_runs_successfully(project: CommandLine) -> None:
 
 
 def test_launchd_program_arguments_run_successfully(project: CommandLine) -> None:
-    agent = plistlib.loads(project("rotate", "--install-timer", "launchd").out)
+    agent = plistlib.loads(project.fw("rotate --install-timer launchd").out)
     environment = _of_a_scheduler(project) | agent["EnvironmentVariables"]
     done = subprocess.run(agent["ProgramArguments"], env=environment, cwd=agent["WorkingDirectory"], check=False)
     assert done.returncode == 0
@@ -73,8 +71,8 @@ def test_timer_uses_the_store_of_the_shell_that_installed_it(project: CommandLin
     with (project.directory / "factorywager.toml").open("a") as file:
         file.write(due)
     service = "--service=com.example.timer"
-    assert project("set", service, "token", stdin=b"made-up").status == 0
-    said = project("rotate", "--install-timer", kind).out
+    project.fw("set", service, "token", stdin="made-up")
+    said = project.fw("rotate --install-timer", kind).out
     environment, directory = _of_a_scheduler(project), str(project.directory)
     if kind == "systemd":
         (unit,) = Path(project.env["HOME"], ".config/systemd/user").glob("*.service")
@@ -86,7 +84,7 @@ def test_timer_uses_the_store_of_the_shell_that_installed_it(project: CommandLin
         argv = ["/bin/sh", "-c", said.decode().split(" ", 5)[5].replace(r"\%", "%")]
     done = subprocess.run(argv, env=environment, cwd=directory, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
-    assert "made-up" not in project("get", service, "token").out.decode(), done.stderr
+    assert "made-up" not in project.fw("get", service, "token").text, done.stderr
 
 
 def _of_a_scheduler(project: CommandLine) -> dict[str, str]:
@@ -98,14 +96,14 @@ def test_install_timer_escapes_special_characters_in_the_working_directory(name:
     (analyze,) = require("systemd-analyze")
     command.directory /= name
     command.directory.mkdir()
-    assert command("rotate", "--install-timer", "systemd").status == 0
+    command.fw("rotate --install-timer systemd")
     (service,) = Path(command.env["HOME"], ".config/systemd/user").glob("*.service")
     env = {**command.env, "SYSTEMD_LOG_LEVEL": "debug"}  # prints the unit as systemd has read it
     seen = subprocess.run([analyze, "verify", "--user", "--man=no", service], env=env, capture_output=True, text=True)
     assert seen.returncode == 0
     assert f"WorkingDirectory: {command.directory}\n" in seen.stdout
 
-    line = command("rotate", "--install-timer", "cron").out.decode().split(" ", 5)[5]
+    line = command.fw("rotate --install-timer cron").text.split(" ", 5)[5]
     for escaped in (r"\\(%)", r"\\([%\\])"):  # cronie; Debian's cron also takes two backslashes for one
         moving = re.sub(escaped, r"\1", line).partition(" && ")[0]
         done = subprocess.run(["/bin/sh", "-c", f"{moving} && pwd"], capture_output=True, text=True)
@@ -125,8 +123,7 @@ def test_install_timer_exits_with_2_if_the_scheduler_cannot_represent_the_direct
 ) -> None:
     command.directory /= name
     command.directory.mkdir()
-    done = command("rotate", "--install-timer", kind)
-    assert done.status == 2
+    done = command.fw("rotate --install-timer", kind, status=2)
     assert done.out == b""
     assert f"cannot write a {kind} timer" in done.err
     assert not Path(command.env["HOME"], ".config/systemd").exists()
@@ -136,15 +133,14 @@ def test_install_timer_exits_with_2_if_the_scheduler_cannot_represent_the_direct
 @pytest.mark.parametrize("has_schedule", [pytest.param(True, marks=pytest.mark.smoke), False])
 def test_import_undo_warns_if_a_timer_still_rotates_secrets(command: CommandLine, has_schedule: bool) -> None:
     (command.directory / ".env").write_text("DB_PASSWORD=made-up-7Qx2Lm9Kp\n")
-    assert command("import", "--yes").status == 0
+    command.fw("import --yes")
     schedule = 'rotate_after = "30d"\nrotate = { driver = "generated" }\n' if has_schedule else ""
     (command.directory / "factorywager.toml").write_text(
         (command.directory / "factorywager.toml").read_text() + f"\n[secrets.SESSION_KEY]\nrequired = false\n{schedule}"
     )
-    assert command("rotate", "--install-timer", "systemd").status == 0
+    command.fw("rotate --install-timer systemd")
     (unit,) = Path(command.env["HOME"], ".config/systemd/user").glob("*.service")
 
-    done = command("import", "--undo", "--all")
+    done = command.fw("import --undo --all")
 
-    assert done.status == 0, done.err
     assert (f"{unit.name} still rotates SESSION_KEY" in " ".join(done.err.split())) is has_schedule

@@ -50,7 +50,7 @@ def search(operations: Operations) -> Callable[..., ScanReport]:
 @pytest.fixture
 def repository(command: CommandLine, tmp_path: Path) -> Repository:
     require("git")
-    assert command("set", "entry", stdin=VALUE.encode()).status == 0
+    command.fw("set entry", stdin=VALUE)
     made = Repository(command, tmp_path / "repository")
     made.directory.mkdir()
     assert made.git("init --quiet --initial-branch=main").status == 0

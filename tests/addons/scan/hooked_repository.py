@@ -6,7 +6,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
+from harness.runner import Result
 
 VALUE = "madeup_0123456789abcdefghijklmnop"
 _GIT = "git -c user.name=n -c user.email=e -c protocol.file.allow=always"
@@ -19,7 +20,7 @@ class Repository:
         self.command = command
         self.directory = directory
 
-    def git(self, line: str, **env: str) -> Done:
+    def git(self, line: str, **env: str) -> Result:
         """Run git, with these variables besides."""
         done = subprocess.run(
             ["sh", "-c", f"{_GIT} {line}"],
@@ -29,9 +30,9 @@ class Repository:
             timeout=60,
             check=False,
         )
-        return Done(done.returncode, done.stdout, done.stderr.decode())
+        return Result(done.returncode, done.stdout, done.stderr.decode())
 
-    def install(self, *options: str, directory: Path | None = None, **env: str) -> Done:
+    def install(self, *options: str, directory: Path | None = None, **env: str) -> Result:
         """Install the hooks from a directory of the repository."""
         done = subprocess.run(
             [sys.executable, "-m", "factorywager", "scan", "--install-hook", *options],
@@ -41,14 +42,14 @@ class Repository:
             timeout=60,
             check=False,
         )
-        return Done(done.returncode, done.stdout, done.stderr.decode())
+        return Result(done.returncode, done.stdout, done.stderr.decode())
 
     def write(self, name: str, text: str) -> None:
         path = self.directory / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text)
 
-    def commit(self, message: str = "m", **env: str) -> Done:
+    def commit(self, message: str = "m", **env: str) -> Result:
         """Stage everything and commit it."""
         assert self.git("add --all").status == 0
         return self.git(f"commit --quiet --message '{message}'", **env)

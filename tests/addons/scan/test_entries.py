@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 from collections.abc import Callable
 from pathlib import Path
@@ -121,20 +120,18 @@ def test_common_word_is_searched_for_if_any_of_its_names_suggests_a_secret() -> 
 
 def test_skipped_secrets_are_listed_with_a_reason_and_a_hint(command: CommandLine) -> None:
     for name, value in (("log-level", "warning"), ("pin", "1234")):
-        assert command("set", name, stdin=value.encode()).status == 0
+        command.fw("set", name, stdin=value)
     (command.directory / "f").write_text("warning 1234\n" * 1000)
-    done = command("scan", "f")
-    assert done.status == EXIT_SCAN_INCOMPLETE
+    done = command.fw("scan f", status=EXIT_SCAN_INCOMPLETE)
     assert done.err.endswith("but the scan is incomplete (searched 1 file; 2 secrets skipped, see --verbose).\n")
     assert "--only NAME" in done.err
     assert "com.factorywager.cli/log-level" in done.err
     assert "com.factorywager.cli/pin" in done.err
     assert "there are no secrets to search for" in done.err
-    page = command("prove", "f")
-    assert page.status == EXIT_SCAN_INCOMPLETE
-    assert page.out.decode().startswith("Inconclusive: there were no secrets to search for")
-    assert "NOT searched for: com.factorywager.cli/log-level (common word)" in page.out.decode()
-    made = json.loads(command("prove", "--json", "f").out)
+    page = command.fw("prove f", status=EXIT_SCAN_INCOMPLETE)
+    assert page.text.startswith("Inconclusive: there were no secrets to search for")
+    assert "NOT searched for: com.factorywager.cli/log-level (common word)" in page.text
+    made = command.fw("prove --json f", status=21).json()
     assert made["complete"] is False
     assert {(each["name"], each["why"]) for each in made["scan"]["left_out"]} == {
         ("log-level", "an ordinary word"),
@@ -145,68 +142,65 @@ def test_skipped_secrets_are_listed_with_a_reason_and_a_hint(command: CommandLin
 @pytest.mark.long
 def test_a_leaked_value_is_searched_for_until_it_is_revoked(command: CommandLine) -> None:
     """Whoever finds a copy can use it until then."""
-    command("set", "token", stdin=_VALUE.encode())
+    command.fw("set token", stdin=_VALUE)
     (command.directory / "f").write_text(_VALUE)
     rotate = ("rotate", "token", "--driver", "by-hand", "--leaked")
-    assert command(*rotate, stdin=b"madeup_new_0123456789").status == 0
-    found = command("scan", "f")
-    assert found.status == EXIT_FOUND
+    command.fw(*rotate, stdin="madeup_new_0123456789")
+    found = command.fw("scan f", status=EXIT_FOUND)
     assert b"com.factorywager.cli/token (previous version)" in found.out
     assert "--leaked" not in found.err  # it has been replaced
-    made = json.loads(command("prove", "--json", "f").out)
+    made = command.fw("prove --json f").json()
     assert [(each["replaced"], each["rotate"], each["places"]) for each in made["remains"]] == [(True, False, ["f"])]
     (step,) = (each["command"] for each in made["remains"])
     assert step == "factorywager revoke token --service com.factorywager.cli"
-    assert "fw secret revoke token" in command("status").out.decode()
+    assert "fw secret revoke token" in command.fw("status").text
     for number in range(10):  # more than are kept
-        command("set", "token", stdin=f"madeup_later_0123456789_{number}".encode())
+        command.fw("set token", stdin=f"madeup_later_0123456789_{number}")
     for forgotten in (True, False, True):
-        later = command("scan", "f")
-        assert later.status == (EXIT_SCAN_INCOMPLETE if forgotten else 0)
+        later = command.fw("scan f", status=(EXIT_SCAN_INCOMPLETE if forgotten else 0))
         assert ("the leaked value of com.factorywager.cli/token because it is no longer" in later.err) is forgotten
-        assert json.loads(command("prove", "--json", "f").out)["clean"] is not forgotten
-        assert ("leaked" in command("status").out.decode()) is forgotten
-        assert command("revoke", "token", "--done" if forgotten else "--undo").status == 0
+        assert command.fw("prove --json f").json()["clean"] is not forgotten
+        assert ("leaked" in command.fw("status").text) is forgotten
+        command.fw("revoke token", ("--done" if forgotten else "--undo"))
 
 
 def test_leaked_value_is_still_tracked_after_its_entry_is_renamed_or_deleted(command: CommandLine) -> None:
-    command("set", "token", stdin=_VALUE.encode())
-    assert command("rotate", "token", "--driver", "by-hand", "--leaked", stdin=b"madeup_new_0123456789").status == 0
-    assert command("rename", "token", "renamed").status == 0
+    command.fw("set token", stdin=_VALUE)
+    command.fw("rotate token --driver by-hand --leaked", stdin="madeup_new_0123456789")
+    command.fw("rename token renamed")
     (command.directory / "f").write_text(_VALUE)
-    assert b"com.factorywager.cli/renamed (previous version)" in command("scan", "f").out
-    assert command("delete", "renamed", "--yes").status == 0
-    assert "the leaked value of com.factorywager.cli/renamed" in command("scan", "f").err
-    assert command("revoke", "renamed", "--done").status == 0
-    assert "renamed" not in command("scan", "f").err
+    assert b"com.factorywager.cli/renamed (previous version)" in command.fw("scan f", status=20).out
+    command.fw("delete renamed --yes")
+    assert "the leaked value of com.factorywager.cli/renamed" in command.fw("scan f", status=21).err
+    command.fw("revoke renamed --done")
+    assert "renamed" not in command.fw("scan f", status=21).err
 
 
 def test_scan_searches_for_previous_versions_of_a_secret_until_they_are_revoked(command: CommandLine) -> None:
     """Whoever replaces a token with `set` has told nobody but the store."""
     (command.directory / "notes.txt").write_text(f"{_VALUE}\n")
     for value in (_VALUE, "madeup_new_0123456789"):
-        command("set", "token", stdin=value.encode())
+        command.fw("set token", stdin=value)
     for name in ("scan", "prove"):
-        assert command(name, ".").status == EXIT_FOUND
-    assert command("revoke", "token", "--done").status == 0
+        command.fw(name, ".", status=EXIT_FOUND)
+    command.fw("revoke token --done")
     for name in ("scan", "prove"):
-        assert command(name, ".").status == 0
-        done = command(name, ".", "--earlier")
-        assert done.status == EXIT_FOUND
-        assert "fw secret revoke" not in done.out.decode() + done.err
-    assert command("restore", "token", "1").status == 0
-    assert b"token " in command("scan", ".").out  # it is valid again, whatever was told
+        command.fw(name, ".")
+        done = command.fw(name, ".", "--earlier", status=EXIT_FOUND)
+        assert "fw secret revoke" not in done.output
+    command.fw("restore token 1")
+    assert b"token " in command.fw("scan .", status=20).out  # it is valid again, whatever was told
 
 
 def test_value_replaced_by_a_rotation_is_not_searched_for(command: CommandLine) -> None:
     (command.directory / "notes.txt").write_text(_VALUE)
-    command("set", "key", stdin=_VALUE.encode())
-    assert command("rotate", "key", "--driver", "generated").status == 0
-    assert command("scan", ".").status == 0
-    assert command("rotate", "--undo").status == 0
-    assert command("scan", ".").status == EXIT_FOUND
-    command("set", "key", stdin=b"madeup_new_0123456789")
-    assert b"key (previous version)" in command("scan", ".").out
+    command.fw("set key", stdin=_VALUE)
+    command.fw("rotate key --driver generated")
+    command.fw("scan .")
+    command.fw("rotate --undo")
+    command.fw("scan .", status=EXIT_FOUND)
+    command.fw("set key", stdin="madeup_new_0123456789")
+    assert b"key (previous version)" in command.fw("scan .", status=20).out
 
 
 class _Server(MemoryStore):

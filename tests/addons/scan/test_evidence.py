@@ -32,13 +32,12 @@ def command(command: CommandLine) -> CommandLine:
     """The program, run beside a directory with one copy, with one entry in its vault."""
     (command.directory / "work").mkdir()
     (command.directory / "work" / "f").write_text(f"first\nsecond {_VALUE}\n")
-    assert command("set", "entry", stdin=_VALUE.encode()).status == 0
+    command.fw("set entry", stdin=_VALUE)
     return command
 
 
 def _key(command: CommandLine) -> bytes:
-    done = command("prove", "--public-key")
-    assert done.status == 0
+    done = command.fw("prove --public-key")
     (command.directory / "key.pem").write_bytes(done.out)
     return done.out
 
@@ -47,15 +46,15 @@ def _key(command: CommandLine) -> bytes:
 
 
 def test_report_lists_the_host_options_and_secrets_searched_for(command: CommandLine) -> None:
-    command("set", "short", stdin=b"abc")
+    command.fw("set short", stdin="abc")
     (command.directory / "work" / "link").symlink_to("nowhere")
     argv = ("prove", "work", "--exclude", "*.log", "--places", "archive")
-    made = json.loads(command(*argv, "--json").out)
+    made = command.fw(*argv, "--json").json()
     assert (made["host"], made["version"]) == (os.uname().nodename, __version__)
     assert os.uname().release in made["system"]
     assert made["entries"] == [{"service": "com.factorywager.cli", "name": "entry"}]
     for form in ((), ("--html",)):
-        page = command(*argv, *form).out.decode()
+        page = command.fw(*argv, *form).text
         page = re.sub("</?bdi>", "", page)
         assert "work/f, line 2: plain com.factorywager.cli/entry" in page
         assert f"Host: {os.uname().nodename} (" in page
@@ -70,7 +69,7 @@ def test_report_lists_the_host_options_and_secrets_searched_for(command: Command
 def test_long_finding_list_is_truncated_with_a_count(command: CommandLine) -> None:
     for number in range(250):
         (command.directory / "work" / f"{number:03}").write_text(_VALUE)
-    page = command("prove", "work").out.decode()
+    page = command.fw("prove work").text
     assert "251 in file (plain)" in page
     assert "and 51 more (see the JSON report)" in page
 
@@ -87,8 +86,8 @@ def test_file_names_cannot_inject_markup_or_bidi_controls_into_a_report(command:
     for name in names:
         (command.directory / "work" / name).mkdir(parents=True)
         (command.directory / "work" / name / "f").write_text(_VALUE)
-    done = command("prove", "work", "--html")
-    page = done.out.decode()
+    done = command.fw("prove work --html")
+    page = done.text
     visible = page.partition("<script")[0]
     assert not re.search("[\u202a-\u202e\u2066-\u2069\x1b]", page)
     assert visible.count("<h1") == 1
@@ -98,11 +97,11 @@ def test_file_names_cannot_inject_markup_or_bidi_controls_into_a_report(command:
     assert "No plaintext copies found" not in [line.strip() for line in visible.splitlines()]
     report = command.directory / "report"
     report.write_bytes(done.out)
-    assert command("prove", "--verify", "report").status == 0
+    command.fw("prove --verify report")
 
 
 def test_html_report_has_print_styles_and_valid_lists(command: CommandLine) -> None:
-    page = command("prove", "work", "--html").out.decode()
+    page = command.fw("prove work --html").text
     assert "@media print" in page
     assert "overflow-wrap:anywhere" in page
     assert "default-src 'none'" in page
@@ -121,24 +120,21 @@ def test_prove_verify_with_the_public_key_works_without_a_store(
     form: tuple[str, ...], command: CommandLine, tmp_path: Path
 ) -> None:
     _key(command)
-    done = command("prove", "work", *form)
-    assert done.status == EXIT_FOUND
+    done = command.fw("prove work", *form, status=EXIT_FOUND)
     (command.directory / "report").write_bytes(done.out)
-    assert command("prove", "--verify", "report").status == 0
+    command.fw("prove --verify report")
     elsewhere = {
         "FACTORYWAGER_HOME": str(tmp_path / "nobody"),
         "FACTORYWAGER_STORE": "secret-service",
         "DBUS_SESSION_BUS_ADDRESS": "unix:path=/nowhere",
     }
-    done = command("prove", "--verify", "report", "--key", "key.pem", env=elsewhere)
-    assert done.status == 0
+    done = command.fw("prove --verify report --key key.pem", env=elsewhere)
     assert "found 1 plaintext copy" in done.err
     assert not (tmp_path / "nobody").exists()
-    assert command("prove", "--verify", "report", env={"FACTORYWAGER_HOME": str(tmp_path / "other")}).status == 7
-    other = command("prove", "--public-key", env={"FACTORYWAGER_HOME": str(tmp_path / "other")})
+    command.fw("prove --verify report", env={"FACTORYWAGER_HOME": str(tmp_path / "other")}, status=7)
+    other = command.fw("prove --public-key", env={"FACTORYWAGER_HOME": str(tmp_path / "other")})
     (command.directory / "other.pem").write_bytes(other.out)
-    done = command("prove", "--verify", "report", "--key", "other.pem", env=elsewhere)
-    assert done.status == 7
+    done = command.fw("prove --verify report --key other.pem", env=elsewhere, status=7)
     assert done.out == b""
 
 
@@ -152,7 +148,7 @@ def test_openssl_accepts_the_signature_as_the_guide_says(form: str, command: Com
     for program in ("openssl", "xxd"):
         require(program)
     _key(command)
-    made = command("prove", "work", *(() if form == "text" else ("--html",))).out
+    made = command.fw("prove work", *(() if form == "text" else ("--html",))).out
     (recipe,) = re.findall(r"```sh\n(head .*?)```", _GUIDE, re.DOTALL)
     for changed, status in ((made, 0), (made.replace(b"1 plaintext copy", b"0 plaintext copy", 1), 1)):
         (command.directory / "report.html").write_bytes(changed)
@@ -164,7 +160,7 @@ def test_openssl_accepts_the_signature_as_the_guide_says(form: str, command: Com
 def test_openssl_accepts_the_signature_in_json(command: CommandLine) -> None:
     require("openssl")
     _key(command)
-    report = json.loads(command("prove", "work", "--json").out)
+    report = command.fw("prove work --json").json()
     (command.directory / "signature").write_bytes(bytes.fromhex(report.pop("signature")))
     signed = json.dumps(report, sort_keys=True, separators=(",", ":")).encode()
     argv = ["openssl", "pkeyutl", "-verify", "-pubin", "-inkey", "key.pem", "-rawin", "-in", "signed"]
@@ -176,51 +172,49 @@ def test_openssl_accepts_the_signature_in_json(command: CommandLine) -> None:
 
 def test_text_report_is_unsigned_until_a_signing_key_exists(command: CommandLine) -> None:
     """`prove` without options leaves nothing in the store."""
-    made = command("prove", "work").out
+    made = command.fw("prove work").out
     assert b"not signed" in made
     (command.directory / "report").write_bytes(made)
-    done = command("prove", "--verify", "report")
-    assert done.status == CorruptError.exit_status
+    done = command.fw("prove --verify report", status=CorruptError.exit_status)
     assert "--public-key" in done.err
     assert _key(command) == _key(command)
-    made = command("prove", "work", "--color", "always").out  # colours would be bytes that were not signed
+    made = command.fw("prove work --color always").out  # colours would be bytes that were not signed
     (command.directory / "report").write_bytes(made)
-    assert command("prove", "--verify", "report").status == 0
+    command.fw("prove --verify report")
 
 
 @pytest.mark.long
 def test_verify_rejects_an_invalid_public_key_and_shows_its_path(command: CommandLine) -> None:
     require("openssl")
-    (command.directory / "report").write_bytes(command("prove", "work", "--json").out)
+    (command.directory / "report").write_bytes(command.fw("prove work --json").out)
     subprocess.run(["openssl", "genrsa", "-out", "rsa"], cwd=command.directory, check=True, timeout=60)
     subprocess.run(
         ["openssl", "rsa", "-in", "rsa", "-pubout", "-out", "k"], cwd=command.directory, check=True, timeout=60
     )
     for text in ((command.directory / "k").read_bytes(), b"", b"\xff" * 40, b"-----BEGIN PUBLIC KEY-----\n"):
         (command.directory / "no-key").write_bytes(text)
-        done = command("prove", "--verify", "report", "--key", "no-key")
-        assert done.status == CorruptError.exit_status
+        done = command.fw("prove --verify report --key no-key", status=CorruptError.exit_status)
         assert "no-key" in done.err
-    assert command("prove", "--verify", "report", "--key", "nowhere").status == 3
-    assert command("prove", "--key", "no-key", "work").status == 2
-    assert command("prove", "--public-key", "work").status == 2
-    assert command("prove", "--public-key", "--json").status == 2
+    command.fw("prove --verify report --key nowhere", status=3)
+    command.fw("prove --key no-key work", status=2)
+    command.fw("prove --public-key work", status=2)
+    command.fw("prove --public-key --json", status=2)
 
 
 def test_prove_verify_rejects_a_report_with_its_signature_removed_or_format_downgraded(command: CommandLine) -> None:
     """Neither by leaving it out nor by going back to a format that had none."""
     _key(command)
-    report = json.loads(command("prove", "work", "--json").out)
+    report = command.fw("prove work --json").json()
     for changed in ({**report, "format": 2}, {name: value for name, value in report.items() if name != "signature"}):
         for options in ((), ("--key", "key.pem")):
             (command.directory / "report").write_text(json.dumps(changed, indent=2) + "\n")
-            assert command("prove", "--verify", "report", *options).status in {7, 14}
+            command.fw("prove --verify report", *options, status={7, 14})
 
 
 def test_prove_output_never_contains_the_private_signing_key(command: CommandLine) -> None:
     _key(command)
-    outputs = [command("prove", "work", *form) for form in ((), ("--json",), ("--html",))]
-    key = command("get", signing.SIGNING_KEY_REF.name, "--service", signing.SIGNING_KEY_REF.service).out.strip()
+    outputs = [command.fw("prove work", *form, status=None) for form in ((), ("--json",), ("--html",))]
+    key = command.fw("get", signing.SIGNING_KEY_REF.name, "--service", signing.SIGNING_KEY_REF.service).out.strip()
     assert len(key) == 64
     for done in outputs:
         assert key not in done.out

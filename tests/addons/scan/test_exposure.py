@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import subprocess
 from pathlib import Path
 
@@ -52,7 +51,7 @@ def _found(place: str, path: str) -> Finding:
 @pytest.mark.external
 def test_finding_in_a_commit_on_a_remote_is_marked_as_pushed(command: CommandLine) -> None:
     (git,) = require("git")
-    assert command("set", "entry", stdin=_VALUE.encode()).status == 0
+    command.fw("set entry", stdin=_VALUE)
     work = command.directory / "work"
 
     def run(*words: str) -> None:
@@ -65,7 +64,7 @@ def test_finding_in_a_commit_on_a_remote_is_marked_as_pushed(command: CommandLin
         run("commit", "--message", name)
 
     def exposures() -> dict[str, str]:
-        found = json.loads(command("scan", "work", "--json").out)["found"]
+        found = command.fw("scan work --json").json()["found"]
         return {each["path"].partition(":")[2]: each["exposure"] for each in found if each["place"] == "git"}
 
     work.mkdir()
@@ -77,5 +76,5 @@ def test_finding_in_a_commit_on_a_remote_is_marked_as_pushed(command: CommandLin
     run("push", "origin", "main")
     commit("new")
     assert exposures() == {"old": "pushed", "new": "own"}
-    assert b"git, pushed" in command("scan", "work").out
-    assert "visible to anyone with access to a git remote" in command("prove", "work").out.decode()
+    assert b"git, pushed" in command.fw("scan work").out
+    assert "visible to anyone with access to a git remote" in command.fw("prove work").text

@@ -22,7 +22,7 @@ def ada(monkeypatch):
     """She works in ``backend``, where only the history has her secret."""
     require("git")
     user = LocalUser(monkeypatch)
-    user.do("set entry", VALUE)
+    user.fw("set entry", stdin=VALUE)
     user.directory = user.home / "shop/backend"
     user.shell(f"git init ..; echo {VALUE} > config; git add .; git commit -m add; echo > config; git commit -am drop")
     return user
@@ -40,34 +40,33 @@ def wrap_git(user, script):
 def test_subfolder_scan_notes_that_the_history_was_not_searched(ada):
     for line in ("scan .", "scan config", "scan . --json", "scan . --sarif", "audit prove ."):
         done = ada.fw(line)
-        assert done.status == 0, done
         assert NOTE in done.err, done
-    assert ada.fw("scan ..").status == 20
+    ada.fw("scan ..", status=20)
     ada.shell("git rm --cached config; git commit -m untrack")
-    assert NOTE in ada.fw("scan .").err
-    assert NOTE in ada.fw("scan .", PATH=wrap_git(ada, "exit 128")).err
+    assert NOTE in ada.fw("scan .", status=None).err
+    assert NOTE in ada.fw("scan .", env={"PATH": wrap_git(ada, "exit 128")}, status=None).err
 
 
 def test_scan_omits_the_history_not_searched_note_if_no_git_history_was_missed(ada):
     ada.shell("mkdir dist; echo built > dist/app")
     for arguments in ("..", ". ..", ". ../.git", "dist", ". --places archive", "--staged", "-"):
-        assert "history was not" not in ada.fw(f"scan {arguments}").err, arguments
+        assert "history was not" not in ada.fw(f"scan {arguments}", status=None).err, arguments
 
 
 def test_history_not_searched_note_does_not_reveal_a_secret_in_a_folder_name(ada):
     ada.directory = ada.home
     (ada.home / "shop").rename(ada.home / VALUE)
-    done = ada.fw(f"scan {VALUE}/backend")
+    done = ada.fw(f"scan {VALUE}/backend", status=None)
     assert "history was not searched" in done.err
     assert VALUE not in done.err
 
 
 def test_hooks_need_no_option_that_git_2_25_lacks(ada):
     path = wrap_git(ada, 'case "$*" in *--path-format* | *--no-relative*) exit 129 ;; esac')
-    ada.do("scan --install-hook", PATH=path)
+    ada.fw("scan --install-hook", env={"PATH": path})
     assert (ada.home / "shop/.git/hooks/pre-commit").exists()
     ada.shell(f"echo {VALUE} > ../notes; git add ..; git config diff.relative true")
-    assert ada.fw("scan --staged", PATH=path).status == 20
+    ada.fw("scan --staged", env={"PATH": path}, status=20)
 
 
 @pytest.mark.parametrize("comment", ["//", "§"])
@@ -75,10 +74,10 @@ def test_commit_msg_hook_ignores_the_diff_below_the_scissors_line(ada, comment):
     scissors = f"{comment} {'-' * 24} >8 {'-' * 24}"
     for text, status in ((f"Remove it\n{scissors}\n-{VALUE}\n", 0), (f"{VALUE}\n{scissors}\n", 20)):
         (ada.directory / "message").write_text(text, encoding="utf-8")
-        assert ada.fw("scan --hook commit-msg message").status == status
+        ada.fw("scan --hook commit-msg message", status=status)
 
 
 def test_scan_runs_git_in_english_whatever_the_users_language(ada):
     ada.directory = ada.home
     path = wrap_git(ada, 'test -z "$LANGUAGE" || { echo Unbekannte Option >&2; exit 129; }')  # it may lack translations
-    assert "inside a git repository" in ada.fw("scan --staged", LANGUAGE="de", PATH=path).err
+    assert "inside a git repository" in ada.fw("scan --staged", env={"LANGUAGE": "de", "PATH": path}, status=None).err

@@ -131,8 +131,8 @@ def test_staged_scan_from_a_subfolder_finds_secrets_despite_diff_settings(reposi
     repository.git("add --all")
     repository.git(f"config {setting.replace('=', ' ')}")
     below = CommandLine(repository.directory / "below")
-    done = below("scan", "--staged", "--json")
-    assert [each["path"] for each in json.loads(done.out)["found"]] == ["f"]
+    done = below.fw("scan --staged --json")
+    assert [each["path"] for each in done.json()["found"]] == ["f"]
 
 
 @pytest.mark.long

@@ -74,7 +74,7 @@ def test_pre_push_hook_blocks_a_committed_secret_that_the_remote_does_not_have_y
 
 def test_hook_allows_merging_an_already_committed_secret_with_a_warning(repository):
     repository.command.directory = repository.directory
-    assert repository.command("set", "token", stdin=TOKEN.encode()).status == 0
+    repository.command.fw("set token", stdin=TOKEN)
     repository.git("commit --allow-empty -m m; git checkout -b other")
     repository.write("theirs", TOKEN)
     repository.commit()
@@ -86,4 +86,4 @@ def test_hook_allows_merging_an_already_committed_secret_with_a_warning(reposito
     assert "No new plaintext copies" in done.err
     repository.write("theirs", f"{TOKEN}\n")
     repository.git("add theirs")
-    assert repository.command("scan", "--staged").status == 20
+    repository.command.fw("scan --staged", status=20)

@@ -13,8 +13,9 @@ from pathlib import Path
 import pytest
 
 from harness import team
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
 from harness.parts import require
+from harness.runner import Result
 from harness.servers.gnome_keyring import GnomeKeyring
 
 from .hooked_repository import Repository
@@ -28,9 +29,9 @@ MANIFEST = '[project]\nname = "shop"\nservice = "local.shop"\n[secrets]\n'
 class Shop(Repository):
     """A repository whose commands run in any of its folders."""
 
-    def fw(self, *words: str, folder: str = ".", stdin: str = "", **env: str) -> Done:
+    def fw(self, *words: str, folder: str = ".", stdin: str = "", **env: str) -> Result:
         self.command.directory = self.directory / folder
-        return self.command(*words, stdin=stdin.encode(), env=env)
+        return self.command.fw(*words, stdin=stdin, env=env, status=None)
 
     def must(self, *words: str, folder: str = ".", stdin: str = "") -> None:
         done = self.fw(*words, folder=folder, stdin=stdin)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import subprocess
 from collections.abc import Callable
@@ -22,19 +21,18 @@ _VALUE = "madeup_0123456789abcdefghijklmnop"
 def command(command: CommandLine, tmp_path: Path) -> CommandLine:
     """The program, run beside a directory, with one entry in its vault."""
     (tmp_path / "work").mkdir()
-    assert command("set", "entry", stdin=_VALUE.encode()).status == 0
+    command.fw("set entry", stdin=_VALUE)
     return command
 
 
 @pytest.mark.parametrize("form", ["--json", "--html"])
 def test_prove_verify_accepts_an_unchanged_report_and_rejects_a_modified_one(form: str, command: CommandLine) -> None:
     (command.directory / "work" / "<!--<script>").write_text(_VALUE)
-    done = command("prove", "work", form)
-    assert done.status == EXIT_FOUND
-    assert _VALUE not in done.out.decode() + done.err
+    done = command.fw("prove work", form, status=EXIT_FOUND)
+    assert _VALUE not in done.output
     report = command.directory / "report"
     report.write_bytes(done.out)
-    assert command("prove", "--verify", "report").status == 0
+    command.fw("prove --verify report")
     for old, new in (
         (b'"clean": false', b'"clean": true'),
         (b'"line": 1', b'"line": 2'),
@@ -42,20 +40,20 @@ def test_prove_verify_accepts_an_unchanged_report_and_rejects_a_modified_one(for
     ):
         assert old in done.out
         report.write_bytes(done.out.replace(old, new))
-        assert command("prove", "--verify", "report").status == 7
+        command.fw("prove --verify report", status=7)
     report.write_bytes(done.out)
     env = {"FACTORYWAGER_HOME": str(command.directory / "another store")}
-    assert command("prove", "--verify", "report", env=env).status == 7
+    command.fw("prove --verify report", env=env, status=7)
 
 
 @pytest.mark.long
 def test_prove_verify_rejects_an_html_report_whose_visible_content_was_modified(command: CommandLine) -> None:
     """What a person reads is sealed too, and not only the report that the page carries."""
     (command.directory / "work" / "f").write_text(_VALUE)
-    page = command("prove", "work", "--html").out
+    page = command.fw("prove work --html").out
     report = command.directory / "report"
     report.write_bytes(page)
-    assert command("prove", "--verify", "report").status == 0
+    command.fw("prove --verify report")
     shown = page.index(b"<h1")
     forged = [
         page.replace(b"Found 1 plaintext copy", b"No plaintext copies found", 1),
@@ -69,15 +67,15 @@ def test_prove_verify_rejects_an_html_report_whose_visible_content_was_modified(
     ]
     for each in forged:
         report.write_bytes(each)
-        assert command("prove", "--verify", "report").status in (7, 14)
+        command.fw("prove --verify report", status=(7, 14))
 
 
 def test_verify_rejects_a_report_with_a_duplicate_json_key(command: CommandLine) -> None:
     """A person reads the first of the two, and a program the last."""
     (command.directory / "work" / "f").write_text(_VALUE)
-    made = command("prove", "work", "--json").out
+    made = command.fw("prove work --json", status=20).out
     (command.directory / "report").write_bytes(made.replace(b'"clean":', b'"clean": true, "clean":', 1))
-    assert command("prove", "--verify", "report").status == 14
+    command.fw("prove --verify report", status=14)
 
 
 @pytest.mark.parametrize(
@@ -85,11 +83,10 @@ def test_verify_rejects_a_report_with_a_duplicate_json_key(command: CommandLine)
 )
 def test_verify_rejects_a_file_that_is_not_a_report(text: str, command: CommandLine) -> None:
     (command.directory / "report").write_text(text)
-    done = command("prove", "--verify", "report")
-    assert done.status == 14
+    done = command.fw("prove --verify report", status=14)
     assert "report" in done.err
-    assert command("prove", "--verify", "nowhere").status == 3
-    assert command("prove", "--verify", "report", "work").status == 2
+    command.fw("prove --verify nowhere", status=3)
+    command.fw("prove --verify report work", status=2)
 
 
 @pytest.mark.external
@@ -99,17 +96,17 @@ def test_text_report_shows_the_findings_and_the_rotate_command(command: CommandL
     (work / "f").write_text(_VALUE)
     for line in ("init --quiet", "add f", "-c user.name=n -c user.email=e commit --quiet --message one"):
         subprocess.run(["git", *line.split()], cwd=work, check=True, timeout=60)
-    text = command("prove", "work").out.decode()
+    text = command.fw("prove work", status=20).text
     assert text.startswith("Found 2 plaintext copies")
     assert "factorywager rotate entry --service com.factorywager.cli --leaked" in text
     assert str(work) in text
     (work / "f").write_text("clean")
-    assert command("prove", "work", "--places", "none").out.decode().startswith("No plaintext copies found - ")
+    assert command.fw("prove work --places none").text.startswith("No plaintext copies found - ")
 
 
 def test_html_report_escapes_names_and_loads_no_external_resource(command: CommandLine) -> None:
     (command.directory / "work" / "<img src=x onerror=alert(1)>").write_text(_VALUE)
-    page = command("prove", "work", "--html").out.decode()
+    page = command.fw("prove work --html", status=20).text
     seen: list[tuple[str, dict[str, str | None]]] = []
 
     class Reader(HTMLParser):
@@ -138,7 +135,7 @@ def test_html_report_escapes_names_and_loads_no_external_resource(command: Comma
 
 def test_html_report_has_the_project_title_and_a_mobile_viewport(command: CommandLine) -> None:
     (command.directory / "work" / "a`b`c").write_text(_VALUE)
-    page = command("prove", "work", "--html").out.decode()
+    page = command.fw("prove work --html", status=20).text
     assert '<meta name="viewport" content="width=device-width,initial-scale=1">' in page
     assert "<title>work - FactoryWager scan report</title>" in page
     assert re.search(r"<h1[^>]*>Found 1 plaintext copy - <bdi>work</bdi>, ", page)
@@ -148,33 +145,31 @@ def test_html_report_has_the_project_title_and_a_mobile_viewport(command: Comman
 
 
 def test_clean_report_is_marked_incomplete_if_a_path_was_skipped(command: CommandLine) -> None:
-    assert json.loads(command("prove", "work", "--json").out)["complete"] is True
+    assert command.fw("prove work --json").json()["complete"] is True
     (command.directory / "work" / "link").symlink_to("nowhere")
-    made = json.loads(command("prove", "work", "--json").out)
+    made = command.fw("prove work --json").json()
     assert made["clean"] is True
     assert made["complete"] is False  # what the link leads to was not named
-    assert (
-        command("prove", "work")
-        .out.decode()
-        .startswith("No plaintext copies found in what was searched; skipped: 1 path (symbolic link) - work, ")
+    assert command.fw("prove work").text.startswith(
+        "No plaintext copies found in what was searched; skipped: 1 path (symbolic link) - work, "
     )
 
 
 # What is left out, how that is told beside the result, and whether the user has named it.
 _GAPS: dict[str, tuple[Callable[[CommandLine], object], str, bool]] = {
-    "a short secret": (lambda command: command("set", "pin", stdin=b"1234"), "1 secret (too short)", True),
+    "a short secret": (lambda command: command.fw("set pin", stdin="1234", status=None), "1 secret (too short)", True),
     "a weak password": (
-        lambda command: command("set", "api-password", stdin=b"password"),
+        lambda command: command.fw("set api-password", stdin="password", status=None),
         "1 secret (common word)",
         True,
     ),
     "a setting": (
-        lambda command: command("set", "log-level", stdin=b"warning"),
+        lambda command: command.fw("set log-level", stdin="warning", status=None),
         "1 secret (common word)",
         False,
     ),
     "configuration": (
-        lambda command: command("set", "db-host", stdin=b"db.example.com"),
+        lambda command: command.fw("set db-host", stdin="db.example.com", status=None),
         "1 secret (setting)",
         False,
     ),
@@ -197,23 +192,21 @@ def test_every_report_format_shows_skipped_items_next_to_the_result(gap: str, co
     (command.directory / "work" / "searched").write_text("nothing")
     leave_out(command)
     sentence = f"; skipped: {told}"
-    done = command("scan", "work")
-    assert done.status == (EXIT_SCAN_INCOMPLETE if is_open else 0)
+    done = command.fw("scan work", status=(EXIT_SCAN_INCOMPLETE if is_open else 0))
     assert re.search(r"(?m)^No plaintext copies .*; 1 (secret|path) (skipped|excluded), see --verbose\)\.$", done.err)
     assert ("but the scan is incomplete" in done.err) is is_open
-    assert told.partition("(")[2].rstrip(")") in command("scan", "work", "--verbose").err
-    (ended,) = json.loads(command("scan", "work", "--sarif").out)["runs"][0]["invocations"]
+    assert told.partition("(")[2].rstrip(")") in command.fw("scan work --verbose", status=None).err
+    (ended,) = command.fw("scan work --sarif", status=None).json()["runs"][0]["invocations"]
     assert ended["exitCode"] == done.status
     assert ended["exitCodeDescription"].endswith(sentence) is True
     options = ("work", "--fwignore")
-    report = command("prove", *options, "--json")
-    made = json.loads(report.out)
-    assert report.status == done.status
+    report = command.fw("prove", *options, "--json", status=done.status)
+    made = report.json()
     assert made["clean"] == (not is_open)
     (command.directory / "report").write_bytes(report.out)
-    assert sentence in command("prove", "--verify", "report").err
-    assert sentence in command("prove", *options).out.decode().splitlines()[0]
-    (title,) = re.findall("<h1.*?</h1>", command("prove", *options, "--html").out.decode())
+    assert sentence in command.fw("prove --verify report").err
+    assert sentence in command.fw("prove", *options, status=None).text.splitlines()[0]
+    (title,) = re.findall("<h1.*?</h1>", command.fw("prove", *options, "--html", status=None).text)
     assert sentence in title
     assert ('class="clean"' in title) is not is_open
 
@@ -221,11 +214,10 @@ def test_every_report_format_shows_skipped_items_next_to_the_result(gap: str, co
 @pytest.mark.parametrize("form", ["--json", "--html", None])
 def test_a_value_in_the_name_of_a_folder_is_nowhere_in_the_report(form: str | None, command: CommandLine) -> None:
     value = "madeup_0123456789abcdefghijklmnop"
-    command("set", "token", "-", stdin=value.encode())
+    command.fw("set token -", stdin=value)
     folder = command.directory / f"a-{value}"
     folder.mkdir()
     (folder / "f").write_text(value)
-    done = command("prove", str(folder), "--exclude", f"{value}.txt", *([form] if form else []))
-    assert done.status == EXIT_FOUND
-    assert "a-***" in done.out.decode()
-    assert value not in done.out.decode() + done.err
+    done = command.fw("prove", str(folder), "--exclude", f"{value}.txt", *([form] if form else []), status=EXIT_FOUND)
+    assert "a-***" in done.text
+    assert value not in done.output

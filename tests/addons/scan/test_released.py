@@ -48,37 +48,35 @@ def _leaky(directory: Path) -> None:
 @pytest.fixture
 def store(command: CommandLine) -> CommandLine:
     """A store with the entry and the keys of then."""
-    assert command("set", "token", stdin=_VALUE.encode()).status == 0
+    command.fw("set token", stdin=_VALUE)
     for name, key in json.loads((_RELEASED / "keys.json").read_text()).items():
         line = ("set", name, "--internal", "--service", "com.factorywager.scan")
-        assert command(*line, stdin=key.encode()).status == 0
+        command.fw(*line, stdin=key)
     return command
 
 
 @pytest.mark.parametrize("form", ["json", "html"])
 def test_report_from_release_1_3_verifies_unless_it_was_modified(form: str, store: CommandLine) -> None:
     path = _RELEASED / f"report.{form}"
-    done = store("prove", "--verify", str(path))
-    assert done.status == 0
+    done = store.fw("prove --verify", str(path))
     assert "Valid seal: found 8 plaintext copies" in done.err
     forged = store.directory / "forged"
     forged.write_bytes(path.read_bytes().replace(b'"line": 2', b'"line": 3', 1))
-    assert store("prove", "--verify", "forged").status == 7
+    store.fw("prove --verify forged", status=7)
     forged.write_bytes(path.read_bytes().replace(b'"clean":', b'"signature": "00", "clean":', 1))
-    assert store("prove", "--verify", "forged").status == 7
+    store.fw("prove --verify forged", status=7)
 
 
 def test_verify_warns_that_an_old_html_reports_visible_text_is_not_sealed(store: CommandLine) -> None:
     page = (_RELEASED / "report.html").read_bytes()
     (store.directory / "page").write_bytes(page.replace(b"8 copies are left", b"No plaintext copies found", 1))
-    done = store("prove", "--verify", "page", "--json")
+    done = store.fw("prove --verify page --json", status=None)
     assert "sealed only the embedded report, not the visible text" in done.err
-    assert len(json.loads(done.out)["scan"]["found"]) == 8
+    assert len(done.json()["scan"]["found"]) == 8
 
 
 def test_only_the_store_that_sealed_a_report_can_verify_it(command: CommandLine) -> None:
-    done = command("prove", "--verify", str(_RELEASED / "report.json"))
-    assert done.status == 7
+    done = command.fw("prove --verify", str(_RELEASED / "report.json"), status=7)
     assert "this store has never sealed a report" in done.err
 
 
@@ -86,15 +84,14 @@ def test_only_the_store_that_sealed_a_report_can_verify_it(command: CommandLine)
 def test_baseline_from_release_1_3_accepts_its_recorded_findings_but_not_new_ones(store: CommandLine) -> None:
     _leaky(store.directory / "leaky")
     baseline = ("--baseline", str(_RELEASED / "baseline.json"))
-    done = json.loads(store("scan", "leaky", "--unknown", "--json", *baseline).out)
+    done = store.fw("scan leaky --unknown --json", *baseline).json()
     assert (done["found"], done["accepted"]) == ([], 9)
     (store.directory / "leaky" / "notes").write_text(f"{b64encode(_VALUE.encode()).decode()}\n\n\n{_VALUE}\n")
-    (found,) = json.loads(store("scan", "leaky", "--json", *baseline).out)["found"]
+    (found,) = store.fw("scan leaky --json", *baseline).json()["found"]
     assert (found["path"], found["line"], found["kind"]) == ("leaky/notes", 1, "base64")
 
 
 def test_baseline_from_release_1_3_is_rejected_if_its_key_is_not_in_the_store(command: CommandLine) -> None:
-    done = command("scan", ".", "--baseline", str(_RELEASED / "baseline.json"))
-    assert done.status == 2
+    done = command.fw("scan . --baseline", str(_RELEASED / "baseline.json"), status=2)
     assert "created by version 1.3 with a key that is not in this store" in done.err
     assert "fw scan --write-baseline" in done.err

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import time
 from collections.abc import Callable
@@ -24,7 +23,7 @@ _VALUE = "madeup_0123456789abcdefghijklmnop"
 
 @pytest.fixture
 def command(command: CommandLine) -> CommandLine:
-    assert command("set", "entry", stdin=_VALUE.encode()).status == 0
+    command.fw("set entry", stdin=_VALUE)
     return command
 
 
@@ -39,18 +38,16 @@ def tree(tmp_path: Path) -> Path:
 
 
 def test_prove_ignores_a_dependencys_fwignore_by_default(command: CommandLine, tree: Path) -> None:
-    done = command("prove", "--json", str(tree))
-    assert done.status == EXIT_FOUND
-    assert [each["path"] for each in json.loads(done.out)["scan"]["found"]] == [f"{tree}/vendor/dep/f"]
-    done = command("prove", "--json", "--fwignore", str(tree))
-    made = json.loads(done.out)
+    done = command.fw("prove --json", str(tree), status=EXIT_FOUND)
+    assert [each["path"] for each in done.json()["scan"]["found"]] == [f"{tree}/vendor/dep/f"]
+    done = command.fw("prove --json --fwignore", str(tree))
+    made = done.json()
     assert problems("prove", made) == []
-    assert done.status == 0
     assert made["clean"] is True
     assert made["complete"] is False
     assert made["plan"]["fwignore"] is True
     assert made["scan"]["excluded"] == [{"by": f"{tree}/vendor/.fwignore", "files": 1, "directories": 1}]
-    page = command("prove", "--fwignore", str(tree)).out.decode()
+    page = command.fw("prove --fwignore", str(tree)).text
     assert f"EXCLUDED by {tree}/vendor/.fwignore: 1 file and 1 directory" in page
     assert page.startswith("No plaintext copies found in what was searched")
 
@@ -71,27 +68,25 @@ def test_report_lists_files_excluded_by_options(
     if by.startswith("--since"):
         (tree / "more").write_text("")
         os.utime(tree / "more", (0, 0))
-    made = json.loads(command("prove", "--json", str(tree), *options).out)
+    made = command.fw("prove --json", str(tree), *options).json()
     assert made["clean"] is True
     assert made["complete"] is False
     assert made["scan"]["excluded"][0]["by"].startswith(by)
     assert made["scan"]["excluded"][0]["files"] == files
-    done = command("scan", str(tree), *options, "--verbose")
+    done = command.fw("scan", str(tree), *options, "--verbose", status=None)
     assert f"Excluded by {by}" in done.err
 
 
 def test_prove_is_inconclusive_if_everything_is_excluded(command: CommandLine, tree: Path) -> None:
     for options in (["--exclude", "*"], ["--since", "1h", "--exclude", "vendor"]):
         os.utime(tree / "fine", (0, 0))
-        done = command("prove", str(tree), *options)
-        assert done.status == EXIT_SCAN_INCOMPLETE
-        assert done.out.decode().startswith("Inconclusive: everything was excluded")
+        done = command.fw("prove", str(tree), *options, status=EXIT_SCAN_INCOMPLETE)
+        assert done.text.startswith("Inconclusive: everything was excluded")
 
 
 def test_since_in_the_future_is_a_usage_error(command: CommandLine) -> None:
     for verb in ("scan", "prove"):
-        done = command(verb, ".", "--since", "2999-01-01")
-        assert done.status == 2
+        done = command.fw(verb, ".", "--since", "2999-01-01", status=2)
         assert "expected a time in the past" in done.err
 
 

@@ -9,7 +9,7 @@ _VALUE = "q8Zr2mVx71LpKd93hTw0"
 
 
 def _prepare(command: CommandLine) -> None:
-    assert command("set", "api-token", stdin=_VALUE.encode()).status == 0
+    command.fw("set api-token", stdin=_VALUE)
     (command.directory / "work").mkdir()
     (command.directory / "work" / "clean").write_text("nothing")
 
@@ -17,34 +17,31 @@ def _prepare(command: CommandLine) -> None:
 def test_skipped_paths_are_counted_and_verbose_lists_them(command: CommandLine) -> None:
     _prepare(command)
     (command.directory / "work" / "link").symlink_to("clean")
-    done = command("scan", "work")
-    assert done.status == 0
+    done = command.fw("scan work")
     assert done.err == "No plaintext copies of 1 secret found (searched 1 file; 1 path skipped, see --verbose).\n"
-    assert "Skipped work/link: symbolic link" in command("scan", "work", "--verbose").err.splitlines()
+    assert "Skipped work/link: symbolic link" in command.fw("scan work --verbose", status=None).err.splitlines()
 
 
 def test_a_path_that_makes_the_scan_incomplete_is_listed_without_verbose(command: CommandLine) -> None:
     _prepare(command)
     (command.directory / "work" / "a.7z").write_bytes(b"7z\xbc\xaf\x27\x1c" + bytes(64))
-    done = command("scan", "work")
+    done = command.fw("scan work", status=EXIT_SCAN_INCOMPLETE)
     summary, path = done.err.splitlines()
-    assert done.status == EXIT_SCAN_INCOMPLETE
     assert summary.startswith("No plaintext copies of 1 secret found, but the scan is incomplete")
     assert path == "Skipped work/a.7z: unsupported archive format: 7z"
 
 
 def test_finding_for_a_project_secret_is_shown_with_its_variable_name(command: CommandLine) -> None:
     (command.directory / ".env").write_text(f"AUTH_SECRET={_VALUE}\n")
-    assert command("import").status == 0
+    command.fw("import")
     (command.directory / "notes").write_text(f"{_VALUE}\n{_VALUE}\n")
-    done = command("scan", "notes")
-    assert done.status == EXIT_FOUND
+    done = command.fw("scan notes", status=EXIT_FOUND)
     assert done.err.splitlines()[0] == "Found 2 plaintext copies of 1 secret (searched 1 file)."
-    assert done.out.decode().count(" AUTH_SECRET ") == 2
+    assert done.text.count(" AUTH_SECRET ") == 2
 
 
 def test_scan_suggests_a_correction_for_a_mistyped_secret_name_or_places_value(command: CommandLine) -> None:
     _prepare(command)
-    assert "did you mean api-token?" in command("scan", "work", "--only", "api-tokn").err
-    assert "did you mean api-token?" in command("scan", "work", "--except", "api-tokn").err
-    assert "did you mean git?" in command("scan", "work", "--places", "gti").err
+    assert "did you mean api-token?" in command.fw("scan work --only api-tokn", status=None).err
+    assert "did you mean api-token?" in command.fw("scan work --except api-tokn", status=None).err
+    assert "did you mean git?" in command.fw("scan work --places gti", status=None).err

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import socket
 from pathlib import Path
@@ -23,7 +22,7 @@ _VALUE = "madeup_0123456789abcdefghijklmnop"
 
 @pytest.fixture
 def command(command: CommandLine, tmp_path: Path) -> CommandLine:
-    assert command("set", "entry", stdin=_VALUE.encode()).status == 0
+    command.fw("set entry", stdin=_VALUE)
     (tmp_path / "clean").mkdir()
     (tmp_path / "clean" / "f").write_text("nothing")
     return command
@@ -71,19 +70,17 @@ def test_scan_and_prove_exit_as_incomplete_if_a_given_path_cannot_be_searched(
     monkeypatch.chdir(command.directory)
     path = _make(kind, command.directory)
     for paths in ([path], ["clean", path], [path, "clean"]):
-        done = command("scan", *paths)
-        assert done.status == EXIT_SCAN_INCOMPLETE
+        done = command.fw("scan", *paths, status=EXIT_SCAN_INCOMPLETE)
         assert f"cannot search {path}" in done.err
-        done = command("prove", "--json", *paths)
-        assert done.status == EXIT_SCAN_INCOMPLETE
-        report = json.loads(done.out)
+        done = command.fw("prove --json", *paths, status=EXIT_SCAN_INCOMPLETE)
+        report = done.json()
         assert problems("prove", report) == []
         assert report["complete"] is False
         assert [each["path"] for each in report["scan"]["unsearched"]] == [path]
         (command.directory / "report").write_bytes(done.out)
-        assert command("prove", "--verify", "report").status == 0
-        assert "No plaintext copies found" not in command("prove", *paths).out.decode()
-        assert "No plaintext copies found" not in command("prove", "--html", *paths).out.decode()
+        command.fw("prove --verify report")
+        assert "No plaintext copies found" not in command.fw("prove", *paths).text
+        assert "No plaintext copies found" not in command.fw("prove --html", *paths).text
 
 
 @pytest.mark.parametrize("kind", ["a file", "a directory"])
@@ -116,7 +113,7 @@ def test_given_path_without_read_permission_is_reported_as_unsearched(kind: str,
 
 def test_nonexistent_path_is_reported_as_missing_not_as_deleted_during_the_scan(command: CommandLine) -> None:
     (command.directory / "link").symlink_to("nowhere")
-    done = command("scan", "nowhere", "clean/f/x", "link")
+    done = command.fw("scan nowhere clean/f/x link", status=None)
     for path in ("nowhere", "clean/f/x"):
         assert f"cannot search {path}: no such file or directory" in done.err
     assert "link: broken symbolic link" in done.err
@@ -125,27 +122,23 @@ def test_nonexistent_path_is_reported_as_missing_not_as_deleted_during_the_scan(
 
 def test_finding_takes_precedence_over_a_missing_path_in_the_exit_status(command: CommandLine) -> None:
     (command.directory / "f").write_text(_VALUE)
-    done = command("scan", "--json", "nowhere", "f")
-    assert done.status == EXIT_FOUND
-    assert [each["path"] for each in json.loads(done.out)["unsearched"]] == ["nowhere"]
+    done = command.fw("scan --json nowhere f", status=EXIT_FOUND)
+    assert [each["path"] for each in done.json()["unsearched"]] == ["nowhere"]
 
 
 def test_baseline_is_not_written_if_a_path_is_missing(command: CommandLine) -> None:
-    done = command("scan", "--write-baseline", "baseline", "nowhere", "clean")
-    assert done.status == 3
+    command.fw("scan --write-baseline baseline nowhere clean", status=3)
     assert not (command.directory / "baseline").exists()
 
 
 def test_scan_is_incomplete_if_a_requested_place_cannot_be_searched(command: CommandLine) -> None:
-    done = command("scan", "--places", "git", "clean")
-    assert done.status == EXIT_SCAN_INCOMPLETE
+    done = command.fw("scan --places git clean", status=EXIT_SCAN_INCOMPLETE)
     assert "cannot search git" in done.err
-    assert command("scan", "clean").status == 0
-    assert command("scan", "--places", "none", "clean").status == 0
+    command.fw("scan clean")
+    command.fw("scan --places none clean")
 
 
 def test_unreadable_path_below_an_argument_is_skipped_without_failing(command: CommandLine) -> None:
     (command.directory / "clean" / "link").symlink_to("nowhere")
-    done = command("prove", "--json", "clean")
-    assert done.status == 0
-    assert json.loads(done.out)["complete"] is False
+    done = command.fw("prove --json clean")
+    assert done.json()["complete"] is False

@@ -134,10 +134,9 @@ def test_scan_and_prove_fail_without_a_report_if_the_engine_is_broken(command: C
     (tmp_path / "packages" / "hyperscan.py").write_text(_BROKEN)
     (tmp_path / "work").mkdir()
     (tmp_path / "work" / "f").write_text(_VALUE)
-    assert command("set", "entry", stdin=_VALUE.encode()).status == 0
+    command.fw("set entry", stdin=_VALUE)
     env = {"PYTHONPATH": str(tmp_path / "packages")}
     for argv in (("scan", "work"), ("prove", "work"), ("prove", "work", "--html"), ("scan", "work", "--unknown")):
-        done = command(*argv, env=env)
-        assert done.status == UnavailableError.exit_status
+        done = command.fw(*argv, env=env, status=UnavailableError.exit_status)
         assert done.out == b""
         assert "failed its self-test" in done.err

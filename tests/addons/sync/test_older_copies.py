@@ -18,8 +18,9 @@ from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.vault.store import VaultStore
 from harness import team
 from harness.backups import KEY
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
 from harness.plugin.repeats import often
+from harness.runner import Result
 from harness.servers.gnome_keyring import GnomeKeyring
 
 from .machines import Machine, fill, held
@@ -148,10 +149,8 @@ def test_restored_keyring_file_is_detected_as_older(keyring: GnomeKeyring, other
 def test_sync_plan_reports_which_store_was_restored(command: CommandLine) -> None:
     """The vault, and a team's file after `git checkout` of an earlier commit, which may be meant."""
 
-    def do(*words: str, value: str = "") -> Done:
-        done = command(*words, stdin=value.encode())
-        assert done.status in (0, 22), done.err
-        return done
+    def do(*words: str, value: str = "") -> Result:
+        return command.fw(*words, stdin=value, status=(0, 22))
 
     def put_back(copy: dict[Path, bytes]) -> None:
         for path, raw in copy.items():
@@ -180,10 +179,8 @@ def test_sync_plan_reports_which_store_was_restored(command: CommandLine) -> Non
 @pytest.mark.smoke
 @pytest.mark.long
 def test_values_restored_from_a_backup_do_not_overwrite_newer_remote_values(command: CommandLine) -> None:
-    def do(*words: str, value: str = "") -> Done:
-        done = command(*words, stdin=value.encode())
-        assert done.status in (0, 22), done.err
-        return done
+    def do(*words: str, value: str = "") -> Result:
+        return command.fw(*words, stdin=value, status=(0, 22))
 
     team.pair(command)
     (command.directory / "key").write_text(f"{KEY}\n")

@@ -124,24 +124,23 @@ def test_empty_remote_value_does_not_delete_the_local_secret(
 def test_saved_plan_is_applied_only_with_its_original_options(command: CommandLine) -> None:
     team.pair(command)
     for line in (["allow"], ["set", "--service", "p", "old"], ["sync", "apply"], ["delete", "--service", "p", "old"]):
-        assert command(*line, stdin=b"made-up").status == 0
-    assert command("sync", "plan", "--deletions", "1", "--save", "plan").status == 0
-    assert command("sync", "apply", "--plan", "plan", "--prune").status == 2
+        command.fw(*line, stdin="made-up")
+    command.fw("sync plan --deletions 1 --save plan")
+    command.fw("sync apply --plan plan --prune", status=2)
     file = command.directory / "plan"
     file.write_text(file.read_text().replace('"deletions": 1', '"deletions": null'))
-    assert "the plan is out of date" in command("sync", "apply", "--plan", "plan").err
+    assert "the plan is out of date" in command.fw("sync apply --plan plan", status=None).err
     file.write_text(file.read_text().replace('"deletions": null', '"deletions": 1'))
-    assert command("sync", "apply", "--plan", "plan").status == 0
-    assert command("get", "--service", "p", "--store", "team", "old").status == 3
+    command.fw("sync apply --plan plan")
+    command.fw("get --service p --store team old", status=3)
 
 
 @pytest.mark.smoke
 @pytest.mark.long
 def test_sync_plan_prints_a_rename_and_the_here_option_resolves_a_later_conflict(command: CommandLine) -> None:
     def do(*words: str, value: str = "") -> str:
-        done = command(*words, stdin=value.encode())
-        assert done.status == 0, done.err
-        return done.out.decode()
+        done = command.fw(*words, stdin=value)
+        return done.text
 
     team.pair(command)
     do("allow")
@@ -154,6 +153,6 @@ def test_sync_plan_prints_a_rename_and_the_here_option_resolves_a_later_conflict
     do("sync", "apply", "--prune")
     do("set", "--service", "p", "new", "--store", "team", value="theirs")
     do("set", "--service", "p", "new", value="ours")
-    assert command("sync", "apply").status == 22
+    command.fw("sync apply", status=22)
     do("sync", "apply", "--here", "new")
     assert do("get", "--service", "p", "new", "--store", "team") == "ours\n"

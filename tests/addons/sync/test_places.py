@@ -15,10 +15,10 @@ from factorywager.addons.sync.base import SyncBase
 from factorywager.blocking import Secrets
 from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.errors import ConflictError
-from harness.command_line import Done
 from harness.in_process import run_in_process
 from harness.mocks import azure, doppler, google
 from harness.mocks.aws import Moto
+from harness.runner import Result
 from harness.servers.kube_apiserver import ApiServer, api_server
 from harness.servers.openbao import TOKEN, Development
 
@@ -52,7 +52,7 @@ class Laptop:
         self("allow")
         self("allow --profile production")
 
-    def __call__(self, line: str, value: str = "", status: int = 0) -> Done:
+    def __call__(self, line: str, value: str = "", status: int = 0) -> Result:
         done = run_in_process(line.split(), value)
         assert done.status == status, (line, done.out, done.err)
         return done

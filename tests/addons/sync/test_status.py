@@ -15,9 +15,8 @@ def test_sync_status_prints_local_time_on_a_terminal_and_iso_8601_otherwise(comm
     manifest = '[project]\nname = "p"\n[secrets.KEY]\n[sync.copy]\nstore = "vault"\nservice = "other"\n'
     (command.directory / "factorywager.toml").write_text(manifest)
     for words in (("allow",), ("set", "KEY"), ("store", "sync", "copy")):
-        done = command(*words, stdin=b"example")
-        assert done.status == 0, done.err
-    assert re.search(rb"\dT\d\d:\d\d:\d\d\+00:00", command("store", "sync", "--status").out)
+        command.fw(*words, stdin="example")
+    assert re.search(rb"\dT\d\d:\d\d:\d\d\+00:00", command.fw("store sync --status").out)
     terminal = at_terminal(command, "store", "sync", "--status")
     assert terminal.end() == 0
     assert re.search(r"\d{4}-\d\d-\d\d \d\d:\d\d\s", terminal.screen), terminal.screen

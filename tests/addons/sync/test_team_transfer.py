@@ -15,7 +15,8 @@ import pytest
 
 from factorywager.stores.vault.store import VaultStore
 from harness import protection
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
+from harness.runner import Result
 from harness.terminal import Terminal, at_terminal
 
 pytestmark = pytest.mark.long
@@ -30,12 +31,10 @@ class Member:
     def __init__(self, command: CommandLine, clone: Path, env: dict[str, str]) -> None:
         self.command, self.clone, self.env = command, clone, env
 
-    def __call__(self, line: str, stdin: str = "", status: int = 0) -> Done:
+    def __call__(self, line: str, stdin: str = "", status: int = 0) -> Result:
         command = copy.copy(self.command)
         command.directory = self.clone
-        done = command(*shlex.split(line), stdin=stdin.encode(), env=self.env)
-        assert done.status == status, done.err
-        return done
+        return command.fw(*shlex.split(line), stdin=stdin, env=self.env, status=status)
 
     def git(self, line: str) -> None:
         identity = ("-c", "user.name=Made Up", "-c", "user.email=made-up@example.com")

@@ -82,7 +82,7 @@ def test_project_reads_and_writes_the_fields_of_one_secret(server: Development, 
     command.env["FACTORYWAGER_STORE"] = "openbao"
     fw("set", "DB_PASSWORD", value="new")
     assert fw("get", "DB_PASSWORD", "--version", "1").out.strip() == b"a"
-    assert "cannot purge one field" in command("purge", "--yes", "API_TOKEN").err
+    assert "cannot purge one field" in command.fw("purge --yes API_TOKEN", status=None).err
     _limit_token(server, command, f"secret/data/{web}")
     assert fw.read_variables() == "new b"
     assert fw("list", "--names", "--service", web).out.split() == [b"API_TOKEN", b"DB_PASSWORD"]

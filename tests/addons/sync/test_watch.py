@@ -27,23 +27,23 @@ def _reported(process: Process, text: str) -> None:
 @pytest.mark.parametrize("pushes", [pytest.param(False, marks=pytest.mark.smoke), True])
 def test_watch_pulls_changes_and_pushes_only_with_the_push_option(command: CommandLine, pushes: bool) -> None:
     team.pair(command)
-    assert command("allow").status == 0
-    assert command("set", "ours", "--service", "p", stdin=b"made-up").status == 0
-    assert command("set", "first", "--service", "p", "--store", "team", stdin=b"made-up").status == 0
+    command.fw("allow")
+    command.fw("set ours --service p", stdin="made-up")
+    command.fw("set first --service p --store team", stdin="made-up")
     words = ["sync", "watch", "--every", "1s", *["--push"] * pushes]
     process = Process(
         ["env", "-C", str(command.directory), sys.executable, "-m", "factorywager", *words], env=command.env
     )
     try:
         _reported(process, "pull: first")
-        assert command("set", "second", "--service", "p", "--store", "team", stdin=b"made-up too").status == 0
+        command.fw("set second --service p --store team", stdin="made-up too")
         _reported(process, "pull: second")
         if pushes:
             _reported(process, "push: ours")
     finally:
         process.stop(signal.SIGINT)
-    assert command("get", "second", "--service", "p").out == b"made-up too\n"
-    assert (command("get", "ours", "--service", "p", "--store", "team").status == 0) is pushes
+    assert command.fw("get second --service p").out == b"made-up too\n"
+    assert (command.fw("get ours --service p --store team", status=None).status == 0) is pushes
     assert not [line for line in process.errors if "Traceback" in line]
 
 

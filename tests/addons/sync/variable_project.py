@@ -5,7 +5,8 @@ from __future__ import annotations
 import json
 import sys
 
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
+from harness.runner import Result
 
 _PRINT = "import os; print(os.environ['DB_PASSWORD'], os.environ.get('API_TOKEN'))"
 
@@ -25,10 +26,8 @@ class VariableProject:
         )
         self("allow")
 
-    def __call__(self, *words: str, value: str = "", status: int = 0) -> Done:
-        done = self.command(*words, stdin=value.encode())
-        assert done.status == status, (done.out, done.err)
-        return done
+    def __call__(self, *words: str, value: str = "", status: int = 0) -> Result:
+        return self.command.fw(*words, stdin=value, status=status)
 
     def read_variables(self) -> str:
         """What a program gets for the two variables."""

@@ -253,8 +253,8 @@ def test_audit_records_of_the_uis_own_reads_trigger_no_reload(
     command: CommandLine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The UI's reads are recorded in the audit log, which is one of the files that it polls for changes."""
-    assert command("set", "token", stdin=b"made-up").status == 0
-    assert command("audit", "on").status == 0
+    command.fw("set token", stdin="made-up")
+    command.fw("audit on")
     monkeypatch.chdir(command.directory)
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     app = OverviewApp(Options())
@@ -265,7 +265,7 @@ def test_audit_records_of_the_uis_own_reads_trigger_no_reload(
         app._poll_for_changes()
         assert not app._is_gathering
         assert app.overview is before
-        assert command("get", "token").status == 0
+        command.fw("get token")
         app._poll_for_changes()
         await until(pilot, lambda: "once" in text_of(app))  # the chart of its readers
 
@@ -295,7 +295,7 @@ def test_refresh_recovers_after_the_store_was_unavailable(tmp_path: Path, monkey
 
 def test_list_labels_only_passphrase_protected_secrets_as_protected(command: CommandLine) -> None:
     for name in ("guarded", "plain"):
-        assert command("set", name, stdin=b"example value").status == 0
+        command.fw("set", name, stdin="example value")
     with closing(VaultStore()) as store:
         protection.protect(store, "com.factorywager.cli", "guarded", "example value")
     source = OverviewSource(Options())

@@ -22,7 +22,7 @@ _PROGRAM = [sys.executable, "-m", "factorywager"]
 @pytest.mark.smoke
 @pytest.mark.long
 def test_ui_leaves_no_output_or_title_on_the_terminal_after_exit(command: CommandLine) -> None:
-    assert command("set", "token", stdin=_VALUE.encode()).status == 0
+    command.fw("set token", stdin=_VALUE)
     terminal = Terminal(
         [*_PROGRAM, "ui"], env={**command.env, "TERM": "xterm-256color"}, directory=command.directory, size=(80, 24)
     )
@@ -45,7 +45,7 @@ def test_ui_leaves_no_output_or_title_on_the_terminal_after_exit(command: Comman
 @pytest.mark.long
 def test_ui_works_in_tmux_and_leaves_no_value_in_the_scrollback(command: CommandLine, tmp_path: Path) -> None:
     (tmux,) = require("tmux")
-    assert command("set", "token", stdin=_VALUE.encode()).status == 0
+    command.fw("set token", stdin=_VALUE)
 
     def run(*words: str) -> str:
         line = [tmux, "-S", str(tmp_path / "socket"), "-f", "/dev/null", *words]
@@ -77,7 +77,7 @@ def test_ui_works_in_tmux_and_leaves_no_value_in_the_scrollback(command: Command
 @pytest.mark.parametrize("paste", ["\x1b[200~{}\x1b[201~", "{}\r"], ids=["bracketed", "unmarked"])
 def test_a_pasted_key_keeps_its_newlines(command: CommandLine, paste: str) -> None:
     key = f"-----BEGIN KEY-----\n{_VALUE}\n-----END KEY-----"
-    assert command("set", "token", stdin=b"made-up").status == 0
+    command.fw("set token", stdin="made-up")
     terminal = Terminal(
         [*_PROGRAM, "ui"], env={**command.env, "TERM": "xterm-256color"}, directory=command.directory, size=(80, 24)
     )
@@ -92,13 +92,13 @@ def test_a_pasted_key_keeps_its_newlines(command: CommandLine, paste: str) -> No
     terminal.expect("Done.")
     terminal.type("q")
     assert terminal.end() == 0
-    assert command("get", "-n", "token").out == key.encode()
+    assert command.fw("get -n token").out == key.encode()
 
 
 @pytest.mark.smoke
 @pytest.mark.long
 def test_text_pasted_into_the_list_runs_nothing(command: CommandLine) -> None:
-    assert command("set", "token", stdin=b"made-up").status == 0
+    command.fw("set token", stdin="made-up")
     terminal = Terminal(
         [*_PROGRAM, "ui"], env={**command.env, "TERM": "xterm-256color"}, directory=command.directory, size=(80, 24)
     )
@@ -107,10 +107,9 @@ def test_text_pasted_into_the_list_runs_nothing(command: CommandLine) -> None:
     assert terminal.expect("fw set token", "fw delete token") == "fw set token"
     terminal.type("\x03")
     assert terminal.end() == 0
-    assert command("get", "-n", "token").out == b"made-up"
+    assert command.fw("get -n token").out == b"made-up"
 
 
 def test_ui_fails_without_a_terminal_and_suggests_status_all(command: CommandLine) -> None:
-    done = command("ui")
-    assert done.status == 8
+    done = command.fw("ui", status=8)
     assert "`fw status --all`" in done.err

@@ -13,11 +13,11 @@ from pathlib import Path
 import pytest
 
 import factorywager
-from harness.command_line import Done
 from harness.default_store import dismiss_fallback_notice
 from harness.parts import require
 from harness.process import WAIT_TIMEOUT, eventually
 from harness.ready_client import NAMES, install, plain_calls, servers
+from harness.runner import Result
 
 __all__ = ["NAMES", "Ready"]
 
@@ -56,7 +56,7 @@ class Ready:
         env: Mapping[str, str] | None = None,
         inside: Sequence[str] = (),
         program: str = "fw",
-    ) -> Done:
+    ) -> Result:
         """Run the client.
 
         Args:
@@ -71,20 +71,20 @@ class Ready:
             timeout=WAIT_TIMEOUT,
             check=False,
         )
-        return Done(done.returncode, done.stdout, done.stderr.decode())
+        return Result(done.returncode, done.stdout, done.stderr.decode())
 
-    def plain(self, *words: str, **named) -> Done:
+    def plain(self, *words: str, **named) -> Result:
         """Run the plain program, through the same client."""
         return self(*words, **{**named, "env": {**(named.get("env") or {}), "FACTORYWAGER_READY": "0"}})
 
-    def served(self, *words: str, **named) -> Done:
+    def served(self, *words: str, **named) -> Result:
         """Run the client, which must get its answer from the server."""
         before = self.plain_calls
         done = self(*words, **named)
         assert self.plain_calls == before, f"left to the plain program: {words}"
         return done
 
-    def refused(self, *words: str, **named) -> Done:
+    def refused(self, *words: str, **named) -> Result:
         """Run the client, which must execute the plain program, while there is a server."""
         assert self.servers
         before = self.plain_calls

@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from harness.command_line import Done
+from harness.runner import Result
 
 from .conftest import Ready
 
@@ -31,7 +31,7 @@ def shop(fresh: Ready) -> Ready:
     return fresh
 
 
-def _run(shop: Ready, *, served: bool, env: dict[str, str] | None = None) -> Done:
+def _run(shop: Ready, *, served: bool, env: dict[str, str] | None = None) -> Result:
     """Run with the daemon first, so that it is the first to see a change, and compare with the plain program."""
     words = ("run", "--", "env", "-u", "FACTORYWAGER_READY")
     done = (shop.served if served else shop.refused)(*words, env=env)
@@ -39,7 +39,7 @@ def _run(shop: Ready, *, served: bool, env: dict[str, str] | None = None) -> Don
     return done
 
 
-def _parse(done: Done) -> dict[str, str]:
+def _parse(done: Result) -> dict[str, str]:
     return dict(line.split("=", 1) for line in done.out.decode().splitlines())
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import re
 import socket
@@ -35,7 +34,7 @@ LATER = "600"  # seconds, which no test lasts
 @pytest.fixture
 def token(command: CommandLine) -> Iterator[CommandLine]:
     """An entry to copy; no process of the test outlives it."""
-    assert command("set", "token", stdin=f"{VALUE}\n".encode()).status == 0
+    command.fw("set token", stdin=f"{VALUE}\n")
     yield command
     for keeper in _keepers():
         os.kill(keeper, 9)
@@ -82,8 +81,7 @@ def _read(path: Path) -> bytes:
 def test_get_with_copy_flag_puts_the_secret_on_the_clipboard_without_printing_it(
     desktop: XDisplay | Sway, token: CommandLine
 ) -> None:
-    done = token("get", "token", "--copy")
-    assert done.status == 0
+    done = token.fw("get token --copy")
     assert done.out == b""
     assert "copied to the clipboard, which will be cleared in 45 seconds" in done.err
     assert "7Qb2" not in done.err
@@ -92,14 +90,14 @@ def test_get_with_copy_flag_puts_the_secret_on_the_clipboard_without_printing_it
 
 
 def test_clipboard_is_cleared_after_the_timeout(desktop: XDisplay | Sway, token: CommandLine) -> None:
-    assert token("get", "token", "--clear", "1").status == 0
+    token.fw("get token --clear 1")
     eventually(lambda: not desktop.paste(), "the clipboard is empty")
     eventually(lambda: not _keepers(), "the process has ended")
     assert list(Path(os.environ["HOME"]).rglob("clipboard/*")) == []
 
 
 def test_clearing_keeps_text_that_was_copied_later(desktop: XDisplay | Sway, token: CommandLine) -> None:
-    assert token("get", "token", "--clear", "1").status == 0
+    token.fw("get token --clear 1")
     desktop.copy("another text")
     eventually(lambda: not _keepers(), "the process has ended")
     assert desktop.paste() == b"another text"
@@ -119,10 +117,10 @@ def test_value_taken_over_by_a_clipboard_manager_is_still_cleared(desktop: XDisp
 
 
 def test_second_copy_replaces_the_first_clear_timer(desktop: XDisplay | Sway, token: CommandLine) -> None:
-    assert token("get", "token", "--clear", LATER).status == 0
+    token.fw("get token --clear", LATER)
     (first,) = _keepers()
     assert len(list(Path(os.environ["HOME"]).rglob("clipboard/*"))) == 1  # tells the processes whose turn it is
-    assert token("get", "token", "--clear", LATER).status == 0
+    token.fw("get token --clear", LATER)
     eventually(lambda: first not in _keepers(), "the first process has ended")
     assert desktop.paste() == VALUE.encode()
     assert len(_keepers()) == 1
@@ -140,10 +138,10 @@ def test_copied_value_stays_on_the_clipboard_after_the_terminal_closes(
 
 
 def test_clear_0_never_clears_the_clipboard(desktop: XDisplay | Sway, token: CommandLine) -> None:
-    assert token("get", "token", "--clear", LATER).status == 0
+    token.fw("get token --clear", LATER)
     (first,) = _keepers()
-    done = token("get", "token", "--clear", "0", "--json")
-    assert json.loads(done.out)["cleared"] is None
+    done = token.fw("get token --clear 0 --json")
+    assert done.json()["cleared"] is None
     eventually(lambda: first not in _keepers(), "the process that would empty it has ended")
     assert desktop.paste() == VALUE.encode()
     desktop.copy("another text")
@@ -155,7 +153,7 @@ def test_background_process_that_clears_the_x11_clipboard_keeps_no_secret_in_mem
     x: XDisplay, token: CommandLine
 ) -> None:
     token.env.update(x.variables)
-    assert token("get", "token", "--clear", LATER).status == 0
+    token.fw("get token --clear", LATER)
     (keeper,) = _keepers()
     eventually(lambda: not occurrences(keeper, VALUE.encode()), "the value is wiped")
     assert occurrences(keeper, b"clipboard.keeper")
@@ -163,12 +161,11 @@ def test_background_process_that_clears_the_x11_clipboard_keeps_no_secret_in_mem
 
 def test_set_generate_and_otp_copy_instead_of_printing(x: XDisplay, token: CommandLine) -> None:
     token.env.update(x.variables)
-    done = token("set", "new", "--generate", "--copy")
-    assert done.status == 0
+    done = token.fw("set new --generate --copy")
     assert done.out == b""
-    assert x.paste() + b"\n" == token("get", "new").out
-    assert token("set", "account", stdin=b"JBSWY3DPEHPK3PXP").status == 0
-    assert token("otp", "account", "--copy").out == b""
+    assert x.paste() + b"\n" == token.fw("get new").out
+    token.fw("set account", stdin="JBSWY3DPEHPK3PXP")
+    assert token.fw("otp account --copy").out == b""
     assert re.fullmatch(rb"\d{6}", x.paste())
 
 
@@ -183,16 +180,15 @@ def test_get_copy_puts_only_the_first_line_of_a_pass_style_entry_on_the_clipboar
         (entry, ("--lines", "all"), entry, ""),
         (key, (), key, "--lines first"),
     ]:
-        assert token("set", "entry", stdin=value).status == 0
-        done = token("get", "entry", "--copy", *more)
-        assert done.status == 0
+        token.fw("set entry", stdin=value)
+        done = token.fw("get entry --copy", *more)
         assert x.paste() == copied
         assert note in done.err
 
 
 def test_wayland_copy_sets_the_password_manager_hint(sway: Sway, token: CommandLine) -> None:
     token.env.update(sway.variables)
-    assert token("get", "token", "--copy").status == 0
+    token.fw("get token --copy")
     assert sway.paste("--type", "x-kde-passwordManagerHint") == b"secret"
     assert sway.paste("--list-types").splitlines()[0] == b"text/plain;charset=utf-8"
 
@@ -201,8 +197,8 @@ def test_get_with_copy_flag_puts_a_1_mb_secret_on_the_wayland_clipboard_untrunca
     sway: Sway, token: CommandLine
 ) -> None:
     token.env.update(sway.variables)
-    assert token("set", "long", stdin=b"x" * 1_000_000).status == 0
-    assert token("get", "long", "--copy").status == 0
+    token.fw("set long", stdin=b"x" * 1_000_000)
+    token.fw("get long --copy")
     assert len(sway.paste()) == 1_000_000
 
 
@@ -211,9 +207,9 @@ def test_xsel_is_used_if_xclip_is_missing(x: XDisplay, token: CommandLine, tmp_p
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin/xsel").symlink_to(xsel)
     token.env.update(x.variables, PATH=str(tmp_path / "bin"))
-    assert token("get", "token", "--clear", LATER).status == 0
+    token.fw("get token --clear", LATER)
     assert x.paste() == VALUE.encode()
-    assert token("get", "token", "--clear", "1").status == 0
+    token.fw("get token --clear 1")
     eventually(lambda: not x.paste(), "the clipboard is empty")
     assert not list(Path(os.environ["HOME"]).rglob("xsel.log"))
 
@@ -292,8 +288,7 @@ def test_wayland_socket_in_the_working_directory_is_not_contacted(
 )
 def test_copy_fails_if_no_clipboard_is_available(variables: dict[str, str], said: str, token: CommandLine) -> None:
     require("xclip")
-    done = token("get", "token", "--copy", env=variables)
-    assert done.status == 17
+    done = token.fw("get token --copy", env=variables, status=17)
     assert done.out == b""
     assert said in done.err
     assert _keepers() == []
@@ -301,10 +296,9 @@ def test_copy_fails_if_no_clipboard_is_available(variables: dict[str, str], said
 
 def test_set_generate_stores_the_value_even_if_copying_to_the_clipboard_fails(token: CommandLine) -> None:
     require("xclip")
-    done = token("set", "new", "--generate", "--copy", env={"DISPLAY": ":9999"})
-    assert done.status == 17
+    done = token.fw("set new --generate --copy", env={"DISPLAY": ":9999"}, status=17)
     assert "Stored com.factorywager.cli/new" in done.err
-    assert len(token("get", "new").out) == 33
+    assert len(token.fw("get new").out) == 33
 
 
 # --- OSC 52 ---------------------------------------------------------------------------------
@@ -348,7 +342,7 @@ def test_osc_52_clipboard_is_cleared_early_when_the_session_ends(token: CommandL
 
 def test_copy_works_through_gnu_screen(token: CommandLine) -> None:
     (screen,) = require("screen")
-    assert token("set", "token", stdin=b"x" * 1000).status == 0
+    token.fw("set token", stdin=b"x" * 1000)
     (token.directory / "screenrc").write_text("startup_message off\n")
     directory = token.directory / "screens"
     directory.mkdir(0o700)

@@ -38,12 +38,11 @@ def test_parse_url_rejects_other_schemes_queries_and_fragments(url: str) -> None
 
 def test_store_db_reads_a_url_from_stdin_and_rejects_additional_arguments(command: CommandLine) -> None:
     url = b"postgresql://me:p%40ss@db.example:5433/shop\n"
-    assert command("store-db", "-", stdin=url).status == 0
-    assert command("get-db", "--url").out == url
-    done = command("store-db", "-", "5432", stdin=url)
-    assert done.status == 2
+    command.fw("store-db -", stdin=url)
+    assert command.fw("get-db --url").out == url
+    done = command.fw("store-db - 5432", stdin=url, status=2)
     assert "cannot be combined with other arguments" in done.err
 
 
 def test_store_db_names_the_missing_field_if_it_cannot_prompt(command: CommandLine) -> None:
-    assert 'cannot show the prompt "User"' in command("store-db", "localhost", "5432").err
+    assert 'cannot show the prompt "User"' in command.fw("store-db localhost 5432", status=None).err

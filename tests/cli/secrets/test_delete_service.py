@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 
 import pytest
@@ -16,21 +15,20 @@ SHOP = ("--service", "local.shop")
 @pytest.fixture
 def filled(command: CommandLine) -> CommandLine:
     for reference in ("local.shop/a", "local.shop/b", "local.shop%2Fstaging/a", "com.vendor.cli/token"):
-        assert command("set", f"fw://{reference}", stdin=b"example-value").status == 0
+        command.fw("set", f"fw://{reference}", stdin="example-value")
     return command
 
 
 def _count(command: CommandLine) -> int:
-    return int(command("list", "--all", "--count").out)
+    return int(command.fw("list --all --count").out)
 
 
 def test_delete_all_removes_only_the_secrets_of_the_given_service(filled: CommandLine) -> None:
-    done = filled("delete", "--all", *SHOP, "--yes", "--json")
-    assert done.status == 0
-    assert json.loads(done.out)["names"] == ["a", "b"]
-    assert filled("list", "--all", "--names").out == b"com.vendor.cli/token\nlocal.shop/staging/a\n"
-    assert filled("delete", "--all", *SHOP, "--yes").status == 3
-    assert filled("delete", "--all", *SHOP, "--missing-ok").status == 0
+    done = filled.fw("delete --all", *SHOP, "--yes", "--json")
+    assert done.json()["names"] == ["a", "b"]
+    assert filled.fw("list --all --names").out == b"com.vendor.cli/token\nlocal.shop/staging/a\n"
+    filled.fw("delete --all", *SHOP, "--yes", status=3)
+    filled.fw("delete --all", *SHOP, "--missing-ok")
 
 
 @pytest.mark.parametrize(
@@ -46,17 +44,16 @@ def test_delete_all_removes_only_the_secrets_of_the_given_service(filled: Comman
 def test_delete_all_deletes_nothing_without_a_service_and_confirmation(
     filled: CommandLine, line: str, status: int, message: str
 ) -> None:
-    done = filled("delete", *line.split(), env={"FACTORYWAGER_SERVICE": "local.shop"})
-    assert done.status == status, done.err
+    done = filled.fw("delete", *line.split(), env={"FACTORYWAGER_SERVICE": "local.shop"}, status=status)
     assert message in done.err, done.err
     assert _count(filled) == 4, done.err
 
 
 def test_deleting_an_internal_service_requires_the_internal_flag(command: CommandLine) -> None:
     team = ("--service", "com.factorywager.team")
-    assert command("set", "key", *team, "--internal", stdin=b"example-value").status == 0
-    assert command("delete", "--all", *team, "--yes").status == 2
-    assert "Deleted 1 secret of" in command("delete", "--all", *team, "--yes", "--internal").err
+    command.fw("set key", *team, "--internal", stdin="example-value")
+    command.fw("delete --all", *team, "--yes", status=2)
+    assert "Deleted 1 secret of" in command.fw("delete --all", *team, "--yes", "--internal", status=None).err
 
 
 @pytest.mark.parametrize(("answer", "left"), [("y\n", 2), ("n\n", 4)])

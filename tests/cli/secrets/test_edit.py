@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import subprocess
 import sys
@@ -33,7 +32,7 @@ os.replace(path + "~", path)
 
 @pytest.fixture
 def token(command: CommandLine) -> CommandLine:
-    assert command("set", "token", stdin=OLD.encode()).status == 0
+    command.fw("set token", stdin=OLD)
     return command
 
 
@@ -93,18 +92,17 @@ def test_edit_with_vim_or_nano_stores_the_new_value_and_leaves_no_temporary_file
     terminal.type(keys.format(NEW))
     terminal.expect("Stored com.factorywager.cli/token")
     assert terminal.end() == 0
-    assert homes("get", "token").out == f"{NEW}\n".encode()
+    assert homes.fw("get token").out == f"{NEW}\n".encode()
     eventually(lambda: not _copies(), "the folder is gone")
 
 
 def test_edit_runs_the_editor_in_a_temporary_folder_and_leaves_no_copy_of_the_value(token: CommandLine) -> None:
     log = _editor(token, f"{NEW}\n")
-    done = token("edit", "token")
-    assert done.status == 0, done.err
+    done = token.fw("edit token")
     assert done.out == b"", done.err
     arguments, folder, text = eval(log.read_text())
     assert (Path(arguments[-1]).name, str(Path(arguments[-1]).parent), text) == ("token", folder, f"{OLD}\n")
-    assert token("get", "token").out == f"{NEW}\n".encode()
+    assert token.fw("get token").out == f"{NEW}\n".encode()
     assert _copies() == []
 
 
@@ -117,7 +115,7 @@ def test_edit_runs_the_editor_in_a_temporary_folder_and_leaves_no_copy_of_the_va
 )
 def test_edit_passes_editor_specific_options(name: str, options: list[str], token: CommandLine) -> None:
     log = _editor(token, f"{NEW}\n", name)
-    assert token("edit", "token").status == 0
+    token.fw("edit token")
     arguments, folder, _ = eval(log.read_text())
     assert arguments[:-1] == [option.format(folder) for option in options]
 
@@ -125,8 +123,8 @@ def test_edit_passes_editor_specific_options(name: str, options: list[str], toke
 def test_blank_editor_variable_falls_back_to_vi(token: CommandLine) -> None:
     _editor(token, f"{NEW}\n", "vi")
     token.env |= {"EDITOR": " ", "PATH": f"{token.directory}:{os.environ['PATH']}"}
-    assert token("edit", "token").status == 0
-    assert token("get", "token").out == f"{NEW}\n".encode()
+    token.fw("edit token")
+    assert token.fw("get token").out == f"{NEW}\n".encode()
 
 
 @pytest.mark.parametrize(
@@ -134,43 +132,41 @@ def test_blank_editor_variable_falls_back_to_vi(token: CommandLine) -> None:
 )
 def test_edit_strips_one_trailing_newline(text: str, stored: str, token: CommandLine) -> None:
     _editor(token, text)
-    assert token("edit", "token").status == 0
-    assert token("get", "-n", "token").out == stored.encode()
+    token.fw("edit token")
+    assert token.fw("get -n token").out == stored.encode()
 
 
 def test_edit_stores_no_new_version_if_the_text_is_unchanged(token: CommandLine) -> None:
     token.env["EDITOR"] = "true"
-    done = token("edit", "token", "--json")
-    assert json.loads(done.out)["outcome"] == "unchanged"
-    assert len(json.loads(token("history", "token", "--json").out)) == 1
+    done = token.fw("edit token --json")
+    assert done.json()["outcome"] == "unchanged"
+    assert len(token.fw("history token --json").json()) == 1
 
 
 def test_edit_deletes_a_secret_whose_text_was_emptied_only_with_the_yes_flag(token: CommandLine) -> None:
     _editor(token, "")
-    done = token("edit", "token")
-    assert done.status == 2
+    done = token.fw("edit token", status=2)
     assert "the value is empty; nothing was stored" in done.err
-    assert token("get", "token").status == 0
-    assert token("edit", "token", "--yes").status == 0
-    assert token("get", "token").status == 3
+    token.fw("get token")
+    token.fw("edit token --yes")
+    token.fw("get token", status=3)
 
 
 def test_edit_creates_a_new_secret_except_in_a_dry_run(token: CommandLine) -> None:
     _editor(token, NEW)
-    done = token("edit", "new", "--dry-run")
-    assert done.status == 0
+    done = token.fw("edit new --dry-run")
     assert "Would store" in done.err
-    assert token("get", "new").status == 3
-    assert token("edit", "new").status == 0
-    assert token("get", "new").out == f"{NEW}\n".encode()
+    token.fw("get new", status=3)
+    token.fw("edit new")
+    assert token.fw("get new").out == f"{NEW}\n".encode()
 
 
 def test_edit_keeps_the_expiry_date(token: CommandLine) -> None:
-    assert token("set", "token", "--expires", "90d", stdin=b"one").status == 0
-    before = json.loads(token("list", "--json").out)[0]["expires"]
+    token.fw("set token --expires 90d", stdin="one")
+    before = token.fw("list --json").json()[0]["expires"]
     _editor(token, NEW)
-    assert token("edit", "token").status == 0
-    assert json.loads(token("list", "--json").out)[0]["expires"] == before
+    token.fw("edit token")
+    assert token.fw("list --json").json()[0]["expires"] == before
 
 
 @pytest.mark.parametrize(
@@ -190,10 +186,9 @@ def test_edit_keeps_the_expiry_date(token: CommandLine) -> None:
 )
 def test_failed_edit_stores_nothing_and_leaves_no_copy(editor: str, status: int, said: str, token: CommandLine) -> None:
     token.env["EDITOR"] = editor
-    done = token("edit", "token")
-    assert done.status == status, done.err
+    done = token.fw("edit token", status=status)
     assert said in done.err, done.err
-    assert token("get", "token").out in (f"{OLD}\n".encode(), b"other\n")
+    assert token.fw("get token").out in (f"{OLD}\n".encode(), b"other\n")
     assert _copies() == []
 
 
@@ -219,7 +214,7 @@ def test_emptied_text_prompts_before_deleting_the_secret(token: CommandLine) -> 
         terminal.expect("The file is empty. Delete com.factorywager.cli/token from the vault? [y/N]")
         terminal.type(f"{answer}\n")
         assert terminal.end() == status
-    assert token("get", "token").status == 3
+    token.fw("get token", status=3)
 
 
 def test_edit_offers_to_reopen_the_editor_if_the_edited_text_cannot_be_stored(token: CommandLine) -> None:
@@ -231,7 +226,7 @@ def test_edit_offers_to_reopen_the_editor_if_the_edited_text_cannot_be_stored(to
     terminal.expect("Edit again? [y/N]")
     terminal.type("y\n")
     assert terminal.end() == 0
-    assert token("get", "token").out == b"newtext\n"
+    assert token.fw("get token").out == b"newtext\n"
 
 
 @pytest.mark.external
@@ -243,7 +238,7 @@ def test_edit_warns_and_suggests_a_wait_flag_if_the_editor_exits_immediately(tok
     assert "warning: true exited immediately" in done.err
     assert "--wait" in done.err
     _editor(token, NEW)
-    assert "warning" not in token("edit", "token").err
+    assert "warning" not in token.fw("edit token", status=None).err
 
 
 @pytest.mark.external
@@ -256,6 +251,6 @@ def test_editor_is_expanded_as_git_does(line: str, token: CommandLine) -> None:
     env = {name: value for name, value in token.env.items() if name != "GIT_EDITOR"} | {"TMPDIR": str(token.directory)}
     subprocess.run([git, "config", "--file", "file", "--edit"], cwd=token.directory, env=env, check=True, timeout=60)
     expected = literal_eval(log.read_text())[0][:-1]
-    assert token("edit", "token").status == 0
-    assert token("get", "token").out == f"{NEW}\n".encode()
+    token.fw("edit token")
+    assert token.fw("get token").out == f"{NEW}\n".encode()
     assert literal_eval(log.read_text())[0][: len(expected) + 3] == [*expected, "-n", "-i", "NONE"]

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-
 import pytest
 
 from harness.command_line import CommandLine
@@ -18,7 +16,7 @@ ENTRIES = {
 def filled(command: CommandLine) -> CommandLine:
     for service, names in ENTRIES.items():
         for name in names:
-            assert command("set", name, "--service", service, stdin=f"{service} {name}".encode()).status == 0
+            command.fw("set", name, "--service", service, stdin=f"{service} {name}")
     return command
 
 
@@ -32,42 +30,40 @@ def filled(command: CommandLine) -> CommandLine:
     ],
 )
 def test_find_matches_substrings_of_names_and_services(text: str, found: list[str], filled: CommandLine) -> None:
-    done = filled("find", text)
-    assert done.status == 0
-    assert done.out.decode().splitlines() == found
+    done = filled.fw("find", text)
+    assert done.text.splitlines() == found
     assert done.err == ""
 
 
 def test_get_set_history_and_delete_accept_the_printed_reference(filled: CommandLine) -> None:
-    (reference,) = filled("find", "with").out.decode().splitlines()
-    assert filled("get", reference).out == b"com.example.shop a name?with#signs\n"
-    assert filled("set", reference, stdin=b"new").status == 0
-    assert filled("history", reference, "--json").out.count(b'"version"') == 2
-    assert filled("delete", reference).status == 0
+    (reference,) = filled.fw("find with").text.splitlines()
+    assert filled.fw("get", reference).out == b"com.example.shop a name?with#signs\n"
+    filled.fw("set", reference, stdin="new")
+    assert filled.fw("history", reference, "--json").out.count(b'"version"') == 2
+    filled.fw("delete", reference)
 
 
 def test_find_with_store_option_includes_the_store_in_the_printed_reference(filled: CommandLine) -> None:
     filled.env["FACTORYWAGER_STORE"] = "auto"
-    done = filled("find", "smtp", "--store", "vault")
+    done = filled.fw("find smtp --store vault")
     assert done.out == b"fw://vault@com.example.blog/smtp\n"
-    assert filled("get", done.out.decode().strip()).out == b"com.example.blog smtp\n"
+    assert filled.fw("get", done.text.strip()).out == b"com.example.blog smtp\n"
 
 
 def test_find_matches_the_description_in_the_manifest(filled: CommandLine) -> None:
     declared = '[project]\nname = "com.example.blog"\n[secrets.SMTP]\nabout = "The mail server"\n'
     (filled.directory / "factorywager.toml").write_text(declared)
-    assert filled("find", "mail server").out == b"fw://com.example.blog/smtp\n"
+    assert filled.fw("find", "mail server").out == b"fw://com.example.blog/smtp\n"
 
 
 def test_find_does_not_search_values_and_exits_3_without_a_match(filled: CommandLine) -> None:
-    done = filled("find", "shop stripe")
-    assert done.status == 3
+    done = filled.fw("find", "shop stripe", status=3)
     assert done.out == b""
     assert "no secret's name or service contains" in done.err
-    assert json.loads(filled("find", "smtp", "--json").out)[0]["reference"] == "fw://com.example.blog/smtp"
+    assert filled.fw("find smtp --json").json()[0]["reference"] == "fw://com.example.blog/smtp"
 
 
 @pytest.mark.parametrize(("name", "text"), [("médico", "medico"), ("me\u0301dico", "MÉDICO"), ("Łódź-søk", "lodz_sok")])
 def test_find_ignores_accents_when_matching_names(name: str, text: str, command: CommandLine) -> None:
-    assert command("set", name, stdin=b"made-up").status == 0
-    assert [each["name"] for each in json.loads(command("find", text, "--json").out)] == [name]
+    command.fw("set", name, stdin="made-up")
+    assert [each["name"] for each in command.fw("find", text, "--json").json()] == [name]

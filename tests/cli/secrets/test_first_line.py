@@ -31,9 +31,9 @@ def test_is_pass_entry_accepts_only_unambiguous_pass_format(value: bytes, expect
 
 
 def test_get_prints_a_whole_multiline_value_unless_the_lines_option_is_first(command: CommandLine) -> None:
-    command("set", "a", stdin=b"made-up" + REST)
-    assert command("get", "a").out == b"made-up" + REST + b"\n"
-    assert command("get", "a", "--lines", "first").out == b"made-up\n"
+    command.fw("set a", stdin=b"made-up" + REST)
+    assert command.fw("get a").out == b"made-up" + REST + b"\n"
+    assert command.fw("get a --lines first").out == b"made-up\n"
 
 
 @pytest.mark.parametrize(
@@ -48,15 +48,13 @@ def test_get_prints_a_whole_multiline_value_unless_the_lines_option_is_first(com
 def test_set_generate_replaces_the_first_line_or_the_whole_value_by_format_and_lines_option(
     rest: bytes, more: tuple[str, ...], kept: bytes, note: str, command: CommandLine
 ) -> None:
-    command("set", "a", stdin=b"made-up" + rest)
-    done = command("set", "a", "--generate", "--show", *more)
-    assert done.status == 0
+    command.fw("set a", stdin=b"made-up" + rest)
+    done = command.fw("set a --generate --show", *more)
     assert len(done.out) == 33
     assert note in done.err
-    assert command("get", "a", "-n").out == done.out.strip() + kept
+    assert command.fw("get a -n").out == done.out.strip() + kept
 
 
 def test_set_rejects_the_lines_option_without_the_generate_flag(command: CommandLine) -> None:
-    done = command("set", "a", "--lines", "first", stdin=b"made-up")
-    assert done.status == 2
+    done = command.fw("set a --lines first", stdin="made-up", status=2)
     assert "add --generate" in done.err

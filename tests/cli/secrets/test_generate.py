@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import string
 from collections import Counter
 from importlib.resources import files
@@ -17,10 +16,9 @@ ALPHANUMERIC = set(string.ascii_letters + string.digits)
 
 def _value(command: CommandLine, *options: str) -> str:
     """What such a command stores; it prints nothing of it."""
-    done = command("set", "x", *options)
-    assert done.status == 0, done.err
+    done = command.fw("set x", *options)
     assert done.out == b"", done.err
-    value = command("get", "x").out.decode().rstrip("\n")
+    value = command.fw("get x").text.rstrip("\n")
     assert value not in done.err
     return value
 
@@ -74,10 +72,10 @@ def test_password_can_be_shorter_than_its_number_of_character_classes() -> None:
 
 
 def test_show_prints_the_generated_value_as_text_or_json(command: CommandLine) -> None:
-    done = command("set", "x", "--generate", "--show")
-    assert command("get", "x").out == done.out
-    document = json.loads(command("set", "x", "--generate", "--show", "--json").out)
-    assert command("get", "x").out.decode() == f"{document['value']}\n"
+    done = command.fw("set x --generate --show")
+    assert command.fw("get x").out == done.out
+    document = command.fw("set x --generate --show --json").json()
+    assert command.fw("get x").text == f"{document['value']}\n"
 
 
 @pytest.mark.parametrize(
@@ -89,8 +87,8 @@ def test_show_prints_the_generated_value_as_text_or_json(command: CommandLine) -
 )
 def test_generate_follows_the_manifest_declaration(declaration: str, said: str | None, command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(f'[project]\nname = "p"\n[secrets.TOKEN]\n{declaration}\n')
-    assert command("set", "TOKEN", "--generate").status == 0
-    value = command("get", "TOKEN").out.decode().strip()
+    command.fw("set TOKEN --generate")
+    value = command.fw("get TOKEN").text.strip()
     assert len(value) == (16 if said else 12)
     assert set(value) <= set(said) if said else value[0].islower()
 
@@ -106,8 +104,7 @@ def test_generate_fails_if_it_cannot_satisfy_the_declaration(
     declaration: str, status: int, said: str, command: CommandLine
 ) -> None:
     (command.directory / "factorywager.toml").write_text(f'[project]\nname = "p"\n[secrets.TOKEN]\n{declaration}\n')
-    done = command("set", "TOKEN", "--generate")
-    assert done.status == status
+    done = command.fw("set TOKEN --generate", status=status)
     assert said in done.err
 
 
@@ -126,7 +123,6 @@ def test_generate_fails_if_it_cannot_satisfy_the_declaration(
     ],
 )
 def test_invalid_generate_options_store_nothing(line: list[str], said: str, command: CommandLine) -> None:
-    done = command("set", *line)
-    assert done.status in (2, 17)
+    done = command.fw("set", *line, status=(2, 17))
     assert said in done.err
-    assert command("list", "--count").out == b"0\n"
+    assert command.fw("list --count").out == b"0\n"

@@ -18,7 +18,7 @@ SLOW_VALUE = "a1B2" * 10 + "_x"
 
 
 def _declare(command: CommandLine, pattern: str, value: str) -> None:
-    assert command("set", "token", "--service", "local.shop", stdin=value.encode()).status == 0
+    command.fw("set token --service local.shop", stdin=value)
     (command.directory / "factorywager.toml").write_text(
         f"[project]\nname = 'shop'\nservice = 'local.shop'\n[secrets.TOKEN]\npattern = '{pattern}'\n"
     )
@@ -26,12 +26,11 @@ def _declare(command: CommandLine, pattern: str, value: str) -> None:
 
 @pytest.mark.parametrize("words", [("set", LONG), ("set", "a", "--service", LONG), ("rename", "short", LONG)])
 def test_commands_reject_a_new_name_over_the_length_limit(words: tuple[str, ...], command: CommandLine) -> None:
-    command("set", "short", stdin=b"example")
-    done = command(*words, stdin=b"example")
-    assert done.status == 2
+    command.fw("set short", stdin="example")
+    done = command.fw(*words, stdin="example", status=2)
     assert "the limit is 4,096" in done.err
     assert LONG not in done.err
-    assert command("list", "--all", "--names").out == b"com.factorywager.cli/short\n"
+    assert command.fw("list --all --names").out == b"com.factorywager.cli/short\n"
 
 
 def test_library_rejects_a_new_name_over_the_length_limit() -> None:
@@ -54,14 +53,14 @@ def test_existing_secret_with_a_name_over_the_length_limit_stays_usable(
     monkeypatch.setattr("factorywager.middleware.MAX_NAME_LENGTH", 1 << 20)  # in this process only, as in the releases
     with Secrets("vault") as secrets:
         secrets.set("com.factorywager.cli", LONG, "first")
-    assert command("set", LONG, stdin=b"second").status == 0
-    (command.directory / "words").write_bytes(command("vault", "backup", "saved", "--sheet").out)
-    assert command("restore", LONG).status == 0
-    assert command("get", LONG).out == b"first\n"
-    assert command("delete", LONG).status == 0
-    assert command("vault", "restore", "saved", "--key", "words").status == 0
-    assert command("rename", LONG, "short").status == 0
-    assert command("get", "short").out == b"second\n"
+    command.fw("set", LONG, stdin="second")
+    (command.directory / "words").write_bytes(command.fw("vault backup saved --sheet").out)
+    command.fw("restore", LONG)
+    assert command.fw("get", LONG).out == b"first\n"
+    command.fw("delete", LONG)
+    command.fw("vault restore saved --key words")
+    command.fw("rename", LONG, "short")
+    assert command.fw("get short").out == b"second\n"
 
 
 @pytest.mark.long
@@ -71,8 +70,8 @@ def test_check_and_run_fail_if_a_manifest_validation_regex_takes_over_a_second(
 ) -> None:
     _declare(command, pattern, value)
     for words in (("check",), ("run", "--", "true")):
-        done = command(*words)
-        said = " ".join((done.out.decode() + done.err).split())
+        done = command.fw(*words, status=None)
+        said = " ".join((done.output).split())
         assert done.status != 0
         assert "its pattern took more than 1 s" in said
         assert value not in said
@@ -88,23 +87,21 @@ def test_slow_pattern_times_out_in_a_worker_thread(command: CommandLine) -> None
 @pytest.mark.parametrize(("value", "status"), [("grün-a1B2-c3", 0), ("_a1B2", 14)])
 def test_pattern_with_nested_quantifiers_still_validates_values(value: str, status: int, command: CommandLine) -> None:
     _declare(command, "^([a-zA-Zü0-9]+-?)*$", value)
-    assert command("run", "--", "true").status == status
+    command.fw("run -- true", status=status)
 
 
 @pytest.mark.long
 def test_revoke_command_suggested_by_scan_works_for_a_name_starting_with_a_dash(command: CommandLine) -> None:
-    command("set", "--", "-x", stdin=b"example_7Qb2aZ93kLm4")
-    command("set", "--", "-x", stdin=b"example_8Rc3bY04pQn5")
+    command.fw("set -- -x", stdin="example_7Qb2aZ93kLm4")
+    command.fw("set -- -x", stdin="example_8Rc3bY04pQn5")
     (command.directory / "notes").write_text("example_7Qb2aZ93kLm4\n")
-    done = command("scan", "notes")
-    advice = re.findall(r"`(?:fw|factorywager) (secret revoke .*?)`", " ".join((done.out.decode() + done.err).split()))[
-        0
-    ]
-    assert command(*shlex.split(advice), "--done").status == 0
+    done = command.fw("scan notes", status=None)
+    advice = re.findall(r"`(?:fw|factorywager) (secret revoke .*?)`", " ".join((done.output).split()))[0]
+    command.fw(*shlex.split(advice), "--done")
 
 
 def test_init_keeps_template_braces_in_a_setting_as_text(command: CommandLine) -> None:
     (command.directory / ".env").write_text("GREETING='Hello {{name}}'\nAPI_TOKEN={{ vault_api_token }}\n")
-    assert command("init").status == 0
-    assert command("run", "--", "printenv", "GREETING").out == b"Hello {{name}}\n"
-    assert command("run", "--", "printenv", "API_TOKEN").out == b""
+    command.fw("init")
+    assert command.fw("run -- printenv GREETING").out == b"Hello {{name}}\n"
+    assert command.fw("run -- printenv API_TOKEN").out == b""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 
 import pytest
@@ -47,14 +46,14 @@ def test_set_with_a_new_profile_creates_it_and_keeps_all_existing_manifest_lines
 ) -> None:
     file = command.directory / name
     file.write_bytes(text.encode())
-    command("set", "TOKEN", stdin=b"for-development")
-    command("allow")
+    command.fw("set TOKEN", stdin="for-development")
+    command.fw("allow")
     create_profile(command)
-    assert command("get", "TOKEN", "--profile", "qa").out == b"for-qa\n"
-    assert command("get", "TOKEN").out == b"for-development\n"
+    assert command.fw("get TOKEN --profile qa").out == b"for-qa\n"
+    assert command.fw("get TOKEN").out == b"for-development\n"
     lines = iter(file.read_bytes().decode().splitlines(keepends=True))
     assert all(line in lines for line in text.splitlines(keepends=True))
-    assert "already allowed" in command("allow").err
+    assert "already allowed" in command.fw("allow", status=None).err
 
 
 def test_new_profile_in_a_monorepo_app_leaves_the_root_manifest_unchanged(command: CommandLine, manifest) -> None:
@@ -64,7 +63,7 @@ def test_new_profile_in_a_monorepo_app_leaves_the_root_manifest_unchanged(comman
     (command.directory / "factorywager.toml").write_text('[project]\nname = "web"\n')
     create_profile(command)
     assert manifest.read_text() == MANIFEST
-    assert command("get", "TOKEN", "--profile", "qa").out == b"for-qa\n"
+    assert command.fw("get TOKEN --profile qa").out == b"for-qa\n"
 
 
 @pytest.mark.parametrize("answer", ["\n", pytest.param("\x04", marks=pytest.mark.long)])
@@ -103,8 +102,7 @@ def test_unknown_profile_is_a_usage_error_in_modes_that_do_not_offer_to_create_i
 
 
 def test_unknown_profile_error_lists_the_profiles_and_how_to_add_one(command: CommandLine, manifest) -> None:
-    done = command("set", "TOKEN", "--profile", "stagin", stdin=b"made-up")
-    assert done.status == USAGE_ERROR
+    done = command.fw("set TOKEN --profile stagin", stdin="made-up", status=USAGE_ERROR)
     assert "did you mean staging? choose from: default, staging; to create a profile, run" in done.err
 
 
@@ -115,13 +113,13 @@ def test_import_from_stdin_asks_on_the_terminal_before_creating_a_profile(comman
     terminal.expect("Create qa? [y/N]: ")
     terminal.type("y\n")
     assert terminal.end() == 0, terminal.screen
-    assert command("get", "TOKEN", "--profile", "qa").out == b"Zq81mmTTa0291kkP\n"
-    assert command("get", "TOKEN").status != 0
+    assert command.fw("get TOKEN --profile qa").out == b"Zq81mmTTa0291kkP\n"
+    assert command.fw("get TOKEN", status=None).status != 0
 
 
 def test_status_lists_the_profiles(command: CommandLine, manifest) -> None:
-    assert "Profiles: default (selected), staging.\n" in command("status").err
-    assert json.loads(command("status", "--json", "--profile", "staging").out)["profiles"] == [
+    assert "Profiles: default (selected), staging.\n" in command.fw("status", status=None).err
+    assert command.fw("status --json --profile staging").json()["profiles"] == [
         {"name": "default", "selected": False, "restricted": False},
         {"name": "staging", "selected": True, "restricted": False},
     ]
@@ -132,7 +130,7 @@ def test_check_lists_the_secrets_that_a_profile_inherits_from_the_default_profil
 ) -> None:
     manifest.write_text(MANIFEST.replace("staging = {}", 'staging = { inherits = ["default"] }'))
     for line in ("set TOKEN", "set OTHER", "set TOKEN --profile staging"):
-        command(*line.split(), stdin=b"made-up")
-    done = command("check", "--profile", "staging", "--json")
+        command.fw(line, stdin="made-up")
+    done = command.fw("check --profile staging --json", status=None)
     assert done.err == "Inherited from the profile default: OTHER.\np: 2 variables, no problems found.\n"
-    assert json.loads(done.out)["inherited"] == ["OTHER"]
+    assert done.json()["inherited"] == ["OTHER"]

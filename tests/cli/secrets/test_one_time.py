@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import subprocess
 import time
 from base64 import b32encode
@@ -119,21 +118,19 @@ def test_totp_parse_rejects_invalid_seeds(value: str, said: str) -> None:
 
 
 def test_otp_prints_the_current_code(command: CommandLine) -> None:
-    assert command("set", "example", stdin=URL.encode()).status == 0
+    command.fw("set example", stdin=URL)
     before = time.time()
-    done = command("otp", "example")
+    done = command.fw("otp example")
     codes = Totp.parse(URL)
-    assert done.status == 0
     assert done.err == ""
-    assert done.out.decode() in {f"{codes.code_at(moment)}\n" for moment in (before, time.time())}
-    document = json.loads(command("otp", "example", "--json").out)
+    assert done.text in {f"{codes.code_at(moment)}\n" for moment in (before, time.time())}
+    document = command.fw("otp example --json").json()
     assert 1 <= document["valid"] <= 30
 
 
 def test_otp_error_for_an_invalid_seed_names_the_secret_without_showing_its_value(command: CommandLine) -> None:
-    assert command("set", "example", stdin=b"hunter2!").status == 0
-    done = command("otp", "example")
-    assert done.status == 14
+    command.fw("set example", stdin="hunter2!")
+    done = command.fw("otp example", status=14)
     assert done.out == b""
     assert "com.factorywager.cli/example" in done.err
     assert "hunter2" not in done.err
@@ -154,8 +151,7 @@ def test_all_steam_notations_parse_like_keepassxcs(value: str) -> None:
 
 
 def test_otp_warns_if_a_base32_value_is_too_short_to_be_a_setup_key(command: CommandLine) -> None:
-    assert command("set", "example", stdin=b"hunter22").status == 0
-    done = command("otp", "example")
-    assert done.status == 0
+    command.fw("set example", stdin="hunter22")
+    done = command.fw("otp example")
     assert "too short for a setup key" in done.err
     assert "hunter" not in done.err

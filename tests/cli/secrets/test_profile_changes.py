@@ -31,11 +31,11 @@ def shop(command: CommandLine) -> CommandLine:
 
 def _store(shop: CommandLine, reference: str, *values: bytes) -> None:
     for value in values:
-        assert shop("set", f"fw://{reference}", stdin=value).status == 0
+        shop.fw("set", f"fw://{reference}", stdin=value)
 
 
 def _read(shop: CommandLine, reference: str) -> bytes:
-    return shop("get", f"fw://{reference}").out.strip()
+    return shop.fw("get", f"fw://{reference}").out.strip()
 
 
 @pytest.mark.long
@@ -58,7 +58,7 @@ def test_commands_under_a_profile_do_not_change_a_value_inherited_from_the_defau
 ) -> None:
     reference = "shop/" + line.split()[1].lower().replace("_", "-")
     _store(shop, reference, b"made-up-first", b"made-up-dev")
-    done = shop(*line.split(), env=_STAGING)
+    done = shop.fw(line, env=_STAGING, status=None)
     assert _read(shop, reference) == b"made-up-dev"
     assert (done.status == 0) == ("--missing-ok" in line)
     assert any(text in done.err for text in (f"fw://{reference}", "--service shop ", "--profile default")), done.err
@@ -80,36 +80,35 @@ def test_commands_under_a_profile_store_new_values_in_that_profile_only(
 ) -> None:
     _store(shop, f"shop/{name}", b"made-up-dev")
     editor = {"VISUAL": "sh -c 'echo made-up-staging > \"$0\"'"}
-    done = shop(*line.split(), stdin=b"made-up-staging", env=_STAGING | editor)
-    assert done.status == 0, done.err
+    shop.fw(line, stdin="made-up-staging", env=_STAGING | editor)
     assert _read(shop, f"shop/{name}") == b"made-up-dev"
-    assert shop("get", "--service", "shop/staging", name).out.strip() not in (b"", b"made-up-dev")
+    assert shop.fw("get --service shop/staging", name).out.strip() not in (b"", b"made-up-dev")
 
 
 @pytest.mark.long
 def test_restore_and_delete_under_a_profile_change_that_profiles_own_value(shop: CommandLine) -> None:
     _store(shop, "shop/api-key", b"made-up-first", b"made-up-dev")
     for value in (b"made-up-staging", b"made-up-later"):
-        assert shop("set", "API_KEY", stdin=value, env=_STAGING).status == 0
+        shop.fw("set API_KEY", stdin=value, env=_STAGING)
     for line, expected in [
         ("restore API_KEY", b"made-up-staging\n"),
         ("delete API_KEY", b"made-up-dev\n"),
     ]:
-        assert shop(*line.split(), env=_STAGING).status == 0, line
-        assert shop("get", "API_KEY", env=_STAGING).out == expected, line
+        shop.fw(line, env=_STAGING)
+        assert shop.fw("get API_KEY", env=_STAGING).out == expected, line
 
 
 @pytest.mark.long
 def test_rotate_plan_and_undo_do_not_change_an_inherited_value(shop: CommandLine) -> None:
     _store(shop, "shop/session-key", b"made-up-dev")
-    assert shop("rotate", "SESSION_KEY").status == 0
+    shop.fw("rotate SESSION_KEY")
     rotated = _read(shop, "shop/session-key")
-    assert shop("rotate", "SESSION_KEY", "--undo", env=_STAGING).status != 0
-    assert "inherited" in shop("rotate", "--plan", "--json", env=_STAGING).out.decode()
+    assert shop.fw("rotate SESSION_KEY --undo", env=_STAGING, status=None).status != 0
+    assert "inherited" in shop.fw("rotate --plan --json", env=_STAGING).text
     assert _read(shop, "shop/session-key") == rotated
 
 
 def test_delete_by_fw_reference_removes_a_value_that_the_selected_profile_inherits(shop: CommandLine) -> None:
     _store(shop, "shop/api-key", b"made-up-dev")
-    assert shop("delete", "fw://shop/api-key", env=_STAGING).status == 0
+    shop.fw("delete fw://shop/api-key", env=_STAGING)
     assert _read(shop, "shop/api-key") == b""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import signal
 import sys
@@ -33,25 +32,24 @@ VALUES = ("one", "two", "three")
 def filled(command: CommandLine) -> CommandLine:
     """An entry with a history and an expiry date."""
     for value in VALUES:
-        assert command("set", "old", "--expires", "90d", stdin=value.encode()).status == 0
+        command.fw("set old --expires 90d", stdin=value)
     return command
 
 
 def _values(command: CommandLine, *name: str) -> list[str]:
     """All that the entry has had, the oldest first; nothing if it is not there."""
-    versions = command("history", *name, "--json")
-    numbers = [each["version"] for each in json.loads(versions.out)] if versions.status == 0 else []
-    return [command("get", *name, "--version", str(number)).out.decode().strip() for number in numbers]
+    versions = command.fw("history", *name, "--json", status=None)
+    numbers = [each["version"] for each in versions.json()] if versions.status == 0 else []
+    return [command.fw("get", *name, "--version", str(number)).text.strip() for number in numbers]
 
 
 def _info(command: CommandLine, *options: str) -> dict[str, dict[str, str]]:
-    return {each["name"]: each for each in json.loads(command("list", "--json", *options).out)}
+    return {each["name"]: each for each in command.fw("list --json", *options).json()}
 
 
 def test_rename_keeps_history_and_dates(filled: CommandLine) -> None:
     before = _info(filled)["old"]
-    done = filled("rename", "old", "new")
-    assert done.status == 0, done.err
+    done = filled.fw("rename old new")
     assert "Renamed com.factorywager.cli/old to com.factorywager.cli/new" in done.err
     after = _info(filled)
     assert set(after) == {"new"}
@@ -60,15 +58,15 @@ def test_rename_keeps_history_and_dates(filled: CommandLine) -> None:
 
 
 def test_copy_sets_the_expiry_date_on_a_target_with_the_same_value(filled: CommandLine) -> None:
-    assert filled("set", "new", stdin=b"three").status == 0
-    assert filled("copy", "old", "new").status == 0
+    filled.fw("set new", stdin="three")
+    filled.fw("copy old new")
     dates = _info(filled)
     assert dates["new"]["expires"] == dates["old"]["expires"]
 
 
 def test_copy_to_another_service_keeps_the_history(filled: CommandLine) -> None:
     for line in (["copy", "old", "--to-service", "com.example.a"], ["copy", "old", "fw://com.example.b/x"]):
-        assert filled(*line).status == 0
+        filled.fw(*line)
     assert _values(filled, "old", "--service", "com.example.a") == [*VALUES]
     assert _values(filled, "x", "--service", "com.example.b") == _values(filled, "old") == [*VALUES]
 
@@ -81,28 +79,26 @@ def test_rename_between_stores_keeps_history_and_expiry(
     keyring.start()
     command.env["FACTORYWAGER_STORE"] = store
     for value in VALUES:
-        assert command("set", "old", "--expires", "90d", stdin=value.encode()).status == 0
+        command.fw("set old --expires 90d", stdin=value)
     expires = _info(command)["old"]["expires"]
-    assert command("rename", "old", "--to-store", other).status == 0
+    command.fw("rename old --to-store", other)
     assert _values(command, "old") == []
     assert _values(command, "old", "--store", other) == [*VALUES]
     assert _info(command, "--store", other)["old"]["expires"] == expires
-    assert command("rename", "old", "new", "--store", other, "--to-store", store).status == 0
+    command.fw("rename old new --store", other, "--to-store", store)
     assert _values(command, "new") == [*VALUES]
     assert _info(command)["new"]["expires"] == expires
 
 
 def test_rename_requires_yes_if_the_target_store_would_drop_history(filled: CommandLine) -> None:
-    assert filled("team", "init", "alice").status == 0
-    done = filled("rename", "old", "--to-store", "team")
-    assert done.status == 12
+    filled.fw("team init alice")
+    done = filled.fw("rename old --to-store team", status=12)
     assert "the team store cannot keep 2 previous versions; nothing was changed" in done.err
-    assert filled("list", "--store", "team", "--count").out == b"0\n"
-    copied = filled("copy", "old", "--to-store", "team")
-    assert copied.status == 0
+    assert filled.fw("list --store team --count").out == b"0\n"
+    copied = filled.fw("copy old --to-store team")
     assert "without 2 previous versions" in copied.err
-    assert filled("rename", "old", "--to-store", "team", "--yes").status == 0
-    assert filled("get", "old", "--store", "team").out == b"three\n"
+    filled.fw("rename old --to-store team --yes")
+    assert filled.fw("get old --store team").out == b"three\n"
     assert _values(filled, "old") == []
 
 
@@ -117,12 +113,11 @@ def test_copy_drops_the_oldest_versions_over_the_targets_limit(command: CommandL
 
 @pytest.mark.parametrize("verb", ["copy", "rename"])
 def test_copy_and_rename_overwrite_a_different_value_only_with_yes(verb: str, filled: CommandLine) -> None:
-    assert filled("set", "new", stdin=b"another").status == 0
-    done = filled(verb, "old", "new")
-    assert done.status == 12
+    filled.fw("set new", stdin="another")
+    done = filled.fw(verb, "old", "new", status=12)
     assert "already has a different value; nothing was changed" in done.err
-    assert filled("get", "new").out == b"another\n"
-    assert filled(verb, "old", "new", "--yes").status == 0
+    assert filled.fw("get new").out == b"another\n"
+    filled.fw(verb, "old", "new", "--yes")
     assert _values(filled, "new") == ["another", *VALUES]
 
 
@@ -139,8 +134,7 @@ def test_copy_and_rename_overwrite_a_different_value_only_with_yes(verb: str, fi
     ],
 )
 def test_rejected_copy_or_rename_changes_nothing(line: list[str], status: int, said: str, filled: CommandLine) -> None:
-    done = filled(*line)
-    assert done.status == status, done.err
+    done = filled.fw(*line, status=status)
     assert said in done.err, done.err
     assert _values(filled, "old") == [*VALUES]
     assert list(_info(filled, "--all")) == ["old"]
@@ -167,7 +161,7 @@ def test_rename_killed_at_any_line_keeps_the_value_and_can_be_rerun(
             break
         killed += 1
         if there[0]:
-            assert filled("rename", *names).status == 0
+            filled.fw("rename", *names)
             assert [_values(filled, name) for name in names] == [[], [*VALUES]]
         names.reverse()
     assert killed > 80 // step
@@ -175,24 +169,23 @@ def test_rename_killed_at_any_line_keeps_the_value_and_can_be_rerun(
 
 def test_rename_reports_references_to_the_old_name(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made_up_token_123456\n")
-    assert command("migrate", "--replace", "--declare").status == 0
-    done = command("rename", "api-token", "other")
-    assert done.status == 0, done.err
-    (service,) = {each["service"] for each in json.loads(command("list", "--all", "--json").out)}
+    command.fw("migrate --replace --declare")
+    done = command.fw("rename api-token other")
+    (service,) = {each["service"] for each in command.fw("list --all --json").json()}
     assert f"refers to {service}/api-token; change the reference to fw://{service}/other" in done.err
     assert "still reads API_TOKEN from the old location" in done.err
     assert 'add name = "other" to its declaration' in done.err
     file = command.directory / "factorywager.toml"
     file.write_text(file.read_text().replace("[secrets.API_TOKEN]", '[secrets.API_TOKEN]\nname = "other"'))
-    assert command("get", "API_TOKEN").out == b"made_up_token_123456\n"
+    assert command.fw("get API_TOKEN").out == b"made_up_token_123456\n"
 
 
 def test_rename_keeps_the_leaked_status(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert command("set", "old", stdin=b"made-up").status == 0
+    command.fw("set old", stdin="made-up")
     with closing(Operations(VaultStore())) as operations:
         run(leaks.record_leaks(operations, {Ref(DEFAULT_SERVICE, "old"): "a public page"}, 1_800_000_000))
-    assert command("rename", "old", "new").status == 0
-    found = json.loads(command("status", "--json").out)["found"]
+    command.fw("rename old new")
+    found = command.fw("status --json").json()["found"]
     assert [(each["why"], each["name"]) for each in found if each["why"] == "leaked"] == [("leaked", "new")]
 
 
@@ -200,10 +193,10 @@ def test_rename_keeps_the_leaked_status(command: CommandLine, monkeypatch: pytes
 def test_copy_prompts_before_overwriting_at_a_terminal(
     answer: str, status: int, value: bytes, filled: CommandLine
 ) -> None:
-    assert filled("set", "new", stdin=b"another").status == 0
+    filled.fw("set new", stdin="another")
     line = [sys.executable, "-m", "factorywager", "copy", "old", "new"]
     terminal = Terminal(line, env={**filled.env, "TERM": "dumb"}, directory=filled.directory)
     terminal.expect("com.factorywager.cli/new in the vault already has a different value. Continue? [y/N]")
     terminal.type(f"{answer}\n")
     assert terminal.end() == status
-    assert filled("get", "new").out == value
+    assert filled.fw("get new").out == value

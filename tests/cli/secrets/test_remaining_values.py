@@ -25,90 +25,84 @@ def _extend_manifest(shop: CommandLine, text: str) -> None:
 
 def _follow_advice(command: CommandLine, message: str) -> None:
     (advice,) = re.findall(r"run `fw (.*?)`", message)
-    assert command(*shlex.split(advice)).status == 0
+    command.fw(*shlex.split(advice))
 
 
 @pytest.mark.parametrize("options", [(), ("--json",), ("--dry-run",)])
 def test_delete_with_missing_ok_flag_warns_if_the_shared_service_still_has_the_secret(
     options: tuple[str, ...], shop: CommandLine
 ) -> None:
-    shop("set", "key", *SHARED, stdin=b"leaked-value")
-    done = shop("delete", "--missing-ok", "key", *options)
-    assert done.status == 0
+    shop.fw("set key", *SHARED, stdin="leaked-value")
+    done = shop.fw("delete --missing-ok key", *options)
     assert "leaked-value" not in done.err
     _follow_advice(shop, done.err)
-    assert shop("get", "key").status == 3
-    assert shop("delete", "--missing-ok", "key").status == 0
+    shop.fw("get key", status=3)
+    shop.fw("delete --missing-ok key")
 
 
 def test_delete_with_missing_ok_flag_warns_if_the_secret_remains_under_its_kebab_case_name(
     command: CommandLine,
 ) -> None:
-    command("set", "api-token", stdin=b"leaked-value")
-    assert command("get", "API_TOKEN").out == b"leaked-value\n"
-    done = command("delete", "--missing-ok", "API_TOKEN")
-    assert done.status == 0
+    command.fw("set api-token", stdin="leaked-value")
+    assert command.fw("get API_TOKEN").out == b"leaked-value\n"
+    done = command.fw("delete --missing-ok API_TOKEN")
     _follow_advice(command, done.err)
-    assert command("get", "API_TOKEN").status == 3
+    command.fw("get API_TOKEN", status=3)
 
 
 @pytest.mark.long
 def test_delete_with_missing_ok_flag_warns_if_the_team_file_still_has_the_secret(shop: CommandLine) -> None:
     _extend_manifest(shop, '[sources.team]\nkind = "team"\n[secrets.TOKEN]\nchain = ["store", "team"]\n')
-    assert shop("team", "init", "alice").status == 0
-    shop("allow")
-    assert shop("set", "token", "--store", "team", "--service", "local.shop", stdin=b"leaked-value").status == 0
-    assert shop("get", "TOKEN").out == b"leaked-value\n"
-    done = shop("delete", "--missing-ok", "TOKEN")
-    assert done.status == 0
+    shop.fw("team init alice")
+    shop.fw("allow")
+    shop.fw("set token --store team --service local.shop", stdin="leaked-value")
+    assert shop.fw("get TOKEN").out == b"leaked-value\n"
+    done = shop.fw("delete --missing-ok TOKEN")
     _follow_advice(shop, done.err)
-    assert shop("get", "TOKEN").status == 3
+    shop.fw("get TOKEN", status=3)
 
 
 @pytest.mark.parametrize("verb", ["delete", "purge"])
 def test_deleting_a_project_entry_warns_that_the_shared_one_remains(verb: str, shop: CommandLine) -> None:
-    shop("set", "key", *SHARED, stdin=b"old")
-    assert "com.factorywager.cli/key keeps its value" in shop("set", "key", stdin=b"new").err
-    done = shop(verb, "key")
-    assert done.status == 0
+    shop.fw("set key", *SHARED, stdin="old")
+    assert "com.factorywager.cli/key keeps its value" in shop.fw("set key", stdin="new", status=None).err
+    done = shop.fw(verb, "key")
     assert "key still has a value in the vault (com.factorywager.cli/key)" in done.err
 
 
 def test_delete_under_a_profile_warns_that_an_inherited_value_remains(shop: CommandLine) -> None:
     _extend_manifest(shop, '[profiles.ci]\ninherits = ["default"]\n[secrets.TOKEN]\n')
     ci = {"FACTORYWAGER_PROFILE": "ci"}
-    shop("set", "TOKEN", stdin=b"default")
-    shop("set", "TOKEN", stdin=b"ci", env=ci)
-    assert "TOKEN still has a value in the vault (default)" in shop("delete", "TOKEN", env=ci).err
-    assert "still has" not in shop("delete", "TOKEN").err
+    shop.fw("set TOKEN", stdin="default")
+    shop.fw("set TOKEN", stdin="ci", env=ci)
+    assert "TOKEN still has a value in the vault (default)" in shop.fw("delete TOKEN", env=ci, status=None).err
+    assert "still has" not in shop.fw("delete TOKEN", status=None).err
 
 
 @pytest.mark.parametrize("fault", ["mistake", "writable by all"])
 def test_get_with_a_broken_manifest_fails_only_for_names_that_may_belong_to_the_project(
     fault: str, shop: CommandLine
 ) -> None:
-    shop("set", "key", *SHARED, stdin=b"shared")
-    shop("set", "API_TOKEN", *SHARED, stdin=b"shared")
-    shop("set", "API_TOKEN", stdin=b"own")
+    shop.fw("set key", *SHARED, stdin="shared")
+    shop.fw("set API_TOKEN", *SHARED, stdin="shared")
+    shop.fw("set API_TOKEN", stdin="own")
     if fault == "mistake":
         _extend_manifest(shop, "[secrets\n")
     else:
         (shop.directory / "factorywager.toml").chmod(0o666)
         shop.directory.chmod(0o1777)
-    done = shop("get", "key")
-    assert done.status == 0
+    done = shop.fw("get key")
     assert done.out == b"shared\n"
     assert "ignoring the project" in done.err
-    assert shop("history", "key").status == 0
+    shop.fw("history key")
     for name in ("API_TOKEN", "missing"):
-        done = shop("get", name)
-        assert done.status == (2 if fault == "mistake" else 4)
+        done = shop.fw("get", name, status=(2 if fault == "mistake" else 4))
         assert done.out == b""
 
 
 def test_set_does_not_trust_a_manifest_that_was_changed_externally(shop: CommandLine) -> None:
     _extend_manifest(shop, '[commands.web]\nrun = ["echo", "allowed"]\n')
-    assert shop("allow").status == 0
+    shop.fw("allow")
     _extend_manifest(shop, '[commands.web]\nrun = ["echo", "pulled"]\n')
-    assert "Added OTHER_TOKEN" in shop("set", "OTHER_TOKEN", stdin=b"example").err
-    assert shop("run", "@web").status == 4
+    assert "Added OTHER_TOKEN" in shop.fw("set OTHER_TOKEN", stdin="example", status=None).err
+    shop.fw("run @web", status=4)

@@ -15,7 +15,7 @@ def team(tmp_path):
 def restricted(team):
     """The same, after Alice has restricted production to Bob and herself, and everybody has pulled."""
     alice, bob, carol = team
-    alice.do("team restrict production bob")
+    alice.fw("team restrict production bob")
     alice.share()
     bob.git("pull -q")
     carol.git("pull -q")

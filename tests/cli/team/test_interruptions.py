@@ -61,14 +61,14 @@ def assert_finished(person, members):
 
 def test_team_restrict_killed_at_any_write_completes_when_rerun(team):
     alice, bob, carol = team
-    alice.do("set API_KEY --profile production --yes", NEW)
+    alice.fw("set API_KEY --profile production --yes", stdin=NEW)
     for number in iterate_kills(alice, "team restrict production bob"):
         has_begun = (alice.directory / "factorywager.production.team").exists()
         assert not has_begun or "requires" in (alice.directory / "factorywager.toml").read_text()
-        assert alice.do(GET) == f"{LIVE}\n", number
-        is_pushed = has_begun and alice.fw(PUSH).status == 0
+        assert alice.fw(GET).text == f"{LIVE}\n", number
+        is_pushed = has_begun and alice.fw(PUSH, status=None).status == 0
         assert read_as(carol, alice) in ("", LIVE), number
-        alice.do("team restrict production bob")
+        alice.fw("team restrict production bob")
         assert_finished(alice, ["alice", "bob"])
         assert read_as(bob, alice) == (NEW if is_pushed else LIVE), number
         assert len(alice.read_team()["exposed"]) == (0 if is_pushed else 1), number
@@ -79,19 +79,19 @@ def test_team_restrict_killed_at_any_write_completes_when_rerun(team):
 def test_team_remove_killed_at_any_write_completes_when_rerun(restricted, line):
     alice, bob, _ = restricted
     alice.push_value("known6Hj7Kl8Zx9")
-    alice.do("set API_KEY --profile production --yes", NEW)
+    alice.fw("set API_KEY --profile production --yes", stdin=NEW)
     for number in iterate_kills(alice, line):
-        assert alice.do("get API_KEY --store team") == f"{DEVELOPMENT}\n", number
-        assert alice.do(GET) == "known6Hj7Kl8Zx9\n", number
+        assert alice.fw("get API_KEY --store team").text == f"{DEVELOPMENT}\n", number
+        assert alice.fw(GET).text == "known6Hj7Kl8Zx9\n", number
         team = alice.read_team()
         is_in_team = "bob" in [member["name"] for member in team["members"]]
         is_in_profile = "bob" in team["profiles"][0]["members"]
         if is_in_profile and not is_in_team:
-            assert alice.fw(PUSH).status != 0, number
+            assert alice.fw(PUSH, status=None).status != 0, number
         is_done = not is_in_profile and ("--profile" in line or not is_in_team)
-        assert alice.fw(line).status == (3 if is_done else 0), number
+        alice.fw(line, status=(3 if is_done else 0))
         assert len(alice.read_team()["exposed"]) == (1 if "--profile" in line else 2), number
-        alice.do(PUSH)
+        alice.fw(PUSH)
         assert_finished(alice, ["alice"])
         assert read_as(bob, alice) == "", number
 
@@ -99,68 +99,68 @@ def test_team_remove_killed_at_any_write_completes_when_rerun(restricted, line):
 def test_team_add_killed_at_any_write_completes_when_rerun(restricted, tmp_path):
     alice, bob, carol = restricted
     dave = Colleague(tmp_path, "dave")
-    line = f"team add dave {dave.do('team key')} --profile production"
+    line = f"team add dave {dave.fw('team key').text} --profile production"
     for number in iterate_kills(alice, line):
         is_done = read_as(dave, alice) == LIVE
-        assert alice.fw(line).status == (12 if is_done else 0), number
+        alice.fw(line, status=(12 if is_done else 0))
         assert_finished(alice, ["alice", "bob", "dave"])
         assert [read_as(person, alice) for person in (bob, carol, dave)] == [LIVE, "", LIVE], number
 
 
 def test_team_resolve_killed_at_any_write_completes_when_rerun(team):
     alice, bob, carol = team
-    alice.do("team restrict production bob")
+    alice.fw("team restrict production bob")
     alice.share()
     carol.push_value(NEW)  # to the main file, because she has not pulled
     carol.git("commit -qam change", "pull -q --no-edit", "push -q")
     alice.git("pull -q")
     line = "team resolve API_KEY carol --profile production"
     for number in iterate_kills(alice, line):
-        done = alice.fw(GET)
-        assert (done.status, done.out.decode()) in ((12, ""), (0, f"{NEW}\n")), number
-        assert alice.fw(line).status == (0 if done.status else 3), number
+        done = alice.fw(GET, status=None)
+        assert (done.status, done.text) in ((12, ""), (0, f"{NEW}\n")), number
+        alice.fw(line, status=(0 if done.status else 3))
         assert_finished(alice, ["alice", "bob"])
         assert (read_as(bob, alice), len(alice.read_team()["exposed"])) == (NEW, 1), number
 
 
 def resolve_late_push(person):
     """A push after `restrict` has read the main file conflicts, like that of a colleague who has not pulled."""
-    assert person.fw(GET).status == 12
-    person.do("team resolve API_KEY alice --profile production")
+    person.fw(GET, status=12)
+    person.fw("team resolve API_KEY alice --profile production")
 
 
 def test_team_push_during_team_restrict_leaves_a_resolvable_conflict(team):
     alice, bob, _ = team
-    alice.do("set API_KEY --profile production --yes", NEW)
+    alice.fw("set API_KEY --profile production --yes", stdin=NEW)
     states = iterate_fresh_states(alice)
     next(states)
-    alice.do("team restrict production")
+    alice.fw("team restrict production")
     path = alice.directory / "factorywager.production.team"
     built_before_the_push = path.read_bytes()
     next(states)
-    alice.do(PUSH)
+    alice.fw(PUSH)
     path.write_bytes(built_before_the_push)
-    alice.do("team restrict production")
+    alice.fw("team restrict production")
     resolve_late_push(alice)
     assert_finished(alice, ["alice"])
-    assert (alice.do(GET), read_as(bob, alice)) == (f"{NEW}\n", "")
+    assert (alice.fw(GET).text, read_as(bob, alice)) == (f"{NEW}\n", "")
 
 
 @pytest.mark.parametrize("line", ["team restrict production", "team remove bob"])
 def test_push_concurrent_with_a_membership_change_is_kept_or_fails(team, line):
     alice, bob, _ = team
     if "remove" in line:
-        alice.do("team restrict production bob")
-    alice.do("set API_KEY --profile production --yes", NEW)
+        alice.fw("team restrict production bob")
+    alice.fw("set API_KEY --profile production --yes", stdin=NEW)
     for number in iterate_fresh_states(alice):
         with ThreadPoolExecutor() as pool:
             changed, pushed = pool.map(alice.fw, (line, PUSH))
         if changed.status != 0:
-            alice.do(line)
+            alice.fw(line)
         if "restrict" in line and pushed.status == 0 and alice.read_team()["conflicts"]:
             resolve_late_push(alice)
         assert_finished(alice, ["alice"])
-        assert alice.do(GET) == f"{NEW if pushed.status == 0 else LIVE}\n", (changed, pushed)
+        assert alice.fw(GET).text == f"{NEW if pushed.status == 0 else LIVE}\n", (changed, pushed)
         assert read_as(bob, alice) == ""
         if number >= max(3, often(30)):
             break

@@ -31,21 +31,23 @@ def list_members(person):
 def test_team_add_grants_access_to_a_restricted_profile_only_with_the_profile_option(restricted, tmp_path):
     alice, _, _ = restricted
     dave = Colleague(tmp_path, "dave")
-    done = alice.fw(f"team add dave {dave.do('team key')}", FACTORYWAGER_PROFILE="production")
+    done = alice.fw(
+        f"team add dave {dave.fw('team key').text}", env={"FACTORYWAGER_PROFILE": "production"}, status=None
+    )
     assert "dave cannot read production" in done.err
     alice.share()
     dave.clone()
-    assert dave.do("get API_KEY") == f"{DEVELOPMENT}\n"
-    assert dave.fw(GET).status == 4
-    alice.do("team add dave --profile production")
+    assert dave.fw("get API_KEY").text == f"{DEVELOPMENT}\n"
+    dave.fw(GET, status=4)
+    alice.fw("team add dave --profile production")
     alice.share()
     dave.git("pull -q")
-    assert dave.do(GET) == f"{LIVE}\n"
+    assert dave.fw(GET).text == f"{LIVE}\n"
 
 
 def test_team_add_with_profile_option_adds_a_new_member_to_the_team_and_the_profile(restricted, tmp_path):
     alice, _, carol = restricted
-    line = f"team add dave {Colleague(tmp_path, 'dave').do('team key')} --profile production"
+    line = f"team add dave {Colleague(tmp_path, 'dave').fw('team key').text} --profile production"
     for person, words, status in (
         (carol, line, 4),
         (carol, "team add carol --profile production", 4),
@@ -55,18 +57,20 @@ def test_team_add_with_profile_option_adds_a_new_member_to_the_team_and_the_prof
         (alice, f"{line} --dry-run", 0),
     ):
         before = person.read_files()
-        assert person.fw(words).status == status, words
+        person.fw(words, status=status)
         assert person.read_files() == before, words
-    alice.do(line)
+    alice.fw(line)
     assert list_members(alice) == (["alice", "bob", "carol", "dave"], ["alice", "bob", "dave"])
 
 
 def test_team_remove_revokes_access_to_the_team_and_its_restricted_profiles(restricted):
     alice, bob, _ = restricted
     before = alice.read_files()
-    assert "Would remove bob from the team and from production." in alice.fw("team remove bob --dry-run").err
+    assert (
+        "Would remove bob from the team and from production." in alice.fw("team remove bob --dry-run", status=None).err
+    )
     assert alice.read_files() == before
-    assert alice.fw("team remove bob", FACTORYWAGER_PROFILE="production").err.splitlines() == [
+    assert alice.fw("team remove bob", env={"FACTORYWAGER_PROFILE": "production"}, status=None).err.splitlines() == [
         "Removed bob from the team and from production. Commit the change.",
         "Then run `fw rotate --exposed` to replace the 2 secrets that others know.",
     ]
@@ -78,28 +82,27 @@ def test_team_remove_revokes_access_to_the_team_and_its_restricted_profiles(rest
 
 def test_team_remove_with_profile_option_revokes_access_to_that_profile_only(restricted):
     alice, bob, _ = restricted
-    assert "Removed bob from production. Commit" in alice.fw("team remove bob --profile production").err
+    assert "Removed bob from production. Commit" in alice.fw("team remove bob --profile production", status=None).err
     alice.push_value(NEW)
     alice.share()
     bob.git("pull -q")
-    assert bob.do("get API_KEY") == f"{DEVELOPMENT}\n"
-    assert bob.fw(GET).status == 4
+    assert bob.fw("get API_KEY").text == f"{DEVELOPMENT}\n"
+    bob.fw(GET, status=4)
 
 
 @pytest.mark.parametrize("profile", ["default", "default,production", ""])
 def test_team_remove_rejects_a_profile_that_has_no_member_list(restricted, profile):
     alice, _, _ = restricted
     before = alice.read_files()
-    assert alice.fw(["team", "remove", "bob", "--profile", profile]).status == 2
+    alice.fw("team remove bob --profile", profile, status=2)
     assert alice.read_files() == before
 
 
 def test_team_add_and_remove_warn_that_the_profile_option_is_ignored_for_an_unrestricted_profile(team, tmp_path):
     alice, _, _ = team
-    assert alice.fw("team remove bob --profile prodution").status == 2
-    for words in ("remove bob", f"add dave {Colleague(tmp_path, 'dave').do('team key')}"):
+    alice.fw("team remove bob --profile prodution", status=2)
+    for words in ("remove bob", f"add dave {Colleague(tmp_path, 'dave').fw('team key').text}"):
         done = alice.fw(f"team {words} --profile production")
-        assert done.status == 0
         assert "--profile has no effect" in done.err
     assert [member["name"] for member in alice.read_team()["members"]] == ["alice", "carol", "dave"]
 
@@ -107,17 +110,16 @@ def test_team_add_and_remove_warn_that_the_profile_option_is_ignored_for_an_unre
 def test_team_remove_by_someone_outside_a_restricted_profile_names_who_must_finish_the_removal(restricted):
     alice, _, carol = restricted
     for _ in range(2):
-        done = carol.fw("team remove bob")
-        assert done.status == 22
+        done = carol.fw("team remove bob", status=22)
         assert re.search(r"bob can still read production.*alice", done.err)
     carol.share()
     alice.git("pull -q")
     for person in (alice, carol):
-        assert re.search(r"unfinished +production .*bob", person.do("team list"))
-    alice.do("set API_KEY --profile production --yes", NEW)
-    assert alice.fw("team push API_KEY --profile production").status != 0
-    assert "Removed bob from production." in alice.fw(find_command(done.err, "team remove")).err
-    alice.do("team push API_KEY --profile production")
+        assert re.search(r"unfinished +production .*bob", person.fw("team list").text)
+    alice.fw("set API_KEY --profile production --yes", stdin=NEW)
+    assert alice.fw("team push API_KEY --profile production", status=None).status != 0
+    assert "Removed bob from production." in alice.fw(find_command(done.err, "team remove"), status=None).err
+    alice.fw("team push API_KEY --profile production")
     assert list_members(alice) == (["alice", "carol"], ["alice"])
 
 
@@ -127,9 +129,9 @@ def test_profile_conflict_is_resolved_by_the_command_that_list_prints(restricted
     alice.share()
     bob.push_value("bobs4Rt5Yu6Io7P")
     bob.git("commit -qam change", "pull -q --no-edit")
-    command = find_command(bob.fw("team list").err, "team resolve")
-    assert PROFILE_FILE in bob.fw(command.replace("MEMBER", "alice")).err
-    assert bob.do(f"{GET} --store team") == f"{NEW}\n"
+    command = find_command(bob.fw("team list", status=None).err, "team resolve")
+    assert PROFILE_FILE in bob.fw(command.replace("MEMBER", "alice"), status=None).err
+    assert bob.fw(f"{GET} --store team").text == f"{NEW}\n"
     assert bob.read_team()["conflicts"] == []
 
 
@@ -143,49 +145,48 @@ def test_team_repair_restores_a_damaged_or_deleted_team_file_of_a_restricted_pro
         if damage == "deleted":
             file.unlink()
     assert bob.fw(GET).out == b""
-    assert "fw team repair" in bob.do("team list")
+    assert "fw team repair" in bob.fw("team list").text
     before = bob.read_files()
-    bob.do("team repair --dry-run")
+    bob.fw("team repair --dry-run")
     assert bob.read_files() == before
-    assert PROFILE_FILE in bob.fw("team repair").err
-    assert bob.do(GET) == f"{LIVE}\n"
-    carol.do("team repair")  # an outsider can still repair what she has
+    assert PROFILE_FILE in bob.fw("team repair", status=None).err
+    assert bob.fw(GET).text == f"{LIVE}\n"
+    carol.fw("team repair")  # an outsider can still repair what she has
 
 
 def test_team_repair_restores_a_profiles_team_file_that_a_git_commit_deleted(restricted):
     alice, _, _ = restricted
     alice.git(f"rm -q {PROFILE_FILE}", "commit -qm mistake")
-    done = alice.fw("team remove bob")
+    done = alice.fw("team remove bob", status=None)
     assert done.status != 0
-    alice.do(find_command(done.err, "team repair"))
-    alice.do("team remove bob")
-    assert alice.do(f"{GET} --store team") == f"{LIVE}\n"
+    alice.fw(find_command(done.err, "team repair"))
+    alice.fw("team remove bob")
+    assert alice.fw(f"{GET} --store team").text == f"{LIVE}\n"
 
 
 def test_team_repair_reports_a_profile_file_that_was_never_committed(team):
     alice, bob, _ = team
-    alice.do("team restrict production bob")
+    alice.fw("team restrict production bob")
     alice.git("commit -qam incomplete", "push -q")
     bob.git("pull -q")
-    done = bob.fw("team repair")
+    done = bob.fw("team repair", status=None)
     assert done.status != 0
     assert f"{PROFILE_FILE} was never committed" in done.err
-    done = bob.fw("team remove carol")
-    assert done.status == 22
+    done = bob.fw("team remove carol", status=22)
     assert "The removal is not finished" in done.err
 
 
 def test_last_member_of_a_restricted_profile_can_be_readded_to_the_team_to_grant_access(restricted):
     alice, _, carol = restricted
-    alice.do("team remove bob --profile production")
-    assert "did you mean" not in alice.fw("team remove bob --profile production").err
+    alice.fw("team remove bob --profile production")
+    assert "did you mean" not in alice.fw("team remove bob --profile production", status=None).err
     alice.share()
     carol.git("pull -q")
-    assert "add alice again" in carol.fw("team remove alice").err
-    carol.do(f"team add alice {alice.do('team key')}")
+    assert "add alice again" in carol.fw("team remove alice", status=None).err
+    carol.fw(f"team add alice {alice.fw('team key').text}")
     carol.share()
     alice.git("pull -q")
-    alice.do("team add carol --profile production")
+    alice.fw("team add carol --profile production")
 
 
 def test_team_trust_asks_for_confirmation_at_a_terminal(command):
@@ -197,24 +198,23 @@ def test_team_trust_asks_for_confirmation_at_a_terminal(command):
         terminal.expect("[y/N]: ")
         terminal.type(f"{answer}\n")
         assert terminal.end() == status
-        assert command("set", "token", "--store", "team", stdin=b"other").status == (12 if status else 0)
+        command.fw("set token --store team", stdin="other", status=(12 if status else 0))
 
 
 def test_team_file_older_than_another_branchs_blocks_team_push_until_team_trust(restricted):
     alice, _, _ = restricted
-    assert "nothing to reset" in alice.fw("team trust").err
+    assert "nothing to reset" in alice.fw("team trust", status=None).err
     alice.git("switch -qc abandoned")
-    alice.do("team remove bob")
+    alice.fw("team remove bob")
     alice.git("commit -qam remove", "switch -q main")
-    assert "lacks a change on the branch abandoned" in alice.do("team list")
-    alice.do("set API_KEY --yes", NEW)
+    assert "lacks a change on the branch abandoned" in alice.fw("team list").text
+    alice.fw("set API_KEY --yes", stdin=NEW)
     for line, status in (("team trust --dry-run", 0), ("team trust", 2)):
-        done = alice.fw(line)
-        assert done.status == status
-        assert "bob" in done.out.decode() + done.err
-        assert alice.fw("team push API_KEY").status != 0
-    alice.do("team trust --yes")
-    alice.do("team push API_KEY")
+        done = alice.fw(line, status=status)
+        assert "bob" in done.output
+        assert alice.fw("team push API_KEY", status=None).status != 0
+    alice.fw("team trust --yes")
+    alice.fw("team push API_KEY")
     alice.push_value(NEW)
     assert alice.read_team()["older"] is None
 
@@ -222,11 +222,10 @@ def test_team_file_older_than_another_branchs_blocks_team_push_until_team_trust(
 def test_team_file_replaced_by_an_unrelated_one_is_rejected_until_team_trust(team, tmp_path):
     alice, _, _ = team
     stranger = Colleague(tmp_path, "mallory")
-    stranger.do("team init mallory")
-    stranger.do(f"team add alice {alice.do('team key')}")
+    stranger.fw("team init mallory")
+    stranger.fw(f"team add alice {alice.fw('team key').text}")
     (alice.directory / "factorywager.team").write_bytes((stranger.directory / "factorywager.team").read_bytes())
-    assert "`fw team trust`" in alice.fw("team list").err
+    assert "`fw team trust`" in alice.fw("team list", status=None).err
     done = alice.fw("team trust --yes")
-    assert done.status == 0
-    assert "mallory" in done.out.decode() + done.err
+    assert "mallory" in done.output
     assert alice.read_team()["me"] == "alice"

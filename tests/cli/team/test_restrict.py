@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import tomllib
 
@@ -41,7 +40,7 @@ def create_team(root, files):
     for name, text in files.items():
         (alice.directory / name).parent.mkdir(parents=True, exist_ok=True)
         (alice.directory / name).write_bytes(text.encode())
-    alice.do("team init alice")
+    alice.fw("team init alice")
     return alice
 
 
@@ -49,34 +48,33 @@ def create_team(root, files):
 @pytest.mark.long
 def test_team_restrict_makes_a_profile_readable_only_by_the_caller_and_the_listed_members(team):
     alice, bob, carol = team
-    alice.do("allow")
-    assert alice.fw("team restrict production bob").err.splitlines() == [
+    alice.fw("allow")
+    assert alice.fw("team restrict production bob", status=None).err.splitlines() == [
         "Only alice and bob can read production. Everyone now needs fw 1.6.",
         "Commit the team files and factorywager.toml.",
         "Other members can still read the old values in git history, so then run `fw rotate --exposed`.",
     ]
-    alice.do("team push --yes")  # the manifest is still trusted
+    alice.fw("team push --yes")  # the manifest is still trusted
     alice.share()
     bob.git("pull -q")
     carol.git("pull -q")
-    assert bob.do(RUN) == f"{LIVE}\n"
-    assert carol.do("run -- printenv API_KEY") == f"{DEVELOPMENT}\n"
-    done = carol.fw(RUN)
-    assert done.status == 4
+    assert bob.fw(RUN).text == f"{LIVE}\n"
+    assert carol.fw("run -- printenv API_KEY").text == f"{DEVELOPMENT}\n"
+    done = carol.fw(RUN, status=4)
     assert done.out == b""
     assert "you are not a member of the profile production" in done.err
-    assert re.search(r"profile +production .*alice and bob", carol.do("team list"))
-    assert "API_KEY" in bob.do("team list")
-    assert "API_KEY" not in carol.do("team list")
+    assert re.search(r"profile +production .*alice and bob", carol.fw("team list").text)
+    assert "API_KEY" in bob.fw("team list").text
+    assert "API_KEY" not in carol.fw("team list").text
 
 
 @pytest.mark.long
 def test_team_restrict_dry_run_reports_the_same_result_as_a_real_run_and_writes_nothing(team):
     alice, _, _ = team
     before = alice.read_files()
-    planned = json.loads(alice.do("team restrict production bob alice bob --dry-run --json"))
+    planned = alice.fw("team restrict production bob alice bob --dry-run --json").json()
     assert alice.read_files() == before
-    assert json.loads(alice.do("team restrict production bob --json")) == planned | {"dry_run": False}
+    assert alice.fw("team restrict production bob --json").json() == planned | {"dry_run": False}
     assert (planned["members"], len(planned["moved"])) == (["alice", "bob"], 1)
 
 
@@ -90,7 +88,7 @@ def test_team_restrict_with_an_invalid_profile_or_member_fails_and_changes_no_fi
         "../production": "unknown profile",
         "production bob dave": "dave is not a member",
     }.items():
-        done = alice.fw(f"team restrict {words}")
+        done = alice.fw(f"team restrict {words}", status=None)
         assert done.status != 0
         assert alice.read_files() == before
         assert message in done.err
@@ -102,20 +100,19 @@ def test_team_restrict_fails_with_a_working_hint_if_git_would_ignore_the_profile
     ignored = alice.directory / ".gitignore"
     ignored.write_text(".env*\n*.production.*\n")
     before = alice.read_files()
-    done = alice.fw("team restrict production")
-    assert done.status == 12
+    done = alice.fw("team restrict production", status=12)
     assert alice.read_files() == before
     ignored.write_text(ignored.read_text() + re.search(r"`(!.*?)`", done.err)[1])
-    alice.do("team restrict production")
+    alice.fw("team restrict production")
 
 
 @pytest.mark.long
 def test_repeated_restrict_does_not_change_the_members(restricted):
     alice, _, carol = restricted
     before = alice.read_files()
-    alice.do("team restrict production bob")
+    alice.fw("team restrict production bob")
     for person, words in ((alice, "carol"), (alice, ""), (carol, "carol"), (carol, "alice bob")):
-        assert person.fw(f"team restrict production {words}").status != 0
+        assert person.fw(f"team restrict production {words}", status=None).status != 0
         assert person.read_files().items() <= before.items()
 
 
@@ -126,7 +123,7 @@ def test_team_restrict_raises_the_manifests_minimum_fw_version_only_if_it_is_too
     text = re.sub(r"(?m)^\[", "[tool.factorywager.", format_manifest(project=before))
     text = f'[project]\nname = "app"\n\n{text}'.replace("\n", "\r\n")
     alice = create_team(tmp_path, {"pyproject.toml": text})
-    assert "rotate" not in alice.fw("team restrict production").err
+    assert "rotate" not in alice.fw("team restrict production", status=None).err
     document = tomllib.loads((alice.directory / "pyproject.toml").read_text())
     assert document["project"] == {"name": "app"}
     assert document["tool"]["factorywager"]["project"]["requires"] == after
@@ -135,15 +132,15 @@ def test_team_restrict_raises_the_manifests_minimum_fw_version_only_if_it_is_too
 @pytest.mark.long
 def test_team_commands_at_a_monorepo_root_manage_a_profile_declared_only_by_an_app(tmp_path):
     alice = create_team(tmp_path, {"web/factorywager.toml": format_manifest("web")})
-    alice.do("team restrict production")
+    alice.fw("team restrict production")
     (alice.directory / "factorywager.toml").write_text('[project]\nname = "root"\n')
-    alice.do(f"team add bob {SOMEBODY} --profile production")
+    alice.fw(f"team add bob {SOMEBODY} --profile production")
     assert alice.read_team()["profiles"][0]["members"] == ["alice", "bob"]
     alice.directory /= "web"
-    alice.do("set API_KEY --profile production --store team", LIVE)
+    alice.fw("set API_KEY --profile production --store team", stdin=LIVE)
     alice.directory = alice.directory.parent
     for line in ("team remove bob --profile production", "team remove bob"):
-        command = re.search(r"`fw (rotate .*?)`", alice.fw(line).err)[1]
+        command = re.search(r"`fw (rotate .*?)`", alice.fw(line, status=None).err)[1]
         assert b"to replace" in alice.fw(command).out
 
 
@@ -154,9 +151,9 @@ def test_restrict_sets_the_required_version_in_every_project_of_the_team(tmp_pat
     files["plain/factorywager.toml"] = '[project]\nname = "plain"\n'
     alice = create_team(tmp_path, files)
     top = alice.directory
-    alice.do(f"team init alice --store team://{top / 'other'}")
+    alice.fw(f"team init alice --store team://{top / 'other'}")
     alice.directory = top / "api/worker"
-    alice.do("team restrict production")
+    alice.fw("team restrict production")
     changed = {name.rpartition("/")[0] for name in files if "requires" in (top / name).read_text()}
     assert changed == {"api", "web", "api/apart"}
 
@@ -176,8 +173,7 @@ def test_restrict_sets_the_required_version_in_every_project_of_the_team(tmp_pat
 def test_team_restrict_fails_if_the_profiles_secrets_would_stay_in_the_main_team_file(tmp_path, text):
     alice = create_team(tmp_path, {"factorywager.toml": text})
     before = alice.read_files()
-    done = alice.fw("team restrict production")
-    assert done.status == 2
+    done = alice.fw("team restrict production", status=2)
     assert alice.read_files() == before
     assert "in /production" in done.err
 
@@ -185,6 +181,6 @@ def test_team_restrict_fails_if_the_profiles_secrets_would_stay_in_the_main_team
 def test_restrict_reports_inheriting_profiles_and_shared_values(tmp_path):
     shared = '[secrets.SENTRY]\nchain = ["company"]\n[sources.company]\nkind = "team"\nservice = "company"\n'
     text = format_manifest(profiles='europe = { inherits = ["production"] }', secrets=shared)
-    said = create_team(tmp_path, {"factorywager.toml": text}).fw("team restrict production").err
+    said = create_team(tmp_path, {"factorywager.toml": text}).fw("team restrict production", status=None).err
     assert "The profile europe inherits from production" in said
     assert "team's value of SENTRY, so every member can still read it" in said

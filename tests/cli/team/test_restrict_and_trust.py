@@ -22,24 +22,24 @@ LIVE_SERVICE = '[secrets.LIVE.profile.production]\nchain = ["live"]\n[sources.li
 
 def remove_bob_on_branch(team):
     with team.on_branch():
-        team.alice.do("team remove bob")
+        team.alice.fw("team remove bob")
 
 
 def restrict_on_branch(team):
     with team.on_branch():
-        team.alice.do(RESTRICT)
+        team.alice.fw(RESTRICT)
 
 
 def change_on_branch(team):
     with team.on_branch():
-        team.alice.do(f"set API_KEY {IN_TEAM}", NEW)
+        team.alice.fw(f"set API_KEY {IN_TEAM}", stdin=NEW)
 
 
 def replace_file(team):
-    key = team.alice.do("team key")
+    key = team.alice.fw("team key").text.strip()
     team.file.unlink()
-    team.carol.do("team init mallory --force")
-    team.carol.do(f"team add alice {key}")
+    team.carol.fw("team init mallory --force")
+    team.carol.fw(f"team add alice {key}")
 
 
 def damage_record(team):
@@ -81,14 +81,14 @@ def add_project(team, folder: str, text: str) -> Path:
 def test_team_restrict_changes_no_file_if_it_is_rejected_or_a_dry_run(shop, words, old, new, status):
     shop.manifest.write_text(shop.manifest.read_text().replace(old, new))
     before = read_files(shop)
-    assert shop.alice.fw(f"team restrict {words}").status == status
+    shop.alice.fw(f"team restrict {words}", status=status)
     assert read_files(shop) == before
 
 
 def test_secrets_are_not_moved_to_a_file_that_git_ignores(shop):
     (shop.directory / ".gitignore").write_text("*.production.*\n")
     before = read_files(shop)
-    assert shop.alice.fw(RESTRICT).status == CONFLICT
+    shop.alice.fw(RESTRICT, status=CONFLICT)
     assert read_files(shop) == before
 
 
@@ -99,13 +99,13 @@ def test_secrets_are_not_moved_to_a_file_that_git_ignores(shop):
 def test_no_secret_moves_if_the_manifest_cannot_be_written(shop, owner, check, options):
     before = read_files(shop)
     with patch.object(owner, check, side_effect=AccessDeniedError("read-only")):
-        assert shop.alice.fw(f"{RESTRICT} {options}").status == 4
+        shop.alice.fw(f"{RESTRICT} {options}", status=4)
         assert read_files(shop) == before
 
 
 def test_team_restrict_fails_if_another_projects_secrets_would_stay_unrestricted(shop):
     add_project(shop, "web", shop.manifest.read_text() + LIVE_SERVICE)
-    assert shop.alice.fw(RESTRICT).status == 2
+    shop.alice.fw(RESTRICT, status=2)
 
 
 def test_restrict_sets_the_required_version_only_in_this_teams_projects(shop):
@@ -123,7 +123,7 @@ def test_restrict_locks_out_other_members_and_reports_remaining_exposure(shop):
     shop.declare(f'{SHARED}[profiles.europe]\ninherits = ["production"]')
     said = shop.alice.fw(f"{RESTRICT} bob").err
     assert [word for word in ("SENTRY", "europe", "--exposed") if word not in said] == []
-    assert shop.carol.fw(f"get API_KEY {IN_TEAM}").status == 4
+    shop.carol.fw(f"get API_KEY {IN_TEAM}", status=4)
 
 
 @pytest.mark.parametrize(
@@ -146,11 +146,15 @@ def test_team_trust_shows_how_the_team_file_differs_before_asking_for_confirmati
 
 def test_team_trust_accepts_an_outdated_team_file_only_after_confirmation(tmp_path_factory):
     alice = load_team(tmp_path_factory, remove_bob_on_branch).alice
-    done = [alice.fw("team trust"), alice.fw("team trust --dry-run"), alice.answer("team trust", "n")]
+    done = [
+        alice.fw("team trust", status=None),
+        alice.fw("team trust --dry-run", status=None),
+        alice.answer("team trust", "n"),
+    ]
     assert [(each.status, "bob" in each.err) for each in done] == [(2, True), (0, True), (6, True)]
-    assert alice.fw(f"set API_KEY {IN_TEAM}", NEW).status == CONFLICT
+    alice.fw(f"set API_KEY {IN_TEAM}", stdin=NEW, status=CONFLICT)
     alice.answer("team trust", "y")
-    assert alice.fw(f"set API_KEY {IN_TEAM}", NEW).status == 0
+    alice.fw(f"set API_KEY {IN_TEAM}", stdin=NEW)
 
 
 def test_team_trust_fails_if_the_team_file_changes_during_the_prompt(tmp_path_factory):
@@ -166,5 +170,4 @@ def test_second_team_init_fails_at_a_terminal_and_warns_in_a_script(shop, option
     assert shop.carol.answer("team init carol").status == CONFLICT
     assert shop.file.exists() is False
     done = shop.carol.fw(f"team init carol {option}")
-    assert done.status == 0
     assert ("already exists" in done.err) == is_warned

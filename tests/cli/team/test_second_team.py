@@ -18,9 +18,9 @@ def pair(tmp_path):
     bob = Colleague(tmp_path, "bob")
     bob.clone()
     alice.git("switch -qc adopt")
-    alice.do("team init alice")
-    alice.do("team push API_KEY")
-    alice.do(f"team add bob {bob.do('team key')}")
+    alice.fw("team init alice")
+    alice.fw("team push API_KEY")
+    alice.fw(f"team add bob {bob.fw('team key').text}")
     alice.share()
     return alice, bob
 
@@ -29,9 +29,8 @@ def test_team_init_and_push_name_the_unmerged_git_branch_that_already_has_a_team
     _, bob = pair
     bob.git("fetch -q")
     before = bob.read_files()
-    assert "until origin/adopt is merged" in bob.fw("team push").err
+    assert "until origin/adopt is merged" in bob.fw("team push", status=None).err
     done = bob.fw("team init bob --dry-run")
-    assert done.status == 0
     assert bob.read_files() == before
     assert "until origin/adopt is merged" in " ".join(done.err.split())
     bob.git("merge -q origin/adopt")
@@ -43,54 +42,52 @@ def test_init_in_a_subfolder_finds_the_team_of_a_local_branch(pair):
     alice.git("switch -q main", "remote remove origin")
     alice.directory /= "web"
     alice.directory.mkdir()
-    assert "until adopt is merged" in alice.fw("team init alice").err
+    assert "until adopt is merged" in alice.fw("team init alice", status=None).err
 
 
 def test_team_init_works_after_the_team_file_was_deleted(pair):
     alice, _ = pair
     alice.git("rm -q factorywager.team", "commit -qm delete")  # origin/adopt has the file, but is merged
-    alice.do("team init alice")
+    alice.fw("team init alice")
     assert [member["name"] for member in alice.read_team()["members"]] == ["alice"]
 
 
 def test_team_init_with_force_flag_succeeds_although_another_branch_has_a_team_file(pair):
     _, bob = pair
     bob.git("fetch -q")
-    bob.do("team init bob --force")
+    bob.fw("team init bob --force")
 
 
 @pytest.mark.parametrize("is_in_both", [False, True])
 def test_git_merge_of_two_unrelated_team_files_is_reported_and_team_repair_fixes_it(pair, is_in_both):
     alice, bob = pair
-    bob.do("team init bob")
-    bob.do("set API_KEY --store team", "bobs4Rt5Yu6Io7P")
+    bob.fw("team init bob")
+    bob.fw("set API_KEY --store team", stdin="bobs4Rt5Yu6Io7P")
     if is_in_both:
-        bob.do(f"team add alice {alice.do('team key')}")
+        bob.fw(f"team add alice {alice.fw('team key').text}")
     bob.share()
     alice.git("pull -q --no-edit origin main", "push -q origin HEAD:main")
     bob.git("pull -q")
     for person in (alice, bob):
         for line in ("team list", "get API_KEY --store team"):
-            assert re.search(r"two unrelated teams: bob ran.*\n.*`fw team repair`", person.fw(line).err)
-    done = alice.fw("team repair")
-    assert done.status == 14
+            assert re.search(r"two unrelated teams: bob ran.*\n.*`fw team repair`", person.fw(line, status=None).err)
+    done = alice.fw("team repair", status=14)
     assert done.out == b"local.shop/api-key of the second team\n"
     alice.git("commit -qam repair", "push -q origin HEAD:main")
     assert alice.read_team()["damaged"] == []
     bob.git("pull -q")
-    assert "`fw team trust`" in bob.fw("team list").err
-    bob.do("team trust --yes")
-    assert bob.do("get API_KEY --store team") == f"{DEVELOPMENT}\n"
+    assert "`fw team trust`" in bob.fw("team list", status=None).err
+    bob.fw("team trust --yes")
+    assert bob.fw("get API_KEY --store team").text == f"{DEVELOPMENT}\n"
 
 
 def test_team_repair_of_two_merged_team_files_requires_a_member_of_the_original_team(pair, tmp_path):
     alice, _ = pair
     carol = Colleague(tmp_path, "carol")
     carol.clone()
-    carol.do("team init carol --force")
+    carol.fw("team init carol --force")
     carol.git("add -A", "commit -qm team", "pull -q --no-edit origin adopt")
     before = carol.read_files()
-    done = carol.fw("team repair")
-    assert done.status == 4
+    done = carol.fw("team repair", status=4)
     assert carol.read_files() == before
     assert f"ask one of its members ({alice.name}, bob)" in done.err

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import sys
 from collections.abc import Callable
@@ -36,7 +35,7 @@ def test_store_token_prompts_for_the_value_without_echoing_it(start: Start, comm
     terminal.type("typed made-up\n")
     assert terminal.end() == 0
     assert "typed" not in terminal.screen
-    assert command("get-token").out == b"typed made-up\n"
+    assert command.fw("get-token").out == b"typed made-up\n"
 
 
 def test_set_with_a_dash_prompts_at_a_terminal(start: Start, command: CommandLine) -> None:
@@ -44,7 +43,7 @@ def test_set_with_a_dash_prompts_at_a_terminal(start: Start, command: CommandLin
     terminal.expect("Value for x: ")
     terminal.type("typed\n")
     assert terminal.end() == 0
-    assert command("get", "x").out == b"typed\n"
+    assert command.fw("get x").out == b"typed\n"
 
 
 def test_ctrl_c_at_the_value_prompt_exits_with_130_and_restores_the_terminal(
@@ -57,7 +56,7 @@ def test_ctrl_c_at_the_value_prompt_exits_with_130_and_restores_the_terminal(
     terminal.expect("\n")
     assert terminal.end() == 130
     assert terminal.screen.replace("^C", "") == "Value for x: \n"
-    assert command("get", "x").status == 3
+    command.fw("get x", status=3)
 
 
 @pytest.mark.parametrize("answer", ["\n", "\x04"], ids=["enter", "end-of-file"])
@@ -75,7 +74,7 @@ def test_prompt_reads_a_line_longer_than_the_tty_buffer(start: Start, command: C
     terminal.type("a" * 9000)
     terminal.type("\n")
     assert terminal.end() == 0
-    assert command("get", "-n", "x").out == b"a" * 9000
+    assert command.fw("get -n x").out == b"a" * 9000
 
 
 PEM = "-----BEGIN PRIVATE KEY-----\n" + "TWFkZSB1cCwgbm90IGEga2V5\n" * 60 + "-----END PRIVATE KEY-----\n"
@@ -91,7 +90,7 @@ def test_prompt_reads_a_bracketed_paste_whole(value: str, start: Start, command:
     terminal.type("\r")
     terminal.expect("\x1b[?2004l")
     assert terminal.end() == 0
-    assert command("get", "-n", "x").out.decode() == value.removesuffix("\n")
+    assert command.fw("get -n x").text == value.removesuffix("\n")
 
 
 @pytest.mark.parametrize("value", [PEM, HEADED], ids=["plain", "with a header and an empty line"])
@@ -101,7 +100,7 @@ def test_prompt_reads_a_pem_block_whole_without_bracketed_paste(value: str, star
     terminal.type(value)
     assert terminal.end() == 0
     assert "\x1b" not in terminal.screen
-    assert command("get", "-n", "x").out.decode() == value.removesuffix("\n")
+    assert command.fw("get -n x").text == value.removesuffix("\n")
 
 
 @pytest.mark.parametrize("pasted", ["one\ntwo\n", "one\ntwo", "\none\n", PEM + PEM])
@@ -111,7 +110,7 @@ def test_prompt_rejects_several_lines_without_bracketed_paste(pasted: str, start
     terminal.type(pasted)
     assert terminal.end() == 2
     assert "error: received several lines at once; the input was discarded" in terminal.screen
-    assert command("get", "x").status == 3
+    command.fw("get x", status=3)
 
 
 def test_value_prompt_rejects_a_pem_block_without_an_end_line(start: Start, command: CommandLine) -> None:
@@ -120,7 +119,7 @@ def test_value_prompt_rejects_a_pem_block_without_an_end_line(start: Start, comm
     terminal.type("-----BEGIN PRIVATE KEY-----\nTWFk\n\x04")
     assert terminal.end() == 2
     assert "the PEM block has no END line" in terminal.screen
-    assert command("get", "x").status == 3
+    command.fw("get x", status=3)
 
 
 def test_rejected_multiline_paste_at_a_prompt_leaves_no_input_for_the_shell(command: CommandLine) -> None:
@@ -143,7 +142,7 @@ def test_hidden_value_prompt_supports_backspace_and_other_line_editing_keys(star
     terminal.expect("Value for x: ")
     terminal.type("gone\x15one two\x17drei\x7f\x7f\x7f\x7f\u00e9\x7f\x1b[Dx\x16\x17\n")
     assert terminal.end() == 0
-    assert command("get", "-n", "x").out == b"one x\x17"
+    assert command.fw("get -n x").out == b"one x\x17"
 
 
 def test_closing_the_terminal_mid_input_cancels_the_prompt(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -163,12 +162,12 @@ def test_closing_the_terminal_mid_input_cancels_the_prompt(monkeypatch: pytest.M
     ("answer", "status"), [("y", 0), ("YES", 0), ("n", 6), ("", 6), ("yess\nn", 6), ("yess\ny", 0)]
 )
 def test_delete_asks_for_confirmation(answer: str, status: int, start: Start, command: CommandLine) -> None:
-    command("set", "x", stdin=b"made up")
+    command.fw("set x", stdin="made up")
     terminal = start("delete", "x")
     terminal.expect("Delete com.factorywager.cli/x from the vault? [y/N]: ")
     terminal.type(f"{answer}\n")
     assert terminal.end() == status
-    assert command("get", "x").status == (0 if status else 3)
+    command.fw("get x", status=(0 if status else 3))
 
 
 @pytest.mark.parametrize(("key", "status"), [("\x04", 6), ("\x03", 130), ("y\x03", 130), ("y\x04\x04", 6)])
@@ -176,12 +175,12 @@ def test_delete_asks_for_confirmation(answer: str, status: int, start: Start, co
 def test_interrupted_confirmation_changes_nothing(
     key: str, status: int, line: str, start: Start, command: CommandLine
 ) -> None:
-    command("set", "db-password", stdin=b"before")
+    command.fw("set db-password", stdin="before")
     terminal = start(*line.split())
     terminal.expect("[y/N]: ")
     terminal.type(key)
     assert terminal.end() == status
-    assert command("get", "-n", "db-password").out == b"before"
+    assert command.fw("get -n db-password").out == b"before"
 
 
 def test_delete_of_a_missing_secret_does_not_prompt(start: Start) -> None:
@@ -190,25 +189,25 @@ def test_delete_of_a_missing_secret_does_not_prompt(start: Start) -> None:
 
 @pytest.mark.parametrize("unasked", ["--yes", "-y", "--no-input"])
 def test_delete_does_not_prompt_with_yes_or_no_input(unasked: str, start: Start, command: CommandLine) -> None:
-    command("set", "x", stdin=b"made up")
+    command.fw("set x", stdin="made up")
     assert start("delete", "x", unasked).end() == 0
-    assert command("get", "x").status == 3
+    command.fw("get x", status=3)
 
 
 @pytest.mark.parametrize("answer", ["y", ""])
 def test_store_db_asks_before_replacing_credentials(answer: str, start: Start, command: CommandLine) -> None:
-    command("set", "db-password", stdin=b"before")
+    command.fw("set db-password", stdin="before")
     terminal = start("store-db", "host", "5432", "me", "-", "mydb")
     terminal.expect(": ")
     terminal.type("after\n")
     terminal.expect("Replace com.factorywager.cli/db-password in the vault? [y/N]: ")
     terminal.type(f"{answer}\n")
     assert terminal.end() == (0 if answer else 6)
-    assert command("get", "-n", "db-password").out == (b"after" if answer else b"before")
+    assert command.fw("get -n db-password").out == (b"after" if answer else b"before")
 
 
 def test_set_of_an_unchanged_value_needs_no_confirmation(start: Start, command: CommandLine) -> None:
-    command("set", "x", stdin=b"same")
+    command.fw("set x", stdin="same")
     terminal = start("set", "x")
     terminal.expect(": ")
     terminal.type("same\n")
@@ -217,8 +216,8 @@ def test_set_of_an_unchanged_value_needs_no_confirmation(start: Start, command: 
 
 def test_changing_a_sealed_vaults_key_requires_confirmation(start: Start, command: CommandLine) -> None:
     own = ("--service", "com.factorywager.vault", "--internal")
-    command("set", "key", *own, "--yes", stdin=b"made up")
-    for refused in (command("delete", "key", *own), command("set", "key", *own, stdin=b"another")):
+    command.fw("set key", *own, "--yes", stdin="made up")
+    for refused in (command.fw("delete key", *own, status=2), command.fw("set key", *own, stdin="another", status=2)):
         assert refused.status == 2
         assert "this secret may be the only key to an encrypted vault" in refused.err
         assert "hint: add --yes" in refused.err
@@ -226,16 +225,15 @@ def test_changing_a_sealed_vaults_key_requires_confirmation(start: Start, comman
     terminal.expect("This may be the only key to an encrypted vault. Delete com.factorywager.vault/key")
     terminal.type("\n")
     assert terminal.end() == 6
-    assert command("get", "-n", "key", "--service", own[1]).out == b"made up"
-    assert command("delete", "key", *own, "--yes").status == 0
+    assert command.fw("get -n key --service", own[1]).out == b"made up"
+    command.fw("delete key", *own, "--yes")
 
 
 @pytest.mark.parametrize("line", [["store-token"], ["generate-jwt"], ["store-db", "h", "1", "u", "-", "d"]])
 def test_reserved_service_error_omits_the_internal_flag_for_commands_that_lack_it(
     line: list[str], command: CommandLine
 ) -> None:
-    done = command(*line, "--service", "com.factorywager.vault", stdin=b"made up")
-    assert done.status == 2
+    done = command.fw(*line, "--service", "com.factorywager.vault", stdin="made up", status=2)
     assert "reserved for FactoryWager's internal use" in done.err
     assert "--internal" not in done.err
 
@@ -270,7 +268,7 @@ def test_store_db_prompts_for_missing_fields(start: Start, command: CommandLine)
         assert terminal.echoes == (question != "Password: ")
         terminal.type(f"{answer}\n")
     assert terminal.end() == 0
-    assert command("get-db", "--url").out == b"postgresql://wager:pw@db.example.com:5432/mydb\n"
+    assert command.fw("get-db --url").out == b"postgresql://wager:pw@db.example.com:5432/mydb\n"
 
 
 @pytest.mark.long
@@ -300,7 +298,7 @@ def test_a_new_passphrase_is_asked_for_twice_and_an_old_one_once(start: Start, c
     terminal.type("correct horse\n")
     terminal.expect("value\n")
     assert terminal.end() == 0
-    assert command("get", "x").status == 5
+    command.fw("get x", status=5)
 
 
 @pytest.mark.long
@@ -311,7 +309,7 @@ def test_colour_is_used_only_at_a_terminal_without_no_color(start: Start, comman
     coloured = start("get", "nothing", NO_COLOR="", TERM="xterm")
     assert coloured.end() == 3
     assert "\x1b[1;31merror:\x1b[0m" in coloured.screen
-    assert "\x1b" not in command("get", "nothing", env={"TERM": "xterm"}).err
+    assert "\x1b" not in command.fw("get nothing", env={"TERM": "xterm"}, status=None).err
 
 
 @pytest.mark.parametrize(
@@ -337,7 +335,7 @@ def test_migrate_asks_which_variables_to_move(
     terminal.type(f"{answer}\n")
     assert terminal.end() == 0
     assert "rk_made_up" not in terminal.screen
-    listed = json.loads(command("list", "--json").out)
+    listed = command.fw("list --json").json()
     assert all(entry["service"] == "com.factorywager.cli" for entry in listed)
     assert sorted(entry["name"] for entry in listed) == taken
 
@@ -361,7 +359,7 @@ def test_ctrl_d_at_the_migrate_prompt_cancels_and_changes_nothing(
     terminal.type(f"{half}\x04")
     assert terminal.end() == 6
     assert (command.directory / ".env").read_text() == text
-    assert json.loads(command("list", "--all", "--json").out) == []
+    assert command.fw("list --all --json").json() == []
 
 
 def test_whitespace_answer_at_the_migrate_prompt_selects_the_default(start: Start, command: CommandLine) -> None:
@@ -370,7 +368,7 @@ def test_whitespace_answer_at_the_migrate_prompt_selects_the_default(start: Star
     terminal.expect("Migrate which?")
     terminal.type("  \n")
     assert terminal.end() == 0
-    (entry,) = json.loads(command("list", "--all", "--json").out)
+    (entry,) = command.fw("list --all --json").json()
     assert entry["name"] == "db-host"
     assert entry["service"] == "com.factorywager.cli"
 
@@ -402,7 +400,7 @@ def test_migrate_offers_the_git_credential_helper_instead_of_references(start: S
     program.write_text(f'#!/bin/sh\nexec {sys.executable} -c "from factorywager.cli.helpers import git; git()" "$@"\n')
     program.chmod(0o755)
     path = f"{program.parent}:{command.env['PATH']}"
-    warned = command("migrate", "--replace", "--dry-run", str(kept)).err
+    warned = command.fw("migrate --replace --dry-run", str(kept), status=None).err
     assert "run `fw integrate git` to use the store instead" in " ".join(warned.split())
     terminal = start("migrate", "--replace", str(kept), PATH=path)
     terminal.expect("git can use fw as a credential helper")
@@ -411,4 +409,4 @@ def test_migrate_offers_the_git_credential_helper_instead_of_references(start: S
     terminal.expect("`git credential fill` gets git:https://bob@example.com")
     assert terminal.end() == 0
     assert kept.read_text() == ""
-    assert command("get", "-n", "--service", HELPERS_SERVICE, "git:https://bob@example.com").out == b"made-up-1"
+    assert command.fw("get -n --service", HELPERS_SERVICE, "git:https://bob@example.com").out == b"made-up-1"

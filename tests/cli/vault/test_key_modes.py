@@ -24,17 +24,17 @@ def with_phrase(tmp_path: Path) -> dict[str, str]:
 def test_an_unlocked_vault_is_open_to_other_processes_until_it_is_locked(
     command: CommandLine, with_phrase: dict[str, str]
 ) -> None:
-    assert command("vault", "init", "--mode", "passphrase", env=with_phrase).status == 0
-    assert command("set", "token", stdin=b"made-up", env=with_phrase).status == 0
-    assert command("get", "token").status == 5
+    command.fw("vault init --mode passphrase", env=with_phrase)
+    command.fw("set token", stdin="made-up", env=with_phrase)
+    command.fw("get token", status=5)
 
-    assert command("vault", "unlock", "--for", "5m", env=with_phrase).status == 0
-    assert command("get", "token").out == b"made-up\n"
-    assert b'"locked": false' in command("vault", "status", "--json").out
+    command.fw("vault unlock --for 5m", env=with_phrase)
+    assert command.fw("get token").out == b"made-up\n"
+    assert b'"locked": false' in command.fw("vault status --json").out
 
-    assert command("vault", "lock").status == 0
-    assert command("get", "token").status == 5
-    assert b'"locked": true' in command("vault", "status", "--json").out
+    command.fw("vault lock")
+    command.fw("get token", status=5)
+    assert b'"locked": true' in command.fw("vault status --json").out
 
 
 @pytest.mark.long
@@ -43,17 +43,16 @@ def test_vault_in_sealed_mode_opens_only_while_the_keyring_is_unlocked(
 ) -> None:
     keyring.start()
     command.env.update(keyring.bus.variables, FACTORYWAGER_STORE="vault")
-    assert command("vault", "init", "--mode", "sealed").status == 0
-    assert command("set", "token", stdin=b"made-up").status == 0
-    assert command("get", "token").out == b"made-up\n"
+    command.fw("vault init --mode sealed")
+    command.fw("set token", stdin="made-up")
+    assert command.fw("get token").out == b"made-up\n"
 
     keyring.lock()
-    locked = command("get", "token")
-    assert locked.status == 8
+    locked = command.fw("get token", status=8)
     assert locked.out == b""
     assert "keyring is locked" in locked.err
 
     keyring.unlock_without_prompt()
-    assert command("vault", "rekey", "--mode", "key-file").status == 0
+    command.fw("vault rekey --mode key-file")
     keyring.stop()
-    assert command("get", "token").out == b"made-up\n"
+    assert command.fw("get token").out == b"made-up\n"

@@ -92,15 +92,14 @@ def test_migrate_names_accounts_and_reports_those_without_codes(command: Command
         {"issuer": "Mail", "type": "yandex"},
     )
     (command.directory / "a.json").write_bytes(_encode(export))
-    done = command("migrate", "a.json", "--secrets", "--json")
-    report = json.loads(done.out)
-    assert done.status == 20
+    done = command.fw("migrate a.json --secrets --json", status=20)
+    report = done.json()
     assert [each["name"] for each in report["entries"]] == ["shop.otp", "shop.notes", "game.me.otp", "game.you.otp"]
     assert {each["variable"]: each["why"] for each in report["left"]} == {
         "Bank.otp": "counter-based codes (HOTP) are not supported",
         "Mail.otp": "only TOTP and Steam codes are supported",
     }
-    assert [len(command("otp", name).out.strip()) for name in ("shop.otp", "game.me.otp")] == [8, 5]
+    assert [len(command.fw("otp", name).out.strip()) for name in ("shop.otp", "game.me.otp")] == [8, 5]
 
 
 def test_utf_16_url_list_is_read_and_trashed_accounts_are_excluded() -> None:

@@ -35,14 +35,11 @@ def database(command: CommandLine) -> Path:
 
 @pytest.mark.long
 def test_migrate_stores_the_values_of_a_keepass_database(command: CommandLine, database: Path) -> None:
-    done = command(
-        "migrate", database.name, "--all", "--service", "com.example.team", stdin=f"{kdbx.PASSWORD}\n".encode()
-    )
-    assert done.status == 0, done.err
+    done = command.fw("migrate", database.name, "--all", "--service", "com.example.team", stdin=f"{kdbx.PASSWORD}\n")
     assert "in plaintext" not in done.err
     assert '"Recycle Bin.Old".Password' in done.err
     assert "thrown away" not in done.err
-    got = command("get", "--service", "com.example.team", "mail[1].password")
+    got = command.fw("get --service com.example.team mail[1].password")
     assert got.out == b"second\n"
 
 
@@ -58,7 +55,7 @@ def test_migrate_stores_the_values_of_a_keepass_database(command: CommandLine, d
 def test_migrate_fails_on_a_wrong_or_missing_password_or_a_timeout(
     given: bytes, more: tuple[str, ...], error: type[AuthenticationError], command: CommandLine, database: Path
 ) -> None:
-    assert command("migrate", database.name, "--all", *more, stdin=given).status == error.exit_status
+    command.fw("migrate", database.name, "--all", *more, stdin=given, status=error.exit_status)
 
 
 @pytest.mark.long

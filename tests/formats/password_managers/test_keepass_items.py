@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import subprocess
 import time
 from base64 import b32encode, b64encode
@@ -132,12 +131,11 @@ def test_totp_seed_in_keepass_2_fields_gives_the_same_code_as_oathtool(
 
 @pytest.mark.long
 def test_migrate_stores_supported_items_and_reports_the_rest(command: CommandLine, database: Path) -> None:
-    done = command("migrate", "--secrets", str(database), "--json", stdin=b"pw\n")
-    assert done.status == 20
+    done = command.fw("migrate --secrets", str(database), "--json", stdin="pw\n", status=20)
     assert "HOTP" in done.err
-    left = {each["variable"]: each["why"] for each in json.loads(done.out)["left"]}
+    left = {each["variable"]: each["why"] for each in done.json()["left"]}
     assert "binary attachment" in left["main.attachments.photo"]
     assert {"dangling.Password", "groups.r.Notes"} <= left.keys()
     for name, value in {"main.attachments.id-ed25519": KEY, "main.notes": "1111 2222"}.items():
-        assert command("get", "-n", name).out == value.encode()
-    assert len(command("otp", "legacy.totp seed").out.strip()) == 8
+        assert command.fw("get -n", name).out == value.encode()
+    assert len(command.fw("otp", "legacy.totp seed").out.strip()) == 8

@@ -176,8 +176,8 @@ def test_zipped_export_is_rejected_with_a_hint_to_unzip() -> None:
 
 def _migrate(command: CommandLine, *rows: str) -> tuple[int, list[str]]:
     (command.directory / "a.csv").write_text(BROWSER + "".join(f"{row},\n" for row in rows))
-    status = command("migrate", "a.csv", "--secrets", *SERVICE).status
-    return status, sorted(command("list", "--names", *SERVICE).out.decode().split())
+    status = command.fw("migrate a.csv --secrets", *SERVICE, status=None).status
+    return status, sorted(command.fw("list --names", *SERVICE).text.split())
 
 
 @pytest.mark.long
@@ -194,6 +194,6 @@ def test_migrate_reuses_the_numbered_secret_names_that_an_earlier_release_create
     alice, bob, carol = (f"mail,,{user},pw-of-{user}" for user in ("alice", "bob", "carol"))
     numbered = ["mail[0].password", "mail[1].password"]
     for name, value in zip(numbered, (b"pw-of-alice", b"pw-of-bob"), strict=True):
-        assert command("set", name, *SERVICE, stdin=value).status == 0
+        command.fw("set", name, *SERVICE, stdin=value)
     assert _migrate(command, alice, f"{bob}-changed") == (12, numbered)
     assert _migrate(command, carol, alice, bob) == (0, ["mail.carol.password", *numbered])

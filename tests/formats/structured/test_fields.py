@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 
 import pytest
@@ -180,17 +179,17 @@ def test_login_in_a_list_is_named_after_its_title_or_site(command: CommandLine) 
     site = '{"urls": ["https://shop.example/x"], "login": "zoe", "password": "pw-4"}'
     file = command.directory / "export.json"
     file.write_text(f"[{', '.join([*items, site])}]")
-    done = command("migrate", "--secrets", "--service", "com.example.a", "--json", file.name)
-    names = {each["variable"]: each["name"] for each in json.loads(done.out)["entries"]}
+    done = command.fw("migrate --secrets --service com.example.a --json", file.name)
+    names = {each["variable"]: each["name"] for each in done.json()["entries"]}
     assert names == {
         "[0].fields[0].value": "github[0].password",
         "[1].fields[0].value": "git lab.password",
         "[2].fields[0].value": "github[1].password",
         "[3].password": "shop.example.password",
     }
-    assert command("set", "--service", "com.example.b", "[3].password", stdin=b"pw-4").status == 0
-    done = command("migrate", "--secrets", "--service", "com.example.b", "--json", file.name)
-    outcomes = {each["name"]: each["outcome"] for each in json.loads(done.out)["entries"]}
+    command.fw("set --service com.example.b [3].password", stdin="pw-4")
+    done = command.fw("migrate --secrets --service com.example.b --json", file.name)
+    outcomes = {each["name"]: each["outcome"] for each in done.json()["entries"]}
     assert outcomes["[3].password"] == "unchanged", "an entry of an earlier version stays the one of its value"
 
 

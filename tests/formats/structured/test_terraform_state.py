@@ -104,14 +104,12 @@ if shutil.which("terraform"):  # no package index has it
         state = folder / "terraform.tfstate"
         before = state.read_bytes()
         for treatment in ("--replace", "--blank"):
-            refused = command("migrate", "--secrets", treatment, state.name)
-            assert refused.status == 2
+            refused = command.fw("migrate --secrets", treatment, state.name, status=2)
             assert "cannot remove outputs.handle.value" in refused.err
-        done = command("migrate", "--secrets", state.name)
-        assert done.status == 0
+        command.fw("migrate --secrets", state.name)
         assert state.read_bytes() == before
         assert run("plan", "-detailed-exitcode") == 0  # nothing to change
-        names = command("list", "--json").out.decode()
+        names = command.fw("list --json").text
         assert "handle" in names
         assert "phrase" in names
         assert "host" not in names

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-import json
 
 import pytest
 
@@ -22,32 +21,32 @@ def test_migrate_of_a_multi_service_keyring_file_moves_only_the_selected_service
 ) -> None:
     file = command.directory / FILE
     file.write_text(TEXT)
-    refused = command("migrate", "--secrets", FILE)
+    refused = command.fw("migrate --secrets", FILE, status=None)
     assert refused.status != 0
     assert "several services: com.a, com.b" in refused.err
     assert "--service com.a" in refused.err
-    done = command("migrate", "--secrets", "--replace", "--json", "--service", "com.a", FILE)
-    document = json.loads(done.out)
+    done = command.fw("migrate --secrets --replace --json --service com.a", FILE)
+    document = done.json()
     assert [(each["name"], each["outcome"]) for each in document["entries"]] == [
         ("bob", "migrated"),
         ("eve_x", "migrated"),
     ]
     assert [each["why"] for each in document["left"]] == ["it belongs to the service com.b"]
-    assert command("get", "-n", "--service", "com.a", "bob").out == b"bobpw-991xyz"
-    assert command("get", "-n", "--service", "com.a", "eve_x").out.decode() == "pw-2 ü"
+    assert command.fw("get -n --service com.a bob").out == b"bobpw-991xyz"
+    assert command.fw("get -n --service com.a eve_x").text == "pw-2 ü"
     assert python_keyring(str(file)) == {
         '"com.a".bob': "fw://com.a/bob",
         '"com.a".eve_x': "fw://com.a/eve_x",
         '"com.b".bob': "x3",
     }
-    assert command("migrate", "--undo", FILE).status == 0
+    command.fw("migrate --undo", FILE)
     assert file.read_text() == TEXT
 
 
 def test_migrate_of_a_single_service_keyring_file_needs_no_service_option(command: CommandLine) -> None:
     (command.directory / FILE).write_text(TEXT.partition("[com_2Eb]")[0])
-    assert command("migrate", "--secrets", FILE).status == 0
-    assert command("get", "-n", "--service", "com.a", "bob").out == b"bobpw-991xyz"
+    command.fw("migrate --secrets", FILE)
+    assert command.fw("get -n --service com.a bob").out == b"bobpw-991xyz"
 
 
 def test_encrypted_python_keyring_file_is_rejected_with_a_hint_to_use_keyring_get() -> None:

@@ -33,10 +33,10 @@ def test_migrate_stores_the_revealed_password_and_undo_restores_the_file(command
     file = command.directory / "rclone.conf"
     text = "[dav]\ntype = webdav\npass = YWFhYWFhYWFhYWFhYWFhYXMaGgIlEQ\n"
     file.write_text(text)
-    assert command("migrate", "--secrets", "--replace", "--service", "com.example.a", "rclone.conf").status == 0
-    assert command("get", "--service", "com.example.a", "dav.pass").out == b"potato\n"
+    command.fw("migrate --secrets --replace --service com.example.a rclone.conf")
+    assert command.fw("get --service com.example.a dav.pass").out == b"potato\n"
     assert file.read_text() != text
-    assert command("migrate", "--undo", "rclone.conf").status == 0
+    command.fw("migrate --undo rclone.conf")
     assert file.read_text() == text
 
 

@@ -15,9 +15,9 @@ import json
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from ..command_line import Done
 from ..isolated import Isolated
 from ..mocks.hosts.host import MockHost
+from ..runner import Result
 from . import cloudflare, github, gitlab, vercel
 
 HOSTS = ("github", "vercel", "cloudflare")
@@ -82,10 +82,10 @@ class Deployment(Isolated):
         """Return the command that pushes the profile `production` to the host."""
         return [*_PUSH, self.name, "--profile", "production", *options]
 
-    def push(self, *options: str, env: Mapping[str, str] | None = None) -> Done:
+    def push(self, *options: str, env: Mapping[str, str] | None = None) -> Result:
         return self.run(*self.build_push_command(*options), env=env, timeout=600)
 
-    def push_again(self, *options: str) -> Done:
+    def push_again(self, *options: str) -> Result:
         """Run `fw push` without a host or profile, for the targets that it has recorded."""
         return self.run(*_PUSH, *options, timeout=600)
 

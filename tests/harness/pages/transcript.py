@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from ..command_line import Done
+from ..runner import Result
 from .journey import Command, read_steps
 
 
-def check_transcripts(text: str, run: Callable[[str], Done]) -> None:
+def check_transcripts(text: str, run: Callable[[str], Result]) -> None:
     """Pass each command whose output is shown to ``run``, as a shell script. It must succeed and print that output."""
     commands = [step for step in read_steps(text) if isinstance(step, Command) and step.output is not None]
     assert commands

@@ -109,6 +109,5 @@ def leave(command: CommandLine) -> None:
     text = '[project]\nname = "p"\n[sources.s]\nkind = "lease"\ncommand = ["./lend"]\n'
     text += '[secrets.TOKEN]\nchain = [{ source = "s", name = "token" }]\n'
     (command.directory / "factorywager.toml").write_text(text)
-    assert command("allow").status == 0
-    done = command("run", "sh", "-c", f"(kill -KILL $PPID); {STAYS}")
-    assert done.status == -9, done.err
+    command.fw("allow")
+    command.fw("run sh -c", f"(kill -KILL $PPID); {STAYS}", status=-9)

@@ -132,17 +132,17 @@ def test_ecs_ocsf_and_otlp_formats_write_one_json_line_with_the_record_s_id(form
 
 
 def test_audit_export_with_cursor_option_resumes_after_the_last_exported_record(command: CommandLine) -> None:
-    assert command("audit", "on").status == 0
-    assert command("set", "one", "made-up").status == 0
-    first = command("audit", "export", "ecs", "--cursor", "cursor")
-    assert command("set", "two", "made-up").status == 0
-    second = command("audit", "export", "ecs", "--cursor", "cursor")
+    command.fw("audit on")
+    command.fw("set one made-up")
+    first = command.fw("audit export ecs --cursor cursor", status=None)
+    command.fw("set two made-up")
+    second = command.fw("audit export ecs --cursor cursor", status=None)
     sent = [json.loads(line) for done in (first, second) for line in done.out.splitlines()]
     numbers = [each["event"]["sequence"] for each in sent]
     assert numbers == sorted(set(numbers))
     assert [each["factorywager"]["entries"] for each in sent if each["event"]["action"] == "set"] == [["one"], ["two"]]
     (command.directory / "cursor").write_text("another 5")
-    assert "not a cursor" in command("audit", "export", "ecs", "--cursor", "cursor").err
+    assert "not a cursor" in command.fw("audit export ecs --cursor cursor", status=None).err
 
 
 def test_export_reports_pruned_records_and_a_rolled_back_log(

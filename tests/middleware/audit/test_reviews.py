@@ -124,12 +124,12 @@ def test_audit_off_always_prints_json_and_checkpoint_rejects_json(capfd: pytest.
 
 def test_review_flags_audit_key_reads_except_by_audit_commands(command: CommandLine) -> None:
     def list_key_reads() -> list[str]:
-        remarks = json.loads(command("audit", "review", "--json").out)
+        remarks = command.fw("audit review --json").json()
         return [each["program"] for each in remarks if (each["service"], each["operation"]) == (AUDIT_SERVICE, "get")]
 
     for action in ("on", "show", "verify"):
-        assert command("audit", action).status == 0
+        command.fw("audit", action)
     assert list_key_reads() == []
-    name = min(each["name"] for each in json.loads(command("list", "--service", AUDIT_SERVICE, "--json").out))
-    assert command("get", "--service", AUDIT_SERVICE, name).status == 0
+    name = min(each["name"] for each in command.fw("list --service", AUDIT_SERVICE, "--json").json())
+    command.fw("get --service", AUDIT_SERVICE, name)
     assert [each.split()[-1] for each in list_key_reads()] == ["get"]

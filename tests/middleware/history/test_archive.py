@@ -297,9 +297,9 @@ def test_set_starts_a_new_history_if_the_keyring_has_lost_the_history_key(
     secrets.operations.close()
     command.env["FACTORYWAGER_STORE"] = "secret-service"
     entry = ("--service", SERVICE, "token")
-    assert command("set", *entry, stdin=b"three").err.count("warning") == 0
-    assert command("vault", "repair", "--start-anew").status == 14  # it moves only the old files
-    assert command("history", *entry).out.count(b"\n") == 3
+    assert command.fw("set", *entry, stdin="three", status=None).err.count("warning") == 0
+    command.fw("vault repair --start-anew", status=14)  # it moves only the old files
+    assert command.fw("history", *entry).out.count(b"\n") == 3
 
 
 def test_storing_a_vault_key_in_a_reset_keyring_does_not_start_a_new_history(home: Path) -> None:

@@ -20,7 +20,8 @@ from factorywager.stores.store import Store
 from factorywager.stores.vault.store import VaultStore
 from harness import protection
 from harness.backups import KEY, PUBLIC
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
+from harness.runner import Result
 from harness.terminal import at_terminal
 
 SERVICE = "local.shop"
@@ -41,10 +42,9 @@ class Shop:
         )
         self("allow")
 
-    def __call__(self, *words: str, value: str = "", status: int = 0) -> Done:
+    def __call__(self, *words: str, value: str = "", status: int = 0) -> Result:
         """Run a command without a terminal."""
-        done = self.command(*words, stdin=value.encode())
-        assert done.status == status, (done.out, done.err)
+        done = self.command.fw(*words, stdin=value, status=status)
         assert b"fw-protected:" not in done.out + done.err.encode()
         return done
 

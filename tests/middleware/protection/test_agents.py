@@ -31,10 +31,10 @@ def test_a_command_behind_the_broker_does_not_prompt(command: CommandLine) -> No
     words = ("helper", "git", "get")
     request = b"protocol=https\nhost=example.test\n"
 
-    done = command(*words, stdin=request, env={BROKER_ENV: ""})
+    done = command.fw(*words, stdin=request, env={BROKER_ENV: ""}, status=None)
     assert "protected" in done.err
-    assert _VALUE not in done.out.decode()
+    assert _VALUE not in done.text
     assert not pinentry.with_suffix(".started").exists()
 
-    assert _VALUE in command(*words, stdin=request).out.decode()
+    assert _VALUE in command.fw(*words, stdin=request).text
     assert pinentry.with_suffix(".started").exists()

@@ -326,7 +326,7 @@ def test_age_cli_decrypts_a_protected_secret_with_only_the_recovery_sheet(fw: Fw
 @pytest.mark.long
 def test_protect_recovery_and_undo_work_at_a_terminal(command: CommandLine) -> None:
     for value in (OLD, VALUE):
-        assert command("set", "token", stdin=value.encode()).status == 0
+        command.fw("set token", stdin=value)
 
     def choose(terminal, passphrase: str) -> None:
         for question in ("New passphrase", "Type it again"):
@@ -339,7 +339,7 @@ def test_protect_recovery_and_undo_work_at_a_terminal(command: CommandLine) -> N
     choose(terminal, "the first passphrase")
     assert terminal.end() == 0
     words = re.findall(r"\d+ ([a-z]+)", terminal.screen.partition("shown again.")[2].partition("If you")[0])
-    assert command("protect", "--undo", "token").status == 5
+    command.fw("protect --undo token", status=5)
 
     terminal = at_terminal(command, "protect", "--rekey")
     terminal.expect("Passphrase")
@@ -353,7 +353,7 @@ def test_protect_recovery_and_undo_work_at_a_terminal(command: CommandLine) -> N
     terminal.expect("Passphrase")
     terminal.type("the second passphrase\n")
     assert terminal.end() == 0
-    assert command("get", "token").out == f"{VALUE}\n".encode()
+    assert command.fw("get token").out == f"{VALUE}\n".encode()
 
 
 def test_protect_suggests_a_rotate_command_with_the_same_service_option(fw: Fw, store: Store) -> None:
@@ -367,7 +367,7 @@ def test_protect_suggests_a_rotate_command_with_the_same_service_option(fw: Fw, 
 @pytest.mark.external
 def test_declining_on_first_use_shows_no_sheet_and_saves_no_key(command: CommandLine) -> None:
     for value in (OLD, VALUE):
-        assert command("set", "token", stdin=value.encode()).status == 0
+        command.fw("set token", stdin=value)
     (command.directory / "phrase").touch(0o600)
     (command.directory / "phrase").write_text("a passphrase of several words\n")
     terminal = at_terminal(command, "protect", "token", "--passphrase-file", "phrase")
@@ -376,4 +376,4 @@ def test_declining_on_first_use_shows_no_sheet_and_saves_no_key(command: Command
     assert terminal.end() != 0
     assert "nothing was changed" in terminal.screen
     assert "Recovery sheet" not in terminal.screen
-    assert json.loads(command("protect", "--json").out)["methods"] == []
+    assert command.fw("protect --json").json()["methods"] == []

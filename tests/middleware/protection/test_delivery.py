@@ -119,7 +119,7 @@ def test_export_without_secrets_unlocks_only_a_protected_setting(command: Comman
 
 
 def test_hook_loads_only_unprotected_secrets_and_does_not_prompt(shop: CommandLine) -> None:
-    assert shop("allow").status == 0
+    shop.fw("allow")
     done = run_unasked(shop, *FW, "hook", "bash", "--update")
     assert PLAIN in done.screen
     assert STRIPE not in done.screen
@@ -164,7 +164,7 @@ def test_env_file_prompts_once_and_the_prompt_can_be_interrupted(shop: CommandLi
 
 @pytest.mark.long
 def test_hook_skips_protected_secrets_and_reports_it_once(shop: CommandLine) -> None:
-    assert shop("allow").status == 0
+    shop.fw("allow")
     update = 'eval "$(fw hook bash --update 2>> notes)"'
     done = shop.shell(
         'exec bash -c \'fw() { "$0" -m factorywager "$@"; }\n'
@@ -189,7 +189,7 @@ def test_git_prompts_once_and_stores_no_plaintext_copy(command: CommandLine) -> 
 def test_docker_login_as_another_user_stays_protected(command: CommandLine) -> None:
     def log_in(user: str) -> None:
         login = json.dumps({"ServerURL": "example.test", "Username": user, "Secret": f"made-up-{user}"})
-        assert command("helper", "docker", "store", stdin=login.encode()).status == 0
+        command.fw("helper docker store", stdin=login)
 
     def find_name() -> str:
         with Secrets("vault") as secrets:
@@ -209,10 +209,8 @@ def test_imported_project_prompts_only_for_the_mode_in_use(command: CommandLine)
     (command.directory / "package.json").write_text('{"dependencies": {"next": "15.0.0"}}')
     (command.directory / ".env").write_text(f"API_TOKEN={PLAIN}\n")
     (command.directory / ".env.production").write_text(f"API_TOKEN={STRIPE}\n")
-    assert command("import", ".env", ".env.production", "--all").status == 0
-    (service,) = [
-        each["service"] for each in json.loads(command("list", "--all", "--json").out) if "/" in each["service"]
-    ]
+    command.fw("import .env .env.production --all")
+    (service,) = [each["service"] for each in command.fw("list --all --json").json() if "/" in each["service"]]
     store_protected(service, "api-token", STRIPE)
     done = run_unasked(command, *FW, "run", "--", "env")
     assert done.status == 0, done.screen
@@ -228,11 +226,10 @@ def test_run_fails_as_locked_if_a_url_is_built_from_a_protected_secret_and_it_ca
     (command.directory / ".env").write_text(
         f"DB_PASSWORD={STRIPE}\nDATABASE_URL=postgres://me:{PLAIN}${{DB_PASSWORD}}@db.example.test/shop\n"
     )
-    assert command("import", "--all").status == 0
-    service = json.loads(command("list", "--json").out)[0]["service"]
+    command.fw("import --all")
+    service = command.fw("list --json").json()[0]["service"]
     store_protected(service, "db-password", STRIPE)
-    done = command("run", "--only", "DATABASE_URL", "--", "env")
-    assert done.status == LockedError.exit_status, done
+    command.fw("run --only DATABASE_URL -- env", status=LockedError.exit_status)
     assert f"{PLAIN}{STRIPE}@" in answer_once(command, *FW, "run", "--only", "DATABASE_URL", "--", "env").screen
 
 
@@ -371,8 +368,8 @@ def test_one_prompt_names_the_secrets_of_all_apps(command: CommandLine) -> None:
         files[f"apps/{app}/package.json"] = '{"dependencies": {"next": "15.0.0"}}'
         files[f"apps/{app}/.env"] = f"{name}={value}\n"
     Project(command, files, ())
-    assert command("import", "apps/web/.env", "apps/api/.env", "--all").status == 0
-    for each in json.loads(command("list", "--all", "--show", "--json").out):
+    command.fw("import apps/web/.env apps/api/.env --all")
+    for each in command.fw("list --all --show --json").json():
         store_protected(each["service"], each["name"], each["value"])
     done = answer_once(command, *FW, "run", "--", "env")
     assert all(each in done.prompt for each in ("web-token", "api-token")), done.prompt
@@ -382,8 +379,8 @@ def test_one_prompt_names_the_secrets_of_all_apps(command: CommandLine) -> None:
 @pytest.mark.long
 def test_imported_app_started_by_run_loads_without_a_prompt(command: CommandLine) -> None:
     Project(command, {"requirements.txt": "python-dotenv\n", ".env": f"API_TOKEN={STRIPE}\n"}, ())
-    assert command("import", "--all").status == 0
-    store_protected(json.loads(command("list", "--json").out)[0]["service"], "api-token", STRIPE)
+    command.fw("import --all")
+    store_protected(command.fw("list --json").json()[0]["service"], "api-token", STRIPE)
     program = "import os, factorywager; factorywager.load(); print(os.environ['API_TOKEN'])"
     assert STRIPE in answer_once(command, *FW, "run", "--", sys.executable, "-c", program).screen
 
@@ -392,7 +389,7 @@ def test_nested_run_reuses_a_protected_value_until_it_changes(shop: CommandLine)
     done = answer_once(shop, *FW, "run", "--", "sh", "-c", "env -0 > environment")
     assert done.status == 0, done.screen
     inner = dict(each.split("=", 1) for each in (shop.directory / "environment").read_text().split("\0") if each)
-    nested = shop("run", "--", "printenv", "STRIPE_KEY", env=inner)
-    assert (nested.out.decode(), nested.err) == (f"{STRIPE}\n", "")
+    nested = shop.fw("run -- printenv STRIPE_KEY", env=inner, status=None)
+    assert (nested.text, nested.err) == (f"{STRIPE}\n", "")
     store_protected("shop", "stripe-key", OTHER)
-    assert shop("run", "--", "printenv", "STRIPE_KEY", env=inner).out == b""
+    assert shop.fw("run -- printenv STRIPE_KEY", env=inner).out == b""

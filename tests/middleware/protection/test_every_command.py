@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import subprocess
 
 import pytest
@@ -93,10 +92,10 @@ def test_command_neither_waits_nor_shows_a_protected_value(command: CommandLine,
     (command.directory / "template").write_text("{{ SIGNING_KEY }}\n")
     (command.directory / "references").write_text("OTHER=fw://com.example.other/other-key\n")
     if line.startswith("hook"):
-        assert command("allow").status == 0
-    done = command(*line.split(), stdin=b"made-up-new-value", env={"EDITOR": "cat"})
+        command.fw("allow")
+    done = command.fw(line, stdin="made-up-new-value", env={"EDITOR": "cat"}, status=None)
     files = [path.read_text(errors="replace") for path in command.directory.glob("[es]*") if path.is_file()]
-    for text in (done.out.decode(), done.err, *files):
+    for text in (done.text, done.err, *files):
         assert not any(each in text for each in ("fw-protected:", STRIPE, SIGNING, OTHER, "=the-default")), text
     assert "internal error" not in done.err
     assert LINES[line] in (ANY, done.status), done.err
@@ -106,23 +105,22 @@ def test_locked_value_does_not_fall_through_to_the_next_source(command: CommandL
     create_shop(
         command, '[secrets.NEXT]\nname = "stripe-key"\nchain = [{ source = "store", on_failure = "next" }, "env"]\n'
     )
-    done = command("run", "--only", "NEXT", "--", "env", env={"NEXT": "from-the-shell"})
-    assert done.status == LOCKED, done.err
+    done = command.fw("run --only NEXT -- env", env={"NEXT": "from-the-shell"}, status=LOCKED)
     assert done.out == b"", done.err
 
 
 def test_list_check_and_explain_mark_protected_secrets_as_protected(command: CommandLine) -> None:
     create_shop(command, '[secrets.URL]\ncompose = "https://${STRIPE_KEY}@example.test"\n')
-    assert command("list", "--show").out.decode().count("(protected)") == 2
-    listed = {each["name"]: each for each in json.loads(command("list", "--show", "--json").out)}
+    assert command.fw("list --show").text.count("(protected)") == 2
+    listed = {each["name"]: each for each in command.fw("list --show --json").json()}
     assert listed["stripe-key"]["value"] is None
     assert listed["stripe-key"]["protected"] is True
     assert listed["plain-key"]["value"] == PLAIN
     assert "protected" not in listed["plain-key"]
-    statuses = [each["status"] for each in json.loads(command("check", "--json").out)["variables"]]
+    statuses = [each["status"] for each in command.fw("check --json").json()["variables"]]
     assert statuses == ["protected", "protected", "resolved", "protected"]
-    assert "no problems found (3 protected, not checked)" in command("check").err
-    assert command("explain", "STRIPE_KEY").out.startswith(b"STRIPE_KEY is protected")
+    assert "no problems found (3 protected, not checked)" in command.fw("check", status=None).err
+    assert command.fw("explain STRIPE_KEY").out.startswith(b"STRIPE_KEY is protected")
 
 
 def test_git_hook_counts_protected_secrets_and_lets_the_commit_pass(command: CommandLine) -> None:
@@ -130,13 +128,11 @@ def test_git_hook_counts_protected_secrets_and_lets_the_commit_pass(command: Com
     store_protected("shop", "stripe-key", f"{STRIPE}-2")  # its previous version is protected too
     for words in (["init", "-q"], ["add", "factorywager.toml"]):
         subprocess.run(["git", *words], cwd=command.directory, check=True)
-    hook = command("scan", "--hook", "pre-commit")
-    assert hook.status == 0, hook
-    assert "3 secrets skipped" in hook.out.decode() + hook.err, hook
-    staged = command("scan", "--staged")
-    assert staged.status == 0, staged
+    hook = command.fw("scan --hook pre-commit")
+    assert "3 secrets skipped" in hook.output, hook
+    staged = command.fw("scan --staged")
     assert "--protected" in staged.err, staged
     assert "damaged" not in staged.err, staged
-    report = json.loads(command("scan", "factorywager.toml", "--json").out)
+    report = command.fw("scan factorywager.toml --json").json()
     assert not report["clean"]
     assert {each["why"] for each in report["left_out"]} == {"protected"}

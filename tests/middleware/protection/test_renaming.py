@@ -11,9 +11,12 @@ pytestmark = pytest.mark.external
 
 def test_rename_explains_why_a_protected_version_would_be_lost(tmp_path):
     user = User(tmp_path)
-    user.do("set token", "made-up-1")
+    user.fw("set token", stdin="made-up-1")
     user.prepare_protection()
-    user.do("protect token")
-    user.do("set token", "made-up-2")
-    user.do("protect --undo token")
-    assert "would be lost: a protected version moves only with a protected secret" in user.fw("rename token other").err
+    user.fw("protect token")
+    user.fw("set token", stdin="made-up-2")
+    user.fw("protect --undo token")
+    assert (
+        "would be lost: a protected version moves only with a protected secret"
+        in user.fw("rename token other", status=None).err
+    )

@@ -9,7 +9,8 @@ import pytest
 
 from factorywager.stores.vault.store import VaultStore
 from harness import protection
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
+from harness.runner import Result
 from harness.terminal import at_terminal
 
 pytestmark = pytest.mark.long
@@ -22,10 +23,8 @@ FILES = {
 }
 
 
-def _succeed(command: CommandLine, *words: str, **more: object) -> Done:
-    done = command(*words, **more)
-    assert done.status == 0, done.err
-    return done
+def _succeed(command: CommandLine, *words: str, **more: object) -> Result:
+    return command.fw(*words, **more)
 
 
 def _list_protected(command: CommandLine) -> list[str]:
@@ -74,7 +73,7 @@ def test_protect_with_profile_option_protects_only_that_profile_and_lists_unprot
         said = _succeed(shop, "protect", "STRIPE_KEY", "--profile", "production").err
         assert said.count("Not protected: STRIPE_KEY in") == 2
     assert _list_protected(shop) == ["production/stripe-key"]
-    assert shop("protect", "AUTH_SECRET", "--profile", "production").status == 3
+    shop.fw("protect AUTH_SECRET --profile production", status=3)
     _succeed(shop, "protect", "STRIPE_KEY")
     assert _unprotect(shop, "STRIPE_KEY", "--profile", "production").count("Not changed: STRIPE_KEY in") == 2
     assert _list_protected(shop) == ["stripe-key", "stripe-key.base"]
@@ -104,8 +103,7 @@ def test_list_marks_a_protected_secret_that_is_also_in_the_team_file_as_your_cop
 def test_a_secret_that_only_the_team_file_has_is_not_reported_as_unknown(command: CommandLine) -> None:
     _succeed(command, "team", "init", "alice")
     _import(command, {".env": FILES[".env"]}, "--store", "team")
-    done = command("protect", "STRIPE_KEY")
-    assert done.status == 3
+    done = command.fw("protect STRIPE_KEY", status=3)
     assert "it is in team (team: " in done.err
 
 

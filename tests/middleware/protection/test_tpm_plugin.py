@@ -51,7 +51,7 @@ def plugins(command: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> I
         try:
             install_plugin(directory, os.ttyname(device))
             command.env["PATH"] = f"{directory}{os.pathsep}{command.env['PATH']}"
-            assert command("set", "token", stdin=VALUE.encode()).status == 0
+            command.fw("set token", stdin=VALUE)
             yield directory
         finally:
             swtpm.kill()
@@ -94,7 +94,7 @@ def test_vault_backup_to_a_tpm_recipient_is_restored_with_only_age_plugin_tpm(
     command: CommandLine, plugins: Path
 ) -> None:
     public = generate_identity(command, plugins)
-    assert command("vault", "backup", "backup.age", "--to", public).status == 0
-    assert command("purge", "token", "--yes").status == 0
+    command.fw("vault backup backup.age --to", public)
+    command.fw("purge token --yes")
     enter_pins(command, "vault restore backup.age --key tpm.txt", PIN)
-    assert command("get", "token").out.strip() == VALUE.encode()
+    assert command.fw("get token").out.strip() == VALUE.encode()

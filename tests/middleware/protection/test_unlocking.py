@@ -69,7 +69,7 @@ def test_get_tries_an_added_plugin_key_first_and_falls_back_to_the_passphrase(
     assert "made-up-value" in terminal.screen, terminal.screen
     assert answer(at_terminal(command, *GET), ("PIN: ", "")) == 6
     assert answer(at_terminal(command, *GET), *[("PIN: ", "1")] * 3, ("Passphrase: ", PASSPHRASE)) == 0
-    assert command(*GET).status == 5
+    command.fw(*GET, status=5)
     plugin.unlink()
     terminal = at_terminal(command, *GET)
     terminal.expect("age-plugin-mock is not installed. Use your passphrase instead.")
@@ -79,7 +79,7 @@ def test_get_tries_an_added_plugin_key_first_and_falls_back_to_the_passphrase(
 
 @pytest.mark.long
 def test_a_plugin_key_replaces_the_passphrase_on_first_use(command: CommandLine, plugin: Path) -> None:
-    assert command("set", *GET[1:], stdin=b"made-up-value").status == 0
+    command.fw("set", *GET[1:], stdin="made-up-value")
     adding = at_terminal(command, "protect", *GET[1:], "--add-key", "key")
     assert answer(adding, ("PIN: ", PIN)) == 0, adding.screen
     assert "Recovery sheet" in adding.screen

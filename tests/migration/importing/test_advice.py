@@ -21,7 +21,7 @@ def test_import_lists_blank_secrets_to_fill_in_and_not_as_settings(command):
     output = import_files(command, files)
     assert "(1 setting will stay)" in output
     assert "Fill in a secret:    fw set STRIPE_KEY  (also MAIL_PASSWORD, AUTH_SECRET)\n" in output
-    assert command("set", "AUTH_SECRET", stdin=OTHER.encode()).status == 0
+    command.fw("set AUTH_SECRET", stdin=OTHER)
     assert run_env(command)["AUTH_SECRET"] == OTHER
 
 
@@ -48,4 +48,4 @@ def test_import_suggests_fw_set_with_the_profile_of_the_file_that_has_a_blank_se
 def test_import_explains_how_to_escape_a_dollar_sign_and_then_moves_the_secret(command, project, advice, corrected):
     assert advice in import_files(command, {**project, ".env": f"API_TOKEN={SECRET}$word\n"}, status=20)
     import_files(command, {".env": f"API_TOKEN={corrected}\n"})
-    assert command("get", "API_TOKEN").out.decode() == f"{SECRET}$word\n"
+    assert command.fw("get API_TOKEN").text == f"{SECRET}$word\n"

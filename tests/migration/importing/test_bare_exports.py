@@ -108,9 +108,13 @@ def test_a_grep_pattern_that_may_backtrack_is_not_evaluated(tmp_path: Path) -> N
 
 def test_import_and_check_warn_until_the_advice_is_followed(command: CommandLine) -> None:
     files = {".env": f"API_TOKEN={SECRET}\n", "start.sh": f"{USUAL}\n"}
-    for said in (import_files(command, files, "--dry-run"), import_files(command, {}), command("check").err):
+    for said in (
+        import_files(command, files, "--dry-run"),
+        import_files(command, {}),
+        command.fw("check", status=None).err,
+    ):
         assert said.count("warning:") == said.count("warning: start.sh:1 uses `export $(…)` on .env") == 1
-    assert SECRET.encode() in command("run", "--", "sh", "start.sh").out
+    assert SECRET.encode() in command.fw("run -- sh start.sh").out
     write(command, {"start.sh": USUAL.replace("export", "export PATH")})
-    assert "warning" not in command("check").err
-    assert command("run", "--", "sh", "start.sh").out == b""
+    assert "warning" not in command.fw("check", status=None).err
+    assert command.fw("run -- sh start.sh").out == b""

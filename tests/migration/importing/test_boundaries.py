@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import subprocess
 from pathlib import Path
@@ -53,10 +52,9 @@ def test_an_import_that_was_undone_leaves_nothing_stored(tmp_path: Path) -> None
     feature = _add_worktree(_enter(tmp_path / "shop"))
     manifest = feature.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("API_TOKEN = {}", 'API_TOKEN = { type = "int" }'))
-    done = feature("import")
-    assert done.status != 0, done.err
+    done = feature.fw("import", status=14)
     assert "the import was undone" in done.err, done.err
-    assert [each["name"] for each in json.loads(feature("list", "--all", "--json").out)] == ["api-token"]
+    assert [each["name"] for each in feature.fw("list --all --json").json()] == ["api-token"]
 
 
 def test_import_keeps_the_secrets_of_a_nested_git_repository_separate_from_the_outer_project(tmp_path: Path) -> None:
@@ -72,9 +70,9 @@ def test_nested_git_repository_does_not_use_the_service_that_migrate_gave_its_pa
     for name, value in (("first", SECRET), ("second", OTHER)):
         folder = _enter(tmp_path / name)
         write(folder, {".env": f"API_TOKEN={value}\n"})
-        assert folder("migrate").status == 0
-    assert _enter(tmp_path / "second/docs")("get", "API_TOKEN").out.decode().strip() == OTHER
-    assert _enter(tmp_path / "second/clone", is_repository=True)("get", "API_TOKEN").out.decode().strip() == SECRET
+        folder.fw("migrate")
+    assert _enter(tmp_path / "second/docs").fw("get API_TOKEN").text.strip() == OTHER
+    assert _enter(tmp_path / "second/clone", is_repository=True).fw("get API_TOKEN").text.strip() == SECRET
 
 
 @pytest.mark.parametrize("parent", [".tool", "dotfiles"])
@@ -114,13 +112,13 @@ def test_commands_work_in_a_checkout_that_is_world_writable_or_owned_by_another_
     shop = _enter(tmp_path / "shop", is_repository=True)
     below = _enter(shop.directory / "src")
     import_files(shop, {".env": f"API_TOKEN={SECRET}\n"})
-    assert shop("team", "init", "alice").status == 0
+    shop.fw("team init alice")
     write(shop, {".env": (shop.directory / ".env").read_text() + f"NEW_TOKEN={OTHER}\n"})
     _change_all(shop.directory, owner=owner, mode=mode)
     assert "Moved 1 secret" in import_files(shop, {}, "--store", "team")
-    assert below("set", "THIRD_TOKEN", stdin=b"example").status == 0
-    assert below("check").status == 0
-    assert below("get", "NEW_TOKEN").out.decode().strip() == OTHER
+    below.fw("set THIRD_TOKEN", stdin="example")
+    below.fw("check")
+    assert below.fw("get NEW_TOKEN").text.strip() == OTHER
     assert run_env(below) == {"API_TOKEN": SECRET, "NEW_TOKEN": OTHER, "THIRD_TOKEN": "example"}
     if mode is None:
         assert run_env(_enter(shop.directory / "build"))["API_TOKEN"] == SECRET
@@ -151,15 +149,14 @@ def test_commands_exit_with_4_for_another_users_manifest_in_a_shared_parent_fold
 ) -> None:
     shared = _enter(tmp_path / "shared", is_repository=with_git)
     import_files(shared, {".env": f"API_TOKEN={SECRET}\n"})
-    assert shared("team", "init", "mallory").status == 0
+    shared.fw("team init mallory")
     _change_all(shared.directory, owner=STRANGER)
     os.chown(shared.directory, owner, -1)
     shared.directory.chmod(mode)
     work = _enter(shared.directory / "work")
     for place in (work, shared) if owner == 0 else (work,):
         for words in (("run", "--", "true"), ("team", "list")):
-            done = place(*words)
-            assert done.status == 4, done.err
+            done = place.fw(*words, status=4)
             assert "owned by another user" in done.err, done.err
     clone = _enter(shared.directory / "clone", is_repository=True)
-    assert clone("set", "token", stdin=b"example").status == 0
+    clone.fw("set token", stdin="example")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 from contextlib import closing
 
@@ -27,7 +26,7 @@ def commit_example(command, text=SAMPLE, name=".env.example"):
 
 def run_later_commands(command):
     """All that the commands of the second day print."""
-    results = [command(*line.split()) for line in ("check", "status", "run -- true", "setup")]
+    results = [command.fw(line, status=None) for line in ("check", "status", "run -- true", "setup")]
     assert [done.status for done in results] == [0] * len(results), results
     return "".join(done.err + done.out.decode() for done in results)
 
@@ -73,7 +72,7 @@ def test_later_commands_do_not_warn_of_a_value_equal_to_the_example(command):
         said = run_later_commands(command)
         assert not [word for word in ("DATABASE_URL", "AI_MODEL", "SESSION_SECRET", "warning") if word in said], said
         (command.directory / ".env").unlink()
-        assert command("setup").status == 0
+        command.fw("setup")
 
 
 def test_import_with_only_option_moves_a_value_that_equals_the_example_file(command):
@@ -101,7 +100,7 @@ def test_import_lists_values_equal_to_the_example_even_if_nothing_moves(command,
     said = import_files(command, {".env": SAMPLE}, *options)
     assert "  DATABASE_URL\n" in said
     assert "No secrets to move yet." in said
-    (left,) = json.loads(command("import", "--json", *options).out)["left"]
+    (left,) = command.fw("import --json", *options).json()["left"]
     assert (left["variable"], left["why"]) == ("DATABASE_URL", "the same as the committed example")
 
 
@@ -113,7 +112,7 @@ def test_import_moves_a_secret_whose_equal_value_in_env_example_is_not_committed
     assert ".env.example has the same value for API_TOKEN" in said
     assert SECRET not in read(command, ".env")
     write(command, {".env": REAL})
-    assert "API_TOKEN" in command("check").err
+    assert "API_TOKEN" in command.fw("check").err
     import_files(command, {})
     assert SECRET not in read(command, ".env")
 
@@ -121,7 +120,7 @@ def test_import_moves_a_secret_whose_equal_value_in_env_example_is_not_committed
 def test_an_issued_token_in_the_example_is_reported_until_it_is_fixed(command):
     commit_example(command, f"GH_TOKEN={GITHUB_TOKEN}\n")
     said = import_files(command, {".env": f"GH_TOKEN={GITHUB_TOKEN}\n{REAL}"})
-    for text in (said, command("check").err, command("scan", ".").err):
+    for text in (said, command.fw("check").err, command.fw("scan .").err):
         assert ".env.example is committed with what may be a real key for GH_TOKEN" in text
         assert GITHUB_TOKEN not in text
 

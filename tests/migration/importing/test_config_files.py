@@ -22,30 +22,28 @@ NEW = "n3w \"pass' $word;8Hq"
 )
 def test_undo_all_writes_the_currently_stored_value_into_a_migrated_config_file(command, name, text, entry, has_record):
     write(command, {name: text % SECRET})
-    assert command("migrate", "--replace", "--service", "app.example", name).status == 0
-    assert command("set", "--service", "app.example", entry, stdin=NEW.encode()).status == 0
+    command.fw("migrate --replace --service app.example", name)
+    command.fw("set --service app.example", entry, stdin=NEW)
     if not has_record:
-        assert command("migrate", "--forget", "--all").status == 0
-    done = command("import", "--undo", "--all", name)
-    assert done.status == 0, done.err
+        command.fw("migrate --forget --all")
+    command.fw("import --undo --all", name)
     head, _, tail = text.partition("%s")
     assert read(command, name).startswith(head.rstrip('"'))
     assert read(command, name).endswith(tail.lstrip('"'))
-    assert command("migrate", "--service", "copy.example", name).status == 0
-    assert command("get", "--service", "copy.example", entry).out.decode() == f"{NEW}\n"
+    command.fw("migrate --service copy.example", name)
+    assert command.fw("get --service copy.example", entry).text == f"{NEW}\n"
 
 
 def test_undo_all_reports_and_keeps_a_reference_without_a_value(command):
     write(command, {"config.json": '{"password": "fw://app.example/gone"}'})
-    done = command("import", "--undo", "--all", "config.json")
-    assert done.status == 20
-    assert "password" in done.err + done.out.decode()
+    done = command.fw("import --undo --all config.json", status=20)
+    assert "password" in done.err + done.text
     assert "fw://app.example/gone" in read(command, "config.json")
 
 
 def test_undo_all_does_not_write_another_projects_secret_into_a_config_file(command):
-    assert command("set", "--service", "app.example", "token", stdin=SECRET.encode()).status == 0
+    command.fw("set --service app.example token", stdin=SECRET)
     manifest = '[project]\nname = "clone"\n'
     write(command, {"factorywager.toml": manifest, "config.json": '{"password": "fw://app.example/token"}'})
-    assert command("import", "--undo", "--all", "config.json").status == 20
+    command.fw("import --undo --all config.json", status=20)
     assert SECRET not in read(command, "config.json")

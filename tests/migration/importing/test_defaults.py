@@ -71,9 +71,9 @@ def test_fw_run_withholds_a_secret_from_tests_if_conftest_gets_a_default_after_i
     import_files(command, {**PYTHON, **DOTENV})
     write(command, {"conftest.py": DEFAULT})
     assert run_env(command, env=TESTING) == TESTING
-    assert "run `fw import`" in command("run", "--", "true").err
+    assert "run `fw import`" in command.fw("run -- true", status=None).err
     import_files(command, {})
-    assert command("run", "--", "true").err == ""
+    assert command.fw("run -- true", status=None).err == ""
     assert run_env(command) == {find_reference(command, ".env", "DATABASE_URL"): URL}
 
 
@@ -90,10 +90,9 @@ def test_pytest_under_fw_run_uses_the_default_database_url_from_conftest(command
     test = "import os, app\ndef test_url():\n    assert os.environ['DATABASE_URL'] == 'sqlite://'\n"
     import_files(command, {**PYTHON, **DOTENV, "test_app.py": test, "conftest.py": "" if is_late else DEFAULT})
     write(command, {"conftest.py": DEFAULT})
-    done = command("run", "--", sys.executable, "-m", "pytest", env={"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"})
-    assert done.status == 0, done
-    done = command("run", "--", sys.executable, "-c", "import os, app; print(os.environ['DATABASE_URL'])")
-    assert done.out.decode() == f"{URL}\n"
+    command.fw("run --", sys.executable, "-m", "pytest", env={"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"})
+    done = command.fw("run --", sys.executable, "-c", "import os, app; print(os.environ['DATABASE_URL'])")
+    assert done.text == f"{URL}\n"
 
 
 @pytest.mark.long
@@ -102,4 +101,4 @@ def test_a_notebook_with_override_true_still_overrides_the_shell(command: Comman
     notebook = f'{{"cells": [{{"cell_type": "code", "source": ["{code}"]}}]}}'
     import_files(command, {"requirements.txt": "python-dotenv\n", "lab.ipynb": notebook, **DOTENV})
     words = (sys.executable, "-c", f"{code}; import os; print(os.environ['DATABASE_URL'])")
-    assert command("run", "--", *words, env={"DATABASE_URL": "old"}).out.decode() == f"{URL}\n"
+    assert command.fw("run --", *words, env={"DATABASE_URL": "old"}).text == f"{URL}\n"

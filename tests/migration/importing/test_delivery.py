@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import shutil
 import sys
 
@@ -28,7 +27,7 @@ def test_fw_run_prefers_shell_variables_but_sets_the_reference_variable_from_the
 ) -> None:
     mine = {"API_KEY": "mine", "DATABASE_URL": "mine"}
     assert run_env(command, env=mine) == {**mine, both: _URL, "PORT": "3000"}
-    assert command("get", "API_KEY", env=mine).out.decode() == f"{SECRET}\n"
+    assert command.fw("get API_KEY", env=mine).text == f"{SECRET}\n"
 
 
 def test_run_removes_a_variable_that_holds_an_empty_or_unexpanded_reference(both: str, command: CommandLine) -> None:
@@ -54,14 +53,13 @@ def test_fw_run_only_option_sets_the_variable_and_except_option_blanks_its_refer
 @pytest.mark.usefixtures("both")
 def test_fw_run_exits_with_3_if_the_manifest_of_an_imported_project_is_deleted(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").unlink()
-    done = command("run", "--", "echo", "started")
-    assert done.status == 3
+    done = command.fw("run -- echo started", status=3)
     assert done.out == b""
     assert "API_KEY, DATABASE_URL" in done.err
 
 
 def test_mask_hides_both_plain_and_reference_variables(both: str, command: CommandLine) -> None:
-    done = command("run", "--mask", "--", "printenv", "API_KEY", both)
+    done = command.fw("run --mask -- printenv API_KEY", both)
     assert done.out == b"[masked:API_KEY]\n[masked:DATABASE_URL]\n"
 
 
@@ -76,7 +74,7 @@ def test_fw_run_with_broker_sets_reference_variables_to_the_placeholder_not_the_
         "API_KEY = {}", 'API_KEY = { requests = ["api.example.com"] }'
     )
     write(command, {"factorywager.toml": manifest})
-    assert command("allow").status == 0
+    command.fw("allow")
     got = run_env(command, "--broker", env={"API_KEY": f"mine{OTHER}"})
     assert got[find_reference(command, ".env", "API_KEY")] == got["API_KEY"] != ""
     assert got[find_reference(command, ".env.production", "API_KEY")] == got["API_KEY"]
@@ -89,18 +87,18 @@ def test_fw_run_with_broker_sets_reference_variables_to_the_placeholder_not_the_
 def test_export_gives_a_shell_what_run_gives(both: str, command: CommandLine) -> None:
     done = command.shell(f'eval "$(factorywager export --secrets)"; echo $API_KEY ${both} ${{DATABASE_URL-unset}}')
     assert done.out.decode() == f"{SECRET} {_URL} unset\n"
-    assert json.loads(command("export", "--secrets", "--format", "json").out) == {
+    assert command.fw("export --secrets --format json").json() == {
         "API_KEY": SECRET,
         "DATABASE_URL": _URL,
         "PORT": "3000",
     }
-    assert both in command("export", "--unset", env={both: _URL}).out.decode()
+    assert both in command.fw("export --unset", env={both: _URL}).text
 
 
 @pytest.mark.usefixtures("both")
 def test_an_exported_file_can_replace_the_dotenv_file(command: CommandLine) -> None:
     def export(*words: str) -> list[str]:
-        lines = command("export", "--format", "dotenv", *words, env={"PORT": "1"}).out.decode().splitlines()
+        lines = command.fw("export --format dotenv", *words, env={"PORT": "1"}).text.splitlines()
         return sorted(line for line in lines if line.startswith(("API_KEY", "PORT")))
 
     assert export("--secrets") == export("--secrets", "--except", "DATABASE_URL") == [f"API_KEY={SECRET}", "PORT=3000"]
@@ -109,20 +107,20 @@ def test_an_exported_file_can_replace_the_dotenv_file(command: CommandLine) -> N
 
 
 def test_get_prints_a_setting_that_stayed_in_the_file(command: CommandLine) -> None:
-    command("set", "database-host", stdin=b"of-another-project")
+    command.fw("set database-host", stdin="of-another-project")
     text = f"API_KEY={SECRET}\nDATABASE_HOST=db.example.com\nBUILT=${{PORT:-80}}\nPORT=3000\n"
     import_files(command, {**NEXT, ".env": text, ".env.test": "PORT=3001\n"})
-    assert [command("get", name).out for name in ("DATABASE_HOST", "database-host")] == [b"db.example.com\n"] * 2
-    assert command("get", "PORT").out == b"3000\n"  # from the imported file, although .env.test has one too
-    assert command("get", "DATABASE_HOST", "--service", "com.example.other").status == 3
+    assert [command.fw("get", name).out for name in ("DATABASE_HOST", "database-host")] == [b"db.example.com\n"] * 2
+    assert command.fw("get PORT").out == b"3000\n"  # from the imported file, although .env.test has one too
+    command.fw("get DATABASE_HOST --service com.example.other", status=3)
 
 
 @pytest.mark.external
 def test_shell_hook_exports_both_plain_variables_and_reference_variables(both: str, command: CommandLine) -> None:
     require("bash")
     write(command, {"factorywager.toml": read(command, "factorywager.toml") + '[defaults]\ndeliver = "shell"\n'})
-    assert command("allow").status == 0
-    write(command, {"update.sh": command("hook", "bash", "--update").out.decode()})
+    command.fw("allow")
+    write(command, {"update.sh": command.fw("hook bash --update").text})
     done = command.shell(f"bash -c '. ./update.sh; echo $API_KEY ${both} ${{DATABASE_URL-unset}}'")
     assert done.out.decode() == f"{SECRET} {_URL} unset\n"
 
@@ -141,7 +139,7 @@ def test_the_python_loaders_set_secrets_and_settings(call: str, command: Command
 
 @pytest.mark.long
 def test_hybrid_config_prefers_the_projects_secret_to_one_in_the_shared_service(command: CommandLine) -> None:
-    assert command("set", "tier-api-token", stdin=OTHER.encode()).status == 0
+    command.fw("set tier-api-token", stdin=OTHER)
     import_files(command, {".env": f"TIER_API_TOKEN={SECRET}\n"})
     write(command, {"app.py": "from factorywager.blocking import HybridConfig\nprint(HybridConfig().get_api_token())"})
     assert command.shell(f"{sys.executable} app.py").out.decode() == f"{SECRET}\n"
@@ -151,19 +149,20 @@ def test_url_built_from_other_variables_reflects_their_changes_after_import(comm
     text = f"PASSWORD={SECRET}\nPORT=5432\nURL=postgres://app:${{PASSWORD}}@db:${{PORT}}/x\n"
     import_files(command, {".env": f"{text}CACHE=redis://:{OTHER}@cache:${{PORT}}\n"})
     assert OTHER not in read(command, ".env")
-    assert command("set", "PASSWORD", stdin=b"another-one").status == 0
+    command.fw("set PASSWORD", stdin="another-one")
     got = run_env(command, env={"PORT": "1"})
     assert (got["URL"], got["CACHE"]) == ("postgres://app:another-one@db:1/x", f"redis://:{OTHER}@cache:1")
-    assert command("get", "URL").out == b"postgres://app:another-one@db:5432/x\n"
-    assert command("migrate", "--forget").status == command("import", "--undo", "--all").status == 0
+    assert command.fw("get URL").out == b"postgres://app:another-one@db:5432/x\n"
+    assert (
+        command.fw("migrate --forget", status=None).status == command.fw("import --undo --all", status=None).status == 0
+    )
     assert read(command, ".env").endswith(f'CACHE="redis://:{OTHER}@cache:${{PORT}}"\n')
 
 
 def test_fw_run_rewrites_a_placeholder_comment_as_a_reference_if_a_new_file_sets_the_name(command: CommandLine) -> None:
     import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n"})
     write(command, {"test/.env.ci": "API_KEY=of-ci\n"})
-    done = command("run", "--", "echo", "started")
-    assert done.status == 0
+    done = command.fw("run -- echo started")
     assert done.out == b"started\n"
     assert "now sets API_KEY, so .env was updated" in done.err
     assert run_env(command) == {find_reference(command, ".env", "API_KEY"): SECRET}
@@ -203,7 +202,7 @@ def test_fw_run_passes_dotenv_settings_at_lowest_precedence_if_the_project_has_n
 def test_without_a_loader_each_profile_gets_its_own_settings(command: CommandLine) -> None:
     files = {".env": f"API_KEY={SECRET}\nPORT=3000\n", ".env.production": f"API_KEY={OTHER}\nPORT=80\n"}
     assert "fw import .env.production" in import_files(command, files)
-    assert command("import", ".env.production").status == 0
+    command.fw("import .env.production")
     assert run_env(command) == {"API_KEY": SECRET, "PORT": "3000"}
     assert run_env(command, "--profile", "production") == {"API_KEY": OTHER, "PORT": "80"}
 
@@ -222,7 +221,7 @@ def test_laravel_tests_get_no_secret_from_env_if_env_testing_exists(command: Com
         ("php artisan migrate", SECRET),
         ("npx vite --mode testing", SECRET),
     ):
-        assert command("run", "--", "sh", "-c", f"echo $MAIL_PASSWORD # {words}").out.decode() == f"{value}\n"
+        assert command.fw("run -- sh -c", f"echo $MAIL_PASSWORD # {words}").text == f"{value}\n"
 
 
 def test_import_warns_if_tests_load_env_test_instead_of_env(command: CommandLine) -> None:
@@ -234,7 +233,7 @@ def test_import_warns_if_tests_load_env_test_instead_of_env(command: CommandLine
 def test_fw_run_omits_a_secret_and_suggests_import_if_dotenv_has_it_in_plaintext_again(command: CommandLine) -> None:
     import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n"})
     write(command, {".env": f"API_KEY={OTHER}\n"})
-    done = command("run", "--", "printenv", "API_KEY")
+    done = command.fw("run -- printenv API_KEY", status=None)
     assert done.out == b""
     assert "`fw import .env`" in done.err
     assert OTHER not in done.err
@@ -244,7 +243,7 @@ def test_fw_run_reads_no_value_from_a_dotenv_symlink_that_points_outside_the_pro
     command: CommandLine, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
     import_files(command, {".env": f"API_KEY={SECRET}\n"})
-    assert command("delete", "API_KEY").status == 0
+    command.fw("delete API_KEY")
     outside = tmp_path_factory.mktemp("outside") / "private"
     outside.write_text(f"API_KEY={OTHER}\n")
     (command.directory / ".env").unlink()
@@ -256,7 +255,7 @@ def test_fw_run_reads_no_value_from_a_dotenv_symlink_that_points_outside_the_pro
 def clone(both: str, command: CommandLine, tmp_path_factory: pytest.TempPathFactory) -> CommandLine:
     """The same project as a colleague has it: no .env, and no entries."""
     for name in ("API_KEY", "DATABASE_URL"):
-        assert command("delete", name).status == 0
+        command.fw("delete", name)
     (command.directory / ".env").unlink()
     shutil.copytree(command.directory, clone := tmp_path_factory.mktemp("colleague") / "clone")
     command.directory = clone  # a folder in which nobody has run `import`
@@ -265,10 +264,10 @@ def clone(both: str, command: CommandLine, tmp_path_factory: pytest.TempPathFact
 
 
 def test_setup_starts_from_the_example_and_asks_only_for_secrets(clone: CommandLine) -> None:
-    assert json.loads(clone("setup", "--dry-run", "--json").out)["left_out"] == ["API_KEY", "DATABASE_URL"]
+    assert clone.fw("setup --dry-run --json").json()["left_out"] == ["API_KEY", "DATABASE_URL"]
     assert not (clone.directory / ".env").exists()
-    assert clone("setup", "API_KEY", stdin=SECRET.encode()).status == 0
-    assert clone("setup", "DATABASE_URL", stdin=_URL.encode()).status == 0
+    clone.fw("setup API_KEY", stdin=SECRET)
+    clone.fw("setup DATABASE_URL", stdin=_URL)
     head, key, _, port = read(clone, ".env").splitlines()[2:]
     assert head == "# ours"
     assert key.startswith("# API_KEY=fw://") is True
@@ -278,15 +277,15 @@ def test_setup_starts_from_the_example_and_asks_only_for_secrets(clone: CommandL
 
 def test_sample_values_need_no_entry_and_cause_no_warning(clone: CommandLine) -> None:
     write(clone, {".env": "API_KEY=sample\n"})
-    done = clone("run", "--", "printenv", "API_KEY", env={"DATABASE_URL": "of-ci"})
+    done = clone.fw("run -- printenv API_KEY", env={"DATABASE_URL": "of-ci"}, status=None)
     assert (done.out, done.err) == (b"", "")
-    assert clone("set", "API_KEY", stdin=SECRET.encode()).status == 0
-    done = clone("run", "--", "printenv", "API_KEY", env={"DATABASE_URL": "of-ci"})
-    assert (done.out.decode(), done.err) == (f"{SECRET}\n", "")
+    clone.fw("set API_KEY", stdin=SECRET)
+    done = clone.fw("run -- printenv API_KEY", env={"DATABASE_URL": "of-ci"}, status=None)
+    assert (done.text, done.err) == (f"{SECRET}\n", "")
 
 
 def test_explain_lists_the_environment_first_if_it_wins(command: CommandLine) -> None:
     import_files(command, {".env": f"API_TOKEN={SECRET}\n"})
-    assert b"2. the environment ($API_TOKEN) was not checked" in command("project", "explain", "API_TOKEN").out
+    assert b"2. the environment ($API_TOKEN) was not checked" in command.fw("project explain API_TOKEN").out
     command.env["API_TOKEN"] = OTHER
-    assert b"1. the environment ($API_TOKEN) has the value" in command("project", "explain", "API_TOKEN").out
+    assert b"1. the environment ($API_TOKEN) has the value" in command.fw("project explain API_TOKEN").out

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import shutil
 import subprocess
 import sys
@@ -42,9 +41,8 @@ def replace_line(command: CommandLine, name: str, new: str) -> None:
 
 
 def export(command: CommandLine) -> dict[str, str]:
-    done = command("export", "--secrets", "--format", "json")
-    assert done.status == 0, done.err
-    return json.loads(done.out)
+    done = command.fw("export --secrets --format json")
+    return done.json()
 
 
 def enter_clone(command: CommandLine) -> None:
@@ -75,13 +73,13 @@ def test_plaintext_dotenv_line_overrides_the_stored_value_and_fw_run_mentions_it
     shop: CommandLine, line: str, value: str
 ) -> None:
     replace_line(shop, "STRIPE_KEY", line)
-    assert "run `fw setup STRIPE_KEY`" in shop("run", "--", "true").err
-    assert shop("run", "--", "true").err == ""
+    assert "run `fw setup STRIPE_KEY`" in shop.fw("run -- true", status=None).err
+    assert shop.fw("run -- true", status=None).err == ""
     got = run_env(shop)
     assert (got.get("STRIPE_KEY", value), got["DATABASE_URL"]) == (value, URL)
     assert export(shop).get("STRIPE_KEY", "") == value
-    assert SECRET.encode() not in shop("export", "--secrets", "--format", "sh").out
-    assert shop("get", "STRIPE_KEY").out.decode() == f"{SECRET}\n"
+    assert SECRET.encode() not in shop.fw("export --secrets --format sh").out
+    assert shop.fw("get STRIPE_KEY").text == f"{SECRET}\n"
 
 
 def test_fw_run_passes_no_stored_secret_after_env_example_is_copied_over_dotenv(shop: CommandLine) -> None:
@@ -100,7 +98,7 @@ def test_the_default_in_the_base_file_applies_once_the_local_line_is_gone(comman
 def test_a_commented_out_secret_is_not_delivered(command: CommandLine, rival: dict[str, str]) -> None:
     import_files(command, {**PYTHON, **rival, ".env": f"DATABASE_URL={URL}\nSTRIPE_KEY={SECRET}\n"})
     replace_line(command, "STRIPE_KEY", "# LINE")
-    assert command("run", "--", "true").err == ""
+    assert command.fw("run -- true").err == ""
     assert run_env(command) == export(command) == {"DATABASE_URL": URL}
 
 
@@ -136,10 +134,10 @@ def test_edited_line_in_env_production_overrides_the_stored_value_only_in_that_p
     write(command, {".env.production": f"STRIPE_KEY={value}\n"})
     assert export(command) == {"STRIPE_KEY": OTHER}
     command.env["FACTORYWAGER_PROFILE"] = "production"
-    assert "run `fw setup STRIPE_KEY --profile production`" in command("run", "--", "true").err
+    assert "run `fw setup STRIPE_KEY --profile production`" in command.fw("run -- true").err
     assert set(run_env(command).values()) == {value}
     assert export(command).get("STRIPE_KEY", "") == value
-    assert command("setup", "STRIPE_KEY", stdin=f"{SECRET}\n".encode()).status == 0
+    command.fw("setup STRIPE_KEY", stdin=f"{SECRET}\n")
     assert export(command) == {"STRIPE_KEY": SECRET}
 
 
@@ -152,50 +150,49 @@ def test_export_builds_a_url_from_the_edited_dotenv_password_not_the_stored_one(
 
 def test_fw_run_warns_but_passes_the_secret_if_its_placeholder_comment_is_uncommented(shop: CommandLine) -> None:
     write(shop, {".env": read(shop, ".env").replace("# STRIPE_KEY=", "STRIPE_KEY=")})
-    assert "put the # back" in shop("run", "--", "true").err
+    assert "put the # back" in shop.fw("run -- true").err
     assert run_env(shop)["STRIPE_KEY"] == export(shop)["STRIPE_KEY"] == SECRET
 
 
 def test_fw_run_in_a_fresh_clone_prefers_stored_secrets_to_sample_values_in_dotenv(shop: CommandLine) -> None:
     enter_clone(shop)
     write(shop, {".env": f"{EXAMPLE}CI_SETTING=1\n"})
-    assert shop("run", "--", "true").err == ""
+    assert shop.fw("run -- true").err == ""
     assert run_env(shop).items() >= {"DATABASE_URL": URL, "STRIPE_KEY": SECRET}.items()
 
 
 @pytest.mark.parametrize("files", [{}, {".env": EXAMPLE}], ids=["no file", "fresh copy"])
 def test_ci_fails_without_a_secret(shop: CommandLine, files: dict[str, str]) -> None:
-    assert shop("delete", "STRIPE_KEY").status == 0
+    shop.fw("delete STRIPE_KEY")
     enter_clone(shop)
     write(shop, files)
-    done = shop("run", "--", "true")
-    assert done.status == 3
+    done = shop.fw("run -- true", status=3)
     assert "STRIPE_KEY is missing" in done.err
 
 
 @pytest.mark.parametrize("rest", ["", "STRIPE_KEY=\n"])
 def test_run_starts_without_a_missing_secret_unless_it_is_explicitly_required(shop: CommandLine, rest: str) -> None:
-    assert shop("delete", "STRIPE_KEY").status == 0
+    shop.fw("delete STRIPE_KEY")
     enter_clone(shop)
     write(shop, {".env": f"DATABASE_URL=sqlite://\n{rest}"})
-    first, second = shop("run", "--", "true"), shop("run", "--", "true")
+    first, second = shop.fw("run -- true"), shop.fw("run -- true")
     assert first.status == 0
     assert "fw setup STRIPE_KEY" in first.err
     assert second.err == ""
     write(shop, {"factorywager.toml": read(shop, "factorywager.toml").replace("KEY = {}", "KEY = { required = true }")})
-    assert shop("run", "--", "true").status == 3
+    shop.fw("run -- true", status=3)
 
 
 def test_fw_run_exits_with_3_if_a_secret_that_dotenv_refers_to_was_deleted(shop: CommandLine) -> None:
-    assert shop("delete", "STRIPE_KEY").status == 0
-    assert shop("run", "--", "true").status == 3
+    shop.fw("delete STRIPE_KEY")
+    shop.fw("run -- true", status=3)
 
 
 @pytest.mark.external
 def test_export_in_a_worktree_uses_stored_values_for_lines_equal_to_the_example_file(shop: CommandLine) -> None:
     enter_worktree(shop)
     write(shop, {".env": EXAMPLE.replace("KEY=", "KEY=sk_test_dummy")})
-    assert "DATABASE_URL" not in shop("run", "--", "true").err
+    assert "DATABASE_URL" not in shop.fw("run -- true").err
     assert export(shop) == {"DATABASE_URL": URL, "STRIPE_KEY": "sk_test_dummy"}
 
 
@@ -204,18 +201,18 @@ def test_import_in_a_worktree_fails_rather_than_overwrite_the_main_worktrees_sec
     main = shop.directory
     enter_worktree(shop)
     write(shop, {".env": f"DATABASE_URL={URL}-feature\n"})
-    assert "run `fw import .env` to" in shop("run", "--", "true").err
-    assert shop("import", ".env").status != 0
+    assert "run `fw import .env` to" in shop.fw("run -- true").err
+    shop.fw("import .env", status=12)
     shop.directory = main
     assert run_env(shop)["DATABASE_URL"] == URL
 
 
 def test_fw_run_does_not_suggest_force_flag_after_undo_restored_an_outdated_value(shop: CommandLine) -> None:
-    assert shop("set", "STRIPE_KEY", stdin=b"Nw4Rt8Yp2Lk6Hs9Dq3Fz").status == 0
+    shop.fw("set STRIPE_KEY", stdin="Nw4Rt8Yp2Lk6Hs9Dq3Fz")
     write(shop, {"factorywager.toml": f"# edited\n{read(shop, 'factorywager.toml')}"})
-    shop("import", "--undo")
+    shop.fw("import --undo")
     assert SECRET in read(shop, ".env")
-    assert "--force" not in shop("run", "--", "true").err
+    assert "--force" not in shop.fw("run -- true").err
 
 
 @pytest.mark.parametrize("rival", [{}, {".env.test": "STRIPE_KEY=test\n"}], ids=["comment", "reference"])
@@ -226,11 +223,11 @@ def test_fw_run_resolves_a_dotenv_placeholder_that_the_manifest_does_not_declare
     before, mine = run_env(command), run_env(command, env={"STRIPE_KEY": "mine"})
     write(command, {"factorywager.toml": read(command, "factorywager.toml").replace("STRIPE_KEY = {}\n", "")})
     assert (run_env(command), run_env(command, env={"STRIPE_KEY": "mine"})) == (before, mine)
-    masked = command("run", "--mask", "--", "env")
+    masked = command.fw("run --mask -- env")
     assert SECRET.encode() not in masked.out
     assert masked.err == ""
     assert SECRET not in run_env(command, "--only", "DATABASE_URL").values()
-    assert "skipped STRIPE_KEY" in command("export", "--secrets", "--format", "dotenv").err
+    assert "skipped STRIPE_KEY" in command.fw("export --secrets --format dotenv").err
     import_files(command, {})
     assert export(command)["STRIPE_KEY"] == SECRET
 
@@ -238,10 +235,10 @@ def test_fw_run_resolves_a_dotenv_placeholder_that_the_manifest_does_not_declare
 def test_fw_run_skips_undeclared_placeholders_for_other_services_or_dangerous_variables(shop: CommandLine) -> None:
     service = read_manifest(shop)["project"]["service"]
     for name in ("fw://com.example.blog/token", f"fw://{service}/node-options"):
-        assert shop("set", name, stdin=b"example").status == 0
+        shop.fw("set", name, stdin="example")
     lines = f"# TOKEN=fw://com.example.blog/token\n# NODE_OPTIONS=fw://{service}/node-options\n"
     write(shop, {".env": read(shop, ".env") + lines})
-    assert "NODE_OPTIONS is in the dotenv file" in shop("run", "--", "true").err
+    assert "NODE_OPTIONS is in the dotenv file" in shop.fw("run -- true", status=None).err
     assert run_env(shop) == {"DATABASE_URL": URL, "STRIPE_KEY": SECRET}
 
 
@@ -260,14 +257,14 @@ def test_fw_run_switches_to_a_reference_variable_if_env_test_later_sets_the_same
 ) -> None:
     write(shop, {".env.test": line})
     assert run_env(shop) == {"DATABASE_URL": URL, find_reference(shop, ".env", "STRIPE_KEY"): SECRET}
-    assert shop("import", "--undo").status == 0
+    shop.fw("import --undo")
     assert read(shop, ".env") == f"DATABASE_URL={URL}\nSTRIPE_KEY={SECRET}\n"
 
 
 def test_fw_run_withholds_a_secret_in_test_mode_if_django_env_test_later_sets_it(command: CommandLine) -> None:
     import_files(command, {**DJANGO, ".env": f"STRIPE_KEY={SECRET}\n"})
     write(command, {".env.test": "STRIPE_KEY=test\n"})
-    assert "also set in .env.test" in command("run", "--", "true").err
+    assert "also set in .env.test" in command.fw("run -- true", status=None).err
     assert run_env(command) == {"STRIPE_KEY": SECRET}
     assert "STRIPE_KEY" not in run_env(command, env={"APP_ENV": "test"})
 
@@ -276,11 +273,11 @@ def test_fw_run_withholds_a_secret_in_test_mode_if_django_env_test_later_sets_it
 @pytest.mark.parametrize("file", [".env", ".env.test"])
 def test_fw_run_fails_if_a_dotenv_file_exceeds_the_size_limit(shop: CommandLine, file: str) -> None:
     write(shop, {file: "#" * (16 << 20) + "\n"})
-    done = shop("run", "--", "true")
+    done = shop.fw("run -- true", status=None)
     assert done.status != 0
     assert f"{file} is too large" in done.err
 
 
 def test_run_suggests_import_only_once_in_a_project_without_secrets(command: CommandLine) -> None:
     write(command, {**PYTHON, ".env": "PORT=3000\n"})
-    assert ["fw import" in command("run", "--", "true").err for _ in range(2)] == [True, False]
+    assert ["fw import" in command.fw("run -- true", status=None).err for _ in range(2)] == [True, False]

@@ -26,8 +26,7 @@ def _import_and_edit(command: CommandLine, line: str) -> None:
 def test_set_and_rotate_warn_of_a_line_that_hides_the_value(command: CommandLine, line: str, state: str) -> None:
     _import_and_edit(command, line)
     for words in (["set", "API_TOKEN"], ["rotate", "API_TOKEN", "--driver", "by-hand"]):
-        done = command(*words, stdin=f"{OTHER}{words[0]}".encode())
-        assert done.status == 0, done.err
+        done = command.fw(*words, stdin=f"{OTHER}{words[0]}")
         assert done.err.count("warning") == 1, done.err
         assert f"API_TOKEN is {state} in .env:2" in done.err
 
@@ -35,22 +34,22 @@ def test_set_and_rotate_warn_of_a_line_that_hides_the_value(command: CommandLine
 def test_set_does_not_warn_that_env_test_has_a_different_value(command: CommandLine) -> None:
     import_files(command, {".env": f"API_TOKEN={SECRET}\n", "requirements.txt": "python-dotenv\n"})
     write(command, {".env.test": "API_TOKEN=dummy\n"})
-    assert "warning" not in command("set", "API_TOKEN", stdin=OTHER.encode()).err
+    assert "warning" not in command.fw("set API_TOKEN", stdin=OTHER, status=None).err
 
 
 def test_rotate_due_warns_of_a_line_that_hides_the_value(command: CommandLine) -> None:
     _import_and_edit(command, "API_TOKEN=dummy")
     policy = '{ expires = "2020-01-31", rotate = { driver = "generated" } }'
     write(command, {"factorywager.toml": read(command, "factorywager.toml").replace("{}", policy)})
-    command("allow")
-    assert "API_TOKEN is set in .env:2" in command("rotate", "--due").err
+    command.fw("allow")
+    assert "API_TOKEN is set in .env:2" in command.fw("rotate --due", status=None).err
 
 
 @_POSIX
 def test_get_warns_of_a_hiding_line_only_at_a_terminal(command: CommandLine) -> None:
     _import_and_edit(command, "API_TOKEN=dummy")
-    done = command("get", "API_TOKEN")
-    assert (done.out.decode(), done.err) == (f"{SECRET}\n", "")
+    done = command.fw("get API_TOKEN", status=None)
+    assert (done.text, done.err) == (f"{SECRET}\n", "")
     terminal = Terminal([*_FW, "get", "API_TOKEN"], env=command.env, directory=command.directory)
     terminal.expect("API_TOKEN is set in .env:2")
     terminal.expect(SECRET)
@@ -63,7 +62,7 @@ def test_env_file_and_inject_commands_use_an_edited_dotenv_line_over_the_stored_
     command: CommandLine, value: str
 ) -> None:
     _import_and_edit(command, f"API_TOKEN={value}")
-    assert command("inject", "-", stdin=b"<{{ API_TOKEN }}>").out.decode() == f"<{value}>\n"
+    assert command.fw("inject -", stdin="<{{ API_TOKEN }}>").text == f"<{value}>\n"
     terminal = Terminal([*_FW, "env-file", "served.env"], env=command.env, directory=command.directory)
     terminal.expect("Serving served.env")
     served = read(command, "served.env")
@@ -74,6 +73,5 @@ def test_env_file_and_inject_commands_use_an_edited_dotenv_line_over_the_stored_
 
 def test_inject_says_that_a_line_is_commented_out(command: CommandLine) -> None:
     _import_and_edit(command, _OFF)
-    done = command("inject", "-", stdin=b"{{ API_TOKEN }}")
-    assert done.status == 3
+    done = command.fw("inject -", stdin="{{ API_TOKEN }}", status=3)
     assert "it is commented out in .env:2" in done.err

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 
 import pytest
@@ -44,7 +43,7 @@ def test_get_db_builds_the_url_from_a_stored_password_and_settings_left_in_doten
     settings = "DATABASE_HOST=db\nDATABASE_PORT=5432\nDATABASE_USER=me\nDATABASE_NAME=shop\n"
     import_files(command, {".env": f"{settings}DATABASE_PASSWORD={SECRET}\n"})
     assert read_lines(command, ".env").startswith(settings)
-    assert command("get-db", "--url").out.decode() == f"postgresql://me:{SECRET}@db:5432/shop\n"
+    assert command.fw("get-db --url").text == f"postgresql://me:{SECRET}@db:5432/shop\n"
 
 
 def test_import_moves_a_secret_that_another_dotenv_file_sets_only_if_named_by_only_option(command: CommandLine) -> None:
@@ -58,7 +57,7 @@ def test_import_writes_no_file_if_there_are_no_secrets(command: CommandLine) -> 
     settings = _SETTINGS.replace("OAUTH_CLIENT_SECRET", "OAUTH_SCOPE")
     assert "Nothing was changed" in import_files(command, {".env": settings, ".env.example": "API_KEY=\n"})
     assert sorted(path.name for path in command.directory.iterdir()) == [".env", ".env.example"]
-    assert json.loads(command("migrate", "--list", "--json").out)["migrations"] == []
+    assert command.fw("migrate --list --json").json()["migrations"] == []
 
 
 def test_a_dry_run_changes_nothing(command: CommandLine) -> None:
@@ -66,7 +65,7 @@ def test_a_dry_run_changes_nothing(command: CommandLine) -> None:
         command, {".env": f"API_KEY={SECRET}\n"}, "--dry-run"
     )
     assert [path.name for path in command.directory.iterdir()] == [".env"]
-    assert command("list", "--all").out == b""
+    assert command.fw("list --all").out == b""
 
 
 @pytest.mark.parametrize(("start", "newline"), [("\ufeff", "\n"), ("", "\r\n"), ("\ufeff", "\r\n")])
@@ -78,13 +77,13 @@ def test_a_file_saved_on_windows_keeps_its_bytes(start: str, newline: str, comma
     assert third == "PORT=1"
     variable = second.removeprefix("export DB_PASSWORD=${").removesuffix("} # ours")
     assert run_env(command) == {"API_KEY": SECRET, variable: OTHER, "PORT": "1"}
-    assert command("import", "--undo").status == 0
+    command.fw("import --undo")
     assert read(command, ".env") == text
 
 
 def test_the_value_of_env_local_is_stored_under_the_variable_s_name(command: CommandLine) -> None:
     import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n", ".env.local": f"API_KEY={OTHER}\n"})
-    assert command("get", "API_KEY").out.decode() == f"{OTHER}\n"
+    assert command.fw("get API_KEY").text == f"{OTHER}\n"
     base, local = (find_reference(command, file, "API_KEY") for file in (".env", ".env.local"))
     assert run_env(command) == {base: SECRET, local: OTHER}
 
@@ -95,8 +94,8 @@ def test_importing_env_local_later_keeps_both_values_and_undo_restores_the_base_
     import_files(command, {".env.local": f"API_KEY={OTHER}\n"})
     base, local = (find_reference(command, file, "API_KEY") for file in (".env", ".env.local"))
     assert run_env(command) == {base: SECRET, local: OTHER}
-    assert command("import", "--undo").status == 0
-    assert (read(command, ".env"), command("get", "API_KEY").out.decode()) == (before, f"{SECRET}\n")
+    command.fw("import --undo")
+    assert (read(command, ".env"), command.fw("get API_KEY").text) == (before, f"{SECRET}\n")
 
 
 @pytest.mark.external
@@ -128,7 +127,7 @@ def test_second_import_appends_one_manifest_line_for_the_new_secret(command: Com
 
 def test_add_writes_a_one_line_declaration_after_an_import(command: CommandLine) -> None:
     import_files(command, {".env": f"API_KEY={SECRET}\n"})
-    line = json.loads(command("add", "MAIL_TOKEN", "--optional", "--json").out)["line"]
+    line = command.fw("add MAIL_TOKEN --optional --json").json()["line"]
     assert read(command, "factorywager.toml").splitlines()[line - 1] == "MAIL_TOKEN = { required = false }"
 
 
@@ -137,7 +136,7 @@ def test_import_warns_if_a_setting_declared_by_init_overrides_a_profile_s_file(c
         command,
         {**NEXT, ".env": f"API_KEY={SECRET}\nAPI_URL=http://localhost\n", ".env.production": "API_URL=http://a\n"},
     )
-    assert command("init").status == 0
+    command.fw("init")
     assert "overrides API_URL in .env.production" in import_files(command, {})
 
 
@@ -150,7 +149,7 @@ def test_import_overwrites_a_different_stored_value_only_with_force_flag(command
 
 def test_secrets_declared_by_migrate_still_override_shell_variables_after_an_import(command: CommandLine) -> None:
     write(command, {".env": f"API_KEY={SECRET}\nPORT=3000\n"})
-    assert command("migrate", "--replace", "--declare").status == 0
+    command.fw("migrate --replace --declare")
     import_files(command, {".env": f"{read(command, '.env')}MAIL_TOKEN={OTHER}\n"})
     got = run_env(command, env={"API_KEY": "mine", "MAIL_TOKEN": "mine"})
     assert got == {"API_KEY": SECRET, "PORT": "3000", "MAIL_TOKEN": "mine"}
@@ -204,12 +203,12 @@ def test_import_rolls_back_and_exits_with_12_if_fw_run_would_not_pass_the_secret
     said = import_files(command, {"factorywager.toml": manifest, ".env": f"API_KEY={SECRET}\n"}, status=12)
     assert "the import was undone" in said
     assert (read(command, ".env"), read(command, "factorywager.toml")) == (f"API_KEY={SECRET}\n", manifest)
-    assert command("list", "--all").out == b""
+    assert command.fw("list --all").out == b""
 
 
 def test_import_json_lists_moved_and_remaining_variables(command: CommandLine) -> None:
     write(command, {".env": f"API_KEY={SECRET}\nMAIL_TOKEN={OTHER}\nPORT=1\n"})
-    document = json.loads(command("import", "--json", "--except", "MAIL_TOKEN").out)
+    document = command.fw("import --json --except MAIL_TOKEN").json()
     assert [(each["variable"], each["outcome"]) for each in document["entries"]] == [("API_KEY", "migrated")]
     assert [(each["variable"], each["why"]) for each in document["left"]] == [
         ("MAIL_TOKEN", "--except"),
@@ -234,10 +233,9 @@ def test_import_at_a_monorepo_root_gives_each_app_its_own_secrets(in_git: bool, 
     assert run_env(command) == {root: f"root{SECRET}", web: SECRET, api: OTHER}
     inner = CommandLine(command.directory / "apps/web")
     assert run_env(inner) == {root: f"root{SECRET}", web: SECRET}
-    assert inner("delete", "API_KEY").status == 0
-    assert inner("run", "--", "true").status == 3  # and never the value of the root
-    checked = command("check")
-    assert checked.status == 3
+    inner.fw("delete API_KEY")
+    inner.fw("run -- true", status=3)  # and never the value of the root
+    checked = command.fw("check", status=3)
     assert "apps/web: API_KEY is missing" in checked.err
 
 
@@ -248,7 +246,6 @@ def test_a_folder_of_unrelated_projects_is_not_a_monorepo(command: CommandLine) 
 
 def test_import_run_in_the_home_directory_writes_the_manifest_beside_the_imported_file(command: CommandLine) -> None:
     write(command, {"code/notes/.env": f"API_KEY={SECRET}\n"})
-    done = command("import", "code/notes/.env", env=build_home_variables(command.directory))
-    assert done.status == 0, done.err
+    command.fw("import code/notes/.env", env=build_home_variables(command.directory))
     assert not (command.directory / "factorywager.toml").exists()
     assert "API_KEY" in read_manifest(command, "code/notes")["secrets"]

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import json
 import shutil
 from contextlib import closing
 
@@ -27,7 +26,7 @@ KEEP = ("--undo", "--only", "MAP_TOKEN")
 
 
 def list_names(command: CommandLine, *options: str) -> list[str]:
-    return [each["name"] for each in json.loads(command("list", "--json", *options).out) if each["store"] != "dotenv"]
+    return [each["name"] for each in command.fw("list --json", *options).json() if each["store"] != "dotenv"]
 
 
 def read_all(command: CommandLine) -> list[object]:
@@ -39,10 +38,9 @@ def check_is_left_alone(command: CommandLine) -> None:
     assert f"MAP_TOKEN={MAP}\n" in read(command, ".env")
     assert f"={MAP}2\n" in read(command, ".env.production")
     for words in ("check", "status", "setup", "run -- true", "run --profile production -- true"):
-        done = command(*words.split())
-        assert done.status == 0, words
+        done = command.fw(words)
         assert "MAP_TOKEN" not in done.err, words
-        assert "plaintext" not in done.out.decode(), words
+        assert "plaintext" not in done.text, words
 
 
 @pytest.mark.long
@@ -66,7 +64,7 @@ def test_a_variable_marked_not_secret_stays_in_its_file_and_is_delivered(command
         import_files(command, {".env": f"API_KEY={SECRET}\n"})
         write(command, {".env": f"{read(command, '.env')}MAP_TOKEN={MAP}\n"})
     if way == "add --public":
-        assert command("project", "add", "MAP_TOKEN", "--public").status == 0
+        command.fw("project add MAP_TOKEN --public")
     else:
         import_files(command, FILES if way == "with the import" else {}, "--except", "MAP_TOKEN")
     write(command, {".env.production": FILES[".env.production"]})
@@ -76,8 +74,8 @@ def test_a_variable_marked_not_secret_stays_in_its_file_and_is_delivered(command
 
 def test_repeating_import_with_except_option_is_a_no_op_and_one_undo_reverts_it(command):
     import_files(command, FILES, "--except", "MAP_TOKEN")
-    done = command("import", "--except", "MAP_TOKEN", "--json")
-    document = json.loads(done.out)
+    done = command.fw("import --except MAP_TOKEN --json")
+    document = done.json()
     assert (document["entries"], [each["why"] for each in document["left"]]) == ([], ["--except"])
     import_files(command, {}, "--undo")
     assert not (command.directory / "factorywager.toml").exists()
@@ -93,8 +91,7 @@ def test_import_with_except_option_does_not_mark_a_declared_secret_as_not_secret
 def test_value_skipped_by_except_option_in_a_script_is_still_masked_and_not_exported(command):
     import_files(command, FILES, "--except", "MAP_TOKEN")
     for words in (("export", "--format", "dotenv"), ("run", "--mask", "--", "cat", ".env")):
-        done = command(*words)
-        assert done.status == 0
+        done = command.fw(*words)
         assert MAP.encode() not in done.out
 
 
@@ -121,18 +118,23 @@ def test_an_app_s_secret_does_not_inherit_the_root_s_not_secret_mark(command):
 def test_a_clone_does_not_import_a_variable_marked_not_secret(tmp_path, way):
     alice, bob = Colleague(tmp_path, "alice"), Colleague(tmp_path, "bob")
     write(alice, FILES)
-    alice.do("import --only API_KEY")
-    alice.do(f"import {' '.join(way)}")
+    alice.fw("import --only API_KEY")
+    alice.fw(f"import {' '.join(way)}")
     write(bob, FILES | {"factorywager.toml": read(alice, "factorywager.toml")})
-    assert "MAP_TOKEN" not in bob.do("import .env .env.production") + bob.fw("setup").err + bob.fw("check").err
+    assert (
+        "MAP_TOKEN"
+        not in bob.fw("import .env .env.production").text
+        + bob.fw("setup", status=None).err
+        + bob.fw("check", status=None).err
+    )
     assert MAP in read(bob, ".env")
 
 
 def test_undo_with_only_option_writes_the_current_stored_value_except_in_a_dry_run(command):
     import_files(command, FILES, *FILES)
-    command("set", "MAP_TOKEN", stdin=b"a new#value")
+    command.fw("set MAP_TOKEN", stdin="a new#value")
     before = read_all(command)
-    document = json.loads(command("import", *KEEP, "--dry-run", "--json").out)
+    document = command.fw("import", *KEEP, "--dry-run", "--json").json()
     assert (document["written"], len(document["undone"]), read_all(command)) == (["MAP_TOKEN"], 4, before)
     import_files(command, {}, *KEEP)
     assert "MAP_TOKEN='a new#value'\n" in read(command, ".env")
@@ -166,12 +168,12 @@ def _drop_profile_line(command: CommandLine) -> None:
 
 
 def _swap_profile_values(command: CommandLine) -> None:
-    command("set", "MAP_TOKEN", stdin=f"{MAP}2".encode())
+    command.fw("set MAP_TOKEN", stdin=f"{MAP}2")
     write(command, {".env.production": "MAP_TOKEN=typed\n"})
 
 
 def _delete_value(command: CommandLine) -> None:
-    assert command("delete", "MAP_TOKEN", "--yes").status == 0
+    command.fw("delete MAP_TOKEN --yes")
 
 
 def _add_rule(command: CommandLine) -> None:
@@ -185,8 +187,7 @@ def _add_app(command: CommandLine) -> None:
 
 def _share_with_team(command: CommandLine) -> None:
     for words in (["init", "alice"], ["push", "MAP_TOKEN", "--profile", "production"]):
-        done = command("team", *words)
-        assert done.status == 0, done.err
+        command.fw("team", *words)
 
 
 def _push_to_host(command: CommandLine) -> None:
@@ -224,11 +225,10 @@ def test_undo_with_only_option_exits_with_12_if_a_stored_value_would_be_lost(com
 def test_undo_with_only_option_exits_with_12_for_a_protected_secret(tmp_path):
     user = Colleague(tmp_path, "alice")
     write(user, FILES)
-    user.do("import")
+    user.fw("import")
     user.prepare_protection()
-    user.do("protect MAP_TOKEN")
-    done = user.fw("import --undo --only MAP_TOKEN")
-    assert done.status == 12
+    user.fw("protect MAP_TOKEN")
+    done = user.fw("import --undo --only MAP_TOKEN", status=12)
     assert "it is protected" in done.err
     assert MAP not in read(user, ".env")
 
@@ -257,12 +257,12 @@ def test_undo_with_only_option_can_be_rerun_after_being_killed_at_any_write(tmp_
     for number in itertools.count(1):
         user = Colleague(tmp_path / "root", "alice")
         write(user, FILES)
-        user.do("import .env .env.production")
+        user.fw("import .env .env.production")
         if user.kill_at_write(number, "import --undo --only MAP_TOKEN") == 0:
             break
-        user.do("import --undo --only MAP_TOKEN")
+        user.fw("import --undo --only MAP_TOKEN")
         assert [read(user, name).splitlines()[-1] for name in FILES] == [f"MAP_TOKEN={MAP}", f"MAP_TOKEN={MAP}2"]
-        assert "MAP_TOKEN" not in user.do("list") + user.do("list --profile production")
+        assert "MAP_TOKEN" not in user.fw("list").text + user.fw("list --profile production").text
         shutil.rmtree(tmp_path / "root")
     assert number > 4
 

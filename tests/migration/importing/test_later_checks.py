@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 
 import pytest
@@ -31,7 +30,7 @@ def import_project(home, files):
     user.directory = home / "shop"
     write(user, {".gitignore": ".env\n", **files})
     user.shell("git init -qb main")
-    user.do("import")
+    user.fw("import")
     user.shell("git add -A; git commit -qm Import")
     return user
 
@@ -55,12 +54,11 @@ def set_up(user, answers):
 
 def read_warnings(user):
     """The warnings, which `check` and `status` agree on in text and JSON."""
-    warnings = json.loads(user.do("check --json"))["warnings"]
-    assert json.loads(user.do("status --json"))["warnings"] == warnings
+    warnings = user.fw("check --json").json()["warnings"]
+    assert user.fw("status --json").json()["warnings"] == warnings
     for command in ("check", "status"):
         done = user.fw(command)
-        said = done.out.decode() + done.err
-        assert done.status == 0, said
+        said = done.output
         assert said.count("warning: ") == len(warnings), said
         assert ("no problems found" in said) == (not warnings), said
         assert not any(value in said for value in (SECRET, OTHER, PASTED))
@@ -69,17 +67,15 @@ def read_warnings(user):
 
 def run_env(user):
     done = user.fw("run -- env -0")
-    assert done.status == 0
     assert done.err == ""
-    return parse_environment(done.out.decode())
+    return parse_environment(done.text)
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("files", [PYTHON, COMPOSE], ids=["comments", "references"])
 def test_an_unchanged_project_and_its_clone_in_ci_have_no_warnings(files, tmp_path):
     assert read_warnings(import_project(tmp_path, files | EXAMPLE | {".env": DOTENV})) == []
-    done = clone_project(tmp_path).fw("check", API_TOKEN=OTHER)
-    assert done.status == 0
+    done = clone_project(tmp_path).fw("check", env={"API_TOKEN": OTHER})
     assert done.err == "shop: 1 variable, no problems found.\n"
 
 
@@ -109,7 +105,7 @@ def test_the_root_of_a_monorepo_warns_about_its_apps_also_offline(tmp_path):
     user.shell(f"echo MAIL_PASSWORD={PASTED} >> apps/web/.env")
     (warning,) = read_warnings(user)
     assert "apps/web/.env" in warning
-    assert "::warning::apps/web/.env" in user.do("check --offline", GITHUB_ACTIONS="true")
+    assert "::warning::apps/web/.env" in user.fw("check --offline", env={"GITHUB_ACTIONS": "true"}).text
 
 
 @pytest.mark.long
@@ -117,14 +113,14 @@ def test_a_value_that_is_built_from_a_secret_is_not_missing(tmp_path):
     dotenv = f"DB_PASSWORD={SECRET}\nDATABASE_URL=postgres://app:${{DB_PASSWORD}}@localhost/shop\n"
     user = import_project(tmp_path, PYTHON | {".env": dotenv})
     assert read_warnings(user) == []
-    assert json.loads(user.do("status --json"))["missing"] == []
+    assert user.fw("status --json").json()["missing"] == []
 
 
 @pytest.mark.long
 def test_check_fails_where_run_cannot_deliver_a_value(tmp_path):
     user = import_project(tmp_path, PYTHON | COMPOSE | {"Makefile": "include .env\nexport\n", ".env": DOTENV})
-    user.do("set API_TOKEN", "a$b${c}'\"#")
-    run, check = user.fw("run -- true"), user.fw("check")
+    user.fw("set API_TOKEN", stdin="a$b${c}'\"#")
+    run, check = user.fw("run -- true", status=None), user.fw("check", status=None)
     assert check.status == run.status
     assert "API_TOKEN" in check.out.decode() + check.err
     assert run.status != 0
@@ -138,7 +134,9 @@ def test_check_gives_the_warnings_of_run_except_for_what_run_fixes(tmp_path):
     assert read_warnings(user) == []
     assert (user.directory / ".env").read_text() == before
     user.shell("rm .env.test; sed -i 's/^# API_TOKEN/API_TOKEN/' .env")
-    assert user.fw("check").err == user.fw("run -- true").err + "shop: 1 variable, 1 warning.\n"
+    assert (
+        user.fw("check", status=None).err == user.fw("run -- true", status=None).err + "shop: 1 variable, 1 warning.\n"
+    )
 
 
 @pytest.mark.long
@@ -146,10 +144,9 @@ def test_check_gives_the_warnings_of_run_except_for_what_run_fixes(tmp_path):
 def test_check_unlocks_no_protected_secret(files, tmp_path):
     user = import_project(tmp_path, files | {".env": DOTENV + "URL=https://${API_TOKEN}@localhost\n"})
     user.prepare_protection()
-    user.do("protect API_TOKEN")
+    user.fw("protect API_TOKEN")
     user.shell("rm ../ada/bin/pinentry")
     done = user.fw("check")
-    assert done.status == 0, done.err
     assert "no problems found (" in done.err, done.err
 
 
@@ -157,10 +154,10 @@ def test_check_unlocks_no_protected_secret(files, tmp_path):
 def test_explain_shows_the_dotenv_file_and_line_number_that_supply_the_value(line, tmp_path):
     user = import_project(tmp_path, PYTHON | {".env": DOTENV})
     write(user, {".env": f"PORT=3000\n\n{line}\n"})
-    said = user.do("explain API_TOKEN")
+    said = user.fw("explain API_TOKEN").text
     assert ".env:3" in said.splitlines()[0], said
     assert "not used here" in said
-    assert "PORT comes from .env:1." in user.do("explain PORT")
+    assert "PORT comes from .env:1." in user.fw("explain PORT").text
 
 
 @pytest.mark.long
@@ -176,17 +173,17 @@ def test_the_app_runs_after_a_colleague_skips_a_secret_in_setup(files, example, 
     assert (OTHER in run_env(nina).values()) == bool(answer)
     assert ("fw run" in (nina.directory / ".env").read_text()) == bool(answer)
     assert read_warnings(nina) == []
-    nina.do("setup MAIL_KEY", PASTED)
+    nina.fw("setup MAIL_KEY", stdin=PASTED)
     assert PASTED in run_env(nina).values()
 
 
 def test_setup_reports_a_variable_newly_added_to_env_example(tmp_path):
     user = import_project(tmp_path, PYTHON | EXAMPLE | {".env": DOTENV})
-    assert ".env.example" not in user.fw("setup").err
+    assert ".env.example" not in user.fw("setup", status=None).err
     user.shell("echo MAIL_KEY= >> .env.example")
-    said = user.fw("setup").err
+    said = user.fw("setup", status=None).err
     assert ".env.example has MAIL_KEY" in said
-    assert json.loads(user.do("setup --json"))["example_only"] == ["MAIL_KEY"]
+    assert user.fw("setup --json").json()["example_only"] == ["MAIL_KEY"]
 
 
 @pytest.mark.parametrize("edit", ["s/.*API_TOKEN=.*/API_TOKEN=/", "/API_TOKEN=/s/^/# /"], ids=["blank", "comment"])
@@ -194,9 +191,9 @@ def test_setup_restores_a_blanked_or_commented_out_placeholder_only_if_given_its
     user = import_project(tmp_path, PYTHON | {".env": f"{DOTENV}MAIL_KEY={OTHER}\n"})
     before = (user.directory / ".env").read_text()
     user.shell(f"sed -i '{edit}' .env")
-    assert "API_TOKEN" in user.fw("setup").err
-    assert SECRET not in user.do("run -- env")
-    user.do("setup API_TOKEN")
+    assert "API_TOKEN" in user.fw("setup", status=None).err
+    assert SECRET not in user.fw("run -- env").text
+    user.fw("setup API_TOKEN")
     assert (user.directory / ".env").read_text() == before
     assert run_env(user)["API_TOKEN"] == SECRET
 
@@ -204,7 +201,7 @@ def test_setup_restores_a_blanked_or_commented_out_placeholder_only_if_given_its
 def test_setup_restores_the_placeholders_after_env_example_is_copied_over_dotenv(tmp_path):
     user = import_project(tmp_path, PYTHON | EXAMPLE | {".env": DOTENV})
     user.shell("cp .env.example .env")
-    user.do("setup")
+    user.fw("setup")
     assert "API_TOKEN=fw://" in (user.directory / ".env").read_text()
     assert run_env(user)["API_TOKEN"] == SECRET
 
@@ -212,12 +209,12 @@ def test_setup_restores_the_placeholders_after_env_example_is_copied_over_dotenv
 def test_setup_keeps_a_comment_that_is_not_utf_8(tmp_path):
     user = import_project(tmp_path, PYTHON | {".env": DOTENV})
     (user.directory / ".env").write_bytes(b"# cl\xe9\r\nAPI_TOKEN=\r\n")
-    user.do("setup API_TOKEN")
+    user.fw("setup API_TOKEN")
     assert b"# cl\xe9\r\n# API_TOKEN=fw://" in (user.directory / ".env").read_bytes()
 
 
 def test_setup_does_not_edit_a_file_in_utf_16(tmp_path):
     user = import_project(tmp_path, PYTHON | {".env": DOTENV})
     (user.directory / ".env").write_bytes(raw := "API_TOKEN=\r\n".encode("utf-16"))
-    assert "save it as UTF-8" in user.fw("setup API_TOKEN").err
+    assert "save it as UTF-8" in user.fw("setup API_TOKEN", status=None).err
     assert (user.directory / ".env").read_bytes() == raw

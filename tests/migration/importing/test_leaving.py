@@ -27,11 +27,11 @@ def user(tmp_path):
 
 def _import(user, files, line="import"):
     write(user, files)
-    user.do(line)
+    user.fw(line)
 
 
 def _undo(user, options="--all"):
-    said = user.do(f"import --undo {options}")
+    said = user.fw(f"import --undo {options}").text
     assert SECRET not in said
     assert OTHER not in said
     return " ".join(said.split())
@@ -51,7 +51,7 @@ def test_written_values_mean_the_same_to_a_shell(user, project):
     named = {f"KEY{number}_TOKEN": value for number, value in enumerate(values)}
     _import(user, {**project, ".env": "".join(f"{name}={SECRET}\n" for name in named)})
     for name, value in named.items():
-        user.do(f"set {name}", value)
+        user.fw(f"set {name}", stdin=value)
     assert "source" not in _undo(user)
     assert dotenv_values(user.directory / ".env") == named
     assert named.items() <= parse_environment(user.shell("set -a; . ./.env; env -0")).items()
@@ -61,7 +61,7 @@ def test_written_values_mean_the_same_to_a_shell(user, project):
 
 def test_undo_warns_of_a_value_that_a_shell_would_misread(user):
     _import(user, {**PYTHON, ".env": ENV})
-    user.do("set API_TOKEN", "it's $5")
+    user.fw("set API_TOKEN", stdin="it's $5")
     assert "a shell would misread API_TOKEN." in _undo(user)
     assert dotenv_values(user.directory / ".env")["API_TOKEN"] == "it's $5"
 
@@ -71,13 +71,13 @@ def test_undo_warns_of_a_value_that_a_shell_would_misread(user):
 @pytest.mark.parametrize("text", [ENV, "\ufeff" + ENV.replace("\n", "\r\n")], ids=["plain", "Notepad"])
 def test_undo_removes_the_header_comment_with_the_last_placeholder(user, text, is_recorded):
     _import(user, {**PYTHON, ".env": text}, "import --only API_TOKEN")
-    user.do("import")
+    user.fw("import")
     write(user, {".env": read(user, ".env") + "HOST=db"})
     if is_recorded:
         _undo(user, "")
         assert HEADER[0] in read(user, ".env")
     else:
-        user.do("migrate --forget")
+        user.fw("migrate --forget")
     _undo(user)
     assert read(user, ".env") == text + "HOST=db"
 
@@ -87,11 +87,11 @@ def test_undo_removes_the_header_comment_with_the_last_placeholder(user, text, i
 @pytest.mark.parametrize("start", ["", "\ufeff# caf\u00e9\n"])
 def test_importing_a_typed_value_leaves_one_comment_for_it(user, start, options):
     _import(user, {**PYTHON, ".env": start + ENV})
-    user.do("set MAIL_TOKEN", OTHER)
+    user.fw("set MAIL_TOKEN", stdin=OTHER)
     _undo(user, "")
     _import(user, {".env": read(user, ".env") + f"MAIL_TOKEN={OTHER}\n"})
     assert read(user, ".env").count("MAIL_TOKEN=") == 1
-    assert user.do("run -- printenv MAIL_TOKEN").strip() == OTHER
+    assert user.fw("run -- printenv MAIL_TOKEN").text.strip() == OTHER
     write(user, {".env": read(user, ".env") + "HOST=db\n"})
     _undo(user, options)
     assert read(user, ".env") == f"{start}{ENV}MAIL_TOKEN={OTHER}\nHOST=db\n"
@@ -121,7 +121,7 @@ def test_undo_all_writes_the_currently_stored_tokens_into_an_mcp_config(user, na
     imported = json.loads(read(user, name))
     wrapped = imported["mcpServers"]["github"]
     for reference in (wrapped["env"]["A_TOKEN"], wrapped["args"][-1].partition("=")[2]):
-        user.do(f"set {reference}", f'{OTHER}"')
+        user.fw(f"set {reference}", stdin=f'{OTHER}"')
     if is_edited:
         write(user, {name: json.dumps(imported | {"numStartups": 3})})
     assert "OLD" not in _undo(user, f"--all {named and name}")
@@ -137,18 +137,17 @@ def test_undo_all_replaces_a_1password_reference_only_if_its_stored_value_change
     user.env["PATH"] += f":{user.home}/bin"
     text = "API_TOKEN=op://dev/shop/token\nDB_PASSWORD=op://dev/shop/password\n"
     _import(user, {".env": text}, "import --resolve-op")
-    user.do("set API_TOKEN", OTHER)
+    user.fw("set API_TOKEN", stdin=OTHER)
     assert ("OLD" in _undo(user, options)) == (not options)
     assert read(user, ".env") == (text.replace("op://dev/shop/token", OTHER) if options else text)
 
 
 def test_undo_all_writes_current_values_and_exits_with_20_if_the_manifest_is_invalid(user):
     _import(user, {**PYTHON, ".env": ENV}, "import --only API_TOKEN")
-    user.do("import")
+    user.fw("import")
     for name in ("API_TOKEN", "DB_PASSWORD"):
-        user.do(f"set {name}", OTHER)
+        user.fw(f"set {name}", stdin=OTHER)
     write(user, {"factorywager.toml": "[[["})  # so nothing tells which values `run` delivers
-    done = user.fw("import --undo --all")
-    assert done.status == 20
+    done = user.fw("import --undo --all", status=20)
     assert b"factorywager.toml cannot be loaded" in done.out
     assert read(user, ".env") == f"API_TOKEN={OTHER}\nDB_PASSWORD={OTHER}\nPORT=3000\n"

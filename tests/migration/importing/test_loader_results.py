@@ -54,7 +54,7 @@ def test_pydantic_gets_an_extra_secret_if_the_manifest_lists_dotenv_values(comma
 
     manifest = command.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("loaders = [", 'loaders = ["dotenv-values", '))
-    assert command("import").status == 0
+    command.fw("import")
     assert project.start([sys.executable, "app.py"], {}, through_fw=True) == before
 
 

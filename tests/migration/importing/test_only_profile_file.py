@@ -44,16 +44,14 @@ def test_set_without_the_profile_warns_and_suggests_delete(
     command: CommandLine, code: dict[str, str], file: str
 ) -> None:
     import_files(command, {**code, file: f"API_KEY={SECRET}\n"}, file)
-    done = command("set", "API_KEY", stdin=OTHER.encode())
-    assert done.status == 0
+    done = command.fw("set API_KEY", stdin=OTHER)
     assert f"overrides that of {file}; run `fw delete API_KEY`" in done.err
 
-    assert command("delete", "API_KEY", "--yes").status == 0
+    command.fw("delete API_KEY --yes")
     assert list(run_env(command).values()) == [SECRET]
 
 
 def test_set_gives_no_override_warning_if_only_env_test_has_the_secret(command: CommandLine) -> None:
     import_files(command, {**NEXT, ".env.test": f"API_KEY={SECRET}\n"}, ".env.test")
-    done = command("set", "API_KEY", stdin=OTHER.encode())
-    assert done.status == 0
+    done = command.fw("set API_KEY", stdin=OTHER)
     assert "overrides that of" not in done.err

@@ -141,7 +141,7 @@ def test_fw_run_prefers_a_shell_variable_even_if_it_equals_the_expanded_dotenv_l
 def test_a_semicolon_after_the_quotes_is_no_part_of_the_value(command: CommandLine, files: dict[str, str]) -> None:
     import_files(command, {**files, ".env": PASSWORD})
     write(command, {".env": read(command, ".env") + 'export REGION="north";\n'})
-    done = command("get", "REGION")
+    done = command.fw("get REGION")
     assert done.out.strip() == b"north"
     assert "differently" in done.err
 
@@ -153,7 +153,7 @@ def test_node_env_file_gets_the_secret_in_a_project_with_another_loader(command:
 
 def test_export_in_github_format_masks_both_the_escaped_and_the_unescaped_value(command: CommandLine) -> None:
     import_files(command, {**NEXT, **TEST_FILE, ".env": f"DB_PASSWORD={SECRET}\\$kLm\n"})
-    masks = command("export", "--secrets", "--format", "github", "-o", "variables").out.decode().split()
+    masks = command.fw("export --secrets --format github -o variables").text.split()
     assert masks == [f"::add-mask::{SECRET}\\$kLm", f"::add-mask::{SECRET}$kLm"]
 
 

@@ -53,9 +53,9 @@ def test_may_use_env_file_detects_commands_that_may_start_compose(
 @pytest.mark.external
 def test_fw_run_warns_of_compose_env_file_only_if_the_command_may_start_compose(command: CommandLine) -> None:
     import_files(command, {**FILES, **COMPOSE, "app.py": "import dotenv\ndotenv.load_dotenv()\n"}, *FILES)
-    done = command("run", *PRODUCTION, "--", "printenv", "DEBUG")
+    done = command.fw("run", *PRODUCTION, "--", "printenv", "DEBUG")
     assert (done.out, done.err) == (b"0\n", "")
-    assert "takes DEBUG from .env" in command("run", *PRODUCTION, "--", "sh", "-c", ":").err
+    assert "takes DEBUG from .env" in command.fw("run", *PRODUCTION, "--", "sh", "-c", ":").err
 
 
 @pytest.mark.external
@@ -63,8 +63,8 @@ def test_fw_run_warns_of_a_missed_profile_setting_until_compose_uses_the_profile
     overlay = {"compose.production.yaml": "services:\n  app:\n    environment: [DEBUG]\n"}
     import_files(command, {**FILES, **COMPOSE, **overlay}, *FILES)
     start = ("run", *PRODUCTION, "--", "echo", "docker", "compose")
-    assert "in compose.production.yaml" in command(*start, "up").err
-    assert command(*start, "-f", "compose.yaml", "-f", *overlay).err == ""
+    assert "in compose.production.yaml" in command.fw(*start, "up").err
+    assert command.fw(*start, "-f", "compose.yaml", "-f", *overlay).err == ""
 
 
 @pytest.mark.parametrize(("options", "is_passed"), [("-f compose.prod.yaml", True), ("", False)])
@@ -82,7 +82,7 @@ def test_is_passed_by_compose_reads_each_file_given_with_the_f_option(
 
 def test_check_does_not_suggest_fw_export_if_the_app_misses_a_profiles_setting(command: CommandLine) -> None:
     import_files(command, {**FILES, "app.py": "from dotenv import dotenv_values\ndotenv_values('.env')\n"}, *FILES)
-    warnings = command("check", *PRODUCTION).err
+    warnings = command.fw("check", *PRODUCTION).err
     assert "takes DEBUG from .env, not from production; read" in warnings
     assert "fw export" not in warnings
 
@@ -95,12 +95,12 @@ def test_run_and_check_warn_of_a_missing_profile_file_until_it_exists(
     import_files(command, {**FILES, **app}, *FILES)
     (command.directory / ".env.production").unlink()
     warning = ".env.production not found, so the command gets the settings of .env, and may inherit its secrets;"
-    assert warning in command("run", *PRODUCTION, "--", "true").err
-    assert warning in command("check", *PRODUCTION).err
-    assert warning in command("run", *PRODUCTION, "--", "true").err
-    assert "warning" not in command("check").err
+    assert warning in command.fw("run", *PRODUCTION, "--", "true").err
+    assert warning in command.fw("check", *PRODUCTION).err
+    assert warning in command.fw("run", *PRODUCTION, "--", "true").err
+    assert "warning" not in command.fw("check").err
     write(command, {".env.production": ""})
-    assert "warning" not in command("check", *PRODUCTION).err
+    assert "warning" not in command.fw("check", *PRODUCTION).err
 
 
 @pytest.mark.external
@@ -108,8 +108,7 @@ def test_export_warns_if_git_does_not_ignore_the_output_file(command: CommandLin
     import_files(command, {**FILES, ".gitignore": ".env*\n", "tracked": ""}, *FILES)
 
     def export(*words: str) -> str:
-        done = command("export", "--format", "dotenv", "--force", *words)
-        assert done.status == 0, done.err
+        done = command.fw("export --format dotenv --force", *words)
         return done.err
 
     assert "git" not in export("--secrets", "-o", "before")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 
 import pytest
@@ -20,8 +19,7 @@ LOADS_BY_MODE = 'require("dotenv").config({ path: [`.env.${process.env.STAGE}`, 
 
 
 def set_value(command: CommandLine, name: str, value: str, profile: str) -> None:
-    done = command("set", name, "--profile", profile, stdin=value.encode())
-    assert done.status == 0, done.err
+    command.fw("set", name, "--profile", profile, stdin=value)
 
 
 def add_profiles(command: CommandLine, text: str = 'production = { inherits = ["default"] }') -> None:
@@ -39,7 +37,7 @@ def test_importing_a_profile_does_not_change_run_without_a_profile(
     assert run_env(command) == DEVELOPMENT_VALUES
     assert run_env(command, env={"NODE_ENV": "production"}) == {**DEVELOPMENT_VALUES, "NODE_ENV": "production"}
     assert run_env(command, "--profile", "production") == PRODUCTION_VALUES
-    assert "warning" not in command("check").err
+    assert "warning" not in command.fw("check", status=None).err
 
 
 def test_importing_a_production_secret_does_not_change_the_same_named_default_setting(command: CommandLine) -> None:
@@ -47,7 +45,7 @@ def test_importing_a_production_secret_does_not_change_the_same_named_default_se
     before = run_env(command)
     production = f"DATABASE_URL=postgres://app:{OTHER}@db/shop\nMAIL_PASSWORD={OTHER}\n"
     import_files(command, {".env.production": production}, ".env.production")
-    assert (command("run", "--", "true").err, run_env(command)) == ("", before)
+    assert (command.fw("run -- true", status=None).err, run_env(command)) == ("", before)
 
 
 @pytest.mark.parametrize(("loader", "file"), [(NODE, ".env.production"), (NEXT, ".env.staging")], ids=["node", "next"])
@@ -74,24 +72,24 @@ def test_run_withholds_a_secret_if_the_project_may_load_a_profile_s_file(
 ) -> None:
     import_files(command, NODE | BASE)
     write(command, files | PRODUCTION)
-    assert "`fw run --only STRIPE_KEY`" in command("run", "--", "true").err
+    assert "`fw run --only STRIPE_KEY`" in command.fw("run -- true").err
     assert DEVELOPMENT_VALUES.keys().isdisjoint(run_env(command))
 
 
 def test_fw_run_passes_production_secrets_if_the_command_names_env_production(command: CommandLine) -> None:
     import_files(command, NODE | BASE | PRODUCTION, *BASE, *PRODUCTION)
-    done = command("run", "--", "sh", "-c", "echo $STRIPE_KEY ${PORT-unset}", "--env-file=.env.production")
-    assert done.out.decode() == f"{OTHER} unset\n"
+    done = command.fw("run -- sh -c", "echo $STRIPE_KEY ${PORT-unset}", "--env-file=.env.production")
+    assert done.text == f"{OTHER} unset\n"
     assert run_env(command, env={"DOTENV_CONFIG_PATH": ".env.production"})["STRIPE_KEY"] == OTHER
 
 
 def test_check_warns_of_new_code_that_loads_env_production_until_import_is_rerun(command: CommandLine) -> None:
     import_files(command, NODE | BASE | PRODUCTION, *BASE, *PRODUCTION)
     write(command, {f"lib/{number}.js": "" for number in range(300)} | {"src/boot.js": LOADS_BY_MODE})
-    assert "src/boot.js loads .env.production" in command("check").err
+    assert "src/boot.js loads .env.production" in command.fw("check").err
     assert "Updated the lines for STRIPE_KEY" in import_files(command, {})
     assert run_env(command)[find_reference(command, ".env.production", "STRIPE_KEY")] == OTHER
-    assert "boot.js" not in command("check").err
+    assert "boot.js" not in command.fw("check").err
 
 
 def test_the_references_of_version_1_5_keep_working(command: CommandLine) -> None:
@@ -111,12 +109,12 @@ def test_the_references_of_version_1_5_keep_working(command: CommandLine) -> Non
 
 def read_everywhere(command: CommandLine, name: str) -> set[str]:
     """A variable as `run`, `get` and `export` have it."""
-    exported = json.loads(command("export", "--secrets", "--format", "json").out)
-    return {run_env(command)[name], command("get", name).out.decode().removesuffix("\n"), exported[name]}
+    exported = command.fw("export --secrets --format json").json()
+    return {run_env(command)[name], command.fw("get", name).text.removesuffix("\n"), exported[name]}
 
 
 def explain_source(command: CommandLine, name: str) -> str:
-    return str(json.loads(command("project", "explain", name, "--json").out)["source"])
+    return str(command.fw("project explain", name, "--json").json()["source"])
 
 
 @pytest.mark.parametrize(
@@ -144,8 +142,8 @@ def test_stored_secret_of_a_profile_without_a_dotenv_file_overrides_the_base_dot
     assert read_everywhere(command, "STRIPE_KEY") == {OTHER}
     assert read_everywhere(command, "URL") == {f"https://{OTHER}@example.com"}
     assert explain_source(command, "STRIPE_KEY").startswith("store")
-    assert command("run", "--", "true").err == ""
-    assert "does not pass" not in command("check").err
+    assert command.fw("run -- true").err == ""
+    assert "does not pass" not in command.fw("check").err
 
 
 def test_value_stored_for_production_overrides_a_dotenv_setting_only_in_that_profile(command: CommandLine) -> None:
@@ -181,10 +179,10 @@ def test_blank_line_in_env_production_overrides_a_secret_inherited_from_the_defa
 ) -> None:
     files = BASE | {".env.production": f"STRIPE_KEY=\nMAIL_TOKEN={OTHER}\nPORT=80\n"}
     import_files(command, PYTHON | files, *files)
-    assert b".env.production: for the profile production" in command("project", "explain", "PORT").out
+    assert b".env.production: for the profile production" in command.fw("project explain PORT").out
     command.env["FACTORYWAGER_PROFILE"] = "production"
-    assert (run_env(command)["STRIPE_KEY"], command("get", "STRIPE_KEY").out.strip()) == ("", b"")
-    assert b".env: overridden by the profile" in command("project", "explain", "PORT").out
+    assert (run_env(command)["STRIPE_KEY"], command.fw("get STRIPE_KEY").out.strip()) == ("", b"")
+    assert b".env: overridden by the profile" in command.fw("project explain PORT").out
 
 
 def test_fw_run_with_production_profile_overrides_env_test_in_test_mode(command: CommandLine) -> None:
@@ -198,7 +196,7 @@ def test_fw_run_warns_of_each_profile_variable_that_it_cannot_pass(command: Comm
     production = f"STRIPE_KEY={OTHER}\n{url}${{UNKNOWN}}/shop\nNODE_OPTIONS=--require=./x\n"
     files = {".env": f"STRIPE_KEY={SECRET}\n{url}localhost/shop\n", ".env.production": production}
     import_files(command, PYTHON | files, *files)
-    warnings = command("run", "--profile", "production", "--", "true").err
+    warnings = command.fw("run --profile production -- true").err
     assert "profile's DATABASE_URL" in warnings
     assert "profile's NODE_OPTIONS" in warnings
 
@@ -214,7 +212,7 @@ def test_the_root_of_a_monorepo_passes_the_profile_to_its_apps(command: CommandL
         find_reference(command, "api/.env", "STRIPE_KEY"): OTHER,
         find_reference(command, "web/.env", "STRIPE_KEY"): SECRET,
     }
-    assert "PORT: run the command in api" in command("run", "--profile", "production", "--", "true").err
+    assert "PORT: run the command in api" in command.fw("run --profile production -- true").err
 
 
 @pytest.mark.external

@@ -50,17 +50,16 @@ def _kill_after_swap(command: CommandLine, filename: str, *words: str) -> None:
 
 
 def _import_again(command: CommandLine, *words: str) -> str:
-    done = command("import", *words)
-    assert done.status == 0, done.err
-    assert b"interrupted" not in command("secret", "migrate", "--list").out
+    done = command.fw("import", *words)
+    assert b"interrupted" not in command.fw("secret migrate --list").out
     assert not list(command.directory.glob(".factorywager-*"))
-    return done.out.decode() + done.err
+    return done.output
 
 
 def _read_values(command: CommandLine) -> list[str]:
     """The values that a program gets, after checking that no file has them."""
     assert not any("made-up" in (command.directory / name).read_text() for name in FILES)
-    return command("run", "printenv", "API_TOKEN", "DB_PASSWORD").out.decode().split()
+    return command.fw("run printenv API_TOKEN DB_PASSWORD").text.split()
 
 
 @pytest.mark.parametrize("words", [(), (".env", ".env.local")])
@@ -69,14 +68,14 @@ def test_a_killed_import_is_finished_and_can_be_undone(command: CommandLine, wor
     _kill_after_swap(command, ".env")
     assert "Finished the interrupted import of .env, .env.local." in _import_again(command, *words)
     assert _read_values(command) == ["made-up-api-1", "made-up-db-1"]
-    assert command("import", "--undo").status == 0
+    command.fw("import --undo")
     assert {path.name: path.read_text() for path in command.directory.iterdir()} == FILES
 
 
 def test_rerunning_a_killed_import_keeps_a_secret_that_was_set_in_between(command: CommandLine) -> None:
     _write_files(command)
     _kill_after_swap(command, ".env")
-    assert command("set", "API_TOKEN", stdin=b"made-up-api-2").status == 0
+    command.fw("set API_TOKEN", stdin="made-up-api-2")
     _import_again(command)
     assert _read_values(command) == ["made-up-api-2", "made-up-db-1"]
 
@@ -101,7 +100,7 @@ def test_a_variable_that_is_now_excluded_stays_in_its_file(command: CommandLine)
 
 def test_import_can_be_repeated_after_the_manifest_was_edited_during_it(command: CommandLine) -> None:
     _write_files(command)
-    assert command("import", ".env").status == 0
+    command.fw("import .env")
     (command.directory / ".env.local").write_text(f"{FILES['.env.local']}API_TOKEN=made-up-api-2\n")
     write_side_files = transaction.write_side_files
 
@@ -131,14 +130,14 @@ def test_import_can_be_repeated_after_a_file_was_locked_by_another_program(comma
     (command.directory / held).write_text(f"{FILES[held]}DEBUG=1\n")
     assert "Finished" not in _import_again(command)
     assert _read_values(command) == ["made-up-api-1", "made-up-db-1"]
-    assert command("import", "--undo").status == 0
+    command.fw("import --undo")
     assert (command.directory / held).read_text() == f"{FILES[held]}DEBUG=1\n"
-    assert command("list", "--all").out == b""
+    assert command.fw("list --all").out == b""
 
 
 def test_import_succeeds_with_all_values_after_an_undo_was_killed(command: CommandLine) -> None:
     _write_files(command)
-    assert command("import").status == 0
+    command.fw("import")
     _kill_after_swap(command, ".env", "--undo")
     _import_again(command)
     assert _read_values(command) == ["made-up-api-1", "made-up-db-1"]
@@ -148,6 +147,6 @@ def test_killed_import_is_not_resumed_by_a_dry_run_or_by_an_agent(command: Comma
     _write_files(command)
     _kill_after_swap(command, ".env")
     before = {path.name: path.read_text() for path in command.directory.iterdir()}
-    assert "without --dry-run" in command("import", "--dry-run").err
-    assert command("import", "--except", "API_TOKEN", env={BROKER_ENV: "1"}).status != 0
+    assert "without --dry-run" in command.fw("import --dry-run", status=None).err
+    assert command.fw("import --except API_TOKEN", env={BROKER_ENV: "1"}, status=None).status != 0
     assert {path.name: path.read_text() for path in command.directory.iterdir()} == before

@@ -31,22 +31,21 @@ def test_commands_name_a_setting_that_an_unimported_file_overrides(command: Comm
     import_files(command, {})
 
     for name, value in plaintext.items():
-        done = command("get", "-n", name)
-        assert (".env.local" in done.err) == (done.out.decode() != value), name
+        done = command.fw("get -n", name, status=None)
+        assert (".env.local" in done.err) == (done.text != value), name
     for line in ("export --format json", "export --format dotenv", "run --only DB_HOST -- printenv DB_HOST"):
-        done = command(*line.split())
-        assert done.status == 0, line
+        done = command.fw(line)
         assert done.err.count("using DB_HOST from .env,") == 1, line
         assert b"shared" in done.out
-    assert command("run", "--", "true").err == ""
+    assert command.fw("run -- true", status=None).err == ""
 
 
 def test_get_ignores_a_local_file_that_the_app_does_not_load(command: CommandLine) -> None:
     write(command, NODE | SHARED | LOCAL)
     plaintext = PROBES["dotenv"].read(command.directory, ["DB_HOST"])
     import_files(command, {})
-    done = command("get", "-n", "DB_HOST")
-    assert (done.out.decode(), done.err) == (plaintext["DB_HOST"], "")
+    done = command.fw("get -n DB_HOST", status=None)
+    assert (done.text, done.err) == (plaintext["DB_HOST"], "")
 
 
 def test_load_accepts_the_json_that_import_accepts(command: CommandLine) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import sys
 
@@ -26,9 +25,8 @@ def shop(command: CommandLine) -> CommandLine:
 
 
 def export(command: CommandLine, *words: str) -> dict[str, str]:
-    done = command("export", "--format", "json", *words)
-    assert done.status == 0, done.err
-    return dict(json.loads(done.out))
+    done = command.fw("export --format json", *words)
+    return dict(done.json())
 
 
 def test_export_has_the_settings_of_the_selected_profile(shop: CommandLine) -> None:
@@ -42,12 +40,12 @@ def test_export_has_the_settings_of_the_selected_profile(shop: CommandLine) -> N
 
 
 def test_export_sets_the_settings_that_run_sets_and_lists_the_rest(shop: CommandLine) -> None:
-    done = shop("export", "--secrets")
+    done = shop.fw("export --secrets", status=None)
     assert b"LEVEL=" in done.out
     assert b"PORT=" not in done.out
     assert "PORT" in done.err
-    assert b"unset LEVEL" in shop("export", "--unset", env={"LEVEL": "info"}).out
-    assert b"unset LEVEL" not in shop("export", "--unset", env={"LEVEL": "mine"}).out
+    assert b"unset LEVEL" in shop.fw("export --unset", env={"LEVEL": "info"}).out
+    assert b"unset LEVEL" not in shop.fw("export --unset", env={"LEVEL": "mine"}).out
 
 
 def test_export_includes_undeclared_possible_secrets_only_with_secrets_flag(shop: CommandLine) -> None:
@@ -56,7 +54,7 @@ def test_export_includes_undeclared_possible_secrets_only_with_secrets_flag(shop
     assert export(shop).keys() == {"PORT", "SITE", "LEVEL"}
     everything = export(shop, "--secrets")
     assert (everything["BUILT"], everything["LATE_TOKEN"]) == (f"https://x.example/{SECRET}", OTHER)
-    done = shop("export", "--secrets", "--format", "json", "--except", "API_KEY")
+    done = shop.fw("export --secrets --format json --except API_KEY", status=None)
     assert SECRET.encode() not in done.out
     assert "skipped BUILT" in done.err
     assert "NODE_OPTIONS" not in everything
@@ -64,7 +62,7 @@ def test_export_includes_undeclared_possible_secrets_only_with_secrets_flag(shop
 
 
 def test_inject_fills_a_template_with_non_secret_settings_from_dotenv(shop: CommandLine) -> None:
-    assert shop("inject", "-", stdin=b"{{ PORT }} {{ API_KEY }}").out == f"3000 {SECRET}\n".encode()
+    assert shop.fw("inject -", stdin="{{ PORT }} {{ API_KEY }}").out == f"3000 {SECRET}\n".encode()
 
 
 def test_resolve_and_settings_class_read_non_secret_settings_from_dotenv(shop: CommandLine) -> None:
@@ -100,28 +98,27 @@ def test_run_leaves_the_defaults_of_test_runners_to_the_loader(command: CommandL
     }
     import_files(command, files)
     assert run_env(command) == {"API_KEY": SECRET, "PORT": "3000"}
-    assert command("run", "--", "sh", "-c", "echo $PORT # pest").out == b"\n"
+    assert command.fw("run -- sh -c", "echo $PORT # pest").out == b"\n"
 
 
 @pytest.mark.parametrize("form", ["sh", "dotenv", "gitlab", "github"])
 def test_export_writes_a_private_file(shop: CommandLine, form: str) -> None:
     words = ("export", "--secrets", "--format", form, "--output", "out")
-    done = shop(*words)
-    assert done.status == 0, done.err
+    done = shop.fw(*words)
     assert SECRET in read(shop, "out"), done.err
     assert os.stat(shop.directory / "out").st_mode & 0o777 == 0o600
     assert form == "github" or done.out == b""
-    assert "already exists" in shop(*words).err
-    assert shop(*words, "--force").status == 0
+    assert "already exists" in shop.fw(*words, status=None).err
+    shop.fw(*words, "--force")
 
 
 def test_export_names_the_settings_of_a_file_without_secrets(command: CommandLine) -> None:
     import_files(command, {**NEXT, ".env": "SITE=http://localhost\n", ".env.local": f"API_KEY={SECRET}\n"})
-    assert "skipped SITE in .env" in command("export", "--secrets", "--format", "json").err
+    assert "skipped SITE in .env" in command.fw("export --secrets --format json", status=None).err
     manifest = command.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("files = [", 'files = [".env", '))
     assert export(command, "--secrets") == {"API_KEY": SECRET, "SITE": "http://localhost"}
 
 
 def test_add_warns_of_a_variable_that_differs_only_in_case(shop: CommandLine) -> None:
-    assert "API_KEY is declared too" in shop("add", "api_key").err
+    assert "API_KEY is declared too" in shop.fw("add api_key", status=None).err

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import shutil
 from pathlib import Path
 
@@ -20,9 +19,8 @@ LATEST = "Zr5Tb8Kc1Vm6Hx3Qd9Fw"
 
 
 def _succeed(command: CommandLine, *words: str, stdin: str = "") -> str:
-    done = command(*words, stdin=stdin.encode())
-    assert done.status == 0, done.err + done.out.decode()
-    return " ".join((done.err + done.out.decode()).split())
+    done = command.fw(*words, stdin=stdin)
+    return " ".join((done.err + done.text).split())
 
 
 @pytest.fixture
@@ -53,13 +51,13 @@ def test_undo_all_writes_the_team_s_value_in_a_clone(clone: CommandLine, *, has_
     if has_reference:
         import_files(clone, {".env.test": "API_TOKEN=test\n"})
     write(clone, {".env": read(clone, ".env").replace("team@", "")})  # as `fw setup` writes it
-    assert clone("import", "--undo", "--all", env={"API_TOKEN": OTHER}).status == 0
+    clone.fw("import --undo --all", env={"API_TOKEN": OTHER})
     assert read(clone, ".env") == ENV
 
 
 def test_undo_all_fails_for_a_value_that_it_cannot_read(clone: CommandLine) -> None:
     write(clone, {"factorywager.team": "damaged\n"})
-    before, done = read(clone, ".env"), clone("import", "--undo", "--all")
+    before, done = read(clone, ".env"), clone.fw("import --undo --all", status=None)
     assert done.status == 20
     assert b"Could not write API_TOKEN" in done.out
     assert read(clone, ".env") == before
@@ -77,7 +75,7 @@ def test_undo_restores_the_old_value_and_undo_all_the_teammate_s_new_one(shop: C
     for words in (("team", "init", "alice"), ("allow",), ("sync", "apply")):
         _succeed(shop, *words)
     teammate = {"XDG_STATE_HOME": str(shop.directory / "state"), "FACTORYWAGER_STORE": "team"}
-    assert shop("set", "api-token", "--service", "local.shop", stdin=OTHER.encode(), env=teammate).status == 0
+    shop.fw("set api-token --service local.shop", stdin=OTHER, env=teammate)
     assert run_env(shop)["API_TOKEN"] == OTHER
     said = _succeed(shop, "import", "--undo", *["--all"] * every)
     assert read(shop, ".env") == (ENV.replace(SECRET, OTHER) if every else ENV)
@@ -87,8 +85,8 @@ def test_undo_restores_the_old_value_and_undo_all_the_teammate_s_new_one(shop: C
 def test_undo_all_writes_the_current_values_of_modes_and_members(shop: CommandLine) -> None:
     files = {".env": ENV, ".env.production": f"API_TOKEN='{OTHER}'\n", "apps/api/.env": f'DB_PASSWORD="{OTHER}"\n'}
     import_files(shop, {**PYTHON, **files, "apps/api/package.json": "{}"}, *files)
-    assert shop("set", "API_TOKEN", stdin=LATEST.encode(), env={"FACTORYWAGER_PROFILE": "production"}).status == 0
+    shop.fw("set API_TOKEN", stdin=LATEST, env={"FACTORYWAGER_PROFILE": "production"})
     _succeed(CommandLine(shop.directory / "apps/api"), "set", "DB_PASSWORD", stdin=SECRET)
-    done = shop("import", "--undo", "--all", "--json")
-    assert sorted(json.loads(done.out)["written"]) == ["API_TOKEN", "DB_PASSWORD"]
+    done = shop.fw("import --undo --all --json")
+    assert sorted(done.json()["written"]) == ["API_TOKEN", "DB_PASSWORD"]
     assert [read(shop, name) for name in files] == [ENV, f"API_TOKEN={LATEST}\n", f"DB_PASSWORD={SECRET}\n"]

@@ -24,20 +24,19 @@ SWITCH = "your app will get the team's value of API_KEY, not the older one that 
 )
 def test_import_warns_exactly_if_the_app_switches_to_the_teams_value(tmp_path, own_copy: str, expected: str) -> None:
     alice = import_project(tmp_path)
-    alice.do("team init alice")
-    alice.do("team push API_KEY")
+    alice.fw("team init alice")
+    alice.fw("team push API_KEY")
     alice.share()
-    alice.do("set API_KEY --store team --yes", OTHER)
+    alice.fw("set API_KEY --store team --yes", stdin=OTHER)
     alice.share()
     if own_copy == "missing":
-        alice.do("delete API_KEY --yes")
+        alice.fw("delete API_KEY --yes")
     if own_copy in ("current", "chosen"):
-        alice.do("team pull API_KEY --yes")
+        alice.fw("team pull API_KEY --yes")
     if own_copy == "chosen":
-        alice.do("set API_KEY --yes", DEVELOPMENT)
+        alice.fw("set API_KEY --yes", stdin=DEVELOPMENT)
     (alice.directory / ".env").write_text(f"API_KEY={DEVELOPMENT}\n")
 
     done = alice.fw("import --force")
-    assert done.status == 0
-    assert alice.do("run -- printenv API_KEY").strip() == expected
+    assert alice.fw("run -- printenv API_KEY").text.strip() == expected
     assert (SWITCH in done.err) == (expected == OTHER)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import subprocess
 import sys
@@ -32,8 +31,7 @@ def test_the_advised_line_stops_compose_from_using_a_default_for_a_secret(comman
     # The app has a loader of its own, so the secret's line gets no guard.
     project = Project(command, {**FILES, "compose.yaml": service + "${API_TOKEN:-changeme}"}, MOVED)
     assert "always start Compose with `fw run`" in project.run_import(moved=MOVED)
-    dry_run = command("import", "--dry-run")
-    assert dry_run.status == 0
+    dry_run = command.fw("import --dry-run")
     said = dry_run.err
     probe = make_compose_probe("compose.yaml")
     assert "value for API_TOKEN;" in said
@@ -77,8 +75,8 @@ def test_the_advised_environment_entry_passes_a_profile_s_setting_to_compose(com
     words = make_compose_probe("compose.yaml").build_command(project.root, ["DEBUG"])
 
     def start(*options: str) -> tuple[str, str]:
-        done = command("run", *options, "--", *words, env=build_environment())
-        return json.loads(done.out)["services"]["app"]["environment"]["DEBUG"], done.err
+        done = command.fw("run", *options, "--", *words, env=build_environment(), status=None)
+        return done.json()["services"]["app"]["environment"]["DEBUG"], done.err
 
     value, warning = start("--profile", "production")
     assert value == "1"
@@ -86,4 +84,4 @@ def test_the_advised_environment_entry_passes_a_profile_s_setting_to_compose(com
     assert "fw export" not in warning
     (project.root / "compose.yaml").write_text(f"{service}    environment: {form}\n")
     assert [start("--profile", "production"), start()] == [("0", ""), ("1", "")]
-    assert "warning" not in command("check", "--profile", "production").err
+    assert "warning" not in command.fw("check --profile production", status=None).err

@@ -52,13 +52,12 @@ def list_guarded(user: User) -> list[str]:
 
 
 def read_service(user: User, prefix: str = "run") -> dict[str, str]:
-    return json.loads(user.do(f"{prefix} -- {CONFIG}"))["services"]["app"]["environment"]
+    return user.fw(f"{prefix} -- {CONFIG}").json()["services"]["app"]["environment"]
 
 
 def read_output(user: User, line: str, stdin: str = "") -> str:
-    done = user.fw(line, stdin)
-    assert done.status == 0, done.err
-    return done.out.decode() + done.err
+    done = user.fw(line, stdin=stdin)
+    return done.output
 
 
 def is_stopped(user: User) -> bool:
@@ -82,9 +81,9 @@ def test_compose_fails_without_fw_run_instead_of_using_its_default_for_an_import
     assert read_service(user) == before
     assert "warning" not in read_output(user, "check")
     imported = read_dotenv(user)
-    user.do("import")
+    user.fw("import")
     assert read_dotenv(user) == imported
-    user.do("import --undo")
+    user.fw("import --undo")
     assert read_dotenv(user) == DOTENV
 
 
@@ -102,44 +101,44 @@ def test_compose_fails_without_fw_run_instead_of_using_its_default_for_an_import
     ],
 )
 def test_compose_starts_under_fw_run_even_if_options_withhold_the_secret(user: User, prefix: str, key: str) -> None:
-    user.do("import")
+    user.fw("import")
     user.shell("""printf '[profiles.staging]\n[scopes]\napi = ["API_TOKEN"]\n' >> factorywager.toml""")
     for name in ("SESSION_SECRET", "API_TOKEN"):
-        user.do(f"set {name} --profile staging", OTHER)
+        user.fw(f"set {name} --profile staging", stdin=OTHER)
     assert read_service(user, prefix)["KEY"] == key
 
 
 @pytest.mark.parametrize(("line", "key"), [("SESSION_SECRET=mine", "mine"), ("SESSION_SECRET=", "changeme")])
 def test_compose_uses_a_value_appended_to_dotenv_over_the_imported_secret(user: User, line: str, key: str) -> None:
-    user.do("import")
+    user.fw("import")
     write(user, ".env", f"{read_dotenv(user)}{line}\n")
     assert read_service(user)["KEY"] == key
 
 
 def test_dotenv_values_under_fw_run_reads_the_secret_from_a_line_with_compose_only_syntax(user: User) -> None:
     """podman-compose and docker-compose 1 read the file with this call."""
-    user.do("import")
+    user.fw("import")
     code = "import dotenv; print(dotenv.dotenv_values('.env')['SESSION_SECRET'])"
-    assert user.do(["run", "--", sys.executable, "-c", code]) == f"{KEY}\n"
+    assert user.fw("run --", sys.executable, "-c", code).text == f"{KEY}\n"
 
 
 def test_compose_starts_without_fw_run_after_fw_export_or_under_the_shell_hook(user: User) -> None:
-    user.do("import")
+    user.fw("import")
     assert KEY in user.shell(f'eval "$(fw export --secrets)"; {CONFIG}')
     assert "FW_RUN" not in user.shell('eval "$(fw export --secrets)"; eval "$(fw export --unset)"; env')
-    user.do("allow --shell")
+    user.fw("allow --shell")
     hooked = f'eval "$(fw hook bash)"; eval "$PROMPT_COMMAND"; {CONFIG}'
     assert KEY in user.shell(hooked)
     user.prepare_protection()
-    user.do("protect SESSION_SECRET")
+    user.fw("protect SESSION_SECRET")
     assert MESSAGE in user.start("bash", "-c", hooked).err
     assert read_service(user)["KEY"] == KEY
 
 
 def test_fw_run_ignores_a_shell_variable_that_holds_the_unexpanded_dotenv_reference(user: User) -> None:
-    user.do("import")
+    user.fw("import")
     [text] = re.findall(r"SESSION_SECRET=(.*) #", read_dotenv(user))
-    assert KEY in user.do(f"run -- {CONFIG}", SESSION_SECRET=text)
+    assert KEY in user.fw(f"run -- {CONFIG}", env={"SESSION_SECRET": text}).text
 
 
 def test_import_writes_no_compose_only_syntax_if_a_node_app_also_loads_dotenv(user: User) -> None:
@@ -151,11 +150,11 @@ def test_import_writes_no_compose_only_syntax_if_a_node_app_also_loads_dotenv(us
 
 
 def test_reimport_removes_compose_only_syntax_once_a_node_app_also_loads_dotenv(user: User) -> None:
-    user.do("import")
+    user.fw("import")
     guarded = read_dotenv(user)
     write(user, "package.json", NODE_APP)
     assert "SESSION_SECRET in a form that is only for Compose" in read_output(user, "check")
-    user.do("import")
+    user.fw("import")
     assert "# SESSION_SECRET=fw://" in read_dotenv(user)
     assert "Compose" not in read_output(user, "check")
     assert read_service(user)["KEY"] == KEY
@@ -166,7 +165,7 @@ def test_reimport_removes_compose_only_syntax_once_a_node_app_also_loads_dotenv(
 @pytest.mark.parametrize("env_file", ["", ENV_FILE], ids=["comment", "reference"])
 def test_check_warns_of_a_new_compose_default_for_a_secret_until_import_is_rerun(user: User, env_file: str) -> None:
     write(user, "compose.yaml", SERVICE + env_file)
-    user.do("import")
+    user.fw("import")
     unguarded = read_dotenv(user)
     write(user, "compose.yaml", COMPOSE + env_file)
     assert "Compose will not get SESSION_SECRET" in read_output(user, "check")
@@ -176,15 +175,15 @@ def test_check_warns_of_a_new_compose_default_for_a_secret_until_import_is_rerun
     assert read_service(user)["KEY"] == KEY
     assert "warning" not in read_output(user, "check")
     write(user, "compose.yaml", SERVICE + env_file)
-    user.do("import")
+    user.fw("import")
     assert not is_stopped(user)
-    user.do("import --undo --all")
+    user.fw("import --undo --all")
     assert read_dotenv(user) == DOTENV
 
 
 def test_set_and_setup_write_a_dotenv_line_that_makes_compose_require_fw_run(user: User) -> None:
     write(user, ".env", f"API_TOKEN={TOKEN}\n")
-    user.do("import")
+    user.fw("import")
     assert EFFECT in read_output(user, "set SESSION_SECRET", KEY)
     assert (list_guarded(user), read_service(user)["KEY"]) == (["SESSION_SECRET"], KEY)
     (user.directory / ".env").unlink()
@@ -194,16 +193,16 @@ def test_set_and_setup_write_a_dotenv_line_that_makes_compose_require_fw_run(use
 
 
 def test_rename_keeps_the_dotenv_syntax_that_makes_compose_require_fw_run(user: User) -> None:
-    user.do("import")
-    user.do("secret rename SESSION_SECRET COOKIE_SECRET")
+    user.fw("import")
+    user.fw("secret rename SESSION_SECRET COOKIE_SECRET")
     write(user, "compose.yaml", COMPOSE.replace("SESSION", "COOKIE"))
     assert (list_guarded(user), read_service(user)["KEY"]) == (["COOKIE_SECRET"], KEY)
 
 
 def test_load_scan_and_undo_accept_the_dotenv_syntax_that_makes_compose_require_fw_run(user: User) -> None:
-    user.do("import")
+    user.fw("import")
     code = "import os, factorywager; factorywager.load(); print(os.environ['SESSION_SECRET'])"
     assert user.start(sys.executable, "-c", code).out.decode() == f"{KEY}\n"
-    user.do("scan .env")
-    user.do("import --undo --all")
+    user.fw("scan .env")
+    user.fw("import --undo --all")
     assert read_dotenv(user) == DOTENV

@@ -65,7 +65,7 @@ def test_each_loader_gives_its_program_the_same_values_before_and_after_import(n
     assert {key: alone[key] for key in SETTINGS} == {key: before["plain"][key] for key in SETTINGS}
 
     if loader.expands:  # a value that is built from a secret follows it
-        assert command("set", "DB_PASSWORD", stdin=b"changed").status == 0
+        command.fw("set DB_PASSWORD", stdin="changed")
         changed = {"DB_PASSWORD": "changed", "DATABASE_URL": "postgres://app:changed@localhost/app"}
         assert project.read(app.probe, through_fw=True) == {**before["plain"], **changed}
 

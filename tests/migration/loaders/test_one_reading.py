@@ -11,11 +11,12 @@ from collections.abc import Collection, Mapping
 
 import pytest
 
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
 from harness.imported import Project, make_secret
 from harness.in_process import run_in_process
 from harness.loader_apps import APPS
 from harness.loaders import Values, build_environment, parse_output
+from harness.runner import Result
 
 pytestmark = [pytest.mark.long, pytest.mark.external]
 
@@ -72,25 +73,23 @@ def test_commands_agree_with_the_loader(loader: str, command: CommandLine, monke
     dotenv.write_text(imported + text)
     expected = project.read(probe, through_fw=False)
 
-    def check(done: Done, got: Values) -> None:
+    def check(done: Result, got: Values) -> None:
         assert _compare(got, expected, done.err, lines) == [], done.err
 
     def check_run(*options: str, mode: str = "development") -> None:
-        done = command("run", *options, "--", *probe.build_command(project.root, lines), env=build_environment(mode))
-        assert done.status == 0, done.err
+        done = command.fw("run", *options, "--", *probe.build_command(project.root, lines), env=build_environment(mode))
         check(done, parse_output(done.out, lines))
 
     check_run()
-    done = command("export", "--secrets", "--format", "json")
-    assert done.status == 0, done.err
-    check(done, json.loads(done.out))
+    done = command.fw("export --secrets --format json")
+    check(done, done.json())
 
     monkeypatch.chdir(project.root)
     for name, value in command.env.items():
         monkeypatch.setenv(name, value)
     for name in random.sample(sorted(lines), 25):
         done = run_in_process(["get", name])
-        assert _compare({name: done.out.decode().removesuffix("\n")}, {name: expected[name]}, done.err, lines) == []
+        assert _compare({name: done.text.removesuffix("\n")}, {name: expected[name]}, done.err, lines) == []
 
     dotenv.write_text(imported)
     (project.root / ".env.staging").write_text(text)
@@ -98,7 +97,7 @@ def test_commands_agree_with_the_loader(loader: str, command: CommandLine, monke
     if loader == "next":  # it reads this file itself, and expands the variables of `run` again
         (project.root / ".env.staging").rename(project.root / ".env.production")
         words = probe.build_command(project.root, lines)
-        done = command("run", "--profile", "production", "--", *words, env=build_environment("production"))
+        done = command.fw("run --profile production --", *words, env=build_environment("production"), status=None)
         doubts = "\n".join(row for row in done.err.splitlines() if "differently" in row)
         assert _compare(parse_output(done.out, lines), expected, doubts, lines) == []
 
@@ -115,11 +114,11 @@ def test_unambiguous_lines_are_exported_without_a_warning(
     text = "".join(f"{name}={text}\n" for name, text in lines.items())
     project = Project(command, {**APPS[loader].files, ".env": f"API_TOKEN={TOKEN}\n{text}"}, lines)
     expected = project.read(probe, through_fw=False)
-    assert command("import", "--only", "API_TOKEN").status == 0
+    command.fw("import --only API_TOKEN")
 
-    done = command("export", "--secrets", "--format", "json")
-    assert (json.loads(done.out), done.err) == ({**expected, "API_TOKEN": TOKEN}, "")
-    script = command("export").out.decode() + '\nexec "$@"'
+    done = command.fw("export --secrets --format json", status=None)
+    assert (done.json(), done.err) == ({**expected, "API_TOKEN": TOKEN}, "")
+    script = command.fw("export").text + '\nexec "$@"'
     output = project.start(["sh", "-c", script, "sh", *probe.build_command(project.root, lines)], {}, through_fw=False)
     assert parse_output(output, lines) == expected
 
@@ -129,8 +128,8 @@ def test_unambiguous_lines_are_exported_without_a_warning(
 )
 def test_next_reads_an_escaped_dollar_from_an_exported_file(form: str, load: str, command: CommandLine) -> None:
     project = Project(command, {**APPS["next"].files, ".env": f"API_TOKEN={TOKEN}\nPRICE=x\\$y\n"}, ["PRICE"])
-    assert command("import").status == 0
-    assert "kept the backslash" in command("export", "--format", form, "-o", "out").err
+    command.fw("import")
+    assert "kept the backslash" in command.fw("export --format", form, "-o", "out", status=None).err
     app = APPS["next"].probe.build_command(project.root, ["PRICE"])
     output = project.start(["sh", "-c", f'{load}; exec "$@"', "sh", *app], {}, through_fw=False)
     assert parse_output(output, ["PRICE"]) == {"PRICE": "x$y"}
@@ -143,15 +142,15 @@ def test_a_misquoted_line_does_not_stop_an_import(loader: str | None, command: C
     text = f'SERVICE_SECRET="{value}" # from Vercel\nAPI_TOKEN={TOKEN}\n'
     project = Project(command, {**(APPS[loader].files if loader else {}), ".env": text}, [])
     dotenv = project.root / ".env"
-    assert command("secret", "migrate", ".env", "--format", "dotenv", "--all").status == 14
+    command.fw("secret migrate .env --format dotenv --all", status=14)
     if loader == "next":
         project.run_import(".env", moved={"API_TOKEN": TOKEN, "SERVICE_SECRET": secret})
     else:
         assert "single quotes" in project.run_import(moved={"API_TOKEN": TOKEN}, kept={"SERVICE_SECRET": secret})
-    assert command("get", "SERVICE_SECRET").out.decode().strip() == value
+    assert command.fw("get SERVICE_SECRET").text.strip() == value
 
     dotenv.write_text(dotenv.read_text() + "PORT=1\n")
-    assert command("import", "--undo").status == 0
+    command.fw("import --undo")
     assert dotenv.read_text() == text + "PORT=1\n"
 
 
@@ -184,9 +183,9 @@ def test_a_worktree_follows_a_link_to_the_main_dotenv_and_warns_of_other_links(c
         words = [sys.executable, "-c", f"import factorywager; factorywager.load(); {show}"]
         loaded = subprocess.run(words, cwd=worktree, env=command.env, capture_output=True, check=True, timeout=120)
         results = [
-            Done(0, loaded.stdout, loaded.stderr.decode()),
-            command("run", "--", sys.executable, "-c", show),
-            command("export", "--secrets", "--format", "json"),
+            Result(0, loaded.stdout, loaded.stderr.decode()),
+            command.fw("run --", sys.executable, "-c", show, status=None),
+            command.fw("export --secrets --format json", status=None),
         ]
         return [({name: json.loads(done.out or "{}").get(name) for name in expected}, done.err) for done in results]
 

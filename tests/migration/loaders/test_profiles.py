@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import sys
 
 import pytest
@@ -58,8 +57,7 @@ def import_twin(command: CommandLine, loader: str) -> tuple[Project, Values, Val
 
 def run_probe(command: CommandLine, loader: str, *words: str) -> tuple[Values, str]:
     probe = APPS[loader].probe.build_command(command.directory, NAMES)
-    done = command("run", "--profile", "production", "--", *words, *probe, env=build_environment())
-    assert done.status == 0, done.err
+    done = command.fw("run --profile production --", *words, *probe, env=build_environment())
     return parse_output(done.out, NAMES), done.err
 
 
@@ -70,7 +68,7 @@ def test_the_app_gets_the_values_of_the_profile(command: CommandLine, loader: st
     assert run_probe(command, loader) == (production, "")
     assert run_probe(command, loader, "env", "TASK=pytest") == (production, "")
     assert run_probe(command, loader, *NESTED_RUN) == (production, "")
-    assert json.loads(command("export", "--secrets", "--format", "json", "--profile", "production").out) == production
+    assert command.fw("export --secrets --format json --profile production").json() == production
 
 
 @pytest.mark.parametrize("loader", PREFER_FILE)

@@ -39,7 +39,7 @@ def user(tmp_path):
 def _import(user, *, has_root_file=True):
     if has_root_file:
         write(user, {".env": f"ROOT_TOKEN={SECRET}root\n"})
-    user.do("import")
+    user.fw("import")
 
 
 def _parse(output):
@@ -54,13 +54,13 @@ def _run_in(user, app):
 def test_apps_keep_their_own_values_if_the_root_sets_the_same_secret(user, has_root_file):
     twin = _parse(user.shell(APPS))
     _import(user, has_root_file=has_root_file)
-    user.do("set DB_PASSWORD", OTHER)
+    user.fw("set DB_PASSWORD", stdin=OTHER)
     for command in (APPS, "npm run apps --silent"):
-        done = user.fw(f"run -- {command}")
+        done = user.fw(f"run -- {command}", status=None)
         assert (_parse(done.out), done.err) == (twin, "")
     for command in ("printenv DB_PASSWORD", "npm run both --silent"):
-        done = user.fw(f"run -- {command}")
-        assert done.out.decode().splitlines()[0] == OTHER
+        done = user.fw(f"run -- {command}", status=None)
+        assert done.text.splitlines()[0] == OTHER
         assert "shared DB_PASSWORD; run `fw run` in apps/api or apps/web" in done.err
     assert _run_in(user, "web") == twin[1]
 
@@ -68,30 +68,32 @@ def test_apps_keep_their_own_values_if_the_root_sets_the_same_secret(user, has_r
 def test_monorepo_package_without_its_own_value_gets_the_roots_secret(user):
     _import(user)
     write(user, {"apps/db/package.json": '{"name": "db", "scripts": {"dev": "printenv DB_PASSWORD"}}'})
-    user.do("set DB_PASSWORD", OTHER)
-    done = user.fw("run -- npm run dev -w db --silent")
-    assert done.out.decode().strip() == OTHER
+    user.fw("set DB_PASSWORD", stdin=OTHER)
+    done = user.fw("run -- npm run dev -w db --silent", status=None)
+    assert done.text.strip() == OTHER
     assert "shared DB_PASSWORD" in done.err
 
 
 def test_apps_own_dotenv_value_overrides_the_roots_secret_unless_it_is_a_sample(user):
     _import(user)
-    assert "warning" not in user.fw("set SENTRY_TOKEN", OTHER).err
+    assert "warning" not in user.fw("set SENTRY_TOKEN", stdin=OTHER, status=None).err
     assert _run_in(user, "web")[1] == OTHER
     write(user, {"apps/web/.env": read(user, "apps/web/.env").replace("changeme", SECRET)})
-    assert "SENTRY_TOKEN is set in apps/web/.env" in user.fw("set SENTRY_TOKEN --yes", f"{OTHER}2").err
+    assert (
+        "SENTRY_TOKEN is set in apps/web/.env" in user.fw("set SENTRY_TOKEN --yes", stdin=f"{OTHER}2", status=None).err
+    )
     assert (_run_in(user, "api")[1], _run_in(user, "web")[1]) == (f"{OTHER}2", SECRET)
-    assert "shared SENTRY_TOKEN; run `fw run` in apps/web to" in user.fw(f"run -- {APPS}").err
+    assert "shared SENTRY_TOKEN; run `fw run` in apps/web to" in user.fw(f"run -- {APPS}", status=None).err
     assert "overrides that" not in user.shell("cd apps/web; fw check 2>&1")
-    user.do("import --undo --all")
+    user.fw("import --undo --all")
     assert [token for _, token in _parse(user.shell(APPS))] == [f"{OTHER}2", SECRET]
 
 
 def test_undo_all_writes_a_shared_secret_to_the_apps_or_reports_it(user):
     _import(user)
-    user.do("set SENTRY_TOKEN", OTHER)
-    user.do("set MAIL_TOKEN", f"{OTHER}2")
-    delivered = _parse(user.do(f"run -- {APPS}"))
+    user.fw("set SENTRY_TOKEN", stdin=OTHER)
+    user.fw("set MAIL_TOKEN", stdin=f"{OTHER}2")
+    delivered = _parse(user.fw(f"run -- {APPS}").text)
     said = " ".join(user.shell("fw import --undo --all 2>&1").split())
     assert _parse(user.shell(APPS)) == delivered == [[password, OTHER] for password, _ in OWN]
     assert "MAIL_TOKEN is not passed to apps/api, apps/web" in said
@@ -101,7 +103,7 @@ def test_undo_all_writes_a_shared_secret_to_the_apps_or_reports_it(user):
 def test_the_advice_for_an_app_s_profile_names_its_folder(user):
     _import(user)
     write(user, {"apps/api/.env.production": f"DB_PASSWORD={OTHER}\n"})
-    said = user.fw("import apps/api/.env.production").out.decode()
+    said = user.fw("import apps/api/.env.production").text
     start = said.partition("Start your app:")[2].splitlines()[0].partition(" -- ")[0].strip()
     assert start == "cd apps/api && fw run --profile production"
     assert _parse(user.shell(f"{start} -- node app.js")) == [[OTHER, ""]]

@@ -109,8 +109,8 @@ class Twins:
         return expected
 
     def say(self, line):
-        done = self.user.fw(line)
-        return done.out.decode() + done.err
+        done = self.user.fw(line, status=None)
+        return done.output
 
     def has_plaintext(self, value):
         return value in (self.imported / ".env").read_text()
@@ -119,7 +119,7 @@ class Twins:
 def import_project(week):
     week.write({**week.stack.files, ".gitignore": ".env\n__pycache__\n", ".env.example": EXAMPLE, ".env": DOTENV})
     week.shell("git init -qb main; git add -A; git commit -qm Start; git branch old")
-    week.user.do("import")
+    week.user.fw("import")
     week.user.shell("git add -A; git commit -qm Import")
     assert not any(map(week.has_plaintext, (STRIPE, ANTHROPIC, PASSWORD)))
     assert week.compare(week.stack.start)["STRIPE_KEY"] == STRIPE
@@ -144,7 +144,7 @@ def paste_a_new_key(week):
     assert "MAIL_PASSWORD" in said, said
     assert "fw import" in said, said
     assert "no problems" not in said, said
-    week.user.do("import")
+    week.user.fw("import")
     week.user.shell("git commit -qam 'Send mail'")
     assert not week.has_plaintext(value)
     assert week.compare(week.stack.start)["MAIL_PASSWORD"] == value
@@ -183,7 +183,7 @@ def onboard_a_colleague(week):
     hers.user.shell(f"git clone -q {week.plain} plain; git clone -q {week.imported} shop")
     hers.write({".env": f"DATABASE_URL=postgres://app:{make_secret('hers')}@localhost/dev\nOPENAI_API_KEY={key}\n"})
     assert hers.compare(week.stack.start)["OPENAI_API_KEY"] == key
-    hers.user.do("import")
+    hers.user.fw("import")
     hers.user.shell("git commit -qam 'Import my key'")
     assert not hers.has_plaintext(key)
     assert hers.compare(week.stack.start)["ANTHROPIC_API_KEY"] is None
@@ -202,9 +202,9 @@ def start_without_fw(week):
 def leave(week):
     """The file gets the current values."""
     value = make_secret("rotated")
-    week.user.do("set STRIPE_KEY", value)
+    week.user.fw("set STRIPE_KEY", stdin=value)
     (week.plain / ".env").write_text((week.plain / ".env").read_text().replace(STRIPE, value))
-    week.user.do("import --undo --all")
+    week.user.fw("import --undo --all")
     assert week.compare(week.stack.start, prefix="")["STRIPE_KEY"] == value
     assert week.compare(week.stack.test, prefix="")["DATABASE_URL"] == "sqlite://"
     assert not re.search(r"fw://|FW_|fw run", (week.imported / ".env").read_text())

@@ -18,7 +18,7 @@ def test_vs_code_s_sockets_fit_into_103_bytes(command: CommandLine) -> None:
     )
     code.chmod(0o755)
     command.env |= {"EDITOR": str(code), "TMPDIR": str(command.directory), "FACTORYWAGER_INTERACTIVE": "1"}
-    assert command("set", "token", stdin=b"example-value").status == 0
+    command.fw("set token", stdin="example-value")
     done = command.on_a_mac("edit", "token")
     assert done.status == 0, done.err
     for path in (command.directory / "sockets").read_text().splitlines():

@@ -8,8 +8,9 @@ import re
 import shutil
 from pathlib import Path
 
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
 from harness.engine import Engine
+from harness.runner import Result
 from migration.importing.workshop import read, write
 
 APP = {
@@ -34,7 +35,7 @@ class Shop(CommandLine):
         super().__init__(engine.make_folder())
         self.env |= engine.env
 
-    def shell(self, line: str) -> Done:
+    def shell(self, line: str) -> Result:
         """The engine may belong to another user, and has no network. The tests have no terminal."""
         line = line.replace("docker run ", "docker run --network none ").replace(" -it ", " ")
         return super().shell(f"chmod -R a+rX .\n{line}")

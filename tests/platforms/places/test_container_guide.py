@@ -61,7 +61,7 @@ def test_bind_mounted_app_and_its_tests_get_the_same_variables_after_following_i
     app, tests = shop.read_values("fw run --")
     assert [app, tests] == read_twin(engine, files)
     assert (app["API_TOKEN"], tests["DATABASE_URL"], tests["MAIL"]) == (SECRET, "postgres://db/test", "memory")
-    assert "warning" not in shop("check").err
+    assert "warning" not in shop.fw("check", status=None).err
     write(shop, {".env": "MAIL=smtp\n"})  # a teammate who does not need that secret
     assert shop.read_values()[0]["API_TOKEN"] is None
 
@@ -69,9 +69,9 @@ def test_bind_mounted_app_and_its_tests_get_the_same_variables_after_following_i
 def test_changed_and_newly_set_secrets_reach_a_container_that_mounts_the_project(shop: Shop, engine: Engine) -> None:
     files = {**APP, **TOKEN, "compose.yaml": MOUNTING}
     shop.list_secrets(import_files(shop, files))
-    assert shop("set", "API_TOKEN", stdin=AWKWARD.encode()).status == 0
-    assert shop("set", "NEW_TOKEN", stdin=OTHER.encode()).status == 0
-    shop.list_secrets(shop("check").err)
+    shop.fw("set API_TOKEN", stdin=AWKWARD)
+    shop.fw("set NEW_TOKEN", stdin=OTHER)
+    shop.list_secrets(shop.fw("check", status=None).err)
     files[".env"] = files[".env"].replace(SECRET, f"'{AWKWARD}'\nNEW_TOKEN={OTHER}")
     assert shop.read_values("fw run --") == read_twin(engine, files)
 
@@ -129,7 +129,7 @@ def test_env_file_added_after_the_import_keeps_working(shop: Shop, engine: Engin
     edited = {"compose.yaml": f"{MOUNTING}    env_file: .env\n"}
     import_files(shop, edited)
     assert shop.read_values("fw run --") == read_twin(engine, {**APP, **TOKEN, **edited})
-    assert "warning" not in shop("check").err
+    assert "warning" not in shop.fw("check", status=None).err
     write(shop, {"compose.yaml": find_block("yaml", ".:/app")})
     assert shop.read_values("fw run --") == read_twin(engine, {**APP, **TOKEN, "compose.yaml": MOUNTING})
     assert "[masked:API_TOKEN]" in shop.check("fw run --mask -- docker compose config")
@@ -148,7 +148,7 @@ def test_a_compose_secret_changes_when_the_container_is_recreated(shop: Shop) ->
     import_files(shop, {**TOKEN, "compose.yaml": compose})
     show = "docker compose exec -T app sh -c 'printenv API_TOKEN; cat /run/secrets/api_token'"
     assert shop.check(f"fw run -- docker compose up -d; {show}") == SECRET
-    shop("set", "API_TOKEN", stdin=AWKWARD.encode())
+    shop.fw("set API_TOKEN", stdin=AWKWARD)
     assert shop.check(find_block("sh", "--force-recreate") + show) == AWKWARD
 
 

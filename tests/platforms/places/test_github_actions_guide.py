@@ -11,9 +11,10 @@ from typing import Any
 import pytest
 import yaml
 
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
 from harness.pages.transcript import check_transcripts
 from harness.parts import require, require_from_conda
+from harness.runner import Result
 
 pytestmark = pytest.mark.long
 
@@ -70,7 +71,7 @@ def laptop(command: CommandLine) -> CommandLine:
     return laptop
 
 
-def _run_job(laptop: CommandLine, *, team: bool, profile: str = "default") -> dict[str, Done]:
+def _run_job(laptop: CommandLine, *, team: bool, profile: str = "default") -> dict[str, Result]:
     """Run the steps in a fresh clone and home directory, up to the first failure. `fw` is installed already."""
     root = laptop.directory.parent
     home = root / "runner"

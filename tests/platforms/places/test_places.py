@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.command_line import Done
+from harness.runner import Result
 from harness.sandbox import Sandbox
 
 _VALUE = "made-up-value"
@@ -49,7 +49,7 @@ def _fill(text: str, box: Path) -> str:
     return text.replace("$BOX", str(box))
 
 
-def _check(line: list[str], done: Done) -> None:
+def _check(line: list[str], done: Result) -> None:
     """Nothing ends in a traceback or a bug; every error says what to do; no value is shown."""
     assert "Traceback" not in done.err, done.err
     assert done.status in {0, *range(2, 18)}, (line, done)

@@ -81,11 +81,11 @@ def test_the_example_parses_as_documented(shop: CommandLine) -> None:
 
 
 def _statuses(shop: CommandLine, *arguments: str) -> dict[str, str]:
-    return {each["name"]: each["status"] for each in json.loads(shop("check", "--json", *arguments).out)["variables"]}
+    return {each["name"]: each["status"] for each in shop.fw("check --json", *arguments).json()["variables"]}
 
 
 def _set(shop: CommandLine, entry: str, value: str) -> None:
-    assert shop("set", entry, "--service", "shop-api", stdin=value.encode()).status == 0
+    shop.fw("set", entry, "--service", "shop-api", stdin=value)
 
 
 _PEM = f"-----BEGIN PRIVATE KEY-----\n{b64encode(b'made up').decode()}\n-----END PRIVATE KEY-----\n"
@@ -93,7 +93,7 @@ _PEM = f"-----BEGIN PRIVATE KEY-----\n{b64encode(b'made up').decode()}\n-----END
 
 @pytest.mark.long
 def test_the_example_runs_as_documented(shop: CommandLine) -> None:
-    assert shop("allow", "--profile", "dev").status == 0  # it reads an entry of git's
+    shop.fw("allow --profile dev")  # it reads an entry of git's
     missing = {
         "LOG_LEVEL": "missing_optional",
         "DB_PASSWORD": "would_generate",
@@ -108,29 +108,29 @@ def test_the_example_runs_as_documented(shop: CommandLine) -> None:
     }
     assert _statuses(shop, "--profile", "dev") == missing
     assert _statuses(shop)["DB_PASSWORD"] == "missing_required"
-    assert shop("setup", "DB_PASSWORD", "--profile", "dev").status == 0
+    shop.fw("setup DB_PASSWORD --profile dev")
     _set(shop, "stripe-key", "sk_live_" + "a1B2" * 6)
     _set(shop, "tls/private-key", _PEM)
     _set(shop, "gcp-key", json.dumps({"prod": {"key": b64encode(b'{"type": "made up"}').decode()}}))
     _set(shop, "github-app-key", _PEM)
     assert _statuses(shop, "--profile", "dev")["STRIPE_KEY"] == "invalid"
     _set(shop, "stripe-key", "sk_test_" + "a1B2" * 6)
-    assert shop("check", "--profile", "dev").status == 0
+    shop.fw("check --profile dev")
     web = 'echo "${GCP_KEY-no}${GOOGLE_APPLICATION_CREDENTIALS-no} $DATABASE_URL"; cat "$TLS_KEY"'
-    done = shop("run", "--profile", "dev", "--scope", "web", "--", "sh", "-c", web)
-    first, _, key = done.out.decode().partition("\n")
+    done = shop.fw("run --profile dev --scope web -- sh -c", web, status=None)
+    first, _, key = done.text.partition("\n")
     assert first.startswith("nono postgresql://app:"), done.err
     assert first.endswith("@localhost:5432/shop")
     assert key == _PEM
 
 
 def test_the_example_s_prod_profile_requires_a_reason_and_composes_the_url(shop: CommandLine) -> None:
-    assert shop("check", "--profile", "prod").status == 2  # nobody says why
+    shop.fw("check --profile prod", status=2)  # nobody says why
     found = _statuses(shop, "--profile", "prod", "--reason", "a test")
     assert found["DB_PASSWORD"] == "failed"  # no package brings `openbao`, which may have it
     shop.env |= {"DB_HOST": "db.internal", "DB_PASSWORD": "made-up-and-long-enough"}
     line = ("run", "--profile", "prod", "--reason", "a test", "--only", "DATABASE_URL", "printenv", "DATABASE_URL")
-    assert shop(*line).out == b"postgresql://app:made-up-and-long-enough@db.internal:5432/shop\n"
+    assert shop.fw(*line).out == b"postgresql://app:made-up-and-long-enough@db.internal:5432/shop\n"
 
 
 def test_the_example_reads_a_value_from_its_age_encrypted_file(shop: CommandLine) -> None:
@@ -143,4 +143,4 @@ def test_the_example_reads_a_value_from_its_age_encrypted_file(shop: CommandLine
     _set(shop, "age-identity", key.read_text())
     own = Path(shop.directory, "factorywager.local.toml")
     own.write_text('[secrets.LOG_LEVEL]\nchain = ["legacy"]\n')
-    assert shop("run", "--only", "LOG_LEVEL", "printenv", "LOG_LEVEL").out == b"x\n"
+    assert shop.fw("run --only LOG_LEVEL printenv LOG_LEVEL").out == b"x\n"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import subprocess
 from pathlib import Path
@@ -109,7 +108,7 @@ def test_files_that_a_compose_file_includes_are_read(command: CommandLine) -> No
     (command.directory / "infra").mkdir()
     (command.directory / "infra/db.yml").write_text("services:\n  db:\n    environment:\n      DB_PASSWORD:\n")
     (command.directory / "common.yml").write_text("services:\n  web:\n    image: ${IMAGE}\n")
-    found = {each["name"]: each["found"] for each in json.loads(command("init", "--json").out)["variables"]}
+    found = {each["name"]: each["found"] for each in command.fw("init --json").json()["variables"]}
     assert found == {"DB_PASSWORD": ["infra/db.yml:4"], "IMAGE": ["common.yml:3"]}
 
 
@@ -211,9 +210,9 @@ def test_reported_columns_count_characters_not_bytes() -> None:
 def test_init_and_check_report_an_invalid_compose_file_without_quoting_its_values(command: CommandLine) -> None:
     (command.directory / "compose.yaml").write_text(_WEB + "   environment: [made-up-Token-123]\n")
     (command.directory / "app.py").write_text("import os\nos.environ['ONE']\n")
-    named = command("init", "--from", "compose.yaml")
+    named = command.fw("init --from compose.yaml", status=None)
     assert named.status != 0
-    made, checked = command("init"), command("check", "--code", "--offline")
+    made, checked = command.fw("init", status=None), command.fw("check --code --offline", status=None)
     assert made.status == 0
     assert checked.status == 0
     assert "[secrets.ONE]" in (command.directory / "factorywager.toml").read_text()

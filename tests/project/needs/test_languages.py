@@ -454,5 +454,5 @@ def test_prefixed_names_of_other_settings_libraries_are_found() -> None:
 def test_a_project_with_nested_settings_starts_after_init(command: CommandLine) -> None:
     (command.directory / "settings.py").write_text(_NESTED)
     (command.directory / ".env").write_text("APP_DB__HOST=localhost\nexact_Name=x\n")
-    assert command("init").status == 0
-    assert command("run", "--", "printenv", "APP_DB__HOST").out == b"localhost\n"
+    command.fw("init")
+    assert command.fw("run -- printenv APP_DB__HOST").out == b"localhost\n"

@@ -80,16 +80,16 @@ def test_an_item_of_unclear_sensitivity_is_treated_as_a_secret() -> None:
 
 def test_no_secret_of_varlock_is_printed(command: CommandLine) -> None:
     (command.directory / ".env.schema").write_text(f"{_PUBLIC}\nWEB_TOKEN=  # @sensitive\nLEVEL=info\n")
-    assert command("init").status == 0
-    assert command("set", "WEB_TOKEN", stdin=b"made-up-token-1").status == 0
-    assert b"made-up-token-1" not in command("export", "--format", "dotenv").out
-    assert command("run", "--mask", "--", "printenv", "WEB_TOKEN").out == b"[masked:WEB_TOKEN]\n"
+    command.fw("init")
+    command.fw("set WEB_TOKEN", stdin="made-up-token-1")
+    assert b"made-up-token-1" not in command.fw("export --format dotenv").out
+    assert command.fw("run --mask -- printenv WEB_TOKEN").out == b"[masked:WEB_TOKEN]\n"
 
 
 def test_a_value_that_looks_like_a_key_is_secret_even_if_marked_public(command: CommandLine) -> None:
     (command.directory / ".env.schema").write_text(f"{_PUBLIC}PAYMENT=\nLEVEL=\n")
     (command.directory / ".env").write_text("PAYMENT=sk_" + "live_4eC39HqLyjWDarjtT1zdp7dc\nLEVEL=info\n")
-    variables = json.loads(command("init", "--json").out)["variables"]
+    variables = command.fw("init --json").json()["variables"]
     assert {each["name"]: each["secret"] for each in variables} == {"PAYMENT": True, "LEVEL": False}
 
 
@@ -97,5 +97,5 @@ def test_the_defaults_in_the_schema_header_apply_to_all_items(command: CommandLi
     (command.directory / ".env.schema").write_text(
         "# @defaultRequired=false @defaultSensitive=false\n# ---\nAPP_NAME=shop\nLOG_LEVEL=\n"
     )
-    assert command("init").status == 0
-    assert command("check").status == 0
+    command.fw("init")
+    command.fw("check")

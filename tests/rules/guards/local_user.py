@@ -9,9 +9,9 @@ from unittest.mock import patch
 
 from factorywager.cli.session import Session
 from factorywager.system.terminal.prompts import Prompts
-from harness.command_line import Done
 from harness.default_store import remember_vault
-from harness.in_process import run_in_process
+from harness.in_process import capture_main
+from harness.runner import Result
 from rules.user import User
 
 
@@ -25,6 +25,7 @@ class LocalUser(User):
     def __init__(self, monkeypatch):
         self._monkeypatch = monkeypatch
         self.home = self.directory = Path(os.environ["HOME"])
+        self.env = os.environ
         self.questions = []
         self._seconds = 1_700_000_000
         for name in [name for name in os.environ if name.startswith("GIT_")]:
@@ -54,14 +55,13 @@ class LocalUser(User):
         self._monkeypatch.setattr(Session, "can_prompt_at_terminal", True)
         self._monkeypatch.setattr(Prompts, "choose_answer", choose_answer)
 
-    def fw(self, line, stdin="", **env):
-        words = line.split() if isinstance(line, str) else [*map(str, line)]
+    def _execute(self, arguments, stdin, env):
         with patch.dict(os.environ, env):
-            return run_in_process(words, stdin)
+            return capture_main(arguments, stdin)
 
     def start(self, *words):
         self._seconds += 1  # a checkout is recognized by the second in which it was made
         env = os.environ | {"GIT_COMMITTER_DATE": f"{self._seconds} +0000"}
         done = subprocess.run(words, cwd=self.directory, env=env, capture_output=True, check=False)
         self.directory = self.directory if self.directory.exists() else self.home
-        return Done(done.returncode, done.stdout, done.stderr.decode())
+        return Result(done.returncode, done.stdout, done.stderr.decode())

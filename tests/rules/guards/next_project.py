@@ -17,7 +17,7 @@ def import_next_project(team):
     (team.directory / ".env").write_text(f"API_KEY={DEVELOPMENT}\n")
     text = team.manifest.read_text().replace("[secrets.API_KEY]\n", "").replace('"store", ', '"store", "env", ')
     team.manifest.write_text(text if "[sync" in text else f'{text}[sync.team]\nstore = "team"\n')
-    team.alice.do("import --yes")
+    team.alice.fw("import --yes")
 
 
 def start_app(member, options="", **variables):

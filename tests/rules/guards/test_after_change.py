@@ -105,7 +105,7 @@ def test_set_does_not_warn_of_a_shell_variable_that_the_loader_overrides(ada, sh
 def test_delivery_check_after_set_does_not_run_a_command_source(ada, shop):
     source = '[sources.tool]\nkind = "command"\ncommand = ["touch", "started"]'
     shop.add(COMMENT, declare={"KEY": 'chain = ["tool", "store"]'}, toml=source)
-    ada.do("allow")
+    ada.fw("allow")
     change(ada, "set KEY")
     assert not (shop.root / "started").exists()
     ada.fw("get KEY")
@@ -115,7 +115,7 @@ def test_delivery_check_after_set_does_not_run_a_command_source(ada, shop):
 def test_a_value_that_the_loader_alters_fails_set_and_check(ada, shop):
     shop.add({".env": "KEY=dev # reference"}, NEXT)
     assert_warns(change(ada, "set KEY", "pa$&word"), "will fail")
-    assert ada.fw("check").status != 0
+    ada.fw("check", status=12)
 
 
 @pytest.mark.parametrize(
@@ -123,7 +123,7 @@ def test_a_value_that_the_loader_alters_fails_set_and_check(ada, shop):
 )
 def test_check_accepts_a_value_that_no_loader_expands(ada, shop, line, keys):
     shop.add({".env": line}, NEXT, declare={"KEY": f"required = false, {keys}".rstrip(", ")})
-    ada.do("check")
+    ada.fw("check")
 
 
 @pytest.mark.parametrize(
@@ -174,10 +174,10 @@ def test_secret_copy_fills_a_blank_dotenv_line_only_if_the_target_is_the_users_s
     shop.add({".env": "KEY="}, declare=DECLARED)
     shop.store("shop/key", OLD)
     shop.store("blog/key", NEW)
-    ada.do("team init ada")
-    ada.do("secret copy fw://blog/key fw://shop/key --to-store team")
+    ada.fw("team init ada")
+    ada.fw("secret copy fw://blog/key fw://shop/key --to-store team")
     assert read(shop) == "KEY="
-    ada.do("secret copy fw://shop/key --store team --to-store vault --yes")
+    ada.fw("secret copy fw://shop/key --store team --to-store vault --yes")
     assert read(shop) == LINK
 
 
@@ -187,11 +187,11 @@ def test_a_full_pull_sync_or_restore_keeps_a_blank_line_and_warns(ada, shop, lin
     plan_service_record(str(shop.root), "shop").write()
     shop.store("shop/key", NEW)
     if "restore" in line:
-        (ada.home / "key").write_text(ada.do("store backup ../backup --sheet"))
+        (ada.home / "key").write_text(ada.fw("store backup ../backup --sheet").text)
     run(shop.operations.delete(Ref("shop", "key")))
     if "restore" not in line:
         for each in ("team init ada", "allow", "set fw://shop/key --store team"):
-            ada.do(each, NEW)
+            ada.fw(each, stdin=NEW)
         shop.write({".env": "KEY="})
     assert_warns(change(ada, line), "KEY is empty")
     assert read(shop) == "KEY="
@@ -200,7 +200,7 @@ def test_a_full_pull_sync_or_restore_keeps_a_blank_line_and_warns(ada, shop, lin
 def test_team_pull_of_a_named_secret_replaces_its_blank_dotenv_line_with_a_placeholder(ada, shop):
     shop.add({".env": "KEY="}, declare=DECLARED)
     for line in ("team init ada", "allow", "set fw://shop/key --store team"):
-        ada.do(line, NEW)
+        ada.fw(line, stdin=NEW)
     shop.write({".env": f"KEY=\n{OTHER_LINK}"})
     assert (change(ada, "team pull KEY"), read(shop)) == ([], f"{LINK}\n{OTHER_LINK}")
 
@@ -220,10 +220,9 @@ def test_set_reports_the_stored_value_after_a_late_ctrl_c(ada, shop):
     shop.add({".env": "KEY=typed"}, PYTHON, declare={"KEY": ""})
     ada.sit_at_terminal()
     with patch.object(Prompts, "choose_answer", side_effect=KeyboardInterrupt):
-        done = ada.fw("set KEY", NEW)
-    assert done.status == 130
+        done = ada.fw("set KEY", stdin=NEW, status=130)
     assert done.err.splitlines()[-1] == "Stored KEY in the vault."
-    assert (ada.do("get fw://shop/key").strip(), read(shop)) == (NEW, "KEY=typed")
+    assert (ada.fw("get fw://shop/key").text.strip(), read(shop)) == (NEW, "KEY=typed")
 
 
 @pytest.fixture
@@ -243,8 +242,8 @@ def test_set_at_the_root_warns_if_an_app_keeps_another_value(ada, monorepo, line
 
 def test_status_and_the_ui_show_an_apps_folder(ada, monorepo):
     monorepo.add({".env": OTHER}, PYTHON, folder="web")
-    ada.do("set fw://shop.web/a --expires 1h", NEW)
-    assert "A (web)" in ada.do("status")
+    ada.fw("set fw://shop.web/a --expires 1h", stdin=NEW)
+    assert "A (web)" in ada.fw("status").text
     shown = []
     with closing(OverviewSource(UiOptions())) as source:
         source.gather(shown.append, anew=True)
@@ -255,8 +254,7 @@ def test_status_and_the_ui_show_an_apps_folder(ada, monorepo):
 def test_set_at_the_root_asks_before_it_stores_an_app_s_variable(ada, monorepo, line):
     monorepo.add({".env": OTHER}, PYTHON, folder="web")
     ada.sit_at_terminal("no")
-    done = ada.fw(line, NEW, EDITOR="false")
-    assert done.status != 0
+    done = ada.fw(line, stdin=NEW, env={"EDITOR": "false"}, status=6)
     assert "own value in web" in done.err
     assert ["at the root" in question for question in ada.questions] == [True]
 
@@ -266,7 +264,7 @@ def test_set_at_the_root_does_not_ask_about_the_root_s_own_secrets(ada, monorepo
     monorepo.store("shop/a", NEW)
     ada.sit_at_terminal("yes")
     for name in ("KEY", "A", "B"):
-        ada.do(f"set {name}", NEW)
+        ada.fw(f"set {name}", stdin=NEW)
     assert not any("at the root" in question for question in ada.questions)
 
 
@@ -274,19 +272,21 @@ def test_moving_or_deleting_a_root_secret_leaves_a_monorepo_apps_dotenv_unchange
     monorepo.add({".env": "KEY=web # comment\nB=b # comment"}, PYTHON, folder="web", declare={"B": None})
     monorepo.store("shop/b", NEW)
     before = read(monorepo, "web/.env")
-    ada.do("secret move KEY NEW_KEY")
+    ada.fw("secret move KEY NEW_KEY")
     assert not monorepo.open().manifest.declarations["KEY"].required
     ada.directory = monorepo.root / "web"
-    ada.do("delete fw://shop/b")
+    ada.fw("delete fw://shop/b")
     assert (read(monorepo), read(monorepo, "web/.env")) == ("NEW_KEY=${FW_NEW_KEY}", before)
 
 
 def test_hint_to_rerun_a_command_in_an_apps_folder_keeps_options_but_omits_secret_values(ada, monorepo):
     monorepo.add({".env": "KEY=dev # reference"}, PYTHON, members=["web"], toml=PRODUCTION)
     monorepo.add({".env": OTHER}, PYTHON, folder="web")
-    assert "delete A --profile production" in ada.fw("delete A", FACTORYWAGER_PROFILE="production").err
-    assert "cd web && fw delete A --dry-run" in ada.fw("delete A --dry-run").err
-    done = ada.fw(f"secret move A fw://blog/{NEW}")
+    assert (
+        "delete A --profile production" in ada.fw("delete A", env={"FACTORYWAGER_PROFILE": "production"}, status=3).err
+    )
+    assert "cd web && fw delete A --dry-run" in ada.fw("delete A --dry-run", status=3).err
+    done = ada.fw(f"secret move A fw://blog/{NEW}", status=3)
     assert "belongs to web" in done.err
     assert NEW not in done.err
 
@@ -339,8 +339,8 @@ def test_delete_removes_the_line_and_warns_if_the_shell_sets_the_variable(ada, s
 def test_delete_keeps_the_dotenv_placeholder_if_the_team_file_may_still_have_the_secret(ada, shop, is_readable):
     shop.add(COMMENT, declare=DECLARED)
     (shop.root / ".git/HEAD").unlink()  # git cannot read this mock of a repository, which has a warning of its own
-    ada.do("team init ada")
-    ada.do("set KEY --store team", NEW)
+    ada.fw("team init ada")
+    ada.fw("set KEY --store team", stdin=NEW)
     if not is_readable:
         shop.write({"factorywager.team": "damaged"})
     assert ("still has a value" if is_readable else "could not check") in change(ada, "delete KEY")[0]
@@ -360,8 +360,8 @@ def test_secret_move_in_a_monorepo_app_exits_with_12_for_a_variable_of_the_root(
     monorepo.add({".env": OTHER}, PYTHON, folder="web")
     ada.directory /= "web"
     ada.sit_at_terminal("yes")
-    assert ada.fw("secret move KEY NEW_KEY").status == 12
-    assert ada.do("get KEY") == "dev\n"
+    ada.fw("secret move KEY NEW_KEY", status=12)
+    assert ada.fw("get KEY").text == "dev\n"
 
 
 def test_undeclare_warns_of_each_profile_that_still_has_a_value(ada, shop):
@@ -371,7 +371,7 @@ def test_undeclare_warns_of_each_profile_that_still_has_a_value(ada, shop):
 
 def test_check_advises_importing_a_profile_s_only_value_not_removing_it(ada, shop):
     shop.add(PROFILES)
-    ada.do("delete KEY --profile production")
+    ada.fw("delete KEY --profile production")
     shop.write({".env.production": "KEY=typed\n"})
     said = ada.fw("check --profile production").err
     assert "remove that line" not in said
@@ -380,7 +380,7 @@ def test_check_advises_importing_a_profile_s_only_value_not_removing_it(ada, sho
 
 def test_secret_move_renames_the_dotenv_placeholder_and_keeps_the_declarations_options(ada, shop):
     shop.add(COMMENT, declare={"KEY": 'deliver = "run", name = "key"'})
-    ada.do("secret move KEY NEW_KEY --dry-run")
+    ada.fw("secret move KEY NEW_KEY --dry-run")
     assert read(shop) == LINK
     assert change(ada, "secret move KEY NEW_KEY", KEY=OLD)[1:] == []
     declarations = shop.open().manifest.declarations
@@ -399,24 +399,24 @@ def test_secret_move_renames_the_values_of_both_dotenv_and_the_overriding_env_lo
     shop.add({".env": "KEY=base # shadowed reference", ".env.local": "KEY=mine # reference"}, NEXT)
     assert change(ada, "secret move KEY NEW_KEY") == []
     assert [read(shop, name).partition("=")[0] for name in (".env", ".env.local")] == ["NEW_KEY", "NEW_KEY"]
-    assert (ada.do("get new-key.base"), ada.do("get NEW_KEY")) == ("base\n", "mine\n")
+    assert (ada.fw("get new-key.base").text, ada.fw("get NEW_KEY").text) == ("base\n", "mine\n")
 
 
 def test_move_at_a_terminal_removes_the_old_declaration(ada, shop):
     shop.add(COMMENT)
     ada.sit_at_terminal("yes")
-    ada.do("secret move KEY NEW_KEY")
+    ada.fw("secret move KEY NEW_KEY")
     assert list(shop.open().manifest.declarations) == ["NEW_KEY"]
 
 
 @pytest.mark.parametrize("profile", ["default", "production"])
 def test_move_renames_the_variable_in_every_profile(ada, shop, profile):
     shop.add(PROFILES)
-    values = [ada.do(f"get KEY --profile {each}") for each in ("default", "production")]
+    values = [ada.fw(f"get KEY --profile {each}").text for each in ("default", "production")]
     ada.sit_at_terminal()
     assert ada.fw(f"secret move KEY NEW_KEY --profile {profile}").err.count("\n") == 1
     assert [read(shop, name).partition("=")[0] for name in PROFILES] == ["# NEW_KEY", "# NEW_KEY"]
-    assert [ada.do(f"get NEW_KEY --profile {each}") for each in ("default", "production")] == values
+    assert [ada.fw(f"get NEW_KEY --profile {each}").text for each in ("default", "production")] == values
     declarations = shop.open().manifest.declarations
     assert list(declarations) == ["NEW_KEY"]
     assert declarations["NEW_KEY"].required is True
@@ -425,11 +425,11 @@ def test_move_renames_the_variable_in_every_profile(ada, shop, profile):
 @pytest.mark.parametrize("order", ["default production staging", "staging default production"])
 def test_non_interactive_secret_move_renames_a_variable_one_profile_at_a_time(ada, shop, order):
     shop.add(PROFILES | {".env.staging": "KEY=stage # comment"})
-    values = {each: ada.do(f"get KEY --profile {each}") for each in order.split()}
+    values = {each: ada.fw(f"get KEY --profile {each}").text for each in order.split()}
     for profile in values:
-        ada.do(f"secret move KEY NEW_KEY --profile {profile}")
-        assert {each: ada.do(f"get NEW_KEY --profile {each}") for each in values} == values
-    assert [ada.fw(f"get KEY --profile {each}").status for each in values] == [3, 3, 3]
+        ada.fw(f"secret move KEY NEW_KEY --profile {profile}")
+        assert {each: ada.fw(f"get NEW_KEY --profile {each}").text for each in values} == values
+    assert [ada.fw(f"get KEY --profile {each}", status=3).status for each in values] == [3, 3, 3]
     assert not shop.open(profiles="production").manifest.declarations["KEY"].required
     assert "# KEY=" not in "".join(read(shop, name) for name in (*PROFILES, ".env.staging"))
 
@@ -437,11 +437,11 @@ def test_non_interactive_secret_move_renames_a_variable_one_profile_at_a_time(ad
 @pytest.mark.parametrize(("profile", "other"), [("default", "production"), ("production", "default")])
 def test_move_of_one_profile_in_a_script_keeps_the_other_profile_s_value(ada, shop, profile, other):
     shop.add(PROFILES)
-    before = ada.do(f"get KEY --profile {other}")
+    before = ada.fw(f"get KEY --profile {other}").text
     warnings = change(ada, f"secret move KEY KEY_OLD --profile {profile}")
     assert_warns(warnings, *["inherits"] * (other == "default"))
-    ada.do(f"set KEY --profile {profile}", NEW)
-    assert ada.do(f"get KEY --profile {other}") == before
+    ada.fw(f"set KEY --profile {profile}", stdin=NEW)
+    assert ada.fw(f"get KEY --profile {other}").text == before
     assert all("# KEY=" in read(shop, name) for name in PROFILES)
     manifest = shop.open(profiles=other).manifest
     assert manifest.requires(manifest.declarations["KEY"])
@@ -455,25 +455,24 @@ def test_move_onto_an_existing_variable_keeps_other_profiles_values(ada, shop, i
     if not is_script:
         ada.sit_at_terminal()
     assert ("stays declared" if is_script else "still reads KEY") in ada.fw("secret move KEY NEW_KEY --yes").err
-    assert ada.do("get KEY --profile production") == "live\n"
-    assert [ada.do(f"get NEW_KEY --profile {each}") for each in ("default", "production")] == ["dev\n", "kept\n"]
+    assert ada.fw("get KEY --profile production").text == "live\n"
+    assert [ada.fw(f"get NEW_KEY --profile {each}").text for each in ("default", "production")] == ["dev\n", "kept\n"]
 
 
 def test_move_changes_nothing_if_a_profile_has_its_value_in_a_line(ada, shop):
     shop.add(PROFILES)
-    ada.do("delete KEY --profile production --yes")
+    ada.fw("delete KEY --profile production --yes")
     (ada.directory / ".env.production").write_text(f"KEY={NEW}\n")
-    done = ada.fw("secret move KEY NEW_KEY")
-    assert done.status == 12
+    done = ada.fw("secret move KEY NEW_KEY", status=12)
     assert ".env.production" in done.err
-    assert ada.do("get KEY") == "dev\n"
+    assert ada.fw("get KEY").text == "dev\n"
 
 
 def test_secret_move_exits_with_12_and_keeps_the_dotenv_line_if_the_team_has_the_secret(ada, shop):
     shop.add(COMMENT)
-    ada.do("team init ada")
-    ada.do("set KEY --store team", NEW)
-    assert ada.fw("secret move KEY NEW_KEY").status == 12
+    ada.fw("team init ada")
+    ada.fw("set KEY --store team", stdin=NEW)
+    ada.fw("secret move KEY NEW_KEY", status=12)
     assert LINK in read(shop).splitlines()
 
 
@@ -513,9 +512,9 @@ def test_an_unknown_profile_is_created_only_for_a_plain_yes(ada, shop, line, ans
     shop.add({}, folder="web", toml="[profiles.preview]")
     before = read_manifest(shop)
     ada.sit_at_terminal(answer)
-    assert ada.fw(line, NEW).status == 2
+    ada.fw(line, stdin=NEW, status=2)
     assert len(ada.questions) == (answer == "no")
-    assert (read_manifest(shop), ada.do("get KEY").strip()) == (before, "dev")
+    assert (read_manifest(shop), ada.fw("get KEY").text.strip()) == (before, "dev")
 
 
 @pytest.mark.parametrize("line", ["set KEY", "secret edit KEY --allow-disk", "import new.env"])
@@ -523,16 +522,16 @@ def test_set_edit_and_import_offer_to_create_an_unknown_profile(ada, shop, line)
     shop.add(COMMENT)
     shop.write({"new.env": f"KEY={NEW}"})
     ada.sit_at_terminal("yes")
-    ada.fw(f"{line} --profile qa", NEW, EDITOR="false")
+    ada.fw(f"{line} --profile qa", stdin=NEW, env={"EDITOR": "false"})
     assert "qa" in shop.open().project.profiles
-    assert ada.do("get KEY").strip() == "dev"
+    assert ada.fw("get KEY").text.strip() == "dev"
 
 
 def test_move_in_a_profile_keeps_the_default_s_variable_required(ada, shop):
     shop.add(COMMENT, toml=f"{PRODUCTION}[profiles.staging]\ninherits = []", declare={"NEW_KEY": ""})
     shop.store("shop/staging/key", NEW)
     shop.store("shop/staging/new-key", OLD)
-    ada.do("secret move KEY NEW_KEY --profile staging --yes")
+    ada.fw("secret move KEY NEW_KEY --profile staging --yes")
     assert shop.open(profiles="production").manifest.declarations["KEY"].required
     assert "required" not in read_manifest(shop).partition("NEW_KEY")[0]
 
@@ -540,7 +539,7 @@ def test_move_in_a_profile_keeps_the_default_s_variable_required(ada, shop):
 @pytest.mark.parametrize("kind", ['"prompt"', '"lease"\ncommand = ["touch", "started"]'], ids=["prompt", "lease"])
 def test_set_links_no_line_if_a_prompt_or_lease_comes_first_in_the_chain(ada, shop, kind):
     shop.add({".env": "KEY="}, declare={"KEY": 'chain = ["first", "store"]'}, toml=f"[sources.first]\nkind = {kind}")
-    ada.do("allow")
+    ada.fw("allow")
     assert len(change(ada, "set KEY")) == 1
     assert read(shop) == "KEY="
     assert (shop.root / "started").exists() is False
@@ -551,5 +550,5 @@ def test_set_warns_of_an_overriding_profile_even_if_a_source_fails(ada, shop):
     shop.add(COMMENT, declare={"KEY": chain}, toml=f'{PRODUCTION}[sources.team]\nkind = "team"')
     shop.write({"factorywager.team": "damaged"})
     shop.store("shop/production/key", OLD)
-    ada.do("allow --profile production")
+    ada.fw("allow --profile production")
     assert "from the vault (production)" in str(change(ada, "set fw://shop/key", FACTORYWAGER_PROFILE="production"))

@@ -62,8 +62,7 @@ def lose_main_worktree(team):
 
 
 def count_warnings(member, line):
-    done = member.fw(line, NEW, COLUMNS="1000")
-    assert done.status == 0, done
+    done = member.fw(line, stdin=NEW, env={"COLUMNS": "1000"})
     return done.err.count(WARNING)
 
 
@@ -77,7 +76,7 @@ def test_inject_and_export_warn_if_git_fails(team, break_git, line):
 
 @pytest.mark.parametrize("line", ["set API_KEY --store team", f"team add bob {SOMEBODY}", "team repair", PUSH])
 def test_sharing_and_pushing_warn_until_git_works(team, line):
-    team.alice.do("team remove bob")
+    team.alice.fw("team remove bob")
     change_owner(team)
     assert count_warnings(team.alice, line) == 1
     (team.alice.home / ".gitconfig").write_text(f"[safe]\ndirectory = {team.directory}\n")
@@ -92,7 +91,7 @@ def test_team_init_warns_if_git_cannot_read_the_repository(team):
 
 def test_a_push_that_finds_a_removed_variable_warns_without_a_team(team):
     team.manifest.write_text(team.manifest.read_text().partition("[sources.team]")[0] + "[secrets.OTHER]\n")
-    team.alice.do(f"set OTHER {PRODUCTION}", NEW)
+    team.alice.fw(f"set OTHER {PRODUCTION}", stdin=NEW)
     change_owner(team)
     done = team.alice.push()
     assert b"removed here" in done.out
@@ -105,7 +104,7 @@ def test_integrate_undo_warns_if_git_fails(team):
     change_owner(team)
     team.alice.env["PATH"] = f"{team.root / 'bin'}:{os.path.dirname(sys.executable)}"
     team.alice.env["AWS_SHARED_CREDENTIALS_FILE"] = str(credentials)
-    team.alice.do("integrate aws")
+    team.alice.fw("integrate aws")
     assert count_warnings(team.alice, "integrate aws --undo") == 1
 
 
@@ -120,7 +119,7 @@ def test_read_only_commands_do_not_warn_if_git_fails(team):
 
 def test_a_file_outside_of_a_repository_needs_no_git(team):
     uninstall_git(team)
-    assert team.alice.fw("export --secrets -o ../outside").err.count("git") == 0
+    assert team.alice.fw("export --secrets -o ../outside", status=None).err.count("git") == 0
 
 
 def test_git_failure_warning_names_the_repository_and_does_not_raise_under_w_error(team):
@@ -133,6 +132,5 @@ def test_git_failure_warning_names_the_repository_and_does_not_raise_under_w_err
 @pytest.mark.parametrize("option", ["--staged", "--install-hook"])
 def test_scan_reports_that_git_cannot_read_the_repository(team, option):
     change_owner(team)
-    done = team.alice.fw(f"scan {option}")
-    assert done.status == 2
+    done = team.alice.fw(f"scan {option}", status=2)
     assert "git cannot read this repository" in done.err

@@ -39,7 +39,7 @@ CACHED = 'chain = ["tool"]\n[sources.tool]\nkind = "command"\ncommand = ["false"
 @pytest.fixture
 def owner(ada):
     create(ada, "api")
-    ada.do("set API_KEY", MINE)
+    ada.fw("set API_KEY", stdin=MINE)
     return ada
 
 
@@ -66,11 +66,11 @@ def open_session(options=""):
 def test_commands_access_another_repositorys_service_only_if_the_user_specifies_it(owner):
     clone_stranger(owner)
     for line in ("get API_KEY", "delete API_KEY --yes", "list", "status", "export --secrets", "check"):
-        assert owner.fw(line).status == DENIED, line
-    assert owner.fw("export --secrets", FACTORYWAGER_SERVICE="local.blog").status == DENIED
-    assert owner.do("get fw://local.api/api-key").strip() == read_owners_value(owner) == MINE
-    owner.do("secret history fw://local.api/api-key")
-    owner.do("status --all")
+        owner.fw(line, status=DENIED)
+    owner.fw("export --secrets", env={"FACTORYWAGER_SERVICE": "local.blog"}, status=DENIED)
+    assert owner.fw("get fw://local.api/api-key").text.strip() == read_owners_value(owner) == MINE
+    owner.fw("secret history fw://local.api/api-key")
+    owner.fw("status --all")
 
 
 def test_the_library_does_not_read_the_owners_secret(owner):
@@ -118,16 +118,16 @@ def test_resolver_used_outside_the_cli_returns_no_secret_of_another_repository(o
 
 def test_a_reference_in_the_environment_needs_allow(owner):
     def export():
-        return owner.fw("export --secrets", API_KEY="fw://local.api/api-key").out.decode()
+        return owner.fw("export --secrets", env={"API_KEY": "fw://local.api/api-key"}, status=None).text
 
     clone_stranger(owner, MANIFEST.replace("local.api", "local.demo"))
     assert MINE not in export()
-    owner.do("allow")
+    owner.fw("allow")
     assert MINE in export()
 
 
 def test_overridden_dotenv_reference_to_another_repositorys_service_raises_access_denied(owner):
-    owner.do("set api-key.base --service local.api", MINE)
+    owner.fw("set api-key.base --service local.api", stdin=MINE)
     files = {".env": "API_KEY= # shadowed reference", ".env.local": "API_KEY= # reference"}
     clone_stranger(owner)
     clone = Checkout(owner.directory)
@@ -149,33 +149,33 @@ def test_a_monorepos_root_guards_the_service_of_each_app(owner):
 @pytest.mark.smoke
 def test_a_clone_cannot_read_or_change_the_owner_s_sync_and_rotation_records(ada):
     create(ada, "api", SYNCED)
-    ada.do("set API_KEY", MINE)
+    ada.fw("set API_KEY", stdin=MINE)
     for line in ("team init ada", "allow", "store sync --yes", "rotate API_KEY --driver generated"):
-        ada.do(line)
+        ada.fw(line)
     before = read_records(ada, "syncs"), read_records(ada, "rotations"), read_owners_value(ada)
     create_team(ada, "demo", THEIRS, SYNCED)
     keep_apart(ada)
-    ada.do("allow")
-    assert "API_KEY" not in ada.do("rotate --status").upper().replace("-", "_")
+    ada.fw("allow")
+    assert "API_KEY" not in ada.fw("rotate --status").text.upper().replace("-", "_")
     for line in ("store sync --undo --dry-run", "store sync --status", "rotate --leaked --all", "team push --yes"):
-        assert ada.fw(line).status == DENIED, line
+        ada.fw(line, status=DENIED)
     assert (read_records(ada, "syncs"), read_records(ada, "rotations"), read_owners_value(ada)) == before
 
 
 def test_rotate_in_an_unrelated_clone_changes_its_team_file_not_the_service_owners_secret(owner):
     create_team(owner, "demo", MINE)
-    owner.do("rotate API_KEY --driver generated --store team")
-    assert owner.do("get API_KEY --store team").strip() != MINE
-    owner.do("rotate --undo --store team")
-    assert owner.do("get API_KEY --store team").strip() == read_owners_value(owner) == MINE
+    owner.fw("rotate API_KEY --driver generated --store team")
+    assert owner.fw("get API_KEY --store team").text.strip() != MINE
+    owner.fw("rotate --undo --store team")
+    assert owner.fw("get API_KEY --store team").text.strip() == read_owners_value(owner) == MINE
 
 
 @pytest.mark.parametrize("line", ["import --force --yes", "secret migrate .env --force"])
 def test_an_import_does_not_fill_another_repositorys_service(owner, line):
     clone_stranger(owner)
     write_dotenv(owner)
-    assert owner.fw(line).status == DENIED
-    owner.fw(f"{line} --service local.blog")
+    owner.fw(line, status=DENIED)
+    owner.fw(f"{line} --service local.blog", status=12)
     assert is_shared() is False
     assert read_owners_value(owner) == MINE
 
@@ -188,9 +188,9 @@ def test_the_service_option_shares_a_service_only_if_a_manifest_is_created(owner
     enter(owner, "blog")
     write_dotenv(owner, name="BLOG_TOKEN")
     commit(owner)
-    owner.do(f"{line} --service local.api --dry-run")
+    owner.fw(f"{line} --service local.api --dry-run")
     assert not is_shared()
-    owner.do(f"{line} --service local.api")
+    owner.fw(f"{line} --service local.api")
     assert is_shared() == (owner.directory / "factorywager.toml").exists() == shares
 
 
@@ -198,7 +198,7 @@ def test_import_of_a_sops_file_claims_its_service_and_is_denied_another_reposito
     def import_encrypted(value, options=""):
         write_dotenv(ada, value)
         ada.shell(f"sops encrypt --in-place --age {KEY.public} .env")
-        return ada.fw(f"import --yes --force {options}").status
+        return ada.fw(f"import --yes --force {options}", status=None).status
 
     monkeypatch.setenv("PATH", os.path.dirname(require_from_conda("sops")), prepend=os.pathsep)
     monkeypatch.setenv("SOPS_AGE_KEY", str(KEY))
@@ -216,8 +216,8 @@ def test_an_import_chooses_a_service_that_has_no_owner(owner):
     enter(owner, "work/api")
     write_dotenv(owner)
     commit(owner)
-    owner.do("import --yes")
-    assert (owner.do("get API_KEY").strip(), read_owners_value(owner)) == (THEIRS, MINE)
+    owner.fw("import --yes")
+    assert (owner.fw("get API_KEY").text.strip(), read_owners_value(owner)) == (THEIRS, MINE)
 
 
 @pytest.fixture
@@ -225,7 +225,7 @@ def imported(ada):
     enter(ada, "api")
     write_dotenv(ada, MINE)
     commit(ada)
-    ada.do("import --yes")
+    ada.fw("import --yes")
     return ada
 
 
@@ -233,10 +233,10 @@ def test_an_import_owns_its_service_before_any_other_command(ada):
     enter(ada, "api")
     write_dotenv(ada, MINE)
     commit_without_reflog(ada)
-    ada.do("import --yes")
+    ada.fw("import --yes")
     ada.shell("rm -rf ../api")
     clone_stranger(ada)
-    assert ada.fw("get API_KEY").status == DENIED
+    ada.fw("get API_KEY", status=DENIED)
 
 
 @pytest.mark.parametrize("has_manifest", [True, False])
@@ -246,9 +246,9 @@ def test_an_unrelated_clone_at_the_owner_s_path_cannot_undo_the_import(imported,
     if not has_manifest:
         (imported.directory / "factorywager.toml").unlink()
     for line in ("import --undo", "secret migrate --undo", "secret migrate --forget"):
-        assert imported.fw(f"{line} --force").status == DENIED, line
-    assert imported.fw("secret migrate - --force", f"API_KEY={THEIRS}").status == DENIED
-    assert imported.fw("import --undo --force", FACTORYWAGER_SERVICE="local.blog").status != 0
+        imported.fw(f"{line} --force", status=DENIED)
+    imported.fw("secret migrate - --force", stdin=f"API_KEY={THEIRS}", status=DENIED)
+    assert imported.fw("import --undo --force", env={"FACTORYWAGER_SERVICE": "local.blog"}, status=None).status != 0
     assert read_owners_value(imported) == MINE
     assert (imported.directory / ".env").exists() is False
     imported.fw("secret migrate --forget --force --service local.api")
@@ -257,6 +257,6 @@ def test_an_unrelated_clone_at_the_owner_s_path_cannot_undo_the_import(imported,
 
 @pytest.mark.parametrize("remaining", [None, "local.api", "local.api/production"])
 def test_import_undo_gives_up_ownership_of_a_service_only_if_no_secret_remains_in_it(imported, remaining):
-    imported.do(f"set other --service {remaining or 'local.blog'}", MINE)
-    imported.do("import --undo")
+    imported.fw(f"set other --service {remaining or 'local.blog'}", stdin=MINE)
+    imported.fw("import --undo")
     assert bool(read_record("local.api")) == bool(remaining)

@@ -25,12 +25,12 @@ def ada(tmp_path):
 def test_only_yes_overwrites_a_stored_value(ada, command):
     file = ada.directory / ".env"
     file.write_text(f"API_TOKEN={OLD}\n")
-    ada.do("import --yes")
+    ada.fw("import --yes")
     file.write_text(f"API_TOKEN={NEW}\n")
 
     for answer, expected in (("n", OLD), ("y", NEW)):
         assert "Overwrite" in ada.answer(f"{command} --only API_TOKEN", answer).err
-        assert ada.do("get api-token --service local.shop") == expected
+        assert ada.fw("get api-token --service local.shop").text.strip() == expected
 
 
 def test_only_yes_moves_or_overwrites_the_token_of_an_mcp_server(ada, monkeypatch):
@@ -51,6 +51,6 @@ def test_only_the_chosen_variables_move_also_in_the_next_import(ada):
 
     # The list has the two secrets first, and then the setting.
     assert ada.answer("import", "choose", "1 3").status == 0
-    ada.do("import --yes")
+    ada.fw("import --yes")
     assert [value for value in ("north", OLD, NEW) if value in file.read_text()] == [NEW]
-    assert (ada.do("get API_TOKEN"), ada.do("get REGION")) == (OLD, "north")
+    assert (ada.fw("get API_TOKEN").text.strip(), ada.fw("get REGION").text.strip()) == (OLD, "north")

@@ -21,7 +21,7 @@ MCP_CONFIG = json.dumps({"mcpServers": {"db": {"command": "db", "env": {"API_KEY
 @pytest.fixture
 def imported(ada):
     start_repository(ada, f"API_KEY={VALUE}\n")
-    ada.do("import --yes --service shop")
+    ada.fw("import --yes --service shop")
 
 
 def start_repository(user, dotenv):
@@ -37,7 +37,7 @@ def read_files():
 def assert_rejected(user, line, message):
     """The command fails with this message, and leaves the project's files as they were."""
     before = read_files()
-    done = user.fw(line)
+    done = user.fw(line, status=None)
     assert done.status != 0, done
     assert message in done.err
     assert read_files() == before
@@ -60,12 +60,12 @@ def test_import_of_env_local_fails_if_it_sets_a_variable_whose_secret_is_protect
 
 @pytest.mark.usefixtures("imported")
 def test_undo_of_one_variable_deletes_nothing_in_another_service(ada):
-    ada.do("set api-key --service shared", VALUE)
+    ada.fw("set api-key --service shared", stdin=VALUE)
     with Path("factorywager.toml").open("a") as manifest:
         manifest.write(
             '[sources.shared]\nkind = "store"\nservice = "shared"\n[defaults]\nchain = ["store", "shared"]\n'
         )
-    ada.do("allow")
+    ada.fw("allow")
     assert_rejected(ada, "import --undo --only API_KEY", "a value outside this project's part of your store")
     assert reveal(VaultStore(), "shared", "api-key") == VALUE
 

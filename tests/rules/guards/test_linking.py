@@ -94,7 +94,7 @@ def test_set_replaces_a_hand_written_dotenv_line_only_if_the_prompt_is_answered_
     before = read(shop)
     for answer, options in (("yes", "--yes"), ("no", "")):
         ada.sit_at_terminal(answer)
-        ada.do(f"set KEY {options}", NEW)
+        ada.fw(f"set KEY {options}", stdin=NEW)
         assert read(shop) == before
     ada.sit_at_terminal("yes")
     assert (change(ada, "set KEY"), read(shop)) == ([], LINK)
@@ -112,7 +112,7 @@ def test_set_and_setup_prompt_only_about_a_dotenv_line_that_they_can_replace(ada
     shop.add(files or {".env": "PORT=1"}, "dotenv-values", declare=DECLARED, is_set_up=line != "setup")
     shop.store("shop/key", NEW)
     ada.sit_at_terminal("no")
-    ada.do(line, NEW)
+    ada.fw(line, stdin=NEW)
     assert sum("KEY" in question for question in ada.questions) == count
 
 
@@ -125,7 +125,7 @@ def test_set_keeps_a_dotenv_line_that_is_edited_during_the_confirmation_prompt(a
     shop.add({".env": "KEY=typed"}, declare=DECLARED)
     ada.sit_at_terminal()
     monkeypatch.setattr(Prompts, "choose_answer", edit_and_agree)
-    assert "KEY was edited in .env meanwhile" in ada.fw("set KEY", NEW).err
+    assert "KEY was edited in .env meanwhile" in ada.fw("set KEY", stdin=NEW).err
     assert read(shop) == "KEY=edited"
 
 
@@ -157,7 +157,7 @@ def test_set_in_a_profile_without_inherits_edits_only_that_profiles_dotenv_file(
     shop.add({".env": OTHER, ".env.production": OTHER}, declare=DECLARED, toml="[profiles.staging]")
     manifest = shop.root / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace('inherits = ["default"]', ""))
-    ada.do(f"set KEY --profile {profile}", NEW)
+    ada.fw(f"set KEY --profile {profile}", stdin=NEW)
     assert read(shop) == OTHER_LINK
     assert ("KEY=" in read(shop, ".env.production")) == (profile == "production")
 
@@ -183,7 +183,7 @@ def test_a_tracked_default_is_not_offered_for_replacement(ada, shop, is_tracked)
     if is_tracked:
         track(ada, ".env")
     ada.sit_at_terminal("yes")
-    ada.do("set KEY", NEW)
+    ada.fw("set KEY", stdin=NEW)
     was_asked = any("Discard that value" in question for question in ada.questions)
     assert was_asked == (not is_tracked)
     assert read(shop) == ("KEY=typed" if is_tracked else LINK)
@@ -196,7 +196,7 @@ def test_setup_overrides_a_stale_tracked_line_in_env_local_only_after_yes(ada, s
     shop.write({".env.local": "PORT=1"})
     before = read(shop)
     ada.sit_at_terminal(answer)
-    ada.do("setup")
+    ada.fw("setup")
     assert read(shop) == before
     assert ("KEY=" in read(shop, ".env.local")) == (answer == "yes")
 
@@ -215,10 +215,10 @@ def test_setup_adds_no_duplicate_placeholder_and_creates_no_comment_only_dotenv_
     shop.add({".env": "KEY=dev # comment", ".env.local": "B= # deleted"})
     track(ada, ".env")
     shop.store("shop/b", NEW)
-    ada.do("setup")
+    ada.fw("setup")
     assert read(shop, ".env.local") == "# B=fw://shop/b"
     ada.shell("rm .env .env.local")
-    ada.do("setup")
+    ada.fw("setup")
     assert list(shop.root.glob(".env*")) == []
 
 
@@ -234,7 +234,7 @@ def test_a_file_outside_the_repository_is_never_edited(ada, shop):
     shop.add({".env": f"KEY=\n{OTHER}"}, declare=DECLARED)
     move_outside(shop, ".env")
     for line in ("set KEY", "setup KEY", "secret move A B", "delete B --undeclare"):
-        ada.fw(line, NEW)
+        ada.fw(line, stdin=NEW)
         assert read(shop) == f"KEY=\n{OTHER_LINK}", line
 
 
@@ -313,7 +313,7 @@ def test_setup_replaces_sample_values_only_in_a_fresh_example_copy_or_for_a_name
     shop.add({".env": before}, declare=DECLARED | {"B": "required = false"}, is_set_up=False)
     for entry in ("shop/key", "shop/b"):
         shop.store(entry, NEW)
-    ada.do(line)
+    ada.fw(line)
     assert read(shop) == after
 
 
@@ -368,7 +368,7 @@ def test_the_manifest_and_the_file_change_under_a_lock(ada, shop, monkeypatch, l
     original, is_locked = ManifestChange.write, {}
     shop.add({".env": OTHER_LINK}, PYTHON, declare={"A": "required = false"})
     monkeypatch.setattr(ManifestChange, "write", write)
-    assert ada.fw(line, NEW).status == 0
+    ada.fw(line, stdin=NEW)
     assert is_locked == {"factorywager.toml": True, ".env": True}
 
 
@@ -383,7 +383,7 @@ def test_an_interrupted_delete_undeclare_can_be_repeated(ada, shop, monkeypatch,
     shop.add({".env": f"{LINK}\nPORT=80"}, PYTHON, declare=DECLARED)
     with monkeypatch.context() as patch:
         patch.setattr(ManifestChange, "write", write)
-        assert ada.fw("delete KEY --undeclare").status != 0
-    assert ada.fw("delete KEY --undeclare").status == 0
+        assert ada.fw("delete KEY --undeclare", status=None).status != 0
+    ada.fw("delete KEY --undeclare")
     assert read(shop) == "PORT=80"
     assert "KEY" not in (shop.root / "factorywager.toml").read_text()

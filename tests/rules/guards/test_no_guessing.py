@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-
 import pytest
 
 from factorywager.blocking import SecretsManager
@@ -16,16 +14,16 @@ pytestmark = pytest.mark.external
 
 def test_protect_does_not_choose_one_of_two_logins(ada):
     for user in ("ada", "bob"):
-        ada.do(f"set git:https://{user}@a.example --service com.factorywager.helpers", f"made-up-{user}")
+        ada.fw(f"set git:https://{user}@a.example --service com.factorywager.helpers", stdin=f"made-up-{user}")
     create_key(VaultStore())
-    assert ada.fw("protect git:https://a.example").status == AmbiguousError.exit_status
+    ada.fw("protect git:https://a.example", status=AmbiguousError.exit_status)
 
 
 def test_set_fails_and_stores_nothing_if_the_default_store_file_is_corrupt(ada):
     (record,) = ada.home.rglob("default-store")
     record.write_text("secret-ser")
-    assert ada.fw("set key", "made-up").status == CorruptError.exit_status
-    assert json.loads(ada.do("list --all --json --store vault")) == []
+    ada.fw("set key", stdin="made-up", status=CorruptError.exit_status)
+    assert ada.fw("list --all --json --store vault").json() == []
 
 
 def test_a_source_that_fails_does_not_look_like_a_missing_value(ada, shop):
@@ -39,7 +37,6 @@ def test_get_does_not_choose_between_two_apps(ada, shop):
     shop.add({}, members=["api", "web"])
     for app in ("api", "web"):
         shop.add({".env": f"KEY={app} # comment"}, folder=app)
-    done = ada.fw("get KEY")
-    assert done.status == 3
+    done = ada.fw("get KEY", status=3)
     assert done.out == b""
     assert "has its own value in each of" in done.err

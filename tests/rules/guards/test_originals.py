@@ -83,32 +83,32 @@ def test_rename_keeps_a_value_that_was_stored_meanwhile(ada, monkeypatch):
         with Secrets() as secrets:
             secrets.set(session.service, "old", "newer")
 
-    ada.do("set old", "original")
+    ada.fw("set old", stdin="original")
     monkeypatch.setattr(relocation, "_write_targets", write_and_interfere)
-    assert ada.fw("rename old new").status == ConflictError.exit_status
-    assert [ada.do("get -n old"), ada.do("get -n new")] == ["newer", "original"]
+    ada.fw("rename old new", status=ConflictError.exit_status)
+    assert [ada.fw("get -n old").text, ada.fw("get -n new").text] == ["newer", "original"]
 
 
 def test_rename_keeps_the_old_entry_if_its_previous_versions_were_not_copied(ada, monkeypatch):
-    ada.do("set old", "first")
-    ada.do("set old", "second")
+    ada.fw("set old", stdin="first")
+    ada.fw("set old", stdin="second")
     monkeypatch.setattr(VaultStore, "inherit", do_nothing)
-    assert "did not save the previous versions" in ada.fw("rename old new").err
-    assert ada.do("get -n old --version 1") == "first"
+    assert "did not save the previous versions" in ada.fw("rename old new", status=None).err
+    assert ada.fw("get -n old --version 1").text == "first"
 
 
 def test_secret_edit_rejects_oversized_text_and_keeps_the_stored_value(ada):
-    ada.do("set key", "original")
+    ada.fw("set key", stdin="original")
     (ada.home / "long").write_text("x" * 2**21)
-    done = ada.fw("secret edit key --allow-disk", VISUAL=f"cp {ada.home / 'long'}")
+    done = ada.fw("secret edit key --allow-disk", env={"VISUAL": f"cp {ada.home / 'long'}"}, status=None)
     assert "the text is longer than" in done.err
-    assert ada.do("get -n key") == "original"
+    assert ada.fw("get -n key").text == "original"
 
 
 def test_secret_copy_refuses_to_copy_a_reserved_internal_key_into_a_project(ada):
     key = create_key(VaultStore()).ref
-    assert "reserved" in ada.fw(f"secret copy {key.name} fw://local.shop/key --service {key.service}").err
-    assert ada.fw("get fw://local.shop/key").status == 3
+    assert "reserved" in ada.fw(f"secret copy {key.name} fw://local.shop/key --service {key.service}", status=None).err
+    ada.fw("get fw://local.shop/key", status=3)
 
 
 def test_adopt_keeps_an_original_whose_protected_copy_has_changed(ada):
@@ -126,15 +126,15 @@ def test_adopt_keeps_an_original_whose_protected_copy_has_changed(ada):
 
 @pytest.mark.parametrize("name", ["fw://team@local.shop/key", "fw://local.shop/key?field=/password"])
 def test_set_rejects_a_reference_with_a_store_or_field_and_keeps_the_stored_value(ada, name):
-    ada.do("set fw://local.shop/key", "original")
-    assert "expected a plain reference" in ada.fw(f"set {name}", "other").err
-    assert ada.do("get -n fw://local.shop/key") == "original"
+    ada.fw("set fw://local.shop/key", stdin="original")
+    assert "expected a plain reference" in ada.fw(f"set {name}", stdin="other", status=None).err
+    assert ada.fw("get -n fw://local.shop/key").text == "original"
 
 
 def test_standard_input_is_not_cut_at_the_size_limit(ada):
-    ada.do("set key", "original")
-    assert "standard input is longer than" in ada.fw("set key", "x" * (MAX_INPUT_SIZE + 1)).err
-    assert ada.do("get -n key") == "original"
+    ada.fw("set key", stdin="original")
+    assert "standard input is longer than" in ada.fw("set key", stdin="x" * (MAX_INPUT_SIZE + 1), status=None).err
+    assert ada.fw("get -n key").text == "original"
 
 
 def test_file_swap_without_atomic_exchange_raises_conflict_if_the_file_changed(tmp_path, monkeypatch):
@@ -170,7 +170,7 @@ def test_encryption_fails_if_the_header_would_be_too_large_to_read():
 
 
 def test_unfinished_standard_input_is_not_stored(ada):
-    ada.do("set key", "original")
+    ada.fw("set key", stdin="original")
     with patch("factorywager.cli.terminal.secret_input.read_into", side_effect=[4, None]):  # 4 bytes, then a timeout
-        assert "standard input was not closed" in ada.fw("set key").err
-    assert ada.do("get -n key") == "original"
+        assert "standard input was not closed" in ada.fw("set key", status=None).err
+    assert ada.fw("get -n key").text == "original"

@@ -38,7 +38,7 @@ def choose_value(member, way):
         done = member.answer("setup", "mine")
     else:
         (member.directory / way).write_text(f"API_KEY={OTHER}\n")
-        done = member.fw(f"import --yes {way}")
+        done = member.fw(f"import --yes {way}", status=None)
         assert "imported for you only" in done.err
     assert done.status == 0, done
 
@@ -49,23 +49,22 @@ def test_a_personal_value_survives_a_team_change_and_push_warns_of_sharing_it(te
     choose_value(team.carol, way)
     team.alice.share(NEW, options)
     assert read_key(team.carol, options) == (OTHER, "")
-    assert team.carol.fw(f"team pull API_KEY {options}").status == 22
+    team.carol.fw(f"team pull API_KEY {options}", status=22)
     assert SHARES in team.carol.answer(f"team push API_KEY --force {options}", "n").err
 
 
 @pytest.mark.parametrize("line", ["team push --yes", "store sync --yes"])
 def test_push_yes_shares_a_personal_value_with_a_warning(team, line):
     choose_value(team.alice, "set")
-    team.alice.do("allow")
+    team.alice.fw("allow")
     done = team.alice.fw(line)
-    assert done.status == 0
     assert SHARES in done.err
     assert team.carol.read("") == OTHER
     assert not list(team.alice.home.rglob("*.choice"))
 
 
 def test_setting_a_personal_value_again_silences_the_warning_about_a_team_change(team):
-    team.carol.do("set API_KEY", OTHER)
+    team.carol.fw("set API_KEY", stdin=OTHER)
     team.alice.share(NEW, "")
     assert "enter it again at `fw set API_KEY`" in read_key(team.carol)[1]
     team.carol.answer("set API_KEY", OTHER)
@@ -76,9 +75,9 @@ def test_team_push_explains_how_to_share_a_dotenv_value_that_env_local_overrides
     with (team.directory / ".env").open("a") as file:
         file.write(f"MAIL_TOKEN={NEW}\n")
     (team.directory / ".env.local").write_text(f"MAIL_TOKEN={OTHER}\n")
-    team.alice.do("import --yes")
+    team.alice.fw("import --yes")
     screen = " ".join(team.alice.answer("team push", "n").err.split())
-    team.alice.do(screen.partition(SHARES)[2].split("`")[1].removeprefix("fw "))
+    team.alice.fw(screen.partition(SHARES)[2].split("`")[1].removeprefix("fw "))
     assert team.carol.read("", "MAIL_TOKEN") == NEW
     seen, messages = start_app(team.alice)
     assert (seen["MAIL_TOKEN"], messages) == (OTHER, "")
@@ -89,14 +88,14 @@ def test_dotenv_line_overridden_by_env_local_resolves_to_the_teams_latest_value(
     team.alice.share(NEW, "")
     assert read_key(team.carol, NODE_ENV="test") == (NEW, "")
     (team.directory / ".env.local").unlink()
-    team.carol.do("delete API_KEY --yes")
+    team.carol.fw("delete API_KEY --yes")
     assert read_key(team.carol) == (NEW, "")
 
 
 def test_undo_all_writes_the_team_s_value_to_an_overridden_line(team):
     choose_value(team.alice, ".env.local")
-    team.carol.do("set API_KEY --store team", NEW)
-    team.alice.do("import --undo --all")
+    team.carol.fw("set API_KEY --store team", stdin=NEW)
+    team.alice.fw("import --undo --all")
     assert NEW in (team.directory / ".env").read_text()
     assert OTHER in (team.directory / ".env.local").read_text()
 
@@ -145,8 +144,8 @@ def test_a_new_personal_secret_is_not_required_of_other_members(team, way):
     for path in team.directory.glob(".env*"):
         path.unlink()
     (team.directory / ".env.example").write_text("API_KEY=\n")
-    team.alice.do("setup", CI="true")
-    team.alice.do("check", CI="true")
+    team.alice.fw("setup", env={"CI": "true"})
+    team.alice.fw("check", env={"CI": "true"})
     assert "warning" not in team.alice.answer("setup").err
     assert read_key(team.alice) == (DEVELOPMENT, "")
 
@@ -154,21 +153,21 @@ def test_a_new_personal_secret_is_not_required_of_other_members(team, way):
 def test_a_script_s_import_still_declares_a_required_secret(team):
     (team.directory / ".env.local").write_text(f"TUNNEL_TOKEN={OTHER}\n")
     assert "now requires TUNNEL_TOKEN" in team.carol.fw("import --yes").err
-    assert team.alice.fw("setup").status == 8
+    team.alice.fw("setup", status=8)
 
 
 @pytest.mark.parametrize("line", ["get API_KEY", "export --secrets", f"export --secrets --format json {PRODUCTION}"])
 def test_get_and_export_warn_if_the_shell_overrides_the_team_s_value(team, line):
-    done = team.carol.fw(line, API_KEY=OTHER, COLUMNS="1000")
-    assert OTHER in done.out.decode()
+    done = team.carol.fw(line, env={"API_KEY": OTHER, "COLUMNS": "1000"})
+    assert OTHER in done.text
     assert done.err.count("your shell's API_KEY") == 1
-    assert "shell's" not in team.carol.fw(line, API_KEY=OTHER, CI="true").err
-    team.carol.do(done.err.partition("run `fw ")[2].partition("`")[0])
-    assert OTHER not in team.carol.do(line, API_KEY=OTHER)
+    assert "shell's" not in team.carol.fw(line, env={"API_KEY": OTHER, "CI": "true"}).err
+    team.carol.fw(done.err.partition("run `fw ")[2].partition("`")[0])
+    assert OTHER not in team.carol.fw(line, env={"API_KEY": OTHER}).text
 
 
 def test_a_shell_variable_gets_no_warning_if_it_is_equal_or_passed_by_run(team):
-    assert team.carol.fw("get API_KEY", API_KEY=DEVELOPMENT).err == ""
+    assert team.carol.fw("get API_KEY", env={"API_KEY": DEVELOPMENT}, status=None).err == ""
     assert read_key(team.carol, API_KEY=OTHER) == (OTHER, "")
 
 

@@ -26,36 +26,36 @@ SETTINGS = {
 def test_a_value_that_the_vault_keeps_is_replaced_without_a_question(ada, shop):
     shop.add(COMMENT)
     ada.sit_at_terminal("no")
-    undo = ada.fw("set KEY", NEW).err.partition("To undo: fw ")[2]
-    assert (ada.questions, ada.do("get KEY")) == ([], f"{NEW}\n")
-    ada.do(undo)
-    assert ada.do("get KEY") == "dev\n"
+    undo = ada.fw("set KEY", stdin=NEW).err.partition("To undo: fw ")[2]
+    assert (ada.questions, ada.fw("get KEY").text) == ([], f"{NEW}\n")
+    ada.fw(undo)
+    assert ada.fw("get KEY").text == "dev\n"
 
 
 @pytest.mark.parametrize(("history", "status", "value"), [("", 0, NEW), ("0", 6, OLD)])
 def test_set_confirms_overwriting_in_the_keyring_only_without_history(ada, keyring, history, status, value):
     env = {"DBUS_SESSION_BUS_ADDRESS": keyring.start().bus.address, "FACTORYWAGER_STORE": "secret-service"}
-    ada.do("set key", OLD, **env)
+    ada.fw("set key", stdin=OLD, env=env)
     ada.sit_at_terminal("no")
-    assert ada.fw("set key", NEW, FACTORYWAGER_HISTORY=history, **env).status == status
-    assert ada.do("get key", **env) == f"{value}\n"
+    ada.fw("set key", stdin=NEW, env={"FACTORYWAGER_HISTORY": history, **env}, status=status)
+    assert ada.fw("get key", env=env).text == f"{value}\n"
 
 
 def test_set_confirms_overwriting_in_a_store_without_previous_versions(ada, shop):
     shop.add(COMMENT)
-    ada.do("team init ada")
-    ada.do("set KEY --store team", OLD)
+    ada.fw("team init ada")
+    ada.fw("set KEY --store team", stdin=OLD)
     ada.sit_at_terminal("no")
-    assert ada.fw("set KEY --store team", NEW).status == 6
-    assert ada.do("get KEY --store team") == f"{OLD}\n"
+    ada.fw("set KEY --store team", stdin=NEW, status=6)
+    assert ada.fw("get KEY --store team").text == f"{OLD}\n"
 
 
 def test_set_confirms_overwriting_a_damaged_value(ada):
-    ada.do("set key", OLD)
+    ada.fw("set key", stdin=OLD)
     ada.sit_at_terminal("no")
     with patch.object(VaultStore, "get", side_effect=CorruptError("damaged")):
-        assert ada.fw("set key", NEW).status == 6
-    assert ada.do("get key") == f"{OLD}\n"
+        ada.fw("set key", stdin=NEW, status=6)
+    assert ada.fw("get key").text == f"{OLD}\n"
 
 
 @pytest.mark.parametrize(
@@ -64,9 +64,9 @@ def test_set_confirms_overwriting_a_damaged_value(ada):
 def test_set_asks_to_confirm_a_new_variable_only_if_its_name_is_a_likely_typo(ada, shop, name, status):
     shop.add({".env": "STRIPE_KEY=dev # comment\nSTRIPE_KEZ="})
     ada.sit_at_terminal("no")
-    assert ada.fw(f"set {name}", NEW).status == status
+    ada.fw(f"set {name}", stdin=NEW, status=status)
     assert (name.split()[0] in read_manifest(shop)) == (status == 0)
-    assert (ada.fw(f"secret history {name.split()[0]}").status == 0) == (status == 0)
+    assert (ada.fw(f"secret history {name.split()[0]}", status=None).status == 0) == (status == 0)
 
 
 @pytest.mark.parametrize(
@@ -86,10 +86,10 @@ def test_interactive_set_exits_with_2_rather_than_turn_a_non_secret_setting_into
     ada, shop, line, value, status
 ):
     shop.add(SETTINGS | {".env.staging": "KEY=test # comment"}, toml=PRODUCTION + PUBLIC)
-    before = read(shop), read_manifest(shop), ada.do("list --names")
+    before = read(shop), read_manifest(shop), ada.fw("list --names").text
     ada.sit_at_terminal("no")
-    assert ada.fw(line, value).status == status
-    assert status == 0 or (read(shop), read_manifest(shop), ada.do("list --names")) == before
+    ada.fw(line, stdin=value, status=status)
+    assert status == 0 or (read(shop), read_manifest(shop), ada.fw("list --names").text) == before
 
 
 @pytest.mark.parametrize(
@@ -118,8 +118,8 @@ def test_delete_undeclares_only_a_required_variable_without_a_value(ada, shop, f
 def test_deleting_a_copy_in_another_store_keeps_the_declaration(ada, shop, keyring):
     shop.add(COMMENT)
     env = {"DBUS_SESSION_BUS_ADDRESS": keyring.start().bus.address}
-    ada.do("set KEY --store secret-service", NEW, **env)
+    ada.fw("set KEY --store secret-service", stdin=NEW, env=env)
     ada.sit_at_terminal("yes")
-    ada.do("delete KEY --store secret-service", **env)
-    assert ada.do("get KEY") == "dev\n"
+    ada.fw("delete KEY --store secret-service", env=env)
+    assert ada.fw("get KEY").text == "dev\n"
     assert "KEY" in read_manifest(shop)

@@ -21,8 +21,8 @@ pytestmark = pytest.mark.external
 def restrict_production(team):
     import_next_project(team)
     (team.directory / ".env.production").write_text(f"API_KEY={LIVE}\n")
-    team.alice.do("import .env.production --yes")
-    team.alice.do("team restrict production")
+    team.alice.fw("import .env.production --yes")
+    team.alice.fw("team restrict production")
 
 
 @pytest.fixture
@@ -64,8 +64,8 @@ def test_only_production_fails_for_a_non_member(team):
         value, messages = read_key(team.carol)
         assert value == DEVELOPMENT
         assert "loads .env.production lacks its secrets" in messages
-    team.carol.do("check")
+    team.carol.fw("check")
     export = "export --secrets --format sh"
-    assert DEVELOPMENT in team.carol.do(export)
-    assert team.carol.fw(f"{export} {PRODUCTION}").status == 4
-    assert team.carol.fw(export, NODE_ENV="production").status == 4
+    assert DEVELOPMENT in team.carol.fw(export).text
+    team.carol.fw(f"{export} {PRODUCTION}", status=4)
+    team.carol.fw(export, env={"NODE_ENV": "production"}, status=4)

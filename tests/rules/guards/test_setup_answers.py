@@ -59,7 +59,7 @@ def test_setup_prompts_only_for_variables_that_can_satisfy_a_manifest_group_rule
     secrets = "".join(f"[secrets.{name}]\nrequired = false\n" for name in "ABC")
     team.manifest.write_text(f'{PROJECT}{secrets}[groups.login]\n{rule} = ["A", "B", "C"]\n')
     for name in stored:
-        team.alice.do(f"set {name}", NEW)
+        team.alice.fw(f"set {name}", stdin=NEW)
 
     done = team.alice.answer("setup", *answers)
     assert (done.status == 0) == is_satisfied, done

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import shutil
 import subprocess
@@ -41,8 +40,8 @@ def import_dotenv_files(team):
     (team.directory / ".env").write_text(ENV)
     (team.directory / ".env.production").write_text(f"PORT=80\nAPI_KEY={LIVE}\n")
     team.manifest.write_text(team.manifest.read_text().replace("[secrets.API_KEY]\n", ""))
-    team.alice.do("import --yes .env .env.production")
-    team.alice.do("team push DB_PASSWORD")
+    team.alice.fw("import --yes .env .env.production")
+    team.alice.fw("team push DB_PASSWORD")
     shutil.rmtree(next(team.alice.home.rglob("pushes")))
 
 
@@ -52,12 +51,12 @@ def team(tmp_path_factory):
 
 
 def read_values(member, options=""):
-    return json.loads(member.do(f"export --secrets --format json {options}"))
+    return member.fw(f"export --secrets --format json {options}").json()
 
 
 def list_warnings(member, line="export --secrets"):
     """Return a command's warnings, without the one that every export gives because the app names .env.production."""
-    rows = member.fw(line, COLUMNS="1000").err.splitlines()
+    rows = member.fw(line, env={"COLUMNS": "1000"}).err.splitlines()
     return [row for row in rows if row.startswith("warning") and "also passed with production's value" not in row]
 
 
@@ -77,7 +76,7 @@ def test_setup_by_default_removes_plaintext_team_values_in_every_profile(team):
     (team.directory / ".env").write_text(ENV)
     (team.directory / ".env.production").write_text(f"API_KEY={LIVE}\n")
     assert list_warnings(team.carol) == []
-    team.carol.do("setup")
+    team.carol.fw("setup")
     assert (team.directory / ".env").read_text() == ENV
     team.carol.answer("setup", "", "")
     files = read_files(team)
@@ -105,7 +104,7 @@ def test_commands_warn_of_a_dotenv_value_differing_from_the_teams_until_setup_re
 def test_start_hook_warns_of_a_plaintext_dotenv_value_only_until_the_import_is_undone(team, has_left, warning_count):
     if has_left:
         team.manifest.write_text(f"{team.manifest.read_text()}# edited, so it stays\n")
-        team.alice.do("import --undo --all")
+        team.alice.fw("import --undo --all")
     (team.directory / ".env").write_text(ENV.replace(DEVELOPMENT, OTHER))
     warnings = []
     with (
@@ -121,14 +120,14 @@ def test_start_hook_warns_of_a_plaintext_dotenv_value_only_until_the_import_is_u
 def test_setup_export_and_check_warn_if_env_production_is_missing(team):
     (team.directory / ".env.production").unlink()
     for line in ("setup", "export --secrets", "export --secrets --format dotenv", "check"):
-        assert ".env.production not found" in team.carol.fw(f"{line} {PRODUCTION}", CI="true").err
+        assert ".env.production not found" in team.carol.fw(f"{line} {PRODUCTION}", env={"CI": "true"}).err
 
 
 def test_setup_with_a_profile_creates_the_base_dotenv_and_keeps_committed_files_unchanged(team):
     (team.directory / ".env").unlink()
     (team.directory / ".env.example").write_text(ENV.replace(DEVELOPMENT, "").replace(PASSWORD, "changeme"))
     committed = read_files(team)
-    team.carol.do(f"setup {PRODUCTION}")
+    team.carol.fw(f"setup {PRODUCTION}")
     assert committed.items() < read_files(team).items()
     assert read_values(team.carol, PRODUCTION)["DB_URL"] == URL.format(PASSWORD)
 
@@ -137,9 +136,9 @@ def test_import_redeclares_a_renamed_variable_only_if_it_is_selected(team):
     change_elsewhere(team, "rename API_KEY SHOP_KEY")
     with (team.directory / ".env").open("a") as file:
         file.write(f"NEW_TOKEN={NEW}\n")
-    team.alice.do("import --yes --only NEW_TOKEN")
+    team.alice.fw("import --yes --only NEW_TOKEN")
     assert "API_KEY" not in team.manifest.read_text()
-    team.alice.do("import --yes --only API_KEY")
+    team.alice.fw("import --yes --only API_KEY")
     assert "API_KEY" in team.manifest.read_text()
 
 
@@ -150,15 +149,15 @@ def test_setup_follows_a_rename_and_import_does_not_undo_it(team):
         assert f"API_KEY, {RETIRED}; run `fw setup`" in warning
     with (team.directory / ".env").open("a") as file:
         file.write(f"NEW_TOKEN={NEW}\n")
-    team.alice.do("import --yes")
+    team.alice.fw("import --yes")
     assert "API_KEY" not in team.manifest.read_text()
-    team.alice.do("setup")
+    team.alice.fw("setup")
     assert all("SHOP_KEY" in text and "API_KEY" not in text for text in read_files(team).values())
     assert list_warnings(team.alice) == []
 
 
 def test_setup_asks_for_the_new_name_of_a_renamed_input_instead_of_guessing(team):
-    team.carol.do("set DB_PASSWORD --store team", NEW)
+    team.carol.fw("set DB_PASSWORD --store team", stdin=NEW)
     change_elsewhere(team, "rename DB_PASSWORD PG_PASSWORD")
     assert "DB_URL is built from DB_PASSWORD" in team.alice.fw("setup").err
     assert RETIRED in list_warnings(team.alice)[0]
@@ -173,14 +172,14 @@ def test_setup_warns_if_a_teammate_renames_a_secret_with_a_personal_value(team):
     assert "DB_URL in .env:6 now uses PG_PASSWORD" in team.alice.answer("rename DB_PASSWORD PG_PASSWORD").err
     assert list_warnings(team.alice, "setup --dry-run") == []
     assert read_values(team.alice)["DB_URL"] == URL.format(OTHER)
-    assert "is newer" not in team.alice.fw("status --json").out.decode()
+    assert "is newer" not in team.alice.fw("status --json").text
 
 
 @pytest.mark.parametrize("options", ["", PRODUCTION])
 def test_a_personal_value_stays_personal_when_its_owner_renames_it(team, options):
     team.alice.answer(f"set API_KEY {options}", OTHER, "mine")
     team.alice.answer("rename API_KEY SHOP_KEY", "y")
-    team.carol.do(f"set SHOP_KEY --store team {options}", NEW)
+    team.carol.fw(f"set SHOP_KEY --store team {options}", stdin=NEW)
     assert read_values(team.alice, options)["SHOP_KEY"] == OTHER
     change_elsewhere(team, "rename SHOP_KEY STORE_KEY")
     assert "your own value of SHOP_KEY" in list_warnings(team.alice, "setup")[0]
@@ -215,7 +214,7 @@ def test_setup_after_a_team_rename_keeps_a_url_built_from_the_old_plaintext_vari
     change_elsewhere(team, "rename API_KEY SHOP_KEY")
     (team.directory / ".env.example").write_text("DB_URL=${SHOP_KEY}\n")
     (team.directory / ".env").write_text(f"API_KEY={OTHER}\nDB_URL=${{API_KEY}}\n")
-    team.carol.do("setup")
+    team.carol.fw("setup")
     assert read_values(team.carol)["DB_URL"] == OTHER
 
 
@@ -234,7 +233,7 @@ def test_setup_explains_how_to_keep_a_personal_value_of_a_secret_that_the_team_d
     team.alice.answer("set DB_PASSWORD", OTHER, "mine")
     change_elsewhere(team, "delete DB_PASSWORD")
     assert "`fw project add DB_PASSWORD --optional`" in list_warnings(team.alice, "setup")[0]
-    team.alice.do("project add DB_PASSWORD --optional")
+    team.alice.fw("project add DB_PASSWORD --optional")
     assert list_warnings(team.alice) == []
     assert read_values(team.alice)["DB_URL"] == URL.format(OTHER)
 
@@ -260,7 +259,7 @@ def test_load_lists_all_variables_that_dotenv_overrides_in_one_warning(team):
 def test_non_interactive_setup_does_not_edit_the_dotenv_files_of_other_profiles(team):
     (team.directory / ".env.production").write_text("PORT=80\n")
     files = read_files(team)
-    team.carol.do("setup")
+    team.carol.fw("setup")
     assert read_files(team) == files
 
 
@@ -271,7 +270,7 @@ def test_setup_without_a_team_keeps_example_values_from_hiding_a_profiles_inheri
     team.file.unlink()
     (team.directory / ".env").unlink()
     (team.directory / ".env.example").write_text(ENV.replace(DEVELOPMENT, "").replace(PASSWORD, "changeme"))
-    team.alice.do(f"setup {PRODUCTION}")
+    team.alice.fw(f"setup {PRODUCTION}")
     assert read_values(team.alice, PRODUCTION)["DB_PASSWORD"] == PASSWORD
 
 
@@ -280,7 +279,7 @@ def test_a_new_file_of_a_profile_has_no_line_for_an_inherited_value(team):
     (team.directory / ".env.production").unlink()
     (team.directory / ".env").write_text("")
     team.manifest.write_text(team.manifest.read_text().replace('"python-dotenv"', '"compose-env-file"'))
-    team.carol.do(f"setup {PRODUCTION}")
+    team.carol.fw(f"setup {PRODUCTION}")
     assert "DB_PASSWORD" not in (team.directory / ".env.production").read_text()
 
 
@@ -294,7 +293,7 @@ def test_setup_keeps_the_dotenv_line_of_a_secret_that_was_added_on_another_branc
 
 @pytest.mark.parametrize(("copy", "value"), [("outdated", NEW), ("personal", OTHER)])
 def test_rename_keeps_a_personal_value_but_not_an_outdated_copy_of_the_teams_value(team, copy, value):
-    team.carol.do("set DB_PASSWORD --store team", NEW)
+    team.carol.fw("set DB_PASSWORD --store team", stdin=NEW)
     if copy == "personal":
         team.alice.answer("set DB_PASSWORD", OTHER, "mine")
     assert "DB_URL in .env:6 now uses PG_PASSWORD" in team.alice.answer("rename DB_PASSWORD PG_PASSWORD", "y").err
@@ -325,11 +324,11 @@ def test_delete_removes_one_profiles_team_value_and_undeclares_the_variable_afte
     assert read_values(member, PRODUCTION)["API_KEY"] == DEVELOPMENT
     assert member.answer("delete API_KEY", "y").status == 0
     assert "API_KEY" not in team.manifest.read_text() + str(read_files(team))
-    assert member.fw("get API_KEY --store team").status == 3
+    member.fw("get API_KEY --store team", status=3)
 
 
 def test_a_non_member_cannot_rename_or_delete_a_restricted_profile_s_variable(team):
-    team.alice.do("team restrict production")
+    team.alice.fw("team restrict production")
     assert "warning" not in team.carol.answer("setup").err
     assert "only by its members" in " ".join(team.carol.answer("rename API_KEY SHOP_KEY").err.split())
     team.carol.answer("delete API_KEY", "y")
@@ -369,5 +368,9 @@ def test_an_interrupted_rename_can_be_repeated(team, step):
         assert team.alice.answer("rename API_KEY SHOP_KEY --yes").status
     assert team.alice.answer("rename API_KEY SHOP_KEY --yes").status == 0
     assert "API_KEY" not in team.manifest.read_text() + str(read_files(team))
-    assert "api-key" not in team.alice.do("list --all --json") + team.alice.do("list --all --json --store team")
+    assert (
+        "api-key"
+        not in team.alice.fw("list --all --json").text.strip()
+        + team.alice.fw("list --all --json --store team").text.strip()
+    )
     assert [read_values(team.carol, options)["SHOP_KEY"] for options in ("", PRODUCTION)] == [DEVELOPMENT, LIVE]

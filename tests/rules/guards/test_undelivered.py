@@ -82,15 +82,14 @@ def test_pip_does_not_get_the_first_line_of_a_password(ada):
 
 
 def test_rekey_reports_records_that_the_old_key_still_opens(ada):
-    ada.do("set key", "original")
-    ada.do("rotate key --driver generated")
+    ada.fw("set key", stdin="original")
+    ada.fw("rotate key --driver generated")
     failing = Mock(**{"admin.rekey.side_effect": PlatformError("the disk failed")})
     with patch("factorywager.records.vaults.open_record_vault", return_value=failing):
-        done = ada.fw("store rekey")
-    assert done.status == PlatformError.exit_status, done
+        done = ada.fw("store rekey", status=PlatformError.exit_status)
     assert "still use the old key" in done.err, done
-    ada.do("rotate key --undo")
-    assert ada.do("get -n key") == "original"
+    ada.fw("rotate key --undo")
+    assert ada.fw("get -n key").text == "original"
 
 
 def test_python_keyring_reports_a_failed_write(ada):

@@ -17,15 +17,15 @@ def team(tmp_path_factory):
 
 
 def test_team_pull_with_force_flag_requires_secret_names_and_keeps_the_personal_value(team):
-    team.alice.do("set API_KEY", OTHER)
-    assert "require the names" in team.alice.fw("team pull --force --yes").err
+    team.alice.fw("set API_KEY", stdin=OTHER)
+    assert "require the names" in team.alice.fw("team pull --force --yes", status=None).err
     assert team.alice.read_own("") == OTHER
 
 
 def test_a_profile_does_not_rotate_a_value_that_it_inherits(team):
     team.declare('[secrets.SALT]\nrotate = { driver = "generated" }')
-    team.alice.do("set SALT", OTHER)
-    assert "SALT was not rotated" in team.alice.fw(f"rotate SALT {PRODUCTION} --yes").err
+    team.alice.fw("set SALT", stdin=OTHER)
+    assert "SALT was not rotated" in team.alice.fw(f"rotate SALT {PRODUCTION} --yes", status=None).err
     assert team.alice.read("", "SALT") == OTHER
 
 
@@ -47,8 +47,8 @@ def test_setup_does_not_write_a_personal_value_to_the_team_file_if_the_chain_lac
 def test_team_init_fails_if_another_git_branch_already_has_a_team_file(ada):
     ada.directory = ada.home / "shop"
     ada.shell("git init -qb main && git commit -qm first --allow-empty && git switch -qc adopt")
-    ada.do("team init ada")
+    ada.fw("team init ada")
     ada.shell("git add . && git commit -qm team && git switch -q main")
     ada.sit_at_terminal("yes")
-    assert ada.fw("team init ada").status == CONFLICT
+    ada.fw("team init ada", status=CONFLICT)
     assert not (ada.directory / "factorywager.team").exists()

@@ -35,7 +35,7 @@ ORIGINALS = {
 def user(tmp_path):
     ada = User(tmp_path / "ada")
     ada.env["PATH"] = f"{install_programs('git-newest')}:{ada.env['PATH']}"
-    ada.do("set api-key", MINE)
+    ada.fw("set api-key", stdin=MINE)
     create(ada, "published", MANIFEST.replace("local.api", SHARED))
     enter(ada, "checkout")
     return ada
@@ -44,14 +44,13 @@ def user(tmp_path):
 @pytest.mark.parametrize("case", CLONES)
 def test_a_clone_is_rejected_until_it_is_allowed(user, case):
     user.shell(CLONES[case])
-    done = user.fw(READ)
-    assert done.status == 4, done.err
+    done = user.fw(READ, status=4)
     assert done.out == b"", done.err
-    user.do("allow")
-    assert user.do(READ).strip() == MINE
+    user.fw("allow")
+    assert user.fw(READ).text.strip() == MINE
 
 
 @pytest.mark.parametrize("case", ORIGINALS)
 def test_a_repository_that_was_created_here_needs_no_permission(user, case):
     user.shell(ORIGINALS[case])
-    assert user.do(READ).strip() == MINE
+    assert user.fw(READ).text.strip() == MINE

@@ -44,20 +44,20 @@ def call_load(*, then=lambda: None, **callers):
 
 def test_tests_get_the_values_of_an_imported_test_file(ada, app):
     (app / ".env.test").write_text(TESTS)
-    ada.do("import --yes .env .env.test")
+    ada.fw("import --yes .env .env.test")
     assert call_load() == (read_plaintext(TESTS), [])
 
 
 def test_the_callers_variable_wins_over_the_test_file(ada, app):
     (app / ".env.test").write_text(TESTS)
-    ada.do("import --yes .env .env.test")
+    ada.fw("import --yes .env .env.test")
     values, _ = call_load(STRIPE_KEY="mine", PORT="1")
     assert values == {"STRIPE_KEY": "mine", "PORT": "1"}
 
 
 def test_load_warns_of_a_test_file_that_nothing_loads(ada, app):
     (app / ".env.test").write_text(TESTS)
-    ada.do("import --yes .env")
+    ada.fw("import --yes .env")
     values, (warning,) = call_load()
     assert values == {"STRIPE_KEY": None, "PORT": None}
     assert "STRIPE_KEY, PORT are set in .env.test, which load() does not read, so it sets no value" in warning
@@ -67,30 +67,30 @@ def test_load_warns_of_a_test_file_that_nothing_loads(ada, app):
 
 
 def test_load_warns_and_leaves_a_secret_unset_if_an_unimported_env_local_also_sets_it(ada, app):
-    ada.do("import --yes .env")
+    ada.fw("import --yes .env")
     (app / ".env.local").write_text(LOCAL)
     values, (warning,) = call_load()
     assert values["STRIPE_KEY"] is None
     assert "so it sets no value; store that value with `fw import .env.local`" in warning
 
-    ada.do("import --yes .env.local")
+    ada.fw("import --yes .env.local")
     assert call_load() == (read_plaintext(BASE + LOCAL), [])
 
 
 def test_load_warns_and_uses_the_stored_value_if_env_local_conflicts_with_a_reference_line(ada, app):
-    ada.do("import --yes .env")
+    ada.fw("import --yes .env")
     (app / ".env.local").write_text(LOCAL)
-    ada.do("export --secrets --format sh")  # like `fw run`, it turns the comment into a reference
+    ada.fw("export --secrets --format sh")  # like `fw run`, it turns the comment into a reference
     values, (warning,) = call_load()
     assert values == read_plaintext(BASE)
     assert "so it sets the stored value; store that value with `fw set`" in warning
 
-    ada.do("set STRIPE_KEY", stdin=read_plaintext(LOCAL)["STRIPE_KEY"])
+    ada.fw("set STRIPE_KEY", stdin=read_plaintext(LOCAL)["STRIPE_KEY"])
     assert call_load() == (read_plaintext(BASE + LOCAL), [])
 
 
 def test_load_does_not_raise_its_env_local_warning_if_warnings_are_errors(ada, app):
-    ada.do("import --yes .env")
+    ada.fw("import --yes .env")
     (app / ".env.local").write_text(LOCAL)
     with patch.dict(os.environ), warnings.catch_warnings(record=True):
         warnings.simplefilter("error")
@@ -98,7 +98,7 @@ def test_load_does_not_raise_its_env_local_warning_if_warnings_are_errors(ada, a
 
 
 def test_load_does_not_warn_of_a_variable_that_the_caller_has_set(ada, app):
-    ada.do("import --yes .env")
+    ada.fw("import --yes .env")
     (app / ".env.local").write_text(LOCAL)
     values, messages = call_load(STRIPE_KEY="mine")
     assert values["STRIPE_KEY"] == "mine"

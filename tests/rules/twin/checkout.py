@@ -77,7 +77,7 @@ class Checkout:
         pipe = f"printf {shlex.quote(stdin)} | " if stdin else ""
         self.record(f"{pipe}{_format_variables(variables)}fw {shlex.join(words)}")
         self.user.directory = self.folder
-        done = self.user.fw(words, stdin, **variables)
+        done = self.user.fw(*words, stdin=stdin, env=variables, status=None)
         self.record_messages(done.err)
         if done.status == 70 or "Traceback" in done.err:
             raise CommandFailedError(f"`fw {shlex.join(words)}` crashed")

@@ -217,7 +217,7 @@ def restore_on_new_laptop(week, _person):
     week.merge(person, "pull", "-q", "origin", "main")
     backup, key = (week.root / f"{name}{week.draw_number()}" for name in ("backup", "key"))
     key.touch(0o600)
-    key.write_text(person.do("get identity --service com.factorywager.team"))
+    key.write_text(person.fw("get identity --service com.factorywager.team").text)
     week.require(person, "store", "backup", str(backup), "--to", person.public_key)
     for folder in ("share", "state"):
         shutil.rmtree(person.home / ".local" / folder / "factorywager", ignore_errors=True)

@@ -149,4 +149,4 @@ class GitHub:
 
 def read_app_variables(person, profile, *options):
     """Empty if the app does not start."""
-    return parse_environment(person.fw(["run", *select_profile(profile), *options, "--", "env", "-0"]).out.decode())
+    return parse_environment(person.fw("run", *select_profile(profile), *options, "--", "env", "-0").text)

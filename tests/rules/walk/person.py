@@ -10,7 +10,7 @@ import subprocess
 import threading
 import tomllib
 
-from harness.command_line import Done
+from harness.runner import Result
 
 from ..user import User, start_machine
 from .files import PROFILES, find_entry
@@ -84,7 +84,7 @@ class Person(User):
         if words[0] in ("fetch", "pull"):
             notes = self.run_git(["ls-tree", "--name-only", "origin/main:notes"]).out
             self.fetched = frozenset(map(int, notes.split()))
-        return Done(done.returncode, done.stdout, done.stderr.decode())
+        return Result(done.returncode, done.stdout, done.stderr.decode())
 
     def fix_manifest(self):
         """Settle git's conflicts in the manifest: keep the lines that either side added, without the deleted ones."""
@@ -109,7 +109,7 @@ class Person(User):
 
         def run():
             try:
-                results.append(self._run("rules.walk.inside", ["use_terminal", os.ttyname(device), *words], "", {}))
+                results.append(self._run("rules.walk.inside", ["use_terminal", os.ttyname(device), *words]))
             finally:
                 os.close(ending)
 
@@ -124,4 +124,4 @@ class Person(User):
         thread.join()
         for descriptor in (keyboard, device, ended):
             os.close(descriptor)
-        return Done(results[0].status, b"", screen + results[0].err)
+        return Result(results[0].status, b"", screen + results[0].err)

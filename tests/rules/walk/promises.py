@@ -12,7 +12,7 @@ import json
 import re
 from typing import NamedTuple
 
-from harness.command_line import Done
+from harness.runner import Result
 
 from ..user import parse_environment
 from .files import DEVELOPMENT, PRODUCTION, Entry, find_entry, spell_as_variable
@@ -46,7 +46,7 @@ class Outcome(NamedTuple):
     """
 
     words: list[str]
-    done: Done
+    done: Result
     seen: frozenset[int]
     entered: list[str]
     stored: dict

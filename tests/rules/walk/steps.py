@@ -459,10 +459,10 @@ def meet_foreign_file(week, person):
     stranger = week.people.get("stranger")
     if stranger is None:
         stranger = week.add_person("stranger")
-        stranger.do("team init stranger")
+        stranger.fw("team init stranger")
         for name, member in week.people.items():
             if member is not stranger:
-                stranger.do(["team", "add", name, member.public_key])
+                stranger.fw("team add", name, member.public_key)
     start_app(week, person, DEVELOPMENT)
     week.commit(person)
     week.reached["foreign file"] += 1

@@ -163,7 +163,7 @@ def start_team(week):
     founder = week.people[FOUNDER]
     job = week.add_person(CI)
     (week.root / "ci.key").touch(0o600)
-    (week.root / "ci.key").write_text(job.do("get identity --service com.factorywager.team"))
+    (week.root / "ci.key").write_text(job.fw("get identity --service com.factorywager.team").text)
     week.git(founder, "init", "-q", "--bare", "-b", "main", str(week.remote))
     week.git(founder, "init", "-q", "-b", "main")
     (founder.clone / ".gitignore").write_text(".env*\n")

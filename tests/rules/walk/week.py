@@ -80,8 +80,8 @@ class Week:
     def add_person(self, name, bus=None, release=None):
         person = self.people[name] = Person(self.root / name, bus, release)
         self.github.install_cli(person)
-        person.public_key = person.do("team key").strip()
-        self.keys.add_person(name, person.do("get identity --service com.factorywager.team"))
+        person.public_key = person.fw("team key").text.strip()
+        self.keys.add_person(name, person.fw("get identity --service com.factorywager.team").text)
         return person
 
     def list_members(self, profile=None):
@@ -135,7 +135,7 @@ class Week:
         seen = person.view if person.is_on_release else person.seen | person.view
         entered = [value] if value else []
         if answer is None:
-            done = person.fw(words, value or "")
+            done = person.fw(*words, stdin=(value or ""), status=None)
         else:
             done = person.use_terminal(words, self._make_typist(answer, entered))
         self._log_command(person, words, done, value, entered)

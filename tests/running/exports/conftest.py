@@ -16,5 +16,5 @@ def project(command: CommandLine) -> Path:
     directory = command.directory / "work" / "p"
     (directory / "sub").mkdir(parents=True)
     (directory / "factorywager.toml").write_text(MANIFEST)
-    assert command("set", "--service", "com.example.p", "a", stdin=VALUE.encode()).status == 0
+    command.fw("set --service com.example.p a", stdin=VALUE)
     return directory

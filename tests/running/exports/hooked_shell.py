@@ -52,7 +52,7 @@ def run_with_hook(shell: str, command: CommandLine, script: str, *, status: int 
     program = Path(sys.executable).with_name("fw")
     show = _SHOW.get(shell, _SHOW_POSIX)
     if shell == "nushell":
-        (command.directory / "hook.nu").write_bytes(command("hook", "nushell").out)
+        (command.directory / "hook.nu").write_bytes(command.fw("hook nushell").out)
         for word, other in _IN_NUSHELL.items():
             script = script.replace(word, other)
     done = subprocess.run(

@@ -46,7 +46,7 @@ def project(command: CommandLine) -> CommandLine:
 
 
 def _set(command: CommandLine, value: str) -> None:
-    assert command("set", "--service", "com.example.p", "a", "--yes", stdin=value.encode()).status == 0
+    command.fw("set --service com.example.p a --yes", stdin=value)
 
 
 @pytest.fixture
@@ -116,7 +116,7 @@ def test_shells_python_and_node_can_read_the_env_file(project: CommandLine, serv
 def test_a_reader_gets_an_error_comment_if_a_value_is_missing(
     project: CommandLine, served: subprocess.Popen[str]
 ) -> None:
-    assert project("delete", "--service", "com.example.p", "a", "--yes").status == 0
+    project.fw("delete --service com.example.p a --yes")
     assert (project.directory / ".env").read_text().startswith("# FactoryWager could not")
     assert served.stderr is not None
     assert "cannot provide values to a process that opened" in served.stderr.readline()
@@ -213,19 +213,18 @@ def test_env_file_rejects_an_existing_or_git_tracked_path(project: CommandLine) 
     require("git")
     path = project.directory / ".env"
     path.write_text("mine")
-    assert project("env-file", ".env").status == 12
+    project.fw("env-file .env", status=12)
     assert path.read_text() == "mine"
     _read(project, "git", "init", "-q")
     _read(project, "git", "add", ".env")
     path.unlink()
-    refused = project("env-file", ".env")
-    assert refused.status == 12
+    refused = project.fw("env-file .env", status=12)
     assert ".env is tracked by git" in refused.err
     os.mkfifo(project.directory / "pipe")
-    assert "another `fw project env-file` is using the pipe" in project("env-file", "pipe").err
+    assert "another `fw project env-file` is using the pipe" in project.fw("env-file pipe", status=None).err
 
 
 def test_env_file_creates_no_pipe_if_a_value_is_missing(project: CommandLine) -> None:
-    assert project("delete", "--service", "com.example.p", "a", "--yes").status == 0
-    assert project("env-file", ".env").status == 3
+    project.fw("delete --service com.example.p a --yes")
+    project.fw("env-file .env", status=3)
     assert not os.path.lexists(project.directory / ".env")

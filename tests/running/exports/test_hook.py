@@ -154,14 +154,14 @@ def test_shell_hook_loads_secrets_at_the_next_prompt_after_vault_unlock(command:
     phrase.touch(0o600)
     phrase.write_text("made up of several words\n")
     given = {"FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(phrase)}
-    assert command("vault", "rekey", "--mode", "passphrase", env=given).status == 0
+    command.fw("vault rekey --mode passphrase", env=given)
     script = f"""cd work/p; FW allow 2> /dev/null; prompt; show
 FACTORYWAGER_VAULT_PASSPHRASE_FILE={phrase} FW vault unlock --for 5m 2> /dev/null; prompt; show
 """
     try:
         assert run_with_hook("bash", command, script)[0] == ["A=unset B=unset", f"A={VALUE} B=unset"]
     finally:
-        assert command("vault", "lock").status == 0
+        command.fw("vault lock")
 
 
 @pytest.mark.long
@@ -180,7 +180,7 @@ def test_shell_hook_follows_profile_changes_but_keeps_a_variable_that_the_user_s
     shell: str, command: CommandLine, project: Path
 ) -> None:
     (project / "factorywager.toml").write_text(MANIFEST + "[profiles.production]\n")
-    assert command("set", "--service", "com.example.p/production", "a", stdin=b"live").status == 0
+    command.fw("set --service com.example.p/production a", stdin="live")
     assert command.shell("cd work/p; factorywager allow; factorywager allow --profile production").status == 0
     production, default = (_set(shell, name, "FACTORYWAGER_PROFILE") for name in ("production", "default"))
     script = f"""{_set(shell, "before")}; cd work/p; prompt

@@ -48,8 +48,8 @@ def test_allow_shell_loads_what_run_passes_until_deny(command: CommandLine, shel
 @pytest.mark.long
 def test_allow_shell_is_remembered_when_a_changed_manifest_is_allowed_again(command: CommandLine) -> None:
     import_files(command, _FILES)
-    command("allow", "--shell")
-    command("set", "NEW_TOKEN", stdin=b"made-up")
+    command.fw("allow --shell")
+    command.fw("set NEW_TOKEN", stdin="made-up")
     script = f"{_SHOW}echo '[secrets.C]' >> factorywager.toml; {_SHOW}FW allow; {_SHOW}"
     assert _run_shell(command, "bash", script).stdout.splitlines() == [f"{SECRET}/3000", "/", f"{SECRET}/3000"]
 
@@ -57,7 +57,7 @@ def test_allow_shell_is_remembered_when_a_changed_manifest_is_allowed_again(comm
 @pytest.mark.long
 def test_shell_hook_unloads_a_setting_once_a_new_env_test_file_defines_it(command: CommandLine) -> None:
     import_files(command, {**_FILES, "requirements.txt": "python-dotenv\n"})
-    command("allow", "--shell")
+    command.fw("allow --shell")
     done = _run_shell(command, "bash", f"{_SHOW}echo PORT=4000 > .env.test; {_SHOW}")
     assert done.stdout.splitlines() == [f"{SECRET}/3000", f"{SECRET}/"]
 
@@ -65,7 +65,7 @@ def test_shell_hook_unloads_a_setting_once_a_new_env_test_file_defines_it(comman
 @pytest.mark.long
 def test_shell_hook_unloads_a_secret_once_a_new_env_test_file_defines_it(command: CommandLine) -> None:
     import_files(command, {**_FILES, "requirements.txt": "python-dotenv\n"})
-    command("allow", "--shell")
+    command.fw("allow --shell")
     done = _run_shell(command, "bash", f"{_SHOW}echo API_TOKEN=dummy > .env.test; {_SHOW}{_SHOW}env")
     assert done.stdout.splitlines()[:3] == [f"{SECRET}/3000", "/3000", "/3000"]
     assert f"{find_reference(command, '.env', 'API_TOKEN')}={SECRET}" in done.stdout.splitlines()
@@ -77,7 +77,7 @@ def test_shell_hook_loads_a_value_appended_to_the_dotenv_file_at_the_next_prompt
     command: CommandLine, value: str
 ) -> None:
     import_files(command, _FILES)
-    command("allow", "--shell")
+    command.fw("allow --shell")
     done = _run_shell(command, "bash", f"{_SHOW}echo API_TOKEN={value} >> .env; prompt; printenv API_TOKEN")
     assert done.stdout.splitlines() == [f"{SECRET}/3000", value]
 
@@ -87,14 +87,14 @@ def test_allow_shell_at_a_monorepo_root_also_enables_the_hook_for_its_apps(comma
     _run(command, *require("git"), "init", "-q")
     files = {".env": f"DB_PASSWORD={OTHER}\n", "web/.env": f"API_TOKEN={SECRET}\n"}
     import_files(command, files, *files)
-    assert "web" in command("allow", "--shell").err
+    assert "web" in command.fw("allow --shell", status=None).err
     assert _run_shell(command, "bash", f"{_SHOW}cd web; {_SHOW}").stdout.splitlines() == [f"{SECRET}/"] * 2
 
 
 @pytest.mark.long
 def test_shell_hook_keeps_the_user_s_variables_when_it_loads_a_newly_set_secret(command: CommandLine) -> None:
     import_files(command, {".env": f"API_TOKEN={SECRET}\nPORT=3000\nSITE=localhost:${{PORT}}\n"})
-    command("allow", "--shell")
+    command.fw("allow --shell")
     script = "prompt; export API_TOKEN=mine PORT=1; printf made-up | FW set MAIL_TOKEN --quiet\n"
     done = _run_shell(command, "bash", f"{script}{_SHOW}echo $MAIL_TOKEN $SITE; cd /; {_SHOW}")
     assert done.stdout.splitlines() == ["mine/1", "made-up localhost:1", "mine/1"]
@@ -103,7 +103,7 @@ def test_shell_hook_keeps_the_user_s_variables_when_it_loads_a_newly_set_secret(
 @pytest.mark.long
 def test_a_misspelled_store_unloads_the_values(command: CommandLine) -> None:
     import_files(command, _FILES)
-    command("allow", "--shell")
+    command.fw("allow --shell")
     done = _run_shell(command, "bash", f"{_SHOW}export FACTORYWAGER_STORE=misspelled; {_SHOW}")
     assert done.stdout.splitlines() == [f"{SECRET}/3000", "/"]
     assert "misspelled" in done.stderr
@@ -112,7 +112,7 @@ def test_a_misspelled_store_unloads_the_values(command: CommandLine) -> None:
 @pytest.mark.long
 def test_shell_hook_with_quiet_flag_loads_and_unloads_without_messages(command: CommandLine) -> None:
     import_files(command, _FILES)
-    command("allow", "--shell")
+    command.fw("allow --shell")
     done = _run_shell(command, "bash", f'eval "$(FW hook bash --quiet)"; {_SHOW}cd /; {_SHOW}')
     assert (done.stdout.splitlines(), done.stderr) == ([f"{SECRET}/3000", "/"], "")
 
@@ -121,7 +121,7 @@ def test_shell_hook_with_quiet_flag_loads_and_unloads_without_messages(command: 
 def test_shell_hook_suggests_allow_shell_only_once_in_a_new_worktree(command: CommandLine) -> None:
     import_files(command, _FILES)
     commit(command, "factorywager.toml")
-    command("allow", "--shell")
+    command.fw("allow --shell")
     _run(command, "git", "worktree", "add", "-q", "other")
     done = _run_shell(command, "bash", "cd other; prompt; cd /; prompt; cd -; prompt")
     assert done.stderr.count("`fw allow --shell`") == 1
@@ -134,5 +134,5 @@ def test_direnv_suggests_allow_shell_and_then_loads_the_values(command: CommandL
     write(command, {".envrc": f'eval "$({_FW} hook direnv)"\nuse factorywager\n'})
     _run(command, direnv, "allow")
     assert "run `fw allow --shell`" in _run(command, direnv, "exec", ".", "true").stderr
-    command("allow", "--shell")
+    command.fw("allow --shell")
     assert _run(command, direnv, "exec", ".", "printenv", "API_TOKEN", "PORT").stdout.split() == [SECRET, "3000"]

@@ -106,7 +106,7 @@ def test_shell_hook_keeps_the_user_s_own_node_options_across_load_reload_and_unl
 ) -> None:
     files = {**_FILES, ".env.test": "API_TOKEN=dummy\n", "package.json": '{"dependencies": {"dotenv": "16"}}'}
     import_files(command, files)
-    command("allow", "--shell")
+    command.fw("allow --shell")
     _turn_on(command)
     command.env["NODE_OPTIONS"] = "--own"
     back = "cd - >/dev/null; prompt\n"
@@ -192,7 +192,7 @@ def test_new_worktree_suggests_setup_once_and_gets_node_options_after_setup(
         import_files(command, _FILES)
     else:
         write(command, {"factorywager.toml": _MANIFEST})
-        command("set", "API_TOKEN", stdin=SECRET.encode())
+        command.fw("set API_TOKEN", stdin=SECRET)
     write(command, {".gitignore": ".env\n"})
     commit(command, "factorywager.toml", ".gitignore")
     _turn_on(command)
@@ -294,7 +294,7 @@ def test_nushell_hook_adds_and_removes_the_node_hook_in_node_options(command: Co
     _turn_on(command)
     steps = ["source hook.nu", "cd /", "cd -", "$env.NODE_OPTIONS = '--own'", "cd /"]
     script = "".join(f"{step}; _factorywager_hook; print ($env.NODE_OPTIONS? | default unset)\n" for step in steps)
-    write(command, {"hook.nu": command("hook", "nushell").out.decode(), "steps.nu": script})
+    write(command, {"hook.nu": command.fw("hook nushell").text, "steps.nu": script})
     lines, _ = _run_shell(command, f"'{nushell()}' --no-config-file steps.nu")
     assert lines == ["OURS", "unset", "OURS", "OURS --own", "--own"]
 
@@ -304,7 +304,7 @@ def test_direnv_adds_and_removes_the_node_hook_in_node_options(command: CommandL
     (direnv,) = require("direnv")
     import_files(command, _FILES)
     _turn_on(command)
-    write(command, {".envrc": f"{command('hook', 'direnv').out.decode()}use factorywager\n"})
+    write(command, {".envrc": f"{command.fw('hook direnv').text}use factorywager\n"})
     show = f'eval "$({direnv} export bash)"; printenv NODE_OPTIONS\n'
     lines, messages = _run_shell(command, f"export NODE_OPTIONS=--own; {direnv} allow; {show}cd /; {show}")
     assert lines == ["OURS --own", "--own"]

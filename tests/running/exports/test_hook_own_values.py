@@ -23,11 +23,13 @@ EDITED = { secret = false, default = "new", deliver = "shell" }
 def test_an_update_leaves_an_edited_variable_alone(command: CommandLine, is_reload: bool) -> None:
     if is_reload:
         (command.directory / "factorywager.toml").write_text(_MANIFEST)
-        assert command("allow").status == 0
+        command.fw("allow")
     hashes = dict.fromkeys(["LOADED", "EDITED"], hash_value("old", load_hook_key()))
     state = HookState(str(command.directory.resolve()), "outdated", hashes)
 
-    done = command("hook", "bash", "--update", env={HOOK_STATE: state.serialize(), "LOADED": "old", "EDITED": "mine"})
+    done = command.fw(
+        "hook bash --update", env={HOOK_STATE: state.serialize(), "LOADED": "old", "EDITED": "mine"}, status=None
+    )
 
     assert b"LOADED" in done.out
     assert b"EDITED" not in done.out

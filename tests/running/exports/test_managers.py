@@ -46,8 +46,7 @@ def full(command: CommandLine) -> CommandLine:
 
 
 def _exported(command: CommandLine, form: str, file: str) -> Path:
-    done = command("export", "--all", "--format", form, "--output", file)
-    assert done.status == 0
+    done = command.fw("export --all --format", form, "--output", file)
     assert done.out == b""
     assert f"Exported 4 secrets to {file}. The file is not encrypted" in done.err
     path = command.directory / file
@@ -101,8 +100,7 @@ def test_export_to_pass_writes_every_entry_and_overwrites_none(
     home = tmp_path_factory.mktemp("gpg")  # a short path, for its sockets
     home.chmod(0o700)
     full.env |= {"GNUPGHOME": str(home), "PASSWORD_STORE_DIR": str(full.directory / "kept")}
-    without = full("export", "--all", "--format", "pass")
-    assert without.status == 3
+    without = full.fw("export --all --format pass", status=3)
     assert "pass init" in without.err
 
     def done(*argv: str) -> bytes:
@@ -112,15 +110,13 @@ def test_export_to_pass_writes_every_entry_and_overwrites_none(
         done(gpg, "--batch", "--passphrase", "", "--quick-gen-key", "me@example.com", "default", "default", "never")
         done(program, "init", "me@example.com")
         for _ in range(2):  # the second time, all is there
-            said = full("export", "--all", "--format", "pass", "--json")
-            assert json.loads(said.out)["entries"] == 4, said.err
-            assert said.status == 0, said.err
+            said = full.fw("export --all --format pass --json")
+            assert said.json()["entries"] == 4, said.err
         names = ["com.example.a/token", "com.example.a/git:https:%2F%2Falice@example.com", "com.example.b/token"]
         read = [done(program, "show", name).decode().removesuffix("\n") for name in [*names, "team/prod/%2Dkey"]]
         assert read == [*_ENTRIES.values()]
-        assert full("set", "--service", "com.example.b", "token", stdin=b"newer").status == 0
-        said = full("export", "--all", "--format", "pass")
-        assert said.status == 22
+        full.fw("set --service com.example.b token", stdin="newer")
+        said = full.fw("export --all --format pass", status=22)
         assert "com.example.b/token: already exists in pass with a different value" in said.err
         assert done(program, "show", "com.example.b/token") == b" spaces \n"
     finally:
@@ -142,12 +138,12 @@ def test_explain_rejection_reports_entries_that_a_manager_cannot_store() -> None
 
 
 def test_export_all_rejects_a_terminal_an_existing_file_and_invalid_options(full: CommandLine) -> None:
-    assert full("export", "--all", "--format", "bitwarden").out.startswith(b'{\n  "encrypted": false')
+    assert full.fw("export --all --format bitwarden").out.startswith(b'{\n  "encrypted": false')
     _exported(full, "keepass", "all.xml")
-    assert full("export", "--all", "--format", "keepass", "--output", "all.xml").status == 12
-    assert full("export", "--all", "--format", "keepass", "--output", "all.xml", "--force").status == 0
+    full.fw("export --all --format keepass --output all.xml", status=12)
+    full.fw("export --all --format keepass --output all.xml --force")
     for refused in (["--all"], ["--format", "keepass"], ["--all", "--format", "keepass", "--json"]):
-        assert full("export", *refused).status == 2
+        full.fw("export", *refused, status=2)
     ours, theirs = pty.openpty()
     argv = [sys.executable, "-m", "factorywager", "export", "--all", "--format", "keepass"]
     done = subprocess.run(argv, env=full.env, stdout=theirs, stderr=subprocess.PIPE, check=False, timeout=60)

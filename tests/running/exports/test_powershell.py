@@ -45,7 +45,7 @@ def project(command: CommandLine) -> Path:
     directory.mkdir()
     (directory / "factorywager.toml").write_text(_MANIFEST)
     (command.directory / "p").symlink_to(directory)
-    assert command("set", "--service", "com.example.p", "a", stdin=_VALUE.encode()).status == 0
+    command.fw("set --service com.example.p a", stdin=_VALUE)
     assert command.shell("cd p && factorywager allow").status == 0
     return directory
 
@@ -91,7 +91,7 @@ def test_hook_in_constrained_language_mode_warns_but_makes_the_fw_command_work(c
     script = f"$ExecutionContext.SessionState.LanguageMode = 'ConstrainedLanguage'\n{_HOOK}fw version"
     warning, version = _run_script(command, script).splitlines()
     assert "cannot load variables" in warning
-    assert version == command("version").out.decode().strip()
+    assert version == command.fw("version").text.strip()
 
 
 def test_hook_keeps_the_users_own_alias(command: CommandLine) -> None:
@@ -111,7 +111,7 @@ def test_hook_follows_profile_changes_but_keeps_a_variable_that_the_user_set(
     start: Start, command: CommandLine, project: Path
 ) -> None:
     (project / "factorywager.toml").write_text(_MANIFEST + "[profiles.production]\n")
-    assert command("set", "--service", "com.example.p/production", "a", stdin=b"live").status == 0
+    command.fw("set --service com.example.p/production a", stdin="live")
     assert command.shell("cd p; factorywager allow; factorywager allow --profile production").status == 0
     shell = start(_STRICT + _HOOK)
     shell.type("cd p")
@@ -231,7 +231,7 @@ factorywager export --secrets --format powershell | Invoke-Expression; {show}
 
 
 def test_doctor_prints_the_hook_setup_command_only_in_a_session_without_the_hook(command: CommandLine) -> None:
-    assert "PowerShell" not in command("doctor", "--all").out.decode()
+    assert "PowerShell" not in command.fw("doctor --all").text
     assert HOOK_LINE in _run_script(command, "factorywager doctor")
     after = _run_script(command, f"{_HOOK}fw doctor")
     assert "PowerShell" not in after
@@ -249,7 +249,7 @@ def test_run_suggests_quotes_if_powershell_swallows_an_unquoted_at_command_name(
 ) -> None:
     done = run_powershell(f"cd p; factorywager run {words}", command.env, command.directory)
     assert "run '@dev'" in done.stderr
-    assert "PowerShell" not in command("run").err
+    assert "PowerShell" not in command.fw("run", status=None).err
 
 
 def test_run_receives_arguments_unchanged_with_the_documented_powershell_quoting(command: CommandLine) -> None:
@@ -261,4 +261,4 @@ start-it echo '--' 'a,b' '{{ A }}' '-x.y'"""
 
 def test_piped_value_loses_its_bom_and_crlf(command: CommandLine) -> None:
     _run_script(command, '$OutputEncoding = [Text.Encoding]::UTF8; "Paßwort`r" | factorywager set piped')
-    assert command("get", "piped").out.decode().removesuffix("\n") == "Paßwort"
+    assert command.fw("get piped").text.removesuffix("\n") == "Paßwort"

@@ -87,16 +87,15 @@ def test_dotenv_readers_get_any_text_unchanged_or_export_warns(texts: list[str])
 
 def test_export_warns_of_a_dollar_sign_and_suggests_dotenv_expand(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.DB]\n[secrets.OTHER]\n')
-    assert command("set", "DB", stdin=b"pa$word1").status == 0
-    assert command("set", "OTHER", stdin=b"made-up").status == 0
-    done = command("export", "--secrets", "--format", "dotenv")
+    command.fw("set DB", stdin="pa$word1")
+    command.fw("set OTHER", stdin="made-up")
+    done = command.fw("export --secrets --format dotenv", status=None)
     assert done.out == b"DB='pa$word1'\nOTHER=made-up\n"
     assert "DB: Next.js, Vite and Bun will expand the $ in this value; use `--format dotenv-expand` only" in done.err
-    done = command("export", "--secrets", "--format", "dotenv-expand")
+    done = command.fw("export --secrets --format dotenv-expand", status=None)
     assert (done.out, done.err) == (b"DB='pa\\$word1'\nOTHER=made-up\n", "")
-    assert command("set", "DB", "--yes", stdin=b"ab${HOME}cd").status == 0
-    done = command("export", "--secrets", "--format", "dotenv")
-    assert done.status == 2
+    command.fw("set DB --yes", stdin="ab${HOME}cd")
+    done = command.fw("export --secrets --format dotenv", status=2)
     assert done.out == b""
     assert "DB: a .env file cannot contain ${…}, which python-dotenv would expand" in done.err
 
@@ -167,7 +166,7 @@ def test_a_template_is_filled_byte_for_byte(command: CommandLine) -> None:
     )
     for text in ("{{ H }}", "{{ H }}\n", "{{ H }}\n\n"):
         (command.directory / "t").write_text(text)
-        assert command("inject", "t", "-o", "out").status == 0
+        command.fw("inject t -o out")
         wanted = text.replace("{{ H }}", "h").encode()
         printed = wanted.removesuffix(b"\n") + b"\n"
-        assert (command("inject", "t").out, (command.directory / "out").read_bytes()) == (printed, wanted)
+        assert (command.fw("inject t").out, (command.directory / "out").read_bytes()) == (printed, wanted)

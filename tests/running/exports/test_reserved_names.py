@@ -65,7 +65,7 @@ default = "after"
 @pytest.fixture
 def allowed(command: CommandLine) -> CommandLine:
     (command.directory / "factorywager.toml").write_text(_FILE)
-    assert command("allow").status == 0
+    command.fw("allow")
     return command
 
 
@@ -73,10 +73,10 @@ def allowed(command: CommandLine) -> CommandLine:
 @pytest.mark.parametrize("shell", ["bash", "zsh", "dash"])
 def test_export_skips_uid_so_that_the_script_does_not_fail(shell: str, allowed: CommandLine) -> None:
     command = allowed
-    done = command("export")
+    done = command.fw("export", status=None)
     assert "skipped UID (reserved by the shell); use `fw run` instead" in done.err
     assert "in zsh only: skipped USERNAME" in done.err
-    unset = command("export", "--unset").out
+    unset = command.fw("export --unset").out
     for script in (done.out, done.out + unset):
         ran = subprocess.run(
             [*in_shell(shell)[:-1], "-ec", f'{script.decode()}\necho "${{AFTER-gone}} ${{USERNAME-none}}"; id -u'],
@@ -86,14 +86,14 @@ def test_export_skips_uid_so_that_the_script_does_not_fail(shell: str, allowed: 
         name = ("none" if shown == "gone" else "other") if shell != "zsh" else ran.stdout.split()[1]
         assert (ran.stdout.split()[:2], ran.stderr) == ([shown, name], "")
         assert ran.stdout.split()[2] == subprocess.run(["id", "-u"], capture_output=True, text=True).stdout.strip()
-    assert command("run", "--", "printenv", "UID").out == b"1000\n"
+    assert command.fw("run -- printenv UID").out == b"1000\n"
 
 
 def test_github_gets_no_name_that_its_runner_refuses(allowed: CommandLine) -> None:
     command = allowed
     file = command.directory / "github_env"
     file.write_text("")
-    done = command("export", "--format", "github", env={"GITHUB_ENV": str(file)})
+    done = command.fw("export --format github", env={"GITHUB_ENV": str(file)}, status=None)
     assert "skipped NODE_OPTIONS (reserved by the GitHub Actions runner)" in done.err
     assert [line.partition("<<")[0] for line in file.read_text().splitlines() if "<<" in line] == [
         "UID", "USERNAME", "AFTER",

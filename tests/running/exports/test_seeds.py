@@ -58,9 +58,8 @@ def test_keepassxc_shows_the_same_codes_and_alters_only_reported_values(command:
         return subprocess.check_output(argv, input="pw\npw\n", text=True, cwd=folder, timeout=60).strip()
 
     for entry in ENTRIES:
-        assert command("set", entry.name, "--service", "s", stdin=entry.value.encode()).status == 0
-    done = command("export", "--all", "--format", "keepass", "--output", "a.xml", "--json")
-    assert done.status == 0
+        command.fw("set", entry.name, "--service", "s", stdin=entry.value)
+    done = command.fw("export --all --format keepass --output a.xml --json")
     assert "s/title: contains a KeePass placeholder" in done.err
     run_cli("import", "--set-password", "--decryption-time", "100", "a.xml", "a.kdbx")
     for name, value in SEEDS.items():
@@ -69,4 +68,4 @@ def test_keepassxc_shows_the_same_codes_and_alters_only_reported_values(command:
         assert shown in {Totp.parse(value).code_at(moment) for moment in range(before, int(time.time()) + 1)}
     shown_as = {name: run_cli("show", "-q", "-a", "Password", "a.kdbx", f"s/{name}") for name in OTHERS}
     altered = [name for name, value in OTHERS.items() if shown_as[name] != value]
-    assert [each["name"] for each in json.loads(done.out)["altered"]] == altered == ["title"]
+    assert [each["name"] for each in done.json()["altered"]] == altered == ["title"]

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 import re
 
 import pytest
 
 from factorywager.model.settings import DELIVERED_VARIABLE
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
+from harness.runner import Result
 from migration.importing.workshop import OTHER, SECRET, import_files, read, write
 
 pytestmark = pytest.mark.external
@@ -36,11 +36,10 @@ def _run_script(shop: CommandLine, script: str) -> list[list[str]]:
     return [line.split(",") for line in done.out.decode().splitlines()]
 
 
-def _run_step(shop: CommandLine, options: str = "", **env: str) -> Done:
+def _run_step(shop: CommandLine, options: str = "", **env: str) -> Result:
     """Export, and continue in the environment that the runner gives to the next step."""
     write(shop, {"job": ""})
-    done = shop("export", "--secrets", "--format", "github", *options.split(), env={"GITHUB_ENV": "job", **env})
-    assert done.status == 0, done.err
+    done = shop.fw("export --secrets --format github", *options.split(), env={"GITHUB_ENV": "job", **env})
     blocks = re.findall(r"^(\w+)<<(\S+)\n(.*?)\n\2$", read(shop, "job"), re.M | re.S)
     shop.env |= {name: value for name, _, value in blocks}
     return done
@@ -80,15 +79,15 @@ def test_run_in_a_later_ci_step_uses_exported_values_without_access_to_their_sto
     assert b"vault".hex() not in shop.env[DELIVERED_VARIABLE]  # the runner prints the variable
     shop.env["FACTORYWAGER_STORE"] = "memory"
     assert _run_script(shop, "fw run --profile production -- SHOW; fw run -- SHOW") == [_PRODUCTION] * 2
-    assert shop("run", "--profile", "default", "--", "true").status == 3
+    shop.fw("run --profile default -- true", status=3)
 
 
 @pytest.mark.long
 def test_run_with_a_profile_replaces_an_exported_team_value_without_an_import(command: CommandLine) -> None:
     write(command, {"factorywager.toml": '[project]\nname = "shop"\n[secrets.API_TOKEN]\n[profiles.production]\n'})
-    assert command("team", "init", "ada").status == 0
+    command.fw("team init ada")
     for profile, value in (("default", SECRET), ("production", OTHER)):
-        assert command("set", "API_TOKEN", "--store", "team", "--profile", profile, stdin=value.encode()).status == 0
+        command.fw("set API_TOKEN --store team --profile", profile, stdin=value)
     show = "fw run --profile production -- printenv API_TOKEN"
     assert _run_script(command, f'eval "$(fw export --secrets)"; {show}') == [[OTHER]]
     _run_step(command)
@@ -120,24 +119,28 @@ def test_shell_export_keeps_a_non_secret_setting_that_the_caller_has_set(shop: C
 
 def test_export_keeps_the_caller_s_setting_in_ci_formats_but_ignores_it_in_json_and_docker(shop: CommandLine) -> None:
     shop.env["DB_HOST"] = "ci-db"
-    assert b"DB_HOST" not in shop("export", "--format", "gitlab").out
-    assert json.loads(shop("export", "--json").out) == {"DB_HOST": "localhost", "DB_ADDRESS": "localhost:5432"}
-    assert b"DB_HOST=localhost\n" in shop("export", "--format", "docker").out
+    assert b"DB_HOST" not in shop.fw("export --format gitlab").out
+    assert shop.fw("export --json").json() == {"DB_HOST": "localhost", "DB_ADDRESS": "localhost:5432"}
+    assert b"DB_HOST=localhost\n" in shop.fw("export --format docker").out
     assert "skipped DB_HOST" in _run_step(shop).err
     assert (shop.env["DB_HOST"], shop.env["DB_ADDRESS"]) == ("ci-db", "ci-db:5432")
 
 
 def test_export_warns_if_it_overrides_the_caller_s_own_value_of_a_secret(shop: CommandLine) -> None:
-    assert "your own value of API_TOKEN" in shop("export", "--secrets", env={"API_TOKEN": "mine"}).err
-    assert shop("export", "--secrets", env={"API_TOKEN": SECRET}).err == ""
+    assert "your own value of API_TOKEN" in shop.fw("export --secrets", env={"API_TOKEN": "mine"}, status=None).err
+    assert shop.fw("export --secrets", env={"API_TOKEN": SECRET}, status=None).err == ""
 
 
 def test_export_reports_secrets_inherited_from_another_profile(shop: CommandLine) -> None:
     words = ("export", "--format", "json", "--profile", "production")
-    done = shop(*words, "--secrets")
-    assert json.loads(done.out)["MAIL_TOKEN"] == _MAIL
+    done = shop.fw(*words, "--secrets", status=None)
+    assert done.json()["MAIL_TOKEN"] == _MAIL
     assert re.findall(r"\w+_TOKEN", done.err) == ["MAIL_TOKEN"]
-    assert "MAIL_TOKEN" not in shop(*words).err + shop(*words, "--secrets", "--except", "MAIL_TOKEN").err
+    assert (
+        "MAIL_TOKEN"
+        not in shop.fw(*words, status=None).err
+        + shop.fw(*words, "--secrets", "--except", "MAIL_TOKEN", status=None).err
+    )
 
 
 @pytest.mark.parametrize(("line", "status"), [("export --secrets --format dotenv", 0), ("inject template", 3)])

@@ -135,8 +135,7 @@ def lease(*, interactive: bool = True, **means: str) -> str:
 def test_one_mfa_prompt_creates_a_session_that_later_commands_reuse(aws: MockAws, command: CommandLine) -> None:
     get = ("get", "--service", "shop", "token", "--store")
     for options in ((), ("--no-input",)):
-        done = command(*get, "aws://work", *options)
-        assert done.status == 8, done.err
+        done = command.fw(*get, "aws://work", *options, status=8)
         assert aws.requests == [], done.err
         assert "requires an MFA code" in done.err
         assert "Traceback" not in done.err
@@ -145,18 +144,16 @@ def test_one_mfa_prompt_creates_a_session_that_later_commands_reuse(aws: MockAws
     terminal.type("123 456\n")
     assert terminal.end() == 0, terminal.screen
     for store in ("aws://work", "ssm://work", "aws://chained"):
-        done = command(*get, store, "--no-input")
-        assert done.status == 0, done.err
+        done = command.fw(*get, store, "--no-input")
         assert done.out.strip() == b"example", done.err
-    assert command(*get, "aws://other").status == 8
+    command.fw(*get, "aws://other", status=8)
     files = [path for top in (Path.home(), command.directory) for path in top.rglob("*") if path.is_file()]
     assert not [path for path in files if b"session-secret" in path.read_bytes()]
-    assert command("list", "--all").out.count(b"session-") == 0
+    assert command.fw("list --all").out.count(b"session-") == 0
     internal = ("--internal", "--service", "com.factorywager.aws")
-    (name,) = set(re.findall(r"session-\w+", command("list", *internal).out.decode()))
-    done = command("delete", name, *internal, "--yes")
-    assert done.status == 0, done.err
-    assert command(*get, "aws://work").status == 8
+    (name,) = set(re.findall(r"session-\w+", command.fw("list", *internal).text))
+    command.fw("delete", name, *internal, "--yes")
+    command.fw(*get, "aws://work", status=8)
 
 
 def test_fw_run_prompts_for_an_mfa_code_to_lease_temporary_aws_credentials(aws: MockAws, command: CommandLine) -> None:
@@ -165,9 +162,9 @@ def test_fw_run_prompts_for_an_mfa_code_to_lease_temporary_aws_credentials(aws: 
         f'aws = {{ role = "{ROLE}deploy", profile = "user" }}\n'
         '[secrets]\nAWS_ACCESS_KEY_ID = { chain = ["deploy"] }\n'
     )
-    assert command("allow").status == 0
+    command.fw("allow")
     show = ("run", "--", sys.executable, "-c", "import os; print(os.environ['AWS_ACCESS_KEY_ID'] == 'ASIAMADEUP1')")
-    done = command(*show)
+    done = command.fw(*show, status=None)
     assert "requires an MFA code" in done.err
     terminal = at_terminal(command, *show)
     terminal.expect(f"MFA code for {SERIAL}:")

@@ -15,8 +15,9 @@ from factorywager.stores.credential_manager import advapi
 from factorywager.stores.credential_manager import foreign as windows_foreign
 from factorywager.stores.secret_service.foreign import recognize_entry
 from factorywager.stores.secret_service.store import SecretServiceStore
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
 from harness.pages.reference import problems
+from harness.runner import Result
 from harness.samples import ODD_TEXTS
 from harness.servers.gnome_keyring import GnomeKeyring
 from harness.writers import GoKeyring, Peer
@@ -40,7 +41,7 @@ def _writer(name: str, daemon: GnomeKeyring) -> Peer | GoKeyring:
     return GoKeyring(daemon.bus) if name == "go-keyring" else Peer(name, daemon.bus.env)
 
 
-def _adopted(done: Done) -> dict[tuple[str, str], str]:
+def _adopted(done: Result) -> dict[tuple[str, str], str]:
     document = json.loads(done.out)
     assert problems("adopt", document) == []
     return {(entry["writer"], entry["name"]): entry["outcome"] for entry in document["entries"]}
@@ -48,35 +49,35 @@ def _adopted(done: Done) -> dict[tuple[str, str], str]:
 
 def _values(command: CommandLine) -> dict[str, str]:
     """What this library gives, by name."""
-    return {entry["name"]: entry["value"] for entry in json.loads(command("list", "--show", "--json").out)}
+    return {entry["name"]: entry["value"] for entry in command.fw("list --show --json").json()}
 
 
 @pytest.mark.long
 def test_list_all_writers_shows_which_library_wrote_each_entry(daemon: GnomeKeyring, command: CommandLine) -> None:
     for name in WRITERS:
         _writer(name, daemon).set(SERVICE, f"of-{name}", f"value of {name}")
-    command("set", "of-bun", stdin=b"value of bun")
+    command.fw("set of-bun", stdin="value of bun")
     with daemon.raw() as raw:  # a program that nobody here knows
         raw.create({"service": SERVICE, "username": "of-nobody"}, b"x", label="my own label")
-    done = command("list", "--all-writers", "--json")
-    document = json.loads(done.out)
+    done = command.fw("list --all-writers --json")
+    document = done.json()
     assert problems("list", document) == []
     assert {entry["name"]: entry["writer"] for entry in document} == {f"of-{name}": name for name in (*WRITERS, "bun")}
     assert b"value of" not in done.out
-    table = command("list", "--all", "--all-writers", "--show").out.decode()
+    table = command.fw("list --all --all-writers --show").text
     for name in WRITERS:
         (row,) = [line for line in table.splitlines() if f"of-{name} " in line]
         assert row.endswith(f"value of {name}")
     # and without being asked for, none of theirs is shown or read
-    assert [entry["name"] for entry in json.loads(command("list", "--all", "--json").out)] == ["of-bun"]
-    assert command("get", "of-keytar").status == 3
+    assert [entry["name"] for entry in command.fw("list --all --json").json()] == ["of-bun"]
+    command.fw("get of-keytar", status=3)
 
 
 @pytest.mark.long
 def test_list_mentions_that_other_applications_have_entries(daemon: GnomeKeyring, command: CommandLine) -> None:
     GoKeyring(daemon.bus).set(SERVICE, "token", "made up")
-    assert "Other applications have entries" in command("list").err
-    assert "Other applications" not in command("list", "--service", "com.example.none").err
+    assert "Other applications have entries" in command.fw("list", status=None).err
+    assert "Other applications" not in command.fw("list --service com.example.none", status=None).err
 
 
 @pytest.mark.long
@@ -86,20 +87,19 @@ def test_adopt_copies_an_entry_and_keeps_the_original_until_remove(
 ) -> None:
     writer = _writer(name, daemon)
     writer.set(SERVICE, "token", "密码🔒 made up")
-    plan = command("adopt", "--json", "--dry-run")
+    plan = command.fw("adopt --json --dry-run", status=None)
     assert _adopted(plan) == {(name, "token"): "new"}
-    assert command("get", "token").status == 3, "a dry run wrote it"
-    done = command("adopt", "token")
-    assert done.status == 0, done.err
-    assert "made up" not in done.out.decode() + done.err
+    command.fw("get token", status=3)
+    done = command.fw("adopt token")
+    assert "made up" not in done.output
     assert "--remove" in done.err
-    assert command("get", "token", "-n").out.decode() == "密码🔒 made up"
+    assert command.fw("get token -n").text == "密码🔒 made up"
     assert writer.get(SERVICE, "token") == "密码🔒 made up"
-    again = command("adopt", "--json", "--remove")
+    again = command.fw("adopt --json --remove", status=None)
     assert _adopted(again) == {(name, "token"): "unchanged"}
-    assert json.loads(again.out)["entries"][0]["removed"] is True
-    assert command("adopt").status == 3
-    assert command("get", "token", "-n").out.decode() == "密码🔒 made up"
+    assert again.json()["entries"][0]["removed"] is True
+    command.fw("adopt", status=3)
+    assert command.fw("get token -n").text == "密码🔒 made up"
     with daemon.raw() as raw:
         assert len(raw.search({"service": SERVICE})) == 1
 
@@ -109,18 +109,17 @@ def test_adopt_dry_run_reports_the_same_conflict_as_the_real_run_and_changes_not
     daemon: GnomeKeyring, command: CommandLine
 ) -> None:
     Peer("keytar", daemon.bus.env).set(SERVICE, "token", "theirs, made up")
-    command("set", "token", stdin=b"ours, made up")
+    command.fw("set token", stdin="ours, made up")
     for options in ((), ("--remove",)):
-        real, dry = command("adopt", *options), command("adopt", *options, "--dry-run")
+        real, dry = command.fw("adopt", *options, status=None), command.fw("adopt", *options, "--dry-run", status=None)
         assert real.status == dry.status == 12
         assert dry.err == real.err
-    assert command("get", "token", "-n").out == b"ours, made up"
-    command("delete", "token")
-    dry = command("adopt", "--remove", "--dry-run", "--json")
-    assert dry.status == 0
-    assert json.loads(dry.out)["entries"][0]["removed"] is False
+    assert command.fw("get token -n").out == b"ours, made up"
+    command.fw("delete token")
+    dry = command.fw("adopt --remove --dry-run --json")
+    assert dry.json()["entries"][0]["removed"] is False
     assert Peer("keytar", daemon.bus.env).get(SERVICE, "token") == "theirs, made up"
-    assert command("get", "token").status == 3
+    command.fw("get token", status=3)
 
 
 @pytest.mark.long
@@ -130,15 +129,15 @@ def test_adopt_takes_only_the_selected_entries(daemon: GnomeKeyring, command: Co
     theirs.set(SERVICE, "two", "2")
     theirs.set("com.example.elsewhere", "three", "3")
     Peer("keytar", daemon.bus.env).set(SERVICE, "four", "4")
-    assert command("adopt", "one", "nothing").status == 3
+    command.fw("adopt one nothing", status=3)
     assert _values(command) == {}
-    assert _adopted(command("adopt", "one", "--json")) == {("python-keyring", "one"): "adopted"}
+    assert _adopted(command.fw("adopt one --json", status=None)) == {("python-keyring", "one"): "adopted"}
     assert _values(command) == {"one": "1"}
-    assert _adopted(command("adopt", "--from", "keytar", "--json")) == {("keytar", "four"): "adopted"}
+    assert _adopted(command.fw("adopt --from keytar --json", status=None)) == {("keytar", "four"): "adopted"}
     assert _values(command) == {"one": "1", "four": "4"}
-    assert len(_adopted(command("adopt", "--all", "--json"))) == 4
-    assert command("get", "three", "-n", "--service", "com.example.elsewhere").out == b"3"
-    assert command("adopt", "one", "--all").status == 2
+    assert len(_adopted(command.fw("adopt --all --json", status=None))) == 4
+    assert command.fw("get three -n --service com.example.elsewhere").out == b"3"
+    command.fw("adopt one --all", status=2)
 
 
 @pytest.mark.long
@@ -149,9 +148,8 @@ def test_adopt_writes_nothing_if_an_entry_conflicts_with_an_existing_value(
     theirs = Peer("python-keyring", daemon.bus.env)
     theirs.set(SERVICE, "token", "theirs")
     theirs.set(SERVICE, "other", "made up")
-    command("set", "token", stdin=b"ours")
-    done = command("adopt", "--json", "--remove")
-    assert done.status == 12
+    command.fw("set token", stdin="ours")
+    done = command.fw("adopt --json --remove", status=12)
     assert _adopted(done) == {("python-keyring", "token"): "conflict", ("python-keyring", "other"): "not-written"}
     assert "hint:" in done.err
     assert _values(command) == {"token": "ours"}
@@ -164,9 +162,9 @@ def test_adopt_needs_the_from_option_if_two_libraries_store_different_values_for
 ) -> None:
     Peer("python-keyring", daemon.bus.env).set(SERVICE, "token", "snake")
     Peer("keytar", daemon.bus.env).set(SERVICE, "token", "electron")
-    assert command("adopt").status == 12
+    command.fw("adopt", status=12)
     assert _values(command) == {}
-    assert command("adopt", "--from", "keytar").status == 0
+    command.fw("adopt --from keytar")
     assert _values(command) == {"token": "electron"}
 
 
@@ -180,13 +178,12 @@ def test_adopt_fails_on_a_non_text_value_without_printing_it(
     go = GoKeyring(daemon.bus)
     go.set(SERVICE, "binary", value)
     go.set(SERVICE, "text", "fine")
-    done = command("adopt")
-    assert done.status == 14
+    done = command.fw("adopt", status=14)
     assert f"{SERVICE}/binary: the value stored by go-keyring is not valid text" in done.err
     assert "hint:" in done.err
     assert "made" not in done.err
     assert _values(command) == {}
-    assert command("adopt", "text").status == 0
+    command.fw("adopt text")
     assert _values(command) == {"text": "fine"}
 
 
@@ -196,8 +193,8 @@ def test_adopt_skips_and_keeps_a_python_keyring_entry_with_an_empty_value(
 ) -> None:
     """python-keyring keeps one; here an empty value deletes."""
     Peer("python-keyring", daemon.bus.env).set(SERVICE, "token", "")
-    assert _adopted(command("adopt", "--json", "--remove")) == {("python-keyring", "token"): "empty"}
-    assert len(json.loads(command("list", "--all-writers", "--json").out)) == 1
+    assert _adopted(command.fw("adopt --json --remove", status=None)) == {("python-keyring", "token"): "empty"}
+    assert len(command.fw("list --all-writers --json").json()) == 1
 
 
 @pytest.mark.long
@@ -209,13 +206,13 @@ def test_adopt_skips_and_reports_a_password_without_a_user_name(
     python_keyring = Peer("python-keyring", daemon.bus.env)
     (GoKeyring(daemon.bus) if writer == "go-keyring" else python_keyring).set(SERVICE, "", "made-up")
     assert python_keyring.get(SERVICE, "") == "made-up"  # as the note suggests
-    (listed,) = json.loads(command("list", "--all", "--all-writers", "--json").out)
+    (listed,) = command.fw("list --all --all-writers --json").json()
     assert (listed["service"], listed["name"], listed["writer"]) == (SERVICE, "", writer)
-    done = command("adopt", "--all", "--json", "--remove")
+    done = command.fw("adopt --all --json --remove", status=None)
     assert _adopted(done) == {}
-    assert [(each["service"], each["writer"]) for each in json.loads(done.out)["left"]] == [(SERVICE, writer)]
+    assert [(each["service"], each["writer"]) for each in done.json()["left"]] == [(SERVICE, writer)]
     assert f"Skipped a password in {SERVICE}: the entry has no user name" in done.err
-    assert len(json.loads(command("list", "--all-writers", "--json").out)) == 1
+    assert len(command.fw("list --all-writers --json").json()) == 1
 
 
 @pytest.mark.long
@@ -223,9 +220,9 @@ def test_adopt_preserves_unusual_services_names_and_values(daemon: GnomeKeyring,
     theirs = Peer("python-keyring", daemon.bus.env)
     calls = [{"verb": "set", "service": f"{SERVICE}{text}", "name": text, "value": text} for text in ODD_TEXTS]
     assert theirs.run(calls) == [{"value": None}] * len(calls)
-    outcomes = _adopted(command("adopt", "--all", "--json"))
+    outcomes = _adopted(command.fw("adopt --all --json", status=None))
     assert outcomes == {("python-keyring", text): "adopted" for text in ODD_TEXTS}
-    shown = json.loads(command("list", "--all", "--show", "--json").out)
+    shown = command.fw("list --all --show --json").json()
     assert {(entry["service"], entry["name"], entry["value"]) for entry in shown} == {
         (f"{SERVICE}{text}", text, text) for text in ODD_TEXTS
     }
@@ -234,7 +231,7 @@ def test_adopt_preserves_unusual_services_names_and_values(daemon: GnomeKeyring,
 @pytest.mark.long
 def test_adopt_supports_python_keyrings_keepassxc_scheme(daemon: GnomeKeyring, command: CommandLine) -> None:
     Peer("python-keyring", daemon.bus.env).set(SERVICE, "token", "made-up", scheme="KeePassXC")
-    assert _adopted(command("adopt", "--json")) == {("python-keyring", "token"): "adopted"}
+    assert _adopted(command.fw("adopt --json", status=None)) == {("python-keyring", "token"): "adopted"}
     assert _values(command) == {"token": "made-up"}
 
 
@@ -245,18 +242,16 @@ def test_adopt_and_list_all_writers_exit_with_8_if_the_keyring_is_locked(
     Peer("python-keyring", daemon.bus.env).set(SERVICE, "token", "made-up")
     daemon.lock()
     for arguments in (("list", "--all-writers"), ("adopt",)):
-        done = command(*arguments, "--no-input")
-        assert done.status == 8, done.err
+        done = command.fw(*arguments, "--no-input", status=8)
         assert done.out == b""
     daemon.unlock_without_prompt()
-    assert command("adopt").status == 0
+    command.fw("adopt")
 
 
 def test_adopt_exits_with_3_on_the_vault_because_it_has_no_entries_of_other_programs(command: CommandLine) -> None:
-    done = command("adopt", "--store", "vault")
-    assert done.status == 3
+    done = command.fw("adopt --store vault", status=3)
     assert "no entries from other programs found" in done.err
-    assert command("list", "--all-writers", "--store", "vault").status == 0
+    command.fw("list --all-writers --store vault")
 
 
 # --- below the command line ---------------------------------------------------------------------------

@@ -13,9 +13,10 @@ import pytest
 from factorywager.blocking import Secrets
 from factorywager.errors import AuthenticationError
 from factorywager.stores.kubernetes.store import KubernetesStore
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
 from harness.parts import require
 from harness.process import eventually
+from harness.runner import Result
 from harness.servers.kube_apiserver import MARKS, Namespace
 from harness.servers.kube_gateway import Gateway, refusal
 
@@ -41,8 +42,8 @@ def shell(cluster: Namespace, command: CommandLine) -> CommandLine:
     return command
 
 
-def _set(shell: CommandLine) -> Done:
-    return shell("set", "TOKEN", *_STORE, stdin=b"made-up")
+def _set(shell: CommandLine) -> Result:
+    return shell.fw("set TOKEN", *_STORE, stdin="made-up", status=None)
 
 
 def _check_store(shell: CommandLine, cluster: Namespace) -> None:
@@ -51,28 +52,27 @@ def _check_store(shell: CommandLine, cluster: Namespace) -> None:
     assert done.status == 0, done.err
     assert shell.shell("kubectl get secret app").status == 0
     assert cluster.read_secrets() == {"app": {"TOKEN": b"made-up"}}
-    assert shell("get", "TOKEN", *_STORE).out == b"made-up\n"
-    assert shell("delete", "TOKEN", *_STORE).status == 0
+    assert shell.fw("get TOKEN", *_STORE).out == b"made-up\n"
+    shell.fw("delete TOKEN", *_STORE)
     assert cluster.read_secrets() == {"app": {}}
 
 
 def _allow_lease(shell: CommandLine, cluster: Namespace) -> None:
     cluster.create("serviceaccounts", "deployer")
     (shell.directory / "factorywager.toml").write_text(_LEASE)
-    assert shell("allow").status == 0
+    shell.fw("allow")
 
 
 def _check_lease(shell: CommandLine, cluster: Namespace) -> None:
     _allow_lease(shell, cluster)
-    done = shell("run", "printenv", "CLUSTER_TOKEN")
-    assert done.status == 0, done.err
+    done = shell.fw("run printenv CLUSTER_TOKEN")
     assert done.out[:3] == b"eyJ", done.err
-    eventually(lambda: not cluster.accepts(done.out.decode().strip()), "the token is revoked")
+    eventually(lambda: not cluster.accepts(done.text.strip()), "the token is revoked")
 
 
-def _get_cached(shell: CommandLine, cluster: Namespace) -> Done:
+def _get_cached(shell: CommandLine, cluster: Namespace) -> Result:
     store = f"k8s://here/{cluster.name}"
-    return shell("get", "TOKEN", "--store", store, "--service", "app", env={"FACTORYWAGER_OFFLINE": "8h"})
+    return shell.fw("get TOKEN --store", store, "--service", "app", env={"FACTORYWAGER_OFFLINE": "8h"}, status=None)
 
 
 def _fill_cache(shell: CommandLine, cluster: Namespace) -> None:
@@ -126,8 +126,8 @@ def test_store_works_despite_flag_defaults_in_kuberc(shell: CommandLine, cluster
     assert "--raw may not be specified" in shell.shell("kubectl get --raw /api --output=").err  # kuberc applies
     assert _set(shell).status == 0
     assert b"app " in shell.shell("kubectl get secret").out
-    assert shell("get", "TOKEN", *_STORE).out == b"made-up\n"
-    assert shell("delete", "TOKEN", *_STORE).status == 0
+    assert shell.fw("get TOKEN", *_STORE).out == b"made-up\n"
+    shell.fw("delete TOKEN", *_STORE)
     assert cluster.read_secrets() == {"app": {}}
     _check_lease(shell, cluster)
 
@@ -151,7 +151,7 @@ def test_store_works_if_the_cluster_url_has_a_path_prefix(
 def test_get_reports_api_not_found_if_the_cluster_url_has_a_wrong_path(shell: CommandLine, gateway: Gateway) -> None:
     gateway.prefix = "/moved"
     assert shell.shell("kubectl get secret").status != 0
-    assert "the Kubernetes API was not found" in shell("get", "TOKEN", *_STORE).err
+    assert "the Kubernetes API was not found" in shell.fw("get TOKEN", *_STORE, status=None).err
 
 
 def test_open_store_ignores_a_change_of_the_current_kubeconfig_context_until_closed(cluster: Namespace) -> None:
@@ -270,7 +270,7 @@ def test_set_and_lease_report_an_exceeded_resource_quota(shell: CommandLine, clu
     cluster.server.call("PUT", f"{cluster.path}/resourcequotas/full/status", {**quota, "status": status})
     _allow_lease(shell, cluster)
     assert "quota" in _set(shell).err
-    done = shell("run", "printenv", "CLUSTER_TOKEN")
+    done = shell.fw("run printenv CLUSTER_TOKEN", status=None)
     assert done.out == b""
     assert "quota" in done.err
 
@@ -289,12 +289,12 @@ def test_set_and_lease_report_a_denial_by_an_admission_policy(
 
     def read_error() -> str:
         """The server needs a moment to load the policy."""
-        done = shell("set", "TOKEN", "--generate", *_STORE)
+        done = shell.fw("set TOKEN --generate", *_STORE, status=None)
         return done.err if done.status else ""
 
     assert "admission policy" in eventually(read_error, "the policy applies", within=60)
     _allow_lease(shell, cluster)
-    done = shell("run", "printenv", "CLUSTER_TOKEN")
+    done = shell.fw("run printenv CLUSTER_TOKEN", status=None)
     assert done.out == b""
     assert "admission policy" in done.err
 
@@ -302,4 +302,4 @@ def test_set_and_lease_report_a_denial_by_an_admission_policy(
 def test_list_works_with_many_large_secrets(shell: CommandLine, cluster: Namespace) -> None:
     for number in range(15):
         cluster.create("secrets", f"large-{number}", data={"BUNDLE": "AAAA" * 300_000})
-    assert len(json.loads(shell("list", "--all", "--store", "k8s", "--json").out)) == 15
+    assert len(shell.fw("list --all --store k8s --json").json()) == 15

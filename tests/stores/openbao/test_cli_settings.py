@@ -16,7 +16,8 @@ from pathlib import Path
 
 import pytest
 
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
+from harness.runner import Result
 from harness.servers.openbao import TOKEN, Development
 from harness.servers.proxy import Proxy
 from harness.servers.web_server import Authority, WebServer
@@ -40,7 +41,7 @@ class Shell:
         self.config = Path.home() / f".{server.prefix.lower()}"
         self.mount = "secret"
 
-    def run_both(self, settings: dict[str, str]) -> tuple[bool, Done]:
+    def run_both(self, settings: dict[str, str]) -> tuple[bool, Result]:
         """Whether the CLI read the secret, and what `fw` did."""
         variables = {"ADDR": self.server.address, "TOKEN": TOKEN, **settings}
         env = {f"{self.server.prefix}_{name}": text for name, text in variables.items() if text}
@@ -52,7 +53,9 @@ class Shell:
             timeout=120,
             check=False,
         )
-        ours = self.command("--store", f"openbao:///{self.mount}", "get", "--service", SERVICE, "db", env=env)
+        ours = self.command.fw(
+            "--store", f"openbao:///{self.mount}", "get", "--service", SERVICE, "db", env=env, status=None
+        )
         assert TOKEN not in ours.err
         assert "made-up" not in ours.err
         assert "Traceback" not in ours.err

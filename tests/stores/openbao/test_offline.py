@@ -219,7 +219,6 @@ def test_run_resolves_references_and_project_secrets_offline(line: Line, command
     argv = ["run", "--env-file", "app.env", "--", "sh", "-c", 'echo "$PASSWORD $OTHER"']
     for instead in (None, CUT):
         line.instead = instead
-        done = command(*argv)
-        assert done.status == 0, done.err
-        assert done.out.decode() == f"{VALUE} {VALUE}\n", done.err
+        done = command.fw(*argv)
+        assert done.text == f"{VALUE} {VALUE}\n", done.err
     assert "cannot reach" in done.err

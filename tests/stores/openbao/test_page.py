@@ -32,8 +32,8 @@ def test_commands_of_the_offline_guide_work(command: CommandLine, tmp_path_facto
     server = Development(tmp_path_factory.mktemp("openbao"))
     command.env.update(BAO_ADDR=server.address, BAO_TOKEN=TOKEN)
     try:
-        assert command("set", "other", stdin=b"made-up").status == 0  # creates the vault, which prints a notice
-        assert command("set", "--store", "openbao", "--service", "shop", "DB_PASSWORD", stdin=b"example").status == 0
+        command.fw("set other", stdin="made-up")  # creates the vault, which prints a notice
+        command.fw("set --store openbao --service shop DB_PASSWORD", stdin="example")
         check_transcripts(online, lambda line: command.shell(f"{export}\n{line}"))
     finally:
         server.stop()

@@ -79,14 +79,12 @@ def test_fw_scan_finds_leaked_values_of_an_openbao_source_once_the_project_is_al
     )
     (command.directory / "leak.txt").write_text("made-up")
     for name, value in login.items():
-        assert command("set", name, "--service", "shop", stdin=value.encode()).status == 0
-    done = command("scan", "leak.txt")
-    assert done.status == 21
+        command.fw("set", name, "--service", "shop", stdin=value)
+    done = command.fw("scan leak.txt", status=21)
     assert "cannot search the source company" in done.err
     assert "fw allow" in done.err
-    assert [command("allow", *more).status for more in ((), ("--profile", "prod"))] == [0, 0]
-    done = command("scan", "leak.txt")
-    assert done.status == 20, done
+    assert [command.fw("allow", *more, status=None).status for more in ((), ("--profile", "prod"))] == [0, 0]
+    done = command.fw("scan leak.txt", status=20)
     assert b"DB (team/prod)" in done.out, done
 
 

@@ -9,9 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
 from harness.parts import require
 from harness.process import eventually
+from harness.runner import Result
 from harness.servers.gnome_keyring import PASSWORD, GnomeKeyring
 
 pytestmark = pytest.mark.external
@@ -29,18 +30,17 @@ def test_commands_advise_logging_in_again_if_the_keyring_is_unusable_on_first_lo
     dotenv = tmp_path / ".env"
     dotenv.write_text("API_TOKEN=made-up-4Fq9zLx27\n")
     for words in ("set token", "set token --dry-run", "import --yes", "doctor"):
-        done = command(*words.split(), stdin=b"made-up")
-        output = done.err + done.out.decode()
-        assert done.status == 10, output
+        done = command.fw(words, stdin="made-up", status=10)
+        output = done.err + done.text
         assert "log out and in again" in output, output
         assert "doctor` again" not in output, output
     assert "made-up-4Fq9zLx27" in dotenv.read_text()
-    assert command("list", "--all", "--all-writers").status == 0
+    command.fw("list --all --all-writers")
     keyring.restart()
-    assert command("import", "--yes").status == 0
+    command.fw("import --yes")
 
 
-def _trace_syncs(command: CommandLine, arguments: str, options: str = "") -> tuple[Done, int]:
+def _trace_syncs(command: CommandLine, arguments: str, options: str = "") -> tuple[Result, int]:
     """Run Python, and count its syncs of the keyring's folder."""
     require("strace")
     tracer = f'strace -f --seccomp-bpf -o trace -e trace=fsync -P "$HOME/.local/share/keyrings" {options}'

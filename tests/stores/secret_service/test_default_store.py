@@ -38,7 +38,7 @@ class User:
 
     def store_as_released(self, store: str, name: str, value: str) -> None:
         """Earlier releases remembered nothing, and neither does a command that names its store."""
-        assert self.desktop("set", name, "--store", store, "--yes", stdin=value.encode()).status == 0
+        self.desktop.fw("set", name, "--store", store, "--yes", stdin=value)
         assert not self.record.exists()
 
     def find_doctor_hints(self) -> list[str]:
@@ -74,52 +74,51 @@ def test_commands_exit_with_10_and_create_no_vault_if_the_remembered_keyring_is_
 ) -> None:
     if variable is not None:
         user.desktop.env[variable] = str(tmp_path / "data")
-    assert user.desktop("set", "token", stdin=b"made-up").status == 0
+    user.desktop.fw("set token", stdin="made-up")
     for line in (("get", "token"), ("set", "token"), ("list",)):
-        done = user.job(*line, stdin=b"other")
-        assert done.status == 10
+        done = user.job.fw(*line, stdin="other", status=10)
         assert "cannot reach the keyring" in done.err
         assert "--store vault" in done.err
     assert list(user.record.parent.glob("vault*")) == []
-    assert user.desktop("get", "token").out == b"made-up\n"
+    assert user.desktop.fw("get token").out == b"made-up\n"
 
 
 def test_unreachable_keyring_error_gives_a_working_command_to_make_the_vault_the_default(user: User) -> None:
-    user.desktop("set", "token", stdin=b"made-up")
-    (line,) = re.findall(r"`(echo [^`]*)`", user.job("list").err)
+    user.desktop.fw("set token", stdin="made-up")
+    (line,) = re.findall(r"`(echo [^`]*)`", user.job.fw("list", status=10).err)
     assert user.job.shell(line).status == 0
-    assert user.job("set", "other", stdin=b"in-the-vault").status == 0
-    assert user.desktop("get", "other").out == b"in-the-vault\n"
+    user.job.fw("set other", stdin="in-the-vault")
+    assert user.desktop.fw("get other").out == b"in-the-vault\n"
 
 
 def test_the_vault_stays_the_default_when_a_keyring_appears(user: User) -> None:
-    assert user.job("set", "token", stdin=b"made-up").status == 0
-    assert user.desktop("get", "token").out == b"made-up\n"
-    user.desktop("set", "other", "--store", "secret-service", stdin=b"named")
-    assert user.desktop("get", "token").out == b"made-up\n"
+    user.job.fw("set token", stdin="made-up")
+    assert user.desktop.fw("get token").out == b"made-up\n"
+    user.desktop.fw("set other --store secret-service", stdin="named")
+    assert user.desktop.fw("get token").out == b"made-up\n"
 
 
 def test_default_store_is_recorded_only_once_a_secret_is_stored_or_found(user: User) -> None:
     for line in (("get", "token"), ("set", "token", "--dry-run"), ("doctor",)):
-        user.desktop(*line, stdin=b"made-up")
-        user.job(*line, stdin=b"made-up")
+        user.desktop.fw(*line, stdin="made-up", status=None)
+        user.job.fw(*line, stdin="made-up", status=None)
     user.store_as_released("secret-service", "token", "made-up")
-    assert user.desktop("get", "token").out == b"made-up\n"
+    assert user.desktop.fw("get token").out == b"made-up\n"
     assert user.record.read_text() == "secret-service\n"
 
 
 def test_job_without_a_keyring_fails_if_undo_data_shows_keyring_use(user: User, tmp_path: Path) -> None:
     (tmp_path / ".env").write_text("API_TOKEN=made-up-8Hq2Zx9LwK4v\n")
-    assert user.desktop("import", "--yes", "--store", "secret-service").status == 0
-    assert user.job("run", "--", "true").status == 10
+    user.desktop.fw("import --yes --store secret-service")
+    user.job.fw("run -- true", status=10)
     assert not user.record.exists()
 
 
 def test_headless_write_to_the_vault_after_an_upgrade_does_not_hide_keyring_secrets_on_the_desktop(user: User) -> None:
     user.store_as_released("secret-service", "token", "in-the-keyring")
-    assert user.job("set", "other", stdin=b"in-the-vault").status == 0
-    assert user.desktop("get", "token").out == b"in-the-keyring\n"
-    assert user.job("get", "other").out == b"in-the-vault\n"
+    user.job.fw("set other", stdin="in-the-vault")
+    assert user.desktop.fw("get token").out == b"in-the-keyring\n"
+    assert user.job.fw("get other").out == b"in-the-vault\n"
 
 
 @pytest.mark.long
@@ -146,7 +145,7 @@ def test_secrets_split_between_keyring_and_vault_stay_readable_and_doctors_hint_
 
 def test_concurrent_first_writes_leave_one_intact_default_store_file(user: User) -> None:
     with ThreadPoolExecutor(4) as pool:
-        results = list(pool.map(lambda name: user.desktop("set", name, stdin=b"made-up"), "abcd"))
+        results = list(pool.map(lambda name: user.desktop.fw("set", name, stdin="made-up"), "abcd"))
     assert [each.status for each in results] == [0] * 4
     assert [each.read_text() for each in user.record.parent.glob("default-store*")] == ["secret-service\n"]
 
@@ -155,8 +154,8 @@ def test_keyring_works_if_the_default_store_file_cannot_be_written(user: User) -
     shutil.rmtree(user.record.parent, ignore_errors=True)
     user.record.parent.parent.mkdir(exist_ok=True)
     user.record.parent.write_text("a file")
-    assert user.desktop("set", "token", stdin=b"made-up", env={"FACTORYWAGER_HISTORY": "0"}).status == 0
-    assert user.desktop("get", "token").out == b"made-up\n"
+    user.desktop.fw("set token", stdin="made-up", env={"FACTORYWAGER_HISTORY": "0"})
+    assert user.desktop.fw("get token").out == b"made-up\n"
 
 
 @pytest.mark.parametrize(
@@ -169,10 +168,9 @@ def test_default_store_file_may_be_utf_16_but_fails_with_an_unknown_name_or_newe
     home = Path(command.env["FACTORYWAGER_HOME"])
     home.mkdir(0o700)
     (home / "default-store").write_bytes(content)
-    done = command("list")
-    assert done.status == status
+    done = command.fw("list", status=status)
     assert message in done.err
-    assert command("list", "--store", "vault").status == 0
+    command.fw("list --store vault")
 
 
 def test_list_other_local_stores_returns_the_keyring_or_vault_only_if_it_has_been_used(keyring: GnomeKeyring) -> None:
@@ -249,8 +247,7 @@ def test_integrate_undo_works_if_the_default_store_is_not_recorded_yet(
     (tmp_path / "factorywager.toml").write_text('[project]\nname = "com.example.shop"\n')
     for options in ((), ("--undo", "--dry-run"), ("--undo",)):
         user.record.unlink(missing_ok=True)  # as after an upgrade
-        done = command("integrate", tool, *options)
-        assert done.status == 0, done.err
+        command.fw("integrate", tool, *options)
     assert credentials.read_text() == text
     assert list(user.record.parent.rglob("auto")) == []
 

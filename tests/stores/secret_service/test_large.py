@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
+from harness.runner import Result
 from harness.servers.gnome_keyring import GnomeKeyring
 from harness.servers.raw_service import bun_attributes
 
@@ -31,11 +32,11 @@ def project(keyring: GnomeKeyring, tmp_path: Path) -> CommandLine:
     command = CommandLine(tmp_path / "app")
     (tmp_path / "app/factorywager.toml").write_text('[project]\nname = "com.example.app"\n[secrets.API_TOKEN]\n')
     for version in ("old", "new"):
-        assert command("set", "API_TOKEN", "--expires", "2d", stdin=_VALUE.format(version).encode()).status == 0
+        command.fw("set API_TOKEN --expires 2d", stdin=_VALUE.format(version))
     return command
 
 
-def _run_both(command: CommandLine, *words: str) -> tuple[Done, Done, Counter[str]]:
+def _run_both(command: CommandLine, *words: str) -> tuple[Result, Result, Counter[str]]:
     """Return the results with complete and with partial listings, and the calls for the second."""
     log = command.directory.parent / "calls"
     complete, partial = (
@@ -49,7 +50,7 @@ def test_fw_status_and_get_hints_do_not_fetch_each_keyring_item_of_other_service
     project: CommandLine, is_moved: bool
 ) -> None:
     if is_moved:
-        assert project("store", "init", "--move-projects", "--yes").status == 0
+        project.fw("store init --move-projects --yes")
     for words, expected in (
         ("status --verbose", "31 secrets in other services"),
         ("get KEY_7", "com.example.other1"),
@@ -62,7 +63,7 @@ def test_fw_status_and_get_hints_do_not_fetch_each_keyring_item_of_other_service
 
 
 def test_fw_status_counts_every_secret_changed_since_the_last_backup(project: CommandLine) -> None:
-    assert project("store", "backup", "backup.age", "--sheet").status == 0
+    project.fw("store backup backup.age --sheet")
     for record in Path(project.env["HOME"]).rglob("backups/secret-service*"):
         os.utime(record, (10**9, 10**9))
     _, partial, _ = _run_both(project, "status")
@@ -77,4 +78,4 @@ def test_fw_scan_finds_leaks_without_fetching_the_properties_of_every_keyring_it
     assert (actual, len(actual)) == (expected, 2)
     assert calls["item_properties"] + calls["search"] < _OTHERS
     (project.directory / "baseline").write_bytes(partial.out)
-    assert project("scan", "--staged", "--baseline", "baseline").status == 0
+    project.fw("scan --staged --baseline baseline")

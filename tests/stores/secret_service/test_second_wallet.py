@@ -20,9 +20,9 @@ def test_locked_second_kwallet_blocks_only_reads_of_the_entries_stored_in_it(wal
     wallet.restart()
 
     (command.directory / ".env").write_text("API_TOKEN=made-up-secret-17_aZ93kQ\n")
-    assert command("import", "--yes").status == 0
-    assert command("run", "--", "printenv", "API_TOKEN").out == b"made-up-secret-17_aZ93kQ\n"
-    assert b"api-token" in command("list").out
+    command.fw("import --yes")
+    assert command.fw("run -- printenv API_TOKEN").out == b"made-up-secret-17_aZ93kQ\n"
+    assert b"api-token" in command.fw("list").out
     assert secrets.get(SERVICE, "absent") is None
     with pytest.raises(InteractionNotAllowedError, match="is locked"):
         secrets.get(SERVICE, "token")

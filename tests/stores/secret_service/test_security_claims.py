@@ -15,8 +15,7 @@ def test_diffie_hellman_exponents_are_random_and_have_160_bits() -> None:
 
 
 def test_set_warns_that_a_value_argument_is_visible_in_ps(command: CommandLine) -> None:
-    done = command("set", "entry", "made-up-value")
-    assert done.status == 0
+    done = command.fw("set entry made-up-value")
     assert "visible in `ps`" in done.err
     assert "made-up-value" not in done.err
-    assert "`ps`" not in command("set", "other", stdin=b"made-up-value").err
+    assert "`ps`" not in command.fw("set other", stdin="made-up-value", status=None).err

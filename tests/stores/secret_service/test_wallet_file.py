@@ -29,20 +29,20 @@ def test_imported_secret_survives_a_kwallet_kill(wallet: KWallet, command: Comma
     command.env["FACTORYWAGER_STORE"] = "secret-service"
     file = command.directory / ".env"
     file.write_text("API_TOKEN=made-up-secret-17_aZ93kQ\n")
-    assert command("import").status == 0
+    command.fw("import")
     assert "made-up" not in file.read_text()
     wallet.restart()
-    assert command("run", "--", "sh", "-c", "echo $API_TOKEN").out == b"made-up-secret-17_aZ93kQ\n"
-    assert command("import", "--undo").status == 0
+    assert command.fw("run -- sh -c", "echo $API_TOKEN").out == b"made-up-secret-17_aZ93kQ\n"
+    command.fw("import --undo")
     assert "made-up" in file.read_text()
 
 
 def test_sealed_vault_key_survives_a_kwallet_kill(wallet: KWallet, command: CommandLine) -> None:
     command.env["FACTORYWAGER_STORE"] = "secret-service"
-    assert command("vault", "init", "--mode", "sealed").status == 0
-    assert command("set", "--store", "vault", "token", stdin=b"made-up").status == 0
+    command.fw("vault init --mode sealed")
+    command.fw("set --store vault token", stdin="made-up")
     wallet.restart()
-    assert command("get", "--store", "vault", "token").out == b"made-up\n"
+    assert command.fw("get --store vault token").out == b"made-up\n"
 
 
 @pytest.mark.parametrize("several", [False, True], ids=["one", "several"])

@@ -12,8 +12,9 @@ import pytest
 
 from factorywager.project.manifest.team_source import add_team_source
 from factorywager.project.manifest.writing import UneditableManifestError
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
 from harness.printenv import PRINTENV
+from harness.runner import Result
 
 pytestmark = pytest.mark.everyday
 
@@ -43,7 +44,7 @@ class Person:
         home = str(command.directory / f"home ({name})")
         self._own = {"FACTORYWAGER_HOME": home, "XDG_STATE_HOME": home, "XDG_CONFIG_HOME": home, "XDG_CACHE_HOME": home}
 
-    def __call__(self, *arguments: str, stdin: bytes = b"", env: Mapping[str, str] | None = None) -> Done:
+    def __call__(self, *arguments: str, stdin: bytes = b"", env: Mapping[str, str] | None = None) -> Result:
         return self._command(*arguments, stdin=stdin, env={**self._own, **(env or {})})
 
 
@@ -104,29 +105,30 @@ def test_check_and_setup_explain_how_to_add_the_team_source(command: CommandLine
 
 def test_team_init_does_not_invalidate_an_earlier_fw_allow_of_the_manifest(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(PROJECT)
-    assert command("allow").status == 0
-    assert command("team", "init", "alice").status == 0
-    assert "already allowed" in command("allow").err
+    command.fw("allow")
+    command.fw("team init alice")
+    assert "already allowed" in command.fw("allow", status=None).err
 
 
 def test_fw_init_after_team_init_adds_the_team_file_as_a_source_in_the_manifest(command: CommandLine) -> None:
-    assert "Next: fw project init" in command("team", "init", "alice").err
-    assert command("init").status == 0
+    assert "Next: fw project init" in command.fw("team init alice", status=None).err
+    command.fw("init")
     assert LINES.strip() in (command.directory / "factorywager.toml").read_text()
-    assert command("check").status == 0
+    command.fw("check")
 
 
 def test_team_init_dry_run_leaves_the_manifest_unchanged(command: CommandLine) -> None:
     file = command.directory / "factorywager.toml"
     file.write_text(PROJECT)
-    assert "Would write factorywager.team, factorywager.toml" in command("team", "init", "alice", "--dry-run").err
+    assert (
+        "Would write factorywager.team, factorywager.toml" in command.fw("team init alice --dry-run", status=None).err
+    )
     assert file.read_text() == PROJECT
 
 
 def test_team_init_succeeds_with_a_warning_if_the_manifest_is_uneditable(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text('project = { name = "p" }\ndefaults = { secret = true }\n')
-    done = command("team", "init", "alice")
-    assert done.status == 0
+    done = command.fw("team init alice")
     assert "could not add the team file to the manifest: factorywager.toml: cannot edit the file" in done.err
     assert "add [sources.team]" in done.err
 
@@ -162,9 +164,9 @@ def test_add_team_source_rejects_an_uneditable_manifest(text: str) -> None:
 
 def test_team_init_suggests_importing_an_existing_dotenv_file_into_the_team_file(command: CommandLine) -> None:
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
-    assert "Next: fw import --store team" in command("team", "init", "alice").err
-    assert command("import", "--store", "team").status == 0
-    assert command("run", "--", *PRINTENV, "API_TOKEN").out.decode() == f"{TOKEN}\n"
+    assert "Next: fw import --store team" in command.fw("team init alice", status=None).err
+    command.fw("import --store team")
+    assert command.fw("run --", *PRINTENV, "API_TOKEN").text == f"{TOKEN}\n"
 
 
 def test_fw_status_flags_secrets_that_a_removed_member_could_read_until_they_are_rotated(

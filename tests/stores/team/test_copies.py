@@ -16,8 +16,9 @@ from factorywager.blocking import Secrets
 from factorywager.stores.vault.store import VaultStore
 from harness import protection
 from harness.backups import KEY
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
 from harness.mocks.issuers import ISSUERS, Issuer
+from harness.runner import Result
 from harness.terminal import at_terminal
 
 pytestmark = pytest.mark.long
@@ -26,10 +27,8 @@ OLD, NEW = "glpat-Rk3vQ9xLm2Rt7YwB4nHc", "glpat-Wk3vQ9xLm2Rt7YwB4nHd"
 TEAM = ("--store", "team")
 
 
-def _succeed(command: CommandLine, *words: str, stdin: str = "") -> Done:
-    done = command(*words, stdin=stdin.encode())
-    assert done.status == 0, done.err
-    return done
+def _succeed(command: CommandLine, *words: str, stdin: str = "") -> Result:
+    return command.fw(*words, stdin=stdin)
 
 
 def _read_values(command: CommandLine) -> tuple[str, str]:
@@ -83,7 +82,7 @@ def _pull(command: CommandLine, value: str) -> None:
     """Change the team's value without any trace in the member's home, as `git pull` does."""
     home = Path(command.env["FACTORYWAGER_HOME"])
     other = shutil.copytree(home, home.with_name("colleague"))
-    assert command("set", "API_TOKEN", *TEAM, stdin=value.encode(), env={"FACTORYWAGER_HOME": str(other)}).status == 0
+    command.fw("set API_TOKEN", *TEAM, stdin=value, env={"FACTORYWAGER_HOME": str(other)})
     shutil.rmtree(other)
 
 
@@ -185,7 +184,7 @@ def test_revoke_exits_with_12_if_the_team_file_still_holds_the_old_token(synced:
     _succeed(synced, "set", "API_TOKEN", stdin=NEW)
     gitlab = Issuer(ISSUERS["GitLab"][1], OLD)
     try:
-        done = synced("revoke", "API_TOKEN", "--yes", "--at", gitlab.url)
+        done = synced.fw("revoke API_TOKEN --yes --at", gitlab.url, status=None)
     finally:
         gitlab.stop()
     assert done.status == 12
@@ -199,7 +198,7 @@ def test_restore_and_delete_warn_that_the_team_file_still_has_a_value(synced: Co
     said = _succeed(synced, "delete", "API_TOKEN").err
     (warning,) = [line for line in said.splitlines() if "in the team file" in line]
     _follow_advice(synced, warning)
-    assert synced("get", "API_TOKEN").status != 0
+    assert synced.fw("get API_TOKEN", status=None).status != 0
 
 
 @pytest.mark.parametrize(("project", "team"), [("shared", NEW), ("synced", OLD)])
@@ -210,8 +209,7 @@ def test_fw_edit_changes_the_local_copy_if_there_is_one_and_otherwise_the_team_f
     script = (
         f"import pathlib, sys; p = pathlib.Path(sys.argv[1]); p.write_text(p.read_text().replace({OLD!r}, {NEW!r}))"
     )
-    done = command("edit", "API_TOKEN", env={"VISUAL": shlex.join([sys.executable, "-c", script])})
-    assert done.status == 0, done.err
+    done = command.fw("edit API_TOKEN", env={"VISUAL": shlex.join([sys.executable, "-c", script])})
     assert _read_values(command) == (NEW, team)
     assert ("still has a different value" in done.err) is (team == OLD)
 
@@ -225,17 +223,18 @@ def test_rotate_with_due_flag_reports_skipping_secrets_stored_in_the_team_file(s
 def test_non_member_can_run_with_a_value_from_their_own_store(shared: CommandLine) -> None:
     env = {"FACTORYWAGER_HOME": str(shared.directory / "another home")}
     assert (
-        "factorywager.team may still have the old value" in shared("set", "API_TOKEN", stdin=NEW.encode(), env=env).err
+        "factorywager.team may still have the old value"
+        in shared.fw("set API_TOKEN", stdin=NEW, env=env, status=None).err
     )
-    done = shared("run", "--", "printenv", "API_TOKEN", env=env)
-    assert (done.out.decode().strip(), done.err) == (NEW, "")
+    done = shared.fw("run -- printenv API_TOKEN", env=env, status=None)
+    assert (done.text.strip(), done.err) == (NEW, "")
 
 
 def test_delete_from_the_team_file_warns_that_the_local_store_still_has_the_secret(synced: CommandLine) -> None:
     said = _succeed(synced, "delete", "API_TOKEN", *TEAM).err
     assert "vault still has API_TOKEN, so `fw run` will still use it" in said
     _follow_advice(synced, said)
-    assert synced("get", "API_TOKEN").status != 0
+    assert synced.fw("get API_TOKEN", status=None).status != 0
 
 
 def test_set_and_run_detect_a_differing_team_value_with_service_or_profile_option(synced: CommandLine) -> None:
@@ -323,7 +322,7 @@ def test_rotate_warns_if_a_url_in_the_team_file_contains_the_old_value(synced: C
 
 
 def _plan(command: CommandLine) -> list[str]:
-    return [each["action"] for each in json.loads(command("sync", "plan", "--json").out)["changes"]]
+    return [each["action"] for each in command.fw("sync plan --json").json()["changes"]]
 
 
 @pytest.mark.parametrize("value", [NEW, OLD], ids=["a new value", "the value of the last sync"])
@@ -398,7 +397,7 @@ def test_run_and_get_use_the_team_files_value_if_the_protected_local_copy_is_out
     assert b"is outdated" in _succeed(protected, "status").out
     _update_copy(protected)
     assert "no problems found" in _succeed(protected, "check").err
-    assert protected("get", "API_TOKEN").status == 5
+    protected.fw("get API_TOKEN", status=5)
     assert NEW in _unlock(protected, "get", "API_TOKEN")
 
 

@@ -105,22 +105,20 @@ def test_team_repair_restores_damaged_team_file_lines_from_git_and_lists_lost_se
     team.begin(command)
     path = command.directory / TEAM_FILE_NAME
     _commit(command)
-    assert command("set", "newer", "--store", "team", stdin=b"made-up-newer").status == 0
+    command.fw("set newer --store team", stdin="made-up-newer")
     lines = path.read_bytes().splitlines(keepends=True)
     for broken in (1, next(at for at, line in enumerate(lines) if b'"token"' in line)):
         path.write_bytes(b"".join([*lines[:broken], lines[broken][:40] + b"\n", *lines[broken + 1 :]]))
-        assert command("doctor").status == 14
-        assert command("team", "repair", "--dry-run").out
-        done = command("team", "repair")
-        assert done.status == 0, done
-        assert command("get", "token", "--store", "team").out == b"made-up\n"
-        assert command("get", "newer", "--store", "team").out == b"made-up-newer\n"
+        command.fw("doctor", status=14)
+        assert command.fw("team repair --dry-run").out
+        done = command.fw("team repair")
+        assert command.fw("get token --store team").out == b"made-up\n"
+        assert command.fw("get newer --store team").out == b"made-up-newer\n"
     newer = next(at for at, line in enumerate(lines) if b'"newer"' in line)
     path.write_bytes(b"".join([*lines[:newer], lines[newer][:-40] + b"\n", *lines[newer + 1 :]]))
-    done = command("team", "repair")
-    assert done.status == 14
+    done = command.fw("team repair", status=14)
     assert done.out == b"com.factorywager.cli/newer\n"
-    assert command("doctor").status == 0
+    command.fw("doctor")
 
 
 @pytest.mark.external
@@ -130,16 +128,15 @@ def test_deleted_team_file_is_restored_by_repair_and_blocks_team_init(command: C
     _commit(command)
     content = path.read_bytes()
     path.unlink()
-    assert "team repair" in command("get", "token", "--store", "team").err
-    refused = command("team", "init", "alice")
-    assert refused.status == 12
+    assert "team repair" in command.fw("get token --store team", status=10).err
+    refused = command.fw("team init alice", status=12)
     assert "team repair" in refused.err
     assert path.exists() is False
-    assert command("team", "repair", "--dry-run").status == 0
+    command.fw("team repair --dry-run")
     assert not path.exists()
-    assert command("team", "repair").status == 0
+    command.fw("team repair")
     assert path.read_bytes() == content
-    assert command("get", "token", "--store", "team").out == b"made-up\n"
+    assert command.fw("get token --store team").out == b"made-up\n"
 
 
 @pytest.mark.external
@@ -151,22 +148,20 @@ def test_repair_restores_an_emptied_team_file(command: CommandLine) -> None:
     without_keys = b"".join(line for line in content.splitlines(keepends=True) if b'"keys"' not in line)
     for left in (b"", bytes(len(content)), without_keys):
         path.write_bytes(left)
-        assert "team repair" in command("get", "token", "--store", "team").err
-        assert command("team", "repair").status == 0
+        assert "team repair" in command.fw("get token --store team", status=14).err
+        command.fw("team repair")
         assert path.read_bytes() == content
 
 
 def test_failed_repair_does_not_suggest_repair_if_git_has_no_intact_copy(command: CommandLine) -> None:
     team.have_key(command)
     for more in ((), ("--dry-run",)):
-        refused = command("team", "repair", *more)
-        assert refused.status == 10
+        refused = command.fw("team repair", *more, status=10)
         assert "team repair" not in refused.err
         assert "team init" in refused.err
     team.begin(command)
     (command.directory / TEAM_FILE_NAME).write_bytes(b"")
-    refused = command("team", "repair")
-    assert refused.status == 14
+    refused = command.fw("team repair", status=14)
     assert "team repair" not in refused.err
     assert "or in its last committed version" in refused.err
 

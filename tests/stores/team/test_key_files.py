@@ -10,7 +10,8 @@ import pytest
 
 from harness import team
 from harness.age_keys import PASSPHRASE, create_age_key, create_ssh_key, format_rsa_key, protect_file, run_age
-from harness.command_line import CommandLine, Done
+from harness.command_line import CommandLine
+from harness.runner import Result
 from harness.terminal import at_terminal
 
 pytestmark = pytest.mark.external
@@ -28,8 +29,8 @@ def write_key(command: CommandLine, text: str) -> Path:
     return path
 
 
-def read_token(command: CommandLine, key: Path) -> Done:
-    return command("get", "token", "--store", "team", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": str(key)})
+def read_token(command: CommandLine, key: Path) -> Result:
+    return command.fw("get token --store team", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": str(key)}, status=None)
 
 
 def age_opens(command: CommandLine, key: Path) -> bool:
@@ -40,11 +41,11 @@ def age_opens(command: CommandLine, key: Path) -> bool:
 def test_team_file_opens_with_the_second_key_of_an_age_identity_file(command: CommandLine) -> None:
     (other, _), (text, public) = create_age_key(), create_age_key()
     key = write_key(command, (other + text).replace("\n", "\r\n"))
-    assert command("team", "add", "carol", public).status == 0
+    command.fw("team add carol", public)
     assert age_opens(command, key)
     assert read_token(command, key).out == b"made-up\n"
-    listed = command("team", "list", "--json", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": str(key)})
-    assert json.loads(listed.out)["me"] == "carol"
+    listed = command.fw("team list --json", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": str(key)})
+    assert listed.json()["me"] == "carol"
 
 
 def test_get_exits_with_7_if_the_identity_file_contains_a_public_key(command: CommandLine) -> None:
@@ -59,30 +60,28 @@ def test_team_add_takes_each_usable_key_from_a_key_list_and_team_remove_revokes_
     keys = [write_key(command, text), command.directory / "id"]
     ssh, ecdsa = create_ssh_key(keys[1]), create_ssh_key(command.directory / "ec", "-t", "ecdsa")
     (command.directory / "ssh-keys.txt").write_text(f"# carol\n{ecdsa}\n{ssh}\n{public}\n{format_rsa_key(8192)}\n")
-    done = command("team", "add", "carol", "ssh-keys.txt")
-    assert done.status == 0, done.err
+    done = command.fw("team add carol ssh-keys.txt")
     assert "ssh-keys.txt, line 2: skipped a key: age does not support ecdsa-sha2-nistp256 keys" in done.err
     assert "line 5: skipped a key: the RSA key has 8192 bits, but at most 4096 are supported" in done.err
     assert "Added carol with 2 keys" in done.err
-    assert "this key already belongs to carol" in command("team", "add", "dave", public).err
-    assert command("team", "remove", "bob").status == 0  # which encrypts a new team key to the others
+    assert "this key already belongs to carol" in command.fw("team add dave", public, status=None).err
+    command.fw("team remove bob")  # which encrypts a new team key to the others
     for key in keys:
         assert age_opens(command, key)
         assert read_token(command, key).out == b"made-up\n"
-    assert command("set", "token", "--store", "team", stdin=b"new").status == 0
-    assert command("team", "remove", "carol").status == 0
+    command.fw("set token --store team", stdin="new")
+    command.fw("team remove carol")
     for key in keys:
         assert not age_opens(command, key)
         assert "not a member" in read_token(command, key).err
-    assert b"to rotate" in command("team", "add", "carol", public).out  # the other key may have been lost
+    assert b"to rotate" in command.fw("team add carol", public).out  # the other key may have been lost
 
 
 @pytest.mark.parametrize("contents", ["", f"{team.SOMEBODY[:-1]}q", format_rsa_key(1024)], ids=["empty", "typo", "RSA"])
 def test_team_add_exits_with_2_for_a_recipients_file_that_age_also_rejects(command: CommandLine, contents: str) -> None:
     (command.directory / "list").write_text(contents)
     assert run_age("-R", command.directory / "list").returncode != 0
-    done = command("team", "add", "carol", "list")
-    assert done.status == 2, done.err
+    done = command.fw("team add carol list", status=2)
     assert done.err.startswith("error: list: ") is True, done.err
 
 
@@ -90,7 +89,7 @@ def test_team_add_exits_with_2_for_a_recipients_file_that_age_also_rejects(comma
 @pytest.mark.parametrize("form", ["PEM", "PKCS8"])
 def test_member_can_use_an_rsa_key_in_pem_or_pkcs8_format(command: CommandLine, form: str) -> None:
     key = command.directory / "id"
-    assert command("team", "add", "carol", create_ssh_key(key, "-t", "rsa", "-b", "2048", "-m", form)).status == 0
+    command.fw("team add carol", create_ssh_key(key, "-t", "rsa", "-b", "2048", "-m", form))
     assert age_opens(command, key)
     assert read_token(command, key).out == b"made-up\n"
 
@@ -105,14 +104,16 @@ def test_the_passphrase_of_an_identity_file_is_asked_for_once(command: CommandLi
         text, public = create_age_key()
         protect_file(write_key(command, text))
         key.chmod(0o600)
-    assert command("team", "add", "carol", public).status == 0
+    command.fw("team add carol", public)
     (command.directory / "factorywager.toml").write_text(
         '[project]\nname = "p"\n[secrets.TOKEN]\n[sources.team]\nkind = "team"\n[defaults]\nchain = ["store", "team"]\n'
         '[profiles.staging]\ninherits = ["default"]\n[profiles.production]\n'
     )
-    assert command("team", "restrict", "production", "carol").status == command("allow").status == 0
+    assert (
+        command.fw("team restrict production carol", status=None).status == command.fw("allow", status=None).status == 0
+    )
     for profile in ("default", "production"):
-        assert command("set", "TOKEN", "--store", "team", "--profile", profile, stdin=b"shared").status == 0
+        command.fw("set TOKEN --store team --profile", profile, stdin="shared")
     runs = [("run", "--profile", each, "--", "printenv", "TOKEN") for each in ("default", "staging", "production")]
     for words in (*runs, ("get", "TOKEN", "--store", "team")):
         terminal = at_terminal(command, *words, FACTORYWAGER_TEAM_IDENTITY_FILE=str(key))
@@ -121,21 +122,20 @@ def test_the_passphrase_of_an_identity_file_is_asked_for_once(command: CommandLi
         assert terminal.end() == 0, terminal.screen
         assert terminal.screen.count("Passphrase for ") == 1
         assert "shared" in terminal.screen
-    done = command("team", "list", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": str(key)})
-    assert done.status == 7
+    done = command.fw("team list", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": str(key)}, status=7)
     assert "protected by a passphrase, but prompting is not possible" in done.err
 
 
 def test_identity_file_user_can_read_a_replaced_team_file_with_a_warning_but_not_write_it(command: CommandLine) -> None:
     text, public = create_age_key()
     env = {"FACTORYWAGER_TEAM_IDENTITY_FILE": str(write_key(command, text))}
-    assert command("team", "add", "ci", public).status == 0
-    assert command("get", "token", "--store", "team", env=env).err == ""
+    command.fw("team add ci", public)
+    assert command.fw("get token --store team", env=env, status=None).err == ""
     (command.directory / "factorywager.team").unlink()
     for line in ("team init other", f"team add ci {public}", "set token theirs --store team"):
-        assert command(*line.split()).status == 0
+        command.fw(line)
     for _ in range(2):  # reading does not make the file a trusted one
-        done = command("get", "token", "--store", "team", env=env)
+        done = command.fw("get token --store team", env=env, status=None)
         assert done.out == b"theirs\n"
         assert "may have been replaced" in done.err
-        assert command("set", "token", "--store", "team", stdin=b"new", env=env).status == 7
+        command.fw("set token --store team", stdin="new", env=env, status=7)

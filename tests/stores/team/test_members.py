@@ -386,10 +386,9 @@ def test_missing_team_file_error_suggests_team_init(member: Make) -> None:
 def test_key_files_with_a_bom_in_utf_16_or_utf_8_are_accepted(command: CommandLine, encoding: str) -> None:
     """``>`` does so in PowerShell 5, and Notepad."""
     team.have_key(command)
-    assert command("team", "init", "alice").status == 0
+    command.fw("team init alice")
     (command.directory / "bob.pub").write_bytes(f"{team.SOMEBODY}\r\n".encode(encoding))
-    done = command("team", "add", "bob", "bob.pub")
-    assert done.status == 0, done.err
+    command.fw("team add bob bob.pub")
     identity = Path(command.env["FACTORYWAGER_TEAM_IDENTITY_FILE"])
     identity.write_bytes(f"# created\r\n{identity.read_text()}\r\n".encode(encoding))
-    assert b"bob" in command("team", "list").out
+    assert b"bob" in command.fw("team list").out

@@ -48,23 +48,22 @@ def test_a_member_with_a_plugin_key_reads_and_changes_the_team(command: CommandL
     begin(command)
     public = write_key(command)
     carol = {"FACTORYWAGER_TEAM_IDENTITY_FILE": "key"}
-    assert command("team", "key", env=carol).out.decode().strip() == public
-    assert "not a member" in command(*GET, env=carol).err
-    assert command("team", "add", "carol", public).status == 0
-    assert command(*GET, env=carol).out.strip() == command(*GET).out.strip() == b"made-up"
+    assert command.fw("team key", env=carol).text.strip() == public
+    assert "not a member" in command.fw(*GET, env=carol, status=None).err
+    command.fw("team add carol", public)
+    assert command.fw(*GET, env=carol).out.strip() == command.fw(*GET).out.strip() == b"made-up"
     (envelope,) = decode_team_file((command.directory / TEAM_FILE_NAME).read_bytes()).envelopes
     assert run_age(command, "-d", "-i", "key", stdin=envelope) == run_age(
         command, "-d", "-i", "identity", stdin=envelope
     )
-    locked = command(*GET, env={**carol, "MOCK_PLUGIN": "pin"})
-    assert locked.status == 5, locked.err
+    locked = command.fw(*GET, env={**carol, "MOCK_PLUGIN": "pin"}, status=5)
     assert "prompting is not possible" in locked.err, locked.err
     terminal = at_terminal(command, "team", "remove", "bob", MOCK_PLUGIN="pin", **carol)
     terminal.expect("Enter the PIN:")
     terminal.type(f"{PIN}\n")
     assert terminal.end() == 0, terminal.screen
     assert terminal.screen.count("Enter the PIN") == 1
-    assert command(*GET).out.strip() == b"made-up"
+    assert command.fw(*GET).out.strip() == b"made-up"
 
 
 @pytest.mark.long
@@ -74,21 +73,20 @@ def test_age_plugin_of_another_member_runs_only_when_members_are_added_or_remove
     begin(command)
     file = command.directory / TEAM_FILE_NAME
     before = decode_team_file(file.read_bytes()).envelopes
-    assert command("team", "add", "carol", write_key(command)).status == 0
+    command.fw("team add carol", write_key(command))
     book = decode_team_file(file.read_bytes())
     file.write_bytes(encode_team_file(book._replace(envelopes=(*before, *book.envelopes))))  # as after a merge
     plugin.with_name("log").unlink()
     for line in (GET, ("team", "list"), ("set", "token", "--store", "team")):
-        assert command(*line, stdin=b"new").status == 0
+        command.fw(*line, stdin="new")
     assert not plugin.with_name("log").exists()
-    assert command(*GET, env={"FACTORYWAGER_TEAM_IDENTITY_FILE": "key"}).out.strip() == b"new"
+    assert command.fw(*GET, env={"FACTORYWAGER_TEAM_IDENTITY_FILE": "key"}).out.strip() == b"new"
     plugin.unlink()
     unchanged = file.read_bytes()
-    done = command("team", "remove", "bob")
-    assert done.status == 10
+    done = command.fw("team remove bob", status=10)
     assert "cannot encrypt to carol's key: age-plugin-mock is not installed" in done.err
     assert file.read_bytes() == unchanged
-    assert command("team", "remove", "carol").status == 0
+    command.fw("team remove carol")
 
 
 def test_team_init_exits_with_2_if_a_plugin_identity_file_lacks_its_recipient_comment(
@@ -96,38 +94,34 @@ def test_team_init_exits_with_2_if_a_plugin_identity_file_lacks_its_recipient_co
 ) -> None:
     write_key(command)
     (command.directory / "key").write_text(generate_key()[0].split()[-1])
-    done = command("team", "init", "carol", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": "key"})
-    assert done.status == 2, done.err
+    done = command.fw("team init carol", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": "key"}, status=2)
     assert "# Recipient:" in done.err, done.err
 
 
 @pytest.mark.long
 def test_backups_to_a_plugin_key_work_with_age(command: CommandLine, plugin: Path) -> None:
-    assert command("set", "token", stdin=b"one").status == 0
+    command.fw("set token", stdin="one")
     public, (native, other) = write_key(command), create_age_key()
-    assert command("vault", "backup", "file", "--to", public, "--to", other).status == 0
+    command.fw("vault backup file --to", public, "--to", other)
     contents = run_age(command, "-d", "-i", "key", "file")
     (command.directory / "again").write_bytes(run_age(command, "-r", public, stdin=contents))
     for name in ("file", "again"):
-        assert "1 already matched" in command("vault", "restore", name, "--key", "key").err
-    assert "the key of an age plugin" in command("vault", "restore", "again").err
+        assert "1 already matched" in command.fw("vault restore", name, "--key", "key", status=None).err
+    assert "the key of an age plugin" in command.fw("vault restore again", status=None).err
     write_key(command, "other")
-    assert command("vault", "restore", "file", "--key", "other").status == 7
+    command.fw("vault restore file --key other", status=7)
     plugin.unlink()
-    done = command("vault", "restore", "file", "--key", "key")
-    assert done.status == 10
+    done = command.fw("vault restore file --key key", status=10)
     assert "age-plugin-mock is not installed" in done.err
     (command.directory / "both").write_text((command.directory / "key").read_text() + native)
-    assert command("vault", "restore", "file", "--key", "both").status == 0
+    command.fw("vault restore file --key both")
 
 
 def test_no_backup_is_written_if_its_plugin_fails(command: CommandLine, plugin: Path) -> None:
     public = write_key(command)
-    done = command("vault", "backup", "file", "--to", public, env={"MOCK_PLUGIN": "crash"})
-    assert done.status == 10, done.err
+    done = command.fw("vault backup file --to", public, env={"MOCK_PLUGIN": "crash"}, status=10)
     assert "age-plugin-mock exited unexpectedly" in done.err, done.err
-    done = command("vault", "backup", "file", "--dry-run", "--to", encode_bech32("age1made-up", bytes(33)))
-    assert done.status == 10, done.err
+    done = command.fw("vault backup file --dry-run --to", encode_bech32("age1made-up", bytes(33)), status=10)
     assert "age-plugin-made-up is not installed" in done.err, done.err
-    assert command("vault", "backup", "file", f"--to={encode_bech32('age1../mock', bytes(33))}").status != 0
+    assert command.fw("vault backup file", f"--to={encode_bech32('age1../mock', bytes(33))}", status=None).status != 0
     assert not (command.directory / "file").exists()

@@ -23,7 +23,7 @@ def test_earlier_releases_use_all_keys_of_a_member_or_reject_them(command: Comma
     team.begin(command)
     keys = [" ".join(create_ssh_key(command.directory / name).split()[:2]) for name in ("laptop", "desktop")]
     (command.directory / "carol.keys").write_text("\n".join(keys))
-    members = json.loads(command("team", "add", "carol", "carol.keys", "--json").out)["members"]
+    members = command.fw("team add carol carol.keys --json").json()["members"]
     assert members[-1]["key"].splitlines() == keys
     rows = map(json.loads, (command.directory / "factorywager.team").read_text().splitlines())
     field = next(row["public"] for row in rows if row.get("member") == "carol")
@@ -33,5 +33,5 @@ def test_earlier_releases_use_all_keys_of_a_member_or_reject_them(command: Comma
     for name in ("laptop", "desktop"):
         file = command.directory / name
         assert pyrage.decrypt(sealed, [pyrage.ssh.Identity.from_buffer(file.read_bytes())]) == b"key"
-        done = command("team", "list", "--json", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": str(file)})
-        assert json.loads(done.out)["me"] == "carol"
+        done = command.fw("team list --json", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": str(file)})
+        assert done.json()["me"] == "carol"

@@ -260,13 +260,12 @@ def test_header_with_an_excessive_argon2_cost_is_rejected_before_key_derivation(
 def test_set_reports_that_the_vault_may_have_been_replaced(command: CommandLine, tmp_path: Path) -> None:
     home = Path(command.env["FACTORYWAGER_HOME"])
     command.env[PASSPHRASE_FILE] = _private(tmp_path / "phrase", PHRASE.encode())
-    assert command("vault", "init").status == 0
+    command.fw("vault init")
     attackers = {"FACTORYWAGER_HOME": str(tmp_path / "attackers"), PASSPHRASE_FILE: ""}
-    assert command("set", "token", stdin=b"made-up", env=attackers).status == 0
+    command.fw("set token", stdin="made-up", env=attackers)
     shutil.rmtree(home)
     (tmp_path / "attackers").rename(home)
-    refused = command("set", "token", stdin=b"made-up")
-    assert refused.status == AuthenticationError.exit_status
+    refused = command.fw("set token", stdin="made-up", status=AuthenticationError.exit_status)
     assert "may have been replaced" in refused.err
     assert PASSPHRASE_FILE in refused.err
 
@@ -286,7 +285,7 @@ def test_commands_fail_without_hanging_if_a_vault_file_is_a_named_pipe(
     command.env["FACTORYWAGER_STORE"] = "vault"
     if what == PASSPHRASE_FILE:
         command.env[what] = _private(tmp_path / "phrase", PHRASE.encode())
-    assert command("set", "token", stdin=b"made-up").status == 0
+    command.fw("set token", stdin="made-up")
     if what in (KEY_FILE, PASSPHRASE_FILE):
         path = tmp_path / "phrase"
         command.env[what] = str(path)
@@ -299,7 +298,7 @@ def test_commands_fail_without_hanging_if_a_vault_file_is_a_named_pipe(
     held = os.open(path, os.O_RDWR) if written_to else None
     try:
         line = {"get": ["get", "token"], "set": ["set", "token"], "rekey": ["vault", "rekey"]}[verb]
-        done = command(*line, "--timeout", "20", stdin=b"other")  # which ends it after 30 seconds
+        done = command.fw(*line, "--timeout", "20", stdin="other", status=17)  # which ends it after 30 seconds
     finally:
         if held is not None:
             os.close(held)
@@ -310,8 +309,7 @@ def test_commands_fail_without_hanging_if_a_vault_file_is_a_named_pipe(
 
 def test_device_as_key_file_fails_without_a_chmod_hint(command: CommandLine) -> None:
     command.env[KEY_FILE] = "/dev/zero"
-    done = command("--store", "vault", "set", "token", stdin=b"made-up")
-    assert done.status == 17
+    done = command.fw("--store vault set token", stdin="made-up", status=17)
     assert "chmod" not in done.err
 
 

@@ -105,7 +105,7 @@ def test_documented_steps_merge_a_sync_conflict_copy(command: CommandLine, tmp_p
     """The steps under *In a synchronized folder*."""
     home, apart = Path(command.env["FACTORYWAGER_HOME"]), tmp_path / "apart"
     other = _written_on_two_machines(home, NAMES[0])
-    said = command("doctor").err + command("doctor").out.decode()
+    said = command.fw("doctor", status=None).err + command.fw("doctor").text
     assert other.name in said
     assert "docs/stores/vault.md" in said
     apart.mkdir(0o700)
@@ -113,8 +113,8 @@ def test_documented_steps_merge_a_sync_conflict_copy(command: CommandLine, tmp_p
         shutil.copy2(home / f"{other.name[:38]}.{kind}", apart)
     shutil.move(other, apart / f"{other.name[:38]}.db")
     there = {"FACTORYWAGER_HOME": str(apart)}
-    assert command("vault", "backup", "other.age", stdin=b"made up phrase", env=there).status == 0
-    assert command("vault", "restore", "other.age", stdin=b"made up phrase").status == 0
+    command.fw("vault backup other.age", stdin="made up phrase", env=there)
+    command.fw("vault restore other.age", stdin="made up phrase")
     store = VaultStore(home)
     assert [read(store, name) for name in ("first", "here", "there")] == ["made-up"] * 3
     run(admin(store).rekey(None, terms()))

@@ -6,7 +6,6 @@ The attacker here is not the store: he has the files of before, their key, SQLit
 from __future__ import annotations
 
 import asyncio
-import json
 import os
 import shutil
 import stat
@@ -313,16 +312,14 @@ def test_a_backup_from_before_a_rekey_opens_with_its_old_key(
 def test_rekey_command_requires_new_key_file_for_an_external_key(command: CommandLine, tmp_path: Path) -> None:
     old, new = tmp_path / "old.key", tmp_path / "new.key"
     command.env[KEY_FILE] = str(old)
-    assert command("--store", "vault", "set", "token", stdin=b"made-up").status == 0
-    refused = command("vault", "rekey")
-    assert refused.status == 12
+    command.fw("--store vault set token", stdin="made-up")
+    refused = command.fw("vault rekey", status=12)
     assert "--new-key-file" in refused.err
-    done = command("vault", "rekey", "--new-key-file", str(new))
-    assert done.status == 0
+    done = command.fw("vault rekey --new-key-file", str(new))
     assert "Earlier copies of the vault still need the old key" in done.err
     assert f"set {KEY_FILE} to {new}" in done.err
     command.env[KEY_FILE] = str(new)
-    assert command("--store", "vault", "get", "token").out == b"made-up\n"
+    assert command.fw("--store vault get token").out == b"made-up\n"
 
 
 @pytest.mark.long
@@ -331,19 +328,16 @@ def test_rekey_command_reads_the_passphrase_from_the_new_passphrase_file_option(
 ) -> None:
     old, new = _private(tmp_path / "old", PHRASE.encode()), _private(tmp_path / "new", b"another made-up phrase\n")
     command.env[PASSPHRASE_FILE] = str(old)
-    assert command("--store", "vault", "set", "token", stdin=b"made-up").status == 0
-    assert b'"mode": "passphrase"' in command("vault", "status", "--json").out, "the first write heeds the setting"
-    refused = command("vault", "rekey")
-    assert refused.status == 12
+    command.fw("--store vault set token", stdin="made-up")
+    assert b'"mode": "passphrase"' in command.fw("vault status --json").out, "the first write heeds the setting"
+    refused = command.fw("vault rekey", status=12)
     assert "--new-passphrase-file" in refused.err
-    done = command("vault", "rekey", "--new-passphrase-file", str(new))
-    assert done.status == 0, done.err
+    done = command.fw("vault rekey --new-passphrase-file", str(new))
     assert f"set {PASSPHRASE_FILE} to {new}" in done.err
-    assert command("--store", "vault", "get", "token").status != 0
+    assert command.fw("--store vault get token", status=None).status != 0
     command.env[PASSPHRASE_FILE] = str(new)
-    assert command("--store", "vault", "get", "token").out == b"made-up\n"
-    both = command("vault", "rekey", "--new-passphrase-file", str(new), "--new-key-file", str(tmp_path / "x"))
-    assert both.status == 2
+    assert command.fw("--store vault get token").out == b"made-up\n"
+    command.fw("vault rekey --new-passphrase-file", str(new), "--new-key-file", str(tmp_path / "x"), status=2)
     assert not (tmp_path / "x").exists()
 
 
@@ -352,17 +346,14 @@ def test_rekey_also_replaces_the_key_of_the_migration_undo_data(command: Command
     project = tmp_path / "project"
     project.mkdir()
     (project / ".env").write_text("API_TOKEN=sk_made_up_0123456789abcdef\n")
-    done = command("--store", "vault", "migrate", "--all", str(project / ".env"))
-    assert done.status == 0, done.err
-    home = Path(json.loads(command("vault", "status", "--json").out)["path"])
+    command.fw("--store vault migrate --all", str(project / ".env"))
+    home = Path(command.fw("vault status --json").json()["path"])
     records = home / "migrations" / "vault"
     before = _header(records)
-    leaked = command("--store", "vault", "--service", VAULT_KEYS_SERVICE, "get", before.key_entry_name)
-    assert leaked.status == 0, leaked.err
-    assert command("vault", "rekey").status == 0
-    _assert_shut_out(records, before, bytes.fromhex(leaked.out.decode().strip()))
-    undone = command("--store", "vault", "migrate", "--undo", str(project / ".env"))
-    assert undone.status == 0, undone.err
+    leaked = command.fw("--store vault --service", VAULT_KEYS_SERVICE, "get", before.key_entry_name)
+    command.fw("vault rekey")
+    _assert_shut_out(records, before, bytes.fromhex(leaked.text.strip()))
+    command.fw("--store vault migrate --undo", str(project / ".env"))
     assert "sk_made_up" in (project / ".env").read_text()
 
 
@@ -385,17 +376,14 @@ def test_vault_init_warns_of_a_short_passphrase_and_rekey_to_a_long_one_does_not
     command: CommandLine, tmp_path: Path
 ) -> None:
     short, long = _private(tmp_path / "short", b"x\n"), _private(tmp_path / "long", PHRASE.encode())
-    made = command("vault", "init", "--mode", "passphrase", env={PASSPHRASE_FILE: str(short)})
-    assert made.status == 0
+    made = command.fw("vault init --mode passphrase", env={PASSPHRASE_FILE: str(short)})
     assert "this passphrase is short" in made.err
-    done = command("vault", "rekey", "--new-passphrase-file", str(long), env={PASSPHRASE_FILE: str(short)})
-    assert done.status == 0
+    done = command.fw("vault rekey --new-passphrase-file", str(long), env={PASSPHRASE_FILE: str(short)})
     assert "this passphrase is short" not in done.err
 
 
 def test_first_set_warns_of_a_short_passphrase(command: CommandLine, tmp_path: Path) -> None:
     short = _private(tmp_path / "short", b"x\n")
-    done = command("--store", "vault", "set", "a", stdin=b"made-up", env={PASSPHRASE_FILE: str(short)})
-    assert done.status == 0, done.err
+    done = command.fw("--store vault set a", stdin="made-up", env={PASSPHRASE_FILE: str(short)})
     assert "this passphrase is short" in done.err, done.err
     assert "key file" not in done.err

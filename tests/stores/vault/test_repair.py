@@ -236,9 +236,8 @@ def _home(command: CommandLine) -> Path:
 
 
 def _done(command: CommandLine, line: str, stdin: bytes = b"", status: int = 0) -> str:
-    done = command(*line.split(), stdin=stdin)
-    assert done.status == status, done
-    return done.out.decode() + done.err
+    done = command.fw(line, stdin=stdin, status=status)
+    return done.output
 
 
 def _cut(path: Path, size: int = PAGE_SIZE) -> None:
@@ -273,8 +272,7 @@ def test_repair_moves_an_unopenable_vault_aside_only_with_start_anew_flag(
     content = database(home).read_bytes()
     for pattern in lost:
         next(home.glob(pattern)).write_bytes(length * b"x")
-    said = command("vault", "repair")
-    assert said.status in (7, 14)
+    said = command.fw("vault repair", status=(7, 14))
     assert "fw store repair --start-anew" in said.err
     assert database(home).read_bytes() == content
     _done(command, "vault repair --start-anew", status=14)
@@ -312,7 +310,7 @@ def test_rotate_and_migrate_can_be_undone_after_restoring_older_vault_files(
     _done(command, "migrate --replace .env")
     for path in files:
         shutil.copy2(tmp_path / path.name, path)
-    assert command("get", "one").out == b"made-up\n"
+    assert command.fw("get one").out == b"made-up\n"
     assert "one" in _done(command, "rotate --status")
     _done(command, "rotate --undo one")
     _done(command, "migrate --undo")

@@ -27,12 +27,12 @@ program()
 def test_export_and_inject_delete_the_temporary_file_that_a_killed_run_left(command, tmp_path, line):
     (tmp_path / ".env").write_text(f"API_TOKEN={TOKEN}\n")
     (tmp_path / "template").write_text("{{ API_TOKEN }}")
-    assert command("import").status == 0
+    command.fw("import")
     killed = command.shell(f"exec {sys.executable} -c '{_KILLED}' {line} --output out")
     assert killed.status == -signal.SIGKILL, killed.err
     (leftover,) = tmp_path.glob("out*")
     assert TOKEN in leftover.read_text()
-    assert command(*line.split(), "--output", "out").status == 0
+    command.fw(line, "--output", "out")
     assert list(tmp_path.glob("out*")) == [tmp_path / "out"]
 
 

@@ -33,13 +33,12 @@ def test_one_trailing_newline_and_the_bom_are_stripped(text: bytes, value: bytes
 
 @pytest.mark.parametrize("piped", [b"secret-1\r\n", MARK + b"secret-1\r\n", MARK + b"secret-1"])
 def test_bom_and_crlf_are_stripped_from_a_piped_value(piped: bytes, command: CommandLine) -> None:
-    assert command("set", "--quiet", "a", stdin=piped).status == 0
-    assert command("get", "-n", "a").out == b"secret-1"
-    assert command("store-token", "--quiet", stdin=piped).status == 0
-    assert command("get", "-n", "tier-api-token").out == b"secret-1"
+    command.fw("set --quiet a", stdin=piped)
+    assert command.fw("get -n a").out == b"secret-1"
+    command.fw("store-token --quiet", stdin=piped)
+    assert command.fw("get -n tier-api-token").out == b"secret-1"
 
 
 def test_a_value_in_utf_16_is_refused_with_the_way_to_convert_it(command: CommandLine) -> None:
-    done = command("set", "a", stdin="secret-1\n".encode("utf-16"))
-    assert done.status != 0
+    done = command.fw("set a", stdin="secret-1\n".encode("utf-16"), status=2)
     assert "iconv -f UTF-16 -t UTF-8" in done.err

@@ -205,11 +205,10 @@ def test_fw_under_sudo_writes_no_files_in_the_calling_user_s_home(command: Comma
     os.chown(home, OTHER, OTHER)
     places = dict.fromkeys(("FACTORYWAGER_HOME", "XDG_STATE_HOME", "XDG_CACHE_HOME", "XDG_DATA_HOME"), "")
     env = {**places, "HOME": str(home), "SUDO_UID": str(OTHER)}
-    done = command("set", "token", stdin=VALUE.encode(), env=env)
-    assert done.status == 4, done.err
+    done = command.fw("set token", stdin=VALUE, env=env, status=4)
     assert "without sudo" in done.err, done.err
-    command("hook", "bash", "--update", env=env)
-    command("helper", "git", "get", stdin=b"protocol=https\nhost=example.com\n", env=env)
+    command.fw("hook bash --update", env=env)
+    command.fw("helper git get", stdin="protocol=https\nhost=example.com\n", env=env)
     assert list(home.iterdir()) == []
 
 

@@ -60,7 +60,7 @@ def test_ctrl_z_and_fg_hide_the_answer_again(shell: Terminal, command: CommandLi
     shell.end()
     for text in ("half-of-it", "other-half", "typed-made-up"):
         assert text not in shell.screen
-    assert command("get", "x").out == b"typed-made-up\n", "what was typed before the stop does not count"
+    assert command.fw("get x").out == b"typed-made-up\n", "what was typed before the stop does not count"
 
 
 def test_fw_set_started_in_the_background_prompts_with_hidden_input_after_fg(
@@ -77,7 +77,7 @@ def test_fw_set_started_in_the_background_prompts_with_hidden_input_after_fg(
     shell.type("exit\n")
     shell.end()
     assert "typed-made-up" not in shell.screen
-    assert command("get", "x").out == b"typed-made-up\n"
+    assert command.fw("get x").out == b"typed-made-up\n"
 
 
 @pytest.mark.parametrize("number", [signal.SIGTSTP, signal.SIGSTOP, signal.SIGTTIN, signal.SIGTTOU])
@@ -99,7 +99,7 @@ def test_fw_set_prompts_again_with_hidden_input_after_a_stop_signal_and_fg(
     shell.expect(" echo ")
     shell.end()
     assert "typed-made-up" not in shell.screen
-    assert command("get", "x").out == b"typed-made-up\n"
+    assert command.fw("get x").out == b"typed-made-up\n"
 
 
 @pytest.mark.parametrize("name", ["SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGALRM"])
@@ -111,7 +111,7 @@ def test_an_end_by_a_signal_restores_the_terminal(
     terminal.expect("\n")
     eventually(lambda: terminal.echoes and terminal.edits, "the terminal is as it was")
     assert terminal.end() == -getattr(signal, name)
-    assert command("get", "x").status == 3
+    command.fw("get x", status=3)
 
 
 def test_ctrl_backslash_restores_the_terminal(start: Callable[[], tuple[Terminal, int]]) -> None:

@@ -129,7 +129,7 @@ with grpc.secure_channel("grpc.example.test:443", grpc.ssl_channel_credentials()
 """)
     project = shop.directory / "factorywager.toml"
     project.write_text(project.read_text().replace('"GET api.example.test/user",', '"grpc.example.test/a.B/*",'))
-    assert shop("allow").status == 0
+    shop.fw("allow")
     seen = []
 
     class Handler(grpc.GenericRpcHandler):
@@ -159,7 +159,7 @@ def test_psql_logs_in_with_a_placeholder_url(shop: Shop) -> None:
     try:
         place = f"127.0.0.1:{postgres.port}"
         shop.places[place] = postgres.port
-        assert shop("set", "DATABASE_URL", "--yes", stdin=postgres.url(ADMIN).encode()).status == 0
+        shop.fw("set DATABASE_URL --yes", stdin=postgres.url(ADMIN))
         terminal = at_terminal(shop, "rule", "add", "DATABASE_URL")
         terminal.expect(f'+ requests = ["{place}"]\nAdd this rule? [y/N]')
         terminal.type("y\n")
@@ -186,7 +186,7 @@ def test_broker_verifies_the_database_with_the_commands_tls_settings(shop: Shop,
     try:
         place = f"127.0.0.1:{postgres.port}"
         shop.places[place] = postgres.port
-        assert shop("set", "DATABASE_URL", "--yes", stdin=f"{postgres.url(ADMIN)}{options}".encode()).status == 0
+        shop.fw("set DATABASE_URL --yes", stdin=f"{postgres.url(ADMIN)}{options}")
         terminal = at_terminal(shop, "rule", "add", "DATABASE_URL")
         terminal.expect("Add this rule? [y/N]")
         terminal.type("y\n")

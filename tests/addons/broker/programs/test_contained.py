@@ -18,9 +18,9 @@ import pytest
 
 from factorywager.system import keyctl
 from harness.brokered import API, OTHER, Shop
-from harness.command_line import Done
 from harness.contained import KEY
 from harness.parts import require
+from harness.runner import Result
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has bubblewrap")
 
@@ -79,7 +79,7 @@ try 'another .git' mv .git other
         assert done.status == 0, done
         return {*done.out.decode().splitlines()}
 
-    def run(self, layer: str, script: str, *options: str) -> Done:
+    def run(self, layer: str, script: str, *options: str) -> Result:
         words = self._shop.words(
             "sh", "-c", f"{script}\ntrue", options=["--contain", "--except", "MADE_UP_KEY", *options]
         )
@@ -194,7 +194,7 @@ def test_command_outside_the_sandbox_fails_with_a_hint_to_share_it(shop: Shop) -
     assert shop.behind("no-such-command", options=["--contain"]).status == 127
     setting = done.err.partition("to share it")[2].split("`")[1]
     (shop.directory / "factorywager.local.toml").write_text(f"[agents]\n{setting}\n")
-    assert shop("allow").status == 0
+    shop.fw("allow")
     assert shop.behind("./link", options=["--contain"]).out == b"it runs\n"
 
 
@@ -242,4 +242,4 @@ def _extend(shop: Shop, text: str) -> None:
     """Add to the project's file, and allow it."""
     file = shop.directory / "factorywager.toml"
     file.write_text(file.read_text() + text)
-    assert shop("allow").status == 0
+    shop.fw("allow")

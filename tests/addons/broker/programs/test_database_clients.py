@@ -71,8 +71,8 @@ def allow_database(shop: Shop, url: str) -> None:
     shown = [f"{each}:ro" for each in (SDKS, sys.prefix, sys.base_prefix) if each != "/usr"]
     manifest = f"[project]\nname = 'shop'\n[agents]\nfiles = {shown}\n[secrets.DATABASE_URL]\nrequests = ['{place}']\n"
     (shop.directory / "factorywager.toml").write_text(manifest)
-    assert shop("set", "DATABASE_URL", "--yes", stdin=url.encode()).status == 0
-    assert shop("allow").status == 0
+    shop.fw("set DATABASE_URL --yes", stdin=url)
+    shop.fw("allow")
 
 
 @pytest.mark.parametrize("name", [*_POSTGRESQL, *_REDIS])

@@ -135,7 +135,7 @@ def test_command_never_starts_if_fw_run_or_the_broker_is_killed_during_startup(
     (shop.directory / "killer").write_text(f"kill -KILL {killed}; echo made-up")
     file = shop.directory / "factorywager.toml"
     file.write_text(file.read_text() + _SOURCE)
-    assert shop("allow").status == 0
+    shop.fw("allow")
     with _started(shop, "echo", "it has started") as process:
         out, err = process.communicate(timeout=WAIT_TIMEOUT)
         assert out == "", err
@@ -158,8 +158,8 @@ env > environment
 env -u FACTORYWAGER_BROKER {sys.executable} -m factorywager scan --only github-token --places process . {home} "$TMPDIR"
 """
     value = shop.services.value = f"ghp_{uuid4().hex}7Qb2"  # no other test's process has it
-    assert shop("set", "github-token", "--yes", stdin=value.encode()).status == 0
-    assert shop("audit", "on").status == 0
+    shop.fw("set github-token --yes", stdin=value)
+    shop.fw("audit on")
     done = shop.behind("sh", "-c", script, options=["--give", "GITHUB_TOKEN"] if is_given else [])
     assert value not in done.out.decode() + done.err
     assert ("/environ" in done.out.decode()) == is_given, done

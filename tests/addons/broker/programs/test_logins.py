@@ -79,8 +79,7 @@ _TOOLS: Final = {
 
 
 def store(shop: Shop, name: str, service: str = SERVICE) -> None:
-    done = shop("set", "--quiet", "--service", service, "--", name, stdin=TOKEN.encode())
-    assert done.status == 0, done.err
+    shop.fw("set --quiet --service", service, "--", name, stdin=TOKEN)
 
 
 if shutil.which("terraform"):  # no registry that CI reaches has it
@@ -149,9 +148,9 @@ echo "$mark" | factorywager-keyring set {OTHER} ada
         "credentials cannot be stored or deleted under `fw agent run`",
     ], done.err
     assert done.err.count("error: credentials cannot be stored or deleted under `fw agent run`") == 2
-    names = json.loads(shop("list", "--service", SERVICE, "--json").out)
+    names = shop.fw("list --service", SERVICE, "--json").json()
     assert [each["name"] for each in names] == [f"git:https://{OTHER}"]
-    assert shop("get", "-n", "--service", SERVICE, "--", f"git:https://{OTHER}").out.decode() == TOKEN
+    assert shop.fw("get -n --service", SERVICE, "--", f"git:https://{OTHER}").text == TOKEN
 
 
 @pytest.mark.long

@@ -125,7 +125,7 @@ def test_ask_for_secret_prompts_the_user_to_store_a_missing_secret(shop: Shop, m
         asked.append((question.message, question.requested_schema["properties"]))
         answer = answers.pop(0)
         if answer == "set":
-            assert shop("set", "STRIPE_KEY", stdin=b"made-up-key-aZ93").status == 0
+            shop.fw("set STRIPE_KEY", stdin="made-up-key-aZ93")
         return ElicitResult(action="decline") if answer == "decline" else ElicitResult(action="accept", content={})
 
     async def ask() -> None:
@@ -169,7 +169,7 @@ def test_mcp_tools_report_a_secret_in_a_locked_store_as_unreadable_not_as_missin
     phrase.touch(0o600)
     phrase.write_text("made up of several words\n")
     env = {"FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(phrase)}
-    assert shop("vault", "rekey", "--mode", "passphrase", env=env).status == 0
+    shop.fw("vault rekey --mode passphrase", env=env)
 
     async def ask() -> None:
         async with _agent(shop) as call:
@@ -253,7 +253,7 @@ def test_mcp_server_under_a_broker_reports_an_unset_secret_as_missing_despite_it
             listed = {each["name"]: each["stored"] for each in await call("list_secrets")}
             assert listed == {"GITHUB_TOKEN": True, "STRIPE_KEY": False, "DATABASE_URL": True}
             assert (await call("ask_for_secret", name="STRIPE_KEY")).startswith("STRIPE_KEY is not stored yet")
-            assert shop("set", "STRIPE_KEY", stdin=b"made-up-key-aZ93").status == 0
+            shop.fw("set STRIPE_KEY", stdin="made-up-key-aZ93")
             assert await call("ask_for_secret", name="STRIPE_KEY") == "STRIPE_KEY is stored"
             assert (await call("run", command=["cat", "leaked"]))["output"] == "[masked:DATABASE_URL]"
 

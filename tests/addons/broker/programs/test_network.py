@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from harness.command_line import Done
 from harness.isolated import Isolated, send_response
 from harness.parts import require
+from harness.runner import Result
 from harness.servers.web_server import WebServer
 
 pytestmark = [pytest.mark.long, pytest.mark.skipif(sys.platform != "linux", reason="only Linux has the sandbox")]
@@ -68,7 +68,7 @@ def serve_text(machine: Isolated, name: str, port: int = 443, *, tls: bool = Tru
     return machine.serve(name, lambda client: send_response(client, f"{name}:{port}\n".encode()), port=port, tls=tls)
 
 
-def run_script(machine: Isolated, script: str) -> Done:
+def run_script(machine: Isolated, script: str) -> Result:
     """Run a script in the sandbox, without the proxy and CA variables."""
     return machine.run(*_CONTAINED, "sh", "-c", _NO_VARIABLES, "sh", "sh", "-c", script)
 

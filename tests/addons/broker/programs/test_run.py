@@ -124,12 +124,12 @@ def test_rotated_credential_is_used_after_the_server_rejects_the_old_one(shop: S
 @pytest.mark.long
 def test_audit_log_records_brokered_requests_but_not_the_secret_value(shop: Shop) -> None:
     require("curl")
-    assert shop("audit", "on").status == 0
+    shop.fw("audit on")
     shop.behind("sh", "-c", _GET + "get user; get user; get orgs")
-    shown = shop("audit", "show").out.decode()
+    shown = shop.fw("audit show").text
     assert "use        shop/github-token" in shown
     assert "run sh (api.example.test, 2 requests)" in shown
-    assert shop("audit", "verify").status == 0
+    shop.fw("audit verify")
     state = [path.read_bytes() for path in Path(os.environ["HOME"]).rglob("*") if path.is_file()]
     assert not [True for each in state if TOKEN.encode() in each]
 
@@ -162,7 +162,7 @@ def test_fw_run_with_broker_supports_the_env_file_give_and_mask_options_and_file
     )
     file = shop.directory / "factorywager.toml"
     file.write_text(f'{file.read_text()}[secrets.FILED]\nname = "github-token"\nas = {{}}\nrequests = ["{API}"]\n')
-    assert shop("allow").status == 0
+    shop.fw("allow")
     show = 'echo "$GITHUB_TOKEN,$SECRET_KEY,$PORT,$OTHER,$MORE,$(cat "$FILED")"'
     options = ["--env-file", ".env.more", "--give", "MORE", "--mask"]
     done = shop.behind("sh", "-c", show, options=options)
@@ -171,7 +171,7 @@ def test_fw_run_with_broker_supports_the_env_file_give_and_mask_options_and_file
     assert TOKEN not in (token, filed)
     assert "sh does not get DATABASE_URL, OTHER and SECRET_KEY, which have no rule" in done.err
     file.write_text(file.read_text().replace(f'requests = ["{API}"]\n', ""))
-    assert shop("allow").status == 0
+    shop.fw("allow")
     assert shop.behind("sh", "-c", 'cat "$FILED"', options=["--give", "FILED"]).out.decode() == TOKEN
 
 
@@ -195,12 +195,12 @@ def test_setting_others_to_refuse_blocks_hosts_that_the_manifest_does_not_list(s
     require("curl")
     file = shop.directory / "factorywager.toml"
     file.write_text(file.read_text() + f'[agents]\nothers = "refuse"\nhosts = ["{PACKAGES}"]\n')
-    assert shop("allow").status == 0
+    shop.fw("allow")
     script = "".join(f"curl -sS https://{name}/user; echo; " for name in (API, PACKAGES, OTHER))
     done = shop.behind("sh", "-c", script)
     reached = '{"message": "Bad credentials"}'
     assert done.out.decode().split("\n")[:3] == [reached, reached, f"factorywager: {OTHER} is not an allowed host"]
-    assert f"fw agent rule add --host {OTHER}" in shop("rule", "list").err
+    assert f"fw agent rule add --host {OTHER}" in shop.fw("rule list", status=None).err
 
 
 @pytest.mark.long
@@ -208,7 +208,7 @@ def test_leased_credential_works_through_the_broker_and_is_revoked(shop: Shop) -
     (shop.directory / "lend").write_text(_LENDER.replace("VALUE", TOKEN))
     file = shop.directory / "factorywager.toml"
     file.write_text(file.read_text() + _LEASE)
-    assert shop("allow").status == 0
+    shop.fw("allow")
     done = shop.behind(sys.executable, "-c", _ASK.replace("GITHUB_TOKEN", "LENT"))
     assert done.out.startswith(b"""b'{"login": "ada"}'"""), done.err
     assert (shop.directory / "steps").read_text() == "obtain\nrevoke\n"
@@ -230,7 +230,7 @@ esac
     (shop.directory / "lend").write_text(lend.replace("VALUE", TOKEN))
     file = shop.directory / "factorywager.toml"
     file.write_text(file.read_text() + _LEASE)
-    assert shop("allow").status == 0
+    shop.fw("allow")
     wait = "until get user | tee /dev/stderr | grep ada; do sleep 0.1; done"
     done = shop.behind("sh", "-c", _GET.replace("GITHUB_TOKEN", "LENT") + wait)
     assert done.out == b'{"login": "ada"}\n', done.err
@@ -284,14 +284,13 @@ def test_broker_warns_once_of_inherited_secrets_and_unreadable_ca_files(shop: Sh
     ],
 )
 def test_run_rejects_invalid_broker_options(shop: Shop, options: list[str], said: str) -> None:
-    done = shop("run", *options, "true")
-    assert done.status == 2
+    done = shop.fw("run", *options, "true", status=2)
     assert done.out == b""
     assert done.err.startswith(said)
 
 
 def test_broker_fails_if_the_project_is_not_trusted(shop: Shop) -> None:
-    assert shop("deny").status == 0
+    shop.fw("deny")
     done = shop.behind("true")
     assert "this project is not trusted yet, so its broker rules are not in effect" in done.err
     assert done.status != 0
@@ -304,7 +303,7 @@ def test_command_gets_a_real_value_only_through_the_give_option_or_a_trusted_giv
     text = '[project]\nname = "shop"\n[secrets.GITHUB_TOKEN]\ndeliver = "broker"\n[secrets.DATABASE_URL]\n'
     manifest.write_text(f'{text}[agents]\ngive = ["DATABASE_URL"]\n')
     assert "not in effect" in shop.behind("true").err
-    assert shop("allow").status == 0
+    shop.fw("allow")
     assert "cannot pass the real value" in shop.behind("true", options=["--give", "GITHUB_TOKEN"]).err
     (shop.directory / ".env").write_text(f"OTHER_TOKEN={TOKEN}\nSECRET_KEY=made_up_9Tr4Ew2Qa8\n")
     shown = shop.behind("env", options=["--env-file", ".env", "--give", "SECRET_KEY"]).out.decode()

@@ -164,10 +164,10 @@ def test_agent_run_fails_on_a_world_writable_trust_record_only_if_the_project_ha
 ) -> None:
     environment = {"XDG_STATE_HOME": str(tmp_path / "state"), "TOKEN": VALUE}
     (command.directory / _MANIFEST).write_text(f'[project]\nname = "p"\n[secrets.TOKEN]\n{rules}\n')
-    assert command("allow", env=environment).status == 0
+    command.fw("allow", env=environment)
     (record,) = tmp_path.glob("state/factorywager/allowed/*.json")
     record.chmod(0o666)
-    assert command("agent", "run", "--", "true", env=environment).status == status
+    command.fw("agent run -- true", env=environment, status=status)
 
 
 def test_sandbox_cannot_restore_a_removed_rule_if_the_trust_record_was_unreadable_at_start(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import subprocess
 import sys
@@ -60,14 +59,14 @@ def _file(project: CommandLine) -> str:
 
 
 def _is_allowed(project: CommandLine, *options: str) -> bool:
-    return not json.loads(project("allow", "--dry-run", "--json", *options).out)["changed"] and (
-        "already allowed" in project("allow", *options).err
+    return not project.fw("allow --dry-run --json", *options).json()["changed"] and (
+        "already allowed" in project.fw("allow", *options).err
     )
 
 
 def test_rule_add_shows_the_diff_and_keeps_the_project_trusted(project: CommandLine, start: Start) -> None:
     for options in ((), ("--profile", "prod")):
-        assert project("allow", *options).status == 0
+        project.fw("allow", *options)
     terminal = start("rule", "add", "GITHUB_TOKEN")
     terminal.expect(
         'factorywager.toml:\n  [secrets.GITHUB_TOKEN]\n+ requests = ["api.github.com"]\nAdd this rule? [y/N]'
@@ -86,7 +85,7 @@ def test_rule_add_does_not_trust_an_untrusted_project(project: CommandLine, star
     terminal.expect('+ requests = ["POST api.stripe.com/v1/customers"]')  # whatever else is quiet
     terminal.type("y\n")
     assert terminal.end() == 0
-    assert "These rules are not in effect yet" in project("rule", "list").err
+    assert "These rules are not in effect yet" in project.fw("rule list", status=None).err
     assert not _is_allowed(project)
 
 
@@ -106,8 +105,8 @@ def test_rule_add_derives_the_suggested_rule_from_the_stored_value(
     project: CommandLine, name: str, value: str, rule: str
 ) -> None:
     (project.directory / "factorywager.toml").write_text(f"{_FILE}[secrets.{name}]\n")
-    assert project("set", name, stdin=value.encode()).status == 0
-    assert json.loads(project("rule", "add", name, "--dry-run", "--json").out)["request"] == rule
+    project.fw("set", name, stdin=value)
+    assert project.fw("rule add", name, "--dry-run", "--json").json()["request"] == rule
 
 
 def test_rule_add_for_stripe_mentions_the_sdks_ca_bundle_path_setting(start: Start) -> None:
@@ -139,7 +138,7 @@ def test_rule_add_prompts_for_the_host_if_the_issuer_is_unknown(project: Command
 
 
 def test_rule_add_does_not_trust_a_concurrent_manifest_change(project: CommandLine, start: Start) -> None:
-    assert project("allow").status == 0
+    project.fw("allow")
     terminal = start("rule", "add", "STRIPE_KEY")
     terminal.expect("Add this rule?")
     (project.directory / "factorywager.local.toml").write_text('[commands.web]\nrun = ["true"]\n')
@@ -163,8 +162,7 @@ def test_rule_add_does_not_trust_a_concurrent_manifest_change(project: CommandLi
 def test_rule_add_fails_without_a_terminal_or_with_invalid_arguments(
     project: CommandLine, line: tuple[str, ...], status: int, said: str
 ) -> None:
-    done = project("rule", "add", *line)
-    assert done.status == status, done.err
+    done = project.fw("rule add", *line, status=status)
     assert said in done.err, done.err
     assert "x7Qb2aZ93kQ" not in done.err
     assert _file(project) == _FILE
@@ -173,8 +171,8 @@ def test_rule_add_fails_without_a_terminal_or_with_invalid_arguments(
 def test_rule_add_edits_the_file_that_has_the_existing_rules(project: CommandLine) -> None:
     local = project.directory / "factorywager.local.toml"
     local.write_text('[secrets.OTHER]\nrequests = ["a.test"]\n')
-    done = project("rule", "add", "OTHER", "b.test", "--dry-run", "--json")
-    assert json.loads(done.out) == {
+    done = project.fw("rule add OTHER b.test --dry-run --json")
+    assert done.json() == {
         "name": "OTHER",
         "request": "b.test",
         "path": "factorywager.local.toml",
@@ -183,7 +181,7 @@ def test_rule_add_edits_the_file_that_has_the_existing_rules(project: CommandLin
         "dry_run": True,
     }
     assert '- requests = ["a.test"]\n+ requests = ["a.test", "b.test"]\n' in done.err
-    assert "already exists in factorywager.local.toml:2:1" in project("rule", "add", "OTHER", "a.test").err
+    assert "already exists in factorywager.local.toml:2:1" in project.fw("rule add OTHER a.test").err
 
 
 def _uses(project: CommandLine) -> RuleUsageLog:
@@ -191,22 +189,22 @@ def _uses(project: CommandLine) -> RuleUsageLog:
 
 
 def test_rule_list_shows_usage_counts_and_blocked_requests(project: CommandLine) -> None:
-    assert "This project has no rules" in project("rule", "list").err
+    assert "This project has no rules" in project.fw("rule list").err
     rules = '[secrets.GITHUB_TOKEN]\nrequests = ["api.github.com"]'
     (project.directory / "factorywager.toml").write_text(
         _FILE.replace("[secrets.GITHUB_TOKEN]", rules).replace(
             '"stripe" }', '"stripe" }\nrequests = ["POST a.test/v1/*"]'
         )
     )
-    assert project("allow").status == 0
+    project.fw("allow")
     noted = _uses(project)
     noted.record("refused", "GITHUB_TOKEN", "GET api.github.com/user")  # before there was a rule
     for number in range(14):
         noted.record("used", "GITHUB_TOKEN", f"GET api.github.com/users/{number}")
     for _ in range(2):
         noted.record("refused", "STRIPE_KEY", "GET a.test/v1/balance")
-    done = project("rule", "list")
-    rows = [line.split("  ") for line in done.out.decode().splitlines()]
+    done = project.fw("rule list")
+    rows = [line.split("  ") for line in done.text.splitlines()]
     assert [[cell.strip() for cell in row if cell][:3] for row in rows] == [
         ["NAME", "REQUEST", "USAGE"],
         ["GITHUB_TOKEN", "api.github.com", "used 14 times"],
@@ -214,7 +212,7 @@ def test_rule_list_shows_usage_counts_and_blocked_requests(project: CommandLine)
         ["STRIPE_KEY", "GET a.test/v1/balance", "blocked twice (no rule)"],
     ]
     assert done.err == ""
-    first = json.loads(project("rule", "list", "--json").out)["rules"][0]
+    first = project.fw("rule list --json").json()["rules"][0]
     assert first["used"] == 14
     assert first["refused"] == 0
     assert first["rule"] is True
@@ -225,16 +223,16 @@ def test_rule_list_shows_usage_counts_and_blocked_requests(project: CommandLine)
 def test_broker_only_secret_is_withheld_from_run_export_inject_and_the_library(project: CommandLine) -> None:
     file = project.directory / "factorywager.toml"
     file.write_text('[project]\nname = "com.example.p"\n[secrets.A]\ndeliver = "broker"\n[scopes]\nweb = ["A"]\n')
-    assert "missing_required" in project("check", "--scope", "web", "--json").out.decode()  # it is needed all the same
-    assert project("set", "A", stdin=b"made-up").status == 0
-    assert project("run", "sh", "-c", "echo ${A-none}", env={"A": "outer"}).out == b"none\n"
-    assert b"made-up" not in project("export", "--format", "json").out
+    assert "missing_required" in project.fw("check --scope web --json", status=3).text  # it is needed all the same
+    project.fw("set A", stdin="made-up")
+    assert project.fw("run sh -c", "echo ${A-none}", env={"A": "outer"}).out == b"none\n"
+    assert b"made-up" not in project.fw("export --format json").out
     (project.directory / "t").write_text("{{ A }}")
-    assert "A is not allowed in files (deliver = 'broker')" in project("inject", "t").err
+    assert "A is not allowed in files (deliver = 'broker')" in project.fw("inject t", status=3).err
     (project.directory / "use.py").write_text("from factorywager.blocking import resolve\nresolve('A')\n")
     done = project.module("use", env={"PYTHONPATH": f"{project.directory}:{os.environ.get('PYTHONPATH', '')}"})
     assert "start your app with `fw agent run`" in done.err
-    assert 'Available to: `fw agent run` (deliver = "broker")' in project("explain", "A").out.decode()
+    assert 'Available to: `fw agent run` (deliver = "broker")' in project.fw("explain A").text
 
 
 def _state(tmp_path: Path) -> dict[str, str]:
@@ -306,5 +304,5 @@ def test_usage_log_is_size_limited_has_mode_600_and_contains_no_secret(
 
 def test_rule_add_diff_shows_the_table_header_as_written_in_the_manifest(project: CommandLine) -> None:
     (project.directory / "factorywager.toml").write_text('[project]\nname = "p"\n\n[secrets]\nA = {}\nKEY = {}\n')
-    lines = project("agent", "rule", "add", "KEY", "a.test", "--dry-run").err.splitlines()
+    lines = project.fw("agent rule add KEY a.test --dry-run").err.splitlines()
     assert lines[:4] == ["factorywager.toml:", "  [secrets]", "- KEY = {}", '+ KEY = { requests = ["a.test"] }']

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-
 import pytest
 
 from harness.command_line import CommandLine
@@ -52,21 +50,21 @@ def _read_manifest(project: CommandLine) -> str:
 def test_rule_remove_deletes_the_rule_and_keeps_the_rest_of_the_manifest_unchanged(
     project: CommandLine, arguments: tuple[str, ...], removed: str
 ) -> None:
-    project("allow")
-    planned = json.loads(project("agent", "rule", "remove", *arguments, "--dry-run", "--json").out)
+    project.fw("allow")
+    planned = project.fw("agent rule remove", *arguments, "--dry-run", "--json").json()
     assert planned["removed"] is False
     assert _read_manifest(project) == _MANIFEST
-    done = json.loads(project("agent", "rule", "remove", *arguments, "--json").out)
+    done = project.fw("agent rule remove", *arguments, "--json").json()
     assert done["removed"] is True
     assert done["allowed"] is True
     assert _read_manifest(project) == _MANIFEST.replace(removed, "")
-    assert not json.loads(project("allow", "--json").out)["changed"]
-    assert project("agent", "rule", "remove", *arguments).status == 3
+    assert not project.fw("allow --json").json()["changed"]
+    project.fw("agent rule remove", *arguments, status=3)
 
 
 def test_rule_remove_does_not_trust_an_untrusted_project(project: CommandLine) -> None:
-    assert "Removed the rule api.example.com for ONE" in project("agent", "rule", "remove", "ONE").err
-    assert json.loads(project("allow", "--json").out)["changed"]
+    assert "Removed the rule api.example.com for ONE" in project.fw("agent rule remove ONE", status=None).err
+    assert project.fw("allow --json").json()["changed"]
 
 
 def test_rule_remove_leaves_an_empty_list_in_the_local_manifest_so_shared_rules_stay_overridden(
@@ -74,7 +72,7 @@ def test_rule_remove_leaves_an_empty_list_in_the_local_manifest_so_shared_rules_
 ) -> None:
     local = project.directory / "factorywager.local.toml"
     local.write_text('[secrets.ONE]\nrequests = ["local.example.com"]\n')
-    assert project("agent", "rule", "remove", "ONE").status == 0
+    project.fw("agent rule remove ONE")
     assert (local.read_text(), _read_manifest(project)) == ("[secrets.ONE]\nrequests = []\n", _MANIFEST)
 
 
@@ -91,8 +89,7 @@ def test_rule_remove_leaves_an_empty_list_in_the_local_manifest_so_shared_rules_
 def test_rule_remove_with_invalid_or_ambiguous_arguments_changes_nothing(
     project: CommandLine, arguments: tuple[str, ...], status: int, message: str
 ) -> None:
-    done = project("agent", "rule", "remove", *arguments)
-    assert done.status == status
+    done = project.fw("agent rule remove", *arguments, status=status)
     assert _read_manifest(project) == _MANIFEST
     assert message in done.err
 

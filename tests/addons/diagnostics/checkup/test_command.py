@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import shlex
 import subprocess
@@ -33,29 +32,27 @@ def _take_snapshot(folder: Path) -> dict[Path, bytes | None]:
 
 
 def test_checkup_changes_nothing_and_prints_no_secret(command: CommandLine, laptop: Path) -> None:
-    assert command("checkup").status == 0
+    command.fw("checkup")
     assert not Path(command.env["FACTORYWAGER_HOME"]).exists()
     (laptop / ".npmrc").write_text(f"//npm.internal/:_authToken={VALUE}\n")
-    assert command("set", "one", stdin=VALUE.encode()).status == 0
+    command.fw("set one", stdin=VALUE)
     before = _take_snapshot(laptop)
     for options in ([], ["--json"]):
-        done = command("checkup", *options, env={"API_TOKEN": VALUE})
-        assert done.status == 20
-        assert VALUE not in done.out.decode() + done.err
-    assert [each["kind"] for each in json.loads(done.out)["findings"]] == ["login", "environment", "store"]
+        done = command.fw("checkup", *options, env={"API_TOKEN": VALUE}, status=20)
+        assert VALUE not in done.output
+    assert [each["kind"] for each in done.json()["findings"]] == ["login", "environment", "store"]
     assert _take_snapshot(laptop) == before
 
 
 def test_checkup_lists_only_stored_secrets_that_have_no_passphrase_protection(
     command: CommandLine, laptop: Path
 ) -> None:
-    assert command("set", "open", "--service", "a", stdin=b"made-up").status == 0
+    command.fw("set open --service a", stdin="made-up")
     vault = VaultStore(command.env["FACTORYWAGER_HOME"])
     protect(vault, "a", "safe", "made-up")
     vault.close()
-    done = command("checkup", "--json")
-    assert done.status == 0
-    assert [each["names"] for each in json.loads(done.out)["findings"]] == [["fw://a/open"]]
+    done = command.fw("checkup --json")
+    assert [each["names"] for each in done.json()["findings"]] == [["fw://a/open"]]
 
 
 @pytest.mark.long
@@ -68,12 +65,12 @@ def test_checkup_advice_clears_a_dotenv_file_whose_secret_is_already_stored_as_p
     vault = VaultStore(command.env["FACTORYWAGER_HOME"])
     protect(vault, "a", "api-token", VALUE)
     vault.close()
-    [finding] = json.loads(command("checkup", "--json").out)["findings"]
+    [finding] = command.fw("checkup --json").json()["findings"]
     assert finding["command"] is None  # it might overwrite a newer value
     [advice] = re.findall("`(cd .*?)`", " ".join(finding["steps"]))
     script = f'fw() {{ {shlex.quote(sys.executable)} -m factorywager "$@"; }}; {advice}'
     subprocess.run(["bash", "-c", script], env=command.env, stdin=subprocess.DEVNULL, check=True)
-    assert command("checkup").status == 0
+    command.fw("checkup")
 
 
 def test_a_locked_store_is_reported(command: CommandLine, laptop: Path) -> None:
@@ -81,10 +78,9 @@ def test_a_locked_store_is_reported(command: CommandLine, laptop: Path) -> None:
     phrase.touch(0o600)
     phrase.write_text("made up\n")
     unlocked = {"FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(phrase)}
-    assert command("vault", "init", "--mode", "passphrase", env=unlocked).status == 0
-    assert command("set", "one", stdin=b"made-up", env=unlocked).status == 0
-    done = command("checkup")
-    assert done.status == 21, done.err
+    command.fw("vault init --mode passphrase", env=unlocked)
+    command.fw("set one", stdin="made-up", env=unlocked)
+    done = command.fw("checkup", status=21)
     assert "Not checked: the vault" in done.err, done.err
 
 
@@ -95,17 +91,16 @@ def test_fix_command_printed_by_checkup_quotes_paths_with_special_characters(
 ) -> None:
     (laptop / name).mkdir()
     (laptop / name / ".env").write_text(f"API_TOKEN={VALUE}\n")
-    fix = json.loads(command("checkup", "--json").out)["findings"][0]["command"]
-    assert fix in command("checkup").out.decode()
+    fix = command.fw("checkup --json").json()["findings"][0]["command"]
+    assert fix in command.fw("checkup").text
     script = f'fw() {{ printf %s "$PWD"; }}; {fix}'
     assert subprocess.check_output(["bash", "-c", script], env=command.env, text=True) == str(laptop / name)
 
 
 def test_a_missing_path_is_an_error(command: CommandLine) -> None:
-    done = command("checkup", "nowhere")
-    assert done.status == 3
+    done = command.fw("checkup nowhere", status=3)
     assert done.out == b""
 
 
 def test_status_all_suggests_checkup(command: CommandLine) -> None:
-    assert "fw checkup" in command("status", "--all").err
+    assert "fw checkup" in command.fw("status --all", status=None).err

@@ -33,7 +33,7 @@ def write_file(path: Path, text: str) -> None:
 
 def list_commands(command: CommandLine) -> list[str]:
     """The commands in the steps of the first row."""
-    return re.findall("`(.*?)`", " ".join(json.loads(command("checkup", "--json").out)["findings"][0]["steps"]))
+    return re.findall("`(.*?)`", " ".join(command.fw("checkup --json").json()["findings"][0]["steps"]))
 
 
 def run_line(command: CommandLine, line: str, given: str = "") -> subprocess.CompletedProcess[str]:
@@ -63,7 +63,7 @@ def test_suggested_commands_store_a_secret_and_pass_it_to_a_program_outside_a_pr
     assert "generic" not in run_line(command, store, VALUE).stderr
     (laptop / name).unlink()
     assert run_line(command, use.replace(program, f"printenv {variable}")).stdout == f"{VALUE}\n"
-    assert command("checkup").status == 0
+    command.fw("checkup")
 
 
 def test_checkup_passes_after_the_reported_shell_history_lines_are_deleted(command: CommandLine, laptop: Path) -> None:
@@ -72,12 +72,12 @@ def test_checkup_passes_after_the_reported_shell_history_lines_are_deleted(comma
     (listing,) = list_commands(command)
     names = json.loads(run_line(command, f"{listing} || true").stdout)["findings"][0]["names"]
     write_file(laptop / ".bash_history", "\n".join(x for at, x in enumerate(lines, 1) if f"line {at}" not in names))
-    assert command("checkup").status == 0
+    command.fw("checkup")
     assert (laptop / ".bash_history").read_text() == "ls\ncd\n"
 
 
 def test_suggested_protect_command_runs_as_printed(command: CommandLine, laptop: Path) -> None:
-    assert command("set", "--service", "a.b", "c", stdin=VALUE.encode()).status == 0
+    command.fw("set --service a.b c", stdin=VALUE)
     (line,) = list_commands(command)
     run_line(command, line.replace("SERVICE", "a.b").replace("NAME", "c") + " --dry-run")
 
@@ -86,18 +86,17 @@ def test_checkup_table_fits_80_columns_and_prints_each_note_once(command: Comman
     for name in (".config/doctl/config.yaml", ".config/hcloud/cli.toml", f".config/{'long' * 12}/config", ".zshrc"):
         write_file(laptop / name, f'api_token="{VALUE}"')
     write_file(laptop / ".config/gh/hosts.yml", f"github.com:\n  oauth_token: {VALUE}")
-    table = command("checkup").out.decode()
+    table = command.fw("checkup").text
     assert max(map(len, table.splitlines())) <= 80
     assert (table.count("fw set "), table.count("gh auth login")) == (1, 1)
 
 
 def test_a_clean_result_says_what_was_not_searched(command: CommandLine, laptop: Path) -> None:
     write_file(laptop / "shop/server.log", f"api_token={VALUE}")
-    done = command("checkup")
-    assert done.status == 0
+    done = command.fw("checkup")
     assert "files checked" in done.err
     assert "logs" in done.err
-    assert "logs" in json.loads(command("checkup", "--json").out)["not_searched"]
+    assert "logs" in command.fw("checkup --json").json()["not_searched"]
     (line,) = re.findall("`(.*?)`", done.err)
     assert "server.log" in run_line(command, line.replace("PATH", "shop") + " || true").stdout
 
@@ -109,7 +108,7 @@ def test_advice_for_a_password_in_a_git_remote_url_makes_git_use_the_store(comma
     run_line(command, f"git -C shop remote set-url origin https://git.internal/shop && {line}")
     run_line(command, "git credential approve", f"url=https://ada:{VALUE}@git.internal\n")
     assert VALUE in run_line(command, "git credential fill", "url=https://git.internal\n").stdout
-    assert command("checkup").status == 0
+    command.fw("checkup")
 
 
 @pytest.mark.smoke
@@ -117,7 +116,7 @@ def test_a_tool_s_own_dotenv_file_is_not_taken_for_a_project(command: CommandLin
     write_file(laptop / ".gemini/.env", f"GEMINI_API_KEY={VALUE}")
     write_file(laptop / ".work/shop/.env", f"API_KEY={VALUE[::-1]}")
     run_line(command, "git init -q .work/shop")
-    tool, checkout = (row["command"] for row in json.loads(command("checkup", "--json").out)["findings"])
+    tool, checkout = (row["command"] for row in command.fw("checkup --json").json()["findings"])
     assert checkout.endswith("fw import")
     run_line(command, tool)
     assert run_line(command, "fw run --env-file ~/.gemini/.env -- printenv GEMINI_API_KEY").stdout == f"{VALUE}\n"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import time
 from contextlib import closing
@@ -87,8 +86,8 @@ def test_status_all_reads_no_secret_value(shop: CommandLine) -> None:
     token = Ref(SERVICE, "api-token")
     with closing(Operations(VaultStore())) as operations:
         run(leaks.record_leaks(operations, {token: "a public page"}, int(time.time())))
-    assert shop("status", "--all").status == 0
-    records: list[dict[str, Any]] = json.loads(shop("audit", "show", "--json").out)
+    shop.fw("status --all")
+    records: list[dict[str, Any]] = shop.fw("audit show --json").json()
     heard = [each for each in records if each["command"] == "status"]
     assert heard
     assert [
@@ -116,14 +115,14 @@ def test_blocked_request_is_listed_with_the_rule_that_would_allow_it(shop: Comma
     (needy,) = _overview().needing_attention
     assert needy.why is AttentionReason.REFUSED
     assert "`fw agent rule add API_TOKEN 'POST api.example.com/orders'`" in needy.detail
-    found = json.loads(shop("status", "--json").out)["found"]
+    found = shop.fw("status --json").json()["found"]
     assert [(each["why"], each["name"]) for each in found] == [("refused", "api-token")]
 
 
 def test_overview_counts_an_entrys_reads_by_day_and_program(shop: CommandLine) -> None:
     assert main(["audit", "on", "--quiet"]) == 0
-    assert shop("get", "api-token").status == shop("get", "api-token").status == 0
-    assert shop("list").status == 0
+    assert shop.fw("get api-token", status=None).status == shop.fw("get api-token", status=None).status == 0
+    shop.fw("list")
     usage = _overview().usage[Ref(SERVICE, "api-token")]
     assert dict(usage.days) == {0: 2}
     assert sum(usage.programs.values()) == 2
@@ -151,40 +150,40 @@ def test_failing_overview_step_does_not_stop_the_others(shop: CommandLine) -> No
 
 
 def test_status_outside_a_project_reports_the_default_service(command: CommandLine, tmp_path: Path) -> None:
-    assert command("status").err.splitlines() == [
+    assert command.fw("status", status=None).err.splitlines() == [
         "com.factorywager.cli: 0 secrets, no problems found.",
         "Not checked: plaintext copies, unused secrets (see --verbose).",
     ]
 
 
 def test_status_prints_the_summary_of_secret_counts_first(shop: CommandLine) -> None:
-    assert shop("status").err.splitlines() == [
+    assert shop.fw("status", status=None).err.splitlines() == [
         "shop: 1 secret, 1 missing.",
         "Missing: MISSING. Run `fw setup` to enter the values.",
         "2 secrets not backed up. Run `fw store backup FILE` to create a backup.",
         "Not checked: plaintext copies, unused secrets, the rest of the store (see --verbose).",
     ]
-    verbose = shop("status", "--verbose").err
+    verbose = shop.fw("status --verbose", status=None).err
     assert all(text in verbose for text in ("`fw status .`", "`fw audit on`", "com.example.other (1)"))
     RuleUsageLog(os.path.realpath(shop.directory)).record("refused", "API_TOKEN", "POST api.example.com/orders")
-    done = shop("status")
+    done = shop.fw("status", status=None)
     assert done.err.startswith("shop: 1 secret, 1 needs attention, 1 missing.\n")
     assert done.out.splitlines()[-1].split()[:2] == [b"API_TOKEN", b"blocked"]
     assert b"if you did not expect that, find out what made the agent send it" in done.out
 
 
 def test_status_reports_missing_secrets_only_for_the_projects_own_service(shop: CommandLine) -> None:
-    service = json.loads(shop("list", "--json").out)[0]["service"]
-    assert "1 secret, 1 missing." in shop("status", "--service", service).err
-    assert "missing" not in shop("status", "--service", "com.example.other").err
+    service = shop.fw("list --json").json()[0]["service"]
+    assert "1 secret, 1 missing." in shop.fw("status --service", service, status=None).err
+    assert "missing" not in shop.fw("status --service com.example.other", status=None).err
 
 
 def test_doctor_suggests_the_setting_that_was_meant(command: CommandLine) -> None:
     command.env["FACTORYWAGER_STOER"] = "vault"
-    assert b"did you mean FACTORYWAGER_STORE?" in command("doctor").out
+    assert b"did you mean FACTORYWAGER_STORE?" in command.fw("doctor").out
 
 
 @pytest.mark.parametrize("variable", ["FACTORYWAGER_WATCHED", "FACTORYWAGER_BROKER_HOSTS"])
 def test_doctor_does_not_report_environment_variables_that_fw_itself_sets(command: CommandLine, variable: str) -> None:
     command.env[variable] = "1"
-    assert variable.encode() not in command("doctor").out
+    assert variable.encode() not in command.fw("doctor").out

@@ -56,9 +56,8 @@ def test_html_page_escapes_secret_names() -> None:
 
 
 def test_status_html_writes_a_page_without_secret_values(command: CommandLine) -> None:
-    assert command("set", "token", stdin=_VALUE.encode()).status == 0
-    done = command("status", "--html", "page.html")
-    assert done.status == 0
+    command.fw("set token", stdin=_VALUE)
+    done = command.fw("status --html page.html")
     assert "Wrote page.html" in done.err
     page = (command.directory / "page.html").read_text()
     assert "token" in page
@@ -67,5 +66,8 @@ def test_status_html_writes_a_page_without_secret_values(command: CommandLine) -
 
 @pytest.mark.parametrize("path", ["no/such/page.html", "-", "."])
 def test_status_html_fails_on_an_unwritable_path_even_in_a_dry_run(command: CommandLine, path: str) -> None:
-    dry, real = command("status", "--html", path, "--dry-run"), command("status", "--html", path)
+    dry, real = (
+        command.fw("status --html", path, "--dry-run", status=None),
+        command.fw("status --html", path, status=None),
+    )
     assert dry.status == real.status != 0

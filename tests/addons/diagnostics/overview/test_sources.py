@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from contextlib import closing
 from typing import Any
 
@@ -23,29 +22,29 @@ PROJECT = '[project]\nname = "shop"\nservice = "local.shop"\n'
 
 
 def _report(command: CommandLine, **env: str) -> dict[str, Any]:
-    return json.loads(command("status", "--json", env=env).out)
+    return command.fw("status --json", env=env).json()
 
 
 @pytest.fixture
 def shared(command: CommandLine) -> CommandLine:
     """Only the team file has the value."""
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
-    assert command("team", "init", "alice").status == command("import", "--store", "team").status == 0
+    assert (
+        command.fw("team init alice", status=None).status == command.fw("import --store team", status=None).status == 0
+    )
     return command
 
 
 @pytest.mark.long
 def test_status_shows_the_team_s_secrets(shared: CommandLine) -> None:
-    done = shared("status")
-    assert done.status == 0
+    done = shared.fw("status")
     assert done.err.splitlines()[0].partition(": ")[2] == "1 secret, no problems found."
-    assert shared("set", "API_TOKEN", "--store", "team", "--expires", "1d", stdin=TOKEN.encode()).status == 0
-    assert shared("status").out.splitlines()[-1].split()[:2] == [b"API_TOKEN", b"due"]
+    shared.fw("set API_TOKEN --store team --expires 1d", stdin=TOKEN)
+    assert shared.fw("status").out.splitlines()[-1].split()[:2] == [b"API_TOKEN", b"due"]
 
 
 def test_status_fails_if_it_cannot_read_the_team_file(shared: CommandLine) -> None:
-    done = shared("status", env={"FACTORYWAGER_HOME": str(shared.directory / "no member")})
-    assert done.status == 21
+    done = shared.fw("status", env={"FACTORYWAGER_HOME": str(shared.directory / "no member")}, status=21)
     assert "no problems" not in done.err
     assert "could not read the team" in done.err
 
@@ -62,15 +61,15 @@ def test_status_fails_if_it_cannot_read_the_team_file(shared: CommandLine) -> No
 )
 def test_status_and_check_agree_on_missing_secrets(command: CommandLine, declared: str, missing: list[str]) -> None:
     (command.directory / "factorywager.toml").write_text(f"{PROJECT}{declared}\n")
-    assert command("check", env={"GIVEN": TOKEN}).status == (3 if missing else 0)
+    command.fw("check", env={"GIVEN": TOKEN}, status=(3 if missing else 0))
     assert _report(command, GIVEN=TOKEN)["missing"] == missing
-    assert ("no problems found" in command("status", env={"GIVEN": TOKEN}).err) is not bool(missing)
+    assert ("no problems found" in command.fw("status", env={"GIVEN": TOKEN}, status=None).err) is not bool(missing)
 
 
 def test_status_reports_an_expiring_secret_of_a_profile_that_is_not_selected(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(f"{PROJECT}[secrets.A]\n[profiles.staging]\n")
     staging = {"FACTORYWAGER_PROFILE": "staging"}
-    assert command("set", "A", "--expires", "1d", stdin=TOKEN.encode(), env=staging).status == 0
+    command.fw("set A --expires 1d", stdin=TOKEN, env=staging)
     report = _report(command)
     assert (report["missing"], report["found"][0]["service"]) == (["A"], "local.shop/staging")
 

@@ -43,28 +43,22 @@ class Helpers:
         return file
 
     def set(self, name: str, value: str) -> None:
-        done = self.command("set", "--quiet", "--service", SERVICE, "--", name, stdin=value.encode())
-        assert done.status == 0, done.err
+        self.command.fw("set --quiet --service", SERVICE, "--", name, stdin=value)
 
     def get(self, name: str) -> str | None:
-        done = self.command("get", "-n", "--service", SERVICE, "--", name)
-        assert done.status in (0, 3), done.err
-        return done.out.decode() if done.status == 0 else None
+        done = self.command.fw("get -n --service", SERVICE, "--", name, status=(0, 3))
+        return done.text if done.status == 0 else None
 
     def names(self) -> list[str]:
-        done = self.command("list", "--service", SERVICE, "--json")
-        assert done.status == 0, done.err
-        import json
+        done = self.command.fw("list --service", SERVICE, "--json")
 
-        return [each["name"] for each in json.loads(done.out)]
+        return [each["name"] for each in done.json()]
 
     def versions(self, name: str) -> int:
         """How often an entry was written."""
-        import json
 
-        done = self.command("history", "--service", SERVICE, "--json", "--", name)
-        assert done.status == 0, done.err
-        return len(json.loads(done.out))
+        done = self.command.fw("history --service", SERVICE, "--json", "--", name)
+        return len(done.json())
 
     def lock(self) -> Path:
         """Give the vault a passphrase that nobody is there to type; returns the file that has it."""
@@ -73,8 +67,7 @@ class Helpers:
         file.write_text("made up of several words\n")
         phrase = {"FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(file)}
         verb = "rekey" if Path(self.command.env["FACTORYWAGER_HOME"]).exists() else "init"
-        done = self.command("vault", verb, "--mode", "passphrase", env=phrase)
-        assert done.status == 0, done.err
+        self.command.fw("vault", verb, "--mode", "passphrase", env=phrase)
         return file
 
 

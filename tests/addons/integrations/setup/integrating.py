@@ -10,7 +10,7 @@ from tempfile import TemporaryFile
 from unittest.mock import patch
 
 from factorywager.cli.main import main
-from harness.command_line import Done
+from harness.runner import Result
 
 from .conftest import Helpers
 from .programs import Place
@@ -69,7 +69,7 @@ def prepared(helpers: Helpers, tmp_path: Path) -> Place:
     return Place(helpers, home)
 
 
-def integrate(place: Place, *words: str) -> Done:
+def integrate(place: Place, *words: str) -> Result:
     """Run the command in this process: a child would take 0.3 s more."""
     standard = os.dup(1)
     with TemporaryFile() as out, patch.dict(os.environ, place.helpers.env, clear=True):
@@ -81,7 +81,7 @@ def integrate(place: Place, *words: str) -> Done:
             os.dup2(standard, 1)
             os.close(standard)
         out.seek(0)
-        return Done(status, out.read(), said.getvalue())
+        return Result(status, out.read(), said.getvalue())
 
 
 def done_by(place: Place, *words: str) -> str:

@@ -74,7 +74,7 @@ def test_integrate_pip_moves_the_whole_url_password_if_it_contains_an_at_sign(pl
 def test_integrate_undo_silently_rejoins_a_password_that_release_1_8_2_split_at_an_at_sign(place: Place) -> None:
     file = _write_urls(place, _A.format("@tail"))
     file.write_text(file.read_text() + "# factorywager answers as `keyring`\nkeyring-provider = subprocess\n")
-    assert place.helpers.command("set", "--service", "tail@a.example", "ada", stdin=b"head").status == 0
+    place.helpers.command.fw("set --service tail@a.example ada", stdin="head")
     assert "tail" not in done_by(place, "pip", "--undo")
     assert _A.format(":head@tail") in file.read_text()
 
@@ -109,7 +109,7 @@ def test_integrate_undo_does_not_print_a_secret_that_was_left_in_an_index_url(pl
 def test_integrate_undo_lists_a_stored_password_as_omitted_if_the_url_never_had_it(place: Place) -> None:
     _write_urls(place, _A.format(""))
     done_by(place, "pip")
-    assert place.helpers.command("set", "--service", "a.example", "ada", stdin=b"made-up").status == 0
+    place.helpers.command.fw("set --service a.example ada", stdin="made-up")
     assert json.loads(integrate(place, "pip", "--undo", "--json").out)["omitted"] == ["ada of a.example"]
 
 

@@ -199,8 +199,8 @@ def test_doctor_reports_a_helper_program_that_no_longer_exists(place: Place) -> 
 
 def _doctor(place: Place) -> list[str]:
     """What it says of git and docker, each on a line."""
-    done = place.helpers.command("doctor", "--json", env=place.helpers.env)
-    found = json.loads(done.out)["sections"]["helpers"]
+    done = place.helpers.command.fw("doctor --json", env=place.helpers.env)
+    found = done.json()["sections"]["helpers"]
     return [each["detail"] for each in found if each["what"] in ("git", "docker")]
 
 
@@ -252,8 +252,8 @@ def test_the_keyring_script_works_after_fw_is_reinstalled_elsewhere(place: Place
     script.write_text(now.replace(str(place.helpers.path), "/gone"))
     assert "usage: factorywager-keyring" in place.run([str(script), "--help"])
     script.write_text('#!/bin/sh\n# made by `factorywager integrate`\nexec /gone/factorywager-keyring "$@"\n')
-    done = place.helpers.command("doctor", "--json", env=place.helpers.env)
-    assert "runs /gone/factorywager-keyring, which no longer exists" in done.out.decode()
+    done = place.helpers.command.fw("doctor --json", env=place.helpers.env)
+    assert "runs /gone/factorywager-keyring, which no longer exists" in done.text
     done_by(place, "pip")
     assert script.read_text() == now
 

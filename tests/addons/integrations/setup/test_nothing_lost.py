@@ -81,7 +81,7 @@ def test_integrate_keeps_a_shadowed_duplicate_credential_as_a_previous_version(
 ) -> None:
     _write(place, tool, texts)
     said = done_by(place, tool)
-    assert OTHER.encode() in place.helpers.command("get", "--service", SERVICE, "--version", "1", name).out
+    assert OTHER.encode() in place.helpers.command.fw("get --service", SERVICE, "--version", "1", name).out
     assert USED in place.helpers.get(name)
     assert f"several values for {name}" in said
     assert "made-up" not in said
@@ -110,9 +110,7 @@ def test_integrate_keeps_a_shadowed_duplicate_npm_token_in_the_keyrings_version_
         environment.update(FACTORYWAGER_STORE="secret-service", DBUS_SESSION_BUS_ADDRESS=address)
     _write(place, "npm", _TWO_NPM_TOKENS)
     done_by(place, "npm")
-    older = place.helpers.command(
-        "--store", "secret-service", "get", "--service", SERVICE, "--version", "1", "npm:a.test"
-    )
+    older = place.helpers.command.fw("--store secret-service get --service", SERVICE, "--version", "1", "npm:a.test")
     assert OTHER.encode() in older.out
 
 
@@ -267,7 +265,7 @@ def test_a_kubectl_token_that_is_a_yaml_alias_stays_in_the_file(place: Place) ->
 def test_aws_secret_key_with_punctuation_survives_integrate_and_undo(place: Place, key: str) -> None:
     files = _write(place, "aws", [None, _AWS.format(key)])
     done_by(place, "aws")
-    assert json.loads(place.helpers.command("helper", "aws", "default").out)["SecretAccessKey"] == key
+    assert place.helpers.command.fw("helper aws default").json()["SecretAccessKey"] == key
     done_by(place, "aws", "--undo")
     assert _read(files) == files
 
@@ -352,8 +350,8 @@ def test_each_token_of_a_docker_hub_session_has_its_own_entry(place: Place) -> N
     files = _write(place, "docker", _docker({_HUB: _login("made-up-password"), **_SESSION}))
     assert "warning" not in done_by(place, "docker")
     for key, value in zip(_SESSION, (OTHER, USED), strict=True):
-        answer = place.helpers.command("helper", "docker", "get", stdin=key.encode())
-        assert json.loads(answer.out)["Secret"] == value
+        answer = place.helpers.command.fw("helper docker get", stdin=key)
+        assert answer.json()["Secret"] == value
     done_by(place, "docker", "--undo")
     assert _read(files) == files
 

@@ -217,8 +217,7 @@ def test_integrate_resolves_the_fw_references_that_migrate_left_in_a_tools_file(
         "aws": place.write("aws/credentials", "[default]\naws_access_key_id = A\naws_secret_access_key = made-up-2\n"),
     }
     for form, file in files.items():
-        done = place.helpers.command("migrate", "--secrets", "--replace", "--format", form, str(file))
-        assert done.status == 0, done.err
+        done = place.helpers.command.fw("migrate --secrets --replace --format", form, str(file))
         assert "made-up" not in file.read_text(), done.err
     done_by(place, "git")
     assert "password=made-up-1" in _git(place, "example.com")
@@ -235,8 +234,7 @@ def test_a_reference_used_as_a_kubectl_key_is_still_parsed_after_the_move() -> N
 
 @pytest.mark.external
 def test_git_helper_resolves_a_stored_fw_reference_and_does_not_overwrite_it(place: Place) -> None:
-    stored = place.helpers.command("set", "--service", "com.example.shared", "token", stdin=b"made-up")
-    assert stored.status == 0, stored.err
+    place.helpers.command.fw("set --service com.example.shared token", stdin="made-up")
     place.helpers.set("git:https://alice@example.com", "fw://com.example.shared/token")
     done_by(place, "git")
     login = _git(place, "example.com")

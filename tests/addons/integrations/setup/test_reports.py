@@ -62,7 +62,7 @@ def test_git_setup_prints_no_token_that_is_the_username(place: Place, token: str
 
 def test_git_helper_stores_no_token_in_a_name(helpers: Helpers) -> None:
     login = f"protocol=https\nhost=a.test\nusername={PLAIN_TOKEN}\npassword=x-oauth-basic\n"
-    assert helpers.command("helper", "git", "store", stdin=login.encode()).status == 0
+    helpers.command.fw("helper git store", stdin=login)
     assert helpers.names() == ["git:https://a.test"]
 
 
@@ -74,10 +74,10 @@ def test_git_helper_keeps_and_erases_an_old_entry_with_a_token_in_its_name(helpe
         Secrets(service=SERVICE).set(f"git:https://{PLAIN_TOKEN}@a.test", "x-oauth-basic")
     login = f"protocol=https\nhost=a.test\nusername={PLAIN_TOKEN}\npassword=x-oauth-basic\n".encode()
 
-    assert helpers.command("helper", "git", "store", stdin=login).status == 0
+    helpers.command.fw("helper git store", stdin=login)
     assert helpers.get("git:https://a.test") == "made-up-other"
 
-    assert helpers.command("helper", "git", "erase", stdin=login).status == 0
+    helpers.command.fw("helper git erase", stdin=login)
     assert helpers.names() == ["git:https://a.test"]
 
 

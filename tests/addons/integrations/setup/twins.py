@@ -15,10 +15,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 from contrib.index import WHEEL, wheel
-from harness.command_line import Done
 from harness.default_store import dismiss_fallback_notice
 from harness.isolated import Isolated
 from harness.parts import node_home, require
+from harness.runner import Result
 from harness.servers.web_server import WebServer
 from harness.writers import pnpm
 
@@ -198,7 +198,7 @@ class Account:
     def read(self, name: str) -> str:
         return (self.home / name).read_text()
 
-    def run(self, line: str) -> Done:
+    def run(self, line: str) -> Result:
         return self._machine.run("sh", "-ec", line, env=self._env, cwd=self.home)
 
     def check(self, line: str) -> str:

@@ -81,7 +81,7 @@ class NodeUser(User):
         self.directory = self.home / name
         write_files(self.directory, {".gitignore": "node_modules\n.env\n.env.local\n", **files})
         self.shell("git init -q")
-        self.do("import --yes")
+        self.fw("import --yes")
         return self.directory
 
     def create_project(self, name, files, *, imports=""):
@@ -92,7 +92,7 @@ class NodeUser(User):
         self.env |= {"PATH": f"{self.directory}/.venv/bin:{self.env['PATH']}", "UV_OFFLINE": "1", "UV_NO_CACHE": "1"}
         self.shell("git init -q; git add -A; git commit -qm plaintext; git branch old")
         for line in (f"import --yes {imports}", "integrate node", "integrate python") if imports else ():
-            self.do(line)
+            self.fw(line)
         return self
 
     def import_app(self, name="shop", files=()):

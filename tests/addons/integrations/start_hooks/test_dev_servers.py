@@ -94,8 +94,8 @@ def test_dev_server_picks_up_an_edited_dotenv_setting_as_it_does_without_fw(tmp_
 def test_turborepo_builds_with_the_current_secret_and_profile(tmp_path):
     user = NodeUser(tmp_path)
     link_starters(user.import_project("mono", _MONOREPO))
-    user.do("import --yes apps/web/.env.production")
-    user.do("integrate node")
+    user.fw("import --yes apps/web/.env.production")
+    user.fw("integrate node")
 
     def build(prefix=""):
         done = user.type(f"{prefix} npm run build")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 
 import pytest
@@ -25,7 +24,7 @@ def user(tmp_path):
 
 
 def read_state(user):
-    (state,) = (each for each in json.loads(user.do("integrate --list --json")) if each["tool"] == "node")
+    (state,) = (each for each in user.fw("integrate --list --json").json() if each["tool"] == "node")
     return state["integrated"], state["startable"]
 
 
@@ -44,15 +43,15 @@ def test_integrate_node_and_its_undo_take_effect_in_an_already_open_shell(user):
 @pytest.mark.long
 @pytest.mark.smoke
 def test_dry_run_and_needless_undo_write_nothing(user):
-    document = json.loads(user.do("integrate node --dry-run --json"))
+    document = user.fw("integrate node --dry-run --json").json()
     assert [file["path"] for file in document["files"]] == [str(user.hook)]
-    assert "not installed" in user.fw("integrate node --undo").err
-    assert user.fw("integrate node shop").status == 2
+    assert "not installed" in user.fw("integrate node --undo", status=None).err
+    user.fw("integrate node shop", status=2)
     assert not user.hook.parent.exists()
     assert read_state(user) == (False, True)
     user.directory = user.home  # in a project, its trial would create the key too
-    user.do("integrate node")
-    assert "Would turn off" in user.fw("integrate node --undo --dry-run").err
+    user.fw("integrate node")
+    assert "Would turn off" in user.fw("integrate node --undo --dry-run", status=None).err
     assert read_state(user) == (True, True)
 
 
@@ -62,7 +61,7 @@ def test_dry_run_and_needless_undo_write_nothing(user):
     [("/bin/bash", 'eval "$(fw hook bash)"'), ("/usr/bin/fish", "fw hook fish | source"), ("/bin/nu", "fw help hook")],
 )
 def test_integrate_node_prints_the_shell_hook_line_if_the_hook_is_missing(user, shell, line):
-    done = user.fw("integrate node", SHELL=shell)
+    done = user.fw("integrate node", env={"SHELL": shell}, status=None)
     assert f"`{line}`" in done.err
     assert _SUCCESS not in done.err
 
@@ -86,7 +85,7 @@ def test_integrate_node_reports_a_missing_setup_or_secret_instead_of_success(use
 
 def test_integrate_node_fails_and_empties_the_hook_if_node_cannot_start_with_it(user):
     write_files(user.home, {"bin/node": '#!/bin/sh\n[ -z "$NODE_OPTIONS" ] || { echo SyntaxError >&2; exit 1; }\n'})
-    done = user.fw("integrate node", PATH=f"{user.home}/bin:{user.env['PATH']}")
+    done = user.fw("integrate node", env={"PATH": f"{user.home}/bin:{user.env['PATH']}"}, status=None)
     assert done.status != 0
     assert "it was not installed: SyntaxError" in done.err
     assert user.hook.read_text() == ""
@@ -103,10 +102,10 @@ def test_integrate_node_fails_and_empties_the_hook_if_node_cannot_start_with_it(
 def test_check_hook_reports_a_damaged_hook_and_its_suggested_command_repairs_it(
     user, monkeypatch, pattern, damage, problem
 ):
-    user.do("integrate node")
+    user.fw("integrate node")
     monkeypatch.setenv("XDG_DATA_HOME", str(user.home / ".local/share"))
     assert check_hook() == []
-    assert json.loads(user.do("integrate node --json"))["files"] == []
+    assert user.fw("integrate node --json").json()["files"] == []
     user.hook.write_text(re.sub(pattern, damage, user.hook.read_text()))
     assert is_node_hook_broken() == ("/gone" in damage)
     ((message, hint),) = check_hook()

@@ -71,7 +71,7 @@ console.log(JSON.stringify({
 def shared_user(tmp_path_factory):
     user = NodeUser(tmp_path_factory.mktemp("hook"))
     user.import_app("my shop", {**_FILES, "children.mjs": _CHILDREN})
-    user.do("integrate node")
+    user.fw("integrate node")
     return user
 
 
@@ -85,7 +85,7 @@ def each_node(request, shared_user, monkeypatch):
 def user(tmp_path):
     user = NodeUser(tmp_path)
     user.import_app(files=_FILES)
-    user.do("integrate node")
+    user.fw("integrate node")
     return user
 
 
@@ -159,8 +159,8 @@ def test_value_that_a_parent_loads_from_dotenv_test_reaches_its_npm_run_child(tm
     }
     user.import_app(files=files)
     if password != "test":
-        user.do("import --yes .env.test")
-    user.do("integrate node")
+        user.fw("import --yes .env.test")
+    user.fw("integrate node")
     assert user.collect("node prepare.js") == f"{TOKEN} {password}"
 
 
@@ -211,7 +211,7 @@ def test_a_package_linked_into_the_checkout_gets_the_secrets(shared_user):
 
 
 def test_hook_reports_a_missing_secret_once_and_starts_the_program_without_any_secrets(user):
-    user.do("delete --yes API_TOKEN")
+    user.fw("delete --yes API_TOKEN")
     write_files(user.directory, {"fork.js": 'require("child_process").fork("bare.js");'})
     done = user.type("node fork.js")
     assert done.status == 0

@@ -80,7 +80,7 @@ def user(tmp_path_factory):
     user.pack("dotenv", {"package.json": format_package("dotenv")})
     user.pack("tool", {"package.json": format_package("tool", bin="tool.js"), "tool.js": RECORDER})
     (user.import_project("shop", _PROJECT) / "tools/node_modules").symlink_to(install_starters())
-    user.do("integrate node")
+    user.fw("integrate node")
     return user
 
 

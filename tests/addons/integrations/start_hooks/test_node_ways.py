@@ -97,7 +97,7 @@ _WAYS = {
 def user(tmp_path_factory):
     user = NodeUser(tmp_path_factory.mktemp("ways"))
     user.env |= {"STARTERS": str(install_starters()), "OTHER_NODE": str(install_programs("node22"))}
-    user.do("integrate node")
+    user.fw("integrate node")
     return user
 
 
@@ -140,7 +140,7 @@ def test_check_warns_of_cross_env_only_if_secrets_are_lost(user, script):
     package = json.loads(_SITE["package.json"])
     package["scripts"] |= {"bare": "node bare.js", "large": script}
     write_files(user.directory, {"package.json": json.dumps(package)})
-    assert ("overwrites NODE_OPTIONS" in user.do("check --json")) == (user.collect("npm run large") != BOTH)
+    assert ("overwrites NODE_OPTIONS" in user.fw("check --json").text) == (user.collect("npm run large") != BOTH)
 
 
 @pytest.mark.parametrize("line", ["npm run dev", "npx nx run api:dev"])

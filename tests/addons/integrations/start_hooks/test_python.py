@@ -33,7 +33,7 @@ def project(tmp_path):
 
 @pytest.fixture
 def hooked(project):
-    project.do("integrate python")
+    project.fw("integrate python")
     return project
 
 
@@ -42,7 +42,7 @@ def read_files(*folders):
 
 
 def list_states(project):
-    rows = json.loads(project.do("integrate --list --json"))
+    rows = project.fw("integrate --list --json").json()
     return [(row["integrated"], row["startable"]) for row in rows if row["tool"] == "python"]
 
 
@@ -55,18 +55,18 @@ def clone(project, name):
 @pytest.mark.smoke
 def test_dry_run_install_and_undo_change_only_the_environment(project):
     before = read_files(project.root)
-    planned = json.loads(project.do("integrate python --dry-run --json"))
+    planned = project.fw("integrate python --dry-run --json").json()
     assert read_files(project.root, project.home / HOOKS) == before
     assert list_states(project) == [(False, True)]
-    assert json.loads(project.do("integrate python --json")) == planned | {"dry_run": False}
-    assert "already set up" in project.fw("integrate python").err
+    assert project.fw("integrate python --json").json() == planned | {"dry_run": False}
+    assert "already set up" in project.fw("integrate python", status=None).err
     assert list_states(project) == [(True, True)]
-    assert "Would turn off" in project.fw("integrate python --undo --dry-run").err
+    assert "Would turn off" in project.fw("integrate python --undo --dry-run", status=None).err
     assert project.expect_secrets("python app.py") == ""
-    project.do("integrate python --undo")
+    project.fw("integrate python --undo")
     assert read_files(project.root, project.home / HOOKS) == before
     assert project.expect_no_secrets("python app.py") == ""
-    assert "is not set up" in project.fw("integrate python --undo").err
+    assert "is not set up" in project.fw("integrate python --undo", status=None).err
 
 
 @pytest.mark.parametrize(("field", "flag"), [("st_flags", stat.UF_HIDDEN), ("st_file_attributes", 2)])
@@ -87,7 +87,7 @@ def test_install_hook_fails_if_the_hook_files_have_the_os_hidden_flag(tmp_path, 
 @pytest.mark.parametrize("version", ["python310", "python315"])
 def test_the_hook_works_on_the_oldest_and_newest_python(tmp_path, version):
     project = PythonProject(tmp_path, install_programs(version) / "python")
-    project.do("integrate python")
+    project.fw("integrate python")
     assert project.expect_secrets("python -W error app.py; python -m app") == ""
     project.write(".venv/bin/uv", f"#!{sys.executable}\n{RECORD}")
     project.write("tasks.py", "import os, subprocess\nos.environ['API_TOKEN']\nsubprocess.run(['uv', 'sync'])")
@@ -98,7 +98,7 @@ def test_the_hook_works_on_the_oldest_and_newest_python(tmp_path, version):
         hook = PythonHook(str(project.root / ".venv"), str(project.site_packages), "", ())
         start_file.write_bytes(_build_files(hook, [3, 18])[str(start_file)])
         assert project.expect_secrets("python app.py") == ""
-    project.do("integrate python --undo")
+    project.fw("integrate python --undo")
     assert not list(project.site_packages.rglob("factorywager*"))
 
 
@@ -108,7 +108,7 @@ def test_the_hook_works_on_the_oldest_and_newest_python(tmp_path, version):
     ids=["system", "own", "two"],
 )
 def test_integrate_python_rejects_the_system_python_fws_own_venv_and_multiple_venvs(project, place, message):
-    done = project.fw(f"integrate python --dry-run {place}")
+    done = project.fw(f"integrate python --dry-run {place}", status=None)
     assert done.status != 0
     assert message in done.err
 
@@ -117,11 +117,11 @@ def test_integrate_python_rejects_the_system_python_fws_own_venv_and_multiple_ve
 def test_the_active_environment_is_used_only_if_the_project_has_no_venv(project):
     site_packages = create_environment(project.home / "other")
     active = {"VIRTUAL_ENV": str(project.home / "other")}
-    assert str(project.site_packages) in project.do("integrate python --dry-run", **active)
+    assert str(project.site_packages) in project.fw("integrate python --dry-run", env=active).text
     shutil.rmtree(project.root / ".venv")
-    assert "no virtual environment" in project.fw("integrate python").err
-    assert str(site_packages) in project.do("integrate python", **active)
-    project.do("integrate python --undo")
+    assert "no virtual environment" in project.fw("integrate python", status=None).err
+    assert str(site_packages) in project.fw("integrate python", env=active).text
+    project.fw("integrate python --undo")
     assert not list(site_packages.rglob("factorywager*"))
 
 
@@ -133,11 +133,17 @@ def test_a_conda_environment_is_accepted_but_not_base(project):
     (conda / "conda-meta").mkdir(parents=True)
     (conda / "bin").mkdir()
     (conda / "bin/python").symlink_to(Path(sys.executable).resolve())
-    assert "keeps its packages elsewhere" in project.fw("integrate python --dry-run", CONDA_PREFIX=str(conda)).err
+    assert (
+        "keeps its packages elsewhere"
+        in project.fw("integrate python --dry-run", env={"CONDA_PREFIX": str(conda)}, status=None).err
+    )
     (conda / "condabin").mkdir()
-    assert "no virtual environment" in project.fw("integrate python --dry-run", CONDA_PREFIX=str(conda)).err
+    assert (
+        "no virtual environment"
+        in project.fw("integrate python --dry-run", env={"CONDA_PREFIX": str(conda)}, status=None).err
+    )
     real = install_programs("python310").parent
-    assert str(real) in project.do("integrate python --dry-run", CONDA_PREFIX=str(real))
+    assert str(real) in project.fw("integrate python --dry-run", env={"CONDA_PREFIX": str(real)}).text
 
 
 @pytest.mark.long
@@ -145,14 +151,14 @@ def test_a_conda_environment_is_accepted_but_not_base(project):
 @pytest.mark.parametrize("was_on", [False, True])
 def test_integrate_python_fails_if_the_interpreter_does_not_run_the_pth_file(project, was_on):
     if was_on:
-        project.do("integrate python")
+        project.fw("integrate python")
     project.python.unlink()
     project.write(
         ".venv/bin/python", f'#!/bin/sh\n[ "$2" = -B ] || rm -f {project.site_packages}/fac*.pth\nexec "$0"3 "$@"\n'
     )
     (project.root / ".venv/bin/python3").unlink()
     (project.root / ".venv/bin/python3").symlink_to(Path(sys.executable).resolve())
-    done = project.fw("integrate python")
+    done = project.fw("integrate python", status=None)
     assert done.status != 0
     assert "does not run factorywager_start.pth" in done.err
     assert list_states(project) == [(was_on, not was_on)]
@@ -168,11 +174,11 @@ def test_rerunning_integrate_python_repairs_a_deleted_or_damaged_hook(hooked):
     create_environment(environment)
     assert "does not run" in check_hook(str(environment))
     assert list_states(hooked) == [(True, False)]
-    hooked.do("integrate python")
+    hooked.fw("integrate python")
     (hooked.site_packages / "factorywager_start.py").write_text("def start(): pass")
     (record,) = (hooked.home / HOOKS).glob("python-*")
     record.write_text("1\0damaged")
-    hooked.do("integrate python")
+    hooked.fw("integrate python")
     hooked.expect_secrets("python app.py")
 
 
@@ -183,9 +189,9 @@ def test_hook_in_a_shared_venv_silently_loads_no_secrets_in_a_project_that_is_no
     hooked.env["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
     assert hooked.expect_no_secrets("cd ~/other; python app.py; pytest -q") == ""
     hooked.directory = other
-    hooked.do("integrate python ../shop/.venv")
+    hooked.fw("integrate python ../shop/.venv")
     hooked.expect_secrets("python app.py; cd ~/shop; python app.py")
-    hooked.do("integrate python --undo")
+    hooked.fw("integrate python --undo")
     assert hooked.expect_no_secrets("python app.py") == ""
     hooked.expect_secrets("cd ~/shop; python app.py")
 
@@ -217,7 +223,7 @@ def test_the_hook_works_from_a_subfolder_with_the_manifest_in_pyproject(project)
     project.write("pyproject.toml", (project.root / "pyproject.toml").read_text() + tables)
     manifest.unlink()
     project.directory = project.write("src/empty", "").parent
-    project.do("integrate python")
+    project.fw("integrate python")
     project.expect_secrets("python ../app.py")
 
 
@@ -225,16 +231,19 @@ def test_the_hook_works_from_a_subfolder_with_the_manifest_in_pyproject(project)
 @pytest.mark.smoke
 def test_dry_run_or_failed_integrate_python_does_not_authorize_a_new_clone(hooked):
     hooked.directory = clone(hooked, "other")
-    assert hooked.fw("integrate python --dry-run ../shop/.venv", FACTORYWAGER_BROKER_ENV="1").status != 0
-    hooked.do("integrate python --dry-run ../shop/.venv")
+    assert (
+        hooked.fw("integrate python --dry-run ../shop/.venv", env={"FACTORYWAGER_BROKER_ENV": "1"}, status=None).status
+        != 0
+    )
+    hooked.fw("integrate python --dry-run ../shop/.venv")
     manifest = hooked.directory / "factorywager.toml"
     before = manifest.read_text()
     manifest.write_text(before.replace("[project]", '[project]\nmembers = ["app"]'))
     hooked.write("../other/app/factorywager.toml", '[project]\nname = "app"\nservice = "com.example.other"\n')
-    assert hooked.fw("integrate python ../shop/.venv").status != 0
+    assert hooked.fw("integrate python ../shop/.venv", status=None).status != 0
     manifest.write_text(before)
-    assert hooked.fw("run --changes -- python app.py").status == 1
-    hooked.do("integrate python ../shop/.venv")
+    hooked.fw("run --changes -- python app.py", status=1)
+    hooked.fw("integrate python ../shop/.venv")
     hooked.directory = hooked.root
     assert list_states(hooked) == [(True, True)]
 
@@ -243,9 +252,9 @@ def test_dry_run_or_failed_integrate_python_does_not_authorize_a_new_clone(hooke
 @pytest.mark.smoke
 def test_integrate_python_undo_for_one_venv_keeps_the_hook_in_another_venv(hooked):
     other = create_environment(hooked.home / "other")
-    hooked.do("integrate python ../other")
-    assert hooked.fw("integrate python --undo ../missing").status == 2
-    hooked.do("integrate python --undo .venv")
+    hooked.fw("integrate python ../other")
+    hooked.fw("integrate python --undo ../missing", status=2)
+    hooked.fw("integrate python --undo .venv")
     assert not list(hooked.site_packages.glob("factorywager*"))
     assert [path.stat().st_mode & 0o777 for path in other.glob("factorywager*")] == [0o644] * 2
 
@@ -253,14 +262,14 @@ def test_integrate_python_undo_for_one_venv_keeps_the_hook_in_another_venv(hooke
 def test_python_before_3_10_is_rejected(project):
     project.python.unlink()
     project.write(".venv/bin/python", f"#!/bin/sh\necho '{json.dumps([[3, 9], str(project.site_packages)])}'\n")
-    assert project.fw("integrate python").status != 0
+    assert project.fw("integrate python", status=None).status != 0
     assert not list(project.site_packages.glob("factorywager*"))
 
 
 def test_integrate_python_fails_if_the_manifests_service_has_changed(project):
     manifest = project.root / "factorywager.toml"
     manifest.write_text(re.sub(r'(?m)^service = ".*"', 'service = "com.example.other"', manifest.read_text()))
-    done = project.fw("integrate python")
+    done = project.fw("integrate python", status=None)
     assert done.status != 0
     assert "com.example.other" in done.err
     assert not list(project.site_packages.glob("factorywager*"))
@@ -288,13 +297,13 @@ def test_hook_suggests_fw_setup_after_the_checkout_moves_and_undo_still_works(ho
     done = hooked.start(".venv/bin/python", "bare.py")
     assert done.status == 0
     assert "fw setup" in done.err
-    hooked.do("integrate python --undo")
+    hooked.fw("integrate python --undo")
     assert not list(hooked.directory.rglob("factorywager_start*"))
 
 
 def test_undo_needs_no_manifest(hooked):
     (hooked.root / "factorywager.toml").unlink()
-    hooked.do("integrate python --undo")
+    hooked.fw("integrate python --undo")
     assert hooked.expect_no_secrets("python app.py") == ""
 
 
@@ -309,7 +318,7 @@ def test_the_hook_warns_once_if_fw_is_uninstalled_unless_its_data_is_gone_too(ho
 
 @pytest.mark.long
 def test_missing_secret_shows_the_error_and_the_program_starts(hooked):
-    hooked.do("delete --yes API_TOKEN")
+    hooked.fw("delete --yes API_TOKEN")
     errors = hooked.expect_no_secrets("python app.py")
     assert "API_TOKEN" in errors
     assert "fw setup API_TOKEN" in errors
@@ -350,7 +359,7 @@ def test_hook_imports_nothing_heavy(project, folder):
     project.write("../modules.py", "import sys\nprint(*sys.modules)")
     script = f"cd {folder}; python ~/modules.py"
     before = set(project.activate(script).out.split())
-    project.do("integrate python")
+    project.fw("integrate python")
     added = set(project.activate(script).out.split()) - before
     assert added - {b"select"} == {b"factorywager_start"}
 

@@ -52,7 +52,7 @@ def project(tmp_path):
     project.write("test_app.py", "def test_app():\n    import app\n")
     project.write("web.py", "import app as _\nfrom flask import Flask\napp = Flask(__name__)\n")
     project.write("tasks.py", TASKS)
-    project.do("integrate python")
+    project.fw("integrate python")
     return project
 
 
@@ -177,7 +177,7 @@ def test_program_started_through_make_gets_the_value_that_its_parent_process_set
     require("make")
     project.write(".env.test", f"{line}\n")
     if "tok" in line:
-        project.do("import .env.test --yes")
+        project.fw("import .env.test --yes")
     project.write("Makefile", "run:\n\tpython app.py\n")
     project.write("parent.py", f"import dotenv, os, subprocess\n{choice}\nsubprocess.run(['make'], check=True)\n")
     (*_, child), _ = project.observe("python parent.py")
@@ -188,15 +188,15 @@ def test_program_that_pytest_starts_through_make_gets_the_value_from_dotenv_test
     """django-environ expands no reference, so fw chooses the test file's value from the command line."""
     require("make")
     require_package("environ")
-    project.do("import --undo")
+    project.fw("import --undo")
     project.write(".env", f"API_TOKEN={TOKEN}\n")
     project.write(".env.test", "API_TOKEN=tokTest7c1d9e3b5a2f4Kq\n")
     project.write("requirements.txt", "django-environ\n")
     project.write("app.py", "import environ\nenviron.Env.read_env('.env')\n")
     project.write("Makefile", "run:\n\tpython bare.py\n")
     project.write("test_app.py", "import bare, subprocess\ndef test_app():\n    subprocess.run('make')\n")
-    project.do("import .env .env.test --yes")
-    project.do("integrate python")
+    project.fw("import .env .env.test --yes")
+    project.fw("integrate python")
     project.env |= {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "TASK": "subprocess.run(['pytest', '-q'])"}
     environments, _ = project.observe('pytest -q; python tasks.py "$TASK"')
     assert [environment["API_TOKEN"] for environment in environments] == ["tokTest7c1d9e3b5a2f4Kq"] * 4

@@ -134,17 +134,15 @@ def test_agent_run_and_staging_export_to_a_file_omit_the_production_secret(comma
     files = {name: f"API_TOKEN={value}\n" for name, value in values.items()}
     workshop.import_files(command, workshop.NEXT | files, *files)
 
-    agent = command("agent", "run", "--give", "API_TOKEN", "--", *ENV)
-    assert agent.status == 0, agent.err
-    assert workshop.SECRET in agent.out.decode()
-    assert live not in agent.out.decode()
+    agent = command.fw("agent run --give API_TOKEN --", *ENV)
+    assert workshop.SECRET in agent.text
+    assert live not in agent.text
 
     export = ("export", "--secrets", "--profile", "staging")
-    assert command(*export, "-o", "staging.sh").status == 0
+    command.fw(*export, "-o", "staging.sh")
     assert staging in workshop.read(command, "staging.sh")
     assert live not in workshop.read(command, "staging.sh")
 
-    for_this_shell = command(*export)
-    assert for_this_shell.status == 0
-    assert live in for_this_shell.out.decode()
+    for_this_shell = command.fw(*export)
+    assert live in for_this_shell.text
     assert "API_TOKEN is also passed with production's value" in for_this_shell.err

@@ -42,10 +42,10 @@ def test_deliver_never_withholds_the_secret_of_an_app(monorepo: CommandLine) -> 
 
 
 def test_the_hook_skips_an_app_that_is_not_allowed(monorepo: CommandLine) -> None:
-    assert monorepo("allow", "--shell").status == 0
-    assert SECRET in monorepo("hook", "bash", "--update").out.decode()
+    monorepo.fw("allow --shell")
+    assert SECRET in monorepo.fw("hook bash --update").text
     _set_delivery(monorepo, "shell")  # a changed manifest must be allowed again
-    script = monorepo("hook", "bash", "--update").out.decode()
+    script = monorepo.fw("hook bash --update").text
     assert OTHER in script
     assert SECRET not in script
 
