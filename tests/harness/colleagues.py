@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
 from pathlib import Path
 
 from rules.user import User
@@ -20,19 +19,14 @@ class Colleague(User):
         self.directory = self.home / "shop"
         self.directory.mkdir(exist_ok=True)
 
-    def git(self, *lines: str) -> str:
-        """Run git with the words of each line, and return the last output."""
-        for line in lines:
-            argv = ["git", *line.split()]
-            done = subprocess.run(argv, cwd=self.directory, env=self.env, capture_output=True, timeout=60, check=False)
-            assert done.returncode == 0, done
-        return done.stdout.decode()
-
     def clone(self) -> None:
-        self.git("clone -q ../../origin .", "config pull.rebase false")
+        self.git("clone -q ../../origin .")
+        self.git("config pull.rebase false")
 
     def share(self) -> None:
-        self.git("add -A", "commit -qm change", "push -q origin HEAD")
+        self.git("add -A")
+        self.git("commit -qm change")
+        self.git("push -q origin HEAD")
 
     def kill_at_write(self, number: int, line: str) -> int:
         """Run `fw` until it is killed at that step of writing, and return the exit status."""
@@ -54,7 +48,9 @@ class Colleague(User):
 def import_project(root: Path) -> Colleague:
     """Alice, who has imported ``API_KEY`` for development and production, and pushed the manifest."""
     alice = Colleague(root, "alice")
-    alice.git("init -q --bare -b main ../../origin", "init -q -b main", "remote add origin ../../origin")
+    alice.git("init -q --bare -b main ../../origin")
+    alice.git("init -q -b main")
+    alice.git("remote add origin ../../origin")
     alice.git("config pull.rebase false")
     (alice.directory / ".gitignore").write_text(".env*\n")
     (alice.directory / ".env").write_text(f"API_KEY={DEVELOPMENT}\n")

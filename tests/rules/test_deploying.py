@@ -59,7 +59,9 @@ class Shop:
         self.probe = ["env", "NODE_ENV=production", *self.app.probe.build_command(root, NAMES)]
 
     def _import_project(self, secrets_file: str) -> None:
-        self.alice.git("init -q --bare -b main ../../origin", "init -q -b main", "remote add origin ../../origin")
+        self.alice.git("init -q --bare -b main ../../origin")
+        self.alice.git("init -q -b main")
+        self.alice.git("remote add origin ../../origin")
         for name, text in self.app.files.items():
             self.append(name, text)
         base = ".env.local" if self.is_next else ".env"

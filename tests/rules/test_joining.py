@@ -108,16 +108,22 @@ class Team:
         (self.directory / ".gitignore").write_text(".env*\n!*.example\n")
         if self.folder != self.directory:
             (self.directory / "package.json").write_text('{"workspaces": ["apps/*"]}')
-        self.git("init -q", "add .", "commit -qm start")
+        self.git("init -q")
+        self.git("add .")
+        self.git("commit -qm start")
         self.write({founder_file: f"PORT=3000\n{format_values(FIRST)}"})
         for line in ("import --yes", "team init alice", f"team add bob {self.bob.fw('team key').text.strip()}"):
             alice.fw(line)
         alice.directory = self.folder
         alice.fw(f"team push --yes {' '.join(LINES)}")
-        self.git("add .", "commit -qm share")
+        self.git("add .")
+        self.git("commit -qm share")
         for name, value in SECOND.items():
             alice.fw(f"set {name} --store team", stdin=value)
-        self.git("commit -qam change", "tag changed", "reset -q --hard HEAD~", "clean -qfx")
+        self.git("commit -qam change")
+        self.git("tag changed")
+        self.git("reset -q --hard HEAD~")
+        self.git("clean -qfx")
 
     def git(self, *lines):
         for line in lines:
@@ -286,7 +292,8 @@ def test_setup_in_a_fresh_clone_asks_no_question(join, source):
     if source != "none":
         team.write({".env": EXAMPLE + "HOST=localhost\n" * (source == "tracked")})
     if source == "tracked":
-        team.git("add -f .env", "commit -qm defaults")
+        team.git("add -f .env")
+        team.git("commit -qm defaults")
     setup = team.set_up("n")
     assert not setup.chosen
     assert "warning" not in setup.err

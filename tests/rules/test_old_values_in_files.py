@@ -22,7 +22,8 @@ def test_import_warns_of_values_the_team_replaced_before_prompting_and_undo_reve
         alice.fw("team remove bob")
     for profile, value in NEW.items():
         alice.push_value(value, profile)
-    alice.git("commit -qam change", "worktree add -q ../second")
+    alice.git("commit -qam change")
+    alice.git("worktree add -q ../second")
     alice.directory = alice.home / "second"
     (alice.directory / ".env").write_text(f"API_KEY={DEVELOPMENT}\n")
     (alice.directory / ".env.production").write_text(f"API_KEY={LIVE}\n")

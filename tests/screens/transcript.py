@@ -90,7 +90,9 @@ def _create_shop(root: Path) -> Colleague:
     alice = _log_in(root, "alice")
     for name, text in SHOP.items():
         (alice.directory / name).write_text(text)
-    alice.git("init -q --bare -b main ../../origin", "init -q -b main", "remote add origin ../../origin")
+    alice.git("init -q --bare -b main ../../origin")
+    alice.git("init -q -b main")
+    alice.git("remote add origin ../../origin")
     alice.share()
     alice.git("branch -u origin/main")
     return alice

@@ -247,7 +247,8 @@ def test_merge_conflict_is_reported_and_the_secret_stays_listed_once_resolved(te
     team.carol.fw("set API_KEY --store team", stdin=DEVELOPMENT)
     team.carol.share()
     team.alice.fw("set API_KEY --store team", stdin=NEW)
-    team.alice.git("commit -qam change", "pull -q --no-edit")
+    team.alice.git("commit -qam change")
+    team.alice.git("pull -q --no-edit")
     done = team.alice.fw(FINISH, status=22)
     assert "`fw team resolve API_KEY MEMBER`" in done.output, done
     team.alice.fw("team resolve API_KEY carol")

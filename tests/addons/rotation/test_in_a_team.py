@@ -44,7 +44,8 @@ def test_rotate_fails_in_an_older_checkout(team: Offboarding, name: str, change:
         rotate_as_carol(team)
         team.alice.fw(f"team pull {PRODUCTION}")
     valid = team.valid
-    user.git("checkout -qb old", "checkout HEAD~1 -- factorywager.team")
+    user.git("checkout -qb old")
+    user.git("checkout HEAD~1 -- factorywager.team")
     for options in ("", "--dry-run", "--leaked"):
         done = user.fw(f"{ROTATE} {options}", status=12)
         assert "older" in done.err, done

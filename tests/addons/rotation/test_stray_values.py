@@ -80,7 +80,8 @@ def test_rotate_exposed_lists_a_value_on_another_git_branch_until_it_is_rotated(
 def test_rotate_exposed_still_lists_a_value_after_its_git_branch_is_deleted(team: Offboarding, command: str) -> None:
     alice = team.alice
     offboard_beside_branch(team)
-    alice.git("branch -qD pay", "push -q origin :pay")
+    alice.git("branch -qD pay")
+    alice.git("push -q origin :pay")
     assert "`fw team trust`" in read_advice(alice)
     alice.fw("team trust --yes")
     advice = read_advice(alice)

@@ -112,7 +112,9 @@ def test_team_resolve_killed_at_any_write_completes_when_rerun(team):
     alice.fw("team restrict production bob")
     alice.share()
     carol.push_value(NEW)  # to the main file, because she has not pulled
-    carol.git("commit -qam change", "pull -q --no-edit", "push -q")
+    carol.git("commit -qam change")
+    carol.git("pull -q --no-edit")
+    carol.git("push -q")
     alice.git("pull -q")
     line = "team resolve API_KEY carol --profile production"
     for number in iterate_kills(alice, line):

@@ -128,7 +128,8 @@ def test_profile_conflict_is_resolved_by_the_command_that_list_prints(restricted
     alice.push_value(NEW)
     alice.share()
     bob.push_value("bobs4Rt5Yu6Io7P")
-    bob.git("commit -qam change", "pull -q --no-edit")
+    bob.git("commit -qam change")
+    bob.git("pull -q --no-edit")
     command = find_command(bob.fw("team list", status=None).err, "team resolve")
     assert PROFILE_FILE in bob.fw(command.replace("MEMBER", "alice"), status=None).err
     assert bob.fw(f"{GET} --store team").text == f"{NEW}\n"
@@ -156,7 +157,8 @@ def test_team_repair_restores_a_damaged_or_deleted_team_file_of_a_restricted_pro
 
 def test_team_repair_restores_a_profiles_team_file_that_a_git_commit_deleted(restricted):
     alice, _, _ = restricted
-    alice.git(f"rm -q {PROFILE_FILE}", "commit -qm mistake")
+    alice.git(f"rm -q {PROFILE_FILE}")
+    alice.git("commit -qm mistake")
     done = alice.fw("team remove bob", status=None)
     assert done.status != 0
     alice.fw(find_command(done.err, "team repair"))
@@ -167,7 +169,8 @@ def test_team_repair_restores_a_profiles_team_file_that_a_git_commit_deleted(res
 def test_team_repair_reports_a_profile_file_that_was_never_committed(team):
     alice, bob, _ = team
     alice.fw("team restrict production bob")
-    alice.git("commit -qam incomplete", "push -q")
+    alice.git("commit -qam incomplete")
+    alice.git("push -q")
     bob.git("pull -q")
     done = bob.fw("team repair", status=None)
     assert done.status != 0
@@ -206,7 +209,8 @@ def test_team_file_older_than_another_branchs_blocks_team_push_until_team_trust(
     assert "nothing to reset" in alice.fw("team trust", status=None).err
     alice.git("switch -qc abandoned")
     alice.fw("team remove bob")
-    alice.git("commit -qam remove", "switch -q main")
+    alice.git("commit -qam remove")
+    alice.git("switch -q main")
     assert "lacks a change on the branch abandoned" in alice.fw("team list").text
     alice.fw("set API_KEY --yes", stdin=NEW)
     for line, status in (("team trust --dry-run", 0), ("team trust", 2)):

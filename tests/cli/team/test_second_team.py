@@ -39,7 +39,8 @@ def test_team_init_and_push_name_the_unmerged_git_branch_that_already_has_a_team
 
 def test_init_in_a_subfolder_finds_the_team_of_a_local_branch(pair):
     alice, _ = pair
-    alice.git("switch -q main", "remote remove origin")
+    alice.git("switch -q main")
+    alice.git("remote remove origin")
     alice.directory /= "web"
     alice.directory.mkdir()
     assert "until adopt is merged" in alice.fw("team init alice", status=None).err
@@ -47,7 +48,8 @@ def test_init_in_a_subfolder_finds_the_team_of_a_local_branch(pair):
 
 def test_team_init_works_after_the_team_file_was_deleted(pair):
     alice, _ = pair
-    alice.git("rm -q factorywager.team", "commit -qm delete")  # origin/adopt has the file, but is merged
+    alice.git("rm -q factorywager.team")
+    alice.git("commit -qm delete")  # origin/adopt has the file, but is merged
     alice.fw("team init alice")
     assert [member["name"] for member in alice.read_team()["members"]] == ["alice"]
 
@@ -66,14 +68,16 @@ def test_git_merge_of_two_unrelated_team_files_is_reported_and_team_repair_fixes
     if is_in_both:
         bob.fw(f"team add alice {alice.fw('team key').text}")
     bob.share()
-    alice.git("pull -q --no-edit origin main", "push -q origin HEAD:main")
+    alice.git("pull -q --no-edit origin main")
+    alice.git("push -q origin HEAD:main")
     bob.git("pull -q")
     for person in (alice, bob):
         for line in ("team list", "get API_KEY --store team"):
             assert re.search(r"two unrelated teams: bob ran.*\n.*`fw team repair`", person.fw(line, status=None).err)
     done = alice.fw("team repair", status=14)
     assert done.out == b"local.shop/api-key of the second team\n"
-    alice.git("commit -qam repair", "push -q origin HEAD:main")
+    alice.git("commit -qam repair")
+    alice.git("push -q origin HEAD:main")
     assert alice.read_team()["damaged"] == []
     bob.git("pull -q")
     assert "`fw team trust`" in bob.fw("team list", status=None).err
@@ -86,7 +90,9 @@ def test_team_repair_of_two_merged_team_files_requires_a_member_of_the_original_
     carol = Colleague(tmp_path, "carol")
     carol.clone()
     carol.fw("team init carol --force")
-    carol.git("add -A", "commit -qm team", "pull -q --no-edit origin adopt")
+    carol.git("add -A")
+    carol.git("commit -qm team")
+    carol.git("pull -q --no-edit origin adopt")
     before = carol.read_files()
     done = carol.fw("team repair", status=4)
     assert carol.read_files() == before
