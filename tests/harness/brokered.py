@@ -83,7 +83,7 @@ class Services:
         self._server.server_close()
 
 
-class Shop(CommandLine):
+class BrokerProject(CommandLine):
     """A project whose token goes into requests to these services.
 
     Attributes:
@@ -102,9 +102,8 @@ class Shop(CommandLine):
         self.env.update(TMPDIR=str(self.temporary), SSL_CERT_FILE=str(services.authority.file), PATH=programs)
         (self.directory / "factorywager.toml").write_text(PROJECT)
         for name, value in (("github-token", services.value), ("database-url", DATABASE)):
-            done = self("set", name, stdin=value.encode())
-            assert done.status == 0, done.err
-        assert self("allow").status == 0
+            self.fw("set", name, stdin=value)
+        self.fw("allow")
 
     def behind(self, *command: str, options: Sequence[str] = (), env: Mapping[str, str] | None = None) -> Result:
         """Run a command behind the broker."""

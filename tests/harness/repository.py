@@ -1,4 +1,4 @@
-"""`Repository`: a `Shop` under git, in which the same script can run inside and outside the sandbox."""
+"""`Repository`: a `BrokerProject` under git, in which the same script can run inside and outside the sandbox."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from .brokered import Shop
+from .brokered import BrokerProject
 from .parts import require
 from .runner import Result
 
@@ -23,7 +23,7 @@ echo 'export A=1' > .envrc && git add -A && git commit -qm first && git push -qu
 class Repository:
     """The project has one commit and the remote ``../remote.git``, which the sandbox sees too."""
 
-    def __init__(self, shop: Shop) -> None:
+    def __init__(self, shop: BrokerProject) -> None:
         require("bwrap", "git")
         self.shop, self.home, self.top = shop, Path(os.environ["HOME"]), shop.directory
         for name in [name for name in shop.env if name.startswith("GIT_")]:

@@ -15,20 +15,20 @@ import pytest
 
 from factorywager.addons.broker import session
 from factorywager.addons.broker.endpoint import BrokerEndpoint
-from harness.brokered import API, Services, Shop
+from harness.brokered import API, BrokerProject, Services
 from harness.process import eventually
 
 pytestmark = pytest.mark.external
 
 
 @pytest.fixture
-def shop(own_environment: None, tmp_path: Path) -> Iterator[Shop]:
+def shop(own_environment: None, tmp_path: Path) -> Iterator[BrokerProject]:
     services = Services(tmp_path)
-    yield Shop(tmp_path, services)
+    yield BrokerProject(tmp_path, services)
     services.stop()
 
 
-def test_a_linked_ca_file_is_trusted(shop: Shop, tmp_path: Path) -> None:
+def test_a_linked_ca_file_is_trusted(shop: BrokerProject, tmp_path: Path) -> None:
     link = tmp_path / "link.pem"
     link.symlink_to(shop.services.authority.file)
     request = f'curl -sS -H "Authorization: Bearer $GITHUB_TOKEN" https://{API}/user'
@@ -36,7 +36,7 @@ def test_a_linked_ca_file_is_trusted(shop: Shop, tmp_path: Path) -> None:
     assert done.out == b'{"login": "ada"}', done.err
 
 
-def test_broker_accepts_150_connections_despite_a_soft_limit_of_256_open_files(shop: Shop) -> None:
+def test_broker_accepts_150_connections_despite_a_soft_limit_of_256_open_files(shop: BrokerProject) -> None:
     client = """
 import base64, http.client, os, resource, urllib.parse
 proxy = urllib.parse.urlsplit(os.environ["HTTPS_PROXY"])

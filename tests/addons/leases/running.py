@@ -10,7 +10,7 @@ from typing import Any
 
 from factorywager.flow import Flow
 from factorywager.system.http import HttpRequest
-from harness.brokered import API, Services, Shop
+from harness.brokered import API, BrokerProject, Services
 from harness.command_line import CommandLine
 from harness.parts import require
 from harness.process import Process, eventually
@@ -48,7 +48,7 @@ def outlives_its_lease(directory: Path, example: str, variable: str, env: Mappin
     require("curl")
     services = Services(directory)
     try:
-        shop = Shop(directory, services)
+        shop = BrokerProject(directory, services)
         services.value = second
         file = shop.directory / "factorywager.toml"
         file.write_text(f'{file.read_text()}\n{example}requests = ["GET {API}/user"]\n')

@@ -17,7 +17,7 @@ from factorywager.flow import Deadline, Flow, Pause
 from factorywager.flow.blocking import run
 from factorywager.model import Secret
 from factorywager.stores.store import Terms
-from harness.brokered import API, Services, Shop
+from harness.brokered import API, BrokerProject, Services
 from harness.command_line import CommandLine
 from harness.mocks.github import APP, CLIENT, GitHubApps, key_of, pem
 from harness.process import WAIT_TIMEOUT
@@ -126,7 +126,7 @@ def test_broker_adds_the_leased_token_to_requests_without_showing_it_to_the_comm
 ) -> None:
     services = Services(tmp_path)
     try:
-        shop = Shop(tmp_path, services)
+        shop = BrokerProject(tmp_path, services)
         services.value = f"ghs_{APP}_"  # how the tokens of the double begin
         _declare(shop, apps, f'requests = ["GET {API}/user"]\n')
         script = f'echo "$GITHUB_TOKEN"; curl -sS -H "Authorization: Bearer $GITHUB_TOKEN" https://{API}/user'

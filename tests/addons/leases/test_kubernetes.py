@@ -17,7 +17,7 @@ from factorywager.errors import FactoryWagerError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.stores.store import Terms
-from harness.brokered import API, Services, Shop
+from harness.brokered import API, BrokerProject, Services
 from harness.command_line import CommandLine
 from harness.process import WAIT_TIMEOUT, eventually
 from harness.servers.kube_apiserver import MARKS, Namespace, api_server, cluster
@@ -115,7 +115,7 @@ def test_a_user_who_cannot_create_secrets_gets_an_irrevocable_token(shop: Comman
 def test_the_broker_puts_a_token_into_requests(cluster: Namespace, tmp_path: Path) -> None:
     services = Services(tmp_path)
     try:
-        shop = Shop(tmp_path, services)
+        shop = BrokerProject(tmp_path, services)
         services.value = "eyJ"  # how a JWT begins
         rule = f'requests = ["GET {API}/user"]\n'
         (shop.directory / "factorywager.toml").write_text(LENT + rule)

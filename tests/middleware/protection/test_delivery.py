@@ -20,7 +20,7 @@ from factorywager.cli.reader import parse_options
 from factorywager.errors import ArgumentValueError, CanceledError, LockedError
 from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.stores.vault.store import VaultStore
-from harness.brokered import API, TOKEN, Services, Shop
+from harness.brokered import API, TOKEN, BrokerProject, Services
 from harness.command_line import CommandLine
 from harness.imported import Project
 from harness.protection import PASSPHRASE, read_stored
@@ -234,16 +234,16 @@ def test_run_fails_as_locked_if_a_url_is_built_from_a_protected_secret_and_it_ca
 
 
 @pytest.fixture
-def brokered(own_environment: None, tmp_path: Path) -> Iterator[Shop]:
+def brokered(own_environment: None, tmp_path: Path) -> Iterator[BrokerProject]:
     services = Services(tmp_path)
-    shop = Shop(tmp_path, services)
+    shop = BrokerProject(tmp_path, services)
     store_protected("shop", "github-token", TOKEN)
     yield shop
     services.stop()
 
 
 @pytest.mark.long
-def test_broker_keeps_the_value_and_its_command_cannot_prompt(brokered: Shop) -> None:
+def test_broker_keeps_the_value_and_its_command_cannot_prompt(brokered: BrokerProject) -> None:
     store_protected(HELPERS_SERVICE, "git:https://example.test", STRIPE)
     curl = f'curl -s -o /dev/null -w "<%{{http_code}}>" -H "Authorization: Bearer $GITHUB_TOKEN" https://{API}'
     library = "from factorywager.blocking import Secrets; Secrets().get('shop', 'github-token')"
@@ -257,7 +257,7 @@ def test_broker_keeps_the_value_and_its_command_cannot_prompt(brokered: Shop) ->
 
 
 @pytest.mark.long
-def test_mcp_runs_commands_without_protected_secrets(brokered: Shop) -> None:
+def test_mcp_runs_commands_without_protected_secrets(brokered: BrokerProject) -> None:
     with pytest.MonkeyPatch.context() as patch:
         patch.chdir(brokered.directory)
         project = AgentProject(Output(), parse_options(Options, ["--store", "vault"], "fw agent mcp"))

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.brokered import TOKEN, Services, Shop
+from harness.brokered import TOKEN, BrokerProject, Services
 from harness.pages.client_table import ClientTable
 from harness.process import eventually
 
@@ -20,11 +20,11 @@ def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Services]:
 
 
 @pytest.fixture
-def shop(own_environment: None, servers: Services, tmp_path: Path) -> Iterator[Shop]:
+def shop(own_environment: None, servers: Services, tmp_path: Path) -> Iterator[BrokerProject]:
     """A project of this test's own; at its end, no broker is left."""
     servers.value = TOKEN
     servers.seen.clear()
-    made = Shop(tmp_path, servers)
+    made = BrokerProject(tmp_path, servers)
     yield made
     eventually(made.is_clean, "no process and no file is left")
 

@@ -11,7 +11,7 @@ from typing import Final, NamedTuple
 import grpc
 import pytest
 
-from harness.brokered import TOKEN, Shop
+from harness.brokered import TOKEN, BrokerProject
 from harness.parts import require, require_package
 from harness.servers.postgres import ADMIN, Postgres
 from harness.servers.web_server import Authority
@@ -100,7 +100,7 @@ _CLIENTS: Final = {
 
 
 @pytest.mark.parametrize("name", _CLIENTS)
-def test_client_works_with_a_placeholder_and_shows_rejections(name: str, shop: Shop) -> None:
+def test_client_works_with_a_placeholder_and_shows_rejections(name: str, shop: BrokerProject) -> None:
     client = _CLIENTS[name]
     require(*filter(None, [client.program]))
     if "ask.py" in client.files:
@@ -120,7 +120,7 @@ def test_client_works_with_a_placeholder_and_shows_rejections(name: str, shop: S
     assert client.shown in " ".join(said[1].replace("remote: ", "").split()), said[1]
 
 
-def test_grpc_works_with_a_placeholder_and_shows_rejections(shop: Shop) -> None:
+def test_grpc_works_with_a_placeholder_and_shows_rejections(shop: BrokerProject) -> None:
     (shop.directory / "ask.py").write_text("""\
 import os, sys, grpc
 with grpc.secure_channel("grpc.example.test:443", grpc.ssl_channel_credentials()) as channel:
@@ -153,7 +153,7 @@ with grpc.secure_channel("grpc.example.test:443", grpc.ssl_channel_credentials()
     assert seen == [("/a.B/Greet", f"Bearer {TOKEN}")]
 
 
-def test_psql_logs_in_with_a_placeholder_url(shop: Shop) -> None:
+def test_psql_logs_in_with_a_placeholder_url(shop: BrokerProject) -> None:
     require("psql", "bwrap")
     postgres = Postgres()
     try:
@@ -180,7 +180,9 @@ def test_psql_logs_in_with_a_placeholder_url(shop: Shop) -> None:
     [("", "PGSSLMODE=verify-full\nPGSSLROOTCERT=ca.pem\n"), ("?sslmode=require&sslrootcert=ca.pem", "")],
     ids=["environment", "url"],
 )
-def test_broker_verifies_the_database_with_the_commands_tls_settings(shop: Shop, options: str, settings: str) -> None:
+def test_broker_verifies_the_database_with_the_commands_tls_settings(
+    shop: BrokerProject, options: str, settings: str
+) -> None:
     require("psql")
     postgres = Postgres()
     try:
@@ -204,7 +206,7 @@ def test_broker_verifies_the_database_with_the_commands_tls_settings(shop: Shop,
     assert "is not trusted" in runs[1].err
 
 
-def test_boto3_gets_an_error_if_the_broker_cannot_re_sign_its_request(shop: Shop) -> None:
+def test_boto3_gets_an_error_if_the_broker_cannot_re_sign_its_request(shop: BrokerProject) -> None:
     program = """\
 import os, boto3
 keys = {"aws_access_key_id": os.environ["GITHUB_TOKEN"], "aws_secret_access_key": "made-up", "region_name": "eu-1"}

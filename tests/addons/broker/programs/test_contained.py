@@ -17,7 +17,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.system import keyctl
-from harness.brokered import API, OTHER, Shop
+from harness.brokered import API, OTHER, BrokerProject
 from harness.contained import KEY
 from harness.parts import require
 from harness.runner import Result
@@ -40,7 +40,7 @@ class Outside:
         steps: a script that names what it reaches.
     """
 
-    def __init__(self, shop: Shop, directory: Path) -> None:
+    def __init__(self, shop: BrokerProject, directory: Path) -> None:
         require("bwrap", "curl", "perl", "git")
         self._shop = shop
         file, path, name = directory / "file", directory / "socket", f"factorywager-{directory}"
@@ -94,14 +94,16 @@ try 'another .git' mv .git other
 
 
 @pytest.fixture
-def outside(shop: Shop, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Outside]:
+def outside(shop: BrokerProject, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Outside]:
     made = Outside(shop, tmp_path_factory.mktemp("outside"))
     yield made
     made.stop()
 
 
 @pytest.mark.external
-def test_contained_command_can_write_to_its_project_and_reach_only_allowed_hosts(outside: Outside, shop: Shop) -> None:
+def test_contained_command_can_write_to_its_project_and_reach_only_allowed_hosts(
+    outside: Outside, shop: BrokerProject
+) -> None:
     more = f"{_GET}curl -sS https://{OTHER}/user 2>&1\necho made > new; ls -A ~; printenv ALL_PROXY"
     more += '; touch "$SSL_CERT_FILE" && echo "CA file"'
     shop.env["ALL_PROXY"] = "socks5://ada:made-up@proxy.test"
@@ -146,7 +148,7 @@ as = {}
 
 
 @pytest.mark.long
-def test_sandbox_shares_only_home_files_listed_in_the_manifest(shop: Shop) -> None:
+def test_sandbox_shares_only_home_files_listed_in_the_manifest(shop: BrokerProject) -> None:
     require("bwrap", "curl")
     home = Path(os.environ["HOME"])
     for name in (".cache", "fixed", "other", "elsewhere"):
@@ -173,7 +175,7 @@ exit 3
 
 @pytest.mark.long
 @pytest.mark.parametrize("named", ["~", "/", "/run", "~/factorywager", "~/.local/share/keyrings/login.keyring", "here"])
-def test_sharing_a_path_that_would_defeat_the_sandbox_is_rejected(shop: Shop, named: str) -> None:
+def test_sharing_a_path_that_would_defeat_the_sandbox_is_rejected(shop: BrokerProject, named: str) -> None:
     require("bwrap")
     _extend(shop, f'[agents]\nfiles = ["{named}"]\n')
     done = shop.behind("true", options=["--contain"])
@@ -182,7 +184,7 @@ def test_sharing_a_path_that_would_defeat_the_sandbox_is_rejected(shop: Shop, na
 
 
 @pytest.mark.long
-def test_command_outside_the_sandbox_fails_with_a_hint_to_share_it(shop: Shop) -> None:
+def test_command_outside_the_sandbox_fails_with_a_hint_to_share_it(shop: BrokerProject) -> None:
     require("bwrap")
     program = Path(os.environ["HOME"], "tool")
     program.write_text("#!/bin/sh\necho it runs\n")
@@ -199,7 +201,7 @@ def test_command_outside_the_sandbox_fails_with_a_hint_to_share_it(shop: Shop) -
 
 
 @pytest.mark.long
-def test_contain_fails_if_dot_git_is_a_symlink(shop: Shop) -> None:
+def test_contain_fails_if_dot_git_is_a_symlink(shop: BrokerProject) -> None:
     require("bwrap")
     (shop.directory / ".git").symlink_to("other")
     done = shop.behind("true", options=["--contain"])
@@ -220,7 +222,9 @@ def test_contain_fails_if_dot_git_is_a_symlink(shop: Shop) -> None:
         ("mount -t tmpfs none /proc/sys", "cannot create the sandbox: bwrap: "),  # as in a container
     ],
 )
-def test_contain_fails_before_reading_secrets_if_sandboxing_is_unavailable(shop: Shop, system: str, said: str) -> None:
+def test_contain_fails_before_reading_secrets_if_sandboxing_is_unavailable(
+    shop: BrokerProject, system: str, said: str
+) -> None:
     (unshare, _) = require("unshare", "bwrap")
     _extend(shop, '[sources.look]\nkind = "command"\ncommand = ["touch", "read"]\n[secrets.ANY]\nchain = ["look"]\n')
     place = [unshare, "--user", "--map-root-user", "--mount", "--pid", "--fork", "--mount-proc", "sh", "-c"]
@@ -238,7 +242,7 @@ def test_contain_fails_before_reading_secrets_if_sandboxing_is_unavailable(shop:
     assert not (shop.directory / "read").exists()
 
 
-def _extend(shop: Shop, text: str) -> None:
+def _extend(shop: BrokerProject, text: str) -> None:
     """Add to the project's file, and allow it."""
     file = shop.directory / "factorywager.toml"
     file.write_text(file.read_text() + text)

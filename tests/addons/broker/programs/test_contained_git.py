@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.model.home import default_vault_directory, records_directory
-from harness.brokered import API, TOKEN, Shop
+from harness.brokered import API, TOKEN, BrokerProject
 from harness.process import eventually
 from harness.repository import Repository
 from harness.terminal import at_terminal
@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.long, pytest.mark.skipif(sys.platform != "linux", reas
 
 
 @pytest.fixture
-def repository(shop: Shop) -> Repository:
+def repository(shop: BrokerProject) -> Repository:
     return Repository(shop)
 
 

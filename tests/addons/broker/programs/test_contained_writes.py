@@ -7,14 +7,14 @@ from pathlib import Path
 
 import pytest
 
-from harness.brokered import Shop
+from harness.brokered import BrokerProject
 from harness.repository import Repository
 
 pytestmark = [pytest.mark.long, pytest.mark.skipif(sys.platform != "linux", reason="only Linux has bubblewrap")]
 
 
 @pytest.fixture
-def repository(shop: Shop) -> Repository:
+def repository(shop: BrokerProject) -> Repository:
     return Repository(shop)
 
 

@@ -8,7 +8,7 @@ from typing import Final
 
 import pytest
 
-from harness.brokered import Shop
+from harness.brokered import BrokerProject
 from harness.pages.client_table import SDKS, ClientTable
 from harness.parts import require
 from harness.servers.postgres import ADMIN, Postgres
@@ -64,7 +64,7 @@ def postgres() -> Iterator[Postgres]:
     server.stop()
 
 
-def allow_database(shop: Shop, url: str) -> None:
+def allow_database(shop: BrokerProject, url: str) -> None:
     place = url.partition("@")[2].partition("/")[0]
     shop.places[place] = int(place.partition(":")[2])
     (shop.directory / "node_modules").symlink_to(SDKS)
@@ -77,7 +77,7 @@ def allow_database(shop: Shop, url: str) -> None:
 
 @pytest.mark.parametrize("name", [*_POSTGRESQL, *_REDIS])
 def test_database_client_works_through_the_broker_as_the_documented_client_table_states(
-    name: str, shop: Shop, client_table: ClientTable, request: pytest.FixtureRequest
+    name: str, shop: BrokerProject, client_table: ClientTable, request: pytest.FixtureRequest
 ) -> None:
     require("psql", "redis-cli", "bwrap")
     if name in _REDIS:
@@ -94,7 +94,7 @@ def test_database_client_works_through_the_broker_as_the_documented_client_table
 
 
 def test_psycopg_with_verify_full_connects_through_the_broker_if_pgsslrootcert_is_set(
-    shop: Shop, postgres: Postgres
+    shop: BrokerProject, postgres: Postgres
 ) -> None:
     allow_database(shop, postgres.url(ADMIN))
     source = "import os, psycopg; psycopg.connect(os.environ['DATABASE_URL'], sslmode='verify-full')"

@@ -18,7 +18,7 @@ import pytest
 
 from factorywager.errors import PlatformError
 from factorywager.system import descendants, processes
-from harness.brokered import Shop
+from harness.brokered import BrokerProject
 from harness.parts import require
 from harness.process import WAIT_TIMEOUT, eventually
 
@@ -37,7 +37,7 @@ requests = ["api.example.test"]
 
 
 @contextmanager
-def _started(shop: Shop, *command: str, options: Sequence[str] = ()) -> Iterator[subprocess.Popen[str]]:
+def _started(shop: BrokerProject, *command: str, options: Sequence[str] = ()) -> Iterator[subprocess.Popen[str]]:
     """The real program, whose process becomes the command; its end is the test's business."""
     argv = [sys.executable, "-m", "harness.brokered", *shop.words(*command, options=options)]
     env = {**shop.env, "PYTHONPATH": os.pathsep.join(filter(None, sys.path))}
@@ -50,7 +50,7 @@ def _started(shop: Shop, *command: str, options: Sequence[str] = ()) -> Iterator
 
 
 @pytest.mark.parametrize("options", [(), ("--mask",), ("--contain",), ("--contain", "--watch")])
-def test_the_broker_ends_with_a_killed_command(shop: Shop, options: Sequence[str]) -> None:
+def test_the_broker_ends_with_a_killed_command(shop: BrokerProject, options: Sequence[str]) -> None:
     if "--contain" in options:
         require("bwrap")
     with _started(shop, "sh", "-c", _WAIT, options=options) as process:
@@ -64,7 +64,7 @@ def test_the_broker_ends_with_a_killed_command(shop: Shop, options: Sequence[str
 
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM])
 @pytest.mark.parametrize("which", [0, 1])
-def test_command_keeps_running_if_the_broker_is_killed(shop: Shop, which: int, number: int) -> None:
+def test_command_keeps_running_if_the_broker_is_killed(shop: BrokerProject, which: int, number: int) -> None:
     with _started(shop, "sh", "-c", _WAIT) as process:
         assert process.stdout is not None
         process.stdout.readline()
@@ -75,7 +75,7 @@ def test_command_keeps_running_if_the_broker_is_killed(shop: Shop, which: int, n
         assert out == "it goes on\n"
 
 
-def test_broker_stays_alive_for_the_commands_background_process(shop: Shop) -> None:
+def test_broker_stays_alive_for_the_commands_background_process(shop: BrokerProject) -> None:
     left = f"""(read -r line < fifo; {sys.executable} -c 'import os, urllib.request as u
 headers = {{"Authorization": "Bearer " + os.environ["GITHUB_TOKEN"]}}
 print(u.urlopen(u.Request("https://api.example.test/user", headers=headers)).status)' > answer) &"""
@@ -100,7 +100,7 @@ _WITHOUT_DESCRIPTORS = {
 @pytest.mark.parametrize("options", [(), ("--mask",)], ids=["plain", "masked"])
 @pytest.mark.parametrize("how", _WITHOUT_DESCRIPTORS)
 def test_broker_stays_alive_for_a_process_that_closed_its_descriptors(
-    shop: Shop, how: str, options: Sequence[str]
+    shop: BrokerProject, how: str, options: Sequence[str]
 ) -> None:
     require("curl")
     request = 'curl -sS -H "Authorization: Bearer $GITHUB_TOKEN" https://api.example.test/user'
@@ -128,7 +128,7 @@ def test_macos_finds_descendants_by_their_environment(monkeypatch: pytest.Monkey
 
 @pytest.mark.parametrize(("victim", "status"), [("run", -signal.SIGKILL), ("broker", PlatformError.exit_status)])
 def test_command_never_starts_if_fw_run_or_the_broker_is_killed_during_startup(
-    shop: Shop, victim: str, status: int
+    shop: BrokerProject, victim: str, status: int
 ) -> None:
     (shop.directory / "mark").write_text(repr(shop.places))
     killed = "$PPID" if victim == "run" else "$(grep -lFf mark /proc/[0-9]*/cmdline | cut -d/ -f3 | sort -n | head -n1)"
@@ -142,13 +142,13 @@ def test_command_never_starts_if_fw_run_or_the_broker_is_killed_during_startup(
         assert process.returncode == status, err
 
 
-def test_missing_command_exits_127_and_leaves_no_process_or_file(shop: Shop) -> None:
+def test_missing_command_exits_127_and_leaves_no_process_or_file(shop: BrokerProject) -> None:
     assert shop.behind("no-such-command").status == 127
 
 
 @pytest.mark.smoke
 @pytest.mark.parametrize("is_given", [False, True])
-def test_scan_finds_no_value_in_any_process_or_file(shop: Shop, is_given: bool) -> None:
+def test_scan_finds_no_value_in_any_process_or_file(shop: BrokerProject, is_given: bool) -> None:
     """A program that is given the value itself is found, so the search would find any other copy."""
     home = os.environ["HOME"]
     script = f"""

@@ -13,7 +13,7 @@ import pytest
 
 from addons.integrations.setup.conftest import SERVICE
 from addons.integrations.setup.programs import rustup_home
-from harness.brokered import OTHER, PACKAGES, TOKEN, Shop
+from harness.brokered import OTHER, PACKAGES, TOKEN, BrokerProject
 from harness.parts import require
 
 _HELPER: Final = f'"{sys.executable}" -m factorywager helper'
@@ -78,7 +78,7 @@ _TOOLS: Final = {
 }
 
 
-def store(shop: Shop, name: str, service: str = SERVICE) -> None:
+def store(shop: BrokerProject, name: str, service: str = SERVICE) -> None:
     shop.fw("set --quiet --service", service, "--", name, stdin=TOKEN)
 
 
@@ -97,7 +97,7 @@ if shutil.which("terraform"):  # no registry that CI reaches has it
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.smoke] * (name == "git")) for name in _TOOLS])
-def test_tool_logs_in_with_a_placeholder_from_the_credential_helper(name: str, shop: Shop) -> None:
+def test_tool_logs_in_with_a_placeholder_from_the_credential_helper(name: str, shop: BrokerProject) -> None:
     tool = _TOOLS[name]
     require(*filter(None, [tool.program]))
     store(shop, tool.entry, tool.service)
@@ -115,7 +115,7 @@ def test_tool_logs_in_with_a_placeholder_from_the_credential_helper(name: str, s
 
 
 @pytest.mark.long
-def test_fw_run_with_broker_gives_npm_a_working_placeholder_for_its_registry_token(shop: Shop) -> None:
+def test_fw_run_with_broker_gives_npm_a_working_placeholder_for_its_registry_token(shop: BrokerProject) -> None:
     store(shop, f"npm:{OTHER}")
     file = Path(shop.env["HOME"], ".config/factorywager/npmrc")
     file.parent.mkdir(parents=True, exist_ok=True)
@@ -131,7 +131,7 @@ def test_fw_run_with_broker_gives_npm_a_working_placeholder_for_its_registry_tok
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_helper_store_and_erase_change_no_credentials_under_the_broker(shop: Shop) -> None:
+def test_helper_store_and_erase_change_no_credentials_under_the_broker(shop: BrokerProject) -> None:
     store(shop, f"git:https://{OTHER}")
     script = f"""
 said() {{ printf 'protocol=https\\nhost={OTHER}\\nusername=ada\\npassword=%s\\n' "$1"; }}
@@ -155,7 +155,7 @@ echo "$mark" | factorywager-keyring set {OTHER} ada
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_credential_helper_fails_with_the_reason_if_the_tool_would_bypass_the_broker(shop: Shop) -> None:
+def test_credential_helper_fails_with_the_reason_if_the_tool_would_bypass_the_broker(shop: BrokerProject) -> None:
     require("docker")
     for name in ("kubectl:work", f"docker:bob@{OTHER}", "git:http://127.0.0.1", f"git:https://{OTHER}"):
         store(shop, name)
@@ -185,7 +185,7 @@ factorywager-keyring get my-app ada
 
 
 @pytest.mark.long
-def test_git_does_not_save_a_placeholder_in_the_users_git_credentials_file(shop: Shop) -> None:
+def test_git_does_not_save_a_placeholder_in_the_users_git_credentials_file(shop: BrokerProject) -> None:
     require("git")
     store(shop, f"git:https://{OTHER}")
     home, saved = Path(shop.env["HOME"]), f"https://ada:made-up@{OTHER}\n"

@@ -15,7 +15,7 @@ from typing import Any
 import anyio
 import pytest
 
-from harness.brokered import API, DATABASE, TOKEN, Shop
+from harness.brokered import API, DATABASE, TOKEN, BrokerProject
 from harness.process import eventually
 
 pytestmark = pytest.mark.long
@@ -26,7 +26,7 @@ _SET = "`fw set STRIPE_KEY` in a terminal in the project directory"
 
 @asynccontextmanager
 async def _agent(
-    shop: Shop, mode: str = "auto", words: Sequence[str] = ("mcp",), cwd: Path | None = None, **options: Any
+    shop: BrokerProject, mode: str = "auto", words: Sequence[str] = ("mcp",), cwd: Path | None = None, **options: Any
 ) -> AsyncIterator[Any]:
     """A client whose server it has started; calls return the result's document, or the text of an error."""
     from mcp import Client, StdioServerParameters
@@ -47,7 +47,9 @@ async def _agent(
 
 
 @pytest.mark.parametrize("mode", MODES)
-def test_mcp_client_lists_secrets_and_sends_an_authenticated_request_using_a_secret_name(shop: Shop, mode: str) -> None:
+def test_mcp_client_lists_secrets_and_sends_an_authenticated_request_using_a_secret_name(
+    shop: BrokerProject, mode: str
+) -> None:
     async def use() -> None:
         async with _agent(shop, mode) as call:
             tools = {each.name: each.annotations for each in (await call.client.list_tools()).tools}
@@ -67,7 +69,7 @@ def test_mcp_client_lists_secrets_and_sends_an_authenticated_request_using_a_sec
     assert shop.services.seen == [("GET", API, "/user")]
 
 
-def test_mcp_server_started_elsewhere_needs_the_project_path(shop: Shop, tmp_path: Path) -> None:
+def test_mcp_server_started_elsewhere_needs_the_project_path(shop: BrokerProject, tmp_path: Path) -> None:
     async def use() -> None:
         async with _agent(shop, cwd=tmp_path) as call:
             assert "no factorywager.toml found" in await call("list_secrets")
@@ -78,7 +80,7 @@ def test_mcp_server_started_elsewhere_needs_the_project_path(shop: Shop, tmp_pat
 
 
 @pytest.mark.smoke
-def test_mcp_tools_never_reveal_a_secret(shop: Shop) -> None:
+def test_mcp_tools_never_reveal_a_secret(shop: BrokerProject) -> None:
     (shop.directory / ".env").write_text(f"GITHUB_TOKEN={TOKEN}\nDATABASE_URL={DATABASE}\n")
     ways = [
         "printenv GITHUB_TOKEN",
@@ -116,7 +118,7 @@ def test_mcp_tools_never_reveal_a_secret(shop: Shop) -> None:
 
 
 @pytest.mark.parametrize("mode", [pytest.param(mode, marks=[pytest.mark.smoke] * (mode == MODES[0])) for mode in MODES])
-def test_ask_for_secret_prompts_the_user_to_store_a_missing_secret(shop: Shop, mode: str) -> None:
+def test_ask_for_secret_prompts_the_user_to_store_a_missing_secret(shop: BrokerProject, mode: str) -> None:
     from mcp.types import ElicitResult
 
     asked, answers = [], ["decline", "accept", "set"]
@@ -146,7 +148,7 @@ def test_ask_for_secret_prompts_the_user_to_store_a_missing_secret(shop: Shop, m
 @pytest.mark.parametrize("mode", MODES)
 @pytest.mark.parametrize("shows", ["pages", "nothing"])
 def test_ask_for_secret_returns_instructions_if_the_client_has_no_forms(
-    shop: Shop, mode: str, shows: str, monkeypatch: pytest.MonkeyPatch
+    shop: BrokerProject, mode: str, shows: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from mcp.client import session
 
@@ -164,7 +166,7 @@ def test_ask_for_secret_returns_instructions_if_the_client_has_no_forms(
 
 
 @pytest.mark.smoke
-def test_mcp_tools_report_a_secret_in_a_locked_store_as_unreadable_not_as_missing(shop: Shop) -> None:
+def test_mcp_tools_report_a_secret_in_a_locked_store_as_unreadable_not_as_missing(shop: BrokerProject) -> None:
     phrase = shop.directory / "phrase"
     phrase.touch(0o600)
     phrase.write_text("made up of several words\n")
@@ -182,7 +184,7 @@ def test_mcp_tools_report_a_secret_in_a_locked_store_as_unreadable_not_as_missin
     anyio.run(ask)
 
 
-def test_mcp_server_under_a_broker_reuses_that_broker(shop: Shop) -> None:
+def test_mcp_server_under_a_broker_reuses_that_broker(shop: BrokerProject) -> None:
     words = ["run", "--broker", "--", sys.executable, "-m", "factorywager", "mcp"]
 
     async def use() -> None:
@@ -197,7 +199,7 @@ def test_mcp_server_under_a_broker_reuses_that_broker(shop: Shop) -> None:
     anyio.run(use)
 
 
-def test_canceling_the_run_tool_kills_its_command(shop: Shop) -> None:
+def test_canceling_the_run_tool_kills_its_command(shop: BrokerProject) -> None:
     started = shop.directory / "started"
 
     async def cancel(until: Callable[[], bool]) -> None:
@@ -211,7 +213,7 @@ def test_canceling_the_run_tool_kills_its_command(shop: Shop) -> None:
     eventually(lambda: not process.exists(), "the command has ended")
 
 
-def test_mcp_run_tool_kills_the_command_at_its_timeout_and_returns_the_output_so_far(shop: Shop) -> None:
+def test_mcp_run_tool_kills_the_command_at_its_timeout_and_returns_the_output_so_far(shop: BrokerProject) -> None:
     (shop.directory / "leaked").write_text(TOKEN)
     script = "cat leaked; echo; setsid sleep 1000 & echo $! $$; trap '' TERM; sleep 1000"
 
@@ -233,7 +235,7 @@ def test_mcp_run_tool_kills_the_command_at_its_timeout_and_returns_the_output_so
         eventually(lambda number=number: not Path("/proc", number).exists(), "the process has ended")
 
 
-def test_mcp_request_tool_times_out_if_the_server_does_not_respond(shop: Shop) -> None:
+def test_mcp_request_tool_times_out_if_the_server_does_not_respond(shop: BrokerProject) -> None:
     async def use() -> str:
         async with _agent(shop) as call:
             return await call("request", method="GET", url=f"https://{API}/user", headers=_BEARER, timeout=3)
@@ -244,7 +246,9 @@ def test_mcp_request_tool_times_out_if_the_server_does_not_respond(shop: Shop) -
 
 
 @pytest.mark.smoke
-def test_mcp_server_under_a_broker_reports_an_unset_secret_as_missing_despite_its_placeholder(shop: Shop) -> None:
+def test_mcp_server_under_a_broker_reports_an_unset_secret_as_missing_despite_its_placeholder(
+    shop: BrokerProject,
+) -> None:
     (shop.directory / "leaked").write_text(DATABASE)
     words = ["run", "--broker", "--", "factorywager", "mcp"]
 
@@ -261,7 +265,7 @@ def test_mcp_server_under_a_broker_reports_an_unset_secret_as_missing_despite_it
 
 
 @pytest.mark.smoke
-def test_mcp_tool_call_fails_if_the_profile_option_differs_from_the_running_brokers(shop: Shop) -> None:
+def test_mcp_tool_call_fails_if_the_profile_option_differs_from_the_running_brokers(shop: BrokerProject) -> None:
     async def use() -> str:
         async with _agent(shop, words=["run", "--broker", "--", "factorywager", "mcp", "--profile", "x"]) as call:
             return await call("list_secrets")
@@ -269,7 +273,7 @@ def test_mcp_tool_call_fails_if_the_profile_option_differs_from_the_running_brok
     assert anyio.run(use).startswith("the --profile of `fw agent mcp` differs")
 
 
-def test_mcp_server_lists_its_tools_without_importing_slow_modules(shop: Shop) -> None:
+def test_mcp_server_lists_its_tools_without_importing_slow_modules(shop: BrokerProject) -> None:
     argv = [sys.executable, "-X", "importtime", "-m", "factorywager", "mcp"]
     lines = '{"id": 1, "method": "initialize"}\n{"id": 2, "method": "tools/list"}\n'
     done = subprocess.run(argv, input=lines, env=shop.env, capture_output=True, text=True, check=True)

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from harness.brokered import API, DATABASE, OTHER, PACKAGES, TOKEN, Shop
+from harness.brokered import API, DATABASE, OTHER, PACKAGES, TOKEN, BrokerProject
 from harness.parts import require
 from harness.servers.proxy import Proxy
 
@@ -47,7 +47,7 @@ if [ "$1" = obtain ]; then echo '{"values": {"token": "VALUE"}}'; fi
 """
 
 
-def test_program_authenticates_with_a_placeholder_only_where_a_rule_allows(shop: Shop) -> None:
+def test_program_authenticates_with_a_placeholder_only_where_a_rule_allows(shop: BrokerProject) -> None:
     done = shop.behind(sys.executable, "-c", _ASK)
     assert done.err.splitlines() == [
         f"{_PROGRAM} gets placeholders for GITHUB_TOKEN and STRIPE_KEY",
@@ -66,7 +66,7 @@ def test_program_authenticates_with_a_placeholder_only_where_a_rule_allows(shop:
 
 @pytest.mark.long
 @pytest.mark.parametrize("exceptions", [pytest.param("localhost,.example.test", marks=pytest.mark.smoke), "*"])
-def test_no_proxy_does_not_bypass_the_broker_for_a_host_with_a_rule(shop: Shop, exceptions: str) -> None:
+def test_no_proxy_does_not_bypass_the_broker_for_a_host_with_a_rule(shop: BrokerProject, exceptions: str) -> None:
     done = shop.behind("sh", "-c", f"{_GET}get user; echo $NO_PROXY", env={"NO_PROXY": exceptions})
     answer, left = done.out.decode().split()[-2:]
     assert answer == '"ada"}'
@@ -75,7 +75,7 @@ def test_no_proxy_does_not_bypass_the_broker_for_a_host_with_a_rule(shop: Shop, 
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_placeholders_differ_per_run_and_secrets_without_a_rule_are_withheld(shop: Shop) -> None:
+def test_placeholders_differ_per_run_and_secrets_without_a_rule_are_withheld(shop: BrokerProject) -> None:
     first, second = (shop.behind(*_SHOW).out.decode().strip().split(",") for _ in range(2))
     token, key, database, level = first
     assert (len(token), token[:4], database, level) == (len(TOKEN), "ghp_", "", "debug")
@@ -88,7 +88,7 @@ def test_placeholders_differ_per_run_and_secrets_without_a_rule_are_withheld(sho
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_new_rule_and_new_value_take_effect_without_a_restart(shop: Shop) -> None:
+def test_new_rule_and_new_value_take_effect_without_a_restart(shop: BrokerProject) -> None:
     require("curl")
     steps = """\
 get orgs
@@ -113,7 +113,7 @@ curl -sS -u "$STRIPE_KEY:" https://api.example.test/charges
 
 
 @pytest.mark.long
-def test_rotated_credential_is_used_after_the_server_rejects_the_old_one(shop: Shop) -> None:
+def test_rotated_credential_is_used_after_the_server_rejects_the_old_one(shop: BrokerProject) -> None:
     require("curl")
     shop.services.value = "ghp_" + "Rotated7Q2" * 3 + "aZ93kQ"
     steps = f"printf {shop.services.value} | elsewhere set github-token\nget user\nget user\n"
@@ -122,7 +122,7 @@ def test_rotated_credential_is_used_after_the_server_rejects_the_old_one(shop: S
 
 
 @pytest.mark.long
-def test_audit_log_records_brokered_requests_but_not_the_secret_value(shop: Shop) -> None:
+def test_audit_log_records_brokered_requests_but_not_the_secret_value(shop: BrokerProject) -> None:
     require("curl")
     shop.fw("audit on")
     shop.behind("sh", "-c", _GET + "get user; get user; get orgs")
@@ -136,7 +136,7 @@ def test_audit_log_records_brokered_requests_but_not_the_secret_value(shop: Shop
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_commands_that_reveal_secrets_or_grant_access_fail_under_the_broker(shop: Shop) -> None:
+def test_commands_that_reveal_secrets_or_grant_access_fail_under_the_broker(shop: BrokerProject) -> None:
     script = f"""
 for line in "get github-token" "export --secrets" "inject x" "allow" "agent rule add GITHUB_TOKEN api.example.test"; do
   "{sys.executable}" -m factorywager $line
@@ -156,7 +156,7 @@ done
 
 
 @pytest.mark.long
-def test_fw_run_with_broker_supports_the_env_file_give_and_mask_options_and_file_delivery(shop: Shop) -> None:
+def test_fw_run_with_broker_supports_the_env_file_give_and_mask_options_and_file_delivery(shop: BrokerProject) -> None:
     (shop.directory / ".env.more").write_text(
         "SECRET_KEY=made_up_9Tr4Ew2Qa8\nPORT=80\nOTHER=fw://shop/database-url\nMORE=fw://shop/database-url\n"
     )
@@ -176,7 +176,7 @@ def test_fw_run_with_broker_supports_the_env_file_give_and_mask_options_and_file
 
 
 @pytest.mark.long
-def test_watch_flag_restarts_the_command_only_if_a_secret_passed_with_give_option_changes(shop: Shop) -> None:
+def test_watch_flag_restarts_the_command_only_if_a_secret_passed_with_give_option_changes(shop: BrokerProject) -> None:
     script = """
 echo started >> starts
 if [ "$DATABASE_URL" = made-up ]; then exit; fi
@@ -191,7 +191,7 @@ exec tail -f /dev/null
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_setting_others_to_refuse_blocks_hosts_that_the_manifest_does_not_list(shop: Shop) -> None:
+def test_setting_others_to_refuse_blocks_hosts_that_the_manifest_does_not_list(shop: BrokerProject) -> None:
     require("curl")
     file = shop.directory / "factorywager.toml"
     file.write_text(file.read_text() + f'[agents]\nothers = "refuse"\nhosts = ["{PACKAGES}"]\n')
@@ -204,7 +204,7 @@ def test_setting_others_to_refuse_blocks_hosts_that_the_manifest_does_not_list(s
 
 
 @pytest.mark.long
-def test_leased_credential_works_through_the_broker_and_is_revoked(shop: Shop) -> None:
+def test_leased_credential_works_through_the_broker_and_is_revoked(shop: BrokerProject) -> None:
     (shop.directory / "lend").write_text(_LENDER.replace("VALUE", TOKEN))
     file = shop.directory / "factorywager.toml"
     file.write_text(file.read_text() + _LEASE)
@@ -215,7 +215,7 @@ def test_leased_credential_works_through_the_broker_and_is_revoked(shop: Shop) -
 
 
 @pytest.mark.long
-def test_expiring_lease_is_replaced_while_the_command_runs(shop: Shop) -> None:
+def test_expiring_lease_is_replaced_while_the_command_runs(shop: BrokerProject) -> None:
     """The issuer renews nothing, and its first value is one that the server does not know."""
     lend = """\
 echo "$1" >> steps
@@ -242,7 +242,7 @@ esac
 
 @pytest.mark.long
 @pytest.mark.parametrize("variable", ["https_proxy", "ALL_PROXY"])
-def test_broker_connects_through_the_company_proxy(shop: Shop, variable: str) -> None:
+def test_broker_connects_through_the_company_proxy(shop: BrokerProject, variable: str) -> None:
     proxy = Proxy(shop.places.pop(API))
     shop.places["proxy.example.test"] = proxy.port
     try:
@@ -255,7 +255,7 @@ def test_broker_connects_through_the_company_proxy(shop: Shop, variable: str) ->
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_broker_warns_once_of_inherited_secrets_and_unreadable_ca_files(shop: Shop) -> None:
+def test_broker_warns_once_of_inherited_secrets_and_unreadable_ca_files(shop: BrokerProject) -> None:
     bundle = str(shop.services.authority.file)
     env = {"MADE_UP_API_KEY": "made_up_9Tr4Ew2Qa8", "CURL_CA_BUNDLE": "/nowhere.pem", "OF_A_TOOL": bundle}
     show = "import json, os; print(json.dumps(dict(os.environ)))"
@@ -283,13 +283,13 @@ def test_broker_warns_once_of_inherited_secrets_and_unreadable_ca_files(shop: Sh
         (["--contain"], "error: --contain requires --broker"),
     ],
 )
-def test_run_rejects_invalid_broker_options(shop: Shop, options: list[str], said: str) -> None:
+def test_run_rejects_invalid_broker_options(shop: BrokerProject, options: list[str], said: str) -> None:
     done = shop.fw("run", *options, "true", status=2)
     assert done.out == b""
     assert done.err.startswith(said)
 
 
-def test_broker_fails_if_the_project_is_not_trusted(shop: Shop) -> None:
+def test_broker_fails_if_the_project_is_not_trusted(shop: BrokerProject) -> None:
     shop.fw("deny")
     done = shop.behind("true")
     assert "this project is not trusted yet, so its broker rules are not in effect" in done.err
@@ -298,7 +298,7 @@ def test_broker_fails_if_the_project_is_not_trusted(shop: Shop) -> None:
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_command_gets_a_real_value_only_through_the_give_option_or_a_trusted_give_setting(shop: Shop) -> None:
+def test_command_gets_a_real_value_only_through_the_give_option_or_a_trusted_give_setting(shop: BrokerProject) -> None:
     manifest = shop.directory / "factorywager.toml"
     text = '[project]\nname = "shop"\n[secrets.GITHUB_TOKEN]\ndeliver = "broker"\n[secrets.DATABASE_URL]\n'
     manifest.write_text(f'{text}[agents]\ngive = ["DATABASE_URL"]\n')
@@ -316,7 +316,7 @@ def test_command_gets_a_real_value_only_through_the_give_option_or_a_trusted_giv
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_fw_run_warns_of_a_secret_in_a_shell_variable_only_if_the_command_inherits_it(shop: Shop) -> None:
+def test_fw_run_warns_of_a_secret_in_a_shell_variable_only_if_the_command_inherits_it(shop: BrokerProject) -> None:
     password = "madeUp7Qb2Xd93"
     url = f"http://ada:{password}@127.0.0.1:{shop.places[API]}"
     removed = dict.fromkeys(["grpc_proxy", "no_grpc_proxy", "STY"], url)
