@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from addons.push.project import LIVE, NEW, PRODUCTION, Shop
+from addons.push.project import LIVE, NEW, PRODUCTION, PushProject
 from rules.walk.walk import extract_release
 
 TARGETS = {
@@ -30,14 +30,14 @@ def release(tmp_path_factory):
 
 @pytest.fixture
 def shop(command):
-    shop = Shop(command)
+    shop = PushProject(command.directory)
     shop.import_files()
     return shop
 
 
 def push_with_release(shop, release, target):
     """1.5.0 exits with 22 here, since production inherits a secret."""
-    shop.fw(f"push {target}", SKIPPED, env=release)
+    shop.fw(f"push {target}", env=release, status=SKIPPED)
     assert read_destinations(shop)[-1] is None
 
 
@@ -49,7 +49,7 @@ def read_destinations(shop):
 def test_a_record_gains_its_destination_and_stays_readable(shop, release, host):
     push_with_release(shop, release, TARGETS[host])
     record = shop.record.read_bytes()
-    assert "is up to date" in shop.fw("push --check")
+    assert "is up to date" in shop.fw("push --check").output
     shop.fw("push --dry-run")
     assert shop.record.read_bytes() == record
     shop.fw("push --yes")
@@ -60,7 +60,7 @@ def test_a_record_gains_its_destination_and_stays_readable(shop, release, host):
     shop.fw("push --yes", env=release)  # which drops the destination
     assert shop.values == PRODUCTION | {"STRIPE_SECRET_KEY": NEW}
     shop.fw(CHANGE, stdin=LIVE)
-    shop.fw("push --check", OUTDATED)
+    shop.fw("push --check", status=OUTDATED)
     shop.fw(f"push {TARGETS[host]}")
     assert shop.values == PRODUCTION
     assert None not in read_destinations(shop)
@@ -73,9 +73,9 @@ def test_the_release_finishes_an_interrupted_push(shop, release, host, fault, st
     shop.fw(f"push {TARGETS[host]}")
     shop.fw(CHANGE, stdin=NEW)
     shop.set_faults(STRIPE_SECRET_KEY=fault)
-    shop.fw("push --yes", status)
+    shop.fw("push --yes", status=status)
     shop.set_faults()
-    shop.fw("push --check", OUTDATED, env=release)
+    shop.fw("push --check", env=release, status=OUTDATED)
     shop.fw("push --yes --force", env=release)
     assert shop.values == PRODUCTION | {"STRIPE_SECRET_KEY": NEW}
     shop.fw("push --check")
@@ -90,7 +90,7 @@ def test_a_project_that_shares_one_name_gets_nothing(shop, release, host):
     shop.fw(CHANGE, stdin=NEW)
     shop.fw("set NEW_TOKEN --profile production", stdin="made-up-5Tg6Yh7Uj")
     for line in ("--yes", "--yes --force", TARGETS[host], f"{TARGETS[host]} --force"):
-        assert "--forget" in shop.fw(f"push {line}", CONFLICT)
+        assert "--forget" in shop.fw(f"push {line}", status=CONFLICT).output
     assert shop.values == {"STRIPE_SECRET_KEY": "made-up-of-another-project"}
     assert read_destinations(shop) == [None]
 
@@ -101,7 +101,7 @@ def test_two_profiles_of_one_repository_do_not_overwrite(shop, release):
     before = shop.values
     assert before["STRIPE_SECRET_KEY"] == LIVE
     for line in ("push --yes --force", "push --yes --force --profile default"):
-        assert "fw push github --forget --profile" in shop.fw(line, CONFLICT)
+        assert "fw push github --forget --profile" in shop.fw(line, status=CONFLICT).output
     assert shop.values == before
 
     shop.fw("push github --forget --profile default")

@@ -2,12 +2,12 @@
 
 import pytest
 
-from .project import VERCEL, Shop
+from .project import VERCEL, PushProject
 
 
 @pytest.fixture
 def empty(command):
-    return Shop(command)
+    return PushProject(command.directory)
 
 
 @pytest.fixture

@@ -1,8 +1,7 @@
-"""`MemoryShop`: a project whose `fw` commands run in this process, against a host in memory."""
+"""`MemoryProject`: a project whose `fw` commands run in this process, against a host in memory."""
 
 from __future__ import annotations
 
-import json
 import os
 from collections import Counter
 from contextlib import closing
@@ -12,7 +11,6 @@ from types import SimpleNamespace
 from factorywager.addons.push import pushing
 from factorywager.addons.push.hosts import HOSTS
 from factorywager.addons.push.hosts.host import Call, Host
-from factorywager.cli.main import main
 from factorywager.cli.session import Session
 from factorywager.errors import PlatformError
 from factorywager.flow.blocking import run
@@ -21,6 +19,7 @@ from factorywager.operations import Operations
 from factorywager.records.pushes import Destination, PushRecords
 from factorywager.stores.vault.store import VaultStore
 from factorywager.system.terminal.prompts import Prompts
+from harness.in_process import InProcess
 from harness.protection import make_unlocker, protect
 
 PRODUCTION, DEVELOPMENT = "local.shop/production", "local.shop"
@@ -46,7 +45,7 @@ class MemoryHost(Host):
         return (Call([name], []) for name in changes)
 
 
-class MemoryShop:
+class MemoryProject(InProcess):
     """The project is in the current folder. The hosts github and fly are `MemoryHost`, and share their secrets.
 
     Attributes:
@@ -54,12 +53,12 @@ class MemoryShop:
         faults: by name, what goes wrong with a write: "deny", "ignore", or after it, "late" or "unlisted".
         tokens: what the host's CLI got from the project at the last push.
         prompts: the entries that each prompt for the passphrase named.
-        details, messages: each row's explanation, and stderr, of the last push.
+        details, messages: each row's explanation, and stderr, of the last call of `push`.
     """
 
-    def __init__(self, folder, monkeypatch, capfd):
+    def __init__(self, folder, monkeypatch):
         self.host, self.faults, self.tokens, self.prompts = {}, {}, {}, []
-        self._capfd, self._monkeypatch = capfd, monkeypatch
+        self._monkeypatch = monkeypatch
         self._stamps, self._writes = "times", Counter()
         (folder / "shop").mkdir()
         monkeypatch.chdir(folder / "shop")
@@ -85,17 +84,11 @@ class MemoryShop:
         with closing(VaultStore()) as store:
             run(Operations(store).delete(Ref(PRODUCTION, name)))
 
-    def fw(self, line, status=0):
-        """Run a command, and return its stdout. The status ``None`` allows for skipped secrets."""
-        actual = main(line.split())
-        output, self.messages = self._capfd.readouterr()
-        assert actual in ((0, 22) if status is None else (status,)), self.messages
-        return output
-
-    def push(self, line="", status=0):
+    def push(self, line="", *, status=0):
         """Return each secret's action, or the reason for skipping it."""
-        output = self.fw(f"push github --profile production --yes --json {line}", status)
-        rows = json.loads(output)["targets"][0]["secrets"]
+        done = self.fw(f"push github --profile production --yes --json {line}", status=status)
+        rows = done.json()["targets"][0]["secrets"]
+        self.messages = done.err
         self.details = {row["name"]: row["detail"] for row in rows}
         assert len(rows) == len(self.details)
         return {row["name"]: row["reason"] or row["action"] for row in rows}

@@ -1,12 +1,13 @@
-"""`Shop`: an imported project with a production profile, and fake CLIs of every host."""
+"""`PushProject`: an imported project with a production profile, and fake CLIs of every host."""
 
 from __future__ import annotations
 
 import json
 import shlex
-import subprocess
 import sys
 from pathlib import Path
+
+from harness.command_line import CommandLine
 
 LIVE, MAIL, TEST, SESSION = "sk_live_madeupZZZZ9999", "mail-4f7d2b9c1a6e", "sk_test_madeupAAAA1111", "dev-9f8a7c6d5e4b"
 NEW = "sk_live_madeupNEW00001"
@@ -14,19 +15,17 @@ VERCEL = "vercel --profile production --yes"
 PRODUCTION = {"STRIPE_SECRET_KEY": LIVE, "MAIL_PASSWORD": MAIL}
 
 
-class Shop:
-    """The project is in the directory of ``command``; all hosts share one set of secrets."""
+class PushProject(CommandLine):
+    """The project is in `root`, a new folder in ``top``. All hosts share one set of secrets."""
 
-    def __init__(self, command):
-        self.command = command
-        top = command.directory
+    def __init__(self, top):
         self.bin, self._state, self.root = top / "bin", top / "host.json", top / "shop"
         self.bin.mkdir()
         self.root.mkdir()
         (top / "wrangler.toml").write_text('name = "shop"\n')  # above the project, where `fw import` ignores it
         (self.root / "fly.toml").write_text("app = 'shop'\n")
-        command.directory = self.root
-        command.env["PATH"] = f"{self.bin}:/usr/bin:/bin"
+        super().__init__(self.root)
+        self.env["PATH"] = f"{self.bin}:/usr/bin:/bin"
         self._state.write_text(json.dumps({"secrets": {}, "faults": {}, "calls": [], "time": 0}))
         fake = Path(__file__).with_name("fake_cli.py")
         for program in ("gh", "vercel", "wrangler", "fly", "deploy"):
@@ -46,15 +45,9 @@ class Shop:
         for name, value in values.items():
             self.fw(f"set {name}", stdin=value)
 
-    def fw(self, line, status=0, *, stdin="", env=None):
-        """Run a command, and return its stdout and stderr."""
-        done = self.command.fw(*shlex.split(line), stdin=stdin, env=env, status=status)
-        return done.output
-
-    def plan(self, line, status=0, **options):
+    def plan(self, line, **options):
         """Run `fw push`, and return each secret's action, or the reason for skipping it."""
-        done = self.command.fw("push --json", *shlex.split(line), **options, status=status)
-        targets = done.json()["targets"]
+        targets = self.fw(f"push --json {line}", **options).json()["targets"]
         return {each["name"]: each["reason"] or each["action"] for target in targets for each in target["secrets"]}
 
     @property
@@ -63,7 +56,7 @@ class Shop:
 
     @property
     def record(self):
-        (path,) = Path(self.command.env["FACTORYWAGER_HOME"]).glob("pushes/*/*.json")
+        (path,) = Path(self.env["FACTORYWAGER_HOME"]).glob("pushes/*/*.json")
         return path
 
     @property
@@ -88,9 +81,3 @@ class Shop:
 
     def _read_state(self):
         return json.loads(self._state.read_text())
-
-
-def git(folder, *lines):
-    identity = ("-c", "user.name=Ada", "-c", "user.email=ada@example.com")
-    for line in lines:
-        subprocess.run(["git", *identity, *line.split()], cwd=folder, check=True, capture_output=True, timeout=60)

@@ -8,8 +8,7 @@ from factorywager.model import __version__
 from factorywager.project import newer_declarations
 from factorywager.project.newer_declarations import find_newer_declarations
 from factorywager.project.project import load_project
-
-from .project import git
+from harness.runner import git
 
 pytestmark = pytest.mark.external
 
@@ -20,7 +19,8 @@ TARGET = "github --only KEPT --only ADDED --yes"
 def commit(folder, text, name="factorywager.toml"):
     (folder / name).parent.mkdir(exist_ok=True)
     (folder / name).write_text(text)
-    git(folder, "add -A", "commit -m change")
+    git(folder, "add -A")
+    git(folder, "commit -m change")
 
 
 def find(folder, *names):
@@ -54,7 +54,9 @@ def test_squash_merged_branch_does_not_block_pruning_a_variable(repository):
     commit(repository, HEAD)
     git(repository, "switch -c feature")
     commit(repository, f"{HEAD}[secrets.ADDED]\n")
-    git(repository, "switch main", "merge --squash feature", "commit -m squashed")
+    git(repository, "switch main")
+    git(repository, "merge --squash feature")
+    git(repository, "commit -m squashed")
     (repository / "factorywager.toml").write_text(HEAD)
     assert not find(repository)
     commit(repository, HEAD)
@@ -120,23 +122,23 @@ def test_declarations_in_a_local_manifest_or_planted_repository_are_ignored(repo
 @pytest.mark.long
 @pytest.mark.smoke
 def test_push_prune_keeps_a_variable_that_only_a_newer_branch_declares(shop):
-    git(shop.root, "init -b main")
+    shop.git("init -b main")
     commit(shop.root, HEAD)
-    git(shop.root, "branch old")
+    shop.git("branch old")
     commit(shop.root, f"{HEAD}[secrets.ADDED]\n")
     for name in ("KEPT", "ADDED"):
         shop.fw(f"set {name}", stdin=f"value-of-{name}")
     shop.fw(f"push {TARGET}")
 
-    git(shop.root, "switch old")
-    status = " ".join(shop.fw("status").split())
+    shop.git("switch old")
+    status = shop.fw("status").unwrapped
     assert "`git merge main`" in status
     assert "--prune" not in status
-    assert shop.plan("--check", 20)["ADDED"] == "older"
-    assert shop.plan("--prune --force --yes", 22)["ADDED"] == "older"
+    assert shop.plan("--check", status=20)["ADDED"] == "older"
+    assert shop.plan("--prune --force --yes", status=22)["ADDED"] == "older"
     assert "ADDED" in shop.values
 
-    git(shop.root, "merge main")
+    shop.git("merge main")
     assert set(shop.plan("--check").values()) == {"unchanged"}
     commit(shop.root, HEAD)
     assert shop.plan("--prune --yes")["ADDED"] == "delete"

@@ -109,9 +109,9 @@ def test_find_destination_raises_too_long_for_a_huge_wrangler_toml_or_dotenv_fil
 
 @pytest.mark.external
 def test_push_rejects_an_empty_option_value_except_for_wranglers_env_option(shop):
-    assert "is empty" in shop.fw("push github --profile production --yes -- --env ''", 2)
-    assert "exactly one value" in shop.fw("push cloudflare --profile production --yes -- --name ''", 2)
-    shop.fw("push cloudflare --profile production --yes -- --env ''")
+    assert "is empty" in shop.fw("push github --profile production --yes -- --env", "", status=2).output
+    assert "exactly one value" in shop.fw("push cloudflare --profile production --yes -- --name", "", status=2).output
+    shop.fw("push cloudflare --profile production --yes -- --env", "")
     assert shop.values == PRODUCTION
 
 
@@ -121,7 +121,10 @@ def test_push_works_after_renaming_dev_vars_files_to_dotenv_files_as_import_advi
     (empty.root / "wrangler.toml").write_text('name = "shop"\n')
     (empty.root / ".dev.vars").write_text(f"STRIPE_SECRET_KEY={TEST}\n")
     (empty.root / ".dev.vars.production").write_text(f"STRIPE_SECRET_KEY={LIVE}\nMAIL_PASSWORD={MAIL}\n")
-    assert "rename the files to .env and .env.PROFILE" in empty.fw("import .dev.vars .dev.vars.production", 20)
+    assert (
+        "rename the files to .env and .env.PROFILE"
+        in empty.fw("import .dev.vars .dev.vars.production", status=20).output
+    )
     empty.fw("import --undo")
     (empty.root / ".dev.vars").rename(empty.root / ".env")
     (empty.root / ".dev.vars.production").rename(empty.root / ".env.production")

@@ -36,7 +36,7 @@ def _add_staging(shop):
 
 def _follow_forget_hint(shop, message):
     (hint,) = re.findall(r"`((?:cd \S+ && )?fw push \w+ --forget[^`]*)`", message)
-    done = shop.command.shell(hint)
+    done = shop.shell(hint)
     assert done.status == 0, done
 
 
@@ -55,22 +55,22 @@ def _drop_destinations(shop):
 def test_push_fails_without_writing_if_the_repository_differs_from_the_last_push(pushed, line):
     pushed.fw("set STRIPE_SECRET_KEY --profile production", stdin=NEW)
     before = _list_writes(pushed), pushed.record.read_text()
-    said = pushed.fw(line, STOPPED, env=ELSEWHERE)
+    said = pushed.fw(line, env=ELSEWHERE, status=STOPPED).output
     assert "acme/shop" in said
     assert "acme/blog" in said
     assert (_list_writes(pushed), pushed.record.read_text()) == before
 
 
 def test_push_to_a_new_repository_works_after_the_forget_hint(pushed):
-    _follow_forget_hint(pushed, pushed.fw("push --yes", STOPPED, env=ELSEWHERE))
-    assert "GitHub repository acme/blog (profile production)" in pushed.fw(f"{GITHUB} --force", env=ELSEWHERE)
+    _follow_forget_hint(pushed, pushed.fw("push --yes", env=ELSEWHERE, status=STOPPED).output)
+    assert "GitHub repository acme/blog (profile production)" in pushed.fw(f"{GITHUB} --force", env=ELSEWHERE).output
 
 
 @pytest.mark.parametrize("arguments", ["", "-- --repo acme/shop"])
 def test_destination_accepts_only_one_profile(pushed, arguments):
     _add_staging(pushed)
     line = f"push github --profile staging --yes --force {arguments}"
-    said = pushed.fw(line, STOPPED)
+    said = pushed.fw(line, status=STOPPED).output
     assert "from profile production" in said
     assert pushed.values == PRODUCTION
     _follow_forget_hint(pushed, said)
@@ -81,8 +81,8 @@ def test_destination_accepts_only_one_profile(pushed, arguments):
 def test_command_shared_by_two_profiles_must_be_given_explicitly(shop):
     _add_staging(shop)
     shop.fw("push command --profile staging --yes -- deploy {name}")
-    assert "from profile staging" in shop.fw("push command --profile production --yes -- deploy {name}")
-    shop.fw("push --yes --force", STOPPED)
+    assert "from profile staging" in shop.fw("push command --profile production --yes -- deploy {name}").output
+    shop.fw("push --yes --force", status=STOPPED)
     assert shop.values == PRODUCTION
 
 
@@ -103,7 +103,7 @@ def test_pushes_to_one_destination_share_their_state_with_or_without_an_explicit
 @pytest.fixture
 def apps(empty):
     """A monorepo whose two apps have a variable of the same name."""
-    assert empty.command.shell("git init -q").status == 0
+    empty.git("init -q")
     for app, value in (("api", LIVE), ("web", MAIL)):
         (empty.root / app).mkdir()
         (empty.root / app / "package.json").write_text('{"dependencies": {"next": "15"}}')
@@ -112,29 +112,29 @@ def apps(empty):
     return empty
 
 
-def _run_in(shop, app, line, status=0):
-    shop.command.directory = shop.root / app
-    return shop.fw(line, status)
+def _push_from(shop, app, options, *, status=0):
+    shop.directory = shop.root / app
+    shop.fw(f"push {options}", status=status)
 
 
 @pytest.mark.parametrize("host", ["github", "cloudflare"])
 def test_push_needs_force_after_another_monorepo_app_overwrote_the_value_on_the_host(apps, host):
-    line = f"push {host} --profile production --yes"
-    _run_in(apps, "api", line)
-    _run_in(apps, "web", line, 22)
-    _run_in(apps, "web", f"{line} --force")
-    _run_in(apps, "api", "push --check", 20)
-    _run_in(apps, "api", line, 22)
+    line = f"{host} --profile production --yes"
+    _push_from(apps, "api", line)
+    _push_from(apps, "web", line, status=22)
+    _push_from(apps, "web", f"{line} --force")
+    _push_from(apps, "api", "--check", status=20)
+    _push_from(apps, "api", line, status=22)
     assert apps.values == {"API_TOKEN": MAIL}
 
 
 def test_forget_in_one_app_keeps_the_other_apps_targets(apps):
     for app in ("api", "web"):
-        _run_in(apps, app, f"{GITHUB} --force")
-    _run_in(apps, "api", "push github --forget")
+        _push_from(apps, app, "github --profile production --yes --force")
+    _push_from(apps, "api", "github --forget")
     assert [target["folder"] for target in json.loads(apps.record.read_text())["targets"]] == ["web"]
-    _run_in(apps, ".", "push github --forget")
-    apps.fw("push --check", 3)
+    _push_from(apps, ".", "github --forget")
+    apps.fw("push --check", status=3)
 
 
 def test_push_adds_the_destination_to_a_record_that_lacks_one(pushed):
@@ -142,16 +142,16 @@ def test_push_adds_the_destination_to_a_record_that_lacks_one(pushed):
     pushed.fw("push --check")
     assert '"destination"' not in pushed.record.read_text()
     pushed.fw("push --yes")
-    pushed.fw("push --yes", STOPPED, env=ELSEWHERE)
+    pushed.fw("push --yes", env=ELSEWHERE, status=STOPPED)
 
 
 def test_push_record_without_a_destination_is_rejected_if_the_host_lacks_a_pushed_secret(pushed):
     _drop_destinations(pushed)
     pushed.set_on_host("MAIL_PASSWORD", None)
     pushed.set_on_host("STRIPE_SECRET_KEY", "theirs")
-    pushed.fw("push --yes", 22)
+    pushed.fw("push --yes", status=22)
     assert '"destination"' not in pushed.record.read_text()
-    assert "does not have the secrets" in pushed.fw("push --yes --force", STOPPED)
+    assert "does not have the secrets" in pushed.fw("push --yes --force", status=STOPPED).output
     assert pushed.values == {"STRIPE_SECRET_KEY": "theirs"}
 
 
@@ -166,7 +166,7 @@ def test_push_record_without_a_destination_still_works_after_a_teammate_changed_
 def test_push_with_new_arguments_for_the_same_repository_warns_that_the_scope_is_omitted(empty):
     empty.write_manifest('[secrets.KEY]\n[secrets.OTHER]\n[scopes]\nci = ["KEY"]\n', KEY=MAIL, OTHER=LIVE)
     empty.fw("push github --profile default --scope ci --yes")
-    assert "--scope ci" in empty.fw("push github --profile default --dry-run -- --repo acme/shop")
+    assert "--scope ci" in empty.fw("push github --profile default --dry-run -- --repo acme/shop").output
 
 
 def test_pruning_a_targets_last_secret_removes_the_targets_push_record(empty):
@@ -174,4 +174,4 @@ def test_pruning_a_targets_last_secret_removes_the_targets_push_record(empty):
     empty.fw("push github --profile default --yes")
     empty.write_manifest("")
     empty.fw("push --prune --yes")
-    empty.fw("push --check", 3)
+    empty.fw("push --check", status=3)

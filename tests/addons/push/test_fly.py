@@ -81,13 +81,13 @@ def test_an_unclear_app_is_rejected(tmp_path, files, words, message):
 @pytest.mark.external
 @pytest.mark.parametrize("change", ["fly.toml", "FLY_APP"])
 def test_a_push_stops_if_it_would_go_to_another_app(shop, change):
-    assert "Fly.io app shop (profile production)" in shop.fw(FLY)
+    assert "Fly.io app shop (profile production)" in shop.fw(FLY).output
     shop.fw("set STRIPE_SECRET_KEY --profile production", stdin=NEW)
     if change == "fly.toml":
         (shop.root / "fly.toml").write_text("app = 'blog'\n")
     env = {"FLY_APP": "blog"} if change == "FLY_APP" else None
     for line in ("push --yes", f"{FLY} --force"):
-        assert "now leads to Fly.io app blog" in shop.fw(line, ConflictError.exit_status, env=env)
+        assert "now leads to Fly.io app blog" in shop.fw(line, env=env, status=ConflictError.exit_status).output
     assert shop.values == PRODUCTION
     shop.fw("push --yes", env={"FLY_APP": "shop"})
     assert list_writes(shop)[-1] == ["fly", "secrets", "set", "--stage", "STRIPE_SECRET_KEY=-", "--app", "shop"]
@@ -98,7 +98,7 @@ def test_a_push_stops_if_it_would_go_to_another_app(shop, change):
 def test_two_profiles_cannot_share_an_app(shop):
     shop.fw(FLY)
     for options in ("", "--force -- -ashop"):
-        output = shop.fw(f"push fly --profile default --yes {options}", ConflictError.exit_status)
+        output = shop.fw(f"push fly --profile default --yes {options}", status=ConflictError.exit_status).output
         assert "Fly.io app shop gets STRIPE_SECRET_KEY from profile production" in output
     assert shop.values == PRODUCTION
 
@@ -106,23 +106,23 @@ def test_two_profiles_cannot_share_an_app(shop):
 @pytest.mark.external
 def test_a_flyctl_before_the_minimum_is_reported(shop):
     shop.set_faults(version="fly v0.3.177 linux/amd64 Commit: 0a1b2c3 BuildDate: 2025-09-08T10:00:00Z")
-    assert "fly 0.3.178 or later" in shop.fw(FLY)
+    assert "fly 0.3.178 or later" in shop.fw(FLY).output
     shop.set_faults(version="fly v0.3.178 linux/amd64 Commit: 0a1b2c3 BuildDate: 2025-09-10T10:00:00Z")
-    assert "or later" not in shop.fw(FLY)
+    assert "or later" not in shop.fw(FLY).output
 
 
 @pytest.mark.external
 def test_push_shows_each_flyctl_warning_once_even_if_log_level_is_set_to_error(shop):
     warnings = ["WARN WARNING the config file at 'fly.toml' is not valid", "! WARNING: There are active incidents."]
     shop.set_faults(fly_warnings=warnings)
-    output = shop.fw(FLY, env={"LOG_LEVEL": "error"})
+    output = shop.fw(FLY, env={"LOG_LEVEL": "error"}).output
     assert [output.count(warning) for warning in warnings] == [1, 1]
 
 
 @pytest.mark.external
 def test_push_without_fly_toml_sends_nothing_until_the_app_option_is_given(shop):
     (shop.root / "fly.toml").unlink()
-    assert "-- --app NAME" in shop.fw(FLY, 2)
+    assert "-- --app NAME" in shop.fw(FLY, status=2).output
     assert list_writes(shop) == []
     shop.fw(f"{FLY} -- --app shop")
     assert shop.values == PRODUCTION

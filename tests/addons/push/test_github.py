@@ -14,7 +14,7 @@ PUSH = "push github --profile production --yes"
     ["--body x", "-bx", "--env-file=.env", "-f .env", "--no-store", "--jq .", "--template x", "-v all", "-e a b", "-e"],
 )
 def test_arguments_that_change_the_write_are_rejected(shop, arguments):
-    shop.fw(f"{PUSH} -- {arguments}", 2)
+    shop.fw(f"{PUSH} -- {arguments}", status=2)
     assert not any("secret" in call["argv"] for call in shop.calls)
 
 
@@ -26,7 +26,7 @@ def test_organization_target_recorded_by_version_1_5_is_updated(shop):
     target["arguments"] = ["--org", "acme"]
     shop.record.write_text(json.dumps(document))
     shop.fw("set MAIL_PASSWORD --profile production", stdin="example-new")
-    assert "GitHub organization acme" in shop.fw("push --yes")
+    assert "GitHub organization acme" in shop.fw("push --yes").output
     assert shop.values == {"MAIL_PASSWORD": "example-new"}
 
 
@@ -34,5 +34,5 @@ def test_warnings_are_passed_on_once_and_update_notices_are_not(shop):
     program = shop.bin / "gh"
     lines = "printf '! First problem\\nwarning: second problem\\nA new release of gh is available\\n' >&2\nexec "
     program.write_text(program.read_text().replace("exec ", lines))
-    output = shop.fw(PUSH)
+    output = shop.fw(PUSH).output
     assert [output.count(text) for text in ("First problem", "second problem", "new release")] == [1, 1, 0]

@@ -22,14 +22,14 @@ def test_the_guide_shows_the_real_output(shop):
     blocks = re.findall(r"^```console\n(.*?)^```", "".join(page.values()), re.M | re.S)
     for line, *expected in (step.splitlines() for step in re.split(r"^\$ fw ", "".join(blocks), flags=re.M)[1:]):
         if line.startswith("set"):
-            assert expected[0] in shop.fw(line, stdin=NEW).splitlines()  # the result differs without a terminal
+            assert expected[0] in shop.fw(line, stdin=NEW).output.splitlines()  # the result differs without a terminal
             continue
         if "--check" in line:
-            assert sorted(shop.fw(line).splitlines()) == sorted(expected)
+            assert sorted(shop.fw(line).output.splitlines()) == sorted(expected)
             continue
         if "--force" in line:
             shop.set_on_host("MAIL_PASSWORD", "theirs")
-        terminal = at_terminal(shop.command, *line.split())
+        terminal = at_terminal(shop, *line.split())
         terminal.expect("[y/N]")
         terminal.type("y\r")
         terminal.end()
@@ -40,7 +40,7 @@ def test_the_guide_shows_the_real_output(shop):
 
 @pytest.mark.parametrize(("answer", "message"), [("", "nothing was pushed"), ("y", "MAIL_PASSWORD just changed")])
 def test_push_keeps_a_secret_that_is_set_on_the_host_during_the_confirmation_prompt(shop, answer, message):
-    terminal = at_terminal(shop.command, "push", "vercel", "--profile", "production")
+    terminal = at_terminal(shop, "push", "vercel", "--profile", "production")
     terminal.expect("[y/N]")
     shop.set_on_host("MAIL_PASSWORD", "theirs")
     terminal.type(f"{answer}\r")
@@ -57,4 +57,4 @@ def test_the_example_record_can_be_read(pushed):
     assert expected["repository"].keys() == real["repository"].keys()
     own = expected | {"repository": real["repository"]}
     pushed.record.write_text(json.dumps(json.loads(example) | {"targets": [own]}))
-    assert pushed.plan("--check", 20)["MAIL_PASSWORD"] == "changed"
+    assert pushed.plan("--check", status=20)["MAIL_PASSWORD"] == "changed"

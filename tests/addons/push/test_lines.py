@@ -8,8 +8,7 @@ import pytest
 
 from factorywager.project.deployment import pushed_lines
 
-from .memory_host import DEVELOPMENT, DOTENV, MemoryShop
-from .project import git
+from .memory_host import DEVELOPMENT, DOTENV, MemoryProject
 
 pytestmark = pytest.mark.external
 
@@ -20,8 +19,8 @@ NO_PRODUCTION = {".env.production": None}
 
 
 @pytest.fixture
-def shop(tmp_path, monkeypatch, capfd):
-    shop = MemoryShop(tmp_path, monkeypatch, capfd)
+def shop(tmp_path, monkeypatch):
+    shop = MemoryProject(tmp_path, monkeypatch)
     shop.declare("KEY = {}", DOTENV)
     shop.store(key="k")
     write_files(FILES)
@@ -46,7 +45,8 @@ def drop_lines(shop):
 
 
 def plan(shop, line="--prune --force"):
-    return shop.push(line, status=None).get("URL")
+    """Return the action for URL, or the reason for skipping it."""
+    return shop.push(line, status=(0, 22)).get("URL")
 
 
 @pytest.mark.parametrize(
@@ -180,7 +180,7 @@ def test_push_skips_new_dotenv_lines_if_another_checkout_pushed_the_existing_one
     shop.declare("KEY = {}\nMAIL = {}", DOTENV)
     shop.store(mail="m")
     write_files({".env.production": "HOST=live\nOTHER=a:${KEY}\nMORE=b:${KEY}\n"})
-    assert shop.push("", 22) == {
+    assert shop.push(status=22) == {
         "KEY": "unchanged",
         "URL": "unchanged",
         "MAIL": "add",
@@ -223,17 +223,21 @@ def test_push_records_dotenv_lines_even_if_no_value_changed(shop):
 @pytest.mark.parametrize("table", [DOTENV, DOTENV.replace(', ".env.production"', "")], ids=["imported", "only loaded"])
 def test_push_does_not_revert_a_value_built_from_a_newer_branchs_dotenv_lines(shop, monkeypatch, table):
     shop.declare("KEY = {}", table)
-    git(".", "init -b main", "add -A", "commit -m first", "branch old")
+    shop.git("init -b main")
+    shop.git("add -A")
+    shop.git("commit -m first")
+    shop.git("branch old")
     write_files(EDITED)
     shop.push()
-    git(".", "commit -am second", "switch old")
+    shop.git("commit -am second")
+    shop.git("switch old")
     assert plan(shop) == "older"
     with monkeypatch.context() as patch:
         patch.setattr(pushed_lines, "may_be_planted", lambda *_: True)
         assert plan(shop, "--dry-run") == "update"
     write_files(EDITED | {".env": f"HOST=local\n{LINE.replace('@', '/')}"})
     assert plan(shop, "--dry-run") == "update"
-    git(".", "commit -am third")
+    shop.git("commit -am third")
     write_files(FILES)
     assert plan(shop) == "update"
 
@@ -242,7 +246,7 @@ def test_url_set_manually_on_the_host_is_overwritten_only_with_force(shop):
     shop.host["URL"] = "by hand"
     assert (shop.push(), shop.host) == ({"KEY": "add", "URL": "exists"}, {"KEY": "k", "URL": "by hand"})
     assert "URL" in shop.records[0].skipped  # so a rotation still names the host
-    shop.push("--only URL", 22)
+    shop.push("--only URL", status=22)
     shop.push("--only URL --force")
     shop.host["URL"] = "by hand"
-    shop.push("", 22)
+    shop.push(status=22)

@@ -19,7 +19,7 @@ from factorywager.project.resolver import Resolver
 from factorywager.records.fingerprints import Fingerprints
 from factorywager.stores.vault.store import VaultStore
 
-from .memory_host import DEVELOPMENT, DOTENV, MemoryShop
+from .memory_host import DEVELOPMENT, DOTENV, MemoryProject
 
 pytestmark = pytest.mark.external
 
@@ -29,8 +29,8 @@ SHELL = '{ chain = ["env", "store"] }'
 
 
 @pytest.fixture
-def shop(tmp_path, monkeypatch, capfd):
-    shop = MemoryShop(tmp_path, monkeypatch, capfd)
+def shop(tmp_path, monkeypatch):
+    shop = MemoryProject(tmp_path, monkeypatch)
     shop.store(own="own")
     shop.store(DEVELOPMENT, dev="dev")
     return shop
@@ -64,7 +64,7 @@ def test_push_sends_a_composed_value_whose_secrets_all_belong_to_the_pushed_prof
     shop, secrets, production, development, sent
 ):
     write_project(shop, secrets, production, development)
-    shop.push(status=None)
+    shop.push(status=(0, 22))
     assert shop.host.get("X") == sent
 
 
@@ -104,7 +104,7 @@ def test_push_skips_a_value_from_outside_the_profile_and_exits_22_if_the_profile
     shop, secrets, production, development, reason, status
 ):
     write_project(shop, secrets, production, development)
-    assert (shop.push("", status)["X"], shop.host) == (reason, {"OWN": "own"})
+    assert (shop.push(status=status)["X"], shop.host) == (reason, {"OWN": "own"})
 
 
 @pytest.mark.parametrize(("name", "status"), [("own", 22), ("dev", 0)])
@@ -113,7 +113,7 @@ def test_placeholder_dotenv_line_fails_the_push_only_if_it_hides_a_secret_of_the
 ):
     write_project(shop, f'X = {{ name = "{name}" }}', "X=changeme")
     monkeypatch.setattr(DotenvLayout, "is_set_up", True)
-    assert (shop.push("", status)["X"], shop.host) == ("dotenv", {"OWN": "own"})
+    assert (shop.push(status=status)["X"], shop.host) == ("dotenv", {"OWN": "own"})
 
 
 @pytest.mark.parametrize("line", [f"X={PLAIN}", "X=a:${OWN}:${MORE}"])
@@ -121,7 +121,7 @@ def test_push_with_only_option_still_sends_no_plaintext_dotenv_secret_or_withhel
     write_project(shop, f'X = {SHELL}\nMORE = {{ deliver = "never" }}', line)
     shop.store(more="m")
     monkeypatch.setenv("X", "shell")
-    shop.push("--only X --force", 2 if "MORE" in line else 22)
+    shop.push("--only X --force", status=2 if "MORE" in line else 22)
     assert shop.host == {}
 
 
@@ -138,9 +138,9 @@ def test_push_with_scope_includes_a_dotenv_line_only_if_all_its_secrets_are_in_t
         shop, 'MORE = {}\nX = { compose = "a:${OWN}" }', lines, tables='[scopes]\nweb = ["OWN"]\njob = ["X"]\n'
     )
     shop.store(more="m")
-    shop.push("--scope typo", 2)
+    shop.push("--scope typo", status=2)
     assert shop.push("--scope web") == {"OWN": "add", "ONE": "add"}
-    assert shop.push("--scope job", 22)["X"] == "add"
+    assert shop.push("--scope job", status=22)["X"] == "add"
 
 
 def test_push_keeps_a_dollar_sign_in_a_secret_that_a_dotenv_line_references(shop):
@@ -153,7 +153,7 @@ def test_push_keeps_a_dollar_sign_in_a_secret_that_a_dotenv_line_references(shop
 def test_push_validates_and_unlocks_a_referenced_secret_even_if_the_reference_has_a_default(shop):
     write_project(shop, 'COUNT = { type = "int" }\nMORE = {}', "X=${OWN}${MORE:-}:${COUNT:-0}")
     shop.store(count="many")
-    shop.push("--only X", 14)
+    shop.push("--only X", status=14)
     shop.protect(count="7")
     shop.push("--only X")
     assert shop.host == {"X": "own:7"}
@@ -166,7 +166,7 @@ def test_value_composed_from_a_shell_variable_is_pushed_only_with_the_only_optio
     shop.protect(key="stored")
     monkeypatch.setenv("KEY", "shell")
     monkeypatch.setenv("HOST", "live")
-    assert shop.push("", 22)["X"] == "environment"
+    assert shop.push(status=22)["X"] == "environment"
     assert "X" not in shop.host
     shop.protect(key="new")
     shop.push("--only KEY --only X")
@@ -178,14 +178,14 @@ def test_value_composed_from_a_shell_variable_is_pushed_only_with_the_only_optio
 def test_push_reports_a_missing_reference_in_a_value_that_also_uses_a_protected_secret(shop):
     write_project(shop, production="X=${OWN}@${NOWHERE}")
     shop.protect(own="locked")
-    assert shop.push("", 22)["X"] == "missing"
+    assert shop.push(status=22)["X"] == "missing"
 
 
 def test_push_takes_a_referenced_variable_from_the_shell_only_if_it_has_no_default(shop, monkeypatch):
     write_project(shop, production="X=${OWN}@${HOST:-live}\nGAP=${OWN}@${PORT}\nHALF=${GAP}/${NOWHERE}")
     monkeypatch.setenv("HOST", "local")
     monkeypatch.setenv("PORT", "80")
-    assert shop.push("", 22)["GAP"] == "environment"
+    assert shop.push(status=22)["GAP"] == "environment"
     assert read_values(["HALF"])["HALF"].origin == "profile"
     shop.push("--only GAP")
     assert shop.host == {"OWN": "own", "X": "own@live", "GAP": "own@80"}

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -30,7 +29,6 @@ def machine(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Deployme
 def pushed(machine: Deployment) -> Deployment:
     """The machine after its first push."""
     done = machine.push("--yes")
-    assert done.status == 0, done.err
     assert machine.host.values == VALUES, done.err
     machine.host.written.clear()
     return machine
@@ -38,81 +36,75 @@ def pushed(machine: Deployment) -> Deployment:
 
 def _read_plan(done: Result) -> dict[str, str]:
     """Return each secret's action, or the reason if it is skipped."""
-    (target,) = json.loads(done.out)["targets"]
+    (target,) = done.json()["targets"]
     return {row["name"]: row["reason"] or row["action"] for row in target["secrets"]}
 
 
 def test_only_a_changed_secret_is_sent_again(pushed: Deployment) -> None:
     done = pushed.push_again()
-    assert done.status == 0, done.err
     assert "is up to date" in done.err
 
-    done = pushed.run("fw", "set", "API_KEY", "--profile", "production", stdin=NEW.encode())
+    done = pushed.fw("set API_KEY --profile production", stdin=NEW)
     assert "still has the old value" in done.err
-    done = pushed.push_again("--check", "--json")
-    assert done.status == 20
+    done = pushed.push_again("--check --json", status=20)
     assert _read_plan(done) == {"API_KEY": "update", "MAIL_PASSWORD": "unchanged"}
     assert pushed.host.written == []
 
-    assert pushed.push_again("--yes").status == 0
+    pushed.push_again("--yes")
     assert (pushed.host.written, pushed.host.values) == (["API_KEY"], VALUES | {"API_KEY": NEW})
-    assert pushed.push_again("--check").status == 0
+    pushed.push_again("--check")
 
 
 @pytest.mark.parametrize("machine", ["github", "vercel"], indirect=True)
 def test_a_change_on_the_host_needs_force(pushed: Deployment) -> None:
     pushed.host.set_value("API_KEY", THEIRS)
-    assert pushed.push_again("--check").status == 20
-    done = pushed.push("--yes", "--json")
-    assert done.status == 22
+    pushed.push_again("--check", status=20)
+    done = pushed.push("--yes --json", status=22)
     assert _read_plan(done) == {"API_KEY": "changed", "MAIL_PASSWORD": "unchanged"}
     assert pushed.host.written == []
 
-    assert pushed.push("--yes", "--force").status == 0
+    pushed.push("--yes --force")
     assert (pushed.host.written, pushed.host.values) == (["API_KEY"], VALUES)
-    assert pushed.push_again("--check").status == 0
+    pushed.push_again("--check")
 
 
 @pytest.mark.parametrize("machine", ["cloudflare"], indirect=True)
 def test_push_force_resends_values_to_cloudflare_which_does_not_report_changes(pushed: Deployment) -> None:
     pushed.host.set_value("API_KEY", THEIRS)
-    assert pushed.push("--yes", "--force").status == 0
+    pushed.push("--yes --force")
     assert pushed.host.values == VALUES
 
 
 def test_a_secret_deleted_on_the_host_needs_force(pushed: Deployment) -> None:
     del pushed.host.values["API_KEY"]
-    done = pushed.push_again("--yes", "--json")
-    assert done.status == 22
+    done = pushed.push_again("--yes --json", status=22)
     assert _read_plan(done) == {"API_KEY": "changed", "MAIL_PASSWORD": "unchanged"}
     assert pushed.host.written == []
 
-    assert pushed.push_again("--yes", "--force").status == 0
+    pushed.push_again("--yes --force")
     assert pushed.host.values == VALUES
 
 
 def test_first_push_overwrites_a_secret_that_exists_on_the_host_only_with_force(machine: Deployment) -> None:
     machine.host.set_value("API_KEY", THEIRS)
-    done = machine.push("--yes", "--json")
-    assert done.status == 22
+    done = machine.push("--yes --json", status=22)
     assert _read_plan(done) == {"API_KEY": "exists", "MAIL_PASSWORD": "add"}
     assert machine.host.values == VALUES | {"API_KEY": THEIRS}
 
-    assert machine.push("--yes", "--force").status == 0
+    machine.push("--yes --force")
     assert machine.host.values == VALUES
 
 
 def test_prune_deletes_only_what_was_pushed(pushed: Deployment) -> None:
     pushed.host.set_value("OTHER", THEIRS)
     pushed.declare_secrets(["API_KEY"])
-    done = pushed.push("--yes", "--json")
-    assert done.status == 22
+    done = pushed.push("--yes --json", status=22)
     assert _read_plan(done) == {"API_KEY": "unchanged", "MAIL_PASSWORD": "removed"}
     assert pushed.host.written == []
 
-    assert pushed.push("--yes", "--prune").status == 0
+    pushed.push("--yes --prune")
     assert pushed.host.values == {"API_KEY": VALUES["API_KEY"], "OTHER": THEIRS}
-    assert pushed.push_again("--check").status == 0
+    pushed.push_again("--check")
 
 
 @pytest.mark.parametrize("host", HOSTS)
@@ -121,25 +113,21 @@ def test_an_imported_project_sends_only_its_production_values(tmp_path: Path, ho
         machine.write_file("shop/package.json", '{"dependencies": {"next": "15"}}')
         machine.write_file("shop/.env", "API_KEY=development-4f7d2b9c\nSESSION_SECRET=development-1a6e8c3b\n")
         machine.write_file("shop/.env.production", "API_KEY=production-9b2e7d4a\nREGION=eu\n")
-        machine.check("fw", "import", ".env", ".env.production")
+        machine.fw("import .env .env.production")
 
-        done = machine.run("fw", "push", host, "--only", "API_KEY", "--yes")
-        assert done.status == 2
+        done = machine.fw("push", host, "--only", "API_KEY", "--yes", status=2)
         assert machine.host.written == []
         assert "--profile production" in done.err
 
-        done = machine.push("--yes", "--json")
-        assert done.status == 0
+        done = machine.push("--yes --json")
         assert _read_plan(done) == {"API_KEY": "add", "SESSION_SECRET": "inherited"}
         assert machine.host.values == {"API_KEY": "production-9b2e7d4a"}
 
 
 def test_push_sends_nothing_without_confirmation(machine: Deployment) -> None:
-    done = machine.push("--dry-run", "--json")
-    assert done.status == 0
+    done = machine.push("--dry-run --json")
     assert _read_plan(done) == dict.fromkeys(VALUES, "add")
-    done = machine.push()
-    assert done.status == 2
+    done = machine.push(status=2)
     assert "--yes" in done.err
     assert machine.host.written == []
 
@@ -160,14 +148,12 @@ def test_push_logs_in_with_the_projects_stored_host_token_and_does_not_push_that
     machine.login.unlink()
     machine.create_project(VALUES | {variable[machine.name]: TOKEN})
     done = machine.push("--yes", env={"GH_HOST": machine.host.domain})
-    assert done.status == 0, done.err
     assert machine.host.values == VALUES, done.err
 
 
 def test_push_works_with_color_tty_and_log_level_variables_set_in_the_shell(machine: Deployment) -> None:
     settings = {"CLICOLOR_FORCE": "1", "FORCE_COLOR": "1", "GH_FORCE_TTY": "1", "WRANGLER_LOG": "error"}
     done = machine.push("--yes", env=settings)
-    assert done.status == 0, done.err
     assert machine.host.values == VALUES, done.err
 
 
@@ -178,8 +164,7 @@ def test_push_to_vercel_writes_to_the_environment_given_by_the_environment_optio
 ) -> None:
     assert isinstance(machine.host, Vercel)
     machine.host.environment = environment
-    done = machine.push("--yes", "--environment", environment)
-    assert done.status == 0, done.err
+    done = machine.push("--yes --environment", environment)
     assert machine.host.values == VALUES, done.err
     assert machine.host.types == dict.fromkeys(VALUES, kind)
 
@@ -187,7 +172,6 @@ def test_push_to_vercel_writes_to_the_environment_given_by_the_environment_optio
 @pytest.mark.parametrize("machine", ["github"], indirect=True)
 def test_repo_argument_selects_the_github_repository_if_there_is_no_git_remote(machine: Deployment) -> None:
     machine.check("git", "remote", "remove", "origin")
-    done = machine.push("--yes", "--", "--repo", f"{machine.host.domain}/acme/shop")
-    assert done.status == 0, done.err
+    done = machine.push("--yes -- --repo", f"{machine.host.domain}/acme/shop")
     assert machine.host.values == VALUES, done.err
-    assert machine.push_again("--check").status == 0
+    machine.push_again("--check")

@@ -11,9 +11,8 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import ArgumentValueError, ConflictError, PlatformError
-from harness.deployment import VERSIONS, Deployment
+from harness.deployment import PUSH, VERSIONS, Deployment
 from harness.mocks.hosts.cloudflare import Cloudflare
-from harness.runner import Result
 
 from .wrangler_cases import CASES, find_destination
 
@@ -38,18 +37,12 @@ def shop(machine: Deployment) -> Deployment:
     machine.write_file("shop/.env.staging", f"API_KEY={TEST}\n")
     machine.write_file("shop/.env.production", f"API_KEY={LIVE}\n")
     machine.write_file("shop/wrangler.toml", CONFIG)
-    machine.check("fw", "import", ".env", ".env.staging", ".env.production")
+    machine.fw("import .env .env.staging .env.production")
     return machine
 
 
-def _push(machine: Deployment, line: str, status: int = 0, **variables: str) -> Result:
-    done = machine.run("fw", "push", "--timeout", "300", *shlex.split(line), env=variables, timeout=900)
-    assert done.status == status, done
-    return done
-
-
 def _set_live_key(machine: Deployment, value: str) -> None:
-    machine.check("fw", "set", "API_KEY", "--profile", "production", stdin=value.encode())
+    machine.fw("set API_KEY --profile production", stdin=value)
 
 
 @pytest.mark.parametrize("name", CASES)
@@ -69,24 +62,24 @@ def test_wrangler_reaches_the_expected_worker_pinned_or_not(machine: Deployment,
 
 def test_each_profile_reaches_only_its_own_worker(shop: Deployment) -> None:
     staging = shop.host.add_worker("shop-staging")
-    done = _push(shop, "cloudflare --profile staging --yes --force", USAGE)
+    done = shop.fw(f"{PUSH} cloudflare --profile staging --yes --force", status=USAGE)
     assert "`-- --env staging`" in done.err
     assert '`-- --env ""`' in done.err
     assert shop.host.reached == []
 
-    done = _push(shop, "cloudflare --profile staging --yes -- --env staging")
+    done = shop.fw(f"{PUSH} cloudflare --profile staging --yes -- --env staging")
     assert "Cloudflare Worker shop-staging (profile staging)" in done.err
-    assert "warning" not in _push(shop, "cloudflare --profile production --yes").err
-    _push(shop, "cloudflare --profile staging --yes --force -- --env ''", CONFLICT)
+    assert "warning" not in shop.push("--yes").err
+    shop.fw(f"{PUSH} cloudflare --profile staging --yes --force -- --env", "", status=CONFLICT)
     _set_live_key(shop, NEW)
-    assert "CLOUDFLARE_ENV selects" in _push(shop, "--yes", USAGE, CLOUDFLARE_ENV="staging").err
-    _push(shop, "--check --profile production", 20)
+    assert "CLOUDFLARE_ENV selects" in shop.push_again("--yes", env={"CLOUDFLARE_ENV": "staging"}, status=USAGE).err
+    shop.push_again("--check --profile production", status=20)
     assert (shop.host.values, staging) == ({"API_KEY": LIVE}, {"API_KEY": TEST})
 
 
 def test_push_writes_nothing_to_a_new_worker_or_account_after_wrangler_toml_changes(shop: Deployment) -> None:
     others = [shop.host.add_worker("store"), shop.host.add_worker("shop", "other")]
-    assert '"shpo" not found' in _push(shop, "cloudflare --profile production --yes -- --name shpo", FAILED).err
+    assert '"shpo" not found' in shop.push("--yes -- --name shpo", status=FAILED).err
 
     terminal = shop.open_terminal(*shop.build_push_command())
     terminal.expect("Cloudflare Worker shop (profile production)? [y/N]")
@@ -95,15 +88,15 @@ def test_push_writes_nothing_to_a_new_worker_or_account_after_wrangler_toml_chan
     assert terminal.end() == 0, terminal.screen
 
     _set_live_key(shop, NEW)
-    assert "now leads to Cloudflare Worker store" in _push(shop, "--yes --force", CONFLICT).err
+    assert "now leads to Cloudflare Worker store" in shop.push_again("--yes --force", status=CONFLICT).err
     shop.write_file("shop/wrangler.toml", CONFIG.replace(Cloudflare.ACCOUNT, "other"))
-    _push(shop, "--yes --force", CONFLICT)
+    shop.push_again("--yes --force", status=CONFLICT)
     assert (shop.host.values, others) == ({"API_KEY": LIVE}, [{}, {}])
 
 
 def test_old_record_of_the_wrong_worker_fails_with_a_forget_hint(shop: Deployment) -> None:
     staging = shop.host.add_worker("shop-staging")
-    _push(shop, "cloudflare --profile staging --yes -- --env staging")
+    shop.fw(f"{PUSH} cloudflare --profile staging --yes -- --env staging")
     (path,) = shop.home.rglob("pushes/*/*.json")
     document = json.loads(path.read_text())
     (right,) = document["targets"]
@@ -111,27 +104,27 @@ def test_old_record_of_the_wrong_worker_fails_with_a_forget_hint(shop: Deploymen
     document["targets"].append(right | {"arguments": [], "label": "Cloudflare (staging)"})
     path.write_text(json.dumps(document))
     shop.host.set_value("API_KEY", LIVE)
-    shop.check("fw", "set", "API_KEY", "--profile", "staging", stdin=NEW.encode())
+    shop.fw("set API_KEY --profile staging", stdin=NEW)
 
-    forget = re.search(r"`fw push ([^`]*--forget[^`]*)`", _push(shop, "--yes", USAGE).err)
-    _push(shop, forget[1])
-    _push(shop, "--check")
+    forget = re.search(r"`fw push ([^`]*--forget[^`]*)`", shop.push_again("--yes", status=USAGE).err)
+    shop.fw(PUSH, *shlex.split(forget[1]))
+    shop.push_again("--check")
     assert (shop.host.values, staging) == ({"API_KEY": LIVE}, {"API_KEY": NEW})
 
 
 def test_push_resends_the_restored_old_value_after_an_unconfirmed_write_of_a_new_one(shop: Deployment) -> None:
-    _push(shop, "cloudflare --profile production --yes")
+    shop.push("--yes")
     _set_live_key(shop, NEW)
     login = shop.login.read_text()
     shop.host.after_write = shop.login.unlink  # so that the next list fails
-    _push(shop, "--yes", FAILED)
+    shop.push_again("--yes", status=FAILED)
     assert shop.host.values == {"API_KEY": NEW}
 
     shop.host.after_write = lambda: None
     shop.login.write_text(login)
-    shop.check("fw", "secret", "restore", "API_KEY", "--profile", "production")
-    _push(shop, "--check", 20)
-    _push(shop, "--yes")
+    shop.fw("secret restore API_KEY --profile production")
+    shop.push_again("--check", status=20)
+    shop.push_again("--yes")
     assert shop.host.values == {"API_KEY": LIVE}
 
 
@@ -140,14 +133,14 @@ def test_a_write_changes_no_variable_and_deploys_no_version(machine: Deployment)
     unknown = "".join(f"unknown_setting_{number} = 1\n" for number in range(100))
     machine.write_file("shop/wrangler.toml", f'{unknown}vars.REGION = "eu"\n{CONFIG}')
     machine.host.is_deployed = False
-    warnings, _, error = _push(machine, "cloudflare --profile production --yes", FAILED).err.partition("could not")
+    warnings, _, error = machine.push("--yes", status=FAILED).err.partition("could not")
     assert warnings.count("Unexpected fields") == 1
     assert "unknown_setting" not in error
     assert "isn't currently deployed" in error
 
     machine.host.is_deployed = True
-    assert b"a plain variable" in _push(machine, "cloudflare --profile production --yes", 22).out
+    assert b"a plain variable" in machine.push("--yes", status=22).out
     assert machine.host.values == {"API_KEY": LIVE, "OLD_KEY": TEST}
     machine.declare_secrets(["API_KEY"])
-    _push(machine, "--yes --prune")
+    machine.push_again("--yes --prune")
     assert machine.host.values == {"API_KEY": LIVE}

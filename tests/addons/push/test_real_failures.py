@@ -18,6 +18,7 @@ from harness.runner import Result
 pytestmark = pytest.mark.long
 
 VALUES = {"FIRST": "example-value-1", "SECOND": "example-value-2", "THIRD": "example-value-3"}
+FAILED = PlatformError.exit_status
 
 
 @pytest.fixture(params=HOSTS)
@@ -27,8 +28,7 @@ def machine(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Deployme
         yield machine
 
 
-def _assert_failure(done: Result, *texts: str) -> None:
-    assert done.status == PlatformError.exit_status, done.err
+def _check_error(done: Result, *texts: str) -> None:
     assert all(text in done.err for text in texts), done.err
     assert not any(text in done.err for text in ("Traceback", "\x1b", "example-value")), done.err
 
@@ -36,55 +36,54 @@ def _assert_failure(done: Result, *texts: str) -> None:
 def test_a_missing_login_shows_how_to_log_in(machine: Deployment) -> None:
     machine.login.unlink()
     advice = {"github": "gh auth login", "vercel": "vercel login", "cloudflare": "CLOUDFLARE_API_TOKEN"}
-    _assert_failure(machine.push("--yes"), advice[machine.name])
+    _check_error(machine.push("--yes", status=FAILED), advice[machine.name])
     assert machine.host.server.requests == []
 
 
 def test_an_unknown_project_stops_before_any_write(machine: Deployment) -> None:
     """If they were asked to write, wrangler would create the Worker, and vercel would link the folder."""
     if machine.name == "github":
-        _assert_failure(machine.push("--yes", "--", "--repo", f"{machine.host.domain}/acme/shpo"), "404")
+        _check_error(machine.push("--yes -- --repo", f"{machine.host.domain}/acme/shpo", status=FAILED), "404")
     elif machine.name == "cloudflare":
-        _assert_failure(machine.push("--yes", "--", "--name", "shpo"), '"shpo" not found')
+        _check_error(machine.push("--yes -- --name shpo", status=FAILED), '"shpo" not found')
     else:
         link = machine.directory / ".vercel/project.json"
         link.unlink()
-        _assert_failure(machine.push("--yes"), "vercel link")
+        _check_error(machine.push("--yes", status=FAILED), "vercel link")
         assert not link.exists()
     assert all(request.startswith((b"GET ", b"POST /api/graphql ")) for request in machine.host.server.requests)
-    assert "has not been pushed" in machine.push_again("--check").err
+    assert "has not been pushed" in machine.push_again("--check", status=3).err
 
 
 def test_a_rerun_continues_after_a_denied_write(machine: Deployment) -> None:
     before = [] if machine.name == "cloudflare" else ["FIRST"]  # wrangler sends them all in one request
     machine.host.denied.add("SECOND")
-    _assert_failure(machine.push("--yes"), "This token is read-only", "SECOND, THIRD")
+    _check_error(machine.push("--yes", status=FAILED), "This token is read-only", "SECOND, THIRD")
     assert machine.host.written == before
 
     machine.host.denied.clear()
-    done = machine.push("--yes")
-    assert done.status == 0, done.err
+    machine.push("--yes")
     assert (machine.host.written, machine.host.values) == (list(VALUES), VALUES)
 
 
 def test_push_fails_if_the_hosts_cli_reports_success_but_the_secret_was_not_added(machine: Deployment) -> None:
     machine.host.dropped.add("SECOND")
-    _assert_failure(machine.push("--yes"), "reported success", "SECOND")
+    _check_error(machine.push("--yes", status=FAILED), "reported success", "SECOND")
 
     machine.host.dropped.clear()
     machine.host.written.clear()
-    assert machine.push("--yes").status == 0
+    machine.push("--yes")
     assert (machine.host.written, machine.host.values) == (["SECOND"], VALUES)
 
 
 @pytest.mark.parametrize("machine", ["github", "vercel"], indirect=True)
 def test_push_fails_and_push_check_exits_20_if_the_host_silently_drops_an_update(machine: Deployment) -> None:
     """Only the time of the last write shows this, and Cloudflare does not report it."""
-    assert machine.push("--yes", "--only", "FIRST").status == 0
-    machine.check("fw", "set", "FIRST", "--profile", "production", stdin=b"example-value-4")
+    machine.push("--yes --only FIRST")
+    machine.fw("set FIRST --profile production", stdin="example-value-4")
     machine.host.dropped.add("FIRST")
-    _assert_failure(machine.push_again("--yes"), "reported success", "FIRST")
-    assert machine.push_again("--check").status == 20
+    _check_error(machine.push_again("--yes", status=FAILED), "reported success", "FIRST")
+    machine.push_again("--check", status=20)
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL], ids=lambda number: number.name)
@@ -111,6 +110,5 @@ def test_a_rerun_finishes_a_killed_push(machine: Deployment, number: signal.Sign
 
     machine.host.after_write = lambda: None
     done = machine.push("--yes")
-    assert done.status == 0, done.err
     assert machine.host.values == VALUES, done.err
-    assert machine.push_again("--check").status == 0
+    machine.push_again("--check")

@@ -11,7 +11,7 @@ import pytest
 from factorywager.errors import PlatformError
 from harness.deployment import Deployment
 from harness.pages.journey import parts, read_steps
-from harness.runner import Result
+from harness.runner import Result, check_status
 
 pytestmark = pytest.mark.long
 
@@ -30,15 +30,19 @@ def machine(tmp_path: Path) -> Iterator[Deployment]:
         yield machine
 
 
-def _push(machine: Deployment, options: str = "", line: str = PUSH.line) -> Result:
-    return machine.run("sh", "-c", line.replace(" -- ", f" --yes {options} -- "))
+def _push(machine: Deployment, options: str = "", line: str = PUSH.line, status: int = 0) -> Result:
+    """Run the page's command in a shell."""
+    script = line.replace(" -- ", f" --yes {options} -- ")
+    done = machine.run("sh", "-c", script)
+    check_status([script], done, status)
+    return done
 
 
-def _assert_failed(machine: Deployment, done: Result, message: str) -> None:
-    assert done.status == PlatformError.exit_status, done
+def _assert_push_fails(machine: Deployment, message: str, line: str = PUSH.line) -> None:
+    done = _push(machine, line=line, status=PlatformError.exit_status)
     assert message in done.err
     assert "Pushed" not in done.err
-    assert machine.push_again("--check").status == 20
+    machine.push_again("--check", status=20)
 
 
 def test_a_variable_is_created_and_updated_in_its_scope(machine: Deployment) -> None:
@@ -55,7 +59,7 @@ def test_a_variable_is_created_and_updated_in_its_scope(machine: Deployment) -> 
     assert machine.host.values[VARIABLE] == FIRST
 
     machine.create_project({"STRIPE_KEY": SECOND})
-    assert machine.push_again("--yes").status == 0
+    machine.push_again("--yes")
     assert machine.host.values == {"*/STRIPE_KEY": "for-other-jobs", VARIABLE: SECOND}
     assert machine.host.flags[VARIABLE] == {"masked", "protected", "raw"}
     assert sum(line.startswith(b"glab\0") for line in command_lines) == 2
@@ -67,26 +71,26 @@ def test_a_server_error_fails_and_the_next_push_repeats(machine: Deployment) -> 
     for method, value in (("POST", FIRST), ("PUT", SECOND)):
         machine.create_project({"STRIPE_KEY": value})
         machine.host.failing = {method}
-        _assert_failed(machine, _push(machine), "500")
+        _assert_push_fails(machine, "500")
         machine.host.failing.clear()
-        assert _push(machine).status == 0
+        _push(machine)
         assert machine.host.values == {VARIABLE: value}
 
 
 def test_multiline_value_is_pushed_only_without_glabs_masked_option(machine: Deployment) -> None:
     machine.create_project({"PEM_KEY": LINES, "STRIPE_KEY": FIRST})
-    _assert_failed(machine, _push(machine), "is invalid")
-    assert _push(machine, "--forget").status == 0
-    assert _push(machine, "--only STRIPE_KEY").status == 0
-    assert _push(machine, "--only PEM_KEY", PUSH.line.removesuffix(" --masked")).status == 0
+    _assert_push_fails(machine, "is invalid")
+    _push(machine, "--forget")
+    _push(machine, "--only STRIPE_KEY")
+    _push(machine, "--only PEM_KEY", PUSH.line.removesuffix(" --masked"))
     assert machine.host.values == {VARIABLE: FIRST, "production/PEM_KEY": LINES}
-    assert machine.push_again("--check").status == 0
+    machine.push_again("--check")
 
 
 @pytest.mark.parametrize("shell", ["sh", "bash"])
 def test_a_value_that_glab_would_change_is_not_sent(machine: Deployment, shell: str) -> None:
     machine.create_project({"STRIPE_KEY": f"{FIRST}\n"})
-    _assert_failed(machine, _push(machine, line=PUSH.line.replace(" sh ", f" {shell} ")), "must start and end")
+    _assert_push_fails(machine, "must start and end", PUSH.line.replace(" sh ", f" {shell} "))
     for value in (b" made-up", b"made-up\t", "made-up\N{NO-BREAK SPACE}".encode(), b"made\xffup", b"made\0up"):
         assert machine.run(shell, "gitlab-variable", "KEY", stdin=value).status == 1, value
     assert machine.host.values == {}

@@ -56,11 +56,11 @@ def test_values_arrive_unchanged_or_are_rejected(tmp_path: Path, host: str) -> N
             files.update(machine.read_user_files().items())
 
         machine.host.after_write = record_machine  # while the CLI runs, so that a temporary file would still exist
-        done = machine.push("--yes", "--json", env={"WRANGLER_LOG_SANITIZE": "false"})  # would log each request
+        env = {"WRANGLER_LOG_SANITIZE": "false"}  # would log each request
+        done = machine.push("--yes --json", env=env, status=22)
         record_machine()
 
-    assert done.status == 22, done.err
-    (target,) = json.loads(done.out)["targets"]
+    (target,) = done.json()["targets"]
     reasons = {row["name"]: row["detail"] for row in target["secrets"] if row["reason"] == "unsupported"}
     assert reasons.keys() == REJECTED[host].keys()
     assert all(word in reasons[name] for name, word in REJECTED[host].items()), reasons
@@ -84,8 +84,7 @@ def test_gh_keeps_a_final_newline_after_any_character(tmp_path: Path) -> None:
     values |= {"ONLY": "\n", "RETURN": "a\r", "QUOTED": '"a"\n', "INJECTED": 'a"\nOTHER="b\n', "CRLF": "a\r\nb\r\n"}
     with Deployment(tmp_path, "github") as machine:
         machine.create_project(values)
-        done = machine.push("--yes")
-    assert done.status == 0, done.err
+        machine.push("--yes")
     assert machine.host.values == values
 
 
@@ -94,6 +93,5 @@ def test_the_largest_allowed_value_arrives_whole(tmp_path: Path, host: str, size
     largest = "é" * (size // 2)  # the limits count bytes
     with Deployment(tmp_path, host) as machine:
         machine.create_project({"LARGEST": largest, "LARGER": f"{largest}!"})
-        done = machine.push("--yes")
-    assert done.status == 22, done.err
+        machine.push("--yes", status=22)
     assert machine.host.values == {"LARGEST": largest}

@@ -17,6 +17,7 @@ pytestmark = [pytest.mark.long, pytest.mark.release]
 
 KEY, NEW, THEIRS = "example-api-key-1", 'example "key"\n2 é\n', "set-in-the-dashboard"
 BLOG = {"VERCEL_ORG_ID": Vercel.TEAM, "VERCEL_PROJECT_ID": "prj_blog"}
+CONFLICT = ConflictError.exit_status
 
 
 @pytest.fixture(params=VERSIONS)
@@ -36,7 +37,7 @@ def _link_folder(machine: Deployment, project: str, team: str = Vercel.TEAM, fol
 
 
 def _read_plan(done: Result) -> dict[str, str]:
-    (target,) = json.loads(done.out)["targets"]
+    (target,) = done.json()["targets"]
     return {each["name"]: each["reason"] or each["action"] for each in target["secrets"]}
 
 
@@ -46,22 +47,19 @@ def test_push_works_as_in_the_guide_and_fails_once_the_folder_links_to_another_p
     machine.write_file("shop/package.json", '{"dependencies": {"next": "15"}}')
     machine.write_file("shop/.env", "API_KEY=example-dev-key-4f7d2b\nSESSION_SECRET=dev-9f8a7c6d5e4b\n")
     machine.write_file("shop/.env.production", f"API_KEY={KEY}\n")
-    machine.check("fw", "import", ".env", ".env.production", "--yes")
+    machine.fw("import .env .env.production --yes")
     done = machine.push("--yes")
-    assert done.status == 0, done.err
     assert host.values == {"API_KEY": KEY}, done.err
-    assert "Vercel project shop, production (profile production)" in done.out.decode() + done.err
+    assert "Vercel project shop, production (profile production)" in done.output
     assert "warning" not in done.err
 
     theirs = dict(host.add_row("API_KEY", THEIRS, ["production"], "prj_other"))
     _link_folder(machine, "prj_other", "team_other")
-    done = machine.push_again("--check")  # there is nothing to send
-    assert done.status == ConflictError.exit_status, done.err
+    done = machine.push_again("--check", status=CONFLICT)  # there is nothing to send
     assert "another one of that name" in done.err, done.err
-    assert machine.push("--yes", "--force").status == ConflictError.exit_status
+    machine.push("--yes --force", status=CONFLICT)
     _link_folder(machine, Vercel.PROJECT)
-    done = machine.push("--yes", "--force", env=BLOG)
-    assert done.status == ConflictError.exit_status, done.err
+    done = machine.push("--yes --force", env=BLOG, status=CONFLICT)
     assert "project blog" in done.err, done.err
     assert host.rows == [theirs]
 
@@ -73,8 +71,7 @@ def test_push_stays_on_its_project_if_the_folder_is_linked_to_another_project_mi
     machine.create_project(values)
     host.environment = "preview"
     host.after_write = lambda: _link_folder(machine, "prj_other", "team_other")
-    done = machine.push("--yes", "--environment", "preview")
-    assert done.status == 0, done.err
+    done = machine.push("--yes --environment preview")
     assert host.values == values, done.err
     assert host.rows == [], done.err
     assert "starts and ends with whitespace" in done.err  # the CLI's warning
@@ -82,23 +79,20 @@ def test_push_stays_on_its_project_if_the_folder_is_linked_to_another_project_mi
 
 def test_the_project_is_the_one_that_vercel_chooses(machine: Deployment, host: Vercel) -> None:
     def find_label(*arguments: str) -> str:
-        done = machine.push("--dry-run", "--json", *arguments)
-        assert done.status == 0, done.err
-        return done.out.decode()
+        return machine.push("--dry-run --json", *arguments).text
 
     machine.create_project({"API_KEY": KEY})
     _link_folder(machine, "prj_blog", folder="shop/blog")
     assert "project blog" in find_label("--", "--cwd", "blog", "--scope=other")
     if machine.version == "newest":  # the oldest has no --project
-        done = machine.push("--yes", "--", "--project", "shop", "--scope", "other")
+        done = machine.push("--yes -- --project shop --scope other")
         assert [(row["project"], row["value"]) for row in host.rows] == [("prj_other", KEY)], done.err
 
     link = machine.directory / ".vercel/project.json"
     link.unlink()
     projects = [{"id": "prj_blog", "name": "blog", "directory": "apps/blog"}]
     machine.write_file("shop/.vercel/repo.json", json.dumps({"orgId": Vercel.TEAM, "projects": projects}))
-    done = machine.push("--yes")
-    assert done.status == 17, done.err
+    done = machine.push("--yes", status=17)
     assert "vercel link" in done.err, done.err
     assert link.exists() is False, done.err
     machine.directory = machine.write_file("shop/apps/blog/package.json", "{}").parent
@@ -108,14 +102,13 @@ def test_the_project_is_the_one_that_vercel_chooses(machine: Deployment, host: V
 def test_custom_environment_name_and_id_are_the_same_destination(machine: Deployment, host: Vercel) -> None:
     machine.create_project({"API_KEY": KEY, "PLAIN": KEY})
     host.add_row("PLAIN", THEIRS, [], customEnvironmentIds=[Vercel.CUSTOM], type="plain")
-    done = machine.push("--yes", "--force", "--environment", "qa")
+    done = machine.push("--yes --force --environment qa")
     found = [(row["customEnvironmentIds"], row["value"], row["type"]) for row in host.rows]
     assert found == [([Vercel.CUSTOM], KEY, "encrypted"), ([Vercel.CUSTOM], KEY, "sensitive")], done.err
-    machine.check("fw", "set", "API_KEY", stdin=b"example-development")
-    done = machine.run("fw", "push", "vercel", "--timeout=300", "--profile=default", "--environment", Vercel.CUSTOM)
+    machine.fw("set API_KEY", stdin="example-development")
+    done = machine.fw("push vercel --timeout=300 --profile=default --environment", Vercel.CUSTOM, status=CONFLICT)
     assert "from profile production" in done.err
-    done = machine.push("--yes", "--environment", "staging")
-    assert done.status == 2, done.err
+    done = machine.push("--yes --environment staging", status=2)
     assert "development, qa" in done.err, done.err
 
 
@@ -136,15 +129,14 @@ def test_push_leaves_shared_managed_and_branch_specific_vercel_variables_unchang
     host.environment = "preview"
     machine.create_project(dict.fromkeys([*fields, "READABLE"], NEW) | {"ADDED": KEY})
 
-    done = machine.push("--yes", "--force", "--json", "--environment", "preview")
+    done = machine.push("--yes --force --json --environment preview", status=22)
     assert _read_plan(done) == dict.fromkeys(fields, "unsupported") | {"ADDED": "add", "READABLE": "update"}, done.err
-    assert done.status == 22, done.err
     assert b"shared with qa" in done.out, done.err
     assert (host.values, host.rows) == ({"ADDED": KEY}, [*untouched, readable])
     assert (readable["value"], readable["type"], readable["comment"]) == (NEW, "encrypted", "From the mail provider")
 
     readable["target"] = ["preview", "production"]
     machine.declare_secrets([])
-    done = machine.push_again("--yes", "--prune", "--force", "--json")
+    done = machine.push_again("--yes --prune --force --json", status=22)
     assert _read_plan(done) == {"ADDED": "delete", "READABLE": "unsupported"}, done.err
     assert (host.values, host.rows) == ({}, [*untouched, readable])

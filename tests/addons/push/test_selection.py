@@ -11,12 +11,12 @@ from factorywager.addons.push.hosts import HOSTS
 from factorywager.errors import AccessDeniedError, SecretReleasedError
 from factorywager.model import Secret
 
-from .memory_host import DEVELOPMENT, DOTENV, MemoryHost, MemoryShop, answer
+from .memory_host import DEVELOPMENT, DOTENV, MemoryHost, MemoryProject, answer
 
 
 @pytest.fixture
-def shop(tmp_path, monkeypatch, capfd):
-    return MemoryShop(tmp_path, monkeypatch, capfd)
+def shop(tmp_path, monkeypatch):
+    return MemoryProject(tmp_path, monkeypatch)
 
 
 def test_withheld_secrets_and_the_hosts_token_require_the_only_option(shop):
@@ -66,7 +66,7 @@ def test_a_name_that_may_not_be_pushed_stops_the_push(shop, line, message):
     shop.declare('KEY = {}\nOTHER = {}\nROOT = { deliver = "never" }', f'{DOTENV}[scopes]\nweb = ["KEY"]\n')
     Path(".env.production").write_text("PORT=80\n")
     shop.store(key="k", other="o", root="r")
-    shop.push(line, 2)
+    shop.push(line, status=2)
     assert message in shop.messages
     assert shop.host == {}
 
@@ -77,7 +77,7 @@ def test_a_secret_that_is_withheld_later_is_no_longer_updated(shop):
     shop.push("--only KEY")
     shop.declare('KEY = { deliver = "never" }\nOTHER = {}')
     shop.store(key="k2")
-    assert shop.push("--only KEY --force", 22) == {"KEY": "removed"}
+    assert shop.push("--only KEY --force", status=22) == {"KEY": "removed"}
     assert "removed here (delete it with --prune)" in shop.details["KEY"]
     assert shop.host == {"KEY": "k"}
 
@@ -87,7 +87,7 @@ def test_push_with_scope_option_neither_adds_nor_updates_secrets_outside_the_sco
     shop.store(key="k", old="o", other="o")
     shop.push("--only OLD")
     shop.store(old="o2")
-    assert shop.push("--scope web", 22) == {"KEY": "add", "OLD": "removed"}
+    assert shop.push("--scope web", status=22) == {"KEY": "add", "OLD": "removed"}
     assert "outside the scope web" in shop.details["OLD"]
     assert shop.host == {"KEY": "k", "OLD": "o"}
 
@@ -95,7 +95,7 @@ def test_push_with_scope_option_neither_adds_nor_updates_secrets_outside_the_sco
 def test_an_invalid_value_stops_the_push_before_any_write(shop):
     shop.declare('KEY = {}\nCOUNT = { type = "int" }')
     shop.store(key="k", count="many")
-    shop.push("", 14)
+    shop.push(status=14)
     assert "COUNT" in shop.messages
     assert shop.host == {}
 
@@ -103,7 +103,7 @@ def test_an_invalid_value_stops_the_push_before_any_write(shop):
 def test_a_source_that_fails_stops_the_push_before_any_write(shop):
     shop.declare('KEY = {}\nOTHER = { chain = ["tool"] }', '[sources.tool]\nkind = "command"\ncommand = ["false"]\n')
     shop.store(key="k")
-    shop.push("", AccessDeniedError.exit_status)  # the manifest has not been allowed to run it
+    shop.push(status=AccessDeniedError.exit_status)  # the manifest has not been allowed to run it
     assert shop.host == {}
 
 
@@ -131,7 +131,7 @@ def test_hosts_cli_gets_the_login_token_from_an_edited_dotenv_line_instead_of_th
 def test_a_withheld_or_invalid_token_does_not_reach_the_cli(shop, keys, status):
     shop.declare(f'KEY = {{}}\nHOST_TOKEN = {{ name = "token", {keys} }}')
     shop.store(key="k", token="t")
-    shop.push("", status)
+    shop.push(status=status)
     assert shop.tokens == {}
 
 
@@ -172,7 +172,7 @@ def test_push_unlocks_a_protected_host_token_and_the_secrets_with_one_prompt(sho
 def test_a_protected_value_is_validated_once_it_is_unlocked(shop):
     shop.declare('COUNT = { type = "int" }')
     shop.protect(count="many")
-    shop.push("", 14)
+    shop.push(status=14)
     assert shop.host == {}
 
 
@@ -181,7 +181,7 @@ def test_push_fails_if_a_protected_secret_is_deleted_before_the_passphrase_promp
     shop.store(plain="p")
     shop.protect(key="k")
     monkeypatch.setattr(values.TargetValues, "read_tokens", lambda _: shop.delete("key"))
-    shop.push("", 12)
+    shop.push(status=12)
     assert "KEY was deleted" in shop.messages
     assert shop.host == {}
 
@@ -216,9 +216,9 @@ def test_push_skips_an_outdated_local_value_even_if_it_is_passphrase_protected(s
     shop.push()
     shop.declare("KEY = {}\nPLAIN = {}")
     monkeypatch.setattr(values, "find_older_variables", find_older_variables)
-    assert shop.push("--prune", 22) == {"KEY": "older", "PLAIN": "older", "BRANCH": "older"}
+    assert shop.push("--prune", status=22) == {"KEY": "older", "PLAIN": "older", "BRANCH": "older"}
     shop.declare("NAMED = {}")
-    assert shop.push("--only NAMED", 22) == {"NAMED": "older"}
+    assert shop.push("--only NAMED", status=22) == {"NAMED": "older"}
     assert shop.host == {"BRANCH": "b"}
 
 
@@ -230,10 +230,10 @@ def test_push_neither_updates_nor_prunes_a_variable_whose_dotenv_file_is_missing
     assert shop.push() == {"KEY": "add", "URL": "add"}
     assert "SUFFIX is empty in .env.production:2" in shop.details["URL"]
     Path(".env").unlink()
-    assert shop.push("--prune --force", 22) == {"KEY": "unchanged", "URL": "missing"}
+    assert shop.push("--prune --force", status=22) == {"KEY": "unchanged", "URL": "missing"}
     assert ".env is missing" in shop.details["URL"]
     monkeypatch.setattr(values, "find_older_variables", lambda *_: answer({"URL": "merge main"}))
-    assert (shop.push("", 22)["URL"], shop.details["URL"]) == ("older", "merge main")
+    assert (shop.push(status=22)["URL"], shop.details["URL"]) == ("older", "merge main")
     assert shop.host == {"KEY": "k", "URL": "app:k@db.example"}
     monkeypatch.setattr(values, "find_older_variables", lambda *_: answer({}))
     assert shop.push("--only URL --force --prune") == {"URL": "delete"}
@@ -243,7 +243,7 @@ def test_plan_explains_why_a_secret_has_no_value_to_send(shop):
     shop.declare("KEY = {}\nEDITED = {}\nUNSET = {}", f'{DOTENV}[scopes]\nweb = ["KEY"]\n')
     Path(".env.production").write_text("EDITED=made-up-4f7d2b9c\n# OTHER=fw://local.shop/production/other\n")
     shop.store(key="k")
-    assert shop.push("", 22) == {"KEY": "add", "EDITED": "dotenv", "UNSET": "missing", "OTHER": "dotenv"}
+    assert shop.push(status=22) == {"KEY": "add", "EDITED": "dotenv", "UNSET": "missing", "OTHER": "dotenv"}
     assert "in plaintext in .env.production:1" in shop.details["EDITED"]
     assert "has no value" in shop.details["UNSET"]
     assert "does not declare it" in shop.details["OTHER"]

@@ -10,11 +10,10 @@ import pytest
 
 from factorywager.addons.push import destinations
 from factorywager.addons.push.hosts import HOSTS
-from factorywager.cli.main import main
 from factorywager.errors import CanceledError, ConflictError, PlatformError
 from factorywager.records.pushes import UNKNOWN, PushedSecret, PushRecord, PushRecords, PushTarget
 
-from .memory_host import DEVELOPMENT, HEAD, MemoryHost, MemoryShop
+from .memory_host import DEVELOPMENT, HEAD, MemoryHost, MemoryProject
 
 pytestmark = pytest.mark.external
 
@@ -24,8 +23,8 @@ TARGET = PushTarget("github", ".", ("default", "production"), "", ())
 
 
 @pytest.fixture
-def shop(tmp_path, monkeypatch, capfd):
-    shop = MemoryShop(tmp_path, monkeypatch, capfd)
+def shop(tmp_path, monkeypatch):
+    shop = MemoryProject(tmp_path, monkeypatch)
     shop.declare("KEY = {}")
     shop.store(key="live")
     shop.store(DEVELOPMENT, key="test")
@@ -67,7 +66,7 @@ def test_push_fails_without_writing_if_the_same_target_now_leads_to_another_dest
     shop.push()
     shop.store(key="new")
     monkeypatch.setenv("PLACE", "blog")
-    shop.push("--force", STOPPED)
+    shop.push("--force", status=STOPPED)
     assert shop.host == {"KEY": "live"}
 
 
@@ -75,10 +74,10 @@ def test_push_record_without_a_destination_is_rejected_if_the_host_has_none_of_i
     shop.push()
     shop.edit_record(destination=None)
     shop.host["KEY"] = "theirs"
-    shop.push("", 22)
+    shop.push(status=22)
     assert shop.records[0].destination is None
     shop.host.clear()
-    shop.push("--force", STOPPED)
+    shop.push("--force", status=STOPPED)
     assert shop.host == {}
     shop.host["KEY"] = "theirs"
     shop.push("--force")
@@ -92,7 +91,7 @@ def test_a_second_profile_needs_its_own_destination(shop, stamps, is_recorded):
     shop.push()
     if not is_recorded:
         shop.edit_record(destination=None)
-    shop.fw(OTHER_PROFILE, STOPPED)
+    shop.fw(OTHER_PROFILE, status=STOPPED)
     assert shop.host == {"KEY": "live"}
     shop.fw(f"{OTHER_PROFILE} -- --to=blog")
 
@@ -103,7 +102,7 @@ def test_two_profiles_can_share_a_destination_if_their_secret_names_differ(shop)
     shop.fw("push github --profile default --only TEST_KEY --yes")
     assert shop.push() == {"KEY": "add", "TEST_KEY": "inherited"}
     shop.fw("push --yes --force")
-    shop.push("--only TEST_KEY --force", STOPPED)
+    shop.push("--only TEST_KEY --force", status=STOPPED)
     assert shop.host == {"KEY": "live", "TEST_KEY": "for tests"}
 
 
@@ -127,7 +126,7 @@ def test_conflict_check_uses_the_other_profiles_recorded_destination(shop, monke
     shop.push()
     monkeypatch.setenv("PLACE", "blog")
     shop.host["KEY"] = "theirs"
-    shop.fw(f"{OTHER_PROFILE} -- --to=shop", STOPPED)
+    shop.fw(f"{OTHER_PROFILE} -- --to=shop", status=STOPPED)
     assert shop.host == {"KEY": "theirs"}
 
 
@@ -137,7 +136,7 @@ def test_possible_profile_conflict_stops_only_a_push_without_a_host_argument(sho
     shop.host["KEY"] = "theirs"
     shop.fw(OTHER_PROFILE)
     shop.store(DEVELOPMENT, key="new")
-    shop.fw("push --profile default --yes", STOPPED)
+    shop.fw("push --profile default --yes", status=STOPPED)
     assert shop.host == {"KEY": "test"}
 
 
@@ -152,16 +151,16 @@ def test_canceling_the_profile_conflict_check_stops_the_push(shop, monkeypatch, 
     shop.push()
     shop.edit_record(destination=None)
     monkeypatch.setattr(MemoryHost, "find_destination", find_destination)
-    main(OTHER_PROFILE.split())
+    shop.fw(OTHER_PROFILE, status=CanceledError.exit_status if error is CanceledError else 0)
     assert shop.host == {"KEY": value}
 
 
 def test_explicit_push_warns_of_another_profile_if_the_host_cannot_list_secrets(shop):
     shop.set_stamps("nothing")
     shop.push()
-    shop.fw(OTHER_PROFILE)
-    assert "production" in shop.messages
-    shop.fw("push --profile production --yes --force", STOPPED)
+    done = shop.fw(OTHER_PROFILE)
+    assert "production" in done.err
+    shop.fw("push --profile production --yes --force", status=STOPPED)
     assert shop.host == {"KEY": "test"}
     assert [each.secrets["KEY"].is_attempt for each in shop.records] == [False, False]
     assert shop.records[0].secrets != shop.records[1].secrets
@@ -169,9 +168,9 @@ def test_explicit_push_warns_of_another_profile_if_the_host_cannot_list_secrets(
 
 def test_push_that_skipped_every_secret_does_not_reserve_the_destination_for_its_profile(shop):
     shop.host["KEY"] = "theirs"
-    shop.push("", 22)
-    shop.fw("push --yes --force", 3)
-    shop.fw("push github --profile production --check", 3)
+    shop.push(status=22)
+    shop.fw("push --yes --force", status=3)
+    shop.fw("push github --profile production --check", status=3)
     shop.fw(OTHER_PROFILE)
     shop.fw("push github --forget")
     assert shop.records == []
@@ -183,7 +182,7 @@ def test_push_that_skipped_every_secret_does_not_reserve_the_destination_for_its
 def test_push_overwrites_only_values_pushed_to_the_same_destination(shop, target, status):
     shop.push()
     shop.store(key="new")
-    shop.fw(f"push --profile production --yes {target}", status)
+    shop.fw(f"push --profile production --yes {target}", status=status)
     assert shop.host == {"KEY": "live" if status else "new"}
 
 
@@ -192,7 +191,7 @@ def test_push_updates_a_secret_once_if_two_recorded_targets_share_a_destination(
     shop.push()
     shop.push("-- --to=shop")
     shop.store(key="new")
-    assert shop.fw("push --yes").count("update") == 1
+    assert shop.fw("push --yes").text.count("update") == 1
 
 
 @pytest.mark.parametrize(
@@ -223,13 +222,13 @@ def test_push_rejects_an_ambiguous_command_line_and_changes_nothing(shop, monkey
     shop.push("-- --to=blog")
     shop.store(key="new")
     before = shop.records
-    assert main(["push", "--yes", *shlex.split(line)]) == 2
+    shop.fw("push --yes", *shlex.split(line), status=2)
     assert (shop.host, shop.records) == ({"KEY": "live"}, before)
 
 
 def test_push_in_a_project_without_profiles_requires_the_only_option(shop):
     Path("factorywager.toml").write_text(f"{HEAD.partition('[profiles')[0]}[secrets.KEY]\n")
-    shop.fw("push github --yes", 2)
+    shop.fw("push github --yes", status=2)
     shop.fw("push github --yes --only KEY")
     assert shop.host == {"KEY": "test"}
 
@@ -252,7 +251,7 @@ def test_only_option_does_not_add_a_secret_to_a_target_that_excludes_it(shop):
     shop.store(mail="m")
     shop.push("--only KEY")
     shop.store(key="new")
-    shop.fw("push --yes --only MAIL", 3)
+    shop.fw("push --yes --only MAIL", status=3)
     shop.fw("push --yes --only KEY")
     assert shop.host == {"KEY": "new"}
 
@@ -260,7 +259,7 @@ def test_only_option_does_not_add_a_secret_to_a_target_that_excludes_it(shop):
 def test_a_target_of_an_unknown_host_stops_the_push(shop):
     shop.push()
     shop.edit_record(target=TARGET._replace(host="newer"))
-    shop.fw("push --yes", 2)
+    shop.fw("push --yes", status=2)
 
 
 _TARGETS = {
@@ -296,8 +295,9 @@ def test_suggested_push_forget_command_removes_only_the_record_of_the_failing_ta
     for label, target in _TARGETS.items():
         PushRecords.locate("vault", DEVELOPMENT).save(shop.records[0]._replace(target=target, label=label))
     monkeypatch.setenv("PLACE", "moved")
-    shop.push("", STOPPED)
-    assert main(shlex.split(re.findall("`fw (push .*?)`", " ".join(shop.messages.split()))[0])) == 0
+    shop.push(status=STOPPED)
+    hint = re.findall("`fw push (.*?)`", " ".join(shop.messages.split()))[0]
+    shop.fw("push", *shlex.split(hint))
     assert {each.label for each in shop.records} == _TARGETS.keys() - {"plain"}
 
 
@@ -323,6 +323,6 @@ def test_push_forget_with_only_option_drops_just_the_listed_secrets_from_the_rec
     shop.declare("KEY = {}\nMAIL = {}\nONE = {}\nTWO = {}")
     shop.store(mail="m", one="1", two="2")
     shop.host |= {"ONE": "theirs", "TWO": "theirs"}
-    shop.push("", 22)
+    shop.push(status=22)
     shop.fw("push --forget --only MAIL --only ONE")
     assert list(shop.records[0].deployed) == ["KEY", "TWO"]

@@ -14,7 +14,7 @@ def test_set_in_the_team_store_reports_the_host_with_the_old_value(shop):
         shop.fw(line)
     shop.fw(f"push {VERCEL} --yes")
 
-    said = shop.fw("set STRIPE_SECRET_KEY --profile production --store team", stdin=NEW)
+    said = shop.fw("set STRIPE_SECRET_KEY --profile production --store team", stdin=NEW).output
 
     assert "still has the old value of STRIPE_SECRET_KEY; run `fw push" in said
     shop.fw("push --yes")

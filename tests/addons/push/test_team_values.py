@@ -8,8 +8,7 @@ import pytest
 
 from harness.homes import move_home
 
-from .memory_host import MemoryShop
-from .project import git
+from .memory_host import MemoryProject
 
 pytestmark = pytest.mark.external
 
@@ -18,11 +17,14 @@ PRODUCTION = "--profile production"
 
 
 @pytest.fixture
-def shop(tmp_path, monkeypatch, capfd):
-    shop = MemoryShop(tmp_path, monkeypatch, capfd)
+def shop(tmp_path, monkeypatch):
+    shop = MemoryProject(tmp_path, monkeypatch)
     shop.declare("KEY = {}")
     shop.store(key=OLD)
-    git(".", "init -b main", "add -A", "commit -m alone", "branch alone")
+    shop.git("init -b main")
+    shop.git("add -A")
+    shop.git("commit -m alone")
+    shop.git("branch alone")
     for line in ("team init ada", f"team push KEY {PRODUCTION}"):
         shop.fw(line)
     return shop
@@ -45,20 +47,23 @@ def as_bob(tmp_path, monkeypatch):
 
 def add_bob(shop, as_bob):
     with as_bob():
-        key = shop.fw("team key")
+        key = shop.fw("team key").text
     shop.fw(f"team add bob {key}")
 
 
 @pytest.mark.parametrize(("branch", "option"), [("old", ""), ("old", "--store team"), ("alone", "")])
 def test_push_from_an_old_branch_skips_a_value_that_the_team_file_has_since_replaced(shop, branch, option):
-    git(".", "add -A", "commit -m team", "branch old")
+    shop.git("add -A")
+    shop.git("commit -m team")
+    shop.git("branch old")
     shop.store(key=NEW)
     shop.fw(f"team push KEY {PRODUCTION}")
-    git(".", "commit -am change", f"switch {branch}")
+    shop.git("commit -am change")
+    shop.git(f"switch {branch}")
     shop.store(key=OLD)
     if option:
         shop.declare("KEY = {}")  # which does not name the team as a source
-    assert (shop.push(option, 22), shop.host) == ({"KEY": "older"}, {})
+    assert (shop.push(option, status=22), shop.host) == ({"KEY": "older"}, {})
 
 
 def test_a_push_warns_of_a_value_that_a_removed_member_knows(shop, as_bob):
@@ -88,7 +93,7 @@ def test_status_suggests_no_push_of_a_restricted_profile_to_a_non_member(shop, a
         shop.store(key=OLD)
         shop.push()
         shop.store(key=NEW)
-        assert "fw push" in shop.fw("status") + shop.messages
+        assert "fw push" in shop.fw("status").output
     shop.fw("team restrict production ada")
     with as_bob():
-        assert "fw push" not in shop.fw("status") + shop.messages
+        assert "fw push" not in shop.fw("status").output

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 import subprocess
 import sys
 from contextlib import closing
@@ -68,8 +69,8 @@ def _start_twin(folder, files):
 
 def _follow_advice(shop, name, stdin=""):
     """Run the first command in a secret's row."""
-    row = re.search(rf"(?m)^{name} .*", shop.fw(f"push {VERCEL}", 22))[0]
-    shop.fw(re.search("`fw ([^`]+)`", row)[1], stdin=stdin)
+    row = re.search(rf"(?m)^{name} .*", shop.fw(f"push {VERCEL}", status=22).output)[0]
+    shop.fw("", *shlex.split(re.search("`fw ([^`]+)`", row)[1]), stdin=stdin)
 
 
 @pytest.mark.parametrize(
@@ -99,11 +100,11 @@ def test_host_gets_the_same_values_as_the_app_with_plaintext_dotenv_files(
     _import(empty, development, production, app)
     empty.fw(f"push {VERCEL}")
     assert empty.values == expect(MAIL)
-    assert "is up to date." in empty.fw("push --check")
+    assert "is up to date." in empty.fw("push --check").output
     warning = f"still has the old value of {', '.join(empty.values)}"
-    assert warning in empty.fw("set DB_PASSWORD --profile production", stdin=NEW)
-    assert warning in empty.fw("status")
-    assert set(empty.plan("--check", 20).values()) == {"update"}
+    assert warning in empty.fw("set DB_PASSWORD --profile production", stdin=NEW).output
+    assert warning in empty.fw("status").output
+    assert set(empty.plan("--check", status=20).values()) == {"update"}
     assert empty.plan(f"--yes --only {built[0]}") == {built[0]: "update"}
     empty.fw("push --yes")
     assert empty.values == expect(NEW)
@@ -119,7 +120,7 @@ def test_a_dollar_in_a_password_is_not_expanded_again(empty):
 def test_push_sends_a_dotenv_lines_value_even_if_another_profile_stores_that_variable(empty):
     staging = {".env.staging": f"DATABASE_URL=postgres://app:{TEST}@staging.example/shop\n"}
     _import(empty, DEVELOPMENT + URL, f"DB_PASSWORD={MAIL}\n", _PYTHON | staging)
-    assert "add: built from the inherited DB_HOST, dotenv line" in empty.fw(f"push {VERCEL}")
+    assert "add: built from the inherited DB_HOST, dotenv line" in empty.fw(f"push {VERCEL}").output
     assert empty.values["DATABASE_URL"] == f"postgres://app:{MAIL}@localhost/shop"
     empty.fw("set DATABASE_URL --profile production", stdin=NEW)
     empty.fw("delete DB_PASSWORD --profile production")
@@ -136,13 +137,13 @@ def test_protected_secret_in_a_composed_value_is_unlocked_by_push_but_not_by_pus
     _import(empty, DEVELOPMENT, PRODUCTION + URL.replace("PASSWORD}", "PASSWORD:-none}"))
     with closing(VaultStore(default_vault_directory())) as store:
         create_key(store, str(pinentry))
-    empty.command.env["DISPLAY"] = ":made-up"
+    empty.env["DISPLAY"] = ":made-up"
     empty.fw("protect DB_PASSWORD --profile production")
     prompts.write_text("")
     empty.fw(f"push {VERCEL} --only DATABASE_URL")
-    assert "is up to date for DATABASE_URL; other secrets were not compared" in empty.fw("push --check")
+    assert "is up to date for DATABASE_URL; other secrets were not compared" in empty.fw("push --check").output
     assert (empty.values, prompts.read_text()) == ({"DATABASE_URL": SENT["DATABASE_URL"]}, "\n")
-    assert "old value of DATABASE_URL" in empty.fw("set DB_PASSWORD --profile production", stdin=NEW)
+    assert "old value of DATABASE_URL" in empty.fw("set DB_PASSWORD --profile production", stdin=NEW).output
 
 
 def test_shell_variables_change_neither_the_pushed_values_nor_the_result_of_push_check(empty):
@@ -150,19 +151,19 @@ def test_shell_variables_change_neither_the_pushed_values_nor_the_result_of_push
     _import(empty, DEVELOPMENT + URL, PRODUCTION)
     empty.fw(f"push {VERCEL}", env=shell)
     assert empty.values == SENT
-    assert empty.fw("push --check", env=shell) == empty.fw("push --check")
-    assert "is up to date" in empty.fw(f"run -- {sys.executable} -m factorywager push --check")
-    assert "Vercel" not in empty.fw("status", env=shell)
+    assert empty.fw("push --check", env=shell).output == empty.fw("push --check").output
+    assert "is up to date" in empty.fw("run --", sys.executable, "-m", "factorywager", "push", "--check").output
+    assert "Vercel" not in empty.fw("status", env=shell).output
     empty.fw("set DB_PASSWORD --profile production", stdin=LIVE)
-    assert empty.plan("--check", 20, env=SENT) == dict.fromkeys(SENT, "update")
-    assert "ignores DB_PASSWORD in your shell" in empty.fw("push --yes --only DB_PASSWORD", env=shell)
+    assert empty.plan("--check", env=SENT, status=20) == dict.fromkeys(SENT, "update")
+    assert "ignores DB_PASSWORD in your shell" in empty.fw("push --yes --only DB_PASSWORD", env=shell).output
     assert empty.values["DB_PASSWORD"] == LIVE
 
 
 def test_push_builds_a_composed_value_from_the_manifests_default_and_ignores_the_shell(empty):
     empty.write_manifest(COMPOSED.format('default = "db.example"'))
     empty.fw("set PASSWORD --profile production", stdin=MAIL)
-    assert "built from the inherited DB_HOST" in empty.fw(f"push {VERCEL}", env={"DB_HOST": "127.0.0.1"})
+    assert "built from the inherited DB_HOST" in empty.fw(f"push {VERCEL}", env={"DB_HOST": "127.0.0.1"}).output
     assert empty.values["URL"] == f"postgres://app:{MAIL}@db.example"
 
 
@@ -170,8 +171,8 @@ def test_value_that_uses_a_shell_variable_requires_the_only_option(empty):
     shell = {"DB_HOST": "db.example"}
     empty.write_manifest(COMPOSED.format(""))
     empty.fw("set PASSWORD --profile production", stdin=MAIL)
-    assert empty.plan(VERCEL, 22)["URL"] == "missing"
-    assert empty.plan(VERCEL, 22, env=shell)["URL"] == "environment"
+    assert empty.plan(VERCEL, status=22)["URL"] == "missing"
+    assert empty.plan(VERCEL, env=shell, status=22)["URL"] == "environment"
     empty.fw("push --yes --only URL", env=shell | {"PASSWORD": NEW})
     assert empty.values["URL"] == f"postgres://app:{MAIL}@db.example"
 
@@ -184,8 +185,8 @@ def test_shell_value_selected_with_only_replaces_an_inherited_one(empty):
     empty.fw("push --yes --only KEY", env={"KEY": NEW})
     empty.fw("push --yes --prune")
     assert empty.values == {"KEY": NEW, "OWN": MAIL}
-    assert "Vercel" not in empty.fw("status", env={"OWN": NEW})
-    assert empty.plan("--check", 20, env={"KEY": LIVE}) == {"KEY": "environment", "OWN": "unchanged"}
+    assert "Vercel" not in empty.fw("status", env={"OWN": NEW}).output
+    assert empty.plan("--check", env={"KEY": LIVE}, status=20) == {"KEY": "environment", "OWN": "unchanged"}
 
 
 def test_push_succeeds_and_skips_secrets_that_only_development_or_staging_has(empty):
@@ -209,15 +210,15 @@ def test_push_succeeds_and_skips_secrets_that_only_development_or_staging_has(em
 
 def test_suggested_commands_fix_the_profiles_skipped_secrets(pushed):
     _append(pushed, ".env.production", f"PAY_SECRET={NEW}\nPAY_URL=https://app:${{PAY_SECRET}}@pay.example")
-    assert pushed.plan("--check", 20)["PAY_URL"] == "dotenv"
+    assert pushed.plan("--check", status=20)["PAY_URL"] == "dotenv"
     _follow_advice(pushed, "PAY_SECRET")
     _append(pushed, ".env.production", "BOTH=${PAY_SECRET}:${SESSION_SECRET}")
-    assert pushed.plan("--yes", 22)["BOTH"] == "inherited"
+    assert pushed.plan("--yes", status=22)["BOTH"] == "inherited"
     assert pushed.values["PAY_URL"] == f"https://app:{NEW}@pay.example"
     pushed.fw("push --yes --only BOTH")
     pushed.fw("delete MAIL_PASSWORD --profile production")
     pushed.fw("push --yes --prune")
-    assert "fw delete MAIL_PASSWORD --undeclare --profile production" in pushed.fw("push --check", 20)
+    assert "fw delete MAIL_PASSWORD --undeclare --profile production" in pushed.fw("push --check", status=20).output
     pushed.fw("delete MAIL_PASSWORD --undeclare --profile production")
     pushed.fw("push --check")
 
@@ -230,7 +231,7 @@ def test_unresolvable_dotenv_line_is_neither_sent_nor_pruned(shop, line, reason)
     _append(shop, ".env.production", "DSN=app:${MAIL_PASSWORD}")
     shop.fw(f"push {VERCEL}")
     _append(shop, ".env.production", line)
-    assert shop.plan("--yes --prune --force", 22)["DSN"] == reason
+    assert shop.plan("--yes --prune --force", status=22)["DSN"] == reason
     assert shop.values["DSN"] == f"app:{MAIL}"
 
 
@@ -242,7 +243,7 @@ def test_plan_lists_an_undeclared_secret_referenced_in_a_dotenv_file(pushed):
 def test_push_fails_on_a_name_that_github_reserves_until_a_scope_excludes_it(empty):
     _import(empty, DEVELOPMENT, f"{PRODUCTION}{URL}GITHUB_CLIENT_SECRET={LIVE}\nAUTH=id:${{GITHUB_CLIENT_SECRET}}\n")
     line = "push github --profile production --yes"
-    assert "leave it out with --scope" in empty.fw(f"{line} --dry-run", 22)
+    assert "leave it out with --scope" in empty.fw(f"{line} --dry-run", status=22).output
     _append(empty, "factorywager.toml", '[scopes]\nactions = ["DB_PASSWORD"]')
     empty.fw(f"{line} --scope actions")
     assert empty.values == SENT
@@ -253,14 +254,14 @@ def test_push_does_not_send_a_dotenv_line_that_references_a_deliver_never_secret
     manifest = empty.root / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("DB_PASSWORD = {}", 'DB_PASSWORD = { deliver = "never" }'))
     assert empty.plan(VERCEL) == dict.fromkeys(SENT, "withheld")
-    assert "cannot be pushed" in empty.fw(f"push {VERCEL} --only DATABASE_URL", 2)
+    assert "cannot be pushed" in empty.fw(f"push {VERCEL} --only DATABASE_URL", status=2).output
     assert empty.values == {}
 
 
 def test_hosts_token_is_pushed_only_with_the_only_option(empty):
     _import(empty, DEVELOPMENT, f"DB_PASSWORD={MAIL}\nVERCEL_TOKEN={LIVE}\n")
     assert empty.plan(VERCEL) == {"DB_PASSWORD": "add", "VERCEL_TOKEN": "token"}
-    assert "Using the project's VERCEL_TOKEN to log in" in empty.fw("push --yes --only VERCEL_TOKEN")
-    assert "old value of VERCEL_TOKEN" in empty.fw("set VERCEL_TOKEN --profile production", stdin=NEW)
-    assert "Using" not in empty.fw("push --yes", env={"VERCEL_TOKEN": TEST})
+    assert "Using the project's VERCEL_TOKEN to log in" in empty.fw("push --yes --only VERCEL_TOKEN").output
+    assert "old value of VERCEL_TOKEN" in empty.fw("set VERCEL_TOKEN --profile production", stdin=NEW).output
+    assert "Using" not in empty.fw("push --yes", env={"VERCEL_TOKEN": TEST}).output
     assert (empty.values["VERCEL_TOKEN"], empty.calls[-1]["token"]) == (NEW, TEST)

@@ -18,7 +18,7 @@ from factorywager.errors import CanceledError, ConflictError, PlatformError, Sec
 from factorywager.records.pushes import UNKNOWN, PushedSecret, PushRecord, PushRecords, PushTarget
 from factorywager.system.files.lock import FileLock
 
-from .memory_host import DEVELOPMENT, MemoryHost, MemoryShop, answer
+from .memory_host import DEVELOPMENT, MemoryHost, MemoryProject, answer
 
 pytestmark = pytest.mark.external
 
@@ -28,8 +28,8 @@ PUSHED = {"KEY": "k", "MAIL": "m"}
 
 
 @pytest.fixture
-def shop(tmp_path, monkeypatch, capfd):
-    shop = MemoryShop(tmp_path, monkeypatch, capfd)
+def shop(tmp_path, monkeypatch):
+    shop = MemoryProject(tmp_path, monkeypatch)
     shop.declare("KEY = {}\nMAIL = {}")
     shop.store(key="k", mail="m")
     return shop
@@ -43,7 +43,7 @@ def list_entries(record, name):
 def test_a_push_without_yes_needs_the_users_consent(shop, reply, status):
     if reply is not None:
         shop.use_terminal(lambda: reply)
-    assert "MAIL" in shop.fw(ASKING, status)
+    assert "MAIL" in shop.fw(ASKING, status=status).text
     assert shop.host == (PUSHED if reply else {})
 
 
@@ -58,7 +58,7 @@ def test_push_keeps_a_value_that_is_set_on_the_host_during_the_confirmation_prom
     shop.push("--only MAIL --only UPDATED")
     shop.store(updated="new")
     shop.use_terminal(lambda: not shop.host.update({name: "theirs"}))
-    shop.fw(ASKING, status)
+    shop.fw(ASKING, status=status)
     assert shop.host[name] == "theirs"
 
 
@@ -67,7 +67,7 @@ def test_a_check_or_a_dry_run_writes_nothing(shop, option, status):
     shop.push()
     shop.store(key="new")
     before = shop.records
-    shop.push(option, status)
+    shop.push(option, status=status)
     assert (shop.host, shop.records) == (PUSHED, before)
 
 
@@ -80,7 +80,7 @@ def test_change_that_the_host_does_not_support_is_skipped(shop, monkeypatch, che
     shop.declare("KEY = {}\nADDED = {}")
     shop.store(key="new", added="a")
     monkeypatch.setattr(MemoryHost, check, lambda *_: "it would be changed")
-    assert shop.push("--prune", 22) == {"KEY": "unsupported", "ADDED": "unsupported", "MAIL": expected}
+    assert shop.push("--prune", status=22) == {"KEY": "unsupported", "ADDED": "unsupported", "MAIL": expected}
     assert shop.host.items() <= PUSHED.items()
 
 
@@ -97,7 +97,7 @@ def test_push_plan_notes_values_that_the_host_will_trim_and_warns_of_exposed_sec
 def test_a_protected_value_is_unlocked_and_checked_for_an_update(shop):
     shop.push()
     shop.protect(key="new", mail="too long" * 200)
-    assert shop.push("", 22) == {"KEY": "update", "MAIL": "unsupported"}
+    assert shop.push(status=22) == {"KEY": "update", "MAIL": "unsupported"}
     assert shop.host == PUSHED | {"KEY": "new"}
 
 
@@ -108,7 +108,7 @@ def test_a_write_that_the_host_ignores_fails_and_is_repeated(shop, stamps, actio
     shop.push("--only MAIL" if action == "add" else "")
     shop.delete("key") if action == "delete" else shop.store(key="new")
     shop.faults["KEY"] = "ignore"
-    shop.push("--prune" + " --force" * (stamps == "times"), FAILED)
+    shop.push("--prune" + " --force" * (stamps == "times"), status=FAILED)
     assert "not confirmed" in shop.messages
     shop.faults.clear()
     assert shop.push("--prune")["KEY"] == action
@@ -132,7 +132,7 @@ def test_push_resends_the_restored_old_value_after_an_unconfirmed_write_of_a_new
     shop.push()
     shop.store(key="new")
     shop.faults["KEY"] = fault
-    shop.push("", FAILED)
+    shop.push(status=FAILED)
     shop.faults.clear()
     shop.store(key="k")
     assert (shop.push()["KEY"], shop.host) == (action, PUSHED)
@@ -144,10 +144,10 @@ def test_push_after_a_failed_write_does_not_overwrite_a_value_since_set_on_the_h
     shop.push("--only KEY" if is_new else "")
     shop.store(key="new", mail="new")
     shop.faults["MAIL"] = fault
-    shop.push("", FAILED)
+    shop.push(status=FAILED)
     shop.faults.clear()
     shop.host["MAIL"] = "theirs"
-    assert (shop.push("", 22)["KEY"], shop.host["MAIL"]) == ("unchanged", "theirs")
+    assert (shop.push(status=22)["KEY"], shop.host["MAIL"]) == ("unchanged", "theirs")
 
 
 @pytest.mark.parametrize("stamps", ["times", "names"])
@@ -156,9 +156,9 @@ def test_prune_fails_unless_the_host_confirms_the_deletion(shop, stamps):
     shop.push()
     shop.declare("MAIL = {}")
     shop.faults["KEY"] = "ignore"
-    shop.push("--prune", FAILED)
+    shop.push("--prune", status=FAILED)
     shop.faults["KEY"] = "late"
-    shop.push("--prune", FAILED)
+    shop.push("--prune", status=FAILED)
     shop.faults.clear()
     shop.declare("KEY = {}\nMAIL = {}")
     assert (shop.push()["KEY"], shop.host) == ("add", PUSHED)
@@ -208,7 +208,7 @@ def test_record_drops_a_secret_only_when_it_is_gone_locally_and_on_the_host(shop
     del shop.host["GONE"], shop.host["MAIL"]
     shop.push("--only KEY")
     assert list(shop.records[0].secrets) == ["KEY", "MAIL", "GONE"]
-    shop.push("", 22)
+    shop.push(status=22)
     assert list(shop.records[0].secrets) == ["KEY", "MAIL"]
 
 
@@ -219,15 +219,15 @@ def test_push_record_lists_secrets_skipped_over_a_host_conflict_until_they_are_o
     shop.push("--only KEY --only OLD")
     shop.store(large="too long" * 200, old="too long" * 200)
     shop.host |= dict.fromkeys(("KEY", "MAIL", "LOCAL"), "theirs")
-    shop.push("", 22)
+    shop.push(status=22)
     assert (list(shop.records[0].skipped), list_entries(shop.records[0], "MAIL")) == (["KEY", "MAIL"], ["mail"])
-    shop.push("--only OLD", 22)
+    shop.push("--only OLD", status=22)
     assert list(shop.records[0].skipped) == ["KEY", "MAIL"]
     shop.faults["MAIL"] = "late"
-    shop.push("--only MAIL --force", FAILED)
+    shop.push("--only MAIL --force", status=FAILED)
     assert list(shop.records[0].skipped) == ["KEY", "MAIL"]
     shop.faults.clear()
-    shop.push("--force", 22)
+    shop.push("--force", status=22)
     assert not shop.records[0].skipped
 
 
@@ -235,7 +235,7 @@ def test_push_record_stops_listing_a_secret_as_skipped_once_the_host_conflict_is
     shop.set_stamps("digests")
     shop.push("--only KEY")
     shop.host |= dict.fromkeys(PUSHED, "theirs")
-    shop.push("", 22)
+    shop.push(status=22)
     shop.host = {"KEY": "k"}
     shop.push("--only KEY")
     assert not shop.records[0].skipped
@@ -257,7 +257,7 @@ def test_push_record_keeps_a_variables_old_store_entry_until_the_new_value_is_co
     shop.faults["KEY"] = case
     if case == "skip":
         shop.host["KEY"] = "theirs"
-    shop.push("", status)
+    shop.push(status=status)
     assert list_entries(shop.records[0], "KEY") == entries
 
 
@@ -308,7 +308,7 @@ def test_invalid_value_for_one_target_does_not_stop_the_push_to_the_other_target
     shop.push("--only KEY")
     shop.declare('KEY = {}\nMAIL = { type = "int" }')
     shop.store(key="new")
-    shop.fw("push --yes", 14)
+    shop.fw("push --yes", status=14)
     assert shop.host == PUSHED | {"KEY": "new"}
 
 
@@ -317,7 +317,7 @@ def test_denied_write_for_one_target_does_not_stop_the_push_to_the_other_targets
     shop.push("--only KEY")
     shop.store(key="new", mail="new")
     shop.faults["MAIL"] = "deny"
-    shop.fw("push --yes", FAILED)
+    shop.fw("push --yes", status=FAILED)
     assert shop.host == PUSHED | {"KEY": "new"}
 
 
@@ -346,9 +346,9 @@ def test_push_needs_consent_holds_the_lock_reports_failure_and_wipes_its_key(sho
 
     original, seen = pushing.Push.read_values, []
     monkeypatch.setattr(pushing.Push, "read_values", read_values)
-    shop.fw(f"{ASKING} --only KEY", 2)
+    shop.fw(f"{ASKING} --only KEY", status=2)
     shop.faults["KEY"] = "deny"
-    shop.fw(f"{ASKING} --only KEY --yes", FAILED)
+    shop.fw(f"{ASKING} --only KEY --yes", status=FAILED)
     shop.faults.clear()
     shop.fw(f"{ASKING} --only KEY --yes")
     assert shop.host == PUSHED | {"KEY": "new"}

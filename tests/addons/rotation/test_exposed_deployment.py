@@ -16,16 +16,17 @@ import pytest
 from harness.deployment import Deployment
 from harness.parts import require
 from harness.process import eventually
+from harness.runner import Result
 
 pytestmark = [pytest.mark.long, pytest.mark.external]
 
-PRODUCTION = ("--profile", "production")
-EXPOSED = ("fw", "rotate", "--exposed", "--timeout", "300")
+PRODUCTION = "--profile production"
+EXPOSED = "rotate --exposed --timeout 300"
 ADMIN = "made-up-admin-password"
 OLD = "made-up-app-password"
 
 
-class Shop:
+class DeployedApp:
     """Ada has shared the production database's URL with Bob, and pushed it to GitHub. Only she has ``admin``.
 
     Attributes:
@@ -39,14 +40,14 @@ class Shop:
         self.outages: list[str] = []
         url, admin, driver = self._start_redis() if kind == "redis" else self._start_postgresql()
         machine.create_project({"DATABASE_URL": url}, f"rotate = {{ {driver}, admin = 'admin' }}\n")
-        machine.check("fw", "set", "admin", *PRODUCTION, stdin=admin.encode())
+        machine.fw(f"set admin {PRODUCTION}", stdin=admin)
         self.bob = {"HOME": str(machine.write_file("bob/.profile", "").parent)}
-        key = machine.check("fw", "team", "key", env=self.bob).strip()
+        key = machine.fw("team key", env=self.bob).text.strip()
         for line in ("team init ada", f"team add bob {key}", "allow --profile production"):
-            machine.check("fw", *line.split())
-        machine.check("fw", "team", "push", "DATABASE_URL", *PRODUCTION)
-        assert machine.push("--yes").status == 0
-        self.leaked = machine.check("fw", "get", "DATABASE_URL", *PRODUCTION, env=self.bob).strip()
+            machine.fw(line)
+        machine.fw(f"team push DATABASE_URL {PRODUCTION}")
+        machine.push("--yes")
+        self.leaked = machine.fw(f"get DATABASE_URL {PRODUCTION}", env=self.bob).text.strip()
         self.running = self.leaked
         machine.host.after_write = self.check_app
 
@@ -65,10 +66,9 @@ class Shop:
     def deploy(self) -> None:
         self.running = self.machine.host.values["DATABASE_URL"]
 
-    def run(self, *command: str) -> int:
-        status = self.machine.run(*command, timeout=600).status
+    def rotate_exposed(self, options: str, *, status: int = 0) -> None:
+        self.machine.fw(f"{EXPOSED} {options}", status=status)
         self.check_app()
-        return status
 
     def check_finished(self) -> None:
         machine = self.machine
@@ -77,10 +77,10 @@ class Shop:
         assert self.outages == []
         assert not leak_works
         for store in ("vault", "team"):
-            assert machine.check("fw", "get", "DATABASE_URL", *PRODUCTION, "--store", store).strip() == self.running
-        assert machine.run("fw", "get", "DATABASE_URL", *PRODUCTION, env=self.bob).out == b""
-        assert b"--exposed" not in machine.run("fw", "status").out
-        assert "Nothing is left to rotate." in machine.run(*EXPOSED).err
+            assert machine.fw(f"get DATABASE_URL {PRODUCTION} --store", store).text.strip() == self.running
+        assert machine.fw(f"get DATABASE_URL {PRODUCTION}", env=self.bob, status=4).out == b""
+        assert b"--exposed" not in machine.fw("status").out
+        assert "Nothing is left to rotate." in machine.fw(EXPOSED).err
 
     def _start_redis(self) -> tuple[str, str, str]:
         server, _ = require("redis-server", "redis-cli")
@@ -108,15 +108,16 @@ class Shop:
 
 
 @pytest.fixture(params=["redis", "postgresql"])
-def shop(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Shop]:
+def shop(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[DeployedApp]:
     with Deployment(tmp_path, "github") as machine:
-        shop = Shop(machine, request.param)
-        assert shop.run("fw", "team", "remove", "bob") == 0
+        shop = DeployedApp(machine, request.param)
+        machine.fw("team remove bob")
+        shop.check_app()
         yield shop
 
 
-def test_deployed_app_can_log_in_at_every_step_of_rotate_exposed(shop: Shop) -> None:
-    terminal = shop.machine.open_terminal(*EXPOSED, env={"NO_COLOR": "1"})
+def test_deployed_app_can_log_in_at_every_step_of_rotate_exposed(shop: DeployedApp) -> None:
+    terminal = shop.machine.open_terminal("fw", *EXPOSED.split(), env={"NO_COLOR": "1"})
     for question, typed in (("[r]otate", "r"), ("Make 1 change on GitHub", "y"), ("Revoke the", "y")):
         terminal.expect(question)
         shop.check_app()
@@ -126,13 +127,13 @@ def test_deployed_app_can_log_in_at_every_step_of_rotate_exposed(shop: Shop) -> 
     shop.check_finished()
 
 
-def test_exposed_resumes_after_a_denied_push_and_a_kill(shop: Shop) -> None:
+def test_exposed_resumes_after_a_denied_push_and_a_kill(shop: DeployedApp) -> None:
     machine, host = shop.machine, shop.machine.host
     for faults in (host.denied, host.dropped):
         faults.add("DATABASE_URL")
-        assert shop.run(*EXPOSED, "--yes", "--no-wait") == 22
+        shop.rotate_exposed("--yes --no-wait", status=22)
         faults.clear()
-    terminal = machine.open_terminal(*EXPOSED)
+    terminal = machine.open_terminal("fw", *EXPOSED.split())
     terminal.expect("Make 1 change on GitHub")
     terminal.type("\x03")
     assert terminal.end() != 0
@@ -143,41 +144,39 @@ def test_exposed_resumes_after_a_denied_push_and_a_kill(shop: Shop) -> None:
         os.killpg(process.pid, signal.SIGKILL)
 
     host.after_write = kill
-    command = machine.wrap_command([*EXPOSED, "--yes", "--no-wait"])
+    command = machine.wrap_command(f"fw {EXPOSED} --yes --no-wait".split())
     with subprocess.Popen(command, env=machine.env, stdin=subprocess.DEVNULL, start_new_session=True) as process:
         assert process.wait(300) == -signal.SIGKILL
     host.after_write = shop.check_app
-    assert b"`fw rotate --exposed`" in machine.run("fw", "status").out
+    assert b"`fw rotate --exposed`" in machine.fw("status").out
 
     # The push recorded its attempt, so the host's value is not taken for somebody else's.
-    done = machine.run(*EXPOSED, "--yes")
-    assert done.status == 22, done
+    done = machine.fw(f"{EXPOSED} --yes", status=22)
     assert b"to revoke" in done.out, done
     assert shop.logs_in(shop.leaked) is True, done
     shop.deploy()
-    assert shop.run(*EXPOSED, "--yes", "--no-wait") == 0
+    shop.rotate_exposed("--yes --no-wait")
     shop.check_finished()
 
 
-def test_rotate_exposed_writes_the_new_password_to_a_second_url_of_the_same_database(shop: Shop) -> None:
+def test_rotate_exposed_writes_the_new_password_to_a_second_url_of_the_same_database(shop: DeployedApp) -> None:
     machine = shop.machine
-    machine.check("fw", "set", "DIRECT_URL", *PRODUCTION, "--store", "team", stdin=shop.leaked.encode())
-    assert shop.run(*EXPOSED, "--yes") == 22
+    machine.fw(f"set DIRECT_URL {PRODUCTION} --store team", stdin=shop.leaked)
+    shop.rotate_exposed("--yes", status=22)
     shop.deploy()
-    assert machine.check("fw", "get", "DIRECT_URL", *PRODUCTION, "--store", "team").strip() == shop.running
-    assert shop.run(*EXPOSED, "--yes", "--no-wait") == 0
+    assert machine.fw(f"get DIRECT_URL {PRODUCTION} --store team").text.strip() == shop.running
+    shop.rotate_exposed("--yes --no-wait")
     shop.check_finished()
 
 
 @pytest.mark.parametrize("shop", ["postgresql"], indirect=True)
-def test_single_role_password_changes_only_after_confirming_downtime(shop: Shop) -> None:
-    command = (*EXPOSED, "DATABASE_URL", *PRODUCTION, "--driver", "postgresql", "--yes", "--no-wait")
-    done = shop.machine.run(*command)
-    assert done.status == 22, done
+def test_single_role_password_changes_only_after_confirming_downtime(shop: DeployedApp) -> None:
+    line = f"{EXPOSED} DATABASE_URL {PRODUCTION} --driver postgresql --yes --no-wait"
+    done = shop.machine.fw(line, status=22)
     assert "roles=FIRST" in done.err, done
     assert shop.logs_in(shop.leaked) is True, done
     shop.machine.host.after_write = shop.deploy
-    terminal = shop.machine.open_terminal(*command)
+    terminal = shop.machine.open_terminal("fw", *line.split())
     terminal.expect("downtime")
     terminal.expect("now?")
     terminal.type("y\n")
@@ -188,22 +187,22 @@ def test_single_role_password_changes_only_after_confirming_downtime(shop: Shop)
 @pytest.mark.parametrize("kind", ["redis", "postgresql"])
 def test_rotate_due_keeps_the_deployed_password_valid_until_the_new_one_is_pushed(kind: str, tmp_path: Path) -> None:
     with Deployment(tmp_path, "github") as machine:
-        shop = Shop(machine, kind)
+        shop = DeployedApp(machine, kind)
         deployed = machine.write_file("deployed", "")
-        machine.check("fw", "push", "github", "--forget", *PRODUCTION)
-        machine.check("fw", "push", "command", *PRODUCTION, "--yes", "--", "sh", "-c", 'cat > "$0"', deployed, "{name}")
+        machine.fw(f"push github --forget {PRODUCTION}")
+        machine.fw(f"push command {PRODUCTION} --yes -- sh -c", 'cat > "$0"', deployed, "{name}")
 
-        def run(line: str) -> int:
-            done = machine.run("fw", *line.split(), *PRODUCTION, timeout=600)
+        def check_login(done: Result) -> None:
             assert shop.logs_in(deployed.read_text()), done
-            return done.status
 
-        assert run("rotate DATABASE_URL --overlap 1h") == 0
-        assert run("rotate DATABASE_URL --undo") == 0
+        check_login(machine.fw(f"rotate DATABASE_URL --overlap 1h {PRODUCTION}"))
+        check_login(machine.fw(f"rotate DATABASE_URL --undo {PRODUCTION}"))
         due = machine.write_file("shop/factorywager.production.toml", "[secrets.DATABASE_URL]\nexpires = 2020-01-01\n")
-        machine.check("fw", "allow", *PRODUCTION)
-        assert [run("rotate --due --quiet") for _ in range(2)] == [22, 22]
+        machine.fw(f"allow {PRODUCTION}")
+        for _ in range(2):
+            check_login(machine.fw(f"rotate --due --quiet {PRODUCTION}", status=22))
         due.unlink()
-        machine.check("fw", "allow", *PRODUCTION)
-        assert [run(line) for line in ("push --yes", "rotate --due --quiet")] == [0, 0]
+        machine.fw(f"allow {PRODUCTION}")
+        check_login(machine.fw(f"push --yes {PRODUCTION}"))
+        check_login(machine.fw(f"rotate --due --quiet {PRODUCTION}"))
         assert not shop.logs_in(shop.leaked)

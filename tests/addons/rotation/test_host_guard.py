@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 from contextlib import closing
 from pathlib import Path
@@ -10,8 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from addons.push.memory_host import DEVELOPMENT, DOTENV, PRODUCTION, MemoryShop, answer
-from addons.push.project import git
+from addons.push.memory_host import DEVELOPMENT, DOTENV, PRODUCTION, MemoryProject, answer
 from factorywager.addons.rotation import deployed_values, host_guard
 from factorywager.addons.rotation.driver import Facts
 from factorywager.addons.rotation.drivers import command as command_driver
@@ -68,8 +66,8 @@ class Target:
 
 
 @pytest.fixture
-def shop(tmp_path, monkeypatch, capfd):
-    shop = MemoryShop(tmp_path, monkeypatch, capfd)
+def shop(tmp_path, monkeypatch):
+    shop = MemoryProject(tmp_path, monkeypatch)
     shop.declare("KEY = {}")
     shop.store(key=OLD)
     return shop
@@ -159,7 +157,7 @@ def test_host_guard_reports_a_secret_inherited_from_development_only_if_it_was_p
 def test_host_is_affected_if_the_push_skipped_the_secret(shop):
     shop.host["KEY"] = "theirs"
     shop.store(key=NEW)
-    shop.push("", 22)
+    shop.push(status=22)
     assert find_hosts()
 
 
@@ -239,7 +237,7 @@ def test_host_of_another_project_is_affected_if_it_uses_the_entry(shop, monkeypa
 
 
 def test_app_with_its_own_service_checks_the_monorepo_roots_push_record(shop, monkeypatch):
-    git(".", "init")
+    shop.git("init")
     shop.push()
     root = Path("factorywager.toml")
     root.write_text(root.read_text().replace("[project]", '[project]\nmembers = ["web"]'))
@@ -300,15 +298,15 @@ def test_may_send_is_true_only_for_a_profile_value_or_a_value_already_pushed_as_
 def start_and_wait(shop):
     """Rotate at a terminal, and decline to revoke the old value, like every later question."""
     shop.use_terminal(lambda: False)
-    shop.fw(START, 22)
+    shop.fw(START, status=22)
 
 
 def test_rotate_keeps_the_old_value_valid_until_the_new_value_is_pushed(shop, target):
     start_and_wait(shop)
     for line in (f"{ROTATE} --resume --no-wait", f"{DUE} --quiet", DUE):
-        shop.fw(line, 22)
+        done = shop.fw(line, status=22)
         assert target.valid == {OLD, NEW}
-        assert "Example" in shop.messages
+        assert "Example" in done.err
     shop.push()
     shop.fw(f"{ROTATE} --resume")
     assert target.valid == {NEW}
@@ -327,26 +325,26 @@ def test_rotate_keeps_the_old_value_valid_until_the_new_value_is_pushed(shop, ta
 def test_rotate_warns_of_the_host_and_asks_before_revoking(shop, target, option, reply, status, valid):
     if reply is not None:
         shop.use_terminal(lambda: reply)
-    shop.fw(f"{START} {option}", status)
+    done = shop.fw(f"{START} {option}", status=status)
     assert target.valid == valid
-    assert ("pushed to" if valid == {OLD} else "in use") in shop.messages
+    assert ("pushed to" if valid == {OLD} else "in use") in done.err
 
 
 def test_rotate_due_keeps_a_deployed_old_value_valid_even_at_a_terminal(shop, target):
     make_due(shop)
     shop.use_terminal(lambda: True)
-    shop.fw(DUE, 22)
+    shop.fw(DUE, status=22)
     assert target.valid == {OLD, NEW}
 
 
 def test_dry_runs_of_rotate_due_and_resume_report_the_host_that_has_the_old_value(shop, target):
     make_due(shop)
-    shop.fw(f"{DUE} --dry-run")
-    assert "Example" in shop.messages
+    done = shop.fw(f"{DUE} --dry-run")
+    assert "Example" in done.err
     start_and_wait(shop)
     for line in (DUE, f"{ROTATE} --resume"):
-        shop.fw(f"{line} --dry-run")
-        assert "Example" in shop.messages
+        done = shop.fw(f"{line} --dry-run")
+        assert "Example" in done.err
 
 
 @pytest.mark.parametrize(
@@ -355,17 +353,17 @@ def test_dry_runs_of_rotate_due_and_resume_report_the_host_that_has_the_old_valu
 def test_deployed_value_is_not_rotated_if_it_would_stop_working_at_once(shop, target, facts):
     target.facts = facts
     make_due(shop)
-    shop.fw(DUE, 22)
+    shop.fw(DUE, status=22)
     start_and_wait(shop)
-    assert (target.valid, json.loads(shop.fw(f"{ROTATE} --status --json"))["rotations"]) == ({OLD}, [])
+    assert (target.valid, shop.fw(f"{ROTATE} --status --json").json()["rotations"]) == ({OLD}, [])
 
 
 @pytest.mark.parametrize(("facts", "valid"), [(Facts(), {OLD}), (Facts(overlap=True), {OLD, NEW})])
 def test_rotate_due_does_not_invalidate_a_deployed_value_when_resuming_a_rotation(shop, target, facts, valid):
     target.facts, target.mint = facts, fail(UnavailableError)
-    shop.fw(f"{START} --yes", UnavailableError.exit_status)
+    shop.fw(f"{START} --yes", status=UnavailableError.exit_status)
     del target.mint
-    shop.fw(DUE, 22)
+    shop.fw(DUE, status=22)
     assert target.valid == valid
 
 
@@ -393,15 +391,15 @@ def test_rotation_waits_for_the_host_if_the_target_cannot_verify_values(shop, ta
 def test_rotate_finishes_without_a_push_if_the_user_revokes_the_old_value_manually(shop, target):
     target.facts = Facts(overlap=True, by_hand=True, answers=False)
     shop.fw(START)
-    assert shop.fw("get KEY --profile production").strip() == NEW
+    assert shop.fw("get KEY --profile production").text.strip() == NEW
 
 
 def test_rotate_undo_keeps_both_values_valid_if_the_new_value_is_deployed(shop, target):
     start_and_wait(shop)
     shop.fw(f"{ROTATE} --undo")
-    shop.fw(START, 22)
+    shop.fw(START, status=22)
     shop.push()
-    shop.fw(f"{ROTATE} --undo", 22)
+    shop.fw(f"{ROTATE} --undo", status=22)
     assert target.valid == {OLD, NEW}
 
 
@@ -409,8 +407,8 @@ def test_rotate_undo_keeps_both_values_valid_if_the_new_value_is_deployed(shop, 
 def test_noninteractive_rotate_and_undo_proceed_with_a_warning_if_the_value_is_deployed(shop, target, facts):
     target.facts = facts
     for line, value in ((START, NEW), (f"{ROTATE} --undo", OLD)):
-        shop.fw(line)
-        assert "in use on Example" in shop.messages
+        done = shop.fw(line)
+        assert "in use on Example" in done.err
         shop.push()
         assert (target.valid, shop.host) == ({value}, {"KEY": value})
 
@@ -439,16 +437,16 @@ def test_rotate_undo_to_an_exposed_value_warns_that_the_host_has_the_undone_valu
         shop.fw(line)
     shop.fw(f"{START} --yes")
     shop.push()
-    shop.fw(f"{ROTATE} --undo --yes")
-    assert "that you have just replaced" in shop.messages
+    done = shop.fw(f"{ROTATE} --undo --yes")
+    assert "that you have just replaced" in done.err
 
 
 def test_secret_revoke_asks_about_the_host_only_at_a_terminal(shop):
     shop.push()
     shop.store(key=NEW)
-    shop.fw("secret revoke KEY --profile production", InteractionRequiredError.exit_status)
-    assert "Example" in shop.messages
-    assert "--done" in shop.messages
+    done = shop.fw("secret revoke KEY --profile production", status=InteractionRequiredError.exit_status)
+    assert "Example" in done.err
+    assert "--done" in done.err
     shop.use_terminal(lambda: False)
-    shop.fw("secret revoke KEY --profile production", InteractionRequiredError.exit_status)
-    assert "nothing was revoked" in shop.messages
+    done = shop.fw("secret revoke KEY --profile production", status=InteractionRequiredError.exit_status)
+    assert "nothing was revoked" in done.err

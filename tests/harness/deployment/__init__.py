@@ -2,7 +2,7 @@
 
     with Deployment(tmp_path, "vercel") as machine:
         machine.create_project({"API_KEY": "example"})
-        assert machine.push("--yes").status == 0
+        machine.push("--yes")
         assert machine.host.values == {"API_KEY": "example"}
 
 Start these CLIs only here: they check for updates and send telemetry, and this machine has no network but loopback.
@@ -12,18 +12,19 @@ from __future__ import annotations
 
 import contextlib
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
 from ..isolated import Isolated
 from ..mocks.hosts.host import MockHost
-from ..runner import Result
+from ..runner import Result, Runner, Status, Word
 from . import cloudflare, github, gitlab, vercel
 
 HOSTS = ("github", "vercel", "cloudflare")
 VERSIONS = ("minimum", "newest")
 
-_PUSH = ("fw", "push", "--timeout", "300")  # on a busy machine, one call of a Node CLI can take longer than the default
+PUSH = "push --timeout 300"  # on a busy machine, one call of a Node CLI can take longer than the default
+
 _MANIFEST = '[project]\nname = "shop"\n\n[profiles]\nproduction = {}\n\n'
 # One process for all values. `fw set` would start one for each.
 _STORE_VALUES = """
@@ -36,7 +37,7 @@ with Secrets(service="shop/production") as secrets:
 """
 
 
-class Deployment(Isolated):
+class Deployment(Isolated, Runner):
     """See the module. The project is in ~/shop.
 
     Attributes:
@@ -71,7 +72,7 @@ class Deployment(Isolated):
     def declare_secrets(self, names: Iterable[str], more: str = "") -> None:
         """Write and allow a manifest with these secrets, and the tables in ``more``."""
         self.write_file("shop/factorywager.toml", _MANIFEST + "".join(f"[secrets.{name}]\n" for name in names) + more)
-        self.check("fw", "allow")
+        self.fw("allow")
 
     def create_project(self, values: Mapping[str, str], more: str = "") -> None:
         """Declare the secrets, and store their values in the profile `production`."""
@@ -80,14 +81,15 @@ class Deployment(Isolated):
 
     def build_push_command(self, *options: str) -> list[str]:
         """Return the command that pushes the profile `production` to the host."""
-        return [*_PUSH, self.name, "--profile", "production", *options]
+        return ["fw", *PUSH.split(), self.name, "--profile", "production", *options]
 
-    def push(self, *options: str, env: Mapping[str, str] | None = None) -> Result:
-        return self.run(*self.build_push_command(*options), env=env, timeout=600)
+    def push(self, options: str = "", *words: Word, env: Mapping[str, str] | None = None, status: Status = 0) -> Result:
+        """Push the profile `production` to the host."""
+        return self.fw(f"{PUSH} {self.name} --profile production {options}", *words, env=env, status=status)
 
-    def push_again(self, *options: str) -> Result:
+    def push_again(self, options: str = "", *, env: Mapping[str, str] | None = None, status: Status = 0) -> Result:
         """Run `fw push` without a host or profile, for the targets that it has recorded."""
-        return self.run(*_PUSH, *options, timeout=600)
+        return self.fw(f"{PUSH} {options}", env=env, status=status)
 
     def read_command_lines(self) -> list[bytes]:
         """Return the arguments of each process that is running inside, separated by NUL."""
@@ -97,6 +99,9 @@ class Deployment(Isolated):
         """Return the files in the user's home, temporary and runtime directories."""
         roots = (Path(self.env[name]) for name in ("HOME", "TMPDIR", "XDG_RUNTIME_DIR"))
         return _read_files(path for root in roots for path in root.rglob("*") if not path.is_symlink())
+
+    def _execute(self, arguments: Sequence[str], stdin: bytes, env: Mapping[str, str]) -> Result:
+        return self.run("fw", *arguments, stdin=stdin, env=env, timeout=900)
 
 
 def _read_files(paths: Iterable[Path]) -> dict[Path, bytes]:
