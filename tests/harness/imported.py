@@ -9,7 +9,6 @@ from pathlib import Path
 
 from .command_line import CommandLine
 from .loaders import Probe, Values, build_environment, parse_output
-from .runner import Result
 
 LEFT_IN_FILE = 20  # the exit status of an import that could not move every secret
 
@@ -34,7 +33,7 @@ class Project:
         command.env.pop("NODE_OPTIONS", None)
         for name in self.names:
             command.env.pop(name, None)
-        subprocess.run(["git", "init", "-q", self.root], check=True)
+        command.git("init -q")
         for path, text in {".gitignore": ".env*\nnode_modules\n", **files}.items():
             (self.root / path).parent.mkdir(parents=True, exist_ok=True)
             (self.root / path).write_text(text)
@@ -43,20 +42,18 @@ class Project:
         """The output of a command that must succeed."""
         env = {**build_environment(), **env}
         if through_fw:
-            done = self.command.fw("run --", *words, env=env, status=None)
-        else:
-            ran = subprocess.run(
-                words,
-                cwd=self.command.directory,
-                env={**self.command.env, **env},
-                stdin=subprocess.DEVNULL,
-                capture_output=True,
-                timeout=120,
-                check=False,
-            )
-            done = Result(ran.returncode, ran.stdout, ran.stderr.decode())
-        assert done.status == 0, done.output
-        return done.out
+            return self.command.fw("run --", *words, env=env).out
+        done = subprocess.run(
+            words,
+            cwd=self.command.directory,
+            env={**self.command.env, **env},
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            timeout=120,
+            check=False,
+        )
+        assert done.returncode == 0, (done.stdout + done.stderr).decode()
+        return done.stdout
 
     def read(self, probe: Probe, env: Mapping[str, str] | None = None, *, through_fw: bool) -> Values:
         """The variables that a loader gives its program."""
@@ -88,8 +85,7 @@ class Project:
         kept = kept or {}
         before = self._read_files()
         assert [name for name, text in {**moved, **kept}.items() if text not in before] == []
-        done = self.command.fw("import", *files, status=(LEFT_IN_FILE if kept else 0))
-        said = done.output
+        said = self.command.fw("import", *files, status=LEFT_IN_FILE if kept else 0).output
         after = self._read_files()
         assert {name for name, text in {**moved, **kept}.items() if text in after} == set(kept), said
         assert [name for name in kept if name not in said] == [], said

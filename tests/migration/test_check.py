@@ -9,10 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.main import main
+from factorywager.errors import LockedError
 from factorywager.flow.progress import Progress
 from factorywager.project.needs.usage import find_env_reads
 from harness.command_line import CommandLine
+from harness.in_process import fw
 from harness.terminal import Terminal, at_terminal
 
 Start = Callable[..., Terminal]
@@ -56,8 +57,8 @@ def start(project: CommandLine) -> Start:
     return partial(at_terminal, project)
 
 
-def _statuses(command: CommandLine, *arguments: str) -> dict[str, str]:
-    done = command.fw("check --json", *arguments)
+def _statuses(command: CommandLine, *arguments: str, status: int = 0) -> dict[str, str]:
+    done = command.fw("check --json", *arguments, status=status)
     return {each["name"]: each["status"] for each in done.json()["variables"]}
 
 
@@ -67,7 +68,7 @@ def _store(command: CommandLine, name: str, value: bytes, service: str = "p") ->
 
 def test_check_reports_missing_values_and_generates_none(project: CommandLine) -> None:
     done = project.fw("check", status=3)
-    assert _statuses(project) == {
+    assert _statuses(project, status=3) == {
         "DB_PASSWORD": "missing_required",
         "PORT": "missing_required",
         "MADE": "would_generate",
@@ -80,7 +81,7 @@ def test_check_reports_missing_values_and_generates_none(project: CommandLine) -
     assert done.err.startswith("error: p: 5 variables, 4 problems found\n")
     assert done.text.splitlines()[:2] == ["DB_PASSWORD is missing", "PORT is missing"]
     assert b"MAYBE" not in done.out
-    assert re.search(rb"MAYBE +not set \(optional\)", project.fw("check --verbose").out)
+    assert re.search(rb"MAYBE +not set \(optional\)", project.fw("check --verbose", status=3).out)
 
 
 def test_check_reports_an_invalid_value_without_showing_it(project: CommandLine) -> None:
@@ -112,7 +113,7 @@ def test_the_hint_for_a_missing_value_keeps_the_profile(command: CommandLine) ->
     """Without the profile, following the hint would store the production value as the development one."""
     (command.directory / "factorywager.toml").write_text('[project]\nname = "p"\n[profiles.live]\n[secrets.KEY]\n')
     (command.directory / ".env").write_text("KEY=made-up-development-key\n")  # `live` does not inherit from `default`
-    (line,) = re.findall(r"`fw ([^`]*)`", command.fw("check --profile live", status=None).err)
+    (line,) = re.findall(r"`fw ([^`]*)`", command.fw("check --profile live", status=3).err)
     assert line == "setup KEY --profile live"
     command.fw(line, stdin="made-up-live-key")
     command.fw("check --profile live")
@@ -123,7 +124,7 @@ def test_check_reports_an_invalid_dotenv_value_without_suggesting_migrate(comman
     (command.directory / ".env").write_text("PORT=3000\n")
     command.fw("init")
     (command.directory / ".env").write_text("PORT=http\n")
-    done = command.fw("check", status=None)
+    done = command.fw("check", status=14)
     assert done.out == b"PORT in .env must be a port number from 1 to 65535\n"
     assert "migrate" not in done.err
 
@@ -144,10 +145,9 @@ def test_check_reports_a_locked_vault_as_unreadable_not_as_a_missing_value(proje
     phrase.write_text("made up of words\n")
     opened = {"FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(phrase)}
     project.fw("vault init --mode passphrase", env=opened)
-    done = project.fw("check", status=None)
-    assert done.status not in (0, 3, 14)
+    done = project.fw("check", status=LockedError.exit_status)
     assert "PORT could not be read" in done.text
-    project.fw("setup PORT", stdin="80", status=done.status)
+    project.fw("setup PORT", stdin="80", status=LockedError.exit_status)
 
 
 # --- code -----------------------------------------------------------------------------------
@@ -159,7 +159,7 @@ def test_check_code_fails_if_code_reads_an_undeclared_variable(project: CommandL
     (project.directory / "app.js").write_text("process.env.PORT\nprocess.env.PROT\nprocess.env.URL")
     done = project.fw("check --code", status=2)
     assert "PROT is used but not declared: app.js:2" in done.text
-    document = project.fw("check --code --json").json()
+    document = project.fw("check --code --json", status=2).json()
     assert document["undeclared"] == [{"name": "PROT", "places": ["app.js:2"]}]
     assert [each["name"] for each in document["unused"]] == ["MADE", "MAYBE"]  # DB_PASSWORD is in URL
     (project.directory / "app.js").write_text("process.env.PORT")
@@ -183,7 +183,7 @@ def test_the_settings_of_an_imported_project_need_no_declaration(command: Comman
     assert [each["name"] for each in done.json()["undeclared"]] == ["DROPPED", "NOWHERE"]
     (command.directory / ".env").unlink()  # as in CI
     (command.directory / "more.js").write_text("process.env.NOWHERE; process.env.MAIL_TOKEN")
-    done = command.fw("check --code --offline --json")
+    done = command.fw("check --code --offline --json", status=2)
     assert [each["name"] for each in done.json()["undeclared"]] == ["MAIL_TOKEN"]
 
 
@@ -207,18 +207,18 @@ def test_check_code_compares_each_subproject_with_its_own_code(command: CommandL
     (root / "api/app.rb").write_text("ENV['WEB_KEY']; ENV['API_KEY']")
     command.directory = root / "api"
     (root / "api/lib").mkdir()
-    done = command.fw("check --code --offline --json")
+    done = command.fw("check --code --offline --json", status=2)
     assert done.json()["undeclared"] == [{"name": "WEB_KEY", "places": ["app.rb:1"]}]
     assert done.json()["unused"] == []  # SHARED is another file's
     command.directory = root / "api/lib"
-    done = command.fw("check --code --offline --json")
+    done = command.fw("check --code --offline --json", status=2)
     assert done.json()["undeclared"] == [{"name": "WEB_KEY", "places": ["../app.rb:1"]}]
 
 
 def test_check_escapes_control_characters_in_file_names(project: CommandLine) -> None:
     (project.directory / "a\x1b]0;x\x07\n::error::b.js").write_text("process.env.PROT")
     for env in ({}, {"GITHUB_ACTIONS": "true"}):
-        lines = project.fw("check --code --offline", env=env).text.splitlines()
+        lines = project.fw("check --code --offline", env=env, status=2).text.splitlines()
         assert any(r"declared: a\x1b]0;x\x07\n::error::b.js:1" in line for line in lines)
         assert all(line.isprintable() for line in lines)
         assert not [line for line in lines if line.startswith("::error::b")]
@@ -227,7 +227,7 @@ def test_check_escapes_control_characters_in_file_names(project: CommandLine) ->
 def test_check_prints_error_annotations_in_github_actions(project: CommandLine) -> None:
     github = {"GITHUB_ACTIONS": "true", "GITHUB_WORKSPACE": str(project.directory.parent)}
     (project.directory / "app.js").write_text("process.env.PROT")
-    done = project.fw("check --code", env=github)
+    done = project.fw("check --code", env=github, status=3)
     folder = project.directory.name
     lines = done.text.splitlines()
     assert any(
@@ -264,15 +264,15 @@ def test_setup_asks_for_what_is_missing(start: Start, project: CommandLine) -> N
     assert "typed" not in terminal.screen
     assert project.fw("get db-password --service p").out == b"typed-made-up\n"
     project.fw("check")
-    assert project.fw("setup", status=None).err == "No required values are missing.\n"
+    assert project.fw("setup").err == "No required values are missing.\n"
 
 
 def test_set_stores_a_declared_value_where_the_project_looks(project: CommandLine) -> None:
     for name in ("PORT", "port"):
-        done = project.fw("set", name, stdin="8000", status=None)
+        done = project.fw("set", name, stdin="8000")
         assert done.err.splitlines()[-1] == "Stored PORT in the vault."
         assert "warning" not in done.err  # of the service, which the project's file chose
-    assert "Stored p/another" in project.fw("set another", stdin="8000", status=None).err
+    assert "Stored p/another" in project.fw("set another", stdin="8000").err
 
 
 def test_setup_suggests_a_working_fw_set_command_for_a_variable_that_is_already_set(project: CommandLine) -> None:
@@ -293,15 +293,15 @@ def test_setup_skips_a_variable_with_an_empty_answer(start: Start, project: Comm
     terminal.type("typed\n")
     assert terminal.end() == 3
     assert _statuses(project)["MAYBE"] == "resolved"
-    assert _statuses(project)["PORT"] == "missing_required"
+    assert _statuses(project, status=3)["PORT"] == "missing_required"
 
 
 def test_setup_takes_a_value_from_a_pipe(project: CommandLine) -> None:
     done = project.fw("setup PORT", stdin="80800\n", status=14)
     assert "80800" not in done.err
-    assert _statuses(project)["PORT"] == "missing_required"
+    assert _statuses(project, status=3)["PORT"] == "missing_required"
     project.fw("setup PORT", stdin="8080\n")
-    assert _statuses(project)["PORT"] == "resolved"
+    assert _statuses(project, status=3)["PORT"] == "resolved"
     project.fw("setup", status=8)  # nobody can be asked for the others
     project.fw("setup PROT", status=2)
 
@@ -384,18 +384,17 @@ def test_check_setup_and_explain_fail_without_a_project(command: CommandLine, tm
         command.fw(*line, status=3)
 
 
-def test_get_and_list_look_in_the_project_s_service(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capfd: pytest.CaptureFixture[str]
-) -> None:
+def test_get_and_list_look_in_the_project_s_service(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
-    assert main(["set", "token", "made-up", "--service", "local.shop", "--quiet"]) == 0
-    assert (main(["get", "token"]), main(["list"])) == (3, 0)
+    assert fw("set token made-up --service local.shop --quiet").text == ""
+    assert fw("get token", status=3).text == ""
+    assert fw("list").text == ""
     (tmp_path / "factorywager.toml").write_text('[project]\nname = "shop"\nservice = "local.shop"\n')
-    assert (main(["get", "token"]), main(["list", "--names"])) == (0, 0)
-    assert capfd.readouterr().out == "made-up\ntoken\n"
+    assert fw("get token").text == "made-up\n"
+    assert fw("list --names").text == "token\n"
 
 
 def test_setup_suggests_plain_fw_set_name_to_replace_a_value_in_the_default_profile(project: CommandLine) -> None:
     _store(project, "port", b"8000")
-    assert "To replace it, run `fw set PORT`." in project.fw("setup PORT", status=None).err
+    assert "To replace it, run `fw set PORT`." in project.fw("setup PORT").err

@@ -24,7 +24,7 @@ def _follow_advice(command: CommandLine, message: str) -> None:
 
 def test_init_beside_dotenv_files_suggests_an_import_command_that_moves_their_secrets(command: CommandLine) -> None:
     write(command, {".env": f"API_TOKEN={SECRET}\nPORT=80\n", ".env.production": f"API_TOKEN={OTHER}\n"})
-    _follow_advice(command, command.fw("init", status=None).err)
+    _follow_advice(command, command.fw("init").err)
     assert SECRET not in read(command, ".env")
     assert OTHER not in read(command, ".env.production")
     assert run_env(command)["API_TOKEN"] == SECRET
@@ -50,7 +50,7 @@ def test_set_fails_and_stores_nothing_if_the_profile_option_does_not_apply(
     command: CommandLine, manifest: str, options: str
 ) -> None:
     write(command, {"factorywager.toml": manifest} if manifest else {})
-    assert command.fw("set key --profile", *options.split(), stdin="made-up", status=None).status != 0
+    command.fw(f"set key --profile {options}", stdin="made-up", status=2)
     assert command.fw("list --all --names").out == b""
 
 
@@ -64,22 +64,19 @@ def test_the_advice_of_delete_undoes_set(command: CommandLine, before: str) -> N
     write(command, {"factorywager.toml": before})
     command.fw("allow")
     command.fw("set NEW_TOKEN", stdin="made-up")
-    _follow_advice(command, command.fw("delete NEW_TOKEN", status=None).err)
+    _follow_advice(command, command.fw("delete NEW_TOKEN").err)
     assert read(command, "factorywager.toml") == before
-    assert "already allowed" in command.fw("allow", status=None).err
+    assert "already allowed" in command.fw("allow").err
 
 
 def test_undeclare_removes_the_variable_from_the_manifest_and_dotenv_file(command: CommandLine) -> None:
     import_files(command, {".env": f"API_TOKEN={SECRET}\nDB_PASSWORD={OTHER}\n"})
     command.fw("allow")
-    assert "Would remove API_TOKEN" in command.fw("delete API_TOKEN --undeclare --dry-run", status=None).err
-    assert (
-        "Removed API_TOKEN from factorywager.toml and .env"
-        in command.fw("delete API_TOKEN --undeclare", status=None).err
-    )
+    assert "Would remove API_TOKEN" in command.fw("delete API_TOKEN --undeclare --dry-run").err
+    assert "Removed API_TOKEN from factorywager.toml and .env" in command.fw("delete API_TOKEN --undeclare").err
     assert [*read_manifest(command)["secrets"]] == [*run_env(command)] == ["DB_PASSWORD"]
     command.fw("set NEW_TOKEN", stdin="made-up")
-    assert "already allowed" in command.fw("allow", status=None).err
+    assert "already allowed" in command.fw("allow").err
 
 
 def test_delete_undeclare_exits_with_12_if_another_variable_is_composed_from_the_secret(command: CommandLine) -> None:

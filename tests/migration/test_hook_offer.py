@@ -220,8 +220,7 @@ def test_import_and_check_warn_of_a_turborepo_that_drops_the_secrets(
     }
     write(shop, _ENV | _NODE | {name: json.dumps(document) for name, document in turbo.items()})
     for done in (shop.fw("import --yes"), shop.fw("check")):
-        assert done.status == 0
-        assert (done.out.decode() + done.err).count('"TURBO_FW_*"') == is_warned
+        assert done.output.count('"TURBO_FW_*"') == is_warned
 
 
 def test_updating_start_hooks_does_not_enable_disabled_ones_or_write_in_a_dry_run(shop: CommandLine) -> None:

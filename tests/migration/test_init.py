@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import subprocess
 import tomllib
 from pathlib import Path
 from typing import Any
@@ -19,7 +18,6 @@ from factorywager.project.manifest.writing import (
     format_declaration,
 )
 from harness.command_line import CommandLine
-from harness.parts import require
 
 _SECRETS = ("hunter2-made-up", "sk_" + "test_4eC39HqLyjWDarjtT1zdp7dc", "Zq8vN2kLw0", "made.up@example.com", "8443")
 
@@ -170,15 +168,15 @@ def test_init_declares_a_profile_for_each_dotenv_file_and_suggests_importing_the
         (command.directory / f".env.{profile}").write_text(f"API_TOKEN=made-up-{profile}\n")
     with (command.directory / ".env.production").open("a") as file:
         file.write("SENTRY_TOKEN=made-up-too\nPORT=443\n")
-    done = command.fw("init", status=None)
+    done = command.fw("init")
     written = _written(command.directory)
     assert written["profiles"].keys() == {"development", "production"}
     port = {"type": "port", "required": ["production"], "secret": False, "chain": ["store", "env", "dotenv-of-profile"]}
     assert written["secrets"] == {"API_TOKEN": {}, "SENTRY_TOKEN": {"required": ["production"]}, "PORT": port}
-    missing = command.fw("run --profile production -- true", status=None)
+    missing = command.fw("run --profile production -- true", status=3)
     assert "`fw import .env.production` to move" in missing.err
-    lines = re.findall(r"`fw (import [^`]*)`", done.err)
-    assert [command.fw(line, status=None).status for line in lines] == [0]
+    (line,) = re.findall(r"`fw (import [^`]*)`", done.err)
+    command.fw(line)
     for profile in written["profiles"]:
         done = command.fw("run --profile", profile, "--", "printenv", "API_TOKEN")
         assert done.text == f"made-up-{profile}\n", done.err
@@ -187,7 +185,7 @@ def test_init_declares_a_profile_for_each_dotenv_file_and_suggests_importing_the
 
 def test_init_writes_and_prints_no_secret_value(command: CommandLine, project: Path) -> None:
     done = command.fw("init")
-    everything = (project / "factorywager.toml").read_text() + done.text + done.err
+    everything = (project / "factorywager.toml").read_text() + done.output
     for each in (*_SECRETS, "info-of-mine", "made-up-default", "YWdl", "db.internal", "token=abc"):
         assert each not in everything, each
 
@@ -244,13 +242,11 @@ def test_a_value_that_op_dotenvx_or_sops_supplies_is_declared_optional(command: 
 
 @pytest.mark.external
 def test_run_in_a_worktree_suggests_copying_the_main_worktree_s_dotenv(command: CommandLine) -> None:
-    require("git")
-    git = ["git", "-c", "user.name=a", "-c", "user.email=a@example.com"]
     (command.directory / ".env").write_text("API_TOKEN=made-up-token-1234567\nPORT=80\n")
     (command.directory / ".gitignore").write_text(".env\n/other\n")
     command.fw("migrate --replace --declare")
-    for each in (["init", "-q"], ["add", "."], ["commit", "-qm", "a"], ["worktree", "add", "-q", "other"]):
-        subprocess.run([*git, *each], cwd=command.directory, check=True, timeout=60)
+    for line in ("init -q", "add .", "commit -qm a", "worktree add -q other"):
+        command.git(line)
     done = command.shell("cd other && factorywager run -- true")
     assert "hint: run `cp ../.env .env` to copy the values from the main worktree" in done.err
     done = command.shell("cd other && cp ../.env .env && factorywager run -- printenv API_TOKEN PORT")
@@ -571,7 +567,7 @@ def test_init_reports_the_fnox_and_secretspec_profiles_that_it_does_not_convert(
     (command.directory / "secretspec.toml").write_text(
         "[profiles.default]\nC = {}\n[profiles.ci]\nC = { required = false }\n[profiles.demo]\nC = {}\n"
     )
-    done = command.fw("init", status=None)
+    done = command.fw("init")
     assert list(_written(command.directory)["profiles"]) == ["ci"]
     dropped = [line.split() for line in done.err.splitlines() if "not taken over" in line]
     assert [(words[4], words[15]) for words in dropped] == [("secretspec.toml", "demo;"), ("fnox.toml", "staging;")]

@@ -35,7 +35,7 @@ def test_files_that_a_file_includes_are_read(
     command: CommandLine, file: str, text: str, other: str, shared: str
 ) -> None:
     (command.directory / file).write_text(text)
-    missing = command.fw("init --dry-run --json", status=None)
+    missing = command.fw("init --dry-run --json")
     assert "warning: skipped " in missing.err
     (command.directory / other).parent.mkdir(exist_ok=True)
     (command.directory / other).write_text(shared)
@@ -51,7 +51,7 @@ def test_init_reads_envrc_and_the_files_that_it_loads(command: CommandLine) -> N
     )
     (command.directory / "infra/values.env").write_text("LEVEL=info\n")
     (command.directory / "infra/.envrc").write_text("export API_TOKEN=made-up-2\nsource_env ..\n")
-    done = command.fw("init --json", status=None)
+    done = command.fw("init --json")
     found = {each["name"]: each["found"][0] for each in done.json()["variables"]}
     assert found == {
         "DB_PASSWORD": ".envrc:1",
@@ -70,7 +70,7 @@ def test_init_ignores_backup_copies_of_dotenv_files(command: CommandLine) -> Non
     (command.directory / ".env").write_text("API_TOKEN=a1\n")
     for name in ("bak", "old", "orig", "backup", "swp", "local.bak", "production.old", "bak2", "20240131"):
         (command.directory / f".env.{name}").write_text("API_TOKEN=b2\nGONE=1\n")
-    done = command.fw("init", status=None)
+    done = command.fw("init")
     written = tomllib.loads((command.directory / "factorywager.toml").read_text())
     assert written.keys() == {"project", "secrets"}
     assert written["secrets"].keys() == {"API_TOKEN"}

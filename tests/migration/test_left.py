@@ -9,7 +9,6 @@ import pytest
 from factorywager.cli.statuses import EXIT_FOUND
 from factorywager.formats.document import DUPLICATES_STAY_REMARK
 from harness.command_line import CommandLine
-from harness.parts import require
 
 
 def test_migrate_never_replaces_a_1password_dotenvx_or_shell_reference(command: CommandLine) -> None:
@@ -17,16 +16,8 @@ def test_migrate_never_replaces_a_1password_dotenvx_or_shell_reference(command: 
     kept = "API_TOKEN=op://Private/api/token\nB_TOKEN=encrypted:BDqDBibm4wsYqMpCjTQ6BsDHmMadg9K3\nC_TOKEN=${HOME}\n"
     for options in (["--secrets"], ["--all"], ["--only", "API_TOKEN"], ["--map", "API_TOKEN=x"]):
         file.write_text(f"{kept}DB_PASSWORD=made-up\n")
-        done = command.fw(
-            "migrate",
-            *options,
-            "--replace",
-            "--force",
-            "--json",
-            "--service",
-            "com.example.a",
-            status=(EXIT_FOUND if "API_TOKEN" in options[-1] else 0),
-        )
+        status = EXIT_FOUND if "API_TOKEN" in options[-1] else 0
+        done = command.fw("migrate --replace --force --json --service com.example.a", *options, status=status)
         assert kept in file.read_text(), options
         document = done.json()
         why = {one["variable"]: one["why"] for one in document["left"]}
@@ -84,21 +75,21 @@ def test_migrate_reports_a_probable_secret_that_was_not_selected(command: Comman
 @pytest.mark.long
 def test_second_migrate_reports_that_every_secret_is_already_a_reference(command: CommandLine) -> None:
     (command.directory / ".env").write_text("A_TOKEN=made-up-1\nPORT=1\n")
-    first = command.fw("migrate --replace", status=None)
+    first = command.fw("migrate --replace")
     assert "Replaced the secrets in .env with references" in first.err
     assert first.err.index("will get the reference") < first.err.index("Replaced the secrets")
     for options in ([], ["--secrets"], ["--replace"], ["--dry-run"]):
         done = command.fw("migrate", *options)
         assert "already a reference.\n" in done.err
         assert "warning" not in done.err
-    done = command.fw("migrate --all --except PORT --replace", status=None)
+    done = command.fw("migrate --all --except PORT --replace")
     assert "Nothing was changed." in done.err
 
 
 def test_a_second_migrate_reports_a_remaining_duplicate_line_again(command: CommandLine) -> None:
     (command.directory / ".env").write_text("A_TOKEN=made-up-1\nA_TOKEN=made-up-2\n")
     command.fw("migrate --replace")
-    done = command.fw("migrate", status=None)
+    done = command.fw("migrate")
     assert "Skipped A_TOKEN: duplicate lines with different values" in done.err
 
 
@@ -164,7 +155,7 @@ def test_delete_warns_if_a_migrated_file_refers_to_the_entry(
     assert file.read_text() == before
     command.fw("migrate --replace --force", *shared)
     file.write_text("A_TOKEN=\nA_TOKEN_2=fw://com.factorywager.cli/a-token-2\n")  # it refers to the other one only
-    assert "refers to" not in command.fw("delete a-token", *shared, status=None).err
+    assert "refers to" not in command.fw("delete a-token", *shared).err
 
 
 @pytest.mark.parametrize(
@@ -228,14 +219,14 @@ def test_an_unmovable_value_that_contains_a_secret_is_reported(command: CommandL
 
 @pytest.mark.external
 def test_migrate_warns_that_secrets_of_a_committed_file_remain_in_git_history(command: CommandLine) -> None:
-    require("git")
     (command.directory / ".env").write_text("API_TOKEN=Kq9vT2xLw8Zr01\n")
-    assert "still in the git history" not in command.fw("migrate --replace --declare", status=None).err
+    assert "still in the git history" not in command.fw("migrate --replace --declare").err
     command.fw("import --undo")
-    command.shell("git init -q && git add -f .env && git -c user.name=a -c user.email=a@example.com commit -q -m a")
+    for line in ("init -q", "add -f .env", "commit -qm a"):
+        command.git(line)
     assert (
         "still in the git history of .env. Run `fw scan` to see which ones to rotate"
-        in command.fw("migrate --replace --declare", status=None).err
+        in command.fw("migrate --replace --declare").err
     )
 
 
@@ -248,7 +239,7 @@ def test_a_mistyped_variable_gets_a_suggestion(name: str, command: CommandLine) 
 
 def test_migrate_prints_readable_reasons_but_keeps_the_original_labels_in_json(command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made-up-1234567\nVITE_NAME=shop\n")
-    done = command.fw("migrate --dry-run", status=None)
+    done = command.fw("migrate --dry-run")
     assert b"name suggests a secret" in done.out
     assert "Skipped VITE_NAME: public (exposed to the browser)." in done.err
     document = command.fw("migrate --dry-run --json").json()

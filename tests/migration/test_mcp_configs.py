@@ -50,26 +50,26 @@ def write_config(file: Path, **servers: Any) -> Path:
 
 
 @pytest.fixture
-def fw(directory: Path, tmp_path: Path) -> CommandLine:
+def project(directory: Path, tmp_path: Path) -> CommandLine:
     command = CommandLine(directory)
     (tmp_path / "user").mkdir()
     command.env |= {"PATH": f"{Path(sys.executable).parent}:/usr/bin:/bin", "HOME": str(tmp_path / "user")}
     return command
 
 
-def start_server(fw: CommandLine, entry: dict[str, Any], **env: str) -> subprocess.CompletedProcess[str]:
-    environment = {**fw.env, "FACTORYWAGER_READY": "0", "LC_ALL": "C.UTF-8", **env, **entry.get("env", {})}
+def start_server(project: CommandLine, entry: dict[str, Any], **env: str) -> subprocess.CompletedProcess[str]:
+    environment = {**project.env, "FACTORYWAGER_READY": "0", "LC_ALL": "C.UTF-8", **env, **entry.get("env", {})}
     words = [entry["command"], *entry["args"]]
     return subprocess.run(
-        words, env=environment, cwd=fw.directory, capture_output=True, text=True, timeout=60, check=False
+        words, env=environment, cwd=project.directory, capture_output=True, text=True, timeout=60, check=False
     )
 
 
-def observe_servers(fw: CommandLine, file: Path, **env: str) -> dict[str, Any]:
+def observe_servers(project: CommandLine, file: Path, **env: str) -> dict[str, Any]:
     """The arguments and variables that each server gets, except for fw's own settings."""
     seen = {}
     for name, entry in load_json(file.read_text())["mcpServers"].items():
-        done = start_server(fw, entry, **env)
+        done = start_server(project, entry, **env)
         assert done.returncode == 0
         assert done.stderr == ""
         args, variables = json.loads(done.stdout)
@@ -189,72 +189,75 @@ def test_find_movable_tokens_returns_nothing_for_invalid_missing_or_non_mcp_file
 
 
 @long
-def test_servers_get_the_same_values_and_no_other_secret(fw: CommandLine) -> None:
-    (fw.directory / ".env").write_text(f"STRIPE_SECRET_KEY={UUID}\nGITHUB_TOKEN=of-the-app-7Qb2aZ93\n")
+def test_servers_get_the_same_values_and_no_other_secret(project: CommandLine) -> None:
+    (project.directory / ".env").write_text(f"STRIPE_SECRET_KEY={UUID}\nGITHUB_TOKEN=of-the-app-7Qb2aZ93\n")
     file = write_config(
-        fw.directory / "real.json",
+        project.directory / "real.json",
         work=make_server(GITHUB_TOKEN=TOKEN, LEVEL="debug", DB_PASSWORD=' a "b"\\\né '),
         home=make_server(GITHUB_TOKEN=OTHER),
         db=make_server(URL, "--header", f"Authorization: Bearer {TOKEN}", "-e", f"API_KEY={OTHER}"),
         plain=make_server("--verbose"),
     )
     file.chmod(0o640)
-    (fw.directory / ".mcp.json").symlink_to(file.name)
-    original, before = file.read_bytes(), observe_servers(fw, file, INHERITED="fw://local.project/stripe-secret-key")
-    assert "would report:\nMoved 6 secrets" in fw.fw("import .mcp.json --dry-run").text
+    (project.directory / ".mcp.json").symlink_to(file.name)
+    original, before = (
+        file.read_bytes(),
+        observe_servers(project, file, INHERITED="fw://local.project/stripe-secret-key"),
+    )
+    assert "would report:\nMoved 6 secrets" in project.fw("import .mcp.json --dry-run").text
     assert file.read_bytes() == original
-    done = fw.fw("import .mcp.json --yes --json", status=None)
+    done = project.fw("import .mcp.json --yes --json")
     assert [each["outcome"] for each in done.json()["entries"]] == ["migrated"] * 6
-    for text in (TOKEN, OTHER, URL, str(fw.directory)):
-        assert text not in file.read_text() + done.text + done.err
-    fw.fw("import")
-    assert 'service = "local.project"\n' in (fw.directory / "factorywager.toml").read_text()
-    assert observe_servers(fw, file, INHERITED="fw://local.project/stripe-secret-key") == before
+    for text in (TOKEN, OTHER, URL, str(project.directory)):
+        assert text not in file.read_text() + done.output
+    project.fw("import")
+    assert 'service = "local.project"\n' in (project.directory / "factorywager.toml").read_text()
+    assert observe_servers(project, file, INHERITED="fw://local.project/stripe-secret-key") == before
     assert file.stat().st_mode & 0o777 == 0o640
-    assert b"Nothing was changed" in fw.fw("import .mcp.json").out
-    fw.fw("import --undo .mcp.json")
+    assert b"Nothing was changed" in project.fw("import .mcp.json").out
+    project.fw("import --undo .mcp.json")
     assert file.read_bytes() == original
-    assert (fw.directory / ".mcp.json").is_symlink() is True
-    assert b"github" not in fw.fw("list --service local.project.mcp").out
+    assert (project.directory / ".mcp.json").is_symlink() is True
+    assert b"github" not in project.fw("list --service local.project.mcp").out
 
 
 @long
-def test_reimport_reuses_the_fw_run_wrapper_and_needs_force_flag_for_a_changed_token(fw: CommandLine) -> None:
-    file = write_config(fw.directory / ".mcp.json", a=make_server(URL, TOKEN=TOKEN, API_KEY=UUID))
-    before = observe_servers(fw, file)
-    assert b"Left 2 secrets in plaintext" in fw.fw("import .mcp.json --only TOKEN").out
-    fw.fw("import .mcp.json")
-    assert (observe_servers(fw, file), file.read_text().count('"run"')) == (before, 1)
+def test_reimport_reuses_the_fw_run_wrapper_and_needs_force_flag_for_a_changed_token(project: CommandLine) -> None:
+    file = write_config(project.directory / ".mcp.json", a=make_server(URL, TOKEN=TOKEN, API_KEY=UUID))
+    before = observe_servers(project, file)
+    assert b"Left 2 secrets in plaintext" in project.fw("import .mcp.json --only TOKEN").out
+    project.fw("import .mcp.json")
+    assert (observe_servers(project, file), file.read_text().count('"run"')) == (before, 1)
     file.write_text(file.read_text().replace("fw://local.project.mcp/claude.a.token", OTHER))
-    assert "a different value is already stored" in fw.fw("import .mcp.json", status=None).err
-    fw.fw("import .mcp.json --force")
-    assert observe_servers(fw, file)["a"][1]["TOKEN"] == OTHER
+    assert "a different value is already stored" in project.fw("import .mcp.json").err
+    project.fw("import .mcp.json --force")
+    assert observe_servers(project, file)["a"][1]["TOKEN"] == OTHER
 
 
 @long
 @pytest.mark.parametrize("place", ["variable", "argument"])
-def test_a_renewed_token_is_imported_if_it_replaced_the_only_reference(fw: CommandLine, place: str) -> None:
+def test_a_renewed_token_is_imported_if_it_replaced_the_only_reference(project: CommandLine, place: str) -> None:
     server = make_server(TOKEN=TOKEN) if place == "variable" else make_server("--token", TOKEN)
-    file = write_config(fw.directory / ".mcp.json", a=server)
-    twin = write_config(fw.directory / "twin.json", a=json.loads(json.dumps(server).replace(TOKEN, OTHER)))
-    fw.fw("import .mcp.json")
+    file = write_config(project.directory / ".mcp.json", a=server)
+    twin = write_config(project.directory / "twin.json", a=json.loads(json.dumps(server).replace(TOKEN, OTHER)))
+    project.fw("import .mcp.json")
     imported = file.read_text()
     file.write_text(imported.replace("fw://local.project.mcp/claude.a.token", OTHER))
 
-    fw.fw("import .mcp.json --force")
+    project.fw("import .mcp.json --force")
 
     assert file.read_text() == imported
-    assert observe_servers(fw, file) == observe_servers(fw, twin)
-    fw.fw("import --undo --all .mcp.json")
+    assert observe_servers(project, file) == observe_servers(project, twin)
+    project.fw("import --undo --all .mcp.json")
     assert load_json(file.read_text()) == load_json(twin.read_text())
 
 
 @long
-def test_import_reports_secrets_left_in_plaintext_and_exits_20(fw: CommandLine) -> None:
+def test_import_reports_secrets_left_in_plaintext_and_exits_20(project: CommandLine) -> None:
     remote = {"url": "https://a.test/mcp", "headers": {"Authorization": f"Bearer {OTHER}"}}
-    file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN), remote=remote)
+    file = write_config(project.directory / ".mcp.json", a=make_server(TOKEN=TOKEN), remote=remote)
     file.write_text(f'// "API_KEY": "{UUID}"\n{file.read_text()}')
-    done = fw.fw("import .mcp.json", status=20)
+    done = project.fw("import .mcp.json", status=20)
     said = " ".join(done.err.split())
     assert b"Left 2 secrets in plaintext" in done.out
     assert "Authorization (remote) stays in .mcp.json: a remote server has no command to wrap; run `fw set " in said
@@ -264,85 +267,85 @@ def test_import_reports_secrets_left_in_plaintext_and_exits_20(fw: CommandLine) 
 
 @long
 @pytest.mark.parametrize("has_record", [True, False])
-def test_undo_keeps_what_the_agent_wrote_since(fw: CommandLine, has_record: bool) -> None:
-    file = write_config(Path(fw.env["HOME"], ".claude.json"), a=make_server(URL, TOKEN=TOKEN))
+def test_undo_keeps_what_the_agent_wrote_since(project: CommandLine, has_record: bool) -> None:
+    file = write_config(Path(project.env["HOME"], ".claude.json"), a=make_server(URL, TOKEN=TOKEN))
     original = json.loads(file.read_text())
-    fw.fw("import", str(file))
+    project.fw("import", str(file))
     changed = {"numStartups": 7, **json.loads(file.read_text())}
     assert os.path.isabs(changed["mcpServers"]["a"]["command"])
-    assert json.loads(start_server(fw, changed["mcpServers"]["a"], PATH="/bin").stdout)[1]["TOKEN"] == TOKEN
+    assert json.loads(start_server(project, changed["mcpServers"]["a"], PATH="/bin").stdout)[1]["TOKEN"] == TOKEN
     file.write_text(json.dumps(changed))
     if not has_record:
-        fw.fw("migrate --forget", str(file))
-    done = fw.fw("import --undo", *([] if has_record else ["--all"]), str(file))
+        project.fw("migrate --forget", str(file))
+    done = project.fw("import --undo", *([] if has_record else ["--all"]), str(file))
     assert json.loads(file.read_text()) == {"numStartups": 7, **original}, done.err
 
 
 @long
 @pytest.mark.smoke
-def test_undo_does_not_drop_the_token_of_a_deleted_server(fw: CommandLine) -> None:
-    file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
-    fw.fw("import .mcp.json")
+def test_undo_does_not_drop_the_token_of_a_deleted_server(project: CommandLine) -> None:
+    file = write_config(project.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
+    project.fw("import .mcp.json")
     write_config(file)
-    assert "no longer refers to every imported secret" in fw.fw("import --undo", status=None).err
-    assert fw.fw("get fw://local.project.mcp/claude.a.token").out.strip() == TOKEN.encode()
+    assert "no longer refers to every imported secret" in project.fw("import --undo").err
+    assert project.fw("get fw://local.project.mcp/claude.a.token").out.strip() == TOKEN.encode()
 
 
 @long
-def test_undo_all_does_not_write_another_projects_secret(fw: CommandLine) -> None:
-    fw.fw("set fw://other/token", stdin=TOKEN)
+def test_undo_all_does_not_write_another_projects_secret(project: CommandLine) -> None:
+    project.fw("set fw://other/token", stdin=TOKEN)
     entry = {
         "command": "fw",
         "args": ["run", "--no-project", "--only", "A", "--", "x"],
         "env": {"A": "fw://other/token"},
     }
-    file = write_config(fw.directory / ".mcp.json", a=entry)
-    fw.fw("import --undo --all", status=20)
+    file = write_config(project.directory / ".mcp.json", a=entry)
+    project.fw("import --undo --all", status=20)
     assert TOKEN not in file.read_text()
 
 
 @long
-def test_codex_undo_restores_the_file(fw: CommandLine) -> None:
-    file = fw.directory / ".codex/config.toml"
+def test_codex_undo_restores_the_file(project: CommandLine) -> None:
+    file = project.directory / ".codex/config.toml"
     file.parent.mkdir()
     file.write_text(text := f'[mcp_servers.a]\ncommand = "x"\n\n[mcp_servers.a.env]\nTOKEN = "{TOKEN}"\n')
-    fw.fw("import .codex/config.toml")
+    project.fw("import .codex/config.toml")
     assert "DBUS_SESSION_BUS_ADDRESS" in tomllib.loads(file.read_text())["mcp_servers"]["a"]["env_vars"]
-    fw.fw("import --undo")
+    project.fw("import --undo")
     assert file.read_text() == text
 
 
 @long
-def test_imported_server_masks_its_token_under_the_broker_and_reports_a_deleted_token(fw: CommandLine) -> None:
-    file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
-    fw.fw("import .mcp.json")
+def test_imported_server_masks_its_token_under_the_broker_and_reports_a_deleted_token(project: CommandLine) -> None:
+    file = write_config(project.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
+    project.fw("import .mcp.json")
     entry = json.loads(file.read_text())["mcpServers"]["a"]
-    done = start_server(fw, entry, FACTORYWAGER_BROKER="http://127.0.0.1:1")
+    done = start_server(project, entry, FACTORYWAGER_BROKER="http://127.0.0.1:1")
     assert done.returncode == 0
     assert TOKEN not in done.stdout
     assert "[masked:TOKEN]" in done.stdout
-    fw.fw("delete fw://local.project.mcp/claude.a.token --yes")
-    assert "fw set fw://local.project.mcp/claude.a.token" in start_server(fw, entry).stderr
+    project.fw("delete fw://local.project.mcp/claude.a.token --yes")
+    assert "fw set fw://local.project.mcp/claude.a.token" in start_server(project, entry).stderr
 
 
 @long
-def test_import_without_arguments_and_scan_suggest_importing_the_mcp_config(fw: CommandLine) -> None:
-    write_config(fw.directory / ".cursor/mcp.json", a=make_server(TOKEN=TOKEN))
-    assert "`fw import .cursor/mcp.json`" in fw.fw("import", status=None).err
-    assert "`fw import .cursor/mcp.json`" in fw.fw("scan .", status=None).err
+def test_import_without_arguments_and_scan_suggest_importing_the_mcp_config(project: CommandLine) -> None:
+    write_config(project.directory / ".cursor/mcp.json", a=make_server(TOKEN=TOKEN))
+    assert "`fw import .cursor/mcp.json`" in project.fw("import").err
+    assert "`fw import .cursor/mcp.json`" in project.fw("scan .").err
 
 
 @long
-def test_import_keeps_the_token_in_the_file_if_fw_is_not_in_path(fw: CommandLine) -> None:
-    file = write_config(fw.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
-    assert "fw is not in PATH" in fw.fw("import .mcp.json", env={"PATH": str(fw.directory)}, status=None).err
+def test_import_keeps_the_token_in_the_file_if_fw_is_not_in_path(project: CommandLine) -> None:
+    file = write_config(project.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
+    assert "fw is not in PATH" in project.fw("import .mcp.json", env={"PATH": str(project.directory)}).err
     assert TOKEN in file.read_text()
 
 
 @long
 @pytest.mark.parametrize("line", ["--resolve-args", "--no-project --broker", "--no-project --only UNSET_NAME"])
-def test_run_rejects_options_without_effect(fw: CommandLine, line: str) -> None:
-    fw.fw("run", *line.split(), "--", "true", status=2)
+def test_run_rejects_options_without_effect(project: CommandLine, line: str) -> None:
+    project.fw("run", *line.split(), "--", "true", status=2)
 
 
 _KILL = """
@@ -361,15 +364,17 @@ main.main(["import", ".mcp.json"])
 
 @long
 @pytest.mark.parametrize("phase", ["preparing files", "storing values", "verifying values", "updating files"])
-def test_a_killed_import_loses_nothing_and_resumes(fw: CommandLine, phase: str) -> None:
-    file = write_config(fw.directory / ".mcp.json", a=make_server(URL, TOKEN=TOKEN))
-    original, before = file.read_bytes(), observe_servers(fw, file)
-    killed = subprocess.run([sys.executable, "-c", _KILL, phase], env=fw.env, cwd=fw.directory, timeout=60, check=False)
+def test_a_killed_import_loses_nothing_and_resumes(project: CommandLine, phase: str) -> None:
+    file = write_config(project.directory / ".mcp.json", a=make_server(URL, TOKEN=TOKEN))
+    original, before = file.read_bytes(), observe_servers(project, file)
+    killed = subprocess.run(
+        [sys.executable, "-c", _KILL, phase], env=project.env, cwd=project.directory, timeout=60, check=False
+    )
     assert killed.returncode == -signal.SIGKILL
-    assert observe_servers(fw, file) == before
-    fw.fw("migrate --resume")
+    assert observe_servers(project, file) == before
+    project.fw("migrate --resume")
     assert TOKEN not in file.read_text()
-    assert observe_servers(fw, file) == before
-    fw.fw("import --undo")
+    assert observe_servers(project, file) == before
+    project.fw("import --undo")
     assert file.read_bytes() == original
-    assert os.listdir(fw.directory) == [".mcp.json"]
+    assert os.listdir(project.directory) == [".mcp.json"]

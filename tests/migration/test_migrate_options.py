@@ -157,13 +157,13 @@ def test_the_printed_undo_command_works_from_the_current_directory(command: Comm
     there = command.directory / "there"
     there.mkdir()
     (there / ".env").write_text("API_TOKEN=made-up\n")
-    done = command.fw("migrate there/.env --replace", status=None)
+    done = command.fw("migrate there/.env --replace")
     (line,) = re.findall(r"`fw (secret migrate --undo[^`]*)`", done.err)
     command.fw(line)
-    done = command.fw("migrate", str(there / ".env"), "--replace", "--store", "vault", status=None)
+    done = command.fw("migrate", str(there / ".env"), "--replace", "--store", "vault")
     (line,) = re.findall(r"`fw (secret migrate --undo[^`]*)`", done.err)
     command.fw(line)
-    done = command.fw("migrate --from-env --only MADE_UP", env={"MADE_UP": "made-up"}, status=None)
+    done = command.fw("migrate --from-env --only MADE_UP", env={"MADE_UP": "made-up"})
     (line,) = re.findall(r"`fw (secret migrate --undo[^`]*)`", done.err)
     command.fw(line)
 

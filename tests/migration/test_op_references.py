@@ -160,8 +160,8 @@ def test_import_changes_no_file_if_op_is_missing_signed_out_or_cannot_find_the_i
     file = _write(command, text)
     if fault == "signed out":
         del command.env["OP_SESSION_test"]
-    done = command.fw("import --resolve-op", env=({"PATH": "/none"} if fault == "missing" else None), status=None)
-    assert done.status not in (0, 20)
+    status = {"missing": 10, "signed out": 7, "item": 3}[fault]
+    done = command.fw("import --resolve-op", env={"PATH": "/none"} if fault == "missing" else None, status=status)
     assert message in done.err
     assert (os.listdir(command.directory), file.read_text()) == ([".env"], text)
 
@@ -220,7 +220,7 @@ def test_fw_run_warns_once_of_a_1password_reference_in_a_shell_variable(
 @pytest.mark.parametrize("value", ["op://dev/shop/token", "postgres://a:op://dev/shop/token@db"])
 def test_migrate_does_not_store_a_reference(command: CommandLine, value: str) -> None:
     _write(command, f"TOKEN={value}\n")
-    assert "1Password" in command.fw("migrate --all", status=None).err
+    assert "1Password" in command.fw("migrate --all").err
     command.fw("get token", status=3)
 
 

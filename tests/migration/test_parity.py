@@ -31,7 +31,7 @@ def test_program_under_fw_run_gets_the_same_variables_as_before_the_import(text:
     before = dict(dotenv_values(env))
     command.fw("import", status=(0, 20))  # 20: what looks like a secret has to stay
     assert "API_KEY" not in dotenv_values(env)
-    done = command.fw("run --", sys.executable, "-c", _PROGRAM, *before, status=None)
+    done = command.fw("run --", sys.executable, "-c", _PROGRAM, *before)
     assert done.json() == before, done.err
     command.fw("import --undo")
     assert env.read_text() == text
@@ -47,9 +47,9 @@ def test_a_variable_only_in_code_or_another_profile_is_not_required(command: Com
     }
     for name, text in files.items():
         (command.directory / name).write_text(text)
-    done = command.fw("migrate --replace --declare", status=None)
+    done = command.fw("migrate --replace --declare")
     assert "To move the secrets in .env.production, run" in done.err
-    shown = command.fw("run -- sh -c", "echo $API_KEY ${PORT-none}", status=None)
+    shown = command.fw("run -- sh -c", "echo $API_KEY ${PORT-none}")
     assert shown.out == b"kjhsdf87sdfkjh234 none\n", shown.err  # .env.local decides on PORT in programs that read it
     missing = command.fw("run --profile production -- true", status=3)
     assert "SENTRY_TOKEN is missing" in missing.err
@@ -62,7 +62,7 @@ def test_import_stores_env_production_in_the_production_profile_in_either_order(
     (command.directory / ".env").write_text(_KEY)
     production = command.directory / ".env.production"
     production.write_text("API_KEY=made-up-production-1\n")
-    refused = command.fw("migrate --replace --declare", *files, status=None)
+    refused = command.fw("migrate --replace --declare", *files)
     assert refused.err.endswith("hint: migrate the files one at a time\n")
     for file in files:
         command.fw("import", file)
@@ -84,15 +84,15 @@ def test_run_warns_of_a_file_that_has_another_value(command: CommandLine) -> Non
     env = command.directory / ".env"
     env.write_text(f"{_KEY}PORT=3000\n")
     command.fw("migrate --replace --declare")
-    assert command.fw("run -- true", status=None).err == ""
-    assert command.fw("run -- true", env={"PORT": "5000"}, status=None).err == ""  # the user has chosen it
+    assert command.fw("run -- true").err == ""
+    assert command.fw("run -- true", env={"PORT": "5000"}).err == ""  # the user has chosen it
     with env.open("a") as file:
         file.write("API_KEY=made-up-and-later\nOTHER=1\n")
-    done = command.fw("run -- printenv API_KEY", status=None)
+    done = command.fw("run -- printenv API_KEY")
     assert done.out == b"kjhsdf87sdfkjh234\n"
     assert ".env has different values for API_KEY, which the command will not get; run `fw import" in done.err
     assert "made-up" not in done.err
-    assert command.fw("run -- true", status=None).err == ""  # a script is told once
+    assert command.fw("run -- true").err == ""  # a script is told once
     refused = command.fw("migrate --replace --declare", status=12)
     assert "--force" in refused.err
     assert "--service" not in refused.err
@@ -105,7 +105,7 @@ def test_fw_run_passes_the_values_that_migrate_left_in_the_dotenv_file(command: 
     (command.directory / ".env").write_text(
         f"{_KEY}B_TOKEN=made-up-b\nC_URL=redis://:${{C_PASSWORD:-made-up-c}}@localhost\n"
     )
-    done = command.fw("migrate --replace --declare --except B_TOKEN", status=None)
+    done = command.fw("migrate --replace --declare --except B_TOKEN")
     assert "Skipped C_URL: " in done.err
     assert "Teammates will be asked" not in done.err  # they have to type every secret
     line = 'echo "$API_KEY $B_TOKEN $C_URL"'

@@ -24,8 +24,7 @@ def _within(command: CommandLine, part: str) -> CommandLine:
 
 
 def _delivered(command: CommandLine, part: str) -> str:
-    done = _within(command, part).fw("run -- sh -c", "echo $DATABASE_URL $PORT", status=None)
-    return done.output
+    return _within(command, part).fw("run -- sh -c", "echo $DATABASE_URL $PORT").output
 
 
 @pytest.mark.long
@@ -61,7 +60,7 @@ def test_fw_run_warns_of_differing_dotenv_values_in_a_subproject_that_was_not_im
 
 def test_a_file_is_imported_from_the_folder_above(repository: CommandLine) -> None:
     (repository.directory / "web/package.json").write_text('{"scripts": {"start": "node server.js"}}')
-    done = repository.fw("migrate --replace --declare web/.env", status=None)
+    done = repository.fw("migrate --replace --declare web/.env")
     assert "Wrote web/factorywager.toml" in done.err
     assert "Start your app in web with `fw run -- npm start`" in done.err
     repository.fw("migrate --replace --declare")
@@ -88,14 +87,13 @@ def test_import_in_a_second_worktree_conflicts_until_a_local_manifest_renames_th
         folder.mkdir()
         (folder / ".env").write_text(f"API_TOKEN=made-up-of-{name}\n")
         trees[name] = _within(command, name)
-    assert trees["main"]("import").status == 0
+    trees["main"].fw("import")
     file = trees["main"].directory / "factorywager.toml"
     (trees["feature"].directory / file.name).write_text(file.read_text())
-    refused = trees["feature"]("import")
-    assert refused.status == 12
+    refused = trees["feature"].fw("import", status=12)
     assert f"{trees['main'].directory}/.env also refers to local.main/api-token" in refused.err
     local = trees["feature"].directory / "factorywager.local.toml"
     local.write_text('[secrets.API_TOKEN]\nname = "api-token-of-the-feature"\n')
-    assert trees["feature"]("import").status == 0
+    trees["feature"].fw("import")
     for name, tree in trees.items():
-        assert tree("run", "--", "printenv", "API_TOKEN").out == f"made-up-of-{name}\n".encode()
+        assert tree.fw("run -- printenv API_TOKEN").out == f"made-up-of-{name}\n".encode()

@@ -11,7 +11,7 @@ from dotenv import dotenv_values
 from factorywager.blocking import HybridConfig, SecretsManager
 from factorywager.errors import NotFoundError
 from harness.command_line import CommandLine
-from harness.parts import require
+from harness.in_process import fw
 
 _ENV = """\
 # of the shop
@@ -136,8 +136,6 @@ def test_undo_returns_the_folder_to_the_shared_service(shop: CommandLine) -> Non
 def test_library_finds_migrated_secrets_without_an_explicit_service(
     shared: str, monkeypatch: pytest.MonkeyPatch, own_environment: None, tmp_path: Path
 ) -> None:
-    from factorywager.cli.main import main
-
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     (tmp_path / ".env").write_text(
@@ -145,12 +143,12 @@ def test_library_finds_migrated_secrets_without_an_explicit_service(
         "DATABASE_PORT=5432\nOTHER_TOKEN=made-up\n"
     )
     _occupy("other-token", shared)
-    assert main(["migrate", "--secrets", "--quiet"]) == 0
+    fw("migrate --secrets --quiet")
     config = HybridConfig()
     assert (config.get_api_token(), config.get_database_url()) == ("made-up", "postgresql://me:x@db:5432/shop")
     assert SecretsManager().retrieve_securely("tier-api-token") == "made-up"
     assert SecretsManager().retrieve_securely("no-such") is None
-    assert main(["set", "leads-nowhere", "fw://com.example.other/gone", "--quiet"]) == 0
+    fw("set leads-nowhere fw://com.example.other/gone --quiet")
     with pytest.raises(NotFoundError, match="other/gone"):
         config.resolve("leads-nowhere")
 
@@ -160,15 +158,13 @@ def test_library_finds_migrated_secrets_without_an_explicit_service(
 def test_a_database_url_includes_the_settings_that_import_left(
     service: str | None, monkeypatch: pytest.MonkeyPatch, own_environment: None, tmp_path: Path
 ) -> None:
-    from factorywager.cli.main import main
-
     (tmp_path / "shop").mkdir()
     monkeypatch.chdir(tmp_path / "shop")
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     Path(".env").write_text(
         "DATABASE_HOST=db\nDATABASE_PORT=5432\nDATABASE_USER=me\nDATABASE_PASSWORD=pw8Rc3bY04kLm\nDATABASE_NAME=shop\n"
     )
-    assert main(["import", "--yes", "--quiet"]) == 0
+    fw("import --yes --quiet")
     assert HybridConfig(service=service).get_database_url() == "postgresql://me:pw8Rc3bY04kLm@db:5432/shop"
     assert HybridConfig().resolve("db-host") == "db"
     with pytest.raises(NotFoundError, match="5 values are missing"):
@@ -180,15 +176,13 @@ def test_a_database_url_includes_the_settings_that_import_left(
 @pytest.fixture
 def migrated_then_imported(monkeypatch: pytest.MonkeyPatch, own_environment: None, tmp_path: Path) -> None:
     """The shared service has an old login, and the project has the current one."""
-    from factorywager.cli.main import main
-
     (tmp_path / "shop").mkdir()
     monkeypatch.chdir(tmp_path / "shop")
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     Path(".env").write_text("DATABASE_HOST=old\nDATABASE_USER=me\nDATABASE_PASSWORD=old8Rc3bY04kLm\n")
-    assert main(["migrate", "--quiet"]) == 0
+    fw("migrate --quiet")
     Path(".env").write_text("DATABASE_HOST=new\nDATABASE_PASSWORD=new8Rc3bY04kLm\nSTRIPE_KEY=sk_test_8Hq2Zx9LmadeUp\n")
-    assert main(["import", "--yes", "--quiet"]) == 0
+    fw("import --yes --quiet")
 
 
 @pytest.mark.external
@@ -207,14 +201,10 @@ def test_every_form_of_resolve_prefers_the_project(migrated_then_imported: None)
 
 
 @pytest.mark.external
-def test_store_db_says_that_run_keeps_the_imported_password(migrated_then_imported: None, capfd) -> None:
-    from factorywager.cli.main import main
-
-    login = ["store-db", "localhost", "5432", "me", "made-up", "shop"]
-    assert main(login) == 0
-    assert "run `fw set DATABASE_PASSWORD`" in capfd.readouterr().err
-    assert main([*login, "--service", "com.factorywager.cli"]) == 0
-    assert "fw run" not in capfd.readouterr().err
+def test_store_db_says_that_run_keeps_the_imported_password(migrated_then_imported: None) -> None:
+    line = "store-db localhost 5432 me made-up shop"
+    assert "run `fw set DATABASE_PASSWORD`" in fw(line).err
+    assert "fw run" not in fw(f"{line} --service com.factorywager.cli").err
 
 
 def test_projects_with_non_latin_names_get_different_services(command: CommandLine) -> None:
@@ -251,11 +241,8 @@ def test_two_projects_with_one_name_have_entries_of_their_own(command: CommandLi
 
 @pytest.mark.external
 def test_the_work_trees_of_a_repository_share_its_entries(command: CommandLine) -> None:
-    require("git")
-    command.shell(
-        "git init -q app && git -C app -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m a"
-    )
-    command.shell("git -C app worktree add -q ../other")
+    for line in ("init -q app", "-C app commit -q --allow-empty -m a", "-C app worktree add -q ../other"):
+        command.git(line)
     _occupy("api-token")
     for name in ("app", "other"):
         folder = command.directory / name

@@ -17,8 +17,7 @@ def shop(command: CommandLine) -> CommandLine:
 
 
 def _delivered(command: CommandLine) -> str:
-    done = command.fw("run -- sh -c", "echo $DATABASE_URL $API_TOKEN $PORT", status=None)
-    return done.output
+    return command.fw("run -- sh -c", "echo $DATABASE_URL $API_TOKEN $PORT").output
 
 
 @pytest.mark.parametrize("treatment", ["--keep", "--replace"])
@@ -68,7 +67,7 @@ def test_a_handwritten_commented_reference_is_ignored(command: CommandLine) -> N
 
 def test_declare_writes_a_manifest_for_a_file_with_only_settings(command: CommandLine) -> None:
     (command.directory / ".env").write_text("PORT=3000\n")
-    assert "`fw import`" in command.fw("run -- true", status=None).err
+    assert "`fw import`" in command.fw("run -- true").err
     done = command.fw("migrate --replace --declare")
     assert "Wrote factorywager.toml with 1 variable" in done.err
     assert command.fw("run -- printenv PORT").out == b"3000\n"
@@ -81,7 +80,7 @@ def test_declare_writes_a_manifest_for_a_file_with_only_settings(command: Comman
 def test_import_takes_env_local_where_there_is_no_env(command: CommandLine) -> None:
     """Next.js begins with this file alone."""
     (command.directory / ".env.local").write_text("API_TOKEN=made-up-1234567\nPORT=3000\n")
-    assert "run `fw import`" in command.fw("run -- true", status=None).err
+    assert "run `fw import`" in command.fw("run -- true").err
     command.fw("import")
     assert command.fw("run -- printenv API_TOKEN").out == b"made-up-1234567\n"
     command.fw("import --undo")

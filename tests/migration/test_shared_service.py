@@ -18,8 +18,7 @@ def _folder(command: CommandLine, name: str, password: str) -> CommandLine:
 
 def _migrate(folder: CommandLine, *options: str) -> str:
     """The service that was used."""
-    done = folder.fw("migrate --json", *options)
-    return done.json()["service"]
+    return folder.fw("migrate --json", *options).json()["service"]
 
 
 def _shared_password(command: CommandLine) -> str:
@@ -73,8 +72,7 @@ def test_migrate_overwrites_the_same_folders_earlier_value_only_with_force_flag(
     assert _migrate(_folder(command, "shop", "made-up-1")) == SHARED
     assert _migrate(_folder(command, "shop", "made-up-1"), "--blank") == SHARED
     shop = _folder(command, "shop", "made-up-2")
-    refused = shop.fw("migrate", status=None)
-    assert refused.status != 0
+    refused = shop.fw("migrate", status=12)
     assert "--force" in refused.err
     assert _shared_password(command) == "made-up-1"
     assert _migrate(shop, "--force") == SHARED
@@ -87,7 +85,7 @@ def test_folders_share_an_equal_secret_until_one_migrates_a_new_value_to_its_own
 ) -> None:
     for name in ("shop", "blog"):
         assert _migrate(_folder(command, name, "made-up-1"), "--blank") == SHARED
-    done = _folder(command, changed, "made-up-2").fw("migrate --force", status=None)
+    done = _folder(command, changed, "made-up-2").fw("migrate --force")
     assert f"its own service, local.{changed}" in done.err
     assert f"secrets migrated from this folder earlier are in the service {SHARED}" in done.err
     assert _shared_password(command) == "made-up-1"
@@ -116,7 +114,7 @@ def test_init_after_migrate_uses_the_shared_service_and_warns_that_others_can_ov
 ) -> None:
     shop = _folder(command, "shop", "made-up-1")
     assert _migrate(shop, "--blank") == SHARED
-    done = shop.fw("init --json", status=None)
+    done = shop.fw("init --json")
     assert done.json()["project"] == "shop"
     assert "where other projects can overwrite them" in done.err
     assert shop.fw("run -- printenv DATABASE_PASSWORD").out == b"made-up-1\n"

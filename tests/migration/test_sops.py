@@ -7,6 +7,7 @@ import os
 import shlex
 import subprocess
 import sys
+from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
@@ -30,14 +31,25 @@ _NESTED = "db:\n    password: Xk29fjq8Zm\n"
 _CLUSTER = "kind: Secret\nfirst: Xk29fjq8Zm\n---\nkind: Secret\nsecond: Rk3vQ9xLm2\n"
 
 
-@pytest.fixture(autouse=True)
-def with_sops(command: CommandLine) -> None:
+class SopsProject(CommandLine):
     """sops is on the PATH, and finds its key where it looks by default."""
-    keys = Path(command.env["HOME"]) / "sops-config/sops/age/keys.txt"
-    keys.parent.mkdir(parents=True)
-    keys.write_text(f"{KEY}\n")
-    command.env["XDG_CONFIG_HOME"] = str(keys.parents[2])
-    command.env["PATH"] = f"{os.path.dirname(require_from_conda('sops'))}{os.pathsep}{command.env['PATH']}"
+
+    def __init__(self, directory: Path) -> None:
+        super().__init__(directory)
+        keys = Path(self.env["HOME"]) / "sops-config/sops/age/keys.txt"
+        keys.parent.mkdir(parents=True)
+        keys.write_text(f"{KEY}\n")
+        self.env["XDG_CONFIG_HOME"] = str(keys.parents[2])
+        self.env["PATH"] = f"{os.path.dirname(require_from_conda('sops'))}{os.pathsep}{self.env['PATH']}"
+
+    def check_output(self, arguments: Sequence[str], result: Result) -> None:
+        if arguments[0] in ("import", "migrate"):
+            assert "Xk29" not in result.output
+
+
+@pytest.fixture
+def command(own_environment: None, tmp_path: Path) -> SopsProject:
+    return SopsProject(tmp_path)
 
 
 def _sops(command: CommandLine, *arguments: str) -> bytes:
@@ -63,12 +75,6 @@ def _run(command: CommandLine, *options: str) -> dict[str, str]:
     return _read_added(command, done.out)
 
 
-def _succeed(done: Result) -> str:
-    assert done.status == 0, done.err
-    assert "Xk29" not in done.out.decode() + done.err
-    return done.out.decode() + done.err
-
-
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("encrypted_as", "name", "text"),
@@ -86,15 +92,15 @@ def test_run_gives_the_values_of_exec_env(command: CommandLine, encrypted_as: st
     assert expected["DB_PASSWORD"] == "Xk29 #fjq8Zm"
     file = (command.directory / encrypted_as).rename(command.directory / name)
     words = ["import"] if name == ".env" else ["import", name]
-    _succeed(command.fw(*words, "--dry-run", status=None))
+    command.fw(*words, "--dry-run")
     assert os.listdir(command.directory) == [name]
-    _succeed(command.fw(*words, status=None))
+    command.fw(*words)
     assert _run(command) == expected
     assert file.read_bytes() == before
     written = [*command.directory.rglob("*"), *Path(command.env["HOME"]).rglob("*")]
     assert not any(b"Xk29" in path.read_bytes() for path in written if path.is_file())
-    assert "Nothing was changed" in _succeed(command.fw(*words, status=None))
-    _succeed(command.fw("import --undo", status=None))
+    assert "Nothing was changed" in command.fw(*words).output
+    command.fw("import --undo")
     assert (os.listdir(command.directory), file.read_bytes()) == ([name], before)
     assert b"db-password" not in command.fw("list --all --json").out
 
@@ -110,28 +116,28 @@ def test_import_reads_sops_files_that_exec_env_cannot_use(
     command: CommandLine, name: str, text: str, profile: str
 ) -> None:
     _encrypt(command, name, text)
-    assert f"fw import {name}" in command.fw("import", status=None).err
-    _succeed(command.fw("import", name, status=None))
+    assert f"fw import {name}" in command.fw("import", status=3).err
+    command.fw("import", name)
     assert _run(command, "--profile", profile) == {"DB_PASSWORD": "Xk29fjq8Zm"}
 
 
 def test_import_warns_of_an_empty_sops_value_and_fw_run_starts_without_it(command: CommandLine) -> None:
     _encrypt(command, ".env.production", "DB_PASSWORD=Xk29\nEMPTY=\n")
-    assert "EMPTY is empty" in _succeed(command.fw("import .env.production"))
+    assert "EMPTY is empty" in command.fw("import .env.production").output
     assert _run(command, "--profile", "production") == {"DB_PASSWORD": "Xk29"}
 
 
 @pytest.mark.long
 def test_a_changed_file_needs_force_and_undo_restores_the_value(command: CommandLine) -> None:
     _encrypt(command, ".env", "DB_PASSWORD=Xk29old\nPORT=1\n")
-    _succeed(command.fw("import --except PORT", status=None))
+    command.fw("import --except PORT")
     _encrypt(command, ".env", "DB_PASSWORD=Xk29new\n")
-    assert "--force" in command.fw("import", status=None).err
-    _succeed(command.fw("import --force", status=None))
+    assert "--force" in command.fw("import", status=12).err
+    command.fw("import --force")
     assert _run(command) == {"DB_PASSWORD": "Xk29new"}
-    _succeed(command.fw("import --undo", status=None))
+    command.fw("import --undo")
     assert _run(command) == {"DB_PASSWORD": "Xk29old"}
-    _succeed(command.fw("import --undo", status=None))  # the file no longer has this value, so the store keeps it
+    command.fw("import --undo")  # the file no longer has this value, so the store keeps it
     assert b"db-password" in command.fw("list --all --json").out
 
 
@@ -166,9 +172,9 @@ def test_import_reports_variables_that_cannot_be_delivered(command: CommandLine)
 def test_a_sops_file_must_be_imported_separately_from_plaintext_files(command: CommandLine) -> None:
     before = _encrypt(command, ".env", "DB_PASSWORD=Xk29 #fjq8Zm\n")
     (command.directory / ".env.local").write_text("API_TOKEN=Rk3vQ9xLm2Rt7YwB\n")
-    assert "separately" in command.fw("import .env .env.local", status=None).err
-    assert "fw import .env" in _succeed(command.fw("import", status=None))
-    _succeed(command.fw("import .env", status=None))
+    assert "separately" in command.fw("import .env .env.local", status=2).err
+    assert "fw import .env" in command.fw("import").output
+    command.fw("import .env")
     assert _run(command) == {"DB_PASSWORD": "Xk29 #fjq8Zm", "API_TOKEN": "Rk3vQ9xLm2Rt7YwB"}
     assert (command.directory / ".env").read_bytes() == before
 
@@ -183,10 +189,8 @@ def test_import_and_migrate_write_nothing_if_sops_is_missing_or_cannot_decrypt(
     raw = _encrypt(command, ".env", _DOTENV)
     if fault == "mac":
         (command.directory / ".env").write_bytes(raw.replace(b"Vx8Rm2", b"Vx8Rm3"))
-    done = command.fw(
-        verb, ".env", env={"sops": {"PATH": "/none"}, "key": {"XDG_CONFIG_HOME": "/none"}}.get(fault), status=None
-    )
-    assert done.status not in (0, 20)
+    env = {"sops": {"PATH": "/none"}, "key": {"XDG_CONFIG_HOME": "/none"}}.get(fault)
+    done = command.fw(verb, ".env", env=env, status={"sops": 10, "key": 7, "mac": 14}[fault])
     assert message in done.err
     assert os.listdir(command.directory) == [".env"]
 
@@ -201,9 +205,7 @@ def test_import_refers_nested_values_to_migrate_which_stores_them(
 ) -> None:
     _encrypt(command, name, text)
     assert f"`fw secret migrate {name}`" in command.fw("import", name, status=2).err
-    entries = json.loads(_succeed(command.fw("migrate", name, "--json", "--service", "com.example.a", "--quiet")))[
-        "entries"
-    ]
+    entries = command.fw(f"migrate {name} --json --service com.example.a --quiet").json()["entries"]
     values = [command.fw("get", each["name"], "--service", "com.example.a").out for each in entries]
     assert len(values) == count
     assert b"Xk29fjq8Zm\n" in values
@@ -212,7 +214,7 @@ def test_import_refers_nested_values_to_migrate_which_stores_them(
 @pytest.mark.parametrize("source", [".env", "-"])
 def test_migrate_copies_the_values(command: CommandLine, source: str) -> None:
     before = _encrypt(command, ".env", _DOTENV)
-    assert "plaintext" not in _succeed(command.fw("migrate", source, "--all", stdin=before))
+    assert "plaintext" not in command.fw("migrate", source, "--all", stdin=before).output
     assert command.fw("get db-password").out == b"Xk29 #fjq8Zm\n"
     assert command.fw("get tls-key").out == b"one\ntwo\n"
     command.fw("get sops-mac", status=3)
@@ -233,7 +235,8 @@ def test_migrate_from_stdin_reports_sops_values_that_dotenv_parsing_would_alter(
     _encrypt(command, ".env", f"PLAIN=Rk3vQ9\nDB_PASSWORD={value}\n")
     done = command.fw("migrate - --format dotenv --all", stdin=_sops(command, "decrypt", ".env"))
     assert "DB_PASSWORD" in done.err
-    assert "if this is sops output" in done.err or command.fw("get db-password", status=None).status != 0
+    if "if this is sops output" not in done.err:
+        command.fw("get db-password", status=3)
     assert "PLAIN" not in done.err
 
 
@@ -253,6 +256,6 @@ def test_sops_can_prompt_at_the_terminal(command: CommandLine) -> None:
 @pytest.mark.parametrize("option", ["--only=DB_PASSWORD", "--except=PORT"])
 def test_a_variable_that_is_left_out_is_not_stored(command: CommandLine, option: str) -> None:
     _encrypt(command, ".env", "DB_PASSWORD=Xk29fjq8Zm\nPORT=3000\n")
-    _succeed(command.fw("import", option, status=None))
+    command.fw("import", option)
     assert command.fw("get DB_PASSWORD").out == b"Xk29fjq8Zm\n"
-    assert command.fw("get PORT").out == b""
+    assert command.fw("get PORT", status=3).out == b""

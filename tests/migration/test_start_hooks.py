@@ -107,7 +107,7 @@ def test_an_accepted_python_hook_starts_the_app_until_the_undo(user, shell):
     assert imported.text.index("Moved 1 secret") < imported.text.index("[y/N]") < imported.text.index(".env.test")
     assert imported.text.count(".env.test") == 1
     assert shell.type("python main.py").text == f"got {SECRET}\n"
-    assert "Would turn off the Python hook" in user.fw("import --undo --dry-run", status=None).err
+    assert "Would turn off the Python hook" in user.fw("import --undo --dry-run").err
     assert gets_secret(user)
     assert "Turned off the Python hook in .venv." in shell.type("fw import --undo").text
     assert not list(user.directory.rglob("factorywager_start*"))
@@ -166,7 +166,7 @@ def test_no_hook_is_offered_without_a_virtual_environment_or_to_an_agent(user):
     shutil.rmtree(user.home / ".local/state/factorywager/folders")  # as in a new clone
     done = user.fw("agent run -- fw setup")
     assert "integrate" not in done.err
-    assert "fw integrate python" in user.fw("setup", status=None).err
+    assert "fw integrate python" in user.fw("setup").err
 
 
 @pytest.mark.long
@@ -288,10 +288,8 @@ def test_setup_run_by_an_agent_does_not_make_start_hooks_trust_the_worktree(user
     user.directory = user.home / "other"
     user.fw("agent run -- fw setup")
     create_environment(user)
-    assert user.fw("agent run -- fw integrate python", status=None).status != 0
-    assert (
-        "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py", status=None).err
-    )
+    user.fw("agent run -- fw integrate python", status=4)
+    assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py").err
 
 
 @pytest.mark.long
@@ -341,8 +339,8 @@ def test_import_mentions_a_python_launch_json_but_check_does_not_warn_of_it(user
     launch = {"type": "debugpy", "request": "launch", "program": "main.py", "envFile": "${workspaceFolder}/.env"}
     write(user, ENV, PYTHON, {".vscode/launch.json": json.dumps({"configurations": [launch]})})
     create_environment(user)
-    assert "launch.json (editor)" in user.fw("import", status=None).err
-    assert "fw integrate python" in " ".join(user.fw("import --dry-run", status=None).err.split())
+    assert "launch.json (editor)" in user.fw("import").err
+    assert "fw integrate python" in " ".join(user.fw("import --dry-run").err.split())
     assert list_warnings(user) == []
 
 
@@ -400,9 +398,7 @@ def test_import_run_by_an_agent_does_not_make_start_hooks_trust_the_checkout(use
     create_environment(user)
     user.fw("integrate node")
     run_as_agent(user, "fw import --yes")
-    assert (
-        "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py", status=None).err
-    )
+    assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py").err
     user.fw(step)
     assert SECRET in user.fw("run --changes -- python main.py").text
 
@@ -419,9 +415,7 @@ def test_migrate_run_by_an_agent_stores_the_secret_but_start_hooks_distrust_the_
     write(
         user, {"factorywager.toml": f'[project]\nname = "shop"\nservice = "{service}"\n[secrets]\nAPI_TOKEN = {{}}\n'}
     )
-    assert (
-        "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py", status=None).err
-    )
+    assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py").err
 
 
 @pytest.mark.long

@@ -174,19 +174,20 @@ def test_zipped_export_is_rejected_with_a_hint_to_unzip() -> None:
     assert "unzip" in str(caught.value.hint)
 
 
-def _migrate(command: CommandLine, *rows: str) -> tuple[int, list[str]]:
+def _migrate(command: CommandLine, *rows: str, status: int = 0) -> list[str]:
+    """Migrate an export, and return the stored names."""
     (command.directory / "a.csv").write_text(BROWSER + "".join(f"{row},\n" for row in rows))
-    status = command.fw("migrate a.csv --secrets", *SERVICE, status=None).status
-    return status, sorted(command.fw("list --names", *SERVICE).text.split())
+    command.fw("migrate a.csv --secrets", *SERVICE, status=status)
+    return sorted(command.fw("list --names", *SERVICE).text.split())
 
 
 @pytest.mark.long
 def test_migrating_a_newer_export_adds_new_accounts_without_renaming_existing_ones(command: CommandLine) -> None:
     alice, bob, carol = (f"mail,,{user},pw-of-{user}" for user in ("alice", "bob", "carol"))
-    assert _migrate(command, alice) == (0, ["mail.password"])
-    assert _migrate(command, bob, alice) == (0, ["mail.bob.password", "mail.password"])
+    assert _migrate(command, alice) == ["mail.password"]
+    assert _migrate(command, bob, alice) == ["mail.bob.password", "mail.password"]
     names = ["mail.bob.password", "mail.carol.password", "mail.password"]
-    assert _migrate(command, carol.replace("mail", "Mail"), alice, bob) == (0, names)
+    assert _migrate(command, carol.replace("mail", "Mail"), alice, bob) == names
 
 
 @pytest.mark.long
@@ -195,5 +196,5 @@ def test_migrate_reuses_the_numbered_secret_names_that_an_earlier_release_create
     numbered = ["mail[0].password", "mail[1].password"]
     for name, value in zip(numbered, (b"pw-of-alice", b"pw-of-bob"), strict=True):
         command.fw("set", name, *SERVICE, stdin=value)
-    assert _migrate(command, alice, f"{bob}-changed") == (12, numbered)
-    assert _migrate(command, carol, alice, bob) == (0, ["mail.carol.password", *numbered])
+    assert _migrate(command, alice, f"{bob}-changed", status=12) == numbered
+    assert _migrate(command, carol, alice, bob) == ["mail.carol.password", *numbered]

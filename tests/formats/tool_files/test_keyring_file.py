@@ -21,8 +21,7 @@ def test_migrate_of_a_multi_service_keyring_file_moves_only_the_selected_service
 ) -> None:
     file = command.directory / FILE
     file.write_text(TEXT)
-    refused = command.fw("migrate --secrets", FILE, status=None)
-    assert refused.status != 0
+    refused = command.fw("migrate --secrets", FILE, status=2)
     assert "several services: com.a, com.b" in refused.err
     assert "--service com.a" in refused.err
     done = command.fw("migrate --secrets --replace --json --service com.a", FILE)

@@ -111,10 +111,10 @@ def test_import_and_check_warn_until_the_advice_is_followed(command: CommandLine
     for said in (
         import_files(command, files, "--dry-run"),
         import_files(command, {}),
-        command.fw("check", status=None).err,
+        command.fw("check").err,
     ):
         assert said.count("warning:") == said.count("warning: start.sh:1 uses `export $(…)` on .env") == 1
     assert SECRET.encode() in command.fw("run -- sh start.sh").out
     write(command, {"start.sh": USUAL.replace("export", "export PATH")})
-    assert "warning" not in command.fw("check", status=None).err
+    assert "warning" not in command.fw("check").err
     assert command.fw("run -- sh start.sh").out == b""

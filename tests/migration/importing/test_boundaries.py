@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -34,7 +33,7 @@ def _change_all(folder: Path, *, owner: int = -1, mode: int | None = None) -> No
 def _add_worktree(shop: CommandLine) -> CommandLine:
     import_files(shop, {**NEXT, ".env": f"API_TOKEN={SECRET}\n", ".gitignore": ".env\n.worktrees\n"})
     commit(shop, "package.json", "factorywager.toml", ".gitignore")
-    subprocess.run(["git", "worktree", "add", "-q", ".worktrees/feat"], cwd=shop.directory, check=True, timeout=60)
+    shop.git("worktree add -q .worktrees/feat")
     feature = CommandLine(shop.directory / ".worktrees/feat")
     write(feature, {".env": (shop.directory / ".env").read_text() + f"NEW_TOKEN={OTHER}\n"})
     return feature

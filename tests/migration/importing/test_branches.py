@@ -41,9 +41,9 @@ def test_get_check_and_explain_use_the_main_branchs_manifest_on_a_branch_without
     user = import_on_main(tmp_path, files | DOTENV)
     secrets = read_secrets(user)
     assert user.fw("get API_TOKEN").text.strip() == SECRET
-    assert "manifest of the branch main" in user.fw("check --code", status=None).err
+    assert "manifest of the branch main" in user.fw("check --code").err
     assert "main:factorywager.toml" in user.fw("explain API_TOKEN").text
-    assert "1 secret" in user.fw("status", status=None).err
+    assert "1 secret" in user.fw("status").err
     assert user.shell("git status --porcelain; git switch -q main") == ""
     assert secrets == read_secrets(user) != {}
 
@@ -53,8 +53,7 @@ def test_get_check_and_explain_use_the_main_branchs_manifest_on_a_branch_without
 def test_import_init_and_add_fail_on_a_branch_from_before_the_import(line, tmp_path):
     user = import_on_main(tmp_path, COMMENTS | DOTENV)
     user.shell(f"echo MAIL_PASSWORD={OTHER} >> .env")
-    done = user.fw(line, status=None)
-    assert done.status != 0, done.err
+    done = user.fw(line, status=12)
     assert "run the command on main" in done.err, done.err
     assert user.shell("git status --porcelain; git switch -q main") == ""
     assert OTHER in (user.directory / ".env").read_text()
@@ -82,7 +81,7 @@ def test_command_that_fw_run_suggests_in_a_new_worktree_makes_the_secrets_availa
     secrets = read_secrets(user)
     user.shell(f"git worktree add -q --detach '../a feature' {branch}")
     user.directory = tmp_path / "a feature"
-    user.shell(user.fw("run -- true", status=None).err.split("`")[1])
+    user.shell(user.fw("run -- true").err.split("`")[1])
     assert read_secrets(user) == secrets
 
 
@@ -115,13 +114,13 @@ def test_fw_run_passes_no_secret_for_an_imported_dotenv_file_copied_to_another_r
 def test_fw_run_reports_a_deleted_manifest_instead_of_using_the_main_branchs(tmp_path):
     user = import_on_main(tmp_path, COMMENTS | DOTENV)
     user.shell("git switch -qc feature main; rm factorywager.toml")
-    assert "factorywager.toml is missing" in user.fw("run -- true", status=None).err
+    assert "factorywager.toml is missing" in user.fw("run -- true", status=3).err
 
 
 @pytest.mark.long
 def test_the_broker_needs_permission_for_a_manifest_of_another_branch(tmp_path):
     user = import_on_main(tmp_path, COMMENTS | DOTENV)
-    assert "on the branch main: this project is not trusted" in user.fw("run --broker -- true", status=None).err
+    assert "on the branch main: this project is not trusted" in user.fw("run --broker -- true", status=4).err
 
 
 @pytest.mark.long
@@ -129,7 +128,7 @@ def test_branch_without_a_manifest_reads_but_cannot_write_the_main_branchs_team_
     share = "fw team init ada; fw secret copy API_TOKEN --to-store team; fw delete API_TOKEN --yes"
     user = import_on_main(tmp_path, COMMENTS | DOTENV | {"src/app.py": ""}, then=share)
     assert read_secrets(user) == {"API_TOKEN": SECRET}
-    assert user.fw("set API_TOKEN --store team", stdin=OTHER, status=None).status != 0
+    user.fw("set API_TOKEN --store team", stdin=OTHER, status=4)
     assert user.shell("git status --porcelain") == ""
     user.directory /= "src"
     assert read_secrets(user) == {"API_TOKEN": SECRET}
@@ -162,11 +161,11 @@ def test_a_clone_uses_the_main_branch_of_its_origin(tmp_path):
 def test_named_command_from_the_main_branchs_manifest_runs_only_as_trusted_by_fw_allow(tmp_path):
     command = r"""printf '[commands.hi]\nrun = ["echo", "hi"]\n' >> factorywager.toml"""
     user = import_on_main(tmp_path, COMMENTS | DOTENV, then=command)
-    assert "not trusted yet" in user.fw("run @hi", status=None).err
+    assert "not trusted yet" in user.fw("run @hi", status=4).err
     user.fw("allow")
     assert user.fw("run @hi").text == "hi\n"
     user.shell("git switch -q main; sed -i s/echo/printf/ factorywager.toml; git commit -qam Edit; git switch -q old")
-    assert "has changed since you trusted it" in user.fw("run @hi", status=None).err
+    assert "has changed since you trusted it" in user.fw("run @hi", status=4).err
 
 
 @pytest.mark.long

@@ -26,9 +26,8 @@ def commit_example(command, text=SAMPLE, name=".env.example"):
 
 def run_later_commands(command):
     """All that the commands of the second day print."""
-    results = [command.fw(line, status=None) for line in ("check", "status", "run -- true", "setup")]
-    assert [done.status for done in results] == [0] * len(results), results
-    return "".join(done.err + done.out.decode() for done in results)
+    results = [command.fw(line) for line in ("check", "status", "run -- true", "setup")]
+    return "".join(done.err + done.text for done in results)
 
 
 @pytest.mark.parametrize(

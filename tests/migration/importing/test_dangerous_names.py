@@ -7,7 +7,7 @@ import pytest
 from factorywager.model.dangerous_variables import is_dangerous
 from harness.command_line import CommandLine
 
-from .in_process import Shop
+from .in_process import ImportProject
 from .workshop import SECRET, import_files, run_env, write
 
 
@@ -33,9 +33,9 @@ def test_run_passes_an_imported_launchdarkly_key_without_allow(command: CommandL
 
 
 @pytest.mark.external
-def test_import_refuses_a_linkers_variable_with_advice_that_works(shop: Shop) -> None:
+def test_import_refuses_a_linkers_variable_with_advice_that_works(shop: ImportProject) -> None:
     write(shop, {".env": f"LD_AUDIT={SECRET}\nAPI_KEY={SECRET}\n"})
-    output = shop.fw("import --all", 20)
+    output = shop.fw("import --all", status=20).unwrapped
     assert "fw allow" not in output
     assert "add `--except NAME`" in output
     shop.fw("import --all --except LD_AUDIT")

@@ -71,9 +71,9 @@ def test_fw_run_withholds_a_secret_from_tests_if_conftest_gets_a_default_after_i
     import_files(command, {**PYTHON, **DOTENV})
     write(command, {"conftest.py": DEFAULT})
     assert run_env(command, env=TESTING) == TESTING
-    assert "run `fw import`" in command.fw("run -- true", status=None).err
+    assert "run `fw import`" in command.fw("run -- true").err
     import_files(command, {})
-    assert command.fw("run -- true", status=None).err == ""
+    assert command.fw("run -- true").err == ""
     assert run_env(command) == {find_reference(command, ".env", "DATABASE_URL"): URL}
 
 

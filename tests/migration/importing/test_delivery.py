@@ -86,7 +86,7 @@ def test_fw_run_with_broker_sets_reference_variables_to_the_placeholder_not_the_
 @pytest.mark.external
 def test_export_gives_a_shell_what_run_gives(both: str, command: CommandLine) -> None:
     done = command.shell(f'eval "$(factorywager export --secrets)"; echo $API_KEY ${both} ${{DATABASE_URL-unset}}')
-    assert done.out.decode() == f"{SECRET} {_URL} unset\n"
+    assert done.text == f"{SECRET} {_URL} unset\n"
     assert command.fw("export --secrets --format json").json() == {
         "API_KEY": SECRET,
         "DATABASE_URL": _URL,
@@ -122,7 +122,7 @@ def test_shell_hook_exports_both_plain_variables_and_reference_variables(both: s
     command.fw("allow")
     write(command, {"update.sh": command.fw("hook bash --update").text})
     done = command.shell(f"bash -c '. ./update.sh; echo $API_KEY ${both} ${{DATABASE_URL-unset}}'")
-    assert done.out.decode() == f"{SECRET} {_URL} unset\n"
+    assert done.text == f"{SECRET} {_URL} unset\n"
 
 
 @pytest.mark.long
@@ -134,7 +134,7 @@ def test_shell_hook_exports_both_plain_variables_and_reference_variables(both: s
 def test_the_python_loaders_set_secrets_and_settings(call: str, command: CommandLine) -> None:
     write(command, {"app.py": f"{call}\nimport os\nprint(*map(os.getenv, ('API_KEY', 'DATABASE_URL', 'PORT')))"})
     done = command.shell(f"{sys.executable} app.py")
-    assert (done.out.decode(), done.err) == (f"{SECRET} {_URL} 3000\n", "")
+    assert (done.text, done.err) == (f"{SECRET} {_URL} 3000\n", "")
 
 
 @pytest.mark.long
@@ -142,7 +142,7 @@ def test_hybrid_config_prefers_the_projects_secret_to_one_in_the_shared_service(
     command.fw("set tier-api-token", stdin=OTHER)
     import_files(command, {".env": f"TIER_API_TOKEN={SECRET}\n"})
     write(command, {"app.py": "from factorywager.blocking import HybridConfig\nprint(HybridConfig().get_api_token())"})
-    assert command.shell(f"{sys.executable} app.py").out.decode() == f"{SECRET}\n"
+    assert command.shell(f"{sys.executable} app.py").text == f"{SECRET}\n"
 
 
 def test_url_built_from_other_variables_reflects_their_changes_after_import(command: CommandLine) -> None:
@@ -153,9 +153,8 @@ def test_url_built_from_other_variables_reflects_their_changes_after_import(comm
     got = run_env(command, env={"PORT": "1"})
     assert (got["URL"], got["CACHE"]) == ("postgres://app:another-one@db:1/x", f"redis://:{OTHER}@cache:1")
     assert command.fw("get URL").out == b"postgres://app:another-one@db:5432/x\n"
-    assert (
-        command.fw("migrate --forget", status=None).status == command.fw("import --undo --all", status=None).status == 0
-    )
+    command.fw("migrate --forget")
+    command.fw("import --undo --all")
     assert read(command, ".env").endswith(f'CACHE="redis://:{OTHER}@cache:${{PORT}}"\n')
 
 
@@ -233,7 +232,7 @@ def test_import_warns_if_tests_load_env_test_instead_of_env(command: CommandLine
 def test_fw_run_omits_a_secret_and_suggests_import_if_dotenv_has_it_in_plaintext_again(command: CommandLine) -> None:
     import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n"})
     write(command, {".env": f"API_KEY={OTHER}\n"})
-    done = command.fw("run -- printenv API_KEY", status=None)
+    done = command.fw("run -- printenv API_KEY")
     assert done.out == b""
     assert "`fw import .env`" in done.err
     assert OTHER not in done.err
@@ -277,10 +276,10 @@ def test_setup_starts_from_the_example_and_asks_only_for_secrets(clone: CommandL
 
 def test_sample_values_need_no_entry_and_cause_no_warning(clone: CommandLine) -> None:
     write(clone, {".env": "API_KEY=sample\n"})
-    done = clone.fw("run -- printenv API_KEY", env={"DATABASE_URL": "of-ci"}, status=None)
+    done = clone.fw("run -- printenv API_KEY", env={"DATABASE_URL": "of-ci"})
     assert (done.out, done.err) == (b"", "")
     clone.fw("set API_KEY", stdin=SECRET)
-    done = clone.fw("run -- printenv API_KEY", env={"DATABASE_URL": "of-ci"}, status=None)
+    done = clone.fw("run -- printenv API_KEY", env={"DATABASE_URL": "of-ci"})
     assert (done.text, done.err) == (f"{SECRET}\n", "")
 
 

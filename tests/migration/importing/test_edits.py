@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-import subprocess
 import sys
 
 import pytest
@@ -41,8 +40,7 @@ def replace_line(command: CommandLine, name: str, new: str) -> None:
 
 
 def export(command: CommandLine) -> dict[str, str]:
-    done = command.fw("export --secrets --format json")
-    return done.json()
+    return command.fw("export --secrets --format json").json()
 
 
 def enter_clone(command: CommandLine) -> None:
@@ -55,7 +53,7 @@ def enter_clone(command: CommandLine) -> None:
 def enter_worktree(command: CommandLine) -> None:
     commit(command, "factorywager.toml", ".env.example", *PYTHON)
     feature = command.directory.with_name(f"{command.directory.name}-feature")
-    subprocess.run(["git", "worktree", "add", "-q", feature], cwd=command.directory, check=True, timeout=60)
+    command.git("worktree add -q", feature)
     command.directory = feature
 
 
@@ -73,8 +71,8 @@ def test_plaintext_dotenv_line_overrides_the_stored_value_and_fw_run_mentions_it
     shop: CommandLine, line: str, value: str
 ) -> None:
     replace_line(shop, "STRIPE_KEY", line)
-    assert "run `fw setup STRIPE_KEY`" in shop.fw("run -- true", status=None).err
-    assert shop.fw("run -- true", status=None).err == ""
+    assert "run `fw setup STRIPE_KEY`" in shop.fw("run -- true").err
+    assert shop.fw("run -- true").err == ""
     got = run_env(shop)
     assert (got.get("STRIPE_KEY", value), got["DATABASE_URL"]) == (value, URL)
     assert export(shop).get("STRIPE_KEY", "") == value
@@ -113,7 +111,7 @@ def test_python_load_functions_respect_an_edited_or_commented_out_dotenv_line(
     replace_line(shop, "STRIPE_KEY", line)
     write(shop, {"main.py": f"{call}\nimport os\nprint([os.getenv('STRIPE_KEY'), os.getenv('DATABASE_URL')])"})
     done = shop.shell(f"{sys.executable} main.py")
-    assert (done.out.decode(), done.err) == (f"{[value, URL]}\n", "")
+    assert (done.text, done.err) == (f"{[value, URL]}\n", "")
 
 
 @pytest.mark.long
@@ -121,7 +119,7 @@ def test_resolve_returns_the_plaintext_value_of_an_edited_dotenv_line(shop: Comm
     replace_line(shop, "STRIPE_KEY", "STRIPE_KEY=sk_test_dummy")
     write(shop, {"main.py": "from factorywager.blocking import resolve\nprint(resolve('STRIPE_KEY'))"})
     done = shop.shell(f"{sys.executable} main.py")
-    assert (done.out.decode(), done.err) == ("sk_test_dummy\n", "")
+    assert (done.text, done.err) == ("sk_test_dummy\n", "")
 
 
 @pytest.mark.parametrize("value", ["", "sk_test_dummy"])
@@ -176,7 +174,6 @@ def test_run_starts_without_a_missing_secret_unless_it_is_explicitly_required(sh
     enter_clone(shop)
     write(shop, {".env": f"DATABASE_URL=sqlite://\n{rest}"})
     first, second = shop.fw("run -- true"), shop.fw("run -- true")
-    assert first.status == 0
     assert "fw setup STRIPE_KEY" in first.err
     assert second.err == ""
     write(shop, {"factorywager.toml": read(shop, "factorywager.toml").replace("KEY = {}", "KEY = { required = true }")})
@@ -238,7 +235,7 @@ def test_fw_run_skips_undeclared_placeholders_for_other_services_or_dangerous_va
         shop.fw("set", name, stdin="example")
     lines = f"# TOKEN=fw://com.example.blog/token\n# NODE_OPTIONS=fw://{service}/node-options\n"
     write(shop, {".env": read(shop, ".env") + lines})
-    assert "NODE_OPTIONS is in the dotenv file" in shop.fw("run -- true", status=None).err
+    assert "NODE_OPTIONS is in the dotenv file" in shop.fw("run -- true").err
     assert run_env(shop) == {"DATABASE_URL": URL, "STRIPE_KEY": SECRET}
 
 
@@ -264,7 +261,7 @@ def test_fw_run_switches_to_a_reference_variable_if_env_test_later_sets_the_same
 def test_fw_run_withholds_a_secret_in_test_mode_if_django_env_test_later_sets_it(command: CommandLine) -> None:
     import_files(command, {**DJANGO, ".env": f"STRIPE_KEY={SECRET}\n"})
     write(command, {".env.test": "STRIPE_KEY=test\n"})
-    assert "also set in .env.test" in command.fw("run -- true", status=None).err
+    assert "also set in .env.test" in command.fw("run -- true").err
     assert run_env(command) == {"STRIPE_KEY": SECRET}
     assert "STRIPE_KEY" not in run_env(command, env={"APP_ENV": "test"})
 
@@ -273,11 +270,10 @@ def test_fw_run_withholds_a_secret_in_test_mode_if_django_env_test_later_sets_it
 @pytest.mark.parametrize("file", [".env", ".env.test"])
 def test_fw_run_fails_if_a_dotenv_file_exceeds_the_size_limit(shop: CommandLine, file: str) -> None:
     write(shop, {file: "#" * (16 << 20) + "\n"})
-    done = shop.fw("run -- true", status=None)
-    assert done.status != 0
+    done = shop.fw("run -- true", status=15)
     assert f"{file} is too large" in done.err
 
 
 def test_run_suggests_import_only_once_in_a_project_without_secrets(command: CommandLine) -> None:
     write(command, {**PYTHON, ".env": "PORT=3000\n"})
-    assert ["fw import" in command.fw("run -- true", status=None).err for _ in range(2)] == [True, False]
+    assert ["fw import" in command.fw("run -- true").err for _ in range(2)] == [True, False]

@@ -7,27 +7,27 @@ import pytest
 from harness.command_line import CommandLine
 from harness.terminal import at_terminal
 
-from .in_process import Shop
+from .in_process import ImportProject
 from .workshop import OTHER, SECRET, read, write
 
 WASP = {".env.server": f"API_KEY={SECRET}\n", ".env.server.example": "API_KEY=\n"}
 
 
 @pytest.mark.external
-def test_import_skips_a_virtual_environment_called_dotenv(shop: Shop) -> None:
+def test_import_skips_a_virtual_environment_called_dotenv(shop: ImportProject) -> None:
     shop.import_files({".env/pyvenv.cfg": "home = /usr/bin\n", ".env.local": f"API_KEY={SECRET}\n"})
     assert shop.read_store() == {"api-key": SECRET}
 
 
-def test_import_names_the_other_files_if_dotenv_is_a_directory(shop: Shop) -> None:
+def test_import_names_the_other_files_if_dotenv_is_a_directory(shop: ImportProject) -> None:
     write(shop, {".env/pyvenv.cfg": "home = /usr/bin\n", "dev.env": f"API_KEY={SECRET}\n"})
-    assert "`fw import dev.env`" in shop.fw("import", 3)
+    assert "`fw import dev.env`" in shop.fw("import", status=3).unwrapped
 
 
 @pytest.mark.parametrize("line", ["import", "import --yes"])
-def test_import_guesses_no_file_if_it_cannot_ask(shop: Shop, line: str) -> None:
+def test_import_guesses_no_file_if_it_cannot_ask(shop: ImportProject, line: str) -> None:
     write(shop, WASP)
-    assert "`fw import .env.server`" in shop.fw(line, 3)
+    assert "`fw import .env.server`" in shop.fw(line, status=3).unwrapped
 
 
 @pytest.mark.external

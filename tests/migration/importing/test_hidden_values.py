@@ -34,7 +34,7 @@ def test_set_and_rotate_warn_of_a_line_that_hides_the_value(command: CommandLine
 def test_set_does_not_warn_that_env_test_has_a_different_value(command: CommandLine) -> None:
     import_files(command, {".env": f"API_TOKEN={SECRET}\n", "requirements.txt": "python-dotenv\n"})
     write(command, {".env.test": "API_TOKEN=dummy\n"})
-    assert "warning" not in command.fw("set API_TOKEN", stdin=OTHER, status=None).err
+    assert "warning" not in command.fw("set API_TOKEN", stdin=OTHER).err
 
 
 def test_rotate_due_warns_of_a_line_that_hides_the_value(command: CommandLine) -> None:
@@ -42,13 +42,13 @@ def test_rotate_due_warns_of_a_line_that_hides_the_value(command: CommandLine) -
     policy = '{ expires = "2020-01-31", rotate = { driver = "generated" } }'
     write(command, {"factorywager.toml": read(command, "factorywager.toml").replace("{}", policy)})
     command.fw("allow")
-    assert "API_TOKEN is set in .env:2" in command.fw("rotate --due", status=None).err
+    assert "API_TOKEN is set in .env:2" in command.fw("rotate --due").err
 
 
 @_POSIX
 def test_get_warns_of_a_hiding_line_only_at_a_terminal(command: CommandLine) -> None:
     _import_and_edit(command, "API_TOKEN=dummy")
-    done = command.fw("get API_TOKEN", status=None)
+    done = command.fw("get API_TOKEN")
     assert (done.text, done.err) == (f"{SECRET}\n", "")
     terminal = Terminal([*_FW, "get", "API_TOKEN"], env=command.env, directory=command.directory)
     terminal.expect("API_TOKEN is set in .env:2")

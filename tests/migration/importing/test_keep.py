@@ -121,12 +121,7 @@ def test_a_clone_does_not_import_a_variable_marked_not_secret(tmp_path, way):
     alice.fw("import --only API_KEY")
     alice.fw(f"import {' '.join(way)}")
     write(bob, FILES | {"factorywager.toml": read(alice, "factorywager.toml")})
-    assert (
-        "MAP_TOKEN"
-        not in bob.fw("import .env .env.production").text
-        + bob.fw("setup", status=None).err
-        + bob.fw("check", status=None).err
-    )
+    assert "MAP_TOKEN" not in bob.fw("import .env .env.production").text + bob.fw("setup").err + bob.fw("check").err
     assert MAP in read(bob, ".env")
 
 

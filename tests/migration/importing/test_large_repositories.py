@@ -7,15 +7,15 @@ from unittest.mock import Mock
 
 import pytest
 
-from factorywager.cli.main import main
 from factorywager.cli.output import Output
 from factorywager.cli.terminal import progress
 from factorywager.migration.importing.detection import mentions
 from factorywager.migration.importing.readers import RepositorySurvey
 from factorywager.project.dotenv.usage import committed_examples
+from harness.in_process import fw
 from harness.monorepo import create_monorepo
 
-COMMANDS = (["import", "--yes"], ["check"], ["status"])
+COMMANDS = ("import --yes", "check", "status")
 
 
 @pytest.fixture
@@ -35,11 +35,11 @@ def spy_on(monkeypatch, module, name):
 
 @pytest.mark.external
 def test_commands_list_committed_example_files_once_per_monorepo_not_once_per_app(root, monkeypatch):
-    for argv in COMMANDS:
+    for command in COMMANDS:
         listings = spy_on(monkeypatch, committed_examples, "parse_example_blobs")
         comparisons = spy_on(monkeypatch, committed_examples, "make_relative_path")
-        assert main(argv) == 0
-        assert (listings.call_count, comparisons.call_count) == (1, 0), argv
+        fw(command)
+        assert (listings.call_count, comparisons.call_count) == (1, 0), command
 
 
 @pytest.mark.external
@@ -49,11 +49,11 @@ def test_each_long_search_shows_progress_and_clears_it(root, monkeypatch):
     lines = []
     monkeypatch.setattr(progress, "_INITIAL_DELAY", 0)
     monkeypatch.setattr(Output, "progress", lambda _, text: lines.append(text))
-    for argv in COMMANDS:
+    for command in COMMANDS:
         lines.clear()
-        assert main(argv) == 0
+        fw(command)
         shown = [pair for pair in pairwise(lines) if "searching" in str(pair[0])]
-        assert len(shown) >= 3, argv  # for loaders, defaults and other readers
+        assert len(shown) >= 3, command  # for loaders, defaults and other readers
         assert set(shown) == {("searching the project's folders (50 searched)", "")}
 
 

@@ -120,10 +120,8 @@ def test_a_value_that_is_built_from_a_secret_is_not_missing(tmp_path):
 def test_check_fails_where_run_cannot_deliver_a_value(tmp_path):
     user = import_project(tmp_path, PYTHON | COMPOSE | {"Makefile": "include .env\nexport\n", ".env": DOTENV})
     user.fw("set API_TOKEN", stdin="a$b${c}'\"#")
-    run, check = user.fw("run -- true", status=None), user.fw("check", status=None)
-    assert check.status == run.status
-    assert "API_TOKEN" in check.out.decode() + check.err
-    assert run.status != 0
+    user.fw("run -- true", status=14)
+    assert "API_TOKEN" in user.fw("check", status=14).output
 
 
 @pytest.mark.long
@@ -134,9 +132,7 @@ def test_check_gives_the_warnings_of_run_except_for_what_run_fixes(tmp_path):
     assert read_warnings(user) == []
     assert (user.directory / ".env").read_text() == before
     user.shell("rm .env.test; sed -i 's/^# API_TOKEN/API_TOKEN/' .env")
-    assert (
-        user.fw("check", status=None).err == user.fw("run -- true", status=None).err + "shop: 1 variable, 1 warning.\n"
-    )
+    assert user.fw("check").err == user.fw("run -- true").err + "shop: 1 variable, 1 warning.\n"
 
 
 @pytest.mark.long
@@ -179,9 +175,9 @@ def test_the_app_runs_after_a_colleague_skips_a_secret_in_setup(files, example, 
 
 def test_setup_reports_a_variable_newly_added_to_env_example(tmp_path):
     user = import_project(tmp_path, PYTHON | EXAMPLE | {".env": DOTENV})
-    assert ".env.example" not in user.fw("setup", status=None).err
+    assert ".env.example" not in user.fw("setup").err
     user.shell("echo MAIL_KEY= >> .env.example")
-    said = user.fw("setup", status=None).err
+    said = user.fw("setup").err
     assert ".env.example has MAIL_KEY" in said
     assert user.fw("setup --json").json()["example_only"] == ["MAIL_KEY"]
 
@@ -191,7 +187,7 @@ def test_setup_restores_a_blanked_or_commented_out_placeholder_only_if_given_its
     user = import_project(tmp_path, PYTHON | {".env": f"{DOTENV}MAIL_KEY={OTHER}\n"})
     before = (user.directory / ".env").read_text()
     user.shell(f"sed -i '{edit}' .env")
-    assert "API_TOKEN" in user.fw("setup", status=None).err
+    assert "API_TOKEN" in user.fw("setup").err
     assert SECRET not in user.fw("run -- env").text
     user.fw("setup API_TOKEN")
     assert (user.directory / ".env").read_text() == before
@@ -216,5 +212,5 @@ def test_setup_keeps_a_comment_that_is_not_utf_8(tmp_path):
 def test_setup_does_not_edit_a_file_in_utf_16(tmp_path):
     user = import_project(tmp_path, PYTHON | {".env": DOTENV})
     (user.directory / ".env").write_bytes(raw := "API_TOKEN=\r\n".encode("utf-16"))
-    assert "save it as UTF-8" in user.fw("setup API_TOKEN", status=None).err
+    assert "save it as UTF-8" in user.fw("setup API_TOKEN").err
     assert (user.directory / ".env").read_bytes() == raw

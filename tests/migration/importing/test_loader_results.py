@@ -10,7 +10,7 @@ from harness.command_line import CommandLine
 from harness.imported import Project
 from harness.parts import require_package
 
-from .in_process import Shop
+from .in_process import ImportProject
 from .workshop import SECRET, read_manifest, write
 
 DOTENV = f"API_KEY={SECRET}\n"
@@ -74,7 +74,9 @@ def test_pydantic_gets_an_extra_secret_if_the_manifest_lists_dotenv_values(comma
     ],
 )
 @pytest.mark.external
-def test_import_records_the_dotenv_values_loader_if_python_uses_a_loaders_return_value(shop: Shop, code: str) -> None:
+def test_import_records_the_dotenv_values_loader_if_python_uses_a_loaders_return_value(
+    shop: ImportProject, code: str
+) -> None:
     shop.import_files({"app.py": code, ".env": DOTENV})
     assert "dotenv-values" in read_manifest(shop)["dotenv"]["loaders"]
 
@@ -92,7 +94,7 @@ def test_import_records_the_dotenv_values_loader_if_python_uses_a_loaders_return
 )
 @pytest.mark.external
 def test_import_writes_a_placeholder_comment_if_that_cannot_change_what_load_dotenv_returns(
-    shop: Shop, code: str, dotenv: str
+    shop: ImportProject, code: str, dotenv: str
 ) -> None:
     shop.import_files({"app.py": code, ".env": dotenv})
     assert "# API_KEY=fw://" in shop.read_files()[".env"]
@@ -114,10 +116,10 @@ def test_import_writes_a_placeholder_comment_if_that_cannot_change_what_load_dot
 )
 @pytest.mark.external
 def test_import_warns_if_javascript_reads_values_from_the_dotenv_loaders_return_value(
-    shop: Shop, name: str, code: str
+    shop: ImportProject, name: str, code: str
 ) -> None:
     write(shop, {name: code, ".env": DOTENV})
-    output = shop.fw("import")
+    output = shop.fw("import").unwrapped
     assert f"warning: {name} takes values from its loader's result" in output
     assert "the same values" not in output
 
@@ -130,6 +132,8 @@ def test_import_warns_if_javascript_reads_values_from_the_dotenv_loaders_return_
     ],
 )
 @pytest.mark.external
-def test_import_does_not_warn_if_the_dotenv_loaders_return_value_only_fills_process_env(shop: Shop, code: str) -> None:
+def test_import_does_not_warn_if_the_dotenv_loaders_return_value_only_fills_process_env(
+    shop: ImportProject, code: str
+) -> None:
     write(shop, {"app.js": code, ".env": DOTENV})
-    assert "the same values" in shop.fw("import")
+    assert "the same values" in shop.fw("import").unwrapped

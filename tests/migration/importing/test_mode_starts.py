@@ -8,7 +8,7 @@ import pytest
 
 from harness.command_line import CommandLine
 
-from .in_process import Shop
+from .in_process import ImportProject
 from .workshop import OTHER, SECRET, import_files, run_env, write
 
 pytestmark = pytest.mark.external
@@ -37,9 +37,9 @@ def test_import_suggests_fw_run_with_profile_option_if_no_script_loads_the_impor
     ],
 )
 def test_import_suggests_fw_run_without_profile_option_if_vite_loads_the_imported_file(
-    shop: Shop, mode: str, files: dict[str, str]
+    shop: ImportProject, mode: str, files: dict[str, str]
 ) -> None:
     write(shop, {**files, f".env.{mode}": f"STORE_SECRET={OTHER}\n"})
-    output = shop.fw(f"import .env .env.{mode}")
+    output = shop.fw(f"import .env .env.{mode}").unwrapped
     assert "Start your app: fw run -- npm run dev" in output
     assert "--profile" not in output

@@ -8,7 +8,7 @@ import pytest
 
 from harness.command_line import CommandLine
 
-from .in_process import Shop
+from .in_process import ImportProject
 from .workshop import NEXT, OTHER, SECRET, import_files, run_env
 
 LOADS_SECRETS = {"app.py": "from dotenv import load_dotenv\nload_dotenv('.env.secrets')\n"}
@@ -17,24 +17,24 @@ LAYOUTS = [(NEXT, ".env.development.local"), (NEXT, ".env.development"), (LOADS_
 
 @pytest.mark.parametrize(("code", "file"), LAYOUTS)
 @pytest.mark.external
-def test_get_advises_the_profile_that_has_the_secret(shop: Shop, code: dict[str, str], file: str) -> None:
+def test_get_advises_the_profile_that_has_the_secret(shop: ImportProject, code: dict[str, str], file: str) -> None:
     shop.import_files({**code, file: f"API_KEY={SECRET}\n"}, f"import {file}")
-    output = shop.fw("get API_KEY", 3)
+    output = shop.fw("get API_KEY", status=3).unwrapped
     assert "fw set" not in output
-    assert shop.fw(re.findall("`fw ([^`]*)`", output)[0]) == SECRET
+    assert shop.fw(re.findall("`fw ([^`]*)`", output)[0]).unwrapped == SECRET
 
 
 @pytest.mark.external
-def test_get_advises_set_if_another_profile_is_selected(shop: Shop) -> None:
+def test_get_advises_set_if_another_profile_is_selected(shop: ImportProject) -> None:
     files = {**NEXT, ".env.development": f"API_KEY={SECRET}\n", ".env.staging": f"MAIL_TOKEN={OTHER}\n"}
     shop.import_files(files, "import .env.development .env.staging")
-    assert "`fw set API_KEY --profile staging`" in shop.fw("get API_KEY --profile staging", 3)
+    assert "`fw set API_KEY --profile staging`" in shop.fw("get API_KEY --profile staging", status=3).unwrapped
 
 
 @pytest.mark.external
-def test_list_reports_an_empty_default_profile_and_points_to_the_profile_with_secrets(shop: Shop) -> None:
+def test_list_reports_an_empty_default_profile_and_points_to_the_profile_with_secrets(shop: ImportProject) -> None:
     shop.import_files({**NEXT, ".env.development": f"API_KEY={SECRET}\n"}, "import .env.development")
-    output = shop.fw("list")
+    output = shop.fw("list").unwrapped
     assert "No secrets in the profile default" in output
     assert "the secrets of the profile development" in output
 

@@ -108,8 +108,7 @@ def test_export_warns_if_git_does_not_ignore_the_output_file(command: CommandLin
     import_files(command, {**FILES, ".gitignore": ".env*\n", "tracked": ""}, *FILES)
 
     def export(*words: str) -> str:
-        done = command.fw("export --format dotenv --force", *words)
-        return done.err
+        return command.fw("export --format dotenv --force", *words).err
 
     assert "git" not in export("--secrets", "-o", "before")
     commit(command, ".gitignore", "tracked")

@@ -37,7 +37,7 @@ def test_importing_a_profile_does_not_change_run_without_a_profile(
     assert run_env(command) == DEVELOPMENT_VALUES
     assert run_env(command, env={"NODE_ENV": "production"}) == {**DEVELOPMENT_VALUES, "NODE_ENV": "production"}
     assert run_env(command, "--profile", "production") == PRODUCTION_VALUES
-    assert "warning" not in command.fw("check", status=None).err
+    assert "warning" not in command.fw("check").err
 
 
 def test_importing_a_production_secret_does_not_change_the_same_named_default_setting(command: CommandLine) -> None:
@@ -45,7 +45,7 @@ def test_importing_a_production_secret_does_not_change_the_same_named_default_se
     before = run_env(command)
     production = f"DATABASE_URL=postgres://app:{OTHER}@db/shop\nMAIL_PASSWORD={OTHER}\n"
     import_files(command, {".env.production": production}, ".env.production")
-    assert (command.fw("run -- true", status=None).err, run_env(command)) == ("", before)
+    assert (command.fw("run -- true").err, run_env(command)) == ("", before)
 
 
 @pytest.mark.parametrize(("loader", "file"), [(NODE, ".env.production"), (NEXT, ".env.staging")], ids=["node", "next"])
@@ -226,4 +226,4 @@ def test_load_builds_the_settings_of_a_profile_from_both_files(command: CommandL
     program = "import factorywager, os\nfactorywager.load(profile='production')\n"
     write(command, {"app.py": program + "print(*map(os.getenv, ('STRIPE_KEY', 'HOST', 'DOCS')))"})
     done = command.shell(f"APP_ENV=test {sys.executable} app.py")
-    assert done.out.decode() == f"{OTHER} eu.shop.example http://eu.shop.example/docs\n", done.err
+    assert done.text == f"{OTHER} eu.shop.example http://eu.shop.example/docs\n", done.err

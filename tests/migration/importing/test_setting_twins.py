@@ -31,20 +31,20 @@ def test_commands_name_a_setting_that_an_unimported_file_overrides(command: Comm
     import_files(command, {})
 
     for name, value in plaintext.items():
-        done = command.fw("get -n", name, status=None)
+        done = command.fw("get -n", name)
         assert (".env.local" in done.err) == (done.text != value), name
     for line in ("export --format json", "export --format dotenv", "run --only DB_HOST -- printenv DB_HOST"):
         done = command.fw(line)
         assert done.err.count("using DB_HOST from .env,") == 1, line
         assert b"shared" in done.out
-    assert command.fw("run -- true", status=None).err == ""
+    assert command.fw("run -- true").err == ""
 
 
 def test_get_ignores_a_local_file_that_the_app_does_not_load(command: CommandLine) -> None:
     write(command, NODE | SHARED | LOCAL)
     plaintext = PROBES["dotenv"].read(command.directory, ["DB_HOST"])
     import_files(command, {})
-    done = command.fw("get -n DB_HOST", status=None)
+    done = command.fw("get -n DB_HOST")
     assert (done.text, done.err) == (plaintext["DB_HOST"], "")
 
 

@@ -40,7 +40,7 @@ def test_export_has_the_settings_of_the_selected_profile(shop: CommandLine) -> N
 
 
 def test_export_sets_the_settings_that_run_sets_and_lists_the_rest(shop: CommandLine) -> None:
-    done = shop.fw("export --secrets", status=None)
+    done = shop.fw("export --secrets")
     assert b"LEVEL=" in done.out
     assert b"PORT=" not in done.out
     assert "PORT" in done.err
@@ -54,7 +54,7 @@ def test_export_includes_undeclared_possible_secrets_only_with_secrets_flag(shop
     assert export(shop).keys() == {"PORT", "SITE", "LEVEL"}
     everything = export(shop, "--secrets")
     assert (everything["BUILT"], everything["LATE_TOKEN"]) == (f"https://x.example/{SECRET}", OTHER)
-    done = shop.fw("export --secrets --format json --except API_KEY", status=None)
+    done = shop.fw("export --secrets --format json --except API_KEY")
     assert SECRET.encode() not in done.out
     assert "skipped BUILT" in done.err
     assert "NODE_OPTIONS" not in everything
@@ -108,17 +108,17 @@ def test_export_writes_a_private_file(shop: CommandLine, form: str) -> None:
     assert SECRET in read(shop, "out"), done.err
     assert os.stat(shop.directory / "out").st_mode & 0o777 == 0o600
     assert form == "github" or done.out == b""
-    assert "already exists" in shop.fw(*words, status=None).err
+    assert "already exists" in shop.fw(*words).err
     shop.fw(*words, "--force")
 
 
 def test_export_names_the_settings_of_a_file_without_secrets(command: CommandLine) -> None:
     import_files(command, {**NEXT, ".env": "SITE=http://localhost\n", ".env.local": f"API_KEY={SECRET}\n"})
-    assert "skipped SITE in .env" in command.fw("export --secrets --format json", status=None).err
+    assert "skipped SITE in .env" in command.fw("export --secrets --format json").err
     manifest = command.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("files = [", 'files = [".env", '))
     assert export(command, "--secrets") == {"API_KEY": SECRET, "SITE": "http://localhost"}
 
 
 def test_add_warns_of_a_variable_that_differs_only_in_case(shop: CommandLine) -> None:
-    assert "API_KEY is declared too" in shop.fw("add api_key", status=None).err
+    assert "API_KEY is declared too" in shop.fw("add api_key").err

@@ -12,7 +12,7 @@ from harness.command_line import CommandLine
 from harness.parts import require
 from harness.shell import Question, Shell
 
-from .in_process import Shop
+from .in_process import ImportProject
 from .workshop import OTHER, SECRET, write
 
 pytestmark = pytest.mark.external
@@ -70,41 +70,41 @@ def find_advised_command(output: str) -> str:
 
 @pytest.mark.parametrize(("files", "row", "advice"), LISTED.values(), ids=LISTED)
 def test_import_lists_files_that_may_miss_secrets_and_leaves_the_details_to_a_dry_run(
-    shop: Shop, files: dict[str, str], row: str, advice: str
+    shop: ImportProject, files: dict[str, str], row: str, advice: str
 ) -> None:
     write(shop, {".env": TOKEN, **APP, **files})
-    output = shop.fw("import")
+    output = shop.fw("import").unwrapped
     assert row in output
     assert advice not in output
     assert "checked that" not in output
 
     imported = shop.read_files()
-    assert advice in shop.fw(find_advised_command(output))
+    assert advice in shop.fw(find_advised_command(output)).unwrapped
     assert shop.read_files() == imported
 
 
 @pytest.mark.parametrize("files", WARNED.values(), ids=WARNED)
 def test_import_prints_a_full_warning_if_a_start_method_must_fail_or_may_be_the_only_one(
-    shop: Shop, files: dict[str, str]
+    shop: ImportProject, files: dict[str, str]
 ) -> None:
     write(shop, {".env": TOKEN, **files})
-    output = shop.fw("import")
+    output = shop.fw("import").unwrapped
     assert re.search(r"warning: .* will not (get|pass) API_TOKEN", output)
     assert "These may miss" not in output
 
 
-def test_import_and_check_both_warn_if_a_dev_container_will_miss_a_secret(shop: Shop) -> None:
+def test_import_and_check_both_warn_if_a_dev_container_will_miss_a_secret(shop: ImportProject) -> None:
     container = {".devcontainer.json": '{"runArgs": ["-e", "API_TOKEN"]}'}
     write(shop, {".env": f"{TOKEN}MAIL_TOKEN={OTHER}\n", **APP, **container})
     warning = "warning: .devcontainer.json: the dev container will not get MAIL_TOKEN"
-    assert warning in shop.fw("import")
-    assert warning in shop.fw("check")
+    assert warning in shop.fw("import").unwrapped
+    assert warning in shop.fw("check").unwrapped
 
 
 @pytest.mark.parametrize("option", ["--dry-run", "--json"])
-def test_import_prints_the_full_warning_in_a_dry_run_and_beside_json(shop: Shop, option: str) -> None:
+def test_import_prints_the_full_warning_in_a_dry_run_and_beside_json(shop: ImportProject, option: str) -> None:
     write(shop, {".env": TOKEN, **APP, **EDITOR})
-    output = shop.fw(f"import {option}")
+    output = shop.fw(f"import {option}").unwrapped
     assert "launch.json: an app that the editor starts will not get API_TOKEN" in output
     assert "These may miss" not in output
 
@@ -119,38 +119,38 @@ def test_import_prints_the_full_warning_in_a_dry_run_and_beside_json(shop: Shop,
     ],
 )
 def test_dry_run_command_that_import_suggests_repeats_the_file_and_store_arguments(
-    shop: Shop, arguments: str, run_command: str
+    shop: ImportProject, arguments: str, run_command: str
 ) -> None:
     file = arguments.split(maxsplit=1)[0]
     script = f"require('dotenv').config({{ path: '{file}' }})"
     write(shop, {file: TOKEN, **APP, "main.js": script, "ecosystem.config.js": ""})
-    output = shop.fw(f"import {arguments}")
-    assert f"`{run_command} -- pm2 restart" in shop.fw(find_advised_command(output))
+    output = shop.fw(f"import {arguments}").unwrapped
+    assert f"`{run_command} -- pm2 restart" in shop.fw(find_advised_command(output)).unwrapped
 
 
-def test_dry_run_command_that_import_suggests_repeats_the_profile_option(shop: Shop) -> None:
+def test_dry_run_command_that_import_suggests_repeats_the_profile_option(shop: ImportProject) -> None:
     shop.import_files({".env.staging": f"MAIL_TOKEN={OTHER}\n"}, "import .env.staging")
     write(shop, {".env": TOKEN, **APP, "ecosystem.config.js": ""})
-    output = shop.fw("import .env --profile staging")
-    assert "`fw run --profile staging -- pm2 restart" in shop.fw(find_advised_command(output))
+    output = shop.fw("import .env --profile staging").unwrapped
+    assert "`fw run --profile staging -- pm2 restart" in shop.fw(find_advised_command(output)).unwrapped
 
 
-def test_import_lists_an_apps_launch_json_if_only_the_monorepo_root_has_a_dev_script(shop: Shop) -> None:
+def test_import_lists_an_apps_launch_json_if_only_the_monorepo_root_has_a_dev_script(shop: ImportProject) -> None:
     web = {f"apps/web/{name}": text for name, text in {".env": TOKEN, **WITHOUT_SCRIPT, **EDITOR}.items()}
     write(shop, {**web, "package.json": '{"workspaces": ["apps/*"], "scripts": {"dev": "nx serve"}}'})
-    output = shop.fw("import")
+    output = shop.fw("import").unwrapped
     assert "launch.json (editor)" in output
-    assert '"runtimeExecutable": "fw"' in shop.fw(find_advised_command(output))
+    assert '"runtimeExecutable": "fw"' in shop.fw(find_advised_command(output)).unwrapped
 
 
-def test_import_with_nothing_to_move_does_not_list_launch_json_again(shop: Shop) -> None:
+def test_import_with_nothing_to_move_does_not_list_launch_json_again(shop: ImportProject) -> None:
     shop.import_files({".env": TOKEN, **APP, **EDITOR})
-    assert "launch.json" not in shop.fw("import")
+    assert "launch.json" not in shop.fw("import").unwrapped
 
 
-def test_the_start_command_is_the_first_next_step(shop: Shop) -> None:
+def test_the_start_command_is_the_first_next_step(shop: ImportProject) -> None:
     write(shop, {".env": f"{TOKEN}MAIL_TOKEN=\n", ".env.staging": f"MAIL_TOKEN={OTHER}\n", **APP})
-    steps = re.findall("Start your app|Fill in a secret|Import more files|Undo", shop.fw("import"))
+    steps = re.findall("Start your app|Fill in a secret|Import more files|Undo", shop.fw("import").unwrapped)
     assert steps == ["Start your app", "Fill in a secret", "Import more files", "Undo"]
 
 

@@ -18,11 +18,6 @@ ENV = f"API_TOKEN={SECRET}\nPORT=3000\n"
 LATEST = "Zr5Tb8Kc1Vm6Hx3Qd9Fw"
 
 
-def _succeed(command: CommandLine, *words: str, stdin: str = "") -> str:
-    done = command.fw(*words, stdin=stdin)
-    return " ".join((done.err + done.text).split())
-
-
 @pytest.fixture
 def shop(tmp_path: Path) -> CommandLine:
     (tmp_path / "shop/.git").mkdir(parents=True)
@@ -32,7 +27,7 @@ def shop(tmp_path: Path) -> CommandLine:
 @pytest.fixture
 def clone(shop: CommandLine, tmp_path: Path) -> CommandLine:
     """A checkout without the import's record, whose secret is only in the team file."""
-    _succeed(shop, "team", "init", "alice")
+    shop.fw("team init alice")
     import_files(shop, {**PYTHON, ".env": ENV}, "--store", "team")
     shutil.copytree(shop.directory, tmp_path / "clone")
     return CommandLine(tmp_path / "clone")
@@ -41,8 +36,8 @@ def clone(shop: CommandLine, tmp_path: Path) -> CommandLine:
 def test_a_team_s_secret_gets_a_reference_and_no_personal_copy(clone: CommandLine) -> None:
     import_files(clone, {".env.test": "API_TOKEN=test\n"})
     assert run_env(clone)[find_reference(clone, ".env", "API_TOKEN")] == SECRET
-    assert "local.shop" not in _succeed(clone, "list", "--all", "--store", "vault")
-    _succeed(clone, "import", "--undo")
+    assert "local.shop" not in clone.fw("list --all --store vault").unwrapped
+    clone.fw("import --undo")
     assert "\n# API_TOKEN=fw://" in read(clone, ".env")
 
 
@@ -57,27 +52,27 @@ def test_undo_all_writes_the_team_s_value_in_a_clone(clone: CommandLine, *, has_
 
 def test_undo_all_fails_for_a_value_that_it_cannot_read(clone: CommandLine) -> None:
     write(clone, {"factorywager.team": "damaged\n"})
-    before, done = read(clone, ".env"), clone.fw("import --undo --all", status=None)
-    assert done.status == 20
+    before = read(clone, ".env")
+    done = clone.fw("import --undo --all", status=20)
     assert b"Could not write API_TOKEN" in done.out
     assert read(clone, ".env") == before
 
 
 def test_undo_all_writes_a_team_s_secret_that_has_no_line(clone: CommandLine) -> None:
-    _succeed(clone, "set", "NEW_TOKEN", "--store", "team", stdin=OTHER)
-    _succeed(clone, "import", "--undo", "--all")
+    clone.fw("set NEW_TOKEN --store team", stdin=OTHER)
+    clone.fw("import --undo --all")
     assert read(clone, ".env") == f"{ENV}NEW_TOKEN={OTHER}\n"
 
 
 @pytest.mark.parametrize("every", [True, False])
 def test_undo_restores_the_old_value_and_undo_all_the_teammate_s_new_one(shop: CommandLine, *, every: bool) -> None:
     import_files(shop, {**PYTHON, ".env": ENV})
-    for words in (("team", "init", "alice"), ("allow",), ("sync", "apply")):
-        _succeed(shop, *words)
+    for line in ("team init alice", "allow", "sync apply"):
+        shop.fw(line)
     teammate = {"XDG_STATE_HOME": str(shop.directory / "state"), "FACTORYWAGER_STORE": "team"}
     shop.fw("set api-token --service local.shop", stdin=OTHER, env=teammate)
     assert run_env(shop)["API_TOKEN"] == OTHER
-    said = _succeed(shop, "import", "--undo", *["--all"] * every)
+    said = shop.fw("import --undo", *["--all"] * every).unwrapped
     assert read(shop, ".env") == (ENV.replace(SECRET, OTHER) if every else ENV)
     assert ("the OLD value" in said) is not every
 
@@ -86,7 +81,7 @@ def test_undo_all_writes_the_current_values_of_modes_and_members(shop: CommandLi
     files = {".env": ENV, ".env.production": f"API_TOKEN='{OTHER}'\n", "apps/api/.env": f'DB_PASSWORD="{OTHER}"\n'}
     import_files(shop, {**PYTHON, **files, "apps/api/package.json": "{}"}, *files)
     shop.fw("set API_TOKEN", stdin=LATEST, env={"FACTORYWAGER_PROFILE": "production"})
-    _succeed(CommandLine(shop.directory / "apps/api"), "set", "DB_PASSWORD", stdin=SECRET)
+    CommandLine(shop.directory / "apps/api").fw("set DB_PASSWORD", stdin=SECRET)
     done = shop.fw("import --undo --all --json")
     assert sorted(done.json()["written"]) == ["API_TOKEN", "DB_PASSWORD"]
     assert [read(shop, name) for name in files] == [ENV, f"API_TOKEN={LATEST}\n", f"DB_PASSWORD={SECRET}\n"]

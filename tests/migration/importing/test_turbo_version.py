@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from .in_process import Shop
+from .in_process import ImportProject
 from .workshop import NEXT, SECRET, write
 
 pytestmark = pytest.mark.external
@@ -47,38 +47,40 @@ LOCK_FILES = {
 
 
 @pytest.mark.parametrize(("name", "text"), LOCK_FILES.values(), ids=LOCK_FILES)
-def test_import_and_check_warn_while_the_lock_file_has_an_old_turborepo(shop: Shop, name: str, text: str) -> None:
+def test_import_and_check_warn_while_the_lock_file_has_an_old_turborepo(
+    shop: ImportProject, name: str, text: str
+) -> None:
     write(shop, {**WORKSPACE, name: text.replace("VERSION", "2.5.6")})
-    output = shop.fw("import")
+    output = shop.fw("import").unwrapped
     assert WARNING in output
     assert "checked that" not in output
-    assert WARNING in shop.fw("check")
+    assert WARNING in shop.fw("check").unwrapped
 
     write(shop, {name: text.replace("VERSION", "2.10.1")})
-    assert "Turborepo" not in shop.fw("check")
+    assert "Turborepo" not in shop.fw("check").unwrapped
 
 
-def test_import_warns_if_package_json_pins_an_old_turborepo(shop: Shop) -> None:
+def test_import_warns_if_package_json_pins_an_old_turborepo(shop: ImportProject) -> None:
     write(shop, {**WORKSPACE, "package.json": WORKSPACE["package.json"].replace("^2.5.0", "2.5.6")})
-    assert WARNING in shop.fw("import")
+    assert WARNING in shop.fw("import").unwrapped
 
 
-def test_import_does_not_warn_if_nothing_decides_the_version(shop: Shop) -> None:
+def test_import_does_not_warn_if_nothing_decides_the_version(shop: ImportProject) -> None:
     write(shop, WORKSPACE)
-    assert "Turborepo" not in shop.fw("import")
+    assert "Turborepo" not in shop.fw("import").unwrapped
 
 
-def test_import_does_not_warn_if_a_newer_turborepo_is_installed(shop: Shop) -> None:
+def test_import_does_not_warn_if_a_newer_turborepo_is_installed(shop: ImportProject) -> None:
     lock = {"pnpm-lock.yaml": "packages:\n\n  turbo@2.5.6:\n"}
     write(shop, {**WORKSPACE, **lock, "node_modules/turbo/package.json": '{"version": "2.9.0"}'})
-    assert "Turborepo" not in shop.fw("import")
+    assert "Turborepo" not in shop.fw("import").unwrapped
 
 
-def test_import_names_the_roots_turbo_json_if_the_app_has_its_own(shop: Shop) -> None:
+def test_import_names_the_roots_turbo_json_if_the_app_has_its_own(shop: ImportProject) -> None:
     own = {"apps/web/turbo.json": '{"extends": ["//"], "tasks": {"dev": {}}}'}
     write(shop, {**WORKSPACE, **own, "node_modules/turbo/package.json": '{"version": "2.5.6"}'})
-    output = shop.fw("import")
+    output = shop.fw("import").unwrapped
     assert WARNING in output
 
     write(shop, {"turbo.json": '{"tasks": {"dev": {}}, "globalPassThroughEnv": ["TURBO_FW_*"]}'})
-    assert "Turborepo" not in shop.fw("check")
+    assert "Turborepo" not in shop.fw("check").unwrapped

@@ -22,7 +22,7 @@ def _commit_imported(command):
 
 def test_undo_and_its_dry_run_warn_of_a_git_tracked_dotenv_file_without_failing(command, options):
     before = _commit_imported(command)
-    planned = command.fw("import --undo --dry-run", *options, status=None)
+    planned = command.fw("import --undo --dry-run", *options)
     assert planned.err.count("git ") == 1
     assert WARNING in planned.err
     assert read(command, ".env") == before
@@ -44,6 +44,6 @@ def test_undo_warns_of_an_unignored_untracked_dotenv_file_and_keeps_its_permissi
     (command.directory / ".gitignore").write_text("")
     commit(command, ".gitignore")
     mode = file.stat().st_mode
-    done = command.fw("import --undo", *options, status=None)
+    done = command.fw("import --undo", *options)
     assert "git does not ignore .env" in done.err
     assert (file.stat().st_mode, file.read_text()) == (mode, ENV)

@@ -75,7 +75,7 @@ def test_the_advised_environment_entry_passes_a_profile_s_setting_to_compose(com
     words = make_compose_probe("compose.yaml").build_command(project.root, ["DEBUG"])
 
     def start(*options: str) -> tuple[str, str]:
-        done = command.fw("run", *options, "--", *words, env=build_environment(), status=None)
+        done = command.fw("run", *options, "--", *words, env=build_environment())
         return done.json()["services"]["app"]["environment"]["DEBUG"], done.err
 
     value, warning = start("--profile", "production")
@@ -84,4 +84,4 @@ def test_the_advised_environment_entry_passes_a_profile_s_setting_to_compose(com
     assert "fw export" not in warning
     (project.root / "compose.yaml").write_text(f"{service}    environment: {form}\n")
     assert [start("--profile", "production"), start()] == [("0", ""), ("1", "")]
-    assert "warning" not in command.fw("check --profile production", status=None).err
+    assert "warning" not in command.fw("check --profile production").err

@@ -55,11 +55,6 @@ def read_service(user: User, prefix: str = "run") -> dict[str, str]:
     return user.fw(f"{prefix} -- {CONFIG}").json()["services"]["app"]["environment"]
 
 
-def read_output(user: User, line: str, stdin: str = "") -> str:
-    done = user.fw(line, stdin=stdin)
-    return done.output
-
-
 def is_stopped(user: User) -> bool:
     done = user.start(*CONFIG.split())
     return done.status != 0 and MESSAGE in done.err
@@ -73,13 +68,13 @@ def test_compose_fails_without_fw_run_instead_of_using_its_default_for_an_import
 ) -> None:
     write(user, "compose.yaml", compose)
     before = json.loads(user.shell(CONFIG))["services"]["app"]["environment"]
-    output = read_output(user, "import")
+    output = user.fw("import").output
     assert EFFECT in output
     assert "silently" not in output
     assert list_guarded(user) == ["SESSION_SECRET"]
     assert is_stopped(user)
     assert read_service(user) == before
-    assert "warning" not in read_output(user, "check")
+    assert "warning" not in user.fw("check").output
     imported = read_dotenv(user)
     user.fw("import")
     assert read_dotenv(user) == imported
@@ -143,23 +138,23 @@ def test_fw_run_ignores_a_shell_variable_that_holds_the_unexpanded_dotenv_refere
 
 def test_import_writes_no_compose_only_syntax_if_a_node_app_also_loads_dotenv(user: User) -> None:
     write(user, "package.json", NODE_APP)
-    assert "always start Compose with `fw run`" in read_output(user, "import")
-    assert "an empty or default value" in read_output(user, "import --dry-run")
+    assert "always start Compose with `fw run`" in user.fw("import").output
+    assert "an empty or default value" in user.fw("import --dry-run").output
     assert list_guarded(user) == []
-    assert "default" not in read_output(user, "check")
+    assert "default" not in user.fw("check").output
 
 
 def test_reimport_removes_compose_only_syntax_once_a_node_app_also_loads_dotenv(user: User) -> None:
     user.fw("import")
     guarded = read_dotenv(user)
     write(user, "package.json", NODE_APP)
-    assert "SESSION_SECRET in a form that is only for Compose" in read_output(user, "check")
+    assert "SESSION_SECRET in a form that is only for Compose" in user.fw("check").output
     user.fw("import")
     assert "# SESSION_SECRET=fw://" in read_dotenv(user)
-    assert "Compose" not in read_output(user, "check")
+    assert "Compose" not in user.fw("check").output
     assert read_service(user)["KEY"] == KEY
     write(user, ".env", guarded)  # a teammate's file, after pulling the manifest
-    assert "only for Compose" in read_output(user, "run -- true")
+    assert "only for Compose" in user.fw("run -- true").output
 
 
 @pytest.mark.parametrize("env_file", ["", ENV_FILE], ids=["comment", "reference"])
@@ -168,12 +163,12 @@ def test_check_warns_of_a_new_compose_default_for_a_secret_until_import_is_rerun
     user.fw("import")
     unguarded = read_dotenv(user)
     write(user, "compose.yaml", COMPOSE + env_file)
-    assert "Compose will not get SESSION_SECRET" in read_output(user, "check")
+    assert "Compose will not get SESSION_SECRET" in user.fw("check").output
     assert (read_service(user)["KEY"], read_dotenv(user)) == (KEY, unguarded)
-    assert EFFECT in read_output(user, "import")
+    assert EFFECT in user.fw("import").output
     assert is_stopped(user) is True
     assert read_service(user)["KEY"] == KEY
-    assert "warning" not in read_output(user, "check")
+    assert "warning" not in user.fw("check").output
     write(user, "compose.yaml", SERVICE + env_file)
     user.fw("import")
     assert not is_stopped(user)
@@ -184,10 +179,10 @@ def test_check_warns_of_a_new_compose_default_for_a_secret_until_import_is_rerun
 def test_set_and_setup_write_a_dotenv_line_that_makes_compose_require_fw_run(user: User) -> None:
     write(user, ".env", f"API_TOKEN={TOKEN}\n")
     user.fw("import")
-    assert EFFECT in read_output(user, "set SESSION_SECRET", KEY)
+    assert EFFECT in user.fw("set SESSION_SECRET", stdin=KEY).output
     assert (list_guarded(user), read_service(user)["KEY"]) == (["SESSION_SECRET"], KEY)
     (user.directory / ".env").unlink()
-    assert EFFECT in read_output(user, "setup")
+    assert EFFECT in user.fw("setup").output
     assert is_stopped(user) is True
     assert read_service(user)["KEY"] == KEY
 
@@ -202,7 +197,7 @@ def test_rename_keeps_the_dotenv_syntax_that_makes_compose_require_fw_run(user: 
 def test_load_scan_and_undo_accept_the_dotenv_syntax_that_makes_compose_require_fw_run(user: User) -> None:
     user.fw("import")
     code = "import os, factorywager; factorywager.load(); print(os.environ['SESSION_SECRET'])"
-    assert user.start(sys.executable, "-c", code).out.decode() == f"{KEY}\n"
+    assert user.start(sys.executable, "-c", code).text == f"{KEY}\n"
     user.fw("scan .env")
     user.fw("import --undo --all")
     assert read_dotenv(user) == DOTENV

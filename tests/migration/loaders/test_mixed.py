@@ -73,7 +73,7 @@ def test_import_warns_if_the_loaders_disagree_about_the_callers_variable(command
     project = Project(command, files, moved)
     project.record(PROBES["dotenv"], SITUATIONS)
     project.record(PROBES["bash"], SITUATIONS)
-    said = command.fw("import --dry-run", env={"API_TOKEN": "from-the-caller"}, status=None).err
+    said = command.fw("import --dry-run", env={"API_TOKEN": "from-the-caller"}).err
     assert re.search("warning: .*API_TOKEN.*a variable set in your shell now takes precedence", said), said
     assert "warning" not in project.run_import(moved=moved)
     assert project.find_differences() == f"shell, caller: API_TOKEN was {moved['API_TOKEN']!r}, is 'from-the-caller'"

@@ -13,7 +13,7 @@ import pytest
 
 from harness.command_line import CommandLine
 from harness.imported import Project, make_secret
-from harness.in_process import run_in_process
+from harness.in_process import fw
 from harness.loader_apps import APPS
 from harness.loaders import Values, build_environment, parse_output
 from harness.runner import Result
@@ -88,7 +88,7 @@ def test_commands_agree_with_the_loader(loader: str, command: CommandLine, monke
     for name, value in command.env.items():
         monkeypatch.setenv(name, value)
     for name in random.sample(sorted(lines), 25):
-        done = run_in_process(["get", name])
+        done = fw("get", name)
         assert _compare({name: done.text.removesuffix("\n")}, {name: expected[name]}, done.err, lines) == []
 
     dotenv.write_text(imported)
@@ -97,7 +97,7 @@ def test_commands_agree_with_the_loader(loader: str, command: CommandLine, monke
     if loader == "next":  # it reads this file itself, and expands the variables of `run` again
         (project.root / ".env.staging").rename(project.root / ".env.production")
         words = probe.build_command(project.root, lines)
-        done = command.fw("run --profile production --", *words, env=build_environment("production"), status=None)
+        done = command.fw("run --profile production --", *words, env=build_environment("production"))
         doubts = "\n".join(row for row in done.err.splitlines() if "differently" in row)
         assert _compare(parse_output(done.out, lines), expected, doubts, lines) == []
 
@@ -116,7 +116,7 @@ def test_unambiguous_lines_are_exported_without_a_warning(
     expected = project.read(probe, through_fw=False)
     command.fw("import --only API_TOKEN")
 
-    done = command.fw("export --secrets --format json", status=None)
+    done = command.fw("export --secrets --format json")
     assert (done.json(), done.err) == ({**expected, "API_TOKEN": TOKEN}, "")
     script = command.fw("export").text + '\nexec "$@"'
     output = project.start(["sh", "-c", script, "sh", *probe.build_command(project.root, lines)], {}, through_fw=False)
@@ -129,7 +129,7 @@ def test_unambiguous_lines_are_exported_without_a_warning(
 def test_next_reads_an_escaped_dollar_from_an_exported_file(form: str, load: str, command: CommandLine) -> None:
     project = Project(command, {**APPS["next"].files, ".env": f"API_TOKEN={TOKEN}\nPRICE=x\\$y\n"}, ["PRICE"])
     command.fw("import")
-    assert "kept the backslash" in command.fw("export --format", form, "-o", "out", status=None).err
+    assert "kept the backslash" in command.fw("export --format", form, "-o", "out").err
     app = APPS["next"].probe.build_command(project.root, ["PRICE"])
     output = project.start(["sh", "-c", f'{load}; exec "$@"', "sh", *app], {}, through_fw=False)
     assert parse_output(output, ["PRICE"]) == {"PRICE": "x$y"}
@@ -174,8 +174,9 @@ def test_a_worktree_follows_a_link_to_the_main_dotenv_and_warns_of_other_links(c
     expected = project.read(APPS["python-dotenv"].probe, through_fw=False)
     project.run_import(moved={"API_TOKEN": TOKEN})
     worktree = project.root / "worktree"
-    for words in (["add", "factorywager.toml"], ["commit", "-qm", "Import"], ["worktree", "add", "-q", str(worktree)]):
-        subprocess.run(["git", "-c", "user.name=a", "-c", "user.email=a@b", *words], cwd=project.root, check=True)
+    command.git("add factorywager.toml")
+    command.git("commit -qm Import")
+    command.git("worktree add -q", worktree)
     command.directory = worktree
     show = "import json, os; print(json.dumps(dict(os.environ)))"
 
@@ -184,8 +185,8 @@ def test_a_worktree_follows_a_link_to_the_main_dotenv_and_warns_of_other_links(c
         loaded = subprocess.run(words, cwd=worktree, env=command.env, capture_output=True, check=True, timeout=120)
         results = [
             Result(0, loaded.stdout, loaded.stderr.decode()),
-            command.fw("run --", sys.executable, "-c", show, status=None),
-            command.fw("export --secrets --format json", status=None),
+            command.fw("run --", sys.executable, "-c", show),
+            command.fw("export --secrets --format json"),
         ]
         return [({name: json.loads(done.out or "{}").get(name) for name in expected}, done.err) for done in results]
 

@@ -56,10 +56,10 @@ def test_apps_keep_their_own_values_if_the_root_sets_the_same_secret(user, has_r
     _import(user, has_root_file=has_root_file)
     user.fw("set DB_PASSWORD", stdin=OTHER)
     for command in (APPS, "npm run apps --silent"):
-        done = user.fw(f"run -- {command}", status=None)
+        done = user.fw(f"run -- {command}")
         assert (_parse(done.out), done.err) == (twin, "")
     for command in ("printenv DB_PASSWORD", "npm run both --silent"):
-        done = user.fw(f"run -- {command}", status=None)
+        done = user.fw(f"run -- {command}")
         assert done.text.splitlines()[0] == OTHER
         assert "shared DB_PASSWORD; run `fw run` in apps/api or apps/web" in done.err
     assert _run_in(user, "web") == twin[1]
@@ -69,21 +69,19 @@ def test_monorepo_package_without_its_own_value_gets_the_roots_secret(user):
     _import(user)
     write(user, {"apps/db/package.json": '{"name": "db", "scripts": {"dev": "printenv DB_PASSWORD"}}'})
     user.fw("set DB_PASSWORD", stdin=OTHER)
-    done = user.fw("run -- npm run dev -w db --silent", status=None)
+    done = user.fw("run -- npm run dev -w db --silent")
     assert done.text.strip() == OTHER
     assert "shared DB_PASSWORD" in done.err
 
 
 def test_apps_own_dotenv_value_overrides_the_roots_secret_unless_it_is_a_sample(user):
     _import(user)
-    assert "warning" not in user.fw("set SENTRY_TOKEN", stdin=OTHER, status=None).err
+    assert "warning" not in user.fw("set SENTRY_TOKEN", stdin=OTHER).err
     assert _run_in(user, "web")[1] == OTHER
     write(user, {"apps/web/.env": read(user, "apps/web/.env").replace("changeme", SECRET)})
-    assert (
-        "SENTRY_TOKEN is set in apps/web/.env" in user.fw("set SENTRY_TOKEN --yes", stdin=f"{OTHER}2", status=None).err
-    )
+    assert "SENTRY_TOKEN is set in apps/web/.env" in user.fw("set SENTRY_TOKEN --yes", stdin=f"{OTHER}2").err
     assert (_run_in(user, "api")[1], _run_in(user, "web")[1]) == (f"{OTHER}2", SECRET)
-    assert "shared SENTRY_TOKEN; run `fw run` in apps/web to" in user.fw(f"run -- {APPS}", status=None).err
+    assert "shared SENTRY_TOKEN; run `fw run` in apps/web to" in user.fw(f"run -- {APPS}").err
     assert "overrides that" not in user.shell("cd apps/web; fw check 2>&1")
     user.fw("import --undo --all")
     assert [token for _, token in _parse(user.shell(APPS))] == [f"{OTHER}2", SECRET]

@@ -41,7 +41,7 @@ def test_godotenv_keeps_the_values_of_an_end_to_end_test_file_after_import(comma
     project.record(PROBES["godotenv"], {"plain": {}})
     assert "e2e/.env" in project.run_import(moved=SECRETS)
     assert project.find_differences() == ""
-    assert command.fw("run -- true", status=None).err == ""
+    assert command.fw("run -- true").err == ""
     probe = " ".join(PROBES["godotenv"].build_command(project.root, NAMES))
     (project.root / "Makefile").write_text(f"test:\n\tcd e2e && {probe}\n")
     assert parse_output(project.start(["make", "-s", "test"], {}, through_fw=True), NAMES)["API_TOKEN"] == "test"

@@ -108,10 +108,6 @@ class Twins:
         assert self.read(self.imported, prefix + command) == expected
         return expected
 
-    def say(self, line):
-        done = self.user.fw(line, status=None)
-        return done.output
-
     def has_plaintext(self, value):
         return value in (self.imported / ".env").read_text()
 
@@ -140,7 +136,7 @@ def paste_a_new_key(week):
     value = make_secret("mail")
     week.shell(f"echo MAIL_PASSWORD={value} >> .env")
     assert week.compare(week.stack.start)["MAIL_PASSWORD"] == value
-    said = week.say("check")
+    said = week.user.fw("check").output
     assert "MAIL_PASSWORD" in said, said
     assert "fw import" in said, said
     assert "no problems" not in said, said
@@ -172,7 +168,7 @@ def add_a_worktree(week):
     assert week.compare(week.stack.start)["STRIPE_KEY"] == STRIPE
     week.shell(f"sed -i 's|.*DATABASE_URL=.*|DATABASE_URL=postgres://app:{make_secret('other')}@localhost/new|' .env")
     assert week.compare(week.stack.start)["DATABASE_URL"].endswith("/new")
-    assert "--force" not in week.say("run -- true")
+    assert "--force" not in week.user.fw("run -- true").output
     week.plain, week.imported = main
     assert week.compare(week.stack.start)["DATABASE_URL"].endswith("/dev")
 
