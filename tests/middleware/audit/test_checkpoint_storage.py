@@ -8,9 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.main import main
 from factorywager.middleware.audit.checkpoint_storage import CHECKPOINT_GIT_REF
+from harness.in_process import fw
 from harness.parts import require
+from harness.runner import git
 from harness.servers.web_server import WebServer
 from middleware.audit.workshop import turned_on, write
 
@@ -66,41 +67,36 @@ def authority(tmp_path: Path) -> Iterator[WebServer]:
 
 
 def test_checkpoint_timestamp_verifies_with_openssl(authority: WebServer, tmp_path: Path) -> None:
-    assert main(["audit", "checkpoint", "--output", "note", "--stamp", authority.url]) == 0
+    fw("audit checkpoint --output note --stamp", authority.url)
     words = f"ts -verify -data note -in note.tsr -CAfile {tmp_path}/authority/tsa.pem"
     checked = subprocess.run([require("openssl")[0], *words.split()], capture_output=True, text=True, timeout=60)
     assert "Verification: OK" in checked.stdout + checked.stderr
-    assert main(["audit", "verify", "--checkpoint", "note"]) == 0
+    fw("audit verify --checkpoint note")
 
 
-def test_checkpoint_fails_if_the_timestamp_authority_rejects_the_request(capfd: pytest.CaptureFixture[str]) -> None:
+def test_checkpoint_fails_if_the_timestamp_authority_rejects_the_request() -> None:
     refused = b"\x30\x05\x30\x03\x02\x01\x02"
     head = b"HTTP/1.1 200 OK\r\nContent-Length: 7\r\n\r\n"
     server = WebServer(lambda connection: connection.sendall(head + refused))
     try:
-        assert main(["audit", "checkpoint", "--output", "note", "--stamp", server.url]) == 17
+        done = fw("audit checkpoint --output note --stamp", server.url, status=17)
     finally:
         server.stop()
-    assert "did not return a valid timestamp" in capfd.readouterr().err
-    assert main(["audit", "checkpoint", "--stamp", server.url]) == 2
+    assert "did not return a valid timestamp" in done.err
+    fw("audit checkpoint --stamp", server.url, status=2)
 
 
 @pytest.mark.parametrize("algorithm", ["sha1", "sha256"])
 def test_audit_checkpoint_with_git_option_commits_to_a_separate_ref_and_not_to_a_branch(
-    capfd: pytest.CaptureFixture[str], algorithm: str
+    tmp_path: Path, algorithm: str
 ) -> None:
-    (git,) = require("git")
-
-    def run(*words: str) -> str:
-        return subprocess.run([git, *words], check=True, capture_output=True, text=True, timeout=60).stdout
-
-    assert main(["audit", "checkpoint", "--git", "."]) == 17  # there is no repository
-    run("init", "--quiet", f"--object-format={algorithm}")
+    require("git")
+    fw("audit checkpoint --git .", status=17)  # there is no repository
+    git(tmp_path, f"init --quiet --object-format={algorithm}")
     for _ in range(2):
         write(5)
-        assert main(["audit", "checkpoint", "--git", "."]) == 0
-    assert len(run("log", "--format=%s", CHECKPOINT_GIT_REF).splitlines()) == 2
-    assert run("status", "--porcelain", "--branch").startswith("## No commits yet")
-    Path("note").write_text(run("show", f"{CHECKPOINT_GIT_REF}:checkpoint"))
-    assert main(["audit", "verify", "--checkpoint", "note"]) == 0
-    assert "records covered by the checkpoint are intact" in capfd.readouterr().out
+        fw("audit checkpoint --git .")
+    assert len(git(tmp_path, "log --format=%s", CHECKPOINT_GIT_REF).text.splitlines()) == 2
+    assert git(tmp_path, "status --porcelain --branch").text.startswith("## No commits yet")
+    Path("note").write_text(git(tmp_path, f"show {CHECKPOINT_GIT_REF}:checkpoint").text)
+    assert "records covered by the checkpoint are intact" in fw("audit verify --checkpoint note").text

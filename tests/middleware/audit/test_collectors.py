@@ -9,7 +9,6 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.main import main
 from factorywager.flow.blocking import run
 from factorywager.middleware.audit import pruning, switching, writing
 from factorywager.middleware.audit.format.collectors import FORMATTERS
@@ -17,6 +16,7 @@ from factorywager.middleware.audit.format.event import AuditEvent
 from factorywager.middleware.audit.format.record import LogRecord
 from factorywager.testing.waiting import eventually
 from harness.command_line import CommandLine
+from harness.in_process import fw
 from harness.parts import require
 from middleware.audit.workshop import operations, state, turned_on, write
 
@@ -134,35 +134,30 @@ def test_ecs_ocsf_and_otlp_formats_write_one_json_line_with_the_record_s_id(form
 def test_audit_export_with_cursor_option_resumes_after_the_last_exported_record(command: CommandLine) -> None:
     command.fw("audit on")
     command.fw("set one made-up")
-    first = command.fw("audit export ecs --cursor cursor", status=None)
+    first = command.fw("audit export ecs --cursor cursor")
     command.fw("set two made-up")
-    second = command.fw("audit export ecs --cursor cursor", status=None)
+    second = command.fw("audit export ecs --cursor cursor")
     sent = [json.loads(line) for done in (first, second) for line in done.out.splitlines()]
     numbers = [each["event"]["sequence"] for each in sent]
     assert numbers == sorted(set(numbers))
     assert [each["factorywager"]["entries"] for each in sent if each["event"]["action"] == "set"] == [["one"], ["two"]]
     (command.directory / "cursor").write_text("another 5")
-    assert "not a cursor" in command.fw("audit export ecs --cursor cursor", status=None).err
+    assert "not a cursor" in command.fw("audit export ecs --cursor cursor", status=2).err
 
 
-def test_export_reports_pruned_records_and_a_rolled_back_log(
-    monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str], tmp_path: Path
-) -> None:
+def test_export_reports_pruned_records_and_a_rolled_back_log(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setattr(writing, "_SEGMENT_BYTES", 2_000)
     directory = turned_on()
     export = ["audit", "export", "ecs", "--cursor", str(tmp_path / "cursor")]
     before = {path: path.read_bytes() for path in directory.iterdir()}
-    assert main(export) == 0
+    fw(*export)
     write(60)
     seed = run(switching.read_seed(operations(), state()))
     run(pruning.prune(str(directory), pruning.find_prunable(str(directory), seed, time.time() + 1)))
-    capfd.readouterr()
-    assert main(export) == 0
-    assert "records were removed before they could be exported" in capfd.readouterr().err
+    assert "records were removed before they could be exported" in fw(*export).err
     for path, content in before.items():  # somebody has put an old copy in the log's place
         path.write_bytes(content)
-    assert main(export) == 14
-    assert "but the log has only" in capfd.readouterr().err
+    assert "but the log has only" in fw(*export, status=14).err
 
 
 def test_opentelemetry_keeps_its_scope_and_attribute_names() -> None:

@@ -7,7 +7,6 @@ import shutil
 
 import pytest
 
-from factorywager.cli.main import main
 from factorywager.middleware.audit import anchors, switching, writing
 from factorywager.middleware.audit.format.checking import RecordPosition, check_segment
 from factorywager.middleware.audit.format.ratchet import advance_to, first_step, next_step
@@ -19,6 +18,7 @@ from factorywager.middleware.audit.format.record import (
     encode_record,
 )
 from factorywager.middleware.audit.log import AuditLog
+from harness.in_process import fw
 from harness.plugin.kernel_keys import remove_audit_keys
 from harness.plugin.repeats import often
 from middleware.audit.workshop import lines, put, state, store, turned_on, verdict, write
@@ -184,32 +184,27 @@ def test_verify_detects_a_rollback_after_more_records_were_written() -> None:
     assert (fault.where, fault.first + fault.missing) == ("the kernel", end)
 
 
-def test_verify_reports_a_deleted_log(capfd: pytest.CaptureFixture[str]) -> None:
-    assert main(["audit", "verify"]) == 3  # there has never been one
+def test_verify_reports_a_deleted_log() -> None:
+    fw("audit verify", status=3)  # there has never been one
     shutil.rmtree(turned_on())
-    assert main(["audit", "verify"]) == 14
-    assert "the whole audit log is missing" in capfd.readouterr().err
+    assert "the whole audit log is missing" in fw("audit verify", status=14).err
 
 
 @pytest.mark.parametrize("kept", [None, 30])
-def test_audit_verify_passes_after_accept_flag_and_fails_again_on_new_damage(
-    capfd: pytest.CaptureFixture[str], kept: int | None
-) -> None:
+def test_audit_verify_passes_after_accept_flag_and_fails_again_on_new_damage(kept: int | None) -> None:
     directory = turned_on()
     write(40)
     content = lines(directory)
     content[20] = content[20].replace(b'"ok"', b'"no"')
     put(directory, content[:kept])
-    assert main(["audit", "verify"]) == 14
-    assert "audit verify --accept" in capfd.readouterr().err
-    assert main(["audit", "verify", "--accept"]) == 0
-    assert main(["audit", "verify"]) == 0
-    assert "(accepted)" in capfd.readouterr().out
+    assert "audit verify --accept" in fw("audit verify", status=14).err
+    fw("audit verify --accept")
+    assert "(accepted)" in fw("audit verify").text
     write(5)
     content = lines(directory)
     content[10] = content[10].replace(b'"ok"', b'"no"')
     put(directory, content)
-    assert main(["audit", "verify"]) == 14
+    fw("audit verify", status=14)
 
 
 def test_forged_acceptance_record_does_not_hide_tampering() -> None:

@@ -9,7 +9,7 @@ import pytest
 
 from factorywager.blocking import Secrets
 from factorywager.cli.audit.commands.report import count_by_clause
-from factorywager.cli.main import EXIT_INTERRUPTED, main
+from factorywager.cli.main import EXIT_INTERRUPTED
 from factorywager.middleware.audit import switching, writing
 from factorywager.middleware.audit.format.event import AuditEvent
 from factorywager.middleware.audit.format.record import LogRecord
@@ -17,6 +17,7 @@ from factorywager.middleware.audit.log import AuditLog
 from factorywager.middleware.audit.reviewing import UnusualReason, find_unusual_events
 from factorywager.model.ref import AUDIT_SERVICE
 from harness.command_line import CommandLine
+from harness.in_process import fw
 from middleware.audit.workshop import SERVICE, turned_on, write
 
 HOUR = 3600
@@ -64,15 +65,13 @@ def test_audit_report_counts_a_record_under_every_compliance_clause_that_it_matc
     assert written == [0, 0, 0, 0, 1, 0, 0]
 
 
-def test_follow_prints_each_new_record_and_no_earlier_one(
-    monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.CaptureFixture[bytes]
-) -> None:
+def test_follow_prints_each_new_record_and_no_earlier_one(monkeypatch: pytest.MonkeyPatch) -> None:
     turned_on()
     write(2)
     pauses = iter((lambda: write(3), lambda: None, lambda: write(1), _interrupted))
     monkeypatch.setattr("factorywager.cli.audit.commands.show.sleep", lambda _: next(pauses)())
-    assert main(["audit", "show", "--follow", "--json", "--service", SERVICE]) == EXIT_INTERRUPTED
-    said = [json.loads(line) for line in capfdbinary.readouterr().out.splitlines()]
+    done = fw("audit show --follow --json --service", SERVICE, status=EXIT_INTERRUPTED)
+    said = [json.loads(line) for line in done.out.splitlines()]
     assert [each["names"] for each in said] == [["entry-0"], ["entry-1"], ["entry-2"], ["entry-0"]]
     assert all(each["trusted"] for each in said)
 
@@ -81,17 +80,15 @@ def _interrupted() -> None:
     raise KeyboardInterrupt
 
 
-def test_record_with_a_faked_time_is_still_shown_and_flagged(
-    monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
-) -> None:
+def test_record_with_a_faked_time_is_still_shown_and_flagged(monkeypatch: pytest.MonkeyPatch) -> None:
     """As with faketime(1), by which any user gives a program any time."""
     turned_on()
     write(2)
     with monkeypatch.context() as clock:
         clock.setattr(writing, "time_ns", lambda: 10**18)
         write(1, AuditLog(switching.get_log_directory()))
-    assert main(["audit", "show", "--since", "1h", "--json", "--service", SERVICE]) == 0
-    assert [each["names"] for each in json.loads(capfd.readouterr().out)] == [["entry-0"], ["entry-1"], ["entry-0"]]
+    shown = fw("audit show --since 1h --json --service", SERVICE).json()
+    assert [each["names"] for each in shown] == [["entry-0"], ["entry-1"], ["entry-0"]]
     now = int(time.time())
     faked = event(now - 900 * HOUR, "backdoor")
     found = find_unusual_events(
@@ -100,26 +97,23 @@ def test_record_with_a_faked_time_is_still_shown_and_flagged(
     assert [each.event for each in found] == [faked]
 
 
-def test_audit_show_with_service_option_includes_that_service_s_cached_reads(capfd: pytest.CaptureFixture[str]) -> None:
+def test_audit_show_with_service_option_includes_that_service_s_cached_reads() -> None:
     turned_on()
     secrets = Secrets("vault", cache=60)
     secrets.set(SERVICE, "token", "made-up")
     secrets.get(SERVICE, "token")
     secrets.get(SERVICE, "token")
     secrets.close()
-    assert main(["audit", "show", "token", "--json", "--service", SERVICE]) == 0
-    said = json.loads(capfd.readouterr().out)
+    said = fw("audit show token --json --service", SERVICE).json()
     assert [(each["operation"], each["service"]) for each in said][-1] == ("cached", SERVICE)
-    assert main(["audit", "show", "--json", "--service", "com.example.other"]) == 0
-    assert json.loads(capfd.readouterr().out) == []
+    assert fw("audit show --json --service com.example.other").json() == []
 
 
-def test_audit_off_always_prints_json_and_checkpoint_rejects_json(capfd: pytest.CaptureFixture[str]) -> None:
+def test_audit_off_always_prints_json_and_checkpoint_rejects_json() -> None:
     turned_on()
     for _ in range(2):
-        assert main(["audit", "off", "--json"]) == 0
-        assert json.loads(capfd.readouterr().out)["on"] is False
-    assert main(["audit", "checkpoint", "--json"]) == 2  # a redirected one would hold nothing
+        assert fw("audit off --json").json()["on"] is False
+    fw("audit checkpoint --json", status=2)  # a redirected one would hold nothing
 
 
 def test_review_flags_audit_key_reads_except_by_audit_commands(command: CommandLine) -> None:

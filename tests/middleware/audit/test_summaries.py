@@ -19,7 +19,6 @@ import pytest
 
 from factorywager.addons.diagnostics.attention import is_use
 from factorywager.addons.diagnostics.overview.usage import EntryUsage, count_usage
-from factorywager.cli.main import main
 from factorywager.errors import StorageFullError
 from factorywager.flow.blocking import run
 from factorywager.middleware.audit import pruning, summaries, summary_files, switching, writing
@@ -29,6 +28,7 @@ from factorywager.middleware.audit.log import AuditLog
 from factorywager.middleware.audit.reading import LogReader, TimeCutoff, find_window, iter_events
 from factorywager.middleware.audit.segments import Segment, list_segments
 from factorywager.model import Ref
+from harness.in_process import fw
 
 from .workshop import SERVICE, _quiet, state, turned_on, verdict
 
@@ -348,10 +348,10 @@ def test_summaries_stay_correct_with_concurrent_writers_and_readers(
 @pytest.mark.long
 def test_status_saves_summaries_unless_it_is_a_dry_run(monkeypatch: pytest.MonkeyPatch) -> None:
     history = History(monkeypatch)
-    assert main(["status", "--dry-run"]) == 0
+    fw("status --dry-run")
     assert not history.list_files("summary")
-    assert main(["status"]) == 0
+    fw("status")
     history.decoded.clear()
     before = state().step.number
-    assert main(["status"]) == 0
+    fw("status")
     assert 0 < len(history.decoded) <= state().step.number - before < 10

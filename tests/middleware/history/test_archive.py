@@ -14,7 +14,6 @@ import pytest
 
 from factorywager import Secrets
 from factorywager.addons.scan.scan import Scope, scan
-from factorywager.cli.main import main
 from factorywager.cli.secrets.purging import purge
 from factorywager.errors import DeadlineError, ExpiredWarning, HistoryWarning, PlatformError
 from factorywager.flow import Deadline
@@ -28,6 +27,7 @@ from factorywager.stores.memory import MemoryStore
 from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.store import Options, Terms
 from harness.command_line import CommandLine
+from harness.in_process import fw
 from harness.stores import enter_bus
 
 pytestmark = pytest.mark.external
@@ -88,24 +88,19 @@ def test_library_keeps_history_only_if_the_history_argument_or_variable_enables_
     assert _values(secrets) == ["three", "four"]
 
 
-def test_cli_keeps_history_unless_it_is_disabled(
-    secrets: Secrets, monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.CaptureFixture[bytes]
-) -> None:
-    def command(*line: str) -> bytes:
-        assert main(["--store", "secret-service", "--service", SERVICE, "--quiet", *line]) == 0
-        return capfdbinary.readouterr().out
-
+def test_cli_keeps_history_unless_it_is_disabled(secrets: Secrets, monkeypatch: pytest.MonkeyPatch) -> None:
+    options = f"--store secret-service --service {SERVICE} --quiet"
     monkeypatch.setenv("FACTORYWAGER_HISTORY", "0")
-    command("set", "token", "one")
-    command("set", "token", "two")
+    fw(f"{options} set token one")
+    fw(f"{options} set token two")
     monkeypatch.delenv("FACTORYWAGER_HISTORY")
-    command("set", "token", "three")
-    assert command("get", "token", "--version", "1") == b"two\n"
-    assert command("get", f"fw://{SERVICE}/token?version=2") == b"three\n"
-    command("restore", "token")  # the previous one
-    assert command("get", "token") == b"two\n"
-    assert main(["restore", "absent"]) == 3
-    rows = [line.split() for line in command("history", "token").decode().splitlines()[1:]]
+    fw(f"{options} set token three")
+    assert fw(f"{options} get token --version 1").out == b"two\n"
+    assert fw(f"{options} get fw://{SERVICE}/token?version=2").out == b"three\n"
+    fw(f"{options} restore token")  # the previous one
+    assert fw(f"{options} get token").out == b"two\n"
+    fw("restore absent", status=3)
+    rows = [line.split() for line in fw(f"{options} history token").text.splitlines()[1:]]
     assert [(row[0], row[-1] == "*") for row in rows] == [("1", False), ("2", False), ("3", True)]
 
 
@@ -297,7 +292,7 @@ def test_set_starts_a_new_history_if_the_keyring_has_lost_the_history_key(
     secrets.operations.close()
     command.env["FACTORYWAGER_STORE"] = "secret-service"
     entry = ("--service", SERVICE, "token")
-    assert command.fw("set", *entry, stdin="three", status=None).err.count("warning") == 0
+    assert command.fw("set", *entry, stdin="three").err.count("warning") == 0
     command.fw("vault repair --start-anew", status=14)  # it moves only the old files
     assert command.fw("history", *entry).out.count(b"\n") == 3
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -12,7 +11,6 @@ from factorywager import Secrets
 from factorywager.addons.integrations.setup.runs import INTEGRATIONS
 from factorywager.addons.rotation.record import JOURNAL_KIND as ROTATIONS
 from factorywager.addons.sync.record import JOURNAL_KIND as SYNCS
-from factorywager.cli.main import main
 from factorywager.cli.secrets.purging import purge
 from factorywager.errors import ConflictError, DeadlineError, NotFoundError
 from factorywager.flow import Deadline, Flow
@@ -25,6 +23,7 @@ from factorywager.records.journal import Codec, Stage
 from factorywager.records.reader import JournalKind, JournalReader
 from factorywager.stores.store import Options, Terms
 from factorywager.stores.vault.store import VaultStore
+from harness.in_process import fw
 
 pytestmark = pytest.mark.external
 
@@ -152,17 +151,14 @@ def test_purge_fails_during_an_unfinished_rotation(secrets: Secrets, begin: Begi
 
 
 def test_migrate_undo_cannot_restore_a_purged_secret(
-    own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfdbinary: pytest.CaptureFixture[bytes]
+    own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
     (tmp_path / ".env").write_text("API_TOKEN=made_up_token_123456\n")
-    line = ["--service", SERVICE]
-    assert main([*line, "migrate", "--all", "--replace"]) == 0
-    capfdbinary.readouterr()
-    assert main([*line, "purge", "api-token", "--json"]) == 0
-    done = capfdbinary.readouterr()
-    assert f"{tmp_path}/.env refers to {SERVICE}/api-token; ".encode() in done.err
-    said = json.loads(done.out)
+    fw(f"--service {SERVICE} migrate --all --replace")
+    done = fw(f"--service {SERVICE} purge api-token --json")
+    assert f"{tmp_path}/.env refers to {SERVICE}/api-token; " in done.err
+    said = done.json()
     assert (said["versions"], said["runs"]) == (1, {"migrations": 1})
-    assert main([*line, "migrate", "--undo"]) == 3
+    fw(f"--service {SERVICE} migrate --undo", status=3)
     assert "made_up" not in (tmp_path / ".env").read_text()

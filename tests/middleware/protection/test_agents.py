@@ -28,13 +28,12 @@ def test_a_command_behind_the_broker_does_not_prompt(command: CommandLine) -> No
     with closing(VaultStore()) as store:
         protect(store, HELPERS_SERVICE, "git:https://example.test", _VALUE, pinentry=str(pinentry))
     command.env |= {"FACTORYWAGER_STORE": "vault", "DISPLAY": ":made-up"}
-    words = ("helper", "git", "get")
     request = b"protocol=https\nhost=example.test\n"
 
-    done = command.fw(*words, stdin=request, env={BROKER_ENV: ""}, status=None)
+    done = command.fw("helper git get", stdin=request, env={BROKER_ENV: ""})
     assert "protected" in done.err
     assert _VALUE not in done.text
     assert not pinentry.with_suffix(".started").exists()
 
-    assert _VALUE in command.fw(*words, stdin=request).text
+    assert _VALUE in command.fw("helper git get", stdin=request).text
     assert pinentry.with_suffix(".started").exists()

@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import sys
 from base64 import b64decode
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from datetime import UTC, datetime
@@ -18,7 +18,6 @@ from pathlib import Path
 import pytest
 
 from factorywager.blocking import Secrets
-from factorywager.cli.main import main
 from factorywager.errors import LockedError
 from factorywager.flow.blocking import run
 from factorywager.formats.age.keys import Passphrase, PrivateKey
@@ -32,6 +31,7 @@ from factorywager.stores.store import Options, Store
 from factorywager.stores.vault.store import VaultStore
 from factorywager.testing import FakeSecretService
 from harness.command_line import CommandLine
+from harness.in_process import fw
 from harness.protection import PASSPHRASE, create_key, read_stored, reveal
 from harness.terminal import at_terminal
 
@@ -40,11 +40,9 @@ KEY = Ref(SERVICE, "stripe-key")
 OLD, VALUE = "sk_live_madeup0000000000000000old", "sk_live_madeup0000000000000000new"
 EXPIRES = datetime(2100, 1, 1, tzinfo=UTC)
 
-Fw = Callable[..., tuple[int, str, str]]
-
 
 @pytest.fixture
-def fw(own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture) -> Fw:
+def project(own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "shop").mkdir()
     monkeypatch.chdir(tmp_path / "shop")
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
@@ -53,14 +51,9 @@ def fw(own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, c
     Path("phrase").write_text(PASSPHRASE)
     Path("phrase").chmod(0o600)
 
-    def call(*arguments: str) -> tuple[int, str, str]:
-        return main(list(arguments)), *capfd.readouterr()
-
-    return call
-
 
 @pytest.fixture
-def store(request: pytest.FixtureRequest, fw: Fw, monkeypatch: pytest.MonkeyPatch) -> Iterator[Store]:
+def store(request: pytest.FixtureRequest, project: None, monkeypatch: pytest.MonkeyPatch) -> Iterator[Store]:
     """The vault, GNOME Keyring, or a mock keyring without history."""
     kind = getattr(request, "param", "vault")
     if kind == "vault":
@@ -83,9 +76,9 @@ def put(store: Store, ref: Ref, value: str | bytes, expires: datetime | None = N
         run(operations.set(ref, Secret(value), Options(expires)))
 
 
-def import_project(fw: Fw, store: Store) -> None:
+def import_project(store: Store) -> None:
     Path(".env").write_text(f"STRIPE_KEY={OLD}\nAUTH_SECRET=Zk3j4h5g6f7d8s9aQwErTy\n")
-    assert fw("import", "--yes", ".env")[0] == 0
+    fw("import --yes .env")
     put(store, KEY, VALUE, EXPIRES)
 
 
@@ -110,31 +103,29 @@ def assert_protected(store: Store) -> None:
 @pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize("store", ["vault", "keyring"], indirect=True)
-def test_protect_removes_plaintext_versions_and_undo_data_and_lists_copies_that_remain(fw: Fw, store: Store) -> None:
-    import_project(fw, store)
+def test_protect_removes_plaintext_versions_and_undo_data_and_lists_copies_that_remain(store: Store) -> None:
+    import_project(store)
     put(store, Ref("com.example.other", "url"), f"https://user:{VALUE}@example.com")
     Path(".env.local").write_text(f"KEY={VALUE}\n")
     assert OLD.encode() in read_everything(store)
     before = {info.name: info.modified for info in run(Operations(store).list(SERVICE))}[KEY.name]
-    status, out, err = fw("protect", "STRIPE_KEY", "--passphrase-file", "phrase", "--json")
-    assert status == 0, err
-    document = json.loads(out)
+    document = fw("protect STRIPE_KEY --passphrase-file phrase --json").json()
     assert [(each["versions"], each["runs"]) for each in document["secrets"]] == [(1, {"migrations": 1})]
     assert document["unreached"][:2] == [
         "the secret com.example.other/url contains STRIPE_KEY",
         "the file .env.local contains STRIPE_KEY",
     ]
-    assert fw("delete", "url", "--service", "com.example.other")[0] == 0
+    fw("delete url --service com.example.other")
     assert_protected(store)
     after = {info.name: info.modified for info in run(Operations(store).list(SERVICE))}[KEY.name]
     assert (after - before).total_seconds() <= 1
-    assert fw("protect")[1].split() == ["SERVICE", "NAME", *KEY]
+    assert fw("protect").text.split() == ["SERVICE", "NAME", *KEY]
     with Secrets(store) as secrets:
         secrets.set_many(SERVICE, {KEY.name: OLD})
         with pytest.raises(LockedError):
             secrets.get(*KEY)
     assert reveal(store, *KEY) == OLD
-    assert fw("purge", "STRIPE_KEY")[0] == 0
+    fw("purge STRIPE_KEY")
 
 
 class Killed(BaseException):
@@ -163,11 +154,11 @@ def kill_at(monkeypatch: pytest.MonkeyPatch, store: Store, step: int) -> None:
             monkeypatch.setattr(type(store), method, wrap(getattr(type(store), method)))
 
 
-def run_until_killed(fw: Fw, store: Store, step: int, *arguments: str) -> bool:
+def run_until_killed(store: Store, step: int, *arguments: str) -> bool:
     with pytest.MonkeyPatch.context() as patch:
         kill_at(patch, store, step)
         try:
-            assert fw(*arguments)[0] == 0
+            fw(*arguments)
         except Killed:
             return True
     return False
@@ -175,17 +166,17 @@ def run_until_killed(fw: Fw, store: Store, step: int, *arguments: str) -> bool:
 
 @pytest.mark.long
 @pytest.mark.parametrize("store", [pytest.param("vault", marks=pytest.mark.smoke), "no-history"], indirect=True)
-def test_protect_interrupted_at_any_write_can_be_rerun(fw: Fw, store: Store) -> None:
+def test_protect_interrupted_at_any_write_can_be_rerun(store: Store) -> None:
     arguments = ("protect", "STRIPE_KEY", "--passphrase-file", "phrase")
     for step in range(40):
-        import_project(fw, store)
-        was_killed = run_until_killed(fw, store, step, *arguments)
+        import_project(store)
+        was_killed = run_until_killed(store, step, *arguments)
         assert reveal(store, *KEY) == VALUE
-        assert fw(*arguments)[0] == 0
+        fw(*arguments)
         assert_protected(store)
         if not was_killed:
             break
-        assert fw("purge", "STRIPE_KEY")[0] == 0
+        fw("purge STRIPE_KEY")
     assert 3 < step < 39
 
 
@@ -204,31 +195,29 @@ sys.exit(main(sys.argv[1:]))
 
 @pytest.mark.long
 @pytest.mark.parametrize("step", range(6))
-def test_sigkill_before_a_write_loses_nothing(fw: Fw, store: Store, step: int) -> None:
+def test_sigkill_before_a_write_loses_nothing(store: Store, step: int) -> None:
     arguments = ("protect", "STRIPE_KEY", "--passphrase-file", "phrase")
-    import_project(fw, store)
+    import_project(store)
     done = subprocess.run([sys.executable, "-c", _KILLER, str(step), *arguments], capture_output=True, timeout=120)
     assert done.returncode == -9, done.stderr
     assert reveal(store, *KEY) == VALUE
-    assert fw(*arguments)[0] == 0
+    fw(*arguments)
     assert_protected(store)
 
 
 @pytest.mark.smoke
 @pytest.mark.long
-def test_rekey_with_the_recovery_sheet_revokes_the_old_unlock_methods(fw: Fw, store: Store) -> None:
+def test_rekey_with_the_recovery_sheet_revokes_the_old_unlock_methods(store: Store) -> None:
     put(store, KEY, VALUE, EXPIRES)
     Path("identity").write_text(f"{PrivateKey(os.urandom(32))}\n")
-    status, _, sheet = fw("protect", f"fw://{KEY}", "--passphrase-file", "phrase", "--add-key", "identity")
-    assert status == 0, sheet
+    sheet = fw(f"protect fw://{KEY} --passphrase-file phrase --add-key identity").err
     Path("first").write_text(sheet.partition("For the age")[0])
     stored, rekey = read_stored(store, *KEY), ("protect", "--rekey", "--passphrase-file", "phrase", "--sheet")
-    status, out, sheet = fw(*rekey, "first", "--json")
-    assert status == 0, sheet
-    assert [each["kind"] for each in json.loads(out)["methods"]] == ["passphrase", "sheet"]
-    assert "Removed the key" in sheet
+    done = fw(*rekey, "first", "--json")
+    assert [each["kind"] for each in done.json()["methods"]] == ["passphrase", "sheet"]
+    assert "Removed the key" in done.err
     assert_protected(store)
-    assert fw(*rekey, "first")[0] == 7
+    fw(*rekey, "first", status=7)
     assert read_stored(store, *KEY) != stored
     run(Operations(store).stored().set(KEY, Secret(stored)))  # as a backup or an undo record has it
     assert reveal(store, *KEY) == VALUE
@@ -237,65 +226,65 @@ def test_rekey_with_the_recovery_sheet_revokes_the_old_unlock_methods(fw: Fw, st
 @pytest.mark.smoke
 @pytest.mark.long
 @pytest.mark.parametrize("step", range(4))
-def test_an_interrupted_rekey_loses_nothing(fw: Fw, store: Store, step: int) -> None:
+def test_an_interrupted_rekey_loses_nothing(store: Store, step: int) -> None:
     put(store, KEY, VALUE, EXPIRES)
-    Path("sheet").write_text(fw("protect", f"fw://{KEY}", "--passphrase-file", "phrase")[2])
-    assert run_until_killed(fw, store, step, "protect", "--rekey", "--passphrase-file", "phrase", "--sheet", "sheet")
+    Path("sheet").write_text(fw(f"protect fw://{KEY} --passphrase-file phrase").err)
+    assert run_until_killed(store, step, "protect", "--rekey", "--passphrase-file", "phrase", "--sheet", "sheet")
     assert_protected(store)
 
 
-def test_protect_fails_instead_of_creating_a_new_key_if_the_key_in_use_is_lost_or_damaged(fw: Fw, store: Store) -> None:
+def test_protect_fails_instead_of_creating_a_new_key_if_the_key_in_use_is_lost_or_damaged(store: Store) -> None:
     put(store, KEY, VALUE)
     put(store, Ref(SERVICE, "other"), OLD)
     record = create_key(store)
-    assert fw("protect", f"fw://{KEY}")[0] == 0
+    fw(f"protect fw://{KEY}")
     delete = ("delete", record.ref.name, "--service", PROTECTION_SERVICE, "--internal")
-    assert "only key to your protected secrets" in fw(*delete)[2]
-    assert fw("purge", record.ref.name, "--service", PROTECTION_SERVICE, "--yes")[0] != 0
+    assert "only key to your protected secrets" in fw(*delete, status=2).err
+    fw("purge", record.ref.name, "--service", PROTECTION_SERVICE, "--yes", status=2)
     run(Operations(store).internally("test").set(record.ref, Secret("{}")))
-    assert "is damaged, and these need it" in fw("protect", f"fw://{SERVICE}/other", "--passphrase-file", "phrase")[2]
-    assert fw(*delete, "--yes")[0] == 0
-    assert "is missing, and these need it" in fw("protect", f"fw://{SERVICE}/other", "--passphrase-file", "phrase")[2]
+    assert (
+        "is damaged, and these need it" in fw(f"protect fw://{SERVICE}/other --passphrase-file phrase", status=14).err
+    )
+    fw(*delete, "--yes")
+    assert (
+        "is missing, and these need it" in fw(f"protect fw://{SERVICE}/other --passphrase-file phrase", status=14).err
+    )
     assert read_stored(store, SERVICE, "other") == OLD
 
 
-def test_protect_rejects_invalid_requests_and_changes_nothing(
-    fw: Fw, store: Store, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_protect_rejects_invalid_requests_and_changes_nothing(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     put(store, KEY, VALUE)
     put(store, Ref(SERVICE, "link"), f"fw://{KEY}")
     name = f"fw://{KEY}"
-    for arguments, message in (
-        ((name,), "cannot ask for a new passphrase"),
-        ((name, f"fw://{SERVICE}/absent"), "no secret named absent"),
-        ((f"fw://{SERVICE}/link",), "is a reference"),
-        (("x", "--store", "memory"), "memory store"),
-        (("x", "--service", PROTECTION_SERVICE), "own entries"),
-        (("--undo",), "needs the name"),
-        (("--rekey",), "has no key"),
+    for arguments, status, message in (
+        ((name,), 8, "cannot ask for a new passphrase"),
+        ((name, f"fw://{SERVICE}/absent"), 3, "no secret named absent"),
+        ((f"fw://{SERVICE}/link",), 2, "is a reference"),
+        (("x", "--store", "memory"), 2, "memory store"),
+        (("x", "--service", PROTECTION_SERVICE), 2, "own entries"),
+        (("--undo",), 2, "needs the name"),
+        (("--rekey",), 2, "has no key"),
     ):
-        status, _, err = fw("protect", *arguments)
-        assert status != 0
-        assert message in err
+        assert message in fw("protect", *arguments, status=status).err
     monkeypatch.setattr("factorywager.stores.vault.entries.MAX_VALUE_SIZE", 100)
-    assert "encryption makes a value larger" in fw("protect", name, "--passphrase-file", "phrase")[2]
+    assert "encryption makes a value larger" in fw("protect", name, "--passphrase-file", "phrase", status=15).err
     monkeypatch.setenv("FACTORYWAGER_BROKER", "1")
-    assert "is disabled under `fw agent run`" in fw("protect", "--undo", name)[2]
+    assert "is disabled under `fw agent run`" in fw("protect --undo", name, status=4).err
     assert read_stored(store, *KEY) == VALUE
     assert run(Operations(store).list(PROTECTION_SERVICE)) == []
 
 
 @pytest.mark.long
-def test_protect_project_selects_only_the_projects_secrets(fw: Fw, store: Store) -> None:
-    import_project(fw, store)
+def test_protect_project_selects_only_the_projects_secrets(store: Store) -> None:
+    import_project(store)
     put(store, Ref("com.example.other", "token"), "made-up")
     create_key(store)
-    assert fw("protect", "--project")[0] == 0
-    assert [each["name"] for each in json.loads(fw("protect", "--json")[1])["secrets"]] == ["auth-secret", "stripe-key"]
+    fw("protect --project")
+    assert [each["name"] for each in fw("protect --json").json()["secrets"]] == ["auth-secret", "stripe-key"]
 
 
 @pytest.mark.long
-def test_two_concurrent_first_protect_commands_create_only_one_key(fw: Fw, store: Store, command: CommandLine) -> None:
+def test_two_concurrent_first_protect_commands_create_only_one_key(store: Store, command: CommandLine) -> None:
     for name in "ab":
         put(store, Ref(SERVICE, name), VALUE)
     phrase = os.path.abspath("phrase")
@@ -310,9 +299,9 @@ def test_two_concurrent_first_protect_commands_create_only_one_key(fw: Fw, store
 
 
 @pytest.mark.long
-def test_age_cli_decrypts_a_protected_secret_with_only_the_recovery_sheet(fw: Fw, store: Store) -> None:
+def test_age_cli_decrypts_a_protected_secret_with_only_the_recovery_sheet(store: Store) -> None:
     put(store, KEY, VALUE)
-    sheet = fw("protect", f"fw://{KEY}", "--passphrase-file", "phrase")[2]
+    sheet = fw(f"protect fw://{KEY} --passphrase-file phrase").err
     (info,) = run(Operations(store).list(PROTECTION_SERVICE))
     record = json.loads(read_stored(store, PROTECTION_SERVICE, info.name))
     Path("sheet.key").write_text(re.findall(r"AGE-SECRET-KEY-\w+", sheet)[0])
@@ -356,11 +345,10 @@ def test_protect_recovery_and_undo_work_at_a_terminal(command: CommandLine) -> N
     assert command.fw("get token").out == f"{VALUE}\n".encode()
 
 
-def test_protect_suggests_a_rotate_command_with_the_same_service_option(fw: Fw, store: Store) -> None:
+def test_protect_suggests_a_rotate_command_with_the_same_service_option(store: Store) -> None:
     with Secrets(service=SERVICE) as secrets:
         secrets.set(KEY.name, VALUE)
-    status, _, said = fw("protect", KEY.name, "--service", SERVICE, "--passphrase-file", "phrase")
-    assert status == 0
+    said = fw("protect", KEY.name, "--service", SERVICE, "--passphrase-file", "phrase").err
     assert f"rotate {KEY.name} --service {SERVICE}`" in said
 
 

@@ -389,7 +389,7 @@ def test_nested_run_reuses_a_protected_value_until_it_changes(shop: CommandLine)
     done = answer_once(shop, *FW, "run", "--", "sh", "-c", "env -0 > environment")
     assert done.status == 0, done.screen
     inner = dict(each.split("=", 1) for each in (shop.directory / "environment").read_text().split("\0") if each)
-    nested = shop.fw("run -- printenv STRIPE_KEY", env=inner, status=None)
+    nested = shop.fw("run -- printenv STRIPE_KEY", env=inner)
     assert (nested.text, nested.err) == (f"{STRIPE}\n", "")
     store_protected("shop", "stripe-key", OTHER)
-    assert shop.fw("run -- printenv STRIPE_KEY", env=inner).out == b""
+    assert shop.fw("run -- printenv STRIPE_KEY", env=inner, status=LockedError.exit_status).out == b""

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-
 import pytest
 
 from factorywager.cli.registry import NAMES
@@ -93,12 +91,11 @@ def test_command_neither_waits_nor_shows_a_protected_value(command: CommandLine,
     (command.directory / "references").write_text("OTHER=fw://com.example.other/other-key\n")
     if line.startswith("hook"):
         command.fw("allow")
-    done = command.fw(line, stdin="made-up-new-value", env={"EDITOR": "cat"}, status=None)
+    done = command.fw(line, stdin="made-up-new-value", env={"EDITOR": "cat"}, status=LINES[line])
     files = [path.read_text(errors="replace") for path in command.directory.glob("[es]*") if path.is_file()]
     for text in (done.text, done.err, *files):
         assert not any(each in text for each in ("fw-protected:", STRIPE, SIGNING, OTHER, "=the-default")), text
     assert "internal error" not in done.err
-    assert LINES[line] in (ANY, done.status), done.err
 
 
 def test_locked_value_does_not_fall_through_to_the_next_source(command: CommandLine) -> None:
@@ -119,20 +116,20 @@ def test_list_check_and_explain_mark_protected_secrets_as_protected(command: Com
     assert "protected" not in listed["plain-key"]
     statuses = [each["status"] for each in command.fw("check --json").json()["variables"]]
     assert statuses == ["protected", "protected", "resolved", "protected"]
-    assert "no problems found (3 protected, not checked)" in command.fw("check", status=None).err
+    assert "no problems found (3 protected, not checked)" in command.fw("check").err
     assert command.fw("explain STRIPE_KEY").out.startswith(b"STRIPE_KEY is protected")
 
 
 def test_git_hook_counts_protected_secrets_and_lets_the_commit_pass(command: CommandLine) -> None:
     create_shop(command)
     store_protected("shop", "stripe-key", f"{STRIPE}-2")  # its previous version is protected too
-    for words in (["init", "-q"], ["add", "factorywager.toml"]):
-        subprocess.run(["git", *words], cwd=command.directory, check=True)
+    command.git("init -q")
+    command.git("add factorywager.toml")
     hook = command.fw("scan --hook pre-commit")
     assert "3 secrets skipped" in hook.output, hook
     staged = command.fw("scan --staged")
     assert "--protected" in staged.err, staged
     assert "damaged" not in staged.err, staged
-    report = command.fw("scan factorywager.toml --json").json()
+    report = command.fw("scan factorywager.toml --json", status=INCOMPLETE).json()
     assert not report["clean"]
     assert {each["why"] for each in report["left_out"]} == {"protected"}

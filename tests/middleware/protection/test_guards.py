@@ -1,6 +1,5 @@
 """`fw protect` loses no value or key, and reports no protection that it has not achieved."""
 
-import json
 import os
 from contextlib import closing
 from datetime import UTC, datetime
@@ -24,7 +23,7 @@ from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.store import Options
 from factorywager.stores.vault.store import VaultStore
 from harness.backups import KEY
-from harness.in_process import run_in_process
+from harness.in_process import fw
 from harness.protection import PASSPHRASE, create_key, make_unlocker, protect, read_stored, reveal
 
 PLAIN, LOCKED = Ref("shop", "plain"), Ref("shop", "locked")
@@ -46,40 +45,36 @@ def store(tmp_path, monkeypatch):
         yield store
 
 
-def fw_protect(line):
-    return run_in_process(["protect", *line.split()])
-
-
 @pytest.mark.parametrize("line", [f"fw://{PLAIN}", f"--undo fw://{LOCKED}", "--add-key first", REKEY])
 def test_a_dry_run_writes_nothing(store, line):
     before = store.access.stamp()
-    assert fw_protect(f"{line} --dry-run").status == 0
+    fw(f"protect {line} --dry-run")
     assert store.access.stamp() == before
 
 
 def test_rekey_and_add_key_keep_the_current_key_if_the_new_one_is_unusable(store):
     before = create_key(store)
-    assert "is empty" in fw_protect("--rekey --passphrase-file empty").err
+    assert "is empty" in fw("protect --rekey --passphrase-file empty", status=2).err
     with patch.object(KeyRecord, "list_keys", side_effect=[{}, CorruptError("the new key is damaged")]):
-        assert "the new key is damaged" in fw_protect(REKEY).err
+        assert "the new key is damaged" in fw(f"protect {REKEY}", status=CorruptError.exit_status).err
     with patch("factorywager.middleware.protection.key_files.encrypt", return_value=b"damaged"):
-        assert fw_protect("--add-key first").status != 0
+        fw("protect --add-key first", status=CorruptError.exit_status)
     assert create_key(store) == before
 
 
 def test_add_key_repeated_with_one_identity_file_replaces_only_that_file_s_unlock_option(store):
     for name in ("first", "second", "first"):
-        fw_protect(f"--add-key {name}")
+        fw(f"protect --add-key {name}")
     assert [option.kind for option in create_key(store).unlock_options] == ["passphrase", "identity", "identity"]
 
 
 def test_rekey_removes_the_old_key_and_versions_and_reports_a_secret_whose_key_is_missing(store):
     operations = Operations(store).stored()
     run(operations.set(PLAIN, encrypt_value(PrivateKey(bytes(32)).public, PLAIN, Secret("example"))))
-    assert "is missing" in fw_protect(f"fw://{PLAIN}").err
-    done = fw_protect(f"{REKEY} --json")
+    assert "is missing" in fw(f"protect fw://{PLAIN}", status=CorruptError.exit_status).err
+    done = fw(f"protect {REKEY} --json")
     assert "its key is missing" in done.err
-    assert [secret["name"] for secret in json.loads(done.out)["secrets"]] == ["locked"]
+    assert [secret["name"] for secret in done.json()["secrets"]] == ["locked"]
     assert len(run(operations.list(PROTECTION_SERVICE))) == len(run(operations.versions(LOCKED))) == 1
 
 
@@ -93,7 +88,7 @@ def test_a_value_that_another_program_stores_meanwhile_is_not_lost(store, monkey
         yield from overwrite(*arguments)
 
     monkeypatch.setattr(protecting, "overwrite", overwrite_late)
-    assert fw_protect(f"fw://{PLAIN}").status == status
+    fw(f"protect fw://{PLAIN}", status=status)
     assert status or reveal(store, *PLAIN) == "newer-0"
     with pytest.raises(ConflictError):
         run(protecting.rewrite_entry(Operations(store), PLAIN, Secret("example"), Secret("outdated")))
@@ -101,12 +96,12 @@ def test_a_value_that_another_program_stores_meanwhile_is_not_lost(store, monkey
 
 def test_protect_reports_an_error_if_a_plaintext_previous_version_cannot_be_removed(store, monkeypatch):
     monkeypatch.setattr(VaultStore, "merge_entries", Mock(return_value=()))
-    assert "could not be removed" in fw_protect(f"fw://{PLAIN}").err
+    assert "could not be removed" in fw(f"protect fw://{PLAIN}", status=17).err
 
 
 def test_protect_warns_that_a_secret_has_leaked_and_deletes_its_leak_record(store):
     run(leaks.record_leaks(Operations(store), {PLAIN: "a log"}, 1_700_000_000))
-    assert "has leaked" in fw_protect(f"fw://{PLAIN}").err
+    assert "has leaked" in fw(f"protect fw://{PLAIN}").err
     assert run(leaks.list_leaks(Operations(store))) == []
 
 
@@ -115,18 +110,18 @@ def test_protect_project_includes_undeclared_secrets_but_not_settings_or_fw_refe
         '[project]\nname = "shop"\n[secrets.PORT]\nsecret = false\n[sync.company]\nstore = "memory"\n'
     )
     run(Operations(store).set_many("shop", {"port": Secret("3000"), "link": Secret(f"fw://{PLAIN}")}))
-    assert "cannot be used with --service" in fw_protect("--project --service other").err
-    assert "the remote company" in fw_protect("--project").err
+    assert "cannot be used with --service" in fw("protect --project --service other", status=2).err
+    assert "the remote company" in fw("protect --project").err
     assert run(Operations(store).find_protected("shop")) == ["locked", "plain"]
     with patch("factorywager.cli.protect.commands.protect.list_other_places", return_value=[Mock(kind="manifest")]):
-        assert fw_protect("--project").status == 21  # a place that could not be checked
+        fw("protect --project", status=21)  # a place that could not be checked
 
 
 def test_expiry_date_is_kept_when_a_protected_secret_is_read_or_unprotected(store):
     operations, expires = Operations(store, unlocker=make_unlocker()), datetime(2100, 1, 1, tzinfo=UTC)
     run(operations.set(LOCKED, Secret("dated"), Options(expires)))
     assert run(operations.get(LOCKED)).expires == expires
-    fw_protect(f"--undo fw://{LOCKED}")
+    fw(f"protect --undo fw://{LOCKED}")
     assert (read_stored(store, *LOCKED), run(operations.get(LOCKED)).expires) == ("dated", expires)
 
 
@@ -145,12 +140,12 @@ def test_protect_in_a_keyring_deletes_the_old_history_and_holds_without_the_mark
         create_key(system)
         (home / "protected-secret-service").unlink()
         for value in ("older", "newer"):
-            run_in_process(["set", f"fw://{PLAIN}"], value)
+            fw(f"set fw://{PLAIN}", stdin=value)
         (history,) = home.glob("history/*/*.db")
-        assert fw_protect(f"fw://{PLAIN}").status == 0
+        fw(f"protect fw://{PLAIN}")
         assert history.exists() is False
         (home / "protected-secret-service").unlink()
-        run_in_process(["set", f"fw://{PLAIN}"], "newest")
+        fw(f"set fw://{PLAIN}", stdin="newest")
         assert reveal(system, *PLAIN) == "newest" != read_stored(system, *PLAIN)
 
 
@@ -161,7 +156,6 @@ def test_set_warns_if_an_unreadable_value_may_have_been_protected(store, has_key
         if not has_key:
             opened.engine.execute("delete from entries where service = ?", (PROTECTION_SERVICE,))
 
-    done = run_in_process(["set", f"fw://{LOCKED}", "--generate", "--yes"])
+    done = fw(f"set fw://{LOCKED} --generate --yes")
 
-    assert done.status == 0
     assert (f"run `fw protect fw://{LOCKED}`" in done.err) is has_key

@@ -16,7 +16,5 @@ def test_rename_explains_why_a_protected_version_would_be_lost(tmp_path):
     user.fw("protect token")
     user.fw("set token", stdin="made-up-2")
     user.fw("protect --undo token")
-    assert (
-        "would be lost: a protected version moves only with a protected secret"
-        in user.fw("rename token other", status=None).err
-    )
+    done = user.fw("rename token other", status=12)
+    assert "would be lost: a protected version moves only with a protected secret" in done.err

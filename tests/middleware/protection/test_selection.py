@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from contextlib import closing
 
 import pytest
@@ -10,7 +9,6 @@ import pytest
 from factorywager.stores.vault.store import VaultStore
 from harness import protection
 from harness.command_line import CommandLine
-from harness.runner import Result
 from harness.terminal import at_terminal
 
 pytestmark = pytest.mark.long
@@ -23,12 +21,8 @@ FILES = {
 }
 
 
-def _succeed(command: CommandLine, *words: str, **more: object) -> Result:
-    return command.fw(*words, **more)
-
-
 def _list_protected(command: CommandLine) -> list[str]:
-    secrets = json.loads(_succeed(command, "protect", "--json").out)["secrets"]
+    secrets = command.fw("protect --json").json()["secrets"]
     return sorted(f"{each['service']}/{each['name']}".partition("/")[2] for each in secrets)
 
 
@@ -36,7 +30,7 @@ def _import(command: CommandLine, files: dict[str, str], *words: str) -> None:
     for name, text in files.items():
         (command.directory / name).parent.mkdir(parents=True, exist_ok=True)
         (command.directory / name).write_text(text)
-    _succeed(command, "import", *words)
+    command.fw("import", *words)
     with closing(VaultStore()) as store:
         protection.create_key(store)
 
@@ -58,7 +52,7 @@ def shop(command: CommandLine) -> CommandLine:
 
 @pytest.mark.parametrize("selection", ["STRIPE_KEY", "stripe-key", pytest.param("--project", marks=pytest.mark.smoke)])
 def test_every_entry_of_a_variable_is_protected_and_unprotected(shop: CommandLine, selection: str) -> None:
-    assert "Not protected" not in _succeed(shop, "protect", selection).err
+    assert "Not protected" not in shop.fw("protect", selection).err
     others = ["auth-secret"] * (selection == "--project")
     assert _list_protected(shop) == [*others, "production/stripe-key", "stripe-key", "stripe-key.base"]
     _unprotect(shop, selection)
@@ -70,38 +64,38 @@ def test_protect_with_profile_option_protects_only_that_profile_and_lists_unprot
     shop: CommandLine,
 ) -> None:
     for _ in range(2):  # also if it is protected already
-        said = _succeed(shop, "protect", "STRIPE_KEY", "--profile", "production").err
+        said = shop.fw("protect STRIPE_KEY --profile production").err
         assert said.count("Not protected: STRIPE_KEY in") == 2
     assert _list_protected(shop) == ["production/stripe-key"]
     shop.fw("protect AUTH_SECRET --profile production", status=3)
-    _succeed(shop, "protect", "STRIPE_KEY")
+    shop.fw("protect STRIPE_KEY")
     assert _unprotect(shop, "STRIPE_KEY", "--profile", "production").count("Not changed: STRIPE_KEY in") == 2
     assert _list_protected(shop) == ["stripe-key", "stripe-key.base"]
 
 
 @pytest.mark.smoke
 def test_protect_lists_unprotected_copies_in_the_team_file_a_dotenv_file_and_the_environment(shop: CommandLine) -> None:
-    for words in (("team", "init", "alice"), ("allow",), ("sync", "apply")):
-        _succeed(shop, *words)
+    for line in ("team init alice", "allow", "sync apply"):
+        shop.fw(line)
     (shop.directory / ".env.test").write_text("AUTH_SECRET=madeUpForTests5h4j3k2l\n")
-    said = _succeed(shop, "protect", "AUTH_SECRET", env={"AUTH_SECRET": "madeUpByTheCaller3k2l1"}).err
+    said = shop.fw("protect AUTH_SECRET", env={"AUTH_SECRET": "madeUpByTheCaller3k2l1"}).err
     for place in ("team (team: ", ".env.test", "the environment"):
         assert f"Not protected: AUTH_SECRET in {place}" in said
 
 
 @pytest.mark.smoke
 def test_list_marks_a_protected_secret_that_is_also_in_the_team_file_as_your_copy_only(shop: CommandLine) -> None:
-    _succeed(shop, "team", "init", "alice")
-    _succeed(shop, "team", "push", "AUTH_SECRET")
-    _succeed(shop, "protect", "--project")
-    rows = {line.split()[0]: line for line in _succeed(shop, "list").out.decode().splitlines()}
+    shop.fw("team init alice")
+    shop.fw("team push AUTH_SECRET")
+    shop.fw("protect --project")
+    rows = {line.split()[0]: line for line in shop.fw("list").text.splitlines()}
     assert rows["auth-secret"].endswith("your copy only") is True
     assert rows["stripe-key"].endswith("yes") is True
-    assert _succeed(shop, "get", "AUTH_SECRET", "--store", "team").out.decode().strip() in FILES[".env"]
+    assert shop.fw("get AUTH_SECRET --store team").text.strip() in FILES[".env"]
 
 
 def test_a_secret_that_only_the_team_file_has_is_not_reported_as_unknown(command: CommandLine) -> None:
-    _succeed(command, "team", "init", "alice")
+    command.fw("team init alice")
     _import(command, {".env": FILES[".env"]}, "--store", "team")
     done = command.fw("protect STRIPE_KEY", status=3)
     assert "it is in team (team: " in done.err
@@ -112,5 +106,5 @@ def test_the_apps_of_a_monorepo_are_protected_from_its_root(command: CommandLine
     for app in ("api", "web"):
         files |= {f"apps/{app}/package.json": "{}", f"apps/{app}/.env": f"STRIPE_KEY=sk_live_51MadeUp{app}2C3d4E5\n"}
     _import(command, files)
-    _succeed(command, "protect", "STRIPE_KEY")
+    command.fw("protect STRIPE_KEY")
     assert [name.rpartition("/")[2] for name in _list_protected(command)] == ["stripe-key"] * 2

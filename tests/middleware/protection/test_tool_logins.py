@@ -27,8 +27,8 @@ from harness import protection
 from harness.command_line import CommandLine
 from harness.parts import require
 
+from .protected_project import ProtectedProject
 from .readers import answer_once, run_unasked
-from .shop import Shop
 
 long = pytest.mark.long
 TOKEN = "made/Up:12345@67890"
@@ -44,11 +44,11 @@ LOGINS = [
 
 
 @pytest.fixture
-def shop(command: CommandLine) -> Shop:
-    return Shop(command)
+def shop(command: CommandLine) -> ProtectedProject:
+    return ProtectedProject(command.directory)
 
 
-def record_released_run(shop: Shop, tool: str, text: str) -> None:
+def record_released_run(shop: ProtectedProject, tool: str, text: str) -> None:
     """Write the journal that `fw integrate` of 1.4.0 wrote."""
     item = INTEGRATIONS.codec.decode({"tool": tool, "path": str(shop.directory / tool), "new": False})
     with shop.open_store() as store, closing(JournalReader.from_operations(Operations(store), INTEGRATIONS)) as records:
@@ -57,7 +57,7 @@ def record_released_run(shop: Shop, tool: str, text: str) -> None:
             run(ledger.set_stage(journal, Stage.DONE))
 
 
-def protect_login(shop: Shop, name: str, service: str = HELPERS_SERVICE) -> None:
+def protect_login(shop: ProtectedProject, name: str, service: str = HELPERS_SERVICE) -> None:
     with shop.open_store() as store:
         protection.protect(store, service, name, TOKEN)
 
@@ -66,58 +66,58 @@ def protect_login(shop: Shop, name: str, service: str = HELPERS_SERVICE) -> None
 @long
 @pytest.mark.parametrize(("tool", "service", "name", "text"), LOGINS)
 def test_protect_deletes_plaintext_undo_data_written_by_an_earlier_release(
-    shop: Shop, tool: str, service: str, name: str, text: str
+    shop: ProtectedProject, tool: str, service: str, name: str, text: str
 ) -> None:
-    shop("set", "--service", service, name, value=TOKEN)
+    shop.fw("set --service", service, name, stdin=TOKEN)
     record_released_run(shop, tool, text)
     record_released_run(shop, "cargo", "unrelated-settings")
     shop.back_up("before.age")
     shop.protect_stored("--service", service, name)
     shop.back_up("after.age")
-    shop("vault", "restore", "before.age", "--key", "key")
+    shop.fw("vault restore before.age --key key")
     assert shop.find_exposed(text, backups=("after.age",)) == []
     assert shop.find_exposed("unrelated-settings")
 
 
 @long
-def test_purge_deletes_released_undo_data(shop: Shop) -> None:
-    shop("set", "--service", HELPERS_SERVICE, "docker:dev@r.example", value=TOKEN)
+def test_purge_deletes_released_undo_data(shop: ProtectedProject) -> None:
+    shop.fw("set --service", HELPERS_SERVICE, "docker:dev@r.example", stdin=TOKEN)
     record_released_run(shop, "docker", AUTH)
-    shop("purge", "--service", HELPERS_SERVICE, "docker:dev@r.example", "--yes")
+    shop.fw("purge --service", HELPERS_SERVICE, "docker:dev@r.example", "--yes")
     assert shop.find_exposed(AUTH) == []
 
 
 @pytest.mark.smoke
 @long
-def test_leftover_undo_data_is_not_backed_up_and_can_be_deleted(shop: Shop) -> None:
+def test_leftover_undo_data_is_not_backed_up_and_can_be_deleted(shop: ProtectedProject) -> None:
     record_released_run(shop, "docker", AUTH)
     protect_login(shop, "docker:dev@r.example")
     shop.back_up("after.age")
-    assert (
-        "undo data of 1 integration"
-        in shop("protect", "--service", HELPERS_SERVICE, "docker:dev@r.example", "--yes").err
-    )
+    done = shop.fw("protect --service", HELPERS_SERVICE, "docker:dev@r.example", "--yes")
+    assert "undo data of 1 integration" in done.err
     assert shop.find_exposed(AUTH, backups=("after.age",)) == []
 
 
 @long
-def test_protect_deletes_import_undo_data_even_if_the_value_is_escaped_and_the_secret_renamed(shop: Shop) -> None:
+def test_protect_deletes_import_undo_data_even_if_the_value_is_escaped_and_the_secret_renamed(
+    shop: ProtectedProject,
+) -> None:
     (shop.directory / ".env").write_text('API_TOKEN="madeUp12\\"34\\"56\\"78"\n')
-    shop("import", ".env", "--all")
-    shop("rename", "API_TOKEN", "NEW_TOKEN", "--yes")
+    shop.fw("import .env --all")
+    shop.fw("rename API_TOKEN NEW_TOKEN --yes")
     shop.protect_stored("NEW_TOKEN")
     assert shop.find_exposed('madeUp12\\"34') == []
 
 
 @long
-def test_git_keeps_a_rejected_password_and_says_how_to_replace_it(shop: Shop) -> None:
+def test_git_keeps_a_rejected_password_and_says_how_to_replace_it(shop: ProtectedProject) -> None:
     name = "git:https://dev@r.example"
     protect_login(shop, name)
     git = f"{require('git')[0]} -c 'credential.helper=!{sys.executable} -m factorywager helper git' credential"
     script = f"echo url=https://dev@r.example | {git} fill | {git} reject"
-    screen = answer_once(shop.command, "-c", f"import os; os.system({script!r})").screen
+    screen = answer_once(shop, "-c", f"import os; os.system({script!r})").screen
     assert f"`fw set --service {HELPERS_SERVICE} {name}`" in screen
-    shop("set", "--service", HELPERS_SERVICE, name, value="made-up-new-token")
+    shop.fw("set --service", HELPERS_SERVICE, name, stdin="made-up-new-token")
     assert shop.reveal(name, HELPERS_SERVICE) == "made-up-new-token"
 
 
@@ -134,31 +134,31 @@ def test_git_keeps_a_rejected_password_and_says_how_to_replace_it(shop: Shop) ->
     ],
 )
 def test_credential_helper_logout_fails_and_keeps_a_protected_credential(
-    shop: Shop, name: str, words: str, text: str, is_reference: bool
+    shop: ProtectedProject, name: str, words: str, text: str, is_reference: bool
 ) -> None:
     if is_reference:
         protect_login(shop, "token", "com.example.shop")
-        shop("set", "--service", HELPERS_SERVICE, name, value="fw://com.example.shop/token")
+        shop.fw("set --service", HELPERS_SERVICE, name, stdin="fw://com.example.shop/token")
     else:
         protect_login(shop, name)
-    done = shop.command("helper", *words.split(), stdin=text.encode())
-    assert "protected, so it was not deleted" in done.err + done.out.decode()
+    done = shop.fw("helper", *words.split(), stdin=text, status=0 if words == "cargo" else ConflictError.exit_status)
+    assert "protected, so it was not deleted" in done.output
     assert done.status or b'"Err"' in done.out
-    shop("get", "--service", HELPERS_SERVICE, name, status=5)
+    shop.fw("get --service", HELPERS_SERVICE, name, status=5)
 
 
 @pytest.mark.smoke
 @long
-def test_a_docker_login_that_replaces_several_users_stays_protected(shop: Shop) -> None:
+def test_a_docker_login_that_replaces_several_users_stays_protected(shop: ProtectedProject) -> None:
     protect_login(shop, "docker:dev@r.example")
-    shop("set", "--service", HELPERS_SERVICE, "docker:r.example", value="made-up-for-any-user")
-    shop("helper", "docker", "store", value=json.dumps({"ServerURL": "r.example", "Username": "ci", "Secret": TOKEN}))
+    shop.fw("set --service", HELPERS_SERVICE, "docker:r.example", stdin="made-up-for-any-user")
+    shop.fw("helper docker store", stdin=json.dumps({"ServerURL": "r.example", "Username": "ci", "Secret": TOKEN}))
     assert shop.reveal("docker:ci@r.example", HELPERS_SERVICE) == TOKEN
 
 
 @long
 @pytest.mark.smoke
-def test_python_keyring_replaces_but_does_not_delete_a_password(shop: Shop) -> None:
+def test_python_keyring_replaces_but_does_not_delete_a_password(shop: ProtectedProject) -> None:
     protect_login(shop, "dev", "r.example")
     with shop.open_store() as store:
         passwords = Passwords(Operations(store, strict=None))
@@ -169,22 +169,22 @@ def test_python_keyring_replaces_but_does_not_delete_a_password(shop: Shop) -> N
 
 
 @long
-def test_npm_gets_a_protected_token_only_for_the_registry(shop: Shop) -> None:
+def test_npm_gets_a_protected_token_only_for_the_registry(shop: ProtectedProject) -> None:
     (npm,) = require("npm")
-    Path(shop.command.env["HOME"], ".npmrc").write_text("//127.0.0.1:9/:_authToken=made-up-publishing-token\n")
-    shop.command.env |= {"npm_config_update_notifier": "false", "npm_config_registry": "http://127.0.0.1:9/"}
-    shop.command.env["PATH"] += f"{os.pathsep}{Path(sys.executable).parent}"
-    shop("integrate", "npm")
+    Path(shop.env["HOME"], ".npmrc").write_text("//127.0.0.1:9/:_authToken=made-up-publishing-token\n")
+    shop.env |= {"npm_config_update_notifier": "false", "npm_config_registry": "http://127.0.0.1:9/"}
+    shop.env["PATH"] += f"{os.pathsep}{Path(sys.executable).parent}"
+    shop.fw("integrate npm")
     shop.protect_stored("--service", HELPERS_SERVICE, "npm:127.0.0.1:9")
     show = "echo started; env; cat $npm_config_globalconfig; true"
     package = {"name": "app", "version": "1.0.0", "scripts": {"dev": show, "prepack": show}}
     (shop.directory / "package.json").write_text(json.dumps(package))
-    done = run_unasked(shop.command, "-m", "factorywager", "run", "--", npm, "run", "dev")
+    done = run_unasked(shop, "-m", "factorywager", "run", "--", npm, "run", "dev")
     assert done.status == 0
     assert "started" in done.screen
     assert "made-up-publishing" not in done.screen
     assert "skipped the protected npm:127.0.0.1:9" in done.screen
-    done = answer_once(shop.command, "-m", "factorywager", "run", "--", npm, "publish", "--dry-run", "--offline")
+    done = answer_once(shop, "-m", "factorywager", "run", "--", npm, "publish", "--dry-run", "--offline")
     assert "_authToken=made-up-publishing-token" in done.screen
 
 
@@ -204,11 +204,8 @@ def test_uses_registry_tells_registry_commands_from_local_npm_commands(
     ("typed", "name"), [("git:https://r.example", "git:https://dev@r.example"), ("npm:r.example", "npm:r.example")]
 )
 def test_protect_accepts_a_tool_credential_s_url_and_the_prompt_shows_its_full_entry_name(
-    shop: Shop, typed: str, name: str
+    shop: ProtectedProject, typed: str, name: str
 ) -> None:
-    shop("set", "--service", HELPERS_SERVICE, name, value=TOKEN)
+    shop.fw("set --service", HELPERS_SERVICE, name, stdin=TOKEN)
     shop.protect_stored(typed)
-    assert (
-        f"wants {name}"
-        in answer_once(shop.command, "-m", "factorywager", "get", "--service", HELPERS_SERVICE, name).prompt
-    )
+    assert f"wants {name}" in answer_once(shop, "-m", "factorywager", "get", "--service", HELPERS_SERVICE, name).prompt

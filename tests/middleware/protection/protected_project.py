@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import json
 import os
 from base64 import b64encode
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import closing
 from pathlib import Path
 
@@ -30,27 +29,25 @@ FIRST = f"{MARK}_first_4eC39HqLyjWD"
 SECOND = f"{MARK}_second_T1zdp7dcXk2m"
 
 
-class Shop:
-    def __init__(self, command: CommandLine, store: str = "vault") -> None:
-        self.command, self.store, self.directory = command, store, command.directory
-        command.env["FACTORYWAGER_STORE"] = store
-        (self.directory / "key").write_text(f"{KEY}\n")
+class ProtectedProject(CommandLine):
+    def __init__(self, directory: Path, store: str = "vault") -> None:
+        super().__init__(directory)
+        self.store = self.env["FACTORYWAGER_STORE"] = store
+        (directory / "key").write_text(f"{KEY}\n")
+
+    def check_output(self, arguments: Sequence[str], result: Result) -> None:
+        """No command prints the stored form of a protected value."""
+        assert b"fw-protected:" not in result.out + result.err.encode()
 
     def declare(self, more: str = "") -> None:
         (self.directory / "factorywager.toml").write_text(
             f'[project]\nname = "shop"\nservice = "{SERVICE}"\n[secrets.STRIPE_KEY]\n{more}'
         )
-        self("allow")
-
-    def __call__(self, *words: str, value: str = "", status: int = 0) -> Result:
-        """Run a command without a terminal."""
-        done = self.command.fw(*words, stdin=value, status=status)
-        assert b"fw-protected:" not in done.out + done.err.encode()
-        return done
+        self.fw("allow")
 
     def unlock(self, *words: str, answers: tuple[tuple[str, str], ...] = (), **variables: str) -> str:
         """Run a command on a terminal, and return the screen. A second prompt would make it time out."""
-        terminal = at_terminal(self.command, *words, **variables)
+        terminal = at_terminal(self, *words, **variables)
         for question, answer in (("assphrase", protection.PASSPHRASE), *answers):
             terminal.expect(question)
             terminal.expect(":", "]")
@@ -69,7 +66,7 @@ class Shop:
         """Run `fw protect`, with a key that is quick to unlock."""
         with self.open_store() as store:
             protection.create_key(store)
-        self("protect", *(words or ["STRIPE_KEY"]), "--yes")
+        self.fw("protect", *(words or ["STRIPE_KEY"]), "--yes")
 
     def reveal(self, name: str = "stripe-key", service: str = SERVICE) -> str:
         """Return the value of an entry, which must be protected."""
@@ -78,10 +75,10 @@ class Shop:
             return protection.reveal(store, service, name)
 
     def count_versions(self, name: str) -> int:
-        return len(json.loads(self("history", name, "--json").out))
+        return len(self.fw("history", name, "--json").json())
 
     def back_up(self, name: str) -> None:
-        self("vault", "backup", name, "--to", PUBLIC)
+        self.fw("vault backup", name, "--to", PUBLIC)
 
     def find_exposed(self, *values: str, backups: tuple[str, ...] = ()) -> list[str]:
         """Return the entries, records and files that have `MARK` or one of these values."""
