@@ -164,7 +164,7 @@ def test_fw_run_prompts_for_an_mfa_code_to_lease_temporary_aws_credentials(aws: 
     )
     command.fw("allow")
     show = ("run", "--", sys.executable, "-c", "import os; print(os.environ['AWS_ACCESS_KEY_ID'] == 'ASIAMADEUP1')")
-    done = command.fw(*show, status=None)
+    done = command.fw(*show, status=8)
     assert "requires an MFA code" in done.err
     terminal = at_terminal(command, *show)
     terminal.expect(f"MFA code for {SERIAL}:")

@@ -87,5 +87,5 @@ def test_fw_list_with_all_flag_includes_secrets_managed_by_aws_services(
     store: AwsStore, server: Moto, command: CommandLine
 ) -> None:
     server.client("secretsmanager").create_secret(Name="events!connection/crm/1f2e", SecretString='{"key": "made-up"}')
-    done = command.fw("list --all --names --store aws", env=server.environment, status=None)
+    done = command.fw("list --all --names --store aws", env=server.environment)
     assert "events!connection/crm/1f2e" in done.text.split(), done.err

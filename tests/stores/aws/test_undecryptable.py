@@ -10,7 +10,7 @@ import pytest
 
 from factorywager.blocking import Secrets
 from factorywager.errors import AccessDeniedError
-from harness.in_process import run_in_process
+from harness.in_process import fw
 from harness.mocks.aws import Moto
 
 pytestmark = pytest.mark.external
@@ -38,8 +38,7 @@ def _declare_chain(kind: str, service: str) -> None:
         f'[project]\nname = "shop"\n[secrets.DB_PASSWORD]\n[defaults]\nchain = ["cloud", "store"]\n'
         f'[sources.cloud]\nkind = "{kind}"\nservice = "{service}"\n'
     )
-    allowed = run_in_process(["allow"])
-    assert allowed.status == 0, allowed.err
+    fw("allow")
     with Secrets() as secrets:
         secrets.set("shop", "db-password", "laptop")
 
@@ -53,9 +52,7 @@ def test_commands_fail_with_access_denied_on_json_fields_of_an_undecryptable_sec
     _declare_chain("aws", service)
     there = ["--store", "aws", "--service", service]
     for words in (["export"], ["list", *there], ["get", "DB_PASSWORD", *there], ["set", "DB_PASSWORD", *there]):
-        done = run_in_process(words, "new")
-        assert done.status == _DENIED, words
-        assert "KMS key" in done.err
+        assert "KMS key" in fw(*words, stdin="new", status=_DENIED).err
     assert len(aws.list_secrets(Filters=[{"Key": "name", "Values": [service]}])["SecretList"]) == 1
 
 
@@ -69,12 +66,12 @@ def test_get_and_export_fail_with_access_denied_if_a_secret_named_like_its_varia
     else:
         server.client("ssm").put_parameter(Name=f"/{name}", Value="cloud", Type="SecureString", KeyId=key)
     _declare_chain(kind, service)
-    assert run_in_process(["export"]).status == _DENIED
+    fw("export", status=_DENIED)
 
     Path("factorywager.toml").write_text(f'[project]\nname = "web"\nservice = "{service}"\n[secrets.DB_PASSWORD]\n')
-    assert run_in_process(["allow"]).status == 0
-    assert run_in_process(["get", "DB_PASSWORD", "--store", kind]).status == _DENIED
-    assert run_in_process(["set", "DB_PASSWORD", "--store", kind], "new").status in (0, _DENIED)
+    fw("allow")
+    fw("get DB_PASSWORD --store", kind, status=_DENIED)
+    fw("set DB_PASSWORD --store", kind, stdin="new", status=(0, _DENIED))
     with Secrets(kind) as secrets:
         assert [info.name for info in secrets.list(service)] == ["DB_PASSWORD"]
 

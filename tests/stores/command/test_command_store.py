@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 
 from factorywager.blocking import Secrets
-from factorywager.cli.main import main
 from factorywager.errors import AccessDeniedError, ArgumentValueError, DeadlineError, FactoryWagerError, PlatformError
 from factorywager.model import Secret
 from harness.backups import KEY
+from harness.in_process import fw
 from harness.parts import require, require_from_conda
 from harness.timing import GRACE, under
 
@@ -65,7 +65,7 @@ def folder(tmp_path: Path) -> Path:
     return folder
 
 
-def test_command_store_supports_set_get_list_and_delete(folder: Path, capfd: pytest.CaptureFixture[str]) -> None:
+def test_command_store_supports_set_get_list_and_delete(folder: Path) -> None:
     with Secrets("mates", timeout=60, interactive=False) as secrets:
         assert secrets.get(SERVICE, "token") is None
         for value in ("one", "two lines\n", " ", "öne\r\n\n", "a\r", "\ufeffb"):
@@ -81,8 +81,7 @@ def test_command_store_supports_set_get_list_and_delete(folder: Path, capfd: pyt
         assert secrets.delete(SERVICE, "bytes") is True
         assert secrets.delete(SERVICE, "bytes") is False
     assert b"two lines" not in (folder / SERVICE / "token.age").read_bytes()
-    assert main(["get", "--store", "mates", "--service", SERVICE, "a {name} with spaces"]) == 0
-    assert capfd.readouterr().out == "x\n"
+    assert fw("get --store mates --service", SERVICE, "a {name} with spaces").text == "x\n"
 
 
 def _write_recipes() -> None:

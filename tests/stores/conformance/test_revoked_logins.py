@@ -116,13 +116,13 @@ def test_offline_copy_survives_an_outage_but_not_revoked_credentials(
     if revokes:
         login = dict(command.env)
         revoke()
-        assert command.fw("get", *entry, status=(10 if store == "onepassword" else 7)).out == b""
+        assert command.fw("get", *entry, status=10 if store == "onepassword" else 7).out == b""
         command.env = login
     if store in ("gcp", "aws") and revokes:  # their login still answers, and would fail the read by itself
         servers.pop().stop()
         command.env["AWS_MAX_ATTEMPTS"] = "1"
     servers.pop(0).stop()
-    assert command.fw("get", *entry).out == (b"" if revokes else b"made-up\n")
+    assert command.fw("get", *entry, status=10 if revokes else 0).out == (b"" if revokes else b"made-up\n")
 
 
 def test_relative_path_in_a_store_commands_environment_resolves_from_the_cwd(command: CommandLine) -> None:
@@ -134,5 +134,5 @@ def test_relative_path_in_a_store_commands_environment_resolves_from_the_cwd(com
     file = home / ".config/factorywager/stores.toml"
     file.parent.mkdir(parents=True, exist_ok=True)
     file.write_text("""[files]\nget = ["sh", "-c", 'cat "$PASSWORD_STORE_DIR/$0"', "{name}"]\n""")
-    done = command.fw("get token --store files", env={"PASSWORD_STORE_DIR": ".password-store"}, status=None)
+    done = command.fw("get token --store files", env={"PASSWORD_STORE_DIR": ".password-store"})
     assert done.out == b"project\n", done.err

@@ -7,12 +7,15 @@ import re
 import subprocess
 import sys
 import tomllib
+from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
 
 from harness.bun import Bun
+from harness.command_line import CommandLine
 from harness.parts import require
+from harness.runner import Result, git
 from harness.servers.gnome_keyring import GnomeKeyring
 
 pytestmark = pytest.mark.external
@@ -32,25 +35,20 @@ JWT_SECRET=0123abcd
 """
 
 
-@pytest.fixture
-def factorywager(daemon: GnomeKeyring, tmp_path: Path):
-    def run(*args: str, stdin: str | None = None, cwd: Path = tmp_path) -> str:
-        done = subprocess.run(
-            [sys.executable, "-m", "factorywager", *args],
-            env={**daemon.bus.env, "FACTORYWAGER_STORE": "secret-service"},
-            cwd=cwd,
-            input=stdin,
-            stdin=subprocess.DEVNULL if stdin is None else None,
-            capture_output=True,
-            text=True,
-            timeout=60,
-            check=False,
-        )
-        assert done.returncode == 0, done.stderr
-        assert "Traceback" not in done.stderr
-        return done.stdout
+class Desktop(CommandLine):
+    """A user who has only the variables of the keyring's bus."""
 
-    return run
+    def __init__(self, directory: Path, daemon: GnomeKeyring) -> None:
+        super().__init__(directory)
+        self.env = {**daemon.bus.env, "FACTORYWAGER_STORE": "secret-service"}
+
+    def check_output(self, arguments: Sequence[str], result: Result) -> None:
+        assert "Traceback" not in result.err
+
+
+@pytest.fixture
+def desktop(daemon: GnomeKeyring, tmp_path: Path) -> Desktop:
+    return Desktop(tmp_path, daemon)
 
 
 def _read_examples(page: str) -> list[str]:
@@ -75,22 +73,22 @@ def _everything(bun: Bun) -> dict[str, str | None]:
 
 
 @pytest.mark.long
-def test_store_token_writes_a_token_that_bun_and_get_token_read(bun: Bun, factorywager) -> None:
-    factorywager("store-token", "made-up-token")
+def test_store_token_writes_a_token_that_bun_and_get_token_read(bun: Bun, desktop: Desktop) -> None:
+    desktop.fw("store-token made-up-token")
     assert bun.get(SERVICE, "tier-api-token") == "made-up-token"
-    assert factorywager("get-token").removesuffix("\n") == "made-up-token"
-    factorywager("store-token", "-", stdin="from a pipe")
+    assert desktop.fw("get-token").text.removesuffix("\n") == "made-up-token"
+    desktop.fw("store-token -", stdin="from a pipe")
     assert bun.get(SERVICE, "tier-api-token") == "from a pipe"
 
 
-def test_get_token_shows_what_bun_stored(bun: Bun, factorywager) -> None:
+def test_get_token_shows_what_bun_stored(bun: Bun, desktop: Desktop) -> None:
     bun.set(SERVICE, "tier-api-token", "密码🔒 from bun")
-    assert factorywager("get-token").removesuffix("\n") == "密码🔒 from bun"
+    assert desktop.fw("get-token").text.removesuffix("\n") == "密码🔒 from bun"
 
 
 @pytest.mark.long
-def test_store_db_writes_fields_that_bun_and_get_db_read(bun: Bun, factorywager) -> None:
-    factorywager("store-db", "localhost", "5432", "factorywager", "pass word", "mydb")
+def test_store_db_writes_fields_that_bun_and_get_db_read(bun: Bun, desktop: Desktop) -> None:
+    desktop.fw("store-db localhost 5432 factorywager", "pass word", "mydb")
     stored = _everything(bun)
     assert [stored[f"db-{field}"] for field in ("host", "port", "user", "password", "database")] == [
         "localhost",
@@ -99,30 +97,29 @@ def test_store_db_writes_fields_that_bun_and_get_db_read(bun: Bun, factorywager)
         "pass word",
         "mydb",
     ]
-    shown = json.loads(factorywager("get-db", "--json"))
+    shown = desktop.fw("get-db --json").json()
     assert "pass word" in json.dumps(shown)
-    assert factorywager("get-db", "--url").strip() == "postgresql://factorywager:pass%20word@localhost:5432/mydb"
+    assert desktop.fw("get-db --url").text.strip() == "postgresql://factorywager:pass%20word@localhost:5432/mydb"
 
 
-def test_generate_jwt_stores_a_hex_key_that_bun_reads(bun: Bun, factorywager) -> None:
-    factorywager("generate-jwt")
+def test_generate_jwt_stores_a_hex_key_that_bun_reads(bun: Bun, desktop: Desktop) -> None:
+    desktop.fw("generate-jwt")
     assert re.fullmatch(r"[0-9a-f]{64}", bun.get(SERVICE, "jwt-signing-key"))
 
 
 @pytest.mark.long
 def test_bun_reads_the_secrets_migrated_by_the_quick_start(
-    bun: Bun, daemon: GnomeKeyring, factorywager, tmp_path: Path
+    bun: Bun, daemon: GnomeKeyring, desktop: Desktop, tmp_path: Path
 ) -> None:
     """Clone, change into a subfolder, migrate without options, and read the values with Bun."""
-    (git,) = require("git")
     clone, folder = tmp_path / "clone", tmp_path / "clone/.factory-wager"
     folder.mkdir(parents=True)
-    for words in (["init", "--quiet"], ["remote", "add", "origin", "https://example.com/acme/analysis.git"]):
-        subprocess.run([git, *words], cwd=clone, check=True, timeout=60)
+    git(clone, "init --quiet")
+    git(clone, "remote add origin https://example.com/acme/analysis.git")
     (folder / "package.json").write_text('{"name": "analysis"}')
     (folder / ".env").write_text(ENV_FILE)
-    factorywager("migrate", cwd=folder)
-    assert factorywager("get-token") == "made-up-token\n"  # from another folder
+    Desktop(folder, daemon).fw("migrate")
+    assert desktop.fw("get-token").text == "made-up-token\n"  # from another folder
     (example,) = _read_examples("migrate.md")
     assert _run_script("bun", f"{example}console.log(password)", tmp_path, daemon) == "pa ss/wörd#1\n"
     assert _everything(bun) == {
@@ -137,18 +134,19 @@ def test_bun_reads_the_secrets_migrated_by_the_quick_start(
 
 
 @pytest.mark.long
-def test_javascript_reads_an_imported_projects_secrets(daemon: GnomeKeyring, factorywager, tmp_path: Path) -> None:
+def test_javascript_reads_an_imported_projects_secrets(daemon: GnomeKeyring, desktop: Desktop, tmp_path: Path) -> None:
     shop, key = tmp_path / "shop", "made-up-key-7Qb2aZ93"
     shop.mkdir()
     (shop / ".env").write_text(f"STRIPE_SECRET_KEY={key}\nPORT=3000\n")
-    factorywager("import", cwd=shop)
+    desktop.directory = shop
+    desktop.fw("import")
     from_environment, from_keyring = _read_examples("frameworks.md")
     service = tomllib.loads((shop / "factorywager.toml").read_text())["project"]["service"]
     assert f'service: "{service}"' in from_keyring
     assert _run_script("bun", f"{from_keyring}console.log(key)", shop, daemon) == f"{key}\n"
     for runtime in ("bun", "node"):
         assert key not in _run_script(runtime, f"{from_environment}console.log(key)", shop, daemon)
-        assert factorywager("run", "--", *require(runtime), "app.mjs", cwd=shop) == f"{key}\n"
+        assert desktop.fw("run --", *require(runtime), "app.mjs").text == f"{key}\n"
 
 
 @pytest.mark.long
@@ -171,19 +169,19 @@ def test_bun_reads_the_secrets_stored_by_the_examples_in_docs_bun_md(
 
 
 @pytest.mark.long
-def test_list_and_delete_work_on_entries_written_by_bun(bun: Bun, factorywager) -> None:
+def test_list_and_delete_work_on_entries_written_by_bun(bun: Bun, desktop: Desktop) -> None:
     bun.set(SERVICE, "tier-api-token", "never-shown")
-    listed = factorywager("list")
+    listed = desktop.fw("list").text
     assert "tier-api-token" in listed
     assert "never-shown" not in listed
-    factorywager("delete", "tier-api-token")
+    desktop.fw("delete tier-api-token")
     assert bun.get(SERVICE, "tier-api-token") is None
 
 
 @pytest.mark.long
 @pytest.mark.smoke
-def test_fw_demo_neither_prints_nor_changes_entries_written_by_bun(bun: Bun, factorywager) -> None:
+def test_fw_demo_neither_prints_nor_changes_entries_written_by_bun(bun: Bun, desktop: Desktop) -> None:
     bun.set(SERVICE, "tier-api-token", "never-shown")
     before = _everything(bun)
-    assert "never-shown" not in factorywager("demo")
+    assert "never-shown" not in desktop.fw("demo").text
     assert _everything(bun) == before

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 import pytest
@@ -42,7 +41,7 @@ def _writer(name: str, daemon: GnomeKeyring) -> Peer | GoKeyring:
 
 
 def _adopted(done: Result) -> dict[tuple[str, str], str]:
-    document = json.loads(done.out)
+    document = done.json()
     assert problems("adopt", document) == []
     return {(entry["writer"], entry["name"]): entry["outcome"] for entry in document["entries"]}
 
@@ -76,8 +75,8 @@ def test_list_all_writers_shows_which_library_wrote_each_entry(daemon: GnomeKeyr
 @pytest.mark.long
 def test_list_mentions_that_other_applications_have_entries(daemon: GnomeKeyring, command: CommandLine) -> None:
     GoKeyring(daemon.bus).set(SERVICE, "token", "made up")
-    assert "Other applications have entries" in command.fw("list", status=None).err
-    assert "Other applications" not in command.fw("list --service com.example.none", status=None).err
+    assert "Other applications have entries" in command.fw("list").err
+    assert "Other applications" not in command.fw("list --service com.example.none").err
 
 
 @pytest.mark.long
@@ -87,15 +86,15 @@ def test_adopt_copies_an_entry_and_keeps_the_original_until_remove(
 ) -> None:
     writer = _writer(name, daemon)
     writer.set(SERVICE, "token", "密码🔒 made up")
-    plan = command.fw("adopt --json --dry-run", status=None)
+    plan = command.fw("adopt --json --dry-run")
     assert _adopted(plan) == {(name, "token"): "new"}
-    command.fw("get token", status=3)
+    command.fw("get token", status=3)  # the dry run wrote nothing
     done = command.fw("adopt token")
     assert "made up" not in done.output
     assert "--remove" in done.err
     assert command.fw("get token -n").text == "密码🔒 made up"
     assert writer.get(SERVICE, "token") == "密码🔒 made up"
-    again = command.fw("adopt --json --remove", status=None)
+    again = command.fw("adopt --json --remove")
     assert _adopted(again) == {(name, "token"): "unchanged"}
     assert again.json()["entries"][0]["removed"] is True
     command.fw("adopt", status=3)
@@ -111,8 +110,8 @@ def test_adopt_dry_run_reports_the_same_conflict_as_the_real_run_and_changes_not
     Peer("keytar", daemon.bus.env).set(SERVICE, "token", "theirs, made up")
     command.fw("set token", stdin="ours, made up")
     for options in ((), ("--remove",)):
-        real, dry = command.fw("adopt", *options, status=None), command.fw("adopt", *options, "--dry-run", status=None)
-        assert real.status == dry.status == 12
+        real = command.fw("adopt", *options, status=12)
+        dry = command.fw("adopt", *options, "--dry-run", status=12)
         assert dry.err == real.err
     assert command.fw("get token -n").out == b"ours, made up"
     command.fw("delete token")
@@ -131,11 +130,11 @@ def test_adopt_takes_only_the_selected_entries(daemon: GnomeKeyring, command: Co
     Peer("keytar", daemon.bus.env).set(SERVICE, "four", "4")
     command.fw("adopt one nothing", status=3)
     assert _values(command) == {}
-    assert _adopted(command.fw("adopt one --json", status=None)) == {("python-keyring", "one"): "adopted"}
+    assert _adopted(command.fw("adopt one --json")) == {("python-keyring", "one"): "adopted"}
     assert _values(command) == {"one": "1"}
-    assert _adopted(command.fw("adopt --from keytar --json", status=None)) == {("keytar", "four"): "adopted"}
+    assert _adopted(command.fw("adopt --from keytar --json")) == {("keytar", "four"): "adopted"}
     assert _values(command) == {"one": "1", "four": "4"}
-    assert len(_adopted(command.fw("adopt --all --json", status=None))) == 4
+    assert len(_adopted(command.fw("adopt --all --json"))) == 4
     assert command.fw("get three -n --service com.example.elsewhere").out == b"3"
     command.fw("adopt one --all", status=2)
 
@@ -193,7 +192,7 @@ def test_adopt_skips_and_keeps_a_python_keyring_entry_with_an_empty_value(
 ) -> None:
     """python-keyring keeps one; here an empty value deletes."""
     Peer("python-keyring", daemon.bus.env).set(SERVICE, "token", "")
-    assert _adopted(command.fw("adopt --json --remove", status=None)) == {("python-keyring", "token"): "empty"}
+    assert _adopted(command.fw("adopt --json --remove")) == {("python-keyring", "token"): "empty"}
     assert len(command.fw("list --all-writers --json").json()) == 1
 
 
@@ -208,7 +207,7 @@ def test_adopt_skips_and_reports_a_password_without_a_user_name(
     assert python_keyring.get(SERVICE, "") == "made-up"  # as the note suggests
     (listed,) = command.fw("list --all --all-writers --json").json()
     assert (listed["service"], listed["name"], listed["writer"]) == (SERVICE, "", writer)
-    done = command.fw("adopt --all --json --remove", status=None)
+    done = command.fw("adopt --all --json --remove")
     assert _adopted(done) == {}
     assert [(each["service"], each["writer"]) for each in done.json()["left"]] == [(SERVICE, writer)]
     assert f"Skipped a password in {SERVICE}: the entry has no user name" in done.err
@@ -220,7 +219,7 @@ def test_adopt_preserves_unusual_services_names_and_values(daemon: GnomeKeyring,
     theirs = Peer("python-keyring", daemon.bus.env)
     calls = [{"verb": "set", "service": f"{SERVICE}{text}", "name": text, "value": text} for text in ODD_TEXTS]
     assert theirs.run(calls) == [{"value": None}] * len(calls)
-    outcomes = _adopted(command.fw("adopt --all --json", status=None))
+    outcomes = _adopted(command.fw("adopt --all --json"))
     assert outcomes == {("python-keyring", text): "adopted" for text in ODD_TEXTS}
     shown = command.fw("list --all --show --json").json()
     assert {(entry["service"], entry["name"], entry["value"]) for entry in shown} == {
@@ -231,7 +230,7 @@ def test_adopt_preserves_unusual_services_names_and_values(daemon: GnomeKeyring,
 @pytest.mark.long
 def test_adopt_supports_python_keyrings_keepassxc_scheme(daemon: GnomeKeyring, command: CommandLine) -> None:
     Peer("python-keyring", daemon.bus.env).set(SERVICE, "token", "made-up", scheme="KeePassXC")
-    assert _adopted(command.fw("adopt --json", status=None)) == {("python-keyring", "token"): "adopted"}
+    assert _adopted(command.fw("adopt --json")) == {("python-keyring", "token"): "adopted"}
     assert _values(command) == {"token": "made-up"}
 
 

@@ -16,7 +16,7 @@ from factorywager.stores.kubernetes.store import KubernetesStore
 from harness.command_line import CommandLine
 from harness.parts import require
 from harness.process import eventually
-from harness.runner import Result
+from harness.runner import Result, Status
 from harness.servers.kube_apiserver import MARKS, Namespace
 from harness.servers.kube_gateway import Gateway, refusal
 
@@ -42,14 +42,13 @@ def shell(cluster: Namespace, command: CommandLine) -> CommandLine:
     return command
 
 
-def _set(shell: CommandLine) -> Result:
-    return shell.fw("set TOKEN", *_STORE, stdin="made-up", status=None)
+def _set(shell: CommandLine, status: Status = 0) -> Result:
+    return shell.fw("set TOKEN", *_STORE, stdin="made-up", status=status)
 
 
 def _check_store(shell: CommandLine, cluster: Namespace) -> None:
     """kubectl works in this shell, and the store creates, reads and updates the Secret that kubectl sees."""
-    done = _set(shell)
-    assert done.status == 0, done.err
+    _set(shell)
     assert shell.shell("kubectl get secret app").status == 0
     assert cluster.read_secrets() == {"app": {"TOKEN": b"made-up"}}
     assert shell.fw("get TOKEN", *_STORE).out == b"made-up\n"
@@ -70,9 +69,9 @@ def _check_lease(shell: CommandLine, cluster: Namespace) -> None:
     eventually(lambda: not cluster.accepts(done.text.strip()), "the token is revoked")
 
 
-def _get_cached(shell: CommandLine, cluster: Namespace) -> Result:
+def _get_cached(shell: CommandLine, cluster: Namespace, status: Status = 0) -> Result:
     store = f"k8s://here/{cluster.name}"
-    return shell.fw("get TOKEN --store", store, "--service", "app", env={"FACTORYWAGER_OFFLINE": "8h"}, status=None)
+    return shell.fw("get TOKEN --store", store, "--service", "app", env={"FACTORYWAGER_OFFLINE": "8h"}, status=status)
 
 
 def _fill_cache(shell: CommandLine, cluster: Namespace) -> None:
@@ -124,7 +123,7 @@ def test_store_works_despite_flag_defaults_in_kuberc(shell: CommandLine, cluster
         json.dumps({"apiVersion": "kubectl.config.k8s.io/v1beta1", "kind": "Preference", "defaults": defaults})
     )
     assert "--raw may not be specified" in shell.shell("kubectl get --raw /api --output=").err  # kuberc applies
-    assert _set(shell).status == 0
+    _set(shell)
     assert b"app " in shell.shell("kubectl get secret").out
     assert shell.fw("get TOKEN", *_STORE).out == b"made-up\n"
     shell.fw("delete TOKEN", *_STORE)
@@ -151,7 +150,7 @@ def test_store_works_if_the_cluster_url_has_a_path_prefix(
 def test_get_reports_api_not_found_if_the_cluster_url_has_a_wrong_path(shell: CommandLine, gateway: Gateway) -> None:
     gateway.prefix = "/moved"
     assert shell.shell("kubectl get secret").status != 0
-    assert "the Kubernetes API was not found" in shell.fw("get TOKEN", *_STORE, status=None).err
+    assert "the Kubernetes API was not found" in shell.fw("get TOKEN", *_STORE, status=10).err
 
 
 def test_open_store_ignores_a_change_of_the_current_kubeconfig_context_until_closed(cluster: Namespace) -> None:
@@ -210,10 +209,10 @@ def test_failed_login_plugin_allows_the_offline_copy_only_for_network_errors(
     _fill_cache(shell, cluster)
     plain = cluster.config.read_text()
     _use_plugin(cluster, f"echo '{message}' >&2; exit 1")
-    assert _get_cached(shell, cluster)[:2] == ((0, b"made-up\n") if served else (7, b""))
+    assert _get_cached(shell, cluster, status=0 if served else 7).out == (b"made-up\n" if served else b"")
     cluster.config.write_text(plain)
     with cluster.server.unreachable(cluster.config):
-        assert (_get_cached(shell, cluster).out == b"made-up\n") is kept
+        assert _get_cached(shell, cluster, status=0 if kept else 10).out == (b"made-up\n" if kept else b"")
 
 
 @pytest.mark.parametrize(
@@ -233,19 +232,18 @@ def test_offline_copy_is_not_used_after_the_service_account_or_role_binding_is_d
     server.kubectl("delete", removed, "dev", "-n", cluster.name)
     path = f"{cluster.path}/secrets/app"
     eventually(lambda: server.request_status(path, token) == status, f"status {status}", within=_TOKEN_CACHE)
-    done = _get_cached(shell, cluster)
-    assert done.status != 0, done.err
+    done = _get_cached(shell, cluster, status=7 if status == 401 else 4)
     assert done.out == b"", done.err
     with server.unreachable(cluster.config):
-        assert _get_cached(shell, cluster)[:2] == (10, b"")
+        assert _get_cached(shell, cluster, status=10).out == b""
 
 
 def test_a_rejected_token_deletes_the_offline_copy(shell: CommandLine, cluster: Namespace) -> None:
     _fill_cache(shell, cluster)
     cluster.server.write_config(cluster.config, cluster.name, "not-valid")
-    assert _get_cached(shell, cluster)[:2] == (7, b"")
+    assert _get_cached(shell, cluster, status=7).out == b""
     with cluster.server.unreachable(cluster.config):
-        assert _get_cached(shell, cluster)[:2] == (10, b"")
+        assert _get_cached(shell, cluster, status=10).out == b""
 
 
 @pytest.mark.parametrize("prefix", ["", "/k8s/clusters/c-m-4711"])
@@ -256,11 +254,11 @@ def test_offline_copy_is_used_if_the_cluster_is_unreachable_but_not_for_other_er
     gateway.route(cluster.config)
     _fill_cache(shell, cluster)
     gateway.faults.append(refusal(400, "", "made up"))
-    assert _get_cached(shell, cluster).out == b""
+    assert _get_cached(shell, cluster, status=17).out == b""
     with cluster.server.unreachable(cluster.config):
         assert _get_cached(shell, cluster).out == b"made-up\n"
     cluster.config.write_text("{}")  # the user has removed the context
-    assert _get_cached(shell, cluster).out == b""
+    assert _get_cached(shell, cluster, status=10).out == b""
 
 
 def test_set_and_lease_report_an_exceeded_resource_quota(shell: CommandLine, cluster: Namespace) -> None:
@@ -269,8 +267,8 @@ def test_set_and_lease_report_an_exceeded_resource_quota(shell: CommandLine, clu
     status = {"hard": {"secrets": "0"}, "used": {"secrets": "0"}}
     cluster.server.call("PUT", f"{cluster.path}/resourcequotas/full/status", {**quota, "status": status})
     _allow_lease(shell, cluster)
-    assert "quota" in _set(shell).err
-    done = shell.fw("run printenv CLUSTER_TOKEN", status=None)
+    assert "quota" in _set(shell, status=16).err
+    done = shell.fw("run printenv CLUSTER_TOKEN", status=16)
     assert done.out == b""
     assert "quota" in done.err
 
@@ -289,12 +287,12 @@ def test_set_and_lease_report_a_denial_by_an_admission_policy(
 
     def read_error() -> str:
         """The server needs a moment to load the policy."""
-        done = shell.fw("set TOKEN --generate", *_STORE, status=None)
+        done = shell.fw("set TOKEN --generate", *_STORE, status=(0, 4))
         return done.err if done.status else ""
 
     assert "admission policy" in eventually(read_error, "the policy applies", within=60)
     _allow_lease(shell, cluster)
-    done = shell.fw("run printenv CLUSTER_TOKEN", status=None)
+    done = shell.fw("run printenv CLUSTER_TOKEN", status=4)
     assert done.out == b""
     assert "admission policy" in done.err
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.main import main
+from harness.in_process import fw
 from harness.servers.openbao import TOKEN, Development
 from middleware.audit.workshop import turned_on, write
 
@@ -28,37 +28,33 @@ def log(server: Development, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.mark.long
 def test_audit_verify_detects_a_rewritten_log_using_older_checkpoints_in_openbao(
-    log: Path, server: Development, capfd: pytest.CaptureFixture[str]
+    log: Path, server: Development
 ) -> None:
     before = log.with_name("before")
     shutil.copytree(log, before)
     for _ in range(2):
-        assert main(["audit", "checkpoint", "--openbao", PATH]) == 0
+        fw("audit checkpoint --openbao", PATH)
         write(5)
     assert server.cli("kv", "get", "-field=value", f"secret/{PATH}").startswith("factorywager/")
-    assert main(["audit", "verify"]) == 0
-    assert "records covered by the checkpoint in OpenBao are intact" in capfd.readouterr().out
+    assert "records covered by the checkpoint in OpenBao are intact" in fw("audit verify").text
 
     shutil.rmtree(log)
     before.rename(log)
     write(100)  # so that the log is longer than both
-    assert main(["audit", "checkpoint", "--openbao", PATH]) == 0, "this one is right, and hides the other two"
-    assert main(["audit", "verify"]) == 14
-    assert "records do not match the checkpoint" in capfd.readouterr().err
+    fw("audit checkpoint --openbao", PATH)  # this one is right, and hides the other two
+    assert "records do not match the checkpoint" in fw("audit verify", status=14).err
 
 
 @pytest.mark.long
 def test_audit_reports_foreign_deleted_or_unavailable_checkpoints(
-    log: Path, server: Development, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+    log: Path, server: Development, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     server.cli("kv", "put", f"secret/{PATH}", "value=another secret")
-    assert main(["audit", "checkpoint", "--openbao", PATH]) == 12
-    assert "holds something other than a checkpoint of this log" in capfd.readouterr().err
+    done = fw("audit checkpoint --openbao", PATH, status=12)
+    assert "holds something other than a checkpoint of this log" in done.err
     server.api("DELETE", f"secret/metadata/{PATH}")
-    assert main(["audit", "checkpoint", "--openbao", PATH]) == 0
+    fw("audit checkpoint --openbao", PATH)
     server.api("DELETE", f"secret/metadata/{PATH}")
-    main(["audit", "verify"])
-    assert "Not verified against OpenBao: the checkpoints have been deleted" in capfd.readouterr().out
+    assert "Not verified against OpenBao: the checkpoints have been deleted" in fw("audit verify").text
     monkeypatch.delenv("BAO_ADDR")
-    main(["audit", "verify"])
-    assert "Not verified against OpenBao: no OpenBao server is configured" in capfd.readouterr().out
+    assert "Not verified against OpenBao: no OpenBao server is configured" in fw("audit verify").text

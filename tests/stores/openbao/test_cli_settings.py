@@ -17,7 +17,7 @@ from pathlib import Path
 import pytest
 
 from harness.command_line import CommandLine
-from harness.runner import Result
+from harness.runner import Result, Status
 from harness.servers.openbao import TOKEN, Development
 from harness.servers.proxy import Proxy
 from harness.servers.web_server import Authority, WebServer
@@ -27,6 +27,7 @@ pytestmark = pytest.mark.long
 SERVICE = "com.example.settings"
 VALUE = b"made-up-value"
 HOST = "vault.example.test"
+_FAILURES = (2, 4, 7, 10)
 
 
 class Shell:
@@ -41,7 +42,7 @@ class Shell:
         self.config = Path.home() / f".{server.prefix.lower()}"
         self.mount = "secret"
 
-    def run_both(self, settings: dict[str, str]) -> tuple[bool, Result]:
+    def run_both(self, settings: dict[str, str], status: Status = 0) -> tuple[bool, Result]:
         """Whether the CLI read the secret, and what `fw` did."""
         variables = {"ADDR": self.server.address, "TOKEN": TOKEN, **settings}
         env = {f"{self.server.prefix}_{name}": text for name, text in variables.items() if text}
@@ -53,9 +54,7 @@ class Shell:
             timeout=120,
             check=False,
         )
-        ours = self.command.fw(
-            "--store", f"openbao:///{self.mount}", "get", "--service", SERVICE, "db", env=env, status=None
-        )
+        ours = self.command.fw(f"--store openbao:///{self.mount} get --service {SERVICE} db", env=env, status=status)
         assert TOKEN not in ours.err
         assert "made-up" not in ours.err
         assert "Traceback" not in ours.err
@@ -67,7 +66,7 @@ class Shell:
         assert ours.out.rstrip(b"\n") == VALUE, ours.err
 
     def rejects(self, message: str, *, cli_accepts: bool = False, **settings: str) -> None:
-        theirs, ours = self.run_both(settings)
+        theirs, ours = self.run_both(settings, status=_FAILURES)
         assert (theirs, ours.out) == (cli_accepts, b"")
         assert message.replace("PREFIX", self.server.prefix) in ours.err
 
@@ -164,8 +163,9 @@ def test_intermediate_ca_certificate_is_trusted_without_its_root_ca(shell: Shell
     shell.accepts(ADDR=url, CACERT_BYTES=f"# Société\r\n{issuing.file.read_text()}")
     sibling = str(Authority(shell.directory, "sibling", root).file)
     shell.rejects("PREFIX_CACERT replaces the system's CAs", ADDR=url, CACERT=sibling)
-    theirs, ours = shell.run_both({"ADDR": url, "CACERT": sibling, "CAPATH": "cas"})  # only bao combines them
-    assert (VALUE in ours.out) == theirs == (shell.server.prefix == "BAO")
+    works = shell.server.prefix == "BAO"  # only bao combines them
+    theirs, ours = shell.run_both({"ADDR": url, "CACERT": sibling, "CAPATH": "cas"}, status=0 if works else _FAILURES)
+    assert (VALUE in ours.out) == theirs == works
     shell.rejects("cannot load", ADDR=url, CACERT="missing.pem")
     shell.rejects("cannot load", ADDR=url, CACERT_BYTES="-----BEGIN nothing")
 
@@ -206,8 +206,9 @@ def test_token_helper_is_run_like_the_official_cli(shell: Shell) -> None:
     shell.write_helper(f'#!/bin/sh\n[ "$1 $VAULT_ADDR" = "get {address}" ] && printf {TOKEN}')
     shell.accepts(TOKEN="", ADDR=address)
     server = {"ADDR": address, "AGENT_ADDR": shell.server.address}
-    theirs, ours = shell.run_both({"TOKEN": "", **server})  # bao passes the agent's address, vault the server's
-    assert (VALUE in ours.out) == theirs == (shell.server.prefix == "VAULT")
+    works = shell.server.prefix == "VAULT"  # bao passes the agent's address, vault the server's
+    theirs, ours = shell.run_both({"TOKEN": "", **server}, status=0 if works else _FAILURES)
+    assert (VALUE in ours.out) == theirs == works
     shell.config = shell.config.rename(Path.home() / "elsewhere.hcl")
     shell.accepts(TOKEN="", ADDR=address, CONFIG_PATH="~/elsewhere.hcl")
     settings = {"CONFIG_PATH": str(shell.config)}
@@ -292,8 +293,9 @@ def test_get_and_list_detect_a_kv_version_1_mount_and_set_asks_for_an_explicit_v
     shell.accepts(TOKEN=token)
     env = {"VAULT_ADDR": shell.server.address, "VAULT_TOKEN": token}
     store = ("--store", "openbao:///old")
-    assert b"db" in shell.command(*store, "list", "--service", SERVICE, env=env).out
-    assert "?version=1" in shell.command(*store, "set", "--service", SERVICE, "db", stdin=b"new", env=env).err
+    assert b"db" in shell.command.fw(*store, "list", "--service", SERVICE, env=env).out
+    done = shell.command.fw(*store, "set", "--service", SERVICE, "db", stdin="new", env=env, status=4)
+    assert "?version=1" in done.err
     assert api("GET", f"old/{SERVICE}/db")[1]["data"] == {"value": VALUE.decode()}
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import AccessDeniedError
-from harness.in_process import run_in_process
+from harness.in_process import fw
 from harness.servers.openbao import Development
 
 pytestmark = pytest.mark.external
@@ -26,10 +26,9 @@ def test_list_skips_the_shared_service_if_it_is_denied(
     monkeypatch.setenv("FACTORYWAGER_STORE", "openbao")
     monkeypatch.chdir(tmp_path)
     Path("factorywager.toml").write_text('[project]\nname = "narrow"\n[secrets.API_KEY]\n')
-    assert run_in_process(["allow"]).status == 0
+    fw("allow")
 
-    done = run_in_process(["list"])
-    assert done.status == 0, done.err
+    done = fw("list")
     assert b"api-key" in done.out
     assert "permission denied" in done.err
-    assert run_in_process(["list", "--service", "com.factorywager.cli"]).status == AccessDeniedError.exit_status
+    fw("list --service com.factorywager.cli", status=AccessDeniedError.exit_status)

@@ -12,7 +12,6 @@ from pathlib import Path
 import pytest
 
 from factorywager.blocking import Secrets
-from factorywager.cli.main import main
 from factorywager.cli.secrets.purging import purge
 from factorywager.errors import AccessDeniedError, AuthenticationError, OfflineWarning, UnavailableError
 from factorywager.flow import Deadline
@@ -21,6 +20,7 @@ from factorywager.middleware.offline import copies
 from factorywager.model import Ref
 from factorywager.stores.openbao.store import OpenBaoStore
 from harness.command_line import CommandLine
+from harness.in_process import fw
 from harness.servers.openbao import Development
 from harness.servers.web_server import WebServer
 
@@ -185,25 +185,19 @@ def test_offline_copy_is_used_if_the_server_times_out(
 
 
 @pytest.mark.long
-def test_get_uses_the_offline_copy_but_diff_does_not(
-    line: Line, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
-) -> None:
+def test_get_uses_the_offline_copy_but_diff_does_not(line: Line, monkeypatch: pytest.MonkeyPatch) -> None:
     """Commands that write get no copy to read."""
     monkeypatch.setenv("FACTORYWAGER_STORE", "openbao")
     monkeypatch.setenv("FACTORYWAGER_OFFLINE", "8h")
     get = ["get", "--service", SERVICE, "db"]
-    assert main(get) == 0
+    fw(*get)
     line.instead = CUT
-    capfd.readouterr()
-    assert main(get) == 0
-    said = capfd.readouterr()
-    assert said.out.strip() == VALUE
+    said = fw(*get)
+    assert said.text.strip() == VALUE
     assert "warning: cannot reach the openbao store" in said.err
-    assert main(["diff", "--service", SERVICE, "db"]) == UnavailableError.exit_status
+    fw("diff --service", SERVICE, "db", status=UnavailableError.exit_status)
     line.instead = None
-    capfd.readouterr()
-    main(["doctor", "--all"])
-    assert "1 cached, last updated 20" in capfd.readouterr().out
+    assert "1 cached, last updated 20" in fw("doctor --all").text
 
 
 @pytest.mark.long

@@ -83,7 +83,8 @@ def test_fw_scan_finds_leaked_values_of_an_openbao_source_once_the_project_is_al
     done = command.fw("scan leak.txt", status=21)
     assert "cannot search the source company" in done.err
     assert "fw allow" in done.err
-    assert [command.fw("allow", *more, status=None).status for more in ((), ("--profile", "prod"))] == [0, 0]
+    command.fw("allow")
+    command.fw("allow --profile prod")
     done = command.fw("scan leak.txt", status=20)
     assert b"DB (team/prod)" in done.out, done
 

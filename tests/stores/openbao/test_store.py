@@ -10,7 +10,6 @@ from typing import Any
 import pytest
 
 from factorywager.blocking import Secrets
-from factorywager.cli.main import main
 from factorywager.cli.secrets.purging import purge
 from factorywager.errors import (
     AccessDeniedError,
@@ -29,6 +28,7 @@ from factorywager.stores import remote
 from factorywager.stores.openbao import store as module
 from factorywager.stores.openbao.store import OpenBaoStore
 from factorywager.stores.store import Terms
+from harness.in_process import fw
 from harness.servers.openbao import TOKEN, Development
 from harness.servers.web_server import WebServer
 from harness.store_writes import TERMS, check_racing_write
@@ -95,11 +95,10 @@ def test_set_preserves_the_other_fields_of_a_secret(secrets: Secrets, server: De
 
 
 def test_fw_get_with_an_openbao_store_url_reads_a_secret_written_by_the_bao_cli(
-    server: Development, store: OpenBaoStore, capfd: pytest.CaptureFixture[str]
+    server: Development, store: OpenBaoStore
 ) -> None:
     server.cli("kv", "put", f"secret/{SERVICE}/app", "password=made-up")
-    assert main(["get", "--store", "openbao:///secret", "--service", SERVICE, "app"]) == 0
-    assert capfd.readouterr().out.strip() == '{"password": "made-up"}'
+    assert fw("get --store openbao:///secret --service", SERVICE, "app").text.strip() == '{"password": "made-up"}'
 
 
 def test_get_many_works_with_parallel_requests(

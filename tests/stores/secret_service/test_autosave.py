@@ -10,9 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.errors import UnavailableError
 from factorywager.flow import Pause
 from factorywager.stores.secret_service import kwallet
-from harness.in_process import run_in_process
+from harness.in_process import fw
 
 pytestmark = pytest.mark.external
 
@@ -25,12 +26,6 @@ def project(wallet, tmp_path, monkeypatch):
     Path(".env").write_text(f"API_TOKEN={TOKEN}\n")
 
 
-def do(line, stdin=""):
-    done = run_in_process(line.split(), stdin)
-    assert done.status == 0, done.err
-    return done.out.decode().strip()
-
-
 @pytest.fixture
 def run_with_a_kill(wallet, monkeypatch):
     """Runs a command, and kills the daemon when the wait begins."""
@@ -40,8 +35,7 @@ def run_with_a_kill(wallet, monkeypatch):
             patch.setattr(kwallet, "_PATHS", ("/nowhere",))
             patch.setattr(kwallet, "_AUTOSAVE_DELAY", 1)
             patch.setattr(kwallet, "Pause", lambda seconds: wallet.restart() or Pause(0))
-            done = run_in_process(line.split())
-        assert done.status != 0, done.err
+            done = fw(line, status=UnavailableError.exit_status)
         assert "KWallet stopped" in done.err, done.err
 
     return run
@@ -49,44 +43,44 @@ def run_with_a_kill(wallet, monkeypatch):
 
 def test_imported_secret_survives_a_wallet_kill_right_after_the_import(wallet, monkeypatch):
     monkeypatch.setattr(kwallet, "_PATHS", ("/nowhere",))
-    do("import --yes")
+    fw("import --yes")
     wallet.restart()
     assert TOKEN not in Path(".env").read_text()
-    assert do("get API_TOKEN") == TOKEN
-    do("import --undo")
+    assert fw("get API_TOKEN").text.strip() == TOKEN
+    fw("import --undo")
     assert TOKEN in Path(".env").read_text()
 
 
 def test_import_does_not_wait_for_autosave_if_kwallet_supports_an_explicit_save(monkeypatch):
     monkeypatch.setattr(kwallet, "Pause", lambda seconds: pytest.fail("it waits"))
-    do("import --yes")
+    fw("import --yes")
 
 
 def test_import_keeps_the_dotenv_file_and_can_be_rerun_if_kwallet_dies_before_saving(run_with_a_kill):
     run_with_a_kill("import --yes")
     assert TOKEN in Path(".env").read_text()
-    do("import --yes")
-    assert do("get API_TOKEN") == TOKEN
+    fw("import --yes")
+    assert fw("get API_TOKEN").text.strip() == TOKEN
 
 
 def test_secret_move_keeps_the_source_entry_if_kwallet_dies_before_saving(run_with_a_kill):
-    do("set token --store vault", TOKEN)
+    fw("set token --store vault", stdin=TOKEN)
     run_with_a_kill("secret move token --store vault --to-store secret-service")
-    assert do("get token --store vault") == TOKEN
+    assert fw("get token --store vault").text.strip() == TOKEN
 
 
 def test_sealed_vault_still_opens_if_the_wallet_is_killed_during_a_rekey(run_with_a_kill):
-    do("store init --mode sealed")
-    do("set token --store vault", TOKEN)
+    fw("store init --mode sealed")
+    fw("set token --store vault", stdin=TOKEN)
     run_with_a_kill("store rekey")
-    assert do("get token --store vault") == TOKEN
+    assert fw("get token --store vault").text.strip() == TOKEN
 
 
 def test_secrets_survive_a_wallet_kill_during_move_projects_undo(run_with_a_kill):
-    do("store init --move-projects --yes")
-    do("import --yes")
+    fw("store init --move-projects --yes")
+    fw("import --yes")
     run_with_a_kill("store init --move-projects --undo --yes")
-    assert do("get API_TOKEN") == TOKEN
+    assert fw("get API_TOKEN").text.strip() == TOKEN
 
 
 def test_integrate_keeps_the_credentials_file_if_the_wallet_is_killed(run_with_a_kill, monkeypatch):

@@ -30,8 +30,7 @@ def test_commands_advise_logging_in_again_if_the_keyring_is_unusable_on_first_lo
     dotenv = tmp_path / ".env"
     dotenv.write_text("API_TOKEN=made-up-4Fq9zLx27\n")
     for words in ("set token", "set token --dry-run", "import --yes", "doctor"):
-        done = command.fw(words, stdin="made-up", status=10)
-        output = done.err + done.text
+        output = command.fw(words, stdin="made-up", status=10).output
         assert "log out and in again" in output, output
         assert "doctor` again" not in output, output
     assert "made-up-4Fq9zLx27" in dotenv.read_text()

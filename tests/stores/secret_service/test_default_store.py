@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import re
 import shutil
@@ -42,7 +41,7 @@ class User:
         assert not self.record.exists()
 
     def find_doctor_hints(self) -> list[str]:
-        sections = json.loads(self.desktop("doctor", "--json").out)["sections"]
+        sections = self.desktop.fw("doctor --json").json()["sections"]
         return [each["hint"] for each in sections["auto"] if each["state"] != "ok"]
 
 
@@ -99,9 +98,9 @@ def test_the_vault_stays_the_default_when_a_keyring_appears(user: User) -> None:
 
 
 def test_default_store_is_recorded_only_once_a_secret_is_stored_or_found(user: User) -> None:
-    for line in (("get", "token"), ("set", "token", "--dry-run"), ("doctor",)):
-        user.desktop.fw(*line, stdin="made-up", status=None)
-        user.job.fw(*line, stdin="made-up", status=None)
+    for line, status in (("get token", 3), ("set token --dry-run", 0), ("doctor", 0)):
+        user.desktop.fw(line, stdin="made-up", status=status)
+        user.job.fw(line, stdin="made-up", status=status)
     user.store_as_released("secret-service", "token", "made-up")
     assert user.desktop.fw("get token").out == b"made-up\n"
     assert user.record.read_text() == "secret-service\n"
@@ -128,8 +127,8 @@ def test_secrets_split_between_keyring_and_vault_stay_readable_and_doctors_hint_
     user.store_as_released("secret-service", "first", "in-the-keyring")
     user.store_as_released("vault", "second", "in-the-vault")
     for _ in range(2):
-        assert user.desktop("get", "first").out == b"in-the-keyring\n"
-        assert user.job("get", "second").out == b"in-the-vault\n"
+        assert user.desktop.fw("get first").out == b"in-the-keyring\n"
+        assert user.job.fw("get second").out == b"in-the-vault\n"
     (hint,) = user.find_doctor_hints()
     line = 'fw() { "$0" -m factorywager "$@"; }; ' + hint.split("`")[1]
     terminal = Terminal(["/bin/sh", "-c", line, sys.executable], env=user.desktop.env, directory=tmp_path)
@@ -138,15 +137,14 @@ def test_secrets_split_between_keyring_and_vault_stay_readable_and_doctors_hint_
         terminal.expect(": ")
         terminal.type("made-up passphrase for a test\n")
     assert terminal.end() == 0
-    assert user.desktop("get", "first").out + user.desktop("get", "second").out == b"in-the-keyring\nin-the-vault\n"
+    assert user.desktop.fw("get first").out + user.desktop.fw("get second").out == b"in-the-keyring\nin-the-vault\n"
     assert user.find_doctor_hints() == []
-    assert user.job("get", "second").status == 10
+    user.job.fw("get second", status=10)
 
 
 def test_concurrent_first_writes_leave_one_intact_default_store_file(user: User) -> None:
     with ThreadPoolExecutor(4) as pool:
-        results = list(pool.map(lambda name: user.desktop.fw("set", name, stdin="made-up"), "abcd"))
-    assert [each.status for each in results] == [0] * 4
+        list(pool.map(lambda name: user.desktop.fw("set", name, stdin="made-up"), "abcd"))
     assert [each.read_text() for each in user.record.parent.glob("default-store*")] == ["secret-service\n"]
 
 

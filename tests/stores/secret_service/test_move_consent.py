@@ -5,15 +5,11 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import ArgumentValueError, ConflictError
-from harness.in_process import run_in_process
+from harness.in_process import fw
 
 pytestmark = pytest.mark.external
 
 MOVE = "store init --move-projects"
-
-
-def fw(line, stdin=""):
-    return run_in_process(line.split(), stdin)
 
 
 def count_moved():
@@ -26,19 +22,19 @@ def project(keyring, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("FACTORYWAGER_STORE", "secret-service")
     Path("factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_TOKEN]\n')
-    assert fw("set API_TOKEN", "example").status == 0
+    fw("set API_TOKEN", stdin="example")
 
 
 def test_move_projects_moves_secrets_only_with_yes_flag_and_without_dry_run_flag():
-    assert fw(MOVE).status == ArgumentValueError.exit_status
+    fw(MOVE, status=ArgumentValueError.exit_status)
     assert count_moved() == 0
-    assert fw(f"{MOVE} --yes --dry-run").status == 0
+    fw(f"{MOVE} --yes --dry-run")
     assert count_moved() == 0
-    assert fw(f"{MOVE} --yes").status == 0
+    fw(f"{MOVE} --yes")
     assert count_moved() == 1
 
 
 def test_move_projects_fails_with_a_conflict_if_the_existing_vault_uses_a_key_file():
-    assert fw("store init --mode key-file").status == 0
-    assert fw(f"{MOVE} --yes").status == ConflictError.exit_status
+    fw("store init --mode key-file")
+    fw(f"{MOVE} --yes", status=ConflictError.exit_status)
     assert count_moved() == 0

@@ -18,4 +18,4 @@ def test_set_warns_that_a_value_argument_is_visible_in_ps(command: CommandLine) 
     done = command.fw("set entry made-up-value")
     assert "visible in `ps`" in done.err
     assert "made-up-value" not in done.err
-    assert "`ps`" not in command.fw("set other", stdin="made-up-value", status=None).err
+    assert "`ps`" not in command.fw("set other", stdin="made-up-value").err

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import re
-import subprocess
 import tomllib
-from collections.abc import Mapping
 from pathlib import Path
 
 import pytest
@@ -14,7 +12,6 @@ from factorywager.project.manifest.team_source import add_team_source
 from factorywager.project.manifest.writing import UneditableManifestError
 from harness.command_line import CommandLine
 from harness.printenv import PRINTENV
-from harness.runner import Result
 
 pytestmark = pytest.mark.everyday
 
@@ -35,56 +32,45 @@ chain = ["store", "env", "team"]
 """
 
 
-class Person:
+class Person(CommandLine):
     """A person with a clone, and a home of their own."""
 
-    def __init__(self, command: CommandLine, name: str) -> None:
-        self.directory = command.directory / name
-        self._command = CommandLine(self.directory)
-        home = str(command.directory / f"home ({name})")
-        self._own = {"FACTORYWAGER_HOME": home, "XDG_STATE_HOME": home, "XDG_CONFIG_HOME": home, "XDG_CACHE_HOME": home}
-
-    def __call__(self, *arguments: str, stdin: bytes = b"", env: Mapping[str, str] | None = None) -> Result:
-        return self._command(*arguments, stdin=stdin, env={**self._own, **(env or {})})
-
-
-def _git(directory: Path, *arguments: str) -> None:
-    name = ("-c", "user.name=a", "-c", "user.email=a@example.com")
-    subprocess.run(["git", *name, *arguments], cwd=directory, check=True, capture_output=True, timeout=60)
+    def __init__(self, parent: Path, name: str) -> None:
+        super().__init__(parent / name)
+        homes = ("FACTORYWAGER_HOME", "XDG_STATE_HOME", "XDG_CONFIG_HOME", "XDG_CACHE_HOME")
+        self.env |= dict.fromkeys(homes, str(parent / f"home ({name})"))
 
 
 @pytest.fixture
 def alice(command: CommandLine) -> Person:
     """A member whose project has a value in the team's file."""
-    person = Person(command, "alice")
+    person = Person(command.directory, "alice")
     person.directory.mkdir()
     (person.directory / "factorywager.toml").write_text(PROJECT)
-    said = person("team", "init", "alice").err
+    said = person.fw("team init alice").err
     assert "Commit factorywager.team, factorywager.toml and" in said
-    set_ = ("set", "--store", "team", "--service", "com.example.shop", "api-token")
-    assert person(*set_, stdin=TOKEN.encode()).status == 0
+    person.fw("set --store team --service com.example.shop api-token", stdin=TOKEN)
     return person
 
 
 @pytest.mark.external
 def test_fw_run_gets_team_secrets_once_a_new_member_is_added_and_pulls(command: CommandLine, alice: Person) -> None:
-    _git(alice.directory, "init", "-q", "-b", "main")
-    _git(alice.directory, "add", ".")
-    _git(alice.directory, "commit", "-qm", "begin")
-    nina = Person(command, "nina")
-    _git(command.directory, "clone", "-q", str(alice.directory), str(nina.directory))
-    run = ("run", "printenv", "API_TOKEN")
-    for arguments in (("check",), ("setup",), run):
-        done = nina(*arguments)
-        said = done.out.decode() + done.err
+    alice.git("init -q -b main")
+    alice.git("add .")
+    alice.git("commit -qm begin")
+    nina = Person(command.directory, "nina")
+    command.git("clone -q", alice.directory, nina.directory)
+    run = "run printenv API_TOKEN"
+    for line, status in (("check", 3), ("setup", 8), (run, 3)):
+        said = nina.fw(line, status=status).output
         assert "you do not have a team key yet" in said
         assert "run `fw team key` to create one, then ask a member to add you with `fw team add`" in said
     # a job that is no member has the value in its environment; an optional one may be missing
-    assert nina(*run, env={"API_TOKEN": "of the job"}).out == b"of the job\n"
-    assert alice("team", "add", "nina", nina("team", "key").out.decode().strip()).status == 0
-    _git(alice.directory, "commit", "-qam", "add nina")
-    _git(nina.directory, "pull", "-q")
-    assert nina(*run).out.decode() == f"{TOKEN}\n"
+    assert nina.fw(run, env={"API_TOKEN": "of the job"}).out == b"of the job\n"
+    alice.fw("team add nina", nina.fw("team key").text.strip())
+    alice.git("commit -qam", "add nina")
+    nina.git("pull -q")
+    assert nina.fw(run).text == f"{TOKEN}\n"
 
 
 def test_team_init_adds_only_the_team_source_to_the_manifest(alice: Person) -> None:
@@ -95,23 +81,23 @@ def test_team_init_adds_only_the_team_source_to_the_manifest(alice: Person) -> N
 def test_check_and_setup_explain_how_to_add_the_team_source(command: CommandLine, alice: Person) -> None:
     (alice.directory / "factorywager.toml").write_text(PROJECT)
     how = 'factorywager.team contains API_TOKEN; to use it, add [sources.team] with `kind = "team"`'
-    assert how in alice("check", "--store", "vault").err
-    said = alice("setup").err
+    assert how in alice.fw("check --store vault", status=3).err
+    said = alice.fw("setup", status=8).err
     assert said.index(how) < said.index("API_TOKEN (1 of 1)")
-    other = Person(command, "alice")
-    other._own = {**other._own, "FACTORYWAGER_HOME": str(command.directory / "another home")}
-    assert "factorywager.team contains API_TOKEN, but you cannot read it yet: " in other("check").err
+    other = Person(command.directory, "alice")
+    other.env["FACTORYWAGER_HOME"] = str(command.directory / "another home")
+    assert "factorywager.team contains API_TOKEN, but you cannot read it yet: " in other.fw("check", status=3).err
 
 
 def test_team_init_does_not_invalidate_an_earlier_fw_allow_of_the_manifest(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(PROJECT)
     command.fw("allow")
     command.fw("team init alice")
-    assert "already allowed" in command.fw("allow", status=None).err
+    assert "already allowed" in command.fw("allow").err
 
 
 def test_fw_init_after_team_init_adds_the_team_file_as_a_source_in_the_manifest(command: CommandLine) -> None:
-    assert "Next: fw project init" in command.fw("team init alice", status=None).err
+    assert "Next: fw project init" in command.fw("team init alice").err
     command.fw("init")
     assert LINES.strip() in (command.directory / "factorywager.toml").read_text()
     command.fw("check")
@@ -120,9 +106,7 @@ def test_fw_init_after_team_init_adds_the_team_file_as_a_source_in_the_manifest(
 def test_team_init_dry_run_leaves_the_manifest_unchanged(command: CommandLine) -> None:
     file = command.directory / "factorywager.toml"
     file.write_text(PROJECT)
-    assert (
-        "Would write factorywager.team, factorywager.toml" in command.fw("team init alice --dry-run", status=None).err
-    )
+    assert "Would write factorywager.team, factorywager.toml" in command.fw("team init alice --dry-run").err
     assert file.read_text() == PROJECT
 
 
@@ -164,7 +148,7 @@ def test_add_team_source_rejects_an_uneditable_manifest(text: str) -> None:
 
 def test_team_init_suggests_importing_an_existing_dotenv_file_into_the_team_file(command: CommandLine) -> None:
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
-    assert "Next: fw import --store team" in command.fw("team init alice", status=None).err
+    assert "Next: fw import --store team" in command.fw("team init alice").err
     command.fw("import --store team")
     assert command.fw("run --", *PRINTENV, "API_TOKEN").text == f"{TOKEN}\n"
 
@@ -172,20 +156,19 @@ def test_team_init_suggests_importing_an_existing_dotenv_file_into_the_team_file
 def test_fw_status_flags_secrets_that_a_removed_member_could_read_until_they_are_rotated(
     command: CommandLine, alice: Person
 ) -> None:
-    (command.directory / "bob.pub").write_bytes(Person(alice._command, ".")("team", "key").out)
-    assert alice("team", "add", "bob", str(command.directory / "bob.pub")).status == 0
-    assert "no problems found" in alice("status").err
-    assert alice("team", "remove", "bob").status == 0
+    (command.directory / "bob.pub").write_bytes(Person(alice.directory, ".").fw("team key").out)
+    alice.fw("team add bob", str(command.directory / "bob.pub"))
+    assert "no problems found" in alice.fw("status").err
+    alice.fw("team remove bob")
     for store in ((), ("--store", "team")):
-        done = alice("status", *store)
+        done = alice.fw("status", *store)
         assert "1 needs attention" in done.err
         assert b"had access" in done.out
-    (line,) = re.findall(r"`fw ([^`]+)`", done.out.decode())
-    done = alice(*line.split(), "API_TOKEN", "--driver", "generated", "--dry-run")
-    assert done.status == 0, done.err
-    assert "1 needs attention" in alice("status", "--store", "team").err
-    assert alice(*line.split(), "API_TOKEN", "--driver", "generated", "--yes").status == 0
-    assert "no problems found" in alice("status", "--store", "team").err
-    assert "no problems found" in alice("status").err
+    (line,) = re.findall(r"`fw ([^`]+)`", done.text)
+    alice.fw(f"{line} API_TOKEN --driver generated --dry-run")
+    assert "1 needs attention" in alice.fw("status --store team").err
+    alice.fw(f"{line} API_TOKEN --driver generated --yes")
+    assert "no problems found" in alice.fw("status --store team").err
+    assert "no problems found" in alice.fw("status").err
     alice.directory.joinpath("factorywager.team").rename(command.directory / "elsewhere")
-    assert b"leaks/team" not in alice("doctor").out  # its key is in the team's file
+    assert b"leaks/team" not in alice.fw("doctor").out  # its key is in the team's file

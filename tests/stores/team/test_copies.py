@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import shlex
 import shutil
@@ -18,7 +17,6 @@ from harness import protection
 from harness.backups import KEY
 from harness.command_line import CommandLine
 from harness.mocks.issuers import ISSUERS, Issuer
-from harness.runner import Result
 from harness.terminal import at_terminal
 
 pytestmark = pytest.mark.long
@@ -27,31 +25,27 @@ OLD, NEW = "glpat-Rk3vQ9xLm2Rt7YwB4nHc", "glpat-Wk3vQ9xLm2Rt7YwB4nHd"
 TEAM = ("--store", "team")
 
 
-def _succeed(command: CommandLine, *words: str, stdin: str = "") -> Result:
-    return command.fw(*words, stdin=stdin)
-
-
 def _read_values(command: CommandLine) -> tuple[str, str]:
     """What a program gets on this machine, and what the team gets."""
-    own = _succeed(command, "run", "--", "printenv", "API_TOKEN")
-    return own.out.decode().strip(), _succeed(command, "get", "API_TOKEN", *TEAM).out.decode().strip()
+    own = command.fw("run -- printenv API_TOKEN")
+    return own.text.strip(), command.fw("get API_TOKEN", *TEAM).text.strip()
 
 
 def _follow_advice(command: CommandLine, said: str) -> None:
-    _succeed(command, *shlex.split(re.findall(r"run `fw ([^`]+)`", said)[0]))
+    command.fw(*shlex.split(re.findall(r"run `fw ([^`]+)`", said)[0]))
 
 
 def _update_copy(command: CommandLine) -> None:
-    _follow_advice(command, _succeed(command, "status").out.decode().partition("to update")[2])
-    assert b"is outdated" not in _succeed(command, "status").out
+    _follow_advice(command, command.fw("status").text.partition("to update")[2])
+    assert b"is outdated" not in command.fw("status").out
 
 
 @pytest.fixture
 def shared(command: CommandLine) -> CommandLine:
     """Only the team file has the value."""
     (command.directory / ".env").write_text(f"API_TOKEN={OLD}\n")
-    _succeed(command, "team", "init", "alice")
-    _succeed(command, "import", *TEAM)
+    command.fw("team init alice")
+    command.fw("import", *TEAM)
     return command
 
 
@@ -59,8 +53,8 @@ def shared(command: CommandLine) -> CommandLine:
 def synced(command: CommandLine) -> CommandLine:
     """The member imported the value, and shared it later."""
     (command.directory / ".env").write_text(f"API_TOKEN={OLD}\n")
-    for words in (("import",), ("team", "init", "alice"), ("allow",), ("sync", "apply", "--yes")):
-        _succeed(command, *words)
+    for line in ("import", "team init alice", "allow", "sync apply --yes"):
+        command.fw(line)
     return command
 
 
@@ -69,13 +63,13 @@ def test_fw_set_warns_that_the_team_file_has_a_different_value_and_gives_a_worki
     project: str, request: pytest.FixtureRequest
 ) -> None:
     command = request.getfixturevalue(project)
-    said = _succeed(command, "set", "API_TOKEN", stdin=NEW).err
+    said = command.fw("set API_TOKEN", stdin=NEW).err
     assert "still has a different value of API_TOKEN" in said
     assert _read_values(command) == (NEW, OLD)
     _follow_advice(command, said)
     assert _read_values(command) == (NEW, NEW)
-    assert _succeed(command, "run", "--", "true").err == ""
-    assert "warning" not in _succeed(command, "set", "API_TOKEN", stdin=NEW).err
+    assert command.fw("run -- true").err == ""
+    assert "warning" not in command.fw("set API_TOKEN", stdin=NEW).err
 
 
 def _pull(command: CommandLine, value: str) -> None:
@@ -93,59 +87,59 @@ def test_run_get_and_export_use_the_team_files_value_if_the_local_copy_is_outdat
     command = request.getfixturevalue("shared" if origin in ("import", "copy") else "synced")
     if origin == "import":
         (command.directory / ".env").write_text(f"API_TOKEN={OLD}\n")
-        _succeed(command, "import")
+        command.fw("import")
     elif origin == "copy":
-        _succeed(command, "copy", "API_TOKEN", *TEAM, "--to-store", "vault")
+        command.fw("copy API_TOKEN", *TEAM, "--to-store", "vault")
     elif origin == "rotate":
-        _succeed(command, "rotate", "API_TOKEN", "--driver", "generated")
+        command.fw("rotate API_TOKEN --driver generated")
     elif origin == "earlier release":
         shutil.rmtree(Path(command.env["FACTORYWAGER_HOME"], "team-copies"), ignore_errors=True)
-        _succeed(command, "run", "--", "true")
+        command.fw("run -- true")
     _pull(command, NEW)
-    for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN"), ("export", "--secrets")):
-        done = _succeed(command, *words)
-        assert NEW in done.out.decode()
+    for line in ("run -- printenv API_TOKEN", "get API_TOKEN", "export --secrets"):
+        done = command.fw(line)
+        assert NEW in done.text
         assert "is outdated" not in done.err
-    assert b"has an outdated copy" in _succeed(command, "explain", "API_TOKEN").out
-    assert NEW not in _succeed(command, "get", "API_TOKEN", "--store", "vault").out.decode()
+    assert b"has an outdated copy" in command.fw("explain API_TOKEN").out
+    assert NEW not in command.fw("get API_TOKEN --store vault").text
     _update_copy(command)
-    assert _succeed(command, "get", "API_TOKEN").err == ""
+    assert command.fw("get API_TOKEN").err == ""
 
 
 def test_older_team_file_does_not_override_a_newer_local_value(synced: CommandLine) -> None:
     file = synced.directory / "factorywager.team"
     older = file.read_bytes()
-    _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW)
+    synced.fw("rotate API_TOKEN --leaked", stdin=NEW)
     file.write_bytes(older)
     assert _read_values(synced) == (NEW, OLD)
 
 
 def test_locally_set_value_is_used_with_a_warning_if_the_team_file_has_a_newer_one(synced: CommandLine) -> None:
-    assert _succeed(synced, "run", "--", "true").err == ""
-    _succeed(synced, "set", "API_TOKEN", stdin="my-own-value")
+    assert synced.fw("run -- true").err == ""
+    synced.fw("set API_TOKEN", stdin="my-own-value")
     _pull(synced, NEW)
     differs = "differs from factorywager.team; the team's is newer"
-    for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN"), ("export", "--secrets")):
-        done = _succeed(synced, *words)
+    for line in ("run -- printenv API_TOKEN", "get API_TOKEN", "export --secrets"):
+        done = synced.fw(line)
         assert b"my-own-value" in done.out
         assert differs in done.err
-    checked = _succeed(synced, "check").err
+    checked = synced.fw("check").err
     assert differs in checked
     assert "1 warning" in checked
-    assert json.loads(_succeed(synced, "check", "--json").out)["differs_from_team"] == ["API_TOKEN"]
-    found = json.loads(_succeed(synced, "status", "--json").out)["found"][0]
+    assert synced.fw("check --json").json()["differs_from_team"] == ["API_TOKEN"]
+    found = synced.fw("status --json").json()["found"][0]
     assert found["why"] == "differs"
     _follow_advice(synced, found["detail"])
     assert _read_values(synced) == (NEW, NEW)
-    assert "no problems found" in _succeed(synced, "check").err
+    assert "no problems found" in synced.fw("check").err
 
 
 def test_no_team_mismatch_warning_if_the_local_manifest_reads_a_secret_only_from_the_local_store(
     synced: CommandLine,
 ) -> None:
     (synced.directory / "factorywager.local.toml").write_text('[secrets.API_TOKEN]\nchain = ["store"]\n')
-    assert "factorywager.team" not in _succeed(synced, "set", "API_TOKEN", stdin=NEW).err
-    assert _succeed(synced, "run", "--", "true").err == ""
+    assert "factorywager.team" not in synced.fw("set API_TOKEN", stdin=NEW).err
+    assert synced.fw("run -- true").err == ""
 
 
 @pytest.mark.parametrize(("project", "store"), [("shared", ()), ("synced", ()), ("synced", TEAM)])
@@ -153,52 +147,48 @@ def test_rotate_with_leaked_flag_replaces_the_value_in_the_local_store_and_the_t
     project: str, store: tuple[str, ...], request: pytest.FixtureRequest
 ) -> None:
     command = request.getfixturevalue(project)
-    _succeed(command, "rotate", "API_TOKEN", "--leaked", *store, stdin=NEW)
+    command.fw("rotate API_TOKEN --leaked", *store, stdin=NEW)
     assert _read_values(command) == (NEW, NEW)
-    assert re.search(rb"fw secret revoke API_TOKEN( --store team)?`", _succeed(command, "status").out)
+    assert re.search(rb"fw secret revoke API_TOKEN( --store team)?`", command.fw("status").out)
     if not store:
-        _succeed(command, "revoke", "API_TOKEN", "--done")
-        assert b"fw secret revoke" not in _succeed(command, "status").out
+        command.fw("revoke API_TOKEN --done")
+        assert b"fw secret revoke" not in command.fw("status").out
 
 
 def test_rotate_and_its_undo_update_both_the_local_store_and_the_team_file(synced: CommandLine) -> None:
-    assert (
-        "Also updated API_TOKEN in factorywager.team"
-        in _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated").err
-    )
+    assert "Also updated API_TOKEN in factorywager.team" in synced.fw("rotate API_TOKEN --driver generated").err
     own, team = _read_values(synced)
     assert own == team != OLD
-    assert json.loads(_succeed(synced, "sync", "plan", "--json").out)["changes"] == []
-    _succeed(synced, "rotate", "--undo")
+    assert synced.fw("sync plan --json").json()["changes"] == []
+    synced.fw("rotate --undo")
     assert _read_values(synced) == (OLD, OLD)
 
 
 def test_rotate_warns_and_keeps_the_team_files_value_if_it_differs_from_the_local_one(synced: CommandLine) -> None:
-    _succeed(synced, "set", "API_TOKEN", *TEAM, stdin=NEW)
-    _succeed(synced, "set", "API_TOKEN", stdin="my-own-value")
-    assert "still has a different value" in _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated").err
+    synced.fw("set API_TOKEN", *TEAM, stdin=NEW)
+    synced.fw("set API_TOKEN", stdin="my-own-value")
+    assert "still has a different value" in synced.fw("rotate API_TOKEN --driver generated").err
     assert _read_values(synced)[1] == NEW
 
 
 def test_revoke_exits_with_12_if_the_team_file_still_holds_the_old_token(synced: CommandLine) -> None:
-    _succeed(synced, "set", "API_TOKEN", stdin=NEW)
+    synced.fw("set API_TOKEN", stdin=NEW)
     gitlab = Issuer(ISSUERS["GitLab"][1], OLD)
     try:
-        done = synced.fw("revoke API_TOKEN --yes --at", gitlab.url, status=None)
+        done = synced.fw("revoke API_TOKEN --yes --at", gitlab.url, status=12)
     finally:
         gitlab.stop()
-    assert done.status == 12
     assert gitlab.valid == {OLD}
     assert re.search(r"still used by \S+ in factorywager\.team", done.err)
 
 
 def test_restore_and_delete_warn_that_the_team_file_still_has_a_value(synced: CommandLine) -> None:
-    _follow_advice(synced, _succeed(synced, "set", "API_TOKEN", stdin=NEW).err)
-    assert "factorywager.team still has a different value" in _succeed(synced, "restore", "API_TOKEN").err
-    said = _succeed(synced, "delete", "API_TOKEN").err
+    _follow_advice(synced, synced.fw("set API_TOKEN", stdin=NEW).err)
+    assert "factorywager.team still has a different value" in synced.fw("restore API_TOKEN").err
+    said = synced.fw("delete API_TOKEN").err
     (warning,) = [line for line in said.splitlines() if "in the team file" in line]
     _follow_advice(synced, warning)
-    assert synced.fw("get API_TOKEN", status=None).status != 0
+    synced.fw("get API_TOKEN", status=3)
 
 
 @pytest.mark.parametrize(("project", "team"), [("shared", NEW), ("synced", OLD)])
@@ -217,37 +207,34 @@ def test_fw_edit_changes_the_local_copy_if_there_is_one_and_otherwise_the_team_f
 def test_rotate_with_due_flag_reports_skipping_secrets_stored_in_the_team_file(shared: CommandLine) -> None:
     file = shared.directory / "factorywager.toml"
     file.write_text(file.read_text().replace("API_TOKEN = {}", 'API_TOKEN = { rotate_after = "30d" }'))
-    assert "skipped API_TOKEN (stored in the team file)" in _succeed(shared, "rotate", "--due").err
+    assert "skipped API_TOKEN (stored in the team file)" in shared.fw("rotate --due").err
 
 
 def test_non_member_can_run_with_a_value_from_their_own_store(shared: CommandLine) -> None:
     env = {"FACTORYWAGER_HOME": str(shared.directory / "another home")}
-    assert (
-        "factorywager.team may still have the old value"
-        in shared.fw("set API_TOKEN", stdin=NEW, env=env, status=None).err
-    )
-    done = shared.fw("run -- printenv API_TOKEN", env=env, status=None)
+    assert "factorywager.team may still have the old value" in shared.fw("set API_TOKEN", stdin=NEW, env=env).err
+    done = shared.fw("run -- printenv API_TOKEN", env=env)
     assert (done.text.strip(), done.err) == (NEW, "")
 
 
 def test_delete_from_the_team_file_warns_that_the_local_store_still_has_the_secret(synced: CommandLine) -> None:
-    said = _succeed(synced, "delete", "API_TOKEN", *TEAM).err
+    said = synced.fw("delete API_TOKEN", *TEAM).err
     assert "vault still has API_TOKEN, so `fw run` will still use it" in said
     _follow_advice(synced, said)
-    assert synced.fw("get API_TOKEN", status=None).status != 0
+    synced.fw("get API_TOKEN", status=3)
 
 
 def test_set_and_run_detect_a_differing_team_value_with_service_or_profile_option(synced: CommandLine) -> None:
-    service = json.loads(_succeed(synced, "get", "API_TOKEN", "--json").out)["service"]
+    service = synced.fw("get API_TOKEN --json").json()["service"]
     with (synced.directory / "factorywager.toml").open("a") as file:
         file.write("\n[profiles.staging]\n")
-    assert "still has a different value" in _succeed(synced, "set", "--service", service, "api-token", stdin=NEW).err
+    assert "still has a different value" in synced.fw("set --service", service, "api-token", stdin=NEW).err
     for store, value in (((), OLD), (TEAM, NEW)):
-        _succeed(synced, "set", "--service", f"{service}/staging", "api-token", *store, stdin=value)
+        synced.fw("set --service", f"{service}/staging", "api-token", *store, stdin=value)
     run = ("run", "--profile", "staging", "--", "printenv", "API_TOKEN")
-    _follow_advice(synced, _succeed(synced, *run).err)
-    done = _succeed(synced, *run)
-    assert (done.out.decode().strip(), done.err) == (NEW, "")
+    _follow_advice(synced, synced.fw(*run).err)
+    done = synced.fw(*run)
+    assert (done.text.strip(), done.err) == (NEW, "")
 
 
 @pytest.mark.parametrize("own", [True, False], ids=["in both stores", "only in the team file"])
@@ -263,14 +250,14 @@ def test_store_db_store_token_and_generate_jwt_warn_that_the_team_files_value_di
     command: CommandLine, variable: str, words: str, given: str, own: bool
 ) -> None:
     (command.directory / ".env").write_text(f"{variable}={OLD}\n")
-    _succeed(command, "team", "init", "alice")
-    _succeed(command, "import", *TEAM)
+    command.fw("team init alice")
+    command.fw("import", *TEAM)
     if own:
-        _succeed(command, "copy", variable, *TEAM, "--to-store", "vault")
-    said = _succeed(command, *words.split(), stdin=given).err
+        command.fw("copy", variable, *TEAM, "--to-store", "vault")
+    said = command.fw(words, stdin=given).err
     assert f"factorywager.team still has a different value of {variable}" in said
     _follow_advice(command, said)
-    assert OLD.encode() not in _succeed(command, "get", variable, *TEAM).out
+    assert OLD.encode() not in command.fw("get", variable, *TEAM).out
 
 
 @pytest.mark.parametrize(
@@ -287,37 +274,37 @@ def test_store_db_store_token_and_generate_jwt_warn_that_the_team_files_value_di
 def test_commands_that_change_a_local_secret_warn_once_about_its_copy_in_the_team_file(
     synced: CommandLine, words: str
 ) -> None:
-    service = json.loads(_succeed(synced, "get", "API_TOKEN", "--json").out)["service"]
+    service = synced.fw("get API_TOKEN --json").json()["service"]
     (synced.directory / "new.env").write_text(f"API_TOKEN={NEW}\n")
-    _succeed(synced, "set", "fresh", stdin=NEW)
-    said = _succeed(synced, *words.format(reference=f"fw://{service}/api-token").split()).err
+    synced.fw("set fresh", stdin=NEW)
+    said = synced.fw(words.format(reference=f"fw://{service}/api-token")).err
     assert len(re.findall(r"factorywager.team still has|a value in the team file|for you only", said)) == 1, said
 
 
 def test_team_files_value_is_used_after_restoring_a_backup_with_the_pre_rotation_value(synced: CommandLine) -> None:
     (synced.directory / "key").write_text(f"{KEY}\n")
-    _succeed(synced, "vault", "backup", "old.age", "--to", str(KEY.public))
-    _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW)
-    _succeed(synced, "purge", "API_TOKEN", "--yes")
-    assert "team" not in _succeed(synced, "vault", "restore", "old.age", "--key", "key").err
+    synced.fw("vault backup old.age --to", str(KEY.public))
+    synced.fw("rotate API_TOKEN --leaked", stdin=NEW)
+    synced.fw("purge API_TOKEN --yes")
+    assert "team" not in synced.fw("vault restore old.age --key key").err
     assert _read_values(synced) == (NEW, NEW)
 
 
 def test_moving_a_secret_into_the_team_file_gives_no_warning(synced: CommandLine) -> None:
-    assert "still has" not in _succeed(synced, "rename", "API_TOKEN", "--to-store", "team").err
+    assert "still has" not in synced.fw("rename API_TOKEN --to-store team").err
 
 
 def test_commands_that_change_a_secret_suggest_fw_store_sync_for_the_manifests_remote(command: CommandLine) -> None:
     manifest = '[project]\nname = "shop"\n[secrets.API_TOKEN]\n[sync.backup]\nstore = "vault"\nservice = "copy"\n'
     (command.directory / "factorywager.toml").write_text(manifest)
     for words in ("set API_TOKEN", "rotate API_TOKEN --driver generated", "restore API_TOKEN", "copy API_TOKEN other"):
-        assert _succeed(command, *words.split(), stdin=OLD).err.count("`fw store sync backup` to update it") == 1
-    assert "`fw store sync backup --dry-run` to see" in _succeed(command, "delete", "API_TOKEN").err
+        assert command.fw(words, stdin=OLD).err.count("`fw store sync backup` to update it") == 1
+    assert "`fw store sync backup --dry-run` to see" in command.fw("delete API_TOKEN").err
 
 
 def test_rotate_warns_if_a_url_in_the_team_file_contains_the_old_value(synced: CommandLine) -> None:
-    _succeed(synced, "set", "remote", *TEAM, stdin=f"https://oauth2:{OLD}@gitlab.example.com:8443/shop.git")
-    said = _succeed(synced, "rotate", "API_TOKEN", "--leaked", stdin=NEW).err
+    synced.fw("set remote", *TEAM, stdin=f"https://oauth2:{OLD}@gitlab.example.com:8443/shop.git")
+    said = synced.fw("rotate API_TOKEN --leaked", stdin=NEW).err
     assert "/remote in factorywager.team also contains the old value" in said
 
 
@@ -329,13 +316,13 @@ def _plan(command: CommandLine) -> list[str]:
 def test_sync_apply_pulls_the_team_value_if_status_reports_the_local_copy_as_outdated(
     synced: CommandLine, value: str
 ) -> None:
-    _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated")
+    synced.fw("rotate API_TOKEN --driver generated")
     _pull(synced, value)
-    assert b"is outdated" in _succeed(synced, "status").out
-    _succeed(synced, "sync", "apply")
-    assert _succeed(synced, "get", "API_TOKEN").err == ""
+    assert b"is outdated" in synced.fw("status").out
+    synced.fw("sync apply")
+    assert synced.fw("get API_TOKEN").err == ""
     assert _read_values(synced) == (value, value)
-    _succeed(synced, "sync", "undo")
+    synced.fw("sync undo")
     assert _plan(synced) in (["pull"], ["conflict"])  # the old value is not pushed
 
 
@@ -351,19 +338,19 @@ def test_sync_apply_pulls_the_team_value_if_status_reports_the_local_copy_as_out
 def test_sync_treats_a_rotation_of_both_copies_as_the_last_synced_state(
     synced: CommandLine, changes: list[str], action: str
 ) -> None:
-    _succeed(synced, "rotate", "API_TOKEN", "--driver", "generated")
+    synced.fw("rotate API_TOKEN --driver generated")
     for words in changes:
         if words:
-            _succeed(synced, *words.split(), "API_TOKEN", stdin="my-own-value")
+            synced.fw(words, "API_TOKEN", stdin="my-own-value")
         else:
             _pull(synced, NEW)
     assert _plan(synced) == [action]
 
 
 def test_run_uses_the_newer_team_value_after_sync_found_the_copies_equal(synced: CommandLine) -> None:
-    _succeed(synced, "set", "API_TOKEN", stdin=NEW)
+    synced.fw("set API_TOKEN", stdin=NEW)
     _pull(synced, NEW)
-    assert "Already in sync" in _succeed(synced, "sync", "apply").err
+    assert "Already in sync" in synced.fw("sync apply").err
     _pull(synced, OLD)
     assert _read_values(synced) == (OLD, OLD)
 
@@ -373,7 +360,7 @@ def protected(synced: CommandLine) -> CommandLine:
     """The member's copy is protected."""
     with closing(VaultStore()) as store:
         protection.create_key(store)
-    _succeed(synced, "protect", "API_TOKEN")
+    synced.fw("protect API_TOKEN")
     return synced
 
 
@@ -387,16 +374,16 @@ def _unlock(command: CommandLine, *words: str) -> str:
 
 
 def test_run_and_get_use_the_team_files_value_if_the_protected_local_copy_is_outdated(protected: CommandLine) -> None:
-    assert "no problems found" in _succeed(protected, "check").err
+    assert "no problems found" in protected.fw("check").err
     _pull(protected, NEW)
-    for words in (("run", "--", "printenv", "API_TOKEN"), ("get", "API_TOKEN")):
-        done = _succeed(protected, *words)
-        assert NEW in done.out.decode()
+    for line in ("run -- printenv API_TOKEN", "get API_TOKEN"):
+        done = protected.fw(line)
+        assert NEW in done.text
         assert "is outdated" not in done.err
-    assert "no problems found" in _succeed(protected, "check").err
-    assert b"is outdated" in _succeed(protected, "status").out
+    assert "no problems found" in protected.fw("check").err
+    assert b"is outdated" in protected.fw("status").out
     _update_copy(protected)
-    assert "no problems found" in _succeed(protected, "check").err
+    assert "no problems found" in protected.fw("check").err
     protected.fw("get API_TOKEN", status=5)
     assert NEW in _unlock(protected, "get", "API_TOKEN")
 
@@ -406,9 +393,9 @@ def test_check_warns_that_a_protected_local_copy_may_differ_from_the_team_file_u
 ) -> None:
     records = Path(protected.env["FACTORYWAGER_HOME"], "team-copies")
     shutil.rmtree(records)
-    assert "is protected, and may differ" in _succeed(protected, "check").err
+    assert "is protected, and may differ" in protected.fw("check").err
     assert "differ" not in _unlock(protected, "run", "--", "true")
-    assert "no problems found" in _succeed(protected, "check").err
+    assert "no problems found" in protected.fw("check").err
     shutil.rmtree(records)
     _pull(protected, NEW)
     assert NEW in _unlock(protected, "run", "--", "printenv", "API_TOKEN")
@@ -416,26 +403,26 @@ def test_check_warns_that_a_protected_local_copy_may_differ_from_the_team_file_u
 
 def test_rotating_a_protected_local_secret_also_updates_the_team_file(protected: CommandLine) -> None:
     assert "Also updated API_TOKEN" in _unlock(protected, "rotate", "API_TOKEN", "--driver", "generated")
-    team = _succeed(protected, "get", "API_TOKEN", *TEAM).out.decode().strip()
+    team = protected.fw("get API_TOKEN", *TEAM).text.strip()
     assert team != OLD
-    assert "no problems found" in _succeed(protected, "check").err
+    assert "no problems found" in protected.fw("check").err
     assert team in _unlock(protected, "get", "API_TOKEN")
 
 
 def test_commands_suggested_by_fw_set_copy_a_protected_value_to_the_team_file(protected: CommandLine) -> None:
-    said = _succeed(protected, "set", "API_TOKEN", stdin=NEW).err
+    said = protected.fw("set API_TOKEN", stdin=NEW).err
     unprotect, share = map(shlex.split, re.findall(r"`fw ([^`]+)`", said))
     _unlock(protected, *unprotect)
-    _succeed(protected, *share)
+    protected.fw(*share)
     assert _read_values(protected) == (NEW, NEW)
 
 
 def test_fw_run_prefers_a_newer_team_value_to_a_local_copy_stored_under_the_variable_name(shared: CommandLine) -> None:
-    service = json.loads(_succeed(shared, "get", "API_TOKEN", "--json").out)["service"]
+    service = shared.fw("get API_TOKEN --json").json()["service"]
     with Secrets("vault") as secrets:  # as a Bun program stores it
         secrets.set(service, "API_TOKEN", OLD)
-    assert _succeed(shared, "run", "--", "true").err == ""
+    assert shared.fw("run -- true").err == ""
     _pull(shared, NEW)
-    assert _succeed(shared, "run", "--", "printenv", "API_TOKEN").out.decode().strip() == NEW
+    assert shared.fw("run -- printenv API_TOKEN").text.strip() == NEW
     _update_copy(shared)
-    assert _succeed(shared, "get", "API_TOKEN").err == ""
+    assert shared.fw("get API_TOKEN").err == ""

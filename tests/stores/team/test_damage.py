@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
 from collections.abc import Callable
 
 import pytest
@@ -111,7 +110,7 @@ def test_team_repair_restores_damaged_team_file_lines_from_git_and_lists_lost_se
         path.write_bytes(b"".join([*lines[:broken], lines[broken][:40] + b"\n", *lines[broken + 1 :]]))
         command.fw("doctor", status=14)
         assert command.fw("team repair --dry-run").out
-        done = command.fw("team repair")
+        command.fw("team repair")
         assert command.fw("get token --store team").out == b"made-up\n"
         assert command.fw("get newer --store team").out == b"made-up-newer\n"
     newer = next(at for at, line in enumerate(lines) if b'"newer"' in line)
@@ -167,9 +166,8 @@ def test_failed_repair_does_not_suggest_repair_if_git_has_no_intact_copy(command
 
 
 def _commit(command: CommandLine) -> None:
-    git = ["git", "-c", "user.name=alice", "-c", "user.email=alice@example.com"]
-    for words in (["init", "-q"], ["add", TEAM_FILE_NAME], ["commit", "-qm", "Begin"]):
-        subprocess.run([*git, *words], cwd=command.directory, check=True, timeout=60)
+    for line in ("init -q", f"add {TEAM_FILE_NAME}", "commit -qm Begin"):
+        command.git(line)
 
 
 @pytest.mark.parametrize("name", ["plain", 'a"b', "a\\b", "ends\\", "caf\N{LATIN SMALL LETTER E WITH ACUTE}"])

@@ -11,7 +11,7 @@ import pytest
 from harness import team
 from harness.age_keys import PASSPHRASE, create_age_key, create_ssh_key, format_rsa_key, protect_file, run_age
 from harness.command_line import CommandLine
-from harness.runner import Result
+from harness.runner import Result, Status
 from harness.terminal import at_terminal
 
 pytestmark = pytest.mark.external
@@ -29,8 +29,8 @@ def write_key(command: CommandLine, text: str) -> Path:
     return path
 
 
-def read_token(command: CommandLine, key: Path) -> Result:
-    return command.fw("get token --store team", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": str(key)}, status=None)
+def read_token(command: CommandLine, key: Path, status: Status = 0) -> Result:
+    return command.fw("get token --store team", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": str(key)}, status=status)
 
 
 def age_opens(command: CommandLine, key: Path) -> bool:
@@ -49,8 +49,7 @@ def test_team_file_opens_with_the_second_key_of_an_age_identity_file(command: Co
 
 
 def test_get_exits_with_7_if_the_identity_file_contains_a_public_key(command: CommandLine) -> None:
-    done = read_token(command, write_key(command, team.SOMEBODY))
-    assert done.status == 7
+    done = read_token(command, write_key(command, team.SOMEBODY), status=7)
     assert "line 1: expected a private key, found a public key" in done.err
 
 
@@ -64,7 +63,7 @@ def test_team_add_takes_each_usable_key_from_a_key_list_and_team_remove_revokes_
     assert "ssh-keys.txt, line 2: skipped a key: age does not support ecdsa-sha2-nistp256 keys" in done.err
     assert "line 5: skipped a key: the RSA key has 8192 bits, but at most 4096 are supported" in done.err
     assert "Added carol with 2 keys" in done.err
-    assert "this key already belongs to carol" in command.fw("team add dave", public, status=None).err
+    assert "this key already belongs to carol" in command.fw("team add dave", public, status=12).err
     command.fw("team remove bob")  # which encrypts a new team key to the others
     for key in keys:
         assert age_opens(command, key)
@@ -73,7 +72,7 @@ def test_team_add_takes_each_usable_key_from_a_key_list_and_team_remove_revokes_
     command.fw("team remove carol")
     for key in keys:
         assert not age_opens(command, key)
-        assert "not a member" in read_token(command, key).err
+        assert "not a member" in read_token(command, key, status=7).err
     assert b"to rotate" in command.fw("team add carol", public).out  # the other key may have been lost
 
 
@@ -109,9 +108,8 @@ def test_the_passphrase_of_an_identity_file_is_asked_for_once(command: CommandLi
         '[project]\nname = "p"\n[secrets.TOKEN]\n[sources.team]\nkind = "team"\n[defaults]\nchain = ["store", "team"]\n'
         '[profiles.staging]\ninherits = ["default"]\n[profiles.production]\n'
     )
-    assert (
-        command.fw("team restrict production carol", status=None).status == command.fw("allow", status=None).status == 0
-    )
+    command.fw("team restrict production carol")
+    command.fw("allow")
     for profile in ("default", "production"):
         command.fw("set TOKEN --store team --profile", profile, stdin="shared")
     runs = [("run", "--profile", each, "--", "printenv", "TOKEN") for each in ("default", "staging", "production")]
@@ -130,12 +128,12 @@ def test_identity_file_user_can_read_a_replaced_team_file_with_a_warning_but_not
     text, public = create_age_key()
     env = {"FACTORYWAGER_TEAM_IDENTITY_FILE": str(write_key(command, text))}
     command.fw("team add ci", public)
-    assert command.fw("get token --store team", env=env, status=None).err == ""
+    assert command.fw("get token --store team", env=env).err == ""
     (command.directory / "factorywager.team").unlink()
     for line in ("team init other", f"team add ci {public}", "set token theirs --store team"):
         command.fw(line)
     for _ in range(2):  # reading does not make the file a trusted one
-        done = command.fw("get token --store team", env=env, status=None)
+        done = command.fw("get token --store team", env=env)
         assert done.out == b"theirs\n"
         assert "may have been replaced" in done.err
         command.fw("set token --store team", stdin="new", env=env, status=7)

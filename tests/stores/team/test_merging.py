@@ -3,7 +3,6 @@ lost."""
 
 from __future__ import annotations
 
-import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
@@ -14,6 +13,7 @@ from factorywager.errors import AccessDeniedError, ConflictError, CorruptError, 
 from factorywager.flow import blocking
 from factorywager.model import Ref
 from factorywager.stores.team.file import TEAM_FILE_NAME, decode_team_file
+from harness.runner import git
 
 from .conftest import Member
 
@@ -52,7 +52,8 @@ class Team:
     def merge(self, how: str = "--union") -> None:
         """Give both clones what git makes of them; ``--diff3`` leaves the marks of a conflict."""
         alice, bob = self.file(self.alice), self.file(self.bob)
-        subprocess.run(["git", "merge-file", how, alice, self.base, bob], check=how != "--diff3", timeout=60)
+        conflicts = range(128) if how == "--diff3" else 0  # the status is their number
+        git(alice.parent, "merge-file", how, alice, self.base, bob, status=conflicts)
         bob.write_bytes(alice.read_bytes())
 
 
@@ -172,19 +173,15 @@ def test_git_merges_team_file_changes_to_different_secrets_without_a_conflict(me
     """The whole way: `team init` has told git how."""
     alice = member()
 
-    def git(*words: str) -> None:
-        settings = ("-c", "user.name=a", "-c", "user.email=a@example.com", "-c", "init.defaultBranch=main")
-        subprocess.run(["git", *settings, *words], cwd=tmp_path, check=True, capture_output=True, timeout=60)
-
-    git("init")
+    git(tmp_path, "init -b main")
     alice.init("alice")
-    git("add", ".")
-    git("commit", "-m", "a team")
-    git("checkout", "-b", "other")
+    git(tmp_path, "add .")
+    git(tmp_path, "commit -m", "a team")
+    git(tmp_path, "checkout -b other")
     Team.set(alice, b="b")
-    git("commit", "-a", "-m", "b")
-    git("checkout", "main")
+    git(tmp_path, "commit -a -m b")
+    git(tmp_path, "checkout main")
     Team.set(alice, a="a")
-    git("commit", "-a", "-m", "a")
-    git("merge", "other")
+    git(tmp_path, "commit -a -m a")
+    git(tmp_path, "merge other")
     assert (Team.get(alice, "a"), Team.get(alice, "b")) == ("a", "b")

@@ -49,7 +49,7 @@ def test_a_member_with_a_plugin_key_reads_and_changes_the_team(command: CommandL
     public = write_key(command)
     carol = {"FACTORYWAGER_TEAM_IDENTITY_FILE": "key"}
     assert command.fw("team key", env=carol).text.strip() == public
-    assert "not a member" in command.fw(*GET, env=carol, status=None).err
+    assert "not a member" in command.fw(*GET, env=carol, status=7).err
     command.fw("team add carol", public)
     assert command.fw(*GET, env=carol).out.strip() == command.fw(*GET).out.strip() == b"made-up"
     (envelope,) = decode_team_file((command.directory / TEAM_FILE_NAME).read_bytes()).envelopes
@@ -106,8 +106,8 @@ def test_backups_to_a_plugin_key_work_with_age(command: CommandLine, plugin: Pat
     contents = run_age(command, "-d", "-i", "key", "file")
     (command.directory / "again").write_bytes(run_age(command, "-r", public, stdin=contents))
     for name in ("file", "again"):
-        assert "1 already matched" in command.fw("vault restore", name, "--key", "key", status=None).err
-    assert "the key of an age plugin" in command.fw("vault restore again", status=None).err
+        assert "1 already matched" in command.fw("vault restore", name, "--key", "key").err
+    assert "the key of an age plugin" in command.fw("vault restore again", status=2).err
     write_key(command, "other")
     command.fw("vault restore file --key other", status=7)
     plugin.unlink()
@@ -123,5 +123,5 @@ def test_no_backup_is_written_if_its_plugin_fails(command: CommandLine, plugin: 
     assert "age-plugin-mock exited unexpectedly" in done.err, done.err
     done = command.fw("vault backup file --dry-run --to", encode_bech32("age1made-up", bytes(33)), status=10)
     assert "age-plugin-made-up is not installed" in done.err, done.err
-    assert command.fw("vault backup file", f"--to={encode_bech32('age1../mock', bytes(33))}", status=None).status != 0
+    command.fw("vault backup file", f"--to={encode_bech32('age1../mock', bytes(33))}", status=2)
     assert not (command.directory / "file").exists()

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import subprocess
 from collections.abc import Callable
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -29,6 +28,7 @@ from factorywager.stores.team import seen_files, unlocked_file
 from factorywager.stores.team.advice import OLDER_CHECKOUT, REPLACED_VALUE
 from factorywager.stores.team.store import TeamStore
 from harness.modes import has_mode
+from harness.runner import git
 
 from .conftest import Member
 
@@ -64,14 +64,9 @@ def _list_records() -> list[Path]:
     return [file for file in Path(records_directory("team-seen", "")).glob("*/*") if len(file.name) == 32]
 
 
-def _git(person: Member, *arguments: str) -> None:
-    identity = ("-c", "user.name=dev", "-c", "user.email=dev@example.com")
-    subprocess.run(["git", *identity, *arguments], cwd=person.place, check=True, capture_output=True)
-
-
 def _commit_all(person: Member) -> None:
-    _git(person, "add", "-A")
-    _git(person, "commit", "-qm", "change")
+    git(person.place, "add -A")
+    git(person.place, "commit -qm change")
 
 
 def test_member_who_has_seen_a_removal_cannot_write_to_an_older_checkout(team, tmp_path: Path) -> None:
@@ -351,17 +346,17 @@ def test_team_file_is_readable_if_the_factorywager_home_is_not_writable(
 
 @pytest.mark.external
 def test_set_fails_until_a_fetched_member_removal_is_merged(team, tmp_path: Path) -> None:
-    _git(team.alice, "init", "-qb", "main")
+    git(team.alice.place, "init -qb main")
     _commit_all(team.alice)
     _enter(team.bob, tmp_path / "clone")
-    _git(team.bob, "clone", "-q", str(team.alice.place), ".")
+    git(team.bob.place, "clone -q", team.alice.place, ".")
     team.alice.remove("carol")
     _commit_all(team.alice)
-    _git(team.bob, "fetch", "-q")
+    git(team.bob.place, "fetch -q")
     with pytest.raises(ConflictError) as caught:
         team.bob.set(OTHER, "made-up-2")
     assert caught.value.hint == f"{OLDER_CHECKOUT}; run `git merge origin/main`"
-    _git(team.bob, "merge", "-q", "origin/main")
+    git(team.bob.place, "merge -q origin/main")
     team.bob.set(OTHER, "made-up-2")
 
 
@@ -369,17 +364,17 @@ def test_set_fails_until_a_fetched_member_removal_is_merged(team, tmp_path: Path
 @pytest.mark.parametrize("profile", [None, "production"])
 def test_set_fails_for_a_member_who_has_fetched_their_own_removal(team, tmp_path: Path, profile: str | None) -> None:
     team.alice.restrict("production", "bob")
-    _git(team.alice, "init", "-qb", "main")
+    git(team.alice.place, "init -qb main")
     _commit_all(team.alice)
     _enter(team.bob, tmp_path / "clone")
-    _git(team.bob, "clone", "-q", str(team.alice.place), ".")
+    git(team.bob.place, "clone -q", team.alice.place, ".")
     team.alice.remove("bob", profile)
     _commit_all(team.alice)
-    _git(team.bob, "fetch", "-q")
+    git(team.bob.place, "fetch -q")
     if profile:  # trusting the checkout that has the removal does not forget it
-        _git(team.bob, "switch", "-q", "--detach", "origin/main")
+        git(team.bob.place, "switch -q --detach origin/main")
         team.bob.trust()
-        _git(team.bob, "switch", "-q", "main")
+        git(team.bob.place, "switch -q main")
     with pytest.raises(ConflictError) as caught:
         team.bob.set(LIVE if profile else TOKEN, "made-up-2")
     assert caught.value.hint == f"{OLDER_CHECKOUT}; run `git merge origin/main`"
@@ -387,17 +382,17 @@ def test_set_fails_for_a_member_who_has_fetched_their_own_removal(team, tmp_path
 
 @pytest.mark.external
 def test_outdated_entry_hint_names_the_branch_with_the_newer_value_and_suggests_team_trust(team) -> None:
-    _git(team.alice, "init", "-qb", "main")
+    git(team.alice.place, "init -qb main")
     _commit_all(team.alice)
-    _git(team.alice, "switch", "-qc", "new-key")
+    git(team.alice.place, "switch -qc new-key")
     team.alice.set(TOKEN, "made-up-2")
     _commit_all(team.alice)
-    _git(team.alice, "switch", "-q", "main")
+    git(team.alice.place, "switch -q main")
     advice = team.alice.find_older(TOKEN)[TOKEN]
     assert "branch new-key" in advice
     assert "`fw team trust`" in advice
     assert "git merge" not in advice
-    _git(team.alice, "merge", "-q", "--strategy=ours", "-m", "merge", "new-key")
+    git(team.alice.place, "merge -q --strategy=ours -m merge new-key")
     assert "`fw team trust`" in team.alice.find_older(TOKEN)[TOKEN]
 
 
@@ -406,16 +401,16 @@ def test_outdated_profile_entry_hint_suggests_merging_a_branch_from_before_the_r
     team.alice.set(LIVE, "made-up-2")
     team.bob.check_out(team.alice.commit())
     team.bob.set(LIVE, "made-up-3")
-    _git(team.alice, "init", "-qb", "main")
+    git(team.alice.place, "init -qb main")
     _commit_all(team.alice)
-    _git(team.alice, "switch", "-qc", "restricted")
+    git(team.alice.place, "switch -qc restricted")
     team.alice.restrict("production")
     _commit_all(team.alice)
-    _git(team.alice, "switch", "-q", "main")
+    git(team.alice.place, "switch -q main")
     team.alice.check_out(team.bob.commit())
     _commit_all(team.alice)
     team.alice.get(LIVE)
-    _git(team.alice, "switch", "-q", "restricted")
+    git(team.alice.place, "switch -q restricted")
     assert team.alice.find_older(LIVE) == {LIVE: f"{OLDER_CHECKOUT}; run `git merge main`"}
 
 
@@ -424,10 +419,10 @@ def test_set_rejects_an_unrelated_teams_file_in_a_new_git_worktree(team, clone: 
     stranger = clone("stranger")
     stranger.init("stranger")
     stranger.add("bob", team.bob.key)
-    _git(team.bob, "init", "-qb", "main")
+    git(team.bob.place, "init -qb main")
     _commit_all(team.bob)
     team.bob.get(TOKEN)
-    _git(team.bob, "worktree", "add", "-q", str(tmp_path / "review"))
+    git(team.bob.place, "worktree add -q", tmp_path / "review")
     _enter(team.bob, tmp_path / "review")
     team.bob.check_out(stranger.commit())
     with pytest.raises(AuthenticationError, match="may have been replaced"):

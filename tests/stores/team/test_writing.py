@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
@@ -16,6 +15,7 @@ from factorywager.model import Ref
 from factorywager.model.home import records_directory
 from factorywager.stores.team import seen_files
 from factorywager.stores.team.file import decode_team_file
+from harness.runner import git
 from harness.team import SOMEBODY
 
 from .conftest import MAIN_FILE, PROFILE_FILE, Member
@@ -180,15 +180,11 @@ def test_set_fails_on_an_older_checkout_after_seeing_a_half_finished_profile_res
 
 @pytest.mark.external
 def test_set_fails_if_the_profile_file_exists_only_on_another_branch(alice) -> None:
-    def git(line: str) -> None:
-        identity = ("-c", "user.name=dev", "-c", "user.email=dev@example.com")
-        subprocess.run(["git", *identity, *line.split()], cwd=alice.place, check=True, capture_output=True, timeout=60)
-
     alice.set(LIVE, "made-up")
     alice.restrict("production")
     for line in ("init -qb main", f"add {MAIN_FILE}", "commit -qm a", "switch -qc other", "add -A", "commit -qm b"):
-        git(line)
-    git("switch -q main")
+        git(alice.place, line)
+    git(alice.place, "switch -q main")
     assert alice.get(LIVE) == "made-up"
     with pytest.raises(UnavailableError, match=f"{PROFILE_FILE} not found"):
         alice.set(LIVE, "made-up-2")

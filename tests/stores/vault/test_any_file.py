@@ -9,7 +9,6 @@ import random
 import re
 import shlex
 import shutil
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -39,17 +38,16 @@ _BLANK = re.compile(r"\b[A-Z]{3,}\b")  # stands for something that only the user
 _REVOKE, _SEARCH, _USER_KEYRING = 3, 10, -4  # keyctl(2)
 
 
-class Household:
+class Household(CommandLine):
     """Everything that a user of this program has, and a copy of it."""
 
-    def __init__(self, command: CommandLine, tmp_path: Path, mode: str) -> None:
-        self.run = command
-        self.home = Path(command.env["FACTORYWAGER_HOME"])
-        self.state = Path(command.env["HOME"]) / ".local/state/factorywager"
-        self.project = command.directory = tmp_path / "shop"
-        self.project.mkdir()
+    def __init__(self, tmp_path: Path, mode: str) -> None:
+        super().__init__(tmp_path / "shop")
+        self.home = Path(self.env["FACTORYWAGER_HOME"])
+        self.state = Path(self.env["HOME"]) / ".local/state/factorywager"
+        self.directory.mkdir()
         self._copy = tmp_path / "copy"
-        self._do(f"vault init --mode {mode}")
+        self.fw(f"vault init --mode {mode}")
         remember_vault(self.home)  # a sealed vault stands beside a keyring
         self._fill()
         for name, place in self._places().items():
@@ -57,11 +55,7 @@ class Household:
         self.log = next(iter(self._entries("com.factorywager.audit"))).partition(".")[0]
 
     def _places(self) -> dict[str, Path]:
-        return {"home": self.home, "state": self.state, "project": self.project}
-
-    def _do(self, line: str, stdin: bytes = b"made-up") -> None:
-        done = self.run(*line.split(), stdin=stdin)
-        assert done.status == 0, (line, done)
+        return {"home": self.home, "state": self.state, "project": self.directory}
 
     def _fill(self) -> None:
         store = VaultStore(self.home)
@@ -73,18 +67,17 @@ class Household:
         store.close()
         copy = OfflineCache("openbao", "https://bao.example.com", Operations(open_user_store()))
         run(copy.forget(None, (), terms()))
-        self._do("set token")
-        self._do("rotate token --driver generated")
-        (self.project / ".env").write_text("API_TOKEN=made-up-token\n")
-        self._do("migrate --replace .env")
-        (self.project / "factorywager.toml").write_text(PROJECT)
-        self._do("allow")
-        self._do("team init alice")
-        self._do("set shared --store team")
-        self._do("audit on")
-        git = ["git", "-c", "user.name=alice", "-c", "user.email=alice@example.com"]
-        for words in (["init", "-q"], ["add", "-A"], ["commit", "-qm", "Begin"]):
-            subprocess.run([*git, *words], cwd=self.project, check=True, timeout=60)
+        self.fw("set token", stdin="made-up")
+        self.fw("rotate token --driver generated")
+        (self.directory / ".env").write_text("API_TOKEN=made-up-token\n")
+        self.fw("migrate --replace .env")
+        (self.directory / "factorywager.toml").write_text(PROJECT)
+        self.fw("allow")
+        self.fw("team init alice")
+        self.fw("set shared --store team", stdin="made-up")
+        self.fw("audit on")
+        for line in ("init -q", "add -A", "commit -qm Begin"):
+            self.git(line)
 
     def _entries(self, service: str) -> list[str]:
         store = VaultStore(self.home)
@@ -105,26 +98,27 @@ class Household:
     def files(self) -> list[Path]:
         """The files that may be damaged; git and its user look after the rest of the project."""
         found = [path for place in (self.home, self.state) for path in place.rglob("*") if path.is_file()]
-        return [*sorted(path for path in found if path.stat().st_size), self.project / "factorywager.team"]
+        return [*sorted(path for path in found if path.stat().st_size), self.directory / "factorywager.team"]
 
     def follow(self) -> str:
         """Do what the program says, until there is nothing left to do; returns what it said."""
         said, tried = "", set()
         for _ in range(60):
-            done = self.run("doctor")
-            said += done.out.decode() + done.err
-            if done.status == 0 and "problem" not in done.out.decode():
+            done = self.fw("doctor", status=None)  # it depends on the random damage
+            said += done.output
+            if done.status == 0 and "problem" not in done.text:
                 return said
-            moved = _MOVED.findall(done.out.decode())
+            moved = _MOVED.findall(done.text)
             for path in moved:
-                Path(path.rstrip(";")).rename(self.project.parent / f"moved-{random.getrandbits(32)}")
+                Path(path.rstrip(";")).rename(self.directory.parent / f"moved-{random.getrandbits(32)}")
             advice = [line for line in _COMMANDS.findall(said) if not _BLANK.search(line) and line not in tried]
             if moved and not advice:
                 continue
             assert advice, said
             tried.add(advice[-1])
-            done = self.run(*shlex.split(advice[-1])[1:], stdin=b"again")
-            said += f"\n$ {advice[-1]}\n" + done.out.decode() + done.err
+            # A step may fail until other damage is repaired.
+            done = self.fw(*shlex.split(advice[-1])[1:], stdin="again", status=None)
+            said += f"\n$ {advice[-1]}\n" + done.output
         pytest.fail(said, pytrace=False)
 
     def check(self, said: str) -> None:
@@ -140,8 +134,7 @@ class Household:
         store.close()
         more = ("rotate new --driver generated", "rotate --status", "run true") if "\n$ " in said else ()
         for line in ("set new", *more):
-            done = self.run(*line.split(), stdin=b"made-up")
-            assert done.status == 0, (line, done, said)
+            self.fw(line, stdin="made-up")
 
 
 @pytest.mark.long
@@ -158,7 +151,7 @@ def test_damage_to_any_file_is_recoverable_by_following_the_hints(
         monkeypatch.setenv("FACTORYWAGER_VAULT_PASSPHRASE_FILE", str(phrase))
     elif mode == "sealed":
         enter_bus(request.getfixturevalue)
-    household = Household(CommandLine(tmp_path), tmp_path, mode)
+    household = Household(tmp_path, mode)
     files = household.files()
     assert {path.parent.parent.name for path in files} >= {"rotations", "migrations", "history", "leaks"}
     for number in range(often(340)):
@@ -172,9 +165,11 @@ def test_damage_to_any_file_is_recoverable_by_following_the_hints(
             what = f"{path} changed at {at} of {len(content)}"
             content[at] ^= random.randrange(1, 256)
         path.write_bytes(content)
+        said = ""
         try:
-            household.check(household.follow())
+            said = household.follow()
+            household.check(said)
         except BaseException as error:
-            error.add_note(f"{what}, after {number} others")
+            error.add_note(f"{what}, after {number} others\n{said}")
             raise
         household.restore()

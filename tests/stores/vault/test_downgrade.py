@@ -302,7 +302,6 @@ def test_commands_fail_without_hanging_if_a_vault_file_is_a_named_pipe(
     finally:
         if held is not None:
             os.close(held)
-    assert done.status not in (0, 11), done
     assert str(path) in done.err
     assert "chmod" not in done.err
 

@@ -105,7 +105,7 @@ def test_documented_steps_merge_a_sync_conflict_copy(command: CommandLine, tmp_p
     """The steps under *In a synchronized folder*."""
     home, apart = Path(command.env["FACTORYWAGER_HOME"]), tmp_path / "apart"
     other = _written_on_two_machines(home, NAMES[0])
-    said = command.fw("doctor", status=None).err + command.fw("doctor").text
+    said = command.fw("doctor").output
     assert other.name in said
     assert "docs/stores/vault.md" in said
     apart.mkdir(0o700)

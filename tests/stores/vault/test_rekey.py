@@ -334,7 +334,7 @@ def test_rekey_command_reads_the_passphrase_from_the_new_passphrase_file_option(
     assert "--new-passphrase-file" in refused.err
     done = command.fw("vault rekey --new-passphrase-file", str(new))
     assert f"set {PASSPHRASE_FILE} to {new}" in done.err
-    assert command.fw("--store vault get token", status=None).status != 0
+    command.fw("--store vault get token", status=7)
     command.env[PASSPHRASE_FILE] = str(new)
     assert command.fw("--store vault get token").out == b"made-up\n"
     command.fw("vault rekey --new-passphrase-file", str(new), "--new-key-file", str(tmp_path / "x"), status=2)

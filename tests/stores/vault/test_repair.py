@@ -235,31 +235,26 @@ def _home(command: CommandLine) -> Path:
     return Path(command.env["FACTORYWAGER_HOME"])
 
 
-def _done(command: CommandLine, line: str, stdin: bytes = b"", status: int = 0) -> str:
-    done = command.fw(line, stdin=stdin, status=status)
-    return done.output
-
-
 def _cut(path: Path, size: int = PAGE_SIZE) -> None:
     os.truncate(path, path.stat().st_size - size)
 
 
 def test_following_the_hints_turns_a_damaged_vault_into_a_working_one(command: CommandLine) -> None:
     for name in ("one", "two"):
-        _done(command, f"set {name}", b"made-up")
+        command.fw(f"set {name}", stdin="made-up")
     _cut(database(_home(command)))
-    assert "fw store repair" in _done(command, "get one", status=14)
-    assert "fw store repair" in _done(command, "doctor", status=14)
-    said = _done(command, "vault repair", status=14)
+    assert "fw store repair" in command.fw("get one", status=14).output
+    assert "fw store repair" in command.fw("doctor", status=14).output
+    said = command.fw("vault repair", status=14).output
     assert "lost: com.factorywager.cli/one" in said
     assert "fw store restore FILE" in said
-    advice = _done(command, "doctor", status=14)
+    advice = command.fw("doctor", status=14).output
     for name in ("one", "two"):
         line = f"fw set --store vault --service com.factorywager.cli {name}"
         assert line in advice
-        _done(command, line.removeprefix("fw "), b"again")
-    assert "works" in _done(command, "doctor")
-    assert _done(command, "get one") == "again\n"
+        command.fw(line.removeprefix("fw "), stdin="again")
+    assert "works" in command.fw("doctor").output
+    assert command.fw("get one").output == "again\n"
 
 
 @pytest.mark.parametrize("length", [1, 32])
@@ -267,7 +262,7 @@ def test_following_the_hints_turns_a_damaged_vault_into_a_working_one(command: C
 def test_repair_moves_an_unopenable_vault_aside_only_with_start_anew_flag(
     command: CommandLine, lost: list[str], length: int
 ) -> None:
-    _done(command, "set one", b"made-up")
+    command.fw("set one", stdin="made-up")
     home = _home(command)
     content = database(home).read_bytes()
     for pattern in lost:
@@ -275,10 +270,10 @@ def test_repair_moves_an_unopenable_vault_aside_only_with_start_anew_flag(
     said = command.fw("vault repair", status=(7, 14))
     assert "fw store repair --start-anew" in said.err
     assert database(home).read_bytes() == content
-    _done(command, "vault repair --start-anew", status=14)
+    command.fw("vault repair --start-anew", status=14)
     assert content in [path.read_bytes() for path in (home / "damaged").iterdir()]
-    _done(command, "set one", b"again")
-    assert _done(command, "get one") == "again\n"
+    command.fw("set one", stdin="again")
+    assert command.fw("get one").output == "again\n"
 
 
 @pytest.mark.long
@@ -287,12 +282,12 @@ def test_repair_with_a_wrong_passphrase_explains_how_to_start_a_new_vault(comman
     phrase.touch(0o600)
     phrase.write_text("made up phrase")
     command.env["FACTORYWAGER_VAULT_PASSPHRASE_FILE"] = str(phrase)
-    _done(command, "set one", b"made-up")
+    command.fw("set one", stdin="made-up")
     phrase.write_text("another phrase")
-    assert "moving the vault* files to another directory" in _done(command, "vault repair --start-anew", status=7)
+    assert "moving the vault* files to another directory" in command.fw("vault repair --start-anew", status=7).output
     assert command.shell('mkdir lost && mv "$FACTORYWAGER_HOME"/vault* lost').status == 0
-    _done(command, "set one", b"again")
-    assert _done(command, "get one") == "again\n"
+    command.fw("set one", stdin="again")
+    assert command.fw("get one").output == "again\n"
 
 
 def test_rotate_and_migrate_can_be_undone_after_restoring_older_vault_files(
@@ -300,31 +295,31 @@ def test_rotate_and_migrate_can_be_undone_after_restoring_older_vault_files(
 ) -> None:
     """The copy has no keys of records that are newer, and they have the only copy of a rotated value."""
     home = _home(command)
-    _done(command, "set one", b"made-up")
+    command.fw("set one", stdin="made-up")
     files = [path for path in home.iterdir() if path.is_file()]
     for path in files:
         shutil.copy2(path, tmp_path)
-    _done(command, "rotate one --driver generated")
-    rotated = _done(command, "get one")
+    command.fw("rotate one --driver generated")
+    rotated = command.fw("get one").output
     (command.directory / ".env").write_text("API_TOKEN=made-up-token\n")
-    _done(command, "migrate --replace .env")
+    command.fw("migrate --replace .env")
     for path in files:
         shutil.copy2(tmp_path / path.name, path)
     assert command.fw("get one").out == b"made-up\n"
-    assert "one" in _done(command, "rotate --status")
-    _done(command, "rotate --undo one")
-    _done(command, "migrate --undo")
+    assert "one" in command.fw("rotate --status").output
+    command.fw("rotate --undo one")
+    command.fw("migrate --undo")
     assert (command.directory / ".env").read_text() == "API_TOKEN=made-up-token\n"
     assert "made-up" not in rotated
 
 
 def test_vault_repair_also_repairs_a_damaged_rotation_journal(command: CommandLine) -> None:
-    _done(command, "set one", b"made-up")
-    _done(command, "rotate one --driver generated")
+    command.fw("set one", stdin="made-up")
+    command.fw("rotate one --driver generated")
     _cut(database(_home(command) / "rotations/vault"))
     for line in ("rotate --status", "doctor"):
-        assert "fw store repair" in _done(command, line, status=14)
-    assert "rotations/vault: lost" in _done(command, "vault repair", status=14)
-    _done(command, "rotate --status")
-    _done(command, "doctor")
-    _done(command, "rotate one --driver generated")
+        assert "fw store repair" in command.fw(line, status=14).output
+    assert "rotations/vault: lost" in command.fw("vault repair", status=14).output
+    command.fw("rotate --status")
+    command.fw("doctor")
+    command.fw("rotate one --driver generated")
