@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import os
-import subprocess
 from pathlib import Path
 
+from .runner import git
 from .team_project import make_value
 
 
@@ -23,6 +23,5 @@ def create_monorepo(root: Path, apps: int, files: int = 1) -> None:
     for name, text in texts.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)
-    env = {"PATH": os.environ["PATH"]}
-    for line in ("init", "add .", "-c user.name=Ada -c user.email=ada@example.com commit -m apps"):
-        subprocess.run(["git", *line.split()], cwd=root, env=env, capture_output=True, timeout=60, check=True)
+    for line in ("init", "add .", "commit -m apps"):
+        git(root, line, env={"PATH": os.environ["PATH"]})

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import json
 import shutil
-import subprocess
 import zipfile
 from pathlib import Path
 from typing import Any
 
-from .parts import require
+from .runner import git
 
 ROOT = Path(__file__).parents[2]
 _NEEDED = (
@@ -37,10 +36,9 @@ def copy_project(target: Path) -> Path:
 
 def commit_all(folder: Path) -> str:
     """Make a folder a repository with one commit, and return that commit."""
-    git = [*require("git"), "-C", folder, "-c", "user.name=Made Up", "-c", "user.email=made-up@example.com"]
-    for arguments in (["init", "-q"], ["add", "."], ["commit", "-qm", "Begin"]):
-        subprocess.run([*git, *arguments], check=True, timeout=120)
-    return subprocess.check_output([*git, "rev-parse", "HEAD"], text=True, timeout=60).strip()
+    for line in ("init -q", "add .", "commit -qm Begin"):
+        git(folder, line)
+    return git(folder, "rev-parse HEAD").text.strip()
 
 
 def read_record(wheel: Path) -> dict[str, Any]:

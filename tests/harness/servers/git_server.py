@@ -9,6 +9,8 @@ import subprocess
 import threading
 from pathlib import Path
 
+from ..runner import git
+
 
 class GitServer:
     """Serves ``team/r.git``, with one commit.
@@ -22,13 +24,10 @@ class GitServer:
         self.accepted = {basic("alice", "made-up")}
         self.seen: list[str | None] = []
         work, self._root = directory / "work", directory / "served"
-        git = ["git", "-c", "user.name=a", "-c", "user.email=a@example.com", "-c", "init.defaultBranch=main"]
-        for line in (
-            ["init", "-q", str(work)],
-            ["-C", str(work), "commit", "-q", "--allow-empty", "-m", "one"],
-            ["clone", "-q", "--bare", str(work), str(self._root / "team" / "r.git")],
-        ):
-            subprocess.run([*git, *line], check=True, timeout=60)
+        work.mkdir(parents=True)
+        git(work, "init -q -b main")
+        git(work, "commit -q --allow-empty -m one")
+        git(work, "clone -q --bare", work, self._root / "team" / "r.git")
         self._server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), self._handler())
         self.host = f"127.0.0.1:{self._server.server_port}"
         self.url = f"http://{self.host}/team/r.git"
@@ -57,21 +56,21 @@ class GitServer:
         return head, rest
 
     def _handler(self) -> type[http.server.BaseHTTPRequestHandler]:
-        git = self
+        server = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def _answer(self) -> None:
                 body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
                 said = self.headers.get("Authorization")
-                git.seen.append(said)
-                if said not in git.accepted:
+                server.seen.append(said)
+                if said not in server.accepted:
                     self.send_response(401)
                     self.send_header("WWW-Authenticate", 'Bearer realm="r"')
                     self.send_header("WWW-Authenticate", 'Basic realm="r"')
                     self.send_header("Content-Length", "0")
                     self.end_headers()
                     return
-                head, rest = git.serve(self.command, self.path, self.headers.get("Content-Type", ""), body)
+                head, rest = server.serve(self.command, self.path, self.headers.get("Content-Type", ""), body)
                 self.send_response(200)
                 for line in head.decode().split("\r\n"):
                     self.send_header(*line.split(": ", 1))
