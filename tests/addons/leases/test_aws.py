@@ -17,7 +17,7 @@ from urllib.parse import parse_qs
 import pytest
 
 from factorywager.addons.leases.aws import AwsLeaseIssuer
-from factorywager.errors import AccessDeniedError, CorruptError, DeadlineError, FactoryWagerError
+from factorywager.errors import AccessDeniedError, CorruptError, DeadlineError, FactoryWagerError, UnrevokedError
 from factorywager.flow import Deadline, Flow
 from factorywager.flow.blocking import run
 from factorywager.model import Secret
@@ -302,7 +302,7 @@ def test_a_stored_access_key_is_used_to_assume_the_role(shop: CommandLine, accou
     missing = shop.fw("run true", status=3)
     assert "aws-deployer" in missing.err
     shop.fw("set aws-deployer --service shop", stdin=value)
-    done = shop.fw("run", sys.executable, "-c", WHO, status=None)
+    done = shop.fw("run", sys.executable, "-c", WHO)
     assert b":assumed-role/deploy/" in done.out, done.err
     shop.fw("set aws-deployer --service shop --yes", stdin="made-up")
     wrong = shop.fw("run true", status=14)
@@ -339,11 +339,10 @@ def test_lease_revoke_fails_for_an_aws_session_and_reports_when_it_expires(shop:
     )
     try:
         process.wait_for_line("begun")
-        refused = shop.fw("lease revoke deploy", status=None)
-        assert refused.status != 0
+        refused = shop.fw("lease revoke deploy", status=UnrevokedError.exit_status)
         assert "AWS cannot revoke this lease; it expires in 60 min" in refused.err
         assert not re.search("^Revoked", refused.err, re.M)
-        assert shop.fw("lease revoke deploy --json").json()["revoked"] == []
+        assert shop.fw("lease revoke deploy --json", status=UnrevokedError.exit_status).json()["revoked"] == []
         assert "running" in shop.fw("lease list").text
         process.write(b"\n")
         process.wait_for_line(":assumed-role/deploy/")

@@ -13,13 +13,14 @@ from typing import Any
 import pytest
 
 from factorywager.addons.leases.azure import AzureLeaseIssuer
-from factorywager.errors import ArgumentValueError
+from factorywager.errors import ArgumentValueError, UnrevokedError
 from factorywager.flow import Deadline
 from factorywager.model import Secret
 from factorywager.stores.store import Terms
 from harness.command_line import CommandLine
 from harness.mocks.azure import CLIENT, PASSWORD, TENANT, TOKEN, Entra, refused_login
 from harness.process import WAIT_TIMEOUT
+from harness.runner import Status
 
 from .running import first_request, outlives_its_lease, running
 
@@ -73,9 +74,8 @@ def test_throttling_is_tried_again(shop: CommandLine, server: Entra) -> None:
     assert server.logins == []
 
 
-def _is_refused(command: CommandLine, said: str, hint: str) -> None:
-    refused = command.fw("run touch started", status=None)
-    assert refused.status != 0
+def _is_refused(command: CommandLine, said: str, hint: str, *, status: Status) -> None:
+    refused = command.fw("run touch started", status=status)
     assert said in refused.err
     assert hint in refused.err
     assert "made-up-value" not in refused.err
@@ -100,12 +100,12 @@ def test_a_rejected_login_fails_with_a_hint(
     shop: CommandLine, server: Entra, login: tuple[int, dict[str, Any]], said: str, hint: str
 ) -> None:
     server.logins.append(login)
-    _is_refused(shop, said, hint)
+    _is_refused(shop, said, hint, status=(2, 4, 7, 14, 17))
 
 
 def test_an_unknown_resource_fails_with_a_hint(shop: CommandLine) -> None:
     _declare(shop, "https://typo.example")
-    _is_refused(shop, "resource https://typo.example not found", "`resource`")
+    _is_refused(shop, "resource https://typo.example not found", "`resource`", status=2)
 
 
 @pytest.mark.parametrize(
@@ -118,12 +118,12 @@ def test_an_unknown_resource_fails_with_a_hint(shop: CommandLine) -> None:
 )
 def test_an_az_login_error_fails_with_a_hint(shop: CommandLine, complaint: str, said: str, hint: str) -> None:
     _az(shop, f'echo "ERROR: {complaint}" >&2; exit 1')
-    _is_refused(shop, said, hint)
+    _is_refused(shop, said, hint, status=(2, 4, 7, 14, 17))
 
 
 def test_missing_credentials_fail_with_a_hint_to_run_az_login(shop: CommandLine) -> None:
     shop.env.update(PATH=str(shop.directory), AZURE_CLIENT_SECRET="")
-    _is_refused(shop, "no Azure credentials found", "az login")
+    _is_refused(shop, "no Azure credentials found", "az login", status=7)
 
 
 @pytest.mark.external
@@ -142,8 +142,7 @@ echo '{json.dumps({"accessToken": TOKEN, member: said[member]})}'""",
     with running(shop, f'echo "${VARIABLE}"') as process:
         process.wait_for_line(TOKEN)
         assert f"Azure {RESOURCE}" in shop.fw("lease list").text
-        refused = shop.fw("lease revoke postgres", status=None)
-        assert refused.status != 0
+        refused = shop.fw("lease revoke postgres", status=UnrevokedError.exit_status)
         assert re.search(r"Azure cannot revoke this lease; it expires in (20|19) min", refused.err)
         assert "`duration`" not in refused.err
     assert shop.fw("lease list").out == b""

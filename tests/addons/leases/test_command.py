@@ -35,7 +35,7 @@ def test_output_from_the_revoke_command_is_ignored(lent: CommandLine) -> None:
 
 def test_a_failed_obtain_command_is_reported_with_its_exit_status(lent: CommandLine) -> None:
     (lent.directory / "lend").write_text("echo no user is left; exit 3\n")
-    done = lent.fw("run true", status=None)
+    done = lent.fw("run true", status=17)
     assert "`sh obtain` exited with status 3" in done.err
     assert "run the command yourself to see its error message" in done.err
     assert "no user is left" not in done.output  # its output may hold a credential

@@ -10,13 +10,14 @@ from typing import Any
 import pytest
 
 from factorywager.addons.leases.google import GoogleLeaseIssuer
-from factorywager.errors import ArgumentValueError
+from factorywager.errors import ArgumentValueError, UnrevokedError
 from factorywager.flow import Deadline
 from factorywager.model import Secret
 from factorywager.stores.store import Terms
 from harness.command_line import CommandLine
 from harness.mocks.google import TOKEN, ServiceAccounts, refusal
 from harness.process import WAIT_TIMEOUT
+from harness.runner import Status
 
 from .running import first_request, outlives_its_lease, running
 
@@ -61,7 +62,7 @@ def _declare(command: CommandLine, more: str = "") -> None:
 
 
 def test_a_command_gets_a_token_of_the_account(deploying: CommandLine, server: ServiceAccounts) -> None:
-    done = deploying.fw("run printenv", VARIABLE, status=None)
+    done = deploying.fw("run printenv", VARIABLE)
     assert done.text.strip() == server.issued[-1], done.err
     assert server.asked[-1] == {"scope": ["https://www.googleapis.com/auth/cloud-platform"], "lifetime": "3600s"}
     assert deploying.fw("lease list").out == b""
@@ -102,12 +103,11 @@ def test_a_rejected_token_request_fails_with_a_hint(
     deploying: CommandLine, server: ServiceAccounts, fault: tuple[int, dict[str, Any]], said: str, hint: str
 ) -> None:
     server.faults.append(fault)
-    _is_refused(deploying, said, hint)
+    _is_refused(deploying, said, hint, status=(2, 4, 7, 14, 17))
 
 
-def _is_refused(command: CommandLine, said: str, hint: str) -> None:
-    refused = command.fw("run touch started", status=None)
-    assert refused.status != 0
+def _is_refused(command: CommandLine, said: str, hint: str, *, status: Status) -> None:
+    refused = command.fw("run touch started", status=status)
     assert said in refused.err
     assert hint in refused.err
     assert "made-up-value" not in refused.err
@@ -119,19 +119,19 @@ def test_token_duration_over_one_hour_fails_without_the_lifetime_extension_polic
     deploying: CommandLine, server: ServiceAccounts
 ) -> None:
     _declare(deploying, ', duration = "12h"')
-    _is_refused(deploying, "limited to one hour", "allowServiceAccountCredentialLifetimeExtension")
+    _is_refused(deploying, "limited to one hour", "allowServiceAccountCredentialLifetimeExtension", status=2)
     server.lasting.add(ACCOUNT)
     deploying.fw("run true")
     server.lasting.clear()
     _declare(deploying, ', duration = "13h"')
-    _is_refused(deploying, "at most 12 hours", "`duration`")
+    _is_refused(deploying, "at most 12 hours", "`duration`", status=2)
 
 
 def test_missing_or_rejected_credentials_fail_with_a_login_hint(deploying: CommandLine) -> None:
     deploying.env["GOOGLE_APPLICATION_CREDENTIALS"] = str(deploying.directory / "none.json")
-    _is_refused(deploying, "Google Cloud credentials were not found", "gcloud auth application-default login")
+    _is_refused(deploying, "Google Cloud credentials were not found", "gcloud auth application-default login", status=7)
     deploying.env[VARIABLE] = "made-up-value"
-    _is_refused(deploying, "rejected your credentials", "gcloud auth application-default login")
+    _is_refused(deploying, "rejected your credentials", "gcloud auth application-default login", status=7)
 
 
 def test_lease_revoke_fails_and_reports_when_the_token_expires(deploying: CommandLine, server: ServiceAccounts) -> None:
@@ -140,8 +140,7 @@ def test_lease_revoke_fails_and_reports_when_the_token_expires(deploying: Comman
     with running(deploying, "echo started") as process:
         process.wait_for_line("started")
         assert f"Google Cloud {ACCOUNT}" in deploying.fw("lease list").text
-        refused = deploying.fw("lease revoke deploy", status=None)
-        assert refused.status != 0
+        refused = deploying.fw("lease revoke deploy", status=UnrevokedError.exit_status)
         assert "Google Cloud cannot revoke this lease; it expires in 10 min" in refused.err
     assert deploying.fw("lease list").out == b""
 

@@ -105,8 +105,7 @@ def test_a_user_who_cannot_create_secrets_gets_an_irrevocable_token(shop: Comman
     assert done.err == ""
     assert cluster.accepts(done.text.strip())
     shop.fw("run sh -c", f"(kill -KILL $PPID); {STAYS}", status=-9)
-    revoked = shop.fw("lease revoke cluster", status=None)
-    assert revoked.status != 0
+    revoked = shop.fw("lease revoke cluster", status=UnrevokedError.exit_status)
     assert (
         "without permission to create Secrets, Kubernetes cannot revoke this lease; it expires in 60 min" in revoked.err
     )

@@ -31,7 +31,7 @@ from harness.servers.lender import Lending
 _LINES = 150  # of the package that run until a lease is revoked, about
 
 
-class Shop:
+class LeaseHolder:
     """A user who obtains leases, with a clock of their own."""
 
     def __init__(self, lending: Lending, home: Path) -> None:
@@ -61,9 +61,9 @@ class Shop:
 
 
 @pytest.fixture
-def shop(lending: Lending, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Shop]:
+def shop(lending: Lending, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[LeaseHolder]:
     monkeypatch.setenv("FACTORYWAGER_HOME", str(tmp_path / "home"))
-    shop = Shop(lending, tmp_path / "home")
+    shop = LeaseHolder(lending, tmp_path / "home")
     monkeypatch.setattr(module, "read_uptime", shop.now)
     yield shop
     run(shop.leases.revoke_all())
@@ -71,7 +71,7 @@ def shop(lending: Lending, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> I
 
 
 @pytest.mark.long
-def test_a_lease_is_renewed_in_the_background_after_half_its_lifetime(shop: Shop) -> None:
+def test_a_lease_is_renewed_in_the_background_after_half_its_lifetime(shop: LeaseHolder) -> None:
     login = shop.obtain()
     assert shop.obtain() == login
     run(shop.leases.renew())
@@ -87,7 +87,7 @@ def test_a_lease_is_renewed_in_the_background_after_half_its_lifetime(shop: Shop
 
 
 @pytest.mark.long
-def test_a_clock_that_is_put_back_delays_no_renewal(shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_clock_that_is_put_back_delays_no_renewal(shop: LeaseHolder, monkeypatch: pytest.MonkeyPatch) -> None:
     shop.obtain()
     with monkeypatch.context() as wrong:
         wrong.setattr(time, "time", lambda: 0.0)
@@ -98,7 +98,7 @@ def test_a_clock_that_is_put_back_delays_no_renewal(shop: Shop, monkeypatch: pyt
 
 
 @pytest.mark.long
-def test_a_failed_renewal_is_reported_once_shortly_before_expiry(shop: Shop) -> None:
+def test_a_failed_renewal_is_reported_once_shortly_before_expiry(shop: LeaseHolder) -> None:
     shop.obtain()
     (journal,) = run(LeaseLedger(shop.operations, shop.environment).list_open())
     run(LeaseLedger(shop.operations, shop.environment).revoke(journal, shop.operations.terms()))
@@ -112,7 +112,7 @@ def test_a_failed_renewal_is_reported_once_shortly_before_expiry(shop: Shop) -> 
 
 
 @pytest.mark.long
-def test_obtain_times_out_if_the_database_is_unreachable(shop: Shop) -> None:
+def test_obtain_times_out_if_the_database_is_unreachable(shop: LeaseHolder) -> None:
     lender = OpenBaoLeaseIssuer(build_openbao_config("database/creds/away", shop.environment), shop.environment)
     key = run(lender.begin(shop.operations.terms()))
     with pytest.raises(DeadlineError, match="database/creds/away") as caught:
@@ -123,7 +123,7 @@ def test_obtain_times_out_if_the_database_is_unreachable(shop: Shop) -> None:
     lender.close()
 
 
-def _killed_at(shop: Shop, line: int) -> bool:
+def _killed_at(shop: LeaseHolder, line: int) -> bool:
     """Obtain and give back in a process that is killed before that line of the package; whether it came so far."""
 
     def work() -> None:
@@ -136,7 +136,7 @@ def _killed_at(shop: Shop, line: int) -> bool:
     return ended != 0
 
 
-def _loses_none(shop: Shop, lines: Iterable[int]) -> None:
+def _loses_none(shop: LeaseHolder, lines: Iterable[int]) -> None:
     killed = 0
     for line in lines:
         killed += _killed_at(shop, line)
@@ -150,12 +150,12 @@ def _loses_none(shop: Shop, lines: Iterable[int]) -> None:
 
 
 @pytest.mark.long
-def test_no_lease_is_leaked_if_the_process_is_killed_at_sampled_source_lines(shop: Shop) -> None:
+def test_no_lease_is_leaked_if_the_process_is_killed_at_sampled_source_lines(shop: LeaseHolder) -> None:
     _loses_none(shop, range(1, _LINES, 21))
 
 
 @pytest.mark.long
-def test_no_lease_is_leaked_if_the_process_is_killed_at_any_source_line(shop: Shop) -> None:
+def test_no_lease_is_leaked_if_the_process_is_killed_at_any_source_line(shop: LeaseHolder) -> None:
     _loses_none(shop, random.sample(range(1, _LINES), often(_LINES - 1)))
 
 

@@ -91,8 +91,8 @@ def test_lease_is_obtained_only_by_fw_run_and_only_in_a_trusted_project(shop: Co
     before = {*lending.users()}
     checked = shop.fw("check --verbose")
     assert "is only available to `fw run`" in checked.text
-    for words in (["export", "--secrets"], ["env-file", "--print"]):
-        assert shop.fw(*words, status=None).status != 0
+    for line in ("export --secrets", "env-file --print"):
+        shop.fw(line, status=2)
     shop.fw("run --except DB_USER --except DB_PASSWORD true")
     shop.fw("deny")
     refused = shop.fw("run true", status=4)
@@ -174,7 +174,7 @@ def test_fw_run_watch_restarts_the_command_with_a_new_lease_when_the_old_one_exp
 def test_run_starts_nothing_if_a_lease_cannot_be_obtained(shop: CommandLine, path: str, said: str) -> None:
     (shop.directory / "factorywager.toml").write_text(LENT.replace("database/creds/shop", path))
     shop.fw("allow")
-    refused = shop.fw("run touch started", status=None)
+    refused = shop.fw("run touch started", status=2)
     assert said in refused.err
     assert not (shop.directory / "started").exists()
     assert shop.fw("lease list").out == b""
@@ -196,7 +196,7 @@ def test_a_token_of_an_openbao_role_is_revoked_after_the_run(shop: CommandLine, 
     text += '[secrets.CI_TOKEN]\nchain = [{ source = "ci", name = "token" }]\n'
     (shop.directory / "factorywager.toml").write_text(text)
     shop.fw("allow")
-    done = shop.fw("run printenv CI_TOKEN", status=None)
+    done = shop.fw("run printenv CI_TOKEN")
     token = done.text.strip()
     assert token.startswith("s."), done.err
     assert lending.server.api("POST", "auth/token/lookup", {"token": token})[0] == 403

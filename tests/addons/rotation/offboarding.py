@@ -95,9 +95,9 @@ class Offboarding:
         return {path.name for path in (self.root / "door").iterdir()}
 
 
-def read_steps(user: Colleague, options: str = "--dry-run") -> dict[str, str]:
+def read_steps(user: Colleague, options: str = "--dry-run", *, status: int = 0) -> dict[str, str]:
     """Run the command, and return the step of each profile."""
-    checklist = user.fw(f"{EXPOSED} --json {options}").json()["checklist"]
+    checklist = user.fw(f"{EXPOSED} --json {options}", status=status).json()["checklist"]
     return {each["service"].partition("/")[2] or "default": each["step"] for each in checklist}
 
 

@@ -17,11 +17,11 @@ from typing import Any
 from addons.rotation.campaign import store
 from factorywager.addons.databases.amqp_session import AmqpSession
 from factorywager.detection.login import Login, parse_login
-from factorywager.errors import AuthenticationError
 from factorywager.flow import Deadline
 from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from harness.parts import require
 from harness.process import WAIT_TIMEOUT, Process, eventually
+from harness.servers.logins import can_log_in
 from harness.servers.ports import free_ports
 
 ADMIN = Login("guest", "guest")
@@ -120,8 +120,4 @@ class User:
         return self._server.url(login)
 
     def accepts(self, value: str) -> bool:
-        try:
-            with self._server.session(parse_login(value)):
-                return True
-        except AuthenticationError:
-            return False
+        return can_log_in(self._server.session, parse_login(value))

@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 from pathlib import Path
 
 import pytest
 
 from addons.rotation.campaign import operations, stored
-from factorywager.cli.main import main
 from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.errors import ArgumentValueError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref, Secret
 from factorywager.project.manifest.policy import is_within_window
 from harness.command_line import CommandLine
+from harness.in_process import fw
 from harness.terminal import at_terminal
 
 _CLI = "com.factorywager.cli"
@@ -55,31 +54,29 @@ def _project(end: str) -> None:
     _store("shop", session_key="made-up", copy="made-up", door="made-up", by_hand="made-up", plain="made-up")
 
 
-def test_rotate_messages_show_the_variable_name_of_a_project_secret(capfd: pytest.CaptureFixture[str]) -> None:
+def test_rotate_messages_show_the_variable_name_of_a_project_secret() -> None:
     _project("2099-01-31")
-    assert main(["rotate", "PLAIN"]) == 2
-    said = capfd.readouterr().err
+    said = fw("rotate PLAIN", status=2).err
     assert "error: don't know how to rotate PLAIN\n" in said
     assert "fw rotate PLAIN --driver generated\n" in said
-    assert main(["rotate", "PLAIN", "--driver", "generated"]) == 0
-    assert "Rotated PLAIN.\n" in capfd.readouterr().err
-    assert main(["rotate", "--undo"]) == 0
-    assert capfd.readouterr().err == "Restored the old value of PLAIN.\n"
+    done = fw("rotate PLAIN --driver generated")
+    assert "Rotated PLAIN.\n" in done.err
+    done = fw("rotate --undo")
+    assert done.err == "Restored the old value of PLAIN.\n"
 
 
-def test_rotate_due_rotates_due_secrets_and_lists_those_that_need_attention(capfd: pytest.CaptureFixture[str]) -> None:
+def test_rotate_due_rotates_due_secrets_and_lists_those_that_need_attention() -> None:
     _project("2020-01-31")
-    assert main(["rotate", "--plan", "--json"]) == 0
-    planned = {each["variable"]: each for each in json.loads(capfd.readouterr().out)["planned"]}
+    done = fw("rotate --plan --json")
+    planned = {each["variable"]: each for each in done.json()["planned"]}
     assert {name: (each["driver"], bool(each["person"])) for name, each in planned.items()} == {
         "SESSION_KEY": ("generated", False),
         "DOOR": ("command", True),
         "BY_HAND": (None, True),
     }
-    assert main(["rotate", "--due", "--dry-run"]) == EXIT_NEEDS_ATTENTION
+    fw("rotate --due --dry-run", status=EXIT_NEEDS_ATTENTION)
     assert stored(Ref("shop", "session-key")) == "made-up"
-    assert main(["rotate", "--due"]) == EXIT_NEEDS_ATTENTION
-    said = capfd.readouterr().err
+    said = fw("rotate --due", status=EXIT_NEEDS_ATTENTION).err
     assert "DOOR is due for rotation and needs attention: the project is not trusted yet" in said
     assert "BY_HAND is due for rotation and needs attention: no `rotate.driver` is set" in said
     assert len(stored(Ref("shop", "session-key"))) == 40
@@ -87,55 +84,42 @@ def test_rotate_due_rotates_due_secrets_and_lists_those_that_need_attention(capf
     assert stored(Ref("shop", "door")) == stored(Ref("shop", "plain")) == "made-up"
 
 
-def test_rotate_uses_the_driver_declared_in_the_manifest(capfd: pytest.CaptureFixture[str]) -> None:
+def test_rotate_uses_the_driver_declared_in_the_manifest() -> None:
     _project("2999-01-31")
-    assert main(["rotate", "--due", "--quiet"]) == EXIT_NEEDS_ATTENTION
+    fw("rotate --due --quiet", status=EXIT_NEEDS_ATTENTION)
     assert stored(Ref("shop", "session-key")) == "made-up"  # not due
-    assert main(["rotate", "SESSION_KEY", "--with", "length=50"]) == 0
+    fw("rotate SESSION_KEY --with length=50")
     assert len(stored(Ref("shop", "session-key"))) == 50
-    assert main(["rotate", "DOOR"]) == 4  # this project was not allowed
-    assert "run `fw allow`" in capfd.readouterr().err
+    done = fw("rotate DOOR", status=4)  # this project was not allowed
+    assert "run `fw allow`" in done.err
 
 
-def test_rotate_status_and_undo_work_without_a_manifest(capfd: pytest.CaptureFixture[str]) -> None:
+def test_rotate_status_and_undo_work_without_a_manifest() -> None:
     _store("com.factorywager.cli", token="made-up", github="ghp_" + "a" * 36)
-    line = ["rotate", "token", "--driver", "generated", "--with", "kind=hex", "--with", "length=16"]
-    assert main(line) == 0
+    fw("rotate token --driver generated --with kind=hex --with length=16")
     assert len(stored(Ref("com.factorywager.cli", "token"))) == 32
-    assert main(["rotate", "--status"]) == 0
-    assert "com.factorywager.cli/token  done" in capfd.readouterr().out
-    assert main(["rotate", "--undo", "--dry-run"]) == main(["rotate", "--undo"]) == 0
+    done = fw("rotate --status")
+    assert "com.factorywager.cli/token  done" in done.text
+    fw("rotate --undo --dry-run")
+    fw("rotate --undo")
     assert stored(Ref("com.factorywager.cli", "token")) == "made-up"
-    assert main(["rotate", "--undo"]) == 3
-    assert main(["rotate", "--resume"]) == 0
-    capfd.readouterr()
-    assert main(["rotate", "token"]) == 2
-    said = capfd.readouterr().err
+    fw("rotate --undo", status=3)
+    fw("rotate --resume")
+    said = fw("rotate token", status=2).err
     assert said.startswith("error: don't know how to rotate ")
     assert re.findall(r"fw rotate token --driver (\S+)", said) == ["generated", "by-hand"]
-    assert main(["rotate", "token", "--driver", "generate"]) == 2
-    assert "unknown driver; did you mean `generated`?\nhint: use one of: generated" in capfd.readouterr().err
-    assert main(["rotate", "token", "--driver", "generated", "--with", "lenght=16"]) == 2
-    assert "did you mean `length`?" in capfd.readouterr().err
-    assert main(["rotate", "github", "--with", "length=16"]) == 2
-    assert "unknown option for the `by-hand` driver" in capfd.readouterr().err  # the value shows what it is
+    done = fw("rotate token --driver generate", status=2)
+    assert "unknown driver; did you mean `generated`?\nhint: use one of: generated" in done.err
+    done = fw("rotate token --driver generated --with lenght=16", status=2)
+    assert "did you mean `length`?" in done.err
+    done = fw("rotate github --with length=16", status=2)
+    assert "unknown option for the `by-hand` driver" in done.err  # the value shows what it is
 
 
-def test_by_hand_rotation_reminds_the_user_to_revoke_the_old_value(
-    capfd: pytest.CaptureFixture[str], tmp_path: Path
-) -> None:
+def test_by_hand_rotation_reminds_the_user_to_revoke_the_old_value() -> None:
     _store("com.factorywager.cli", token="made-up")
-    typed = tmp_path / "typed"
-    typed.write_text("another\n")
-    before = os.dup(0)
-    try:
-        with typed.open() as file:
-            os.dup2(file.fileno(), 0)
-        assert main(["rotate", "token", "--driver", "by-hand"]) == 0
-    finally:
-        os.dup2(before, 0)
-        os.close(before)
-    assert "The old value stays valid until you revoke it at its issuer" in capfd.readouterr().err
+    done = fw("rotate token --driver by-hand", stdin="another\n")
+    assert "The old value stays valid until you revoke it at its issuer" in done.err
     assert stored(Ref("com.factorywager.cli", "token")) == "another"
 
 
@@ -153,14 +137,14 @@ def test_by_hand_rotation_reminds_the_user_to_revoke_the_old_value(
 )
 def test_rotate_rejects_invalid_option_combinations(line: list[str]) -> None:
     _store("com.factorywager.cli", token="made-up")
-    assert main(["rotate", *line]) == 2
+    fw("rotate", *line, status=2)
     assert stored(Ref("com.factorywager.cli", "token")) == "made-up"
 
 
-def test_rotate_fails_on_the_memory_store(monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]) -> None:
+def test_rotate_fails_on_the_memory_store(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_STORE", "memory")
-    assert main(["rotate", "token", "--driver", "generated"]) == 2
-    assert "cannot keep a record of the rotation" in capfd.readouterr().err
+    done = fw("rotate token --driver generated", status=2)
+    assert "cannot keep a record of the rotation" in done.err
 
 
 def test_is_within_window_accepts_a_time_window_that_spans_midnight() -> None:
@@ -173,15 +157,15 @@ def test_is_within_window_accepts_a_time_window_that_spans_midnight() -> None:
         is_within_window("at night", at[0])
 
 
-def test_audit_log_shows_that_rotate_read_a_secret_to_search_for_copies(capfd: pytest.CaptureFixture[str]) -> None:
+def test_audit_log_shows_that_rotate_read_a_secret_to_search_for_copies() -> None:
     _store("com.factorywager.cli", token="made-up", other="something")
-    assert main(["audit", "on"]) == main(["rotate", "token", "--driver", "generated"]) == 0
-    capfd.readouterr()
-    assert main(["audit", "show", "other"]) == 0
-    assert " rotate (searched for copies of token)" in capfd.readouterr().out
+    fw("audit on")
+    fw("rotate token --driver generated")
+    done = fw("audit show other")
+    assert " rotate (searched for copies of token)" in done.text
 
 
-def test_rotate_warns_of_another_entry_that_contains_the_old_value(capfd: pytest.CaptureFixture[str]) -> None:
+def test_rotate_warns_of_another_entry_that_contains_the_old_value() -> None:
     _store(
         "com.factorywager.cli",
         database_url="postgresql://app:made-up@example.com/shop",
@@ -189,12 +173,12 @@ def test_rotate_warns_of_another_entry_that_contains_the_old_value(capfd: pytest
         database_user="app",
         other="something",
     )
-    line = ["rotate", "database-password", "--driver", "generated"]
-    for said in (["--dry-run"], []):
-        assert main([*line, *said]) == 0
-        assert "database-url also contains the old value and will not be updated" in capfd.readouterr().err
-    assert main(["rotate", "--undo"]) == main([*line, "--also", "database-url"]) == 0
-    assert "contains the old value" not in capfd.readouterr().err
+    line = "rotate database-password --driver generated"
+    for options in (["--dry-run"], []):
+        done = fw(line, *options)
+        assert "database-url also contains the old value and will not be updated" in done.err
+    assert "contains the old value" not in fw("rotate --undo").err
+    assert "contains the old value" not in fw(f"{line} --also database-url").err
     assert stored(Ref("com.factorywager.cli", "database-password")) in stored(
         Ref("com.factorywager.cli", "database-url")
     )
@@ -203,13 +187,13 @@ def test_rotate_warns_of_another_entry_that_contains_the_old_value(capfd: pytest
 @pytest.mark.parametrize("line", ["rotate jwt-signing-key", "rotate jwt-signing-key --driver generated"])
 def test_rotated_jwt_signing_key_keeps_its_hex_format(line: str) -> None:
     """Programs that use the key decode it as hexadecimal."""
-    assert main(["generate-jwt"]) == 0
+    fw("generate-jwt")
     first = stored(Ref(_CLI, "jwt-signing-key"))
-    assert main(line.split()) == 0
+    fw(line)
     second = stored(Ref(_CLI, "jwt-signing-key"))
     assert second != first
     assert re.fullmatch("[0-9a-f]{64}", second)
-    assert main([*line.split(), "--driver", "generated", "--with", "length=40"]) == 0
+    fw(line, "--driver", "generated", "--with", "length=40")
     assert len(stored(Ref(_CLI, "jwt-signing-key"))) == 40
 
 
@@ -219,13 +203,13 @@ def test_rotate_changes_only_the_declared_json_field() -> None:
     )
     first = {"url": "https://example.com", "keys": {"api": "made-up-4711", "other_key": "made-up-4712"}}
     _store("shop", api_key=json.dumps(first))
-    assert main(["rotate", "API_KEY"]) == 0
+    fw("rotate API_KEY")
     now = json.loads(stored(Ref("shop", "api-key")))
     assert now["keys"].pop("api") != first["keys"].pop("api")
     assert now == first
 
 
-def test_generated_driver_rejects_a_value_without_exactly_one_password(capfd: pytest.CaptureFixture[str]) -> None:
+def test_generated_driver_rejects_a_value_without_exactly_one_password() -> None:
     texts = {
         "several": '{"api_key": "made-up-4711", "password": "made-up-4712"}',
         "none": '{"host": "example.com", "port": 5432}',
@@ -239,26 +223,17 @@ def test_generated_driver_rejects_a_value_without_exactly_one_password(capfd: py
         "address": "contains no password or token",
         "key": "cannot replace a private key",
     }.items():
-        assert main(["rotate", name, "--driver", "generated"]) == 2
-        assert said in capfd.readouterr().err
+        done = fw("rotate", name, "--driver", "generated", status=2)
+        assert said in done.err
         assert stored(Ref(_CLI, name)) == texts[name]
-    assert main(["rotate", "several", "--driver", "generated", "--with", "member=api_key"]) == 0
+    fw("rotate several --driver generated --with member=api_key")
     now = json.loads(stored(Ref(_CLI, "several")))
     assert (len(now["api_key"]), now["password"]) == (32, "made-up-4712")
 
 
-def test_by_hand_driver_replaces_only_the_token_in_a_json_value(tmp_path: Path) -> None:
+def test_by_hand_driver_replaces_only_the_token_in_a_json_value() -> None:
     _store(_CLI, account='{"user": "bot", "token": "made-up-4711"}')
-    typed = tmp_path / "typed"
-    typed.write_text("made-up-4712\n")
-    before = os.dup(0)
-    try:
-        with typed.open() as file:
-            os.dup2(file.fileno(), 0)
-        assert main(["rotate", "account", "--driver", "by-hand"]) == 0
-    finally:
-        os.dup2(before, 0)
-        os.close(before)
+    fw("rotate account --driver by-hand", stdin="made-up-4712\n")
     assert stored(Ref(_CLI, "account")) == '{"user": "bot", "token": "made-up-4712"}'
 
 

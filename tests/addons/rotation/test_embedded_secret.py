@@ -10,12 +10,13 @@ import pytest
 
 from addons.rotation.campaign import SERVICE, operations, rotations, store, stored
 from factorywager.addons.rotation.rotations import RotationTask
-from factorywager.cli.main import main
 from factorywager.detection.login import Login
-from factorywager.errors import ArgumentValueError, AuthenticationError
+from factorywager.errors import ArgumentValueError
 from factorywager.flow.blocking import run
 from factorywager.matching.logins import find_logins
 from factorywager.model import Secret
+from harness.in_process import fw
+from harness.servers.logins import can_log_in
 from harness.servers.postgres import ADMIN, Postgres
 
 pytestmark = pytest.mark.xdist_group("postgres")
@@ -56,11 +57,7 @@ def renewed(server: Postgres, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def accepts(server: Postgres, password: str) -> bool:
-    try:
-        with server.session(Login("app", password)):
-            return True
-    except AuthenticationError:
-        return False
+    return can_log_in(server.session, Login("app", password))
 
 
 @pytest.mark.long
@@ -74,24 +71,22 @@ def test_rotate_changes_only_the_password_inside_a_stored_connection_string(serv
         line += ["--driver", "postgresql", "--with", f"url=postgresql://app@127.0.0.1:{server.port}/postgres"]
     elif form not in ("AWS's document", "JDBC", "several hosts", "a URL in JSON"):
         line += ["--driver", "postgresql"]
-    assert main([*line, "--dry-run"]) == 0
+    fw(*line, "--dry-run")
     assert stored(ref) == first
-    assert main(line) == 0
+    fw(*line)
     second = stored(ref)
     password = find_logins(second)[0].login.password if find_logins(second) else second
     assert second in (written.format(port=server.port, password=each) for each in (password, f'"{password}"'))
     assert accepts(server, FIRST) is False
     assert accepts(server, password) is True
-    assert main(["rotate", "--undo", "database", "--service", SERVICE]) == 0
+    fw("rotate --undo database --service", SERVICE)
     assert stored(ref) == first
     assert accepts(server, FIRST)
     assert not accepts(server, password)
 
 
 @pytest.mark.long
-def test_rotate_reports_copies_of_the_password_and_updates_them_with_also_option(
-    server: Postgres, capfd: pytest.CaptureFixture[str]
-) -> None:
+def test_rotate_reports_copies_of_the_password_and_updates_them_with_also_option(server: Postgres) -> None:
     ref = store("database", FORMS["AWS's document"].format(port=server.port, password=FIRST))
     copies = {
         "bare": FIRST,
@@ -107,8 +102,7 @@ def test_rotate_reports_copies_of_the_password_and_updates_them_with_also_option
     store("staging", f"postgresql://app:{FIRST}@staging.example.com/shop")
     run(operations().set(ref._replace(service="com.example.else"), Secret(FIRST)))
     line = ["rotate", "database", "--service", SERVICE]
-    assert main([*line, "--dry-run"]) == 0
-    said = capfd.readouterr().err
+    said = fw(*line, "--dry-run").err
     assert all(f"{name} also contains the old value and will not be updated" in said for name in copies)
     assert not any(name in said for name in others)
     assert "staging (for host staging.example.com) also contains the old value" in said
@@ -116,29 +110,26 @@ def test_rotate_reports_copies_of_the_password_and_updates_them_with_also_option
         "com.example.else/database also contains the old value and will not be updated; "
         "if it is the same login, update it with `fw secret edit database --service com.example.else`" in said
     )
-    assert main([*line, *(word for name in copies for word in ("--also", name))]) == 0
+    fw(*line, *(word for name in copies for word in ("--also", name)))
     password = json.loads(stored(ref))["password"]
     assert accepts(server, password)
     now = {name: stored(ref._replace(name=name)) for name in copies}
     assert now == {name: text.replace(FIRST, password) for name, text in copies.items()}
-    assert main(["rotate", "--undo", "database", "--service", SERVICE]) == 0
+    fw("rotate --undo database --service", SERVICE)
     assert {name: stored(ref._replace(name=name)) for name in copies} == copies
 
 
 @pytest.mark.long
-def test_value_with_several_passwords_requires_the_member_option(
-    server: Postgres, capfd: pytest.CaptureFixture[str]
-) -> None:
+def test_value_with_several_passwords_requires_the_member_option(server: Postgres) -> None:
     admin = {"host": "127.0.0.1", "port": server.port, "admin_user": ADMIN.user, "admin_password": ADMIN.password}
     text = json.dumps({**admin, "app_user": "app", "app_password": FIRST})
     ref = store("database", text)
     line = ["rotate", "database", "--service", SERVICE, "--driver", "postgresql"]
-    assert main(line) == 2
-    said = capfd.readouterr().err
+    said = fw(*line, status=2).err
     assert "several credentials: admin_password, app_password" in said
     assert "--with member=NAME" in said
     assert stored(ref) == text
-    assert main([*line, "--with", "member=app_password"]) == 0
+    fw(*line, "--with", "member=app_password")
     now = json.loads(stored(ref))
     assert accepts(server, now["app_password"])
     assert now == {**json.loads(text), "app_password": now["app_password"]}

@@ -54,7 +54,7 @@ def test_rotate_exposed_with_yes_flag_replaces_and_pushes_but_revokes_only_with_
     assert "warning" not in done.err, done
     assert read_value(user) == new
     assert not is_in_status(user)
-    assert user.fw("run -- true", status=None).err == ""
+    assert user.fw("run -- true").err == ""
 
 
 @pytest.mark.long
@@ -70,9 +70,13 @@ def test_exposed_only_lists_secrets_without_a_terminal_or_yes(team: Offboarding)
 @pytest.mark.long
 def test_a_failed_push_keeps_the_old_value_valid(team: Offboarding) -> None:
     (team.root / "down").touch()
-    assert read_steps(team.alice, "--yes --no-wait") == {"default": "done", "production": "deploy"}
-    for line in (f"rotate --resume {PRODUCTION}", f"rotate --due {IN_TEAM}", f"rotate API_KEY --leaked {PRODUCTION}"):
-        assert "`fw rotate --exposed`" in team.alice.fw(line, status=None).err
+    assert read_steps(team.alice, "--yes --no-wait", status=22) == {"default": "done", "production": "deploy"}
+    for line, status in (
+        (f"rotate --resume {PRODUCTION}", 0),
+        (f"rotate --due {IN_TEAM}", 0),
+        (f"rotate API_KEY --leaked {PRODUCTION}", 12),
+    ):
+        assert "`fw rotate --exposed`" in team.alice.fw(line, status=status).err
     assert team.deployed == LIVE in team.valid
     (team.root / "down").unlink()
     team.alice.fw(FINISH)
@@ -93,7 +97,7 @@ def test_rotate_exposed_does_not_push_a_value_from_a_shell_variable(team: Offboa
 @pytest.mark.long
 def test_rotate_exposed_keeps_a_personal_override_and_does_not_push_it(team: Offboarding) -> None:
     team.alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=NEW)
-    assert b"gets your own value" in team.alice.fw(FINISH).out
+    assert b"gets your own value" in team.alice.fw(FINISH, status=22).out
     assert read_value(team.alice) == NEW
     assert team.deployed == LIVE
     assert LIVE in team.valid
@@ -104,7 +108,7 @@ def test_rotate_exposed_keeps_a_personal_override_and_does_not_push_it(team: Off
 @pytest.mark.long
 def test_rotate_exposed_does_not_revoke_a_value_that_a_second_secret_still_has(team: Offboarding) -> None:
     team.alice.fw(f"set SECOND_KEY {IN_TEAM}", stdin=LIVE)
-    assert b"has the old value too" in team.alice.fw(FINISH).out
+    assert b"has the old value too" in team.alice.fw(FINISH, status=22).out
     assert LIVE in team.valid
 
 
@@ -131,9 +135,9 @@ def test_interactive_run_continues_after_a_declined_push(manual: Offboarding) ->
 def test_rotate_exposed_rejects_a_new_value_that_is_exposed_too(manual: Offboarding) -> None:
     line = f"{EXPOSED} API_KEY {PRODUCTION} --yes"
     for value in (LIVE, DEVELOPMENT):
-        assert "that value is exposed too" in manual.alice.fw(line, stdin=value, status=None).err
+        assert "that value is exposed too" in manual.alice.fw(line, stdin=value, status=22).err
         assert read_steps(manual.alice) == {"default": "replace", "production": "replace"}
-    manual.alice.fw(line, stdin=NEW)
+    manual.alice.fw(line, stdin=NEW, status=22)
     assert (read_steps(manual.alice), manual.deployed) == ({"default": "replace", "production": "revoke"}, NEW)
     manual.alice.fw(f"secret revoke API_KEY {PRODUCTION} --done")
     done = manual.alice.fw(f"{line} --no-wait")
@@ -145,13 +149,13 @@ def test_rotate_exposed_is_limited_by_the_profile_option_but_not_by_the_profile_
     done = team.alice.fw(f"{FINISH} {PRODUCTION}")
     assert FINISHED not in done.err
     assert read_steps(team.alice) == {"default": "replace"}
-    assert FINISHED in team.alice.fw(FINISH, env={"FACTORYWAGER_PROFILE": "production"}, status=None).err
+    assert FINISHED in team.alice.fw(FINISH, env={"FACTORYWAGER_PROFILE": "production"}).err
 
 
 @pytest.mark.long
 def test_exposed_asks_before_a_rotation_that_causes_downtime(team: Offboarding) -> None:
     (team.root / "single").touch()
-    assert "cannot be rotated without downtime" in team.alice.fw(FINISH, status=None).err
+    assert "cannot be rotated without downtime" in team.alice.fw(FINISH, status=22).err
     assert answer(team.alice, FINISH, ("now?", "n"))[0] == 22
     assert team.valid == {LIVE}
     assert answer(team.alice, FINISH, ("now?", "y"))[0] == 0
@@ -171,7 +175,7 @@ def test_rotate_exposed_updates_a_passphrase_protected_local_copy_and_keeps_it_p
 
 @pytest.mark.long
 def test_rotate_undo_puts_the_secret_back_on_the_exposed_checklist(team: Offboarding) -> None:
-    team.alice.fw(f"{EXPOSED} --yes")
+    team.alice.fw(f"{EXPOSED} --yes", status=22)
     team.alice.fw(f"rotate --undo --yes {PRODUCTION}")
     assert (read_value(team.alice), read_value(team.alice, IN_TEAM), team.valid) == (LIVE, LIVE, {LIVE})
     assert read_steps(team.alice) == {"production": "replace"}
@@ -179,10 +183,9 @@ def test_rotate_undo_puts_the_secret_back_on_the_exposed_checklist(team: Offboar
 
 @pytest.mark.long
 def test_rotate_exposed_can_finish_after_git_checkout_discards_its_team_file_change(team: Offboarding) -> None:
-    team.alice.fw(f"{EXPOSED} --yes")
+    team.alice.fw(f"{EXPOSED} --yes", status=22)
     team.alice.git("checkout factorywager.team")
-    done = team.alice.fw(FINISH, status=None)
-    assert done.status != 0, done
+    done = team.alice.fw(FINISH, status=12)
     assert LIVE in team.valid, done
     assert "fw team trust" in done.err, done
     team.alice.fw("team trust --yes")
@@ -192,7 +195,7 @@ def test_rotate_exposed_can_finish_after_git_checkout_discards_its_team_file_cha
 
 @pytest.mark.long
 def test_exposed_finishes_after_a_teammate_has_rotated_again(team: Offboarding) -> None:
-    team.alice.fw(f"{EXPOSED} --yes")
+    team.alice.fw(f"{EXPOSED} --yes", status=22)
     team.alice.share()
     team.carol.git("pull -q")
     team.carol.fw(f"rotate API_KEY {PRODUCTION}")
@@ -276,29 +279,28 @@ def test_exposed_lists_the_members_who_can_rotate_a_restricted_profile(team: Off
     team.carol.share()
     team.alice.git("pull -q")
     team.alice.fw(f"allow {PRODUCTION}")
-    assert FINISHED in team.alice.fw(FINISH, status=None).err
+    assert FINISHED in team.alice.fw(FINISH).err
     assert team.valid == {team.deployed} != {LIVE}
 
 
 @pytest.mark.long
 def test_member_who_lost_profile_access_can_finish_rotate_exposed_once_added_again(team: Offboarding) -> None:
-    team.carol.fw(f"{EXPOSED} --yes")
+    team.carol.fw(f"{EXPOSED} --yes", status=22)
     team.carol.share()
     team.alice.git("pull -q")
     team.alice.fw("team restrict production")
     team.alice.share()
     team.carol.git("pull -q")
-    for done in (team.carol.fw("status", status=None), team.carol.fw(FINISH, status=None)):
-        said = " ".join((done.out.decode() + done.err).split())
-        assert "may still be valid; to finish, ask a member of production (alice) to add you" in said
-        assert "error:" not in said
+    for done in (team.carol.fw("status"), team.carol.fw(FINISH, status=22)):
+        assert "may still be valid; to finish, ask a member of production (alice) to add you" in done.unwrapped
+        assert "error:" not in done.unwrapped
     team.alice.fw(f"team add carol {PRODUCTION}")
     team.alice.share()
     team.carol.git("pull -q")
     team.carol.fw(f"allow {PRODUCTION}")
-    team.carol.fw(FINISH)
+    team.carol.fw(FINISH, status=22)
     assert LIVE not in team.valid
-    assert FINISHED in team.carol.fw(FINISH, status=None).err  # the restriction has exposed her first new value too
+    assert FINISHED in team.carol.fw(FINISH).err  # the restriction has exposed her first new value too
     assert team.valid == {read_value(team.carol)}
 
 
@@ -313,7 +315,7 @@ def test_exposed_reports_an_unfinished_member_removal(tmp_path: Path) -> None:
     team.alice.git("pull -q")
     team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes", stdin=NEW, status=22)
     assert read_value(team.alice) == LIVE
-    assert "`fw team remove bob`" in team.alice.fw(FINISH, status=None).err
+    assert "`fw team remove bob`" in team.alice.fw(FINISH, status=22).err
 
 
 @pytest.mark.long
@@ -333,7 +335,7 @@ def test_rotate_exposed_in_one_monorepo_app_rotates_the_secrets_of_every_app(tmp
         alice.fw("team push SESSION_SECRET")
         alice.fw(f"push command --profile default --only SESSION_SECRET --yes -- tee {tmp_path}/host/{app}-{{name}}")
     alice.fw("team remove bob")
-    assert sorted(read_steps(alice, "--yes").values()) == ["done", "replace"]
+    assert sorted(read_steps(alice, "--yes", status=22).values()) == ["done", "replace"]
     for app in ("web", "api"):
         alice.directory = root / "apps" / app
         deployed = (tmp_path / "host" / f"{app}-SESSION_SECRET").read_text()

@@ -17,7 +17,7 @@ MENU = "[q]uit? [s]"
 
 
 def test_rotate_exposed_stores_a_much_shorter_value_only_after_confirmation(manual: Offboarding) -> None:
-    assert "much shorter than the old one" in manual.alice.fw(REPLACE, stdin="null", status=None).err
+    assert "much shorter than the old one" in manual.alice.fw(REPLACE, stdin="null", status=22).err
     assert (read_value(manual.alice), manual.deployed) == (LIVE, LIVE)
     dialogue = [(MENU, "e"), ("value for", "s"), ("anyway?", ""), ("value for", "4821"), ("anyway?", "y")]
     _, screen = answer(manual.alice, f"{EXPOSED} {PRODUCTION}", *dialogue, ("Make 1 change", "n"))
@@ -30,10 +30,10 @@ def test_noninteractive_rotate_exposed_rejects_a_value_without_the_old_token_for
     old = "SK" + "3f9a1c7e5b2d8046" * 2
     team.alice.push_value(old)
     team.remove_bob()
-    assert "the format of the old one (Twilio API key)" in team.alice.fw(REPLACE, stdin=NEW, status=None).err
+    assert "the format of the old one (Twilio API key)" in team.alice.fw(REPLACE, stdin=NEW, status=22).err
     assert read_value(team.alice) == old
     new = "SK" + "70c4e2a9d6b1f853" * 2
-    team.alice.fw(REPLACE, stdin=new)
+    team.alice.fw(REPLACE, stdin=new, status=22)
     assert read_value(team.alice) == new
 
 
@@ -46,7 +46,7 @@ def test_rotate_exposed_menu_asks_again_if_the_answer_is_not_a_listed_choice(man
 def test_shared_development_value_is_rejected_for_a_restricted_profile(manual: Offboarding) -> None:
     manual.alice.fw("team restrict production")
     manual.alice.fw("set API_KEY --store team", stdin=NEW)
-    assert "that value is exposed too" in manual.alice.fw(REPLACE, stdin=NEW, status=None).err
+    assert "that value is exposed too" in manual.alice.fw(REPLACE, stdin=NEW, status=22).err
     assert read_value(manual.alice) == LIVE
 
 
@@ -55,7 +55,7 @@ def test_rotate_undo_warns_about_the_host_only_if_the_new_value_was_pushed(
     manual: Offboarding, is_pushed: bool
 ) -> None:
     if is_pushed:
-        manual.alice.fw(REPLACE, stdin=NEW)
+        manual.alice.fw(REPLACE, stdin=NEW, status=22)
     else:
         answer(manual.alice, f"{EXPOSED} {PRODUCTION}", (MENU, "e"), ("value for", NEW), ("Make 1 change", "n"))
     done = manual.alice.fw(f"rotate API_KEY --undo {PRODUCTION}")
@@ -73,7 +73,7 @@ def test_secret_redeclared_as_public_is_removed_from_the_checklist(manual: Offbo
     assert read_steps(alice) == {}
     alice.fw(EXPOSED)
     assert manual.deployed == LIVE
-    done = alice.fw("status", status=None)
+    done = alice.fw("status")
     assert "API_KEY" not in done.output, done
     alice.share()
     manual.carol.git("pull -q")

@@ -96,7 +96,7 @@ def test_rotate_exposed_reads_the_new_value_from_stdin_only_if_a_secret_name_is_
     before = manual.file.read_bytes()
     manual.alice.fw(FINISH, stdin=NEW, status=NEEDS_ATTENTION)
     assert manual.file.read_bytes() == before
-    manual.alice.fw(REPLACE, stdin=NEW, status=22)
+    manual.alice.fw(REPLACE, stdin=NEW, status=NEEDS_ATTENTION)
     assert manual.alice.read() == manual.deployed == NEW
 
 
@@ -124,9 +124,9 @@ def test_rotate_exposed_generates_a_value_only_if_the_user_confirms_that_no_prov
 def test_rotate_exposed_replaces_a_provider_token_only_with_a_token_of_the_same_format(tmp_path_factory):
     alice = load_team(tmp_path_factory, share_token, remove_bob).alice
     alice.answer(REPLACE, "g", "s")  # the first is no valid answer
-    alice.fw(REPLACE, stdin=NEW)
+    alice.fw(REPLACE, stdin=NEW, status=NEEDS_ATTENTION)
     assert alice.read() == TOKEN
-    alice.fw(REPLACE, stdin=TOKEN.replace("3f9a", "70c4"))
+    alice.fw(REPLACE, stdin=TOKEN.replace("3f9a", "70c4"), status=NEEDS_ATTENTION)
     assert alice.read() != TOKEN
 
 
@@ -139,22 +139,22 @@ def test_noninteractive_rotate_exposed_rejects_a_short_or_partly_exposed_new_val
 
 def test_rotate_exposed_rejects_an_exposed_previous_version_as_the_new_value(manual):
     manual.alice.share(OTHER, "")
-    manual.alice.fw(REPLACE, stdin=DEVELOPMENT, status=22)
+    manual.alice.fw(REPLACE, stdin=DEVELOPMENT, status=NEEDS_ATTENTION)
     assert manual.alice.read() == LIVE
 
 
 @pytest.mark.long
 @pytest.mark.smoke
 def test_rotate_exposed_rejects_a_new_value_that_contains_an_unrevoked_exposed_value(manual):
-    manual.alice.fw(REPLACE, stdin=NEW)
-    manual.alice.fw(f"{EXPOSED} API_KEY --yes", stdin=make_url(LIVE))
+    manual.alice.fw(REPLACE, stdin=NEW, status=NEEDS_ATTENTION)
+    manual.alice.fw(f"{EXPOSED} API_KEY --yes", stdin=make_url(LIVE), status=NEEDS_ATTENTION)
     assert manual.alice.read("--store team") == DEVELOPMENT
 
 
 def test_rotate_exposed_rejects_a_development_value_as_the_new_value_of_a_restricted_profile(manual):
     manual.alice.fw("team restrict production")
     manual.alice.fw("set API_KEY --store team", stdin=NEW)
-    manual.alice.fw(REPLACE, stdin=NEW, status=22)
+    manual.alice.fw(REPLACE, stdin=NEW, status=NEEDS_ATTENTION)
     assert manual.alice.read() == LIVE
 
 
@@ -167,7 +167,7 @@ def test_rotate_exposed_lets_the_user_confirm_a_short_value_but_never_an_exposed
 @pytest.mark.parametrize("facts", [Facts(overlap=False), Facts(overlap=True, at_once=True)], ids=["single", "at once"])
 def test_rotate_exposed_with_yes_flag_still_needs_confirmation_for_downtime(team, facts):
     team.facts = facts
-    team.alice.fw(REPLACE, status=22)
+    team.alice.fw(REPLACE, status=NEEDS_ATTENTION)
     assert "downtime" in team.alice.answer(REPLACE, "n").err
     assert (team.alice.read(), team.valid) == (LIVE, {LIVE})
 
@@ -180,7 +180,7 @@ def test_rotate_exposed_pushes_the_new_value_after_the_user_accepts_downtime(tea
 
 def test_downtime_warning_lists_the_other_secrets_that_would_break(urls):
     urls.facts = Facts(overlap=False)
-    said = urls.alice.fw(f"{EXPOSED} main-url {PRODUCTION} --yes", status=22).err
+    said = urls.alice.fw(f"{EXPOSED} main-url {PRODUCTION} --yes", status=NEEDS_ATTENTION).err
     assert "far-url" in said
     assert "second-url" not in said
     assert "API_KEY" not in said
@@ -188,7 +188,7 @@ def test_downtime_warning_lists_the_other_secrets_that_would_break(urls):
 
 def test_rotate_exposed_writes_the_new_password_only_to_urls_of_the_same_server(urls):
     alice = urls.alice
-    alice.fw(f"{EXPOSED} main-url {PRODUCTION} --yes --also API_KEY", status=22)
+    alice.fw(f"{EXPOSED} main-url {PRODUCTION} --yes --also API_KEY", status=NEEDS_ATTENTION)
     (password,) = urls.valid - {LIVE}
     values = [alice.read(name=name) for name in ("API_KEY", "main-url", "second-url", "far-url")]
     assert values == [password, make_url(password), make_url(password), make_url(LIVE, "far.test")]
@@ -203,7 +203,8 @@ def test_rotate_exposed_with_generated_driver_does_not_update_urls_with_the_old_
 @pytest.mark.parametrize(("driver", "option"), [("postgresql", "roles"), ("rabbitmq", "users")])
 def test_rotate_exposed_does_not_alternate_accounts_if_a_second_secret_has_the_password(urls, driver, option):
     urls.alice.fw(
-        f"{EXPOSED} main-url {PRODUCTION} --yes --driver {driver} --with {option}=a --with {option}=b", status=22
+        f"{EXPOSED} main-url {PRODUCTION} --yes --driver {driver} --with {option}=a --with {option}=b",
+        status=NEEDS_ATTENTION,
     )
     assert (urls.alice.read(name="main-url"), urls.valid) == (make_url(LIVE), {LIVE})
 
@@ -214,7 +215,7 @@ def test_rotate_exposed_asks_once_for_secrets_that_share_a_database_password(url
 
 
 def test_rotate_exposed_merges_command_line_driver_options_with_those_in_the_manifest(team):
-    team.alice.fw(f"{REPLACE} --with user=app")
+    team.alice.fw(f"{REPLACE} --with user=app", status=NEEDS_ATTENTION)
     assert team.options == {"command": "mock", "user": "app"}
 
 
@@ -232,23 +233,23 @@ def test_rotate_exposed_does_not_run_the_driver_of_an_untrusted_manifest(team):
 
 def test_interrupted_replacement_resumes_and_keeps_the_old_value_valid(team):
     team.is_target_down = True
-    assert "target is down" in team.alice.fw(f"{REPLACE} --no-wait", status=None).err
+    assert "target is down" in team.alice.fw(f"{REPLACE} --no-wait", status=NEEDS_ATTENTION).err
     assert team.alice.read_checklist(PRODUCTION)[0] == {"production/api-key": "replace"}
     team.is_target_down = False
-    team.alice.fw(REPLACE)
+    team.alice.fw(REPLACE, status=NEEDS_ATTENTION)
     assert team.valid == {LIVE, team.deployed} != {LIVE}
 
 
 def test_secret_stays_in_the_replace_step_if_its_copy_was_not_updated(team):
     with patch.object(TeamMirror, "update", side_effect=UnavailableError("locked")):
-        team.alice.fw(REPLACE)
+        team.alice.fw(REPLACE, status=NEEDS_ATTENTION)
     assert team.alice.read_checklist(PRODUCTION)[0] == {"production/api-key": "replace"}
 
 
 def test_secret_returns_to_the_replace_step_after_an_interrupted_undo(tmp_path_factory):
     team = load_team(tmp_path_factory, remove_bob, declare_drivers, replace_values)
     with patch.object(TeamStore, "set_many", side_effect=UnavailableError("locked")):
-        assert team.alice.fw(f"rotate --undo --yes {PRODUCTION}", status=None).status != 0
+        team.alice.fw(f"rotate --undo --yes {PRODUCTION}", status=UnavailableError.exit_status)
     assert team.alice.read_checklist()[0] == {"production/api-key": "replace"}
 
 

@@ -34,7 +34,7 @@ KEY = "production/api-key"
 
 
 def enter_value(team) -> None:
-    team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes", stdin=NEW)
+    team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes", stdin=NEW, status=NEEDS_ATTENTION)
 
 
 def decline_push(team) -> None:
@@ -223,7 +223,7 @@ def test_old_value_is_not_revoked_if_the_store_that_was_pushed_from_is_unavailab
 def test_rotate_exposed_pushes_only_the_replaced_secrets_and_does_not_prune(load, force):
     alice = load(decline_push).alice
     with patch.object(exposed_hosts, "update_target") as update:
-        alice.fw(f"{FINISH} {'--force' * force}", status=22)
+        alice.fw(f"{FINISH} {'--force' * force}", status=NEEDS_ATTENTION)
     request = update.call_args.args[3]
     assert list(request.only) == ["API_KEY"]
     assert request.force == force
@@ -275,7 +275,7 @@ def test_rotate_exposed_updates_a_host_that_was_pushed_to_from_the_team_store(lo
 def test_rotate_exposed_does_not_deploy_a_personal_override(load):
     team = load()
     team.alice.fw(f"set API_KEY {PRODUCTION}", stdin=NEW)
-    done = team.alice.fw(f"{FINISH} {PRODUCTION}", status=None)
+    done = team.alice.fw(f"{FINISH} {PRODUCTION}", status=NEEDS_ATTENTION)
     assert team.alice.read_own() == NEW
     assert team.deployed == LIVE
     assert LIVE in team.valid
@@ -286,7 +286,7 @@ def test_rotate_exposed_suggests_force_flag_for_a_variable_that_the_last_push_sk
     team = load(decline_push)
     edit_push_record(team, skipped={"API_KEY": "profile"})
     with patch.object(exposed_hosts, "update_target"):
-        done = team.alice.fw(FINISH, status=22)
+        done = team.alice.fw(FINISH, status=NEEDS_ATTENTION)
     assert b"--force" in done.out
     assert LIVE in team.valid
 
@@ -296,7 +296,7 @@ def test_rotate_exposed_suggests_force_flag_for_a_variable_that_the_last_push_sk
 def test_rotate_exposed_with_force_flag_does_not_push_a_skipped_url_with_a_development_value(load):
     team = load(deploy_built_value)
     edit_push_record(team, skipped={"API_URL": "profile"})
-    team.alice.fw(f"{FINISH} {PRODUCTION} --force")
+    team.alice.fw(f"{FINISH} {PRODUCTION} --force", status=NEEDS_ATTENTION)
     assert OTHER in (team.root / "host/API_URL").read_text()
     assert LIVE in team.valid
 
@@ -315,7 +315,7 @@ def test_old_value_is_not_revoked_while_a_second_variable_on_the_host_has_it(loa
 
 def test_rotate_exposed_does_not_push_a_production_url_composed_from_a_development_value(load):
     team = load(deploy_built_value)
-    team.alice.fw(f"{FINISH} {PRODUCTION}", status=22)
+    team.alice.fw(f"{FINISH} {PRODUCTION}", status=NEEDS_ATTENTION)
     assert OTHER in (team.root / "host/API_URL").read_text()
     assert LIVE in team.valid
 
@@ -329,7 +329,7 @@ def test_old_value_stays_valid_while_a_host_has_an_undeclared_variable_with_it(l
     team.alice.push()
     team.manifest.write_text(manifest)
     team.alice.fw(f"allow {PRODUCTION}")
-    team.alice.fw(f"{FINISH} {PRODUCTION}")
+    team.alice.fw(f"{FINISH} {PRODUCTION}", status=NEEDS_ATTENTION)
     assert team.valid == {LIVE, team.deployed} != {LIVE}
 
 
@@ -381,19 +381,16 @@ def test_damaged_team_file_line_is_reported_with_a_profile_selected(load):
 def test_exposed_needs_attention_if_the_user_cannot_read_a_profile(tmp_path_factory):
     team = load_team(tmp_path_factory)
     team.alice.fw("team restrict production")
-    assert (
-        team.carol.fw(FINISH, status=None).status
-        == team.carol.fw(f"{FINISH} {PRODUCTION}", status=None).status
-        == NEEDS_ATTENTION
-    )
+    team.carol.fw(FINISH, status=NEEDS_ATTENTION)
+    team.carol.fw(f"{FINISH} {PRODUCTION}", status=NEEDS_ATTENTION)
     (team.directory / "factorywager.production.team").write_text("junk\n")
-    assert team.alice.fw(FINISH, status=None).status != 0
+    team.alice.fw(FINISH, status=NEEDS_ATTENTION)
 
 
 def test_checklist_reports_a_profile_that_a_removed_member_can_still_read(tmp_path_factory):
     team = load_team(tmp_path_factory)
     team.alice.fw("team restrict production bob")
-    team.carol.fw("team remove bob")
+    team.carol.fw("team remove bob", status=NEEDS_ATTENTION)
     assert "team remove bob" in team.alice.read_checklist()[1]
 
 
@@ -401,10 +398,10 @@ def test_checklist_reports_a_profile_that_a_removed_member_can_still_read(tmp_pa
 @pytest.mark.smoke
 def test_unfinished_rotation_is_reported_after_losing_access_to_its_profile(load):
     team = load()
-    team.carol.fw(f"{EXPOSED} {PRODUCTION} --yes")
+    team.carol.fw(f"{EXPOSED} {PRODUCTION} --yes", status=NEEDS_ATTENTION)
     team.alice.fw("team restrict production")
-    for line in ("status", FINISH):
-        assert b"may still be valid" in team.carol.fw(line).out
+    for line, status in (("status", 0), (FINISH, NEEDS_ATTENTION)):
+        assert b"may still be valid" in team.carol.fw(line, status=status).out
     assert LIVE in team.valid
 
 
@@ -419,7 +416,7 @@ def test_status_reports_a_rotation_that_waits_for_a_host(load, name):
     user = getattr(team, name)
     user.push()
     assert user.answer(f"rotate API_KEY {PRODUCTION}", "n").status == NEEDS_ATTENTION
-    done = user.fw("status", status=None)
+    done = user.fw("status")
     assert "--resume" in done.err
 
 
@@ -430,4 +427,4 @@ def test_manual_revocation_is_recorded_in_the_team_store_and_the_personal_vault(
     with patch.object(leaks, "record_revocation", wraps=leaks.record_revocation) as record:
         alice.answer(f"{EXPOSED} {PRODUCTION}", "y", "y")
     assert {call.args[0].name for call in record.call_args_list} == {"team", "vault"}
-    assert "no previous" in alice.fw(f"secret revoke API_KEY {PRODUCTION} --store vault --dry-run", status=None).err
+    assert "no previous" in alice.fw(f"secret revoke API_KEY {PRODUCTION} --store vault --dry-run", status=3).err

@@ -14,8 +14,8 @@ from cryptography.fernet import Fernet
 
 from addons.rotation.campaign import SERVICE, store, stored
 from factorywager.addons.rotation.embedded_secret import extract_secret, replace_secret
-from factorywager.cli.main import main
 from factorywager.model import Secret
+from harness.in_process import fw
 
 ALPHANUMERIC = string.ascii_letters + string.digits
 GENERATORS = {
@@ -51,7 +51,7 @@ def _use_vault(monkeypatch):
 
 def rotate(text, *options, status=0):
     ref = store("key", text)
-    assert main(["rotate", "key", "--service", SERVICE, "--driver", "generated", *options]) == status
+    fw("rotate key --service", SERVICE, "--driver", "generated", *options, status=status)
     return stored(ref)
 
 

@@ -60,18 +60,18 @@ def test_rotate_due_revokes_the_old_value_only_after_the_new_value_is_pushed(sho
     done = alice.fw(f"{ROTATE} --dry-run")
     assert HOST in done.err, done
     assert answer(alice, ROTATE, ("anyway?", "n"))[0] == 22
-    assert HOST in alice.fw(f"rotate --due --dry-run {PRODUCTION}", status=None).err
-    assert HOST in alice.fw(f"rotate --resume --dry-run {PRODUCTION}", status=None).err
-    shown = alice.fw(f"rotate --due --json {PRODUCTION}").json()
+    assert HOST in alice.fw(f"rotate --due --dry-run {PRODUCTION}").err
+    assert HOST in alice.fw(f"rotate --resume --dry-run {PRODUCTION}").err
+    shown = alice.fw(f"rotate --due --json {PRODUCTION}", status=22).json()
     assert shown["rotations"][0]["state"] == "draining"
     assert HOST in shown["problems"][0]
     done = alice.fw(TIMER, status=22)
     assert shop.valid == {LIVE, read_value(alice)}, done
-    assert "API_KEY is waiting" in alice.fw("status", status=None).err
+    assert "API_KEY is waiting" in alice.fw("status").err
     follow_push(alice, done.err)
     alice.fw(TIMER)
     assert shop.valid == {shop.deployed}
-    assert "is waiting" not in alice.fw("status", status=None).err
+    assert "is waiting" not in alice.fw("status").err
 
 
 @pytest.mark.parametrize("way", ["hint", "forget", "terminal", "leaked", "script"])
@@ -116,7 +116,7 @@ def test_rotate_due_does_not_resume_a_rotation_that_would_invalidate_the_deploye
     door = shop.root / "open"
     script = door.read_text().replace('["install"', '["mint", "install"') + 'elif verb == "mint":\n    MINT\n'
     door.write_text(script.replace("MINT", "sys.exit(3)"))
-    assert alice.fw(f"{ROTATE} --yes", status=None).status != 0
+    alice.fw(f"{ROTATE} --yes", status=17)
     door.write_text(script.replace("MINT", 'print("other8Zt3Wq5Ly1Mc")'))
     done = alice.fw(TIMER, status=22)
     assert shop.valid == {LIVE}, done
@@ -154,7 +154,7 @@ def test_rotate_due_keeps_the_old_value_valid_after_a_failed_push_or_a_damaged_p
     alice = shop.alice
     rotate_by_timer(shop)
     (shop.root / "down").touch()
-    assert alice.fw("push --yes", status=None).status != 0
+    alice.fw("push --yes", status=17)
     alice.fw(TIMER, status=22)
     for path in read_records(alice):
         path.write_text("{")
@@ -190,7 +190,7 @@ def test_rotation_of_a_team_only_secret_waits_for_hosts_pushed_from_the_personal
         exit_status, output = answer(carol, line, ("anyway?", "n"))
         assert exit_status == 22, output
         assert LIVE in shop.valid, output
-    status = carol.fw(f"status {store}", status=None).err
+    status = carol.fw(f"status {store}").err
     assert "API_KEY is waiting" in status
     follow_push(carol, output)
     follow(carol, status, "--resume")
@@ -202,7 +202,7 @@ def test_rotate_warns_of_the_host_of_a_protected_value(shop: Offboarding) -> Non
     alice.prepare_protection()
     alice.fw(f"protect API_KEY {PRODUCTION}")
     alice.fw("push --yes")
-    assert "in use on" in alice.fw(ROTATE, status=None).err
+    assert "in use on" in alice.fw(ROTATE).err
     alice.fw("push --yes")
     assert shop.valid == {shop.deployed}
 

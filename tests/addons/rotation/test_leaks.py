@@ -6,13 +6,11 @@ import json
 import subprocess
 from functools import partial
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from addons.rotation.campaign import operations, store, stored
 from factorywager.addons.scan.finding import Finding, ScanTarget, find_leaked_entries
-from factorywager.cli.main import main
 from factorywager.cli.statuses import EXIT_FOUND
 from factorywager.errors import UnavailableError
 from factorywager.flow import Flow
@@ -21,7 +19,9 @@ from factorywager.model import Ref, Secret
 from factorywager.operations import leaks
 from factorywager.stores.store import Options
 from factorywager.stores.vault.store import VaultStore
+from harness.in_process import fw
 from harness.parts import require
+from harness.runner import git
 
 pytestmark = pytest.mark.external
 
@@ -47,75 +47,64 @@ rotate_after = "90d"
 @pytest.fixture(autouse=True)
 def project(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """A project with one file in its history that has two values, and is clean by now."""
-    (git,) = require("git")
     monkeypatch.setenv("FACTORYWAGER_SERVICE", SERVICE)
     monkeypatch.chdir(tmp_path)
     Path("factorywager.toml").write_text(_PROJECT)
     Path("notes").write_text(f"{LEAKED}\n{LEAKED}-noted\n")
-    author = ["-c", "user.name=n", "-c", "user.email=e"]
-    for words in (["init"], ["add", "notes"], [*author, "commit", "--message=one"]):
-        subprocess.run([git, *words, "--quiet"] if words != ["add", "notes"] else [git, *words], check=True, timeout=60)
+    for line in ("init", "add notes", "commit --message=one"):
+        git(tmp_path, line)
     Path("notes").unlink()
     for name, value in (("session-key", LEAKED), ("noted", f"{LEAKED}-noted"), ("old", "made-up-9Xc4bY81")):
         store(name, value)
 
 
-def _json(capfd: pytest.CaptureFixture[str], *line: str, status: int = 0) -> Any:
-    capfd.readouterr()
-    assert main([*line, "--json"]) == status
-    return json.loads(capfd.readouterr().out)
-
-
-def test_rotate_due_replaces_a_secret_that_scan_found_leaked_and_prove_reports_it_replaced(
-    capfd: pytest.CaptureFixture[str],
-) -> None:
-    assert _json(capfd, "prove", ".", status=EXIT_FOUND)["replaced"] == []
-    assert main(["rotate", "--due"]) == 0
+def test_rotate_due_replaces_a_secret_that_scan_found_leaked_and_prove_reports_it_replaced() -> None:
+    assert fw("prove . --json", status=EXIT_FOUND).json()["replaced"] == []
+    fw("rotate --due")
     assert stored(Ref(SERVICE, "session-key")) == LEAKED  # `prove` writes nothing of the kind
-    assert main(["scan", "."]) == EXIT_FOUND
-    assert f"{SERVICE}/session-key is now due for rotation (on_leak)" in capfd.readouterr().err
-    planned = {each["variable"]: each["due"] for each in _json(capfd, "rotate", "--plan")["planned"]}
+    done = fw("scan .", status=EXIT_FOUND)
+    assert f"{SERVICE}/session-key is now due for rotation (on_leak)" in done.err
+    planned = {each["variable"]: each["due"] for each in fw("rotate --plan --json").json()["planned"]}
     assert planned["NOTED"] is None
     assert planned["SESSION_KEY"] is not None
-    found = _json(capfd, "status")["found"]
+    found = fw("status --json").json()["found"]
     assert [(each["name"], "notes" in each["detail"]) for each in found if each["why"] == "leaked"] == [
         ("session-key", True)
     ]
-    assert main(["rotate", "--due"]) == 0
+    fw("rotate --due")
     assert stored(Ref(SERVICE, "session-key")) != LEAKED
     assert stored(Ref(SERVICE, "noted")) == f"{LEAKED}-noted"
-    assert main(["rotate", "--undo"]) == 12  # the old value must not come back
-    (replaced,) = _json(capfd, "prove", ".", status=EXIT_FOUND)["replaced"]
+    fw("rotate --undo", status=12)  # the old value must not come back
+    (replaced,) = fw("prove . --json", status=EXIT_FOUND).json()["replaced"]
     assert replaced["name"] == "session-key"
     assert "notes" in replaced["where"]
     assert bool(replaced["changed"])
-    assert main(["prove", "."]) == EXIT_FOUND
-    assert "Leaked secrets that have been replaced" in capfd.readouterr().out
+    done = fw("prove .", status=EXIT_FOUND)
+    assert "Leaked secrets that have been replaced" in done.text
 
 
-def test_rotate_leaked_records_the_leak_until_the_secret_is_purged(capfd: pytest.CaptureFixture[str]) -> None:
-    assert main(["rotate", "old", "--driver", "generated", "--leaked"]) == 0
-    (replaced,) = _json(capfd, "prove", "notes-of-nobody", "--places", "none", status=21)["replaced"]
+def test_rotate_leaked_records_the_leak_until_the_secret_is_purged() -> None:
+    fw("rotate old --driver generated --leaked")
+    (replaced,) = fw("prove notes-of-nobody --places none --json", status=21).json()["replaced"]
     assert (replaced["name"], replaced["where"]) == ("old", "marked as leaked")
-    assert main(["purge", "old"]) == 0
-    assert _json(capfd, "prove", "notes-of-nobody", "--places", "none", status=21)["replaced"] == []
+    fw("purge old")
+    assert fw("prove notes-of-nobody --places none --json", status=21).json()["replaced"] == []
 
 
-def test_list_shows_due_and_unfinished_rotations(capfd: pytest.CaptureFixture[str]) -> None:
+def test_list_shows_due_and_unfinished_rotations() -> None:
     Path("jwks.json").write_text('{"keys": []}')
     subprocess.run(
         [require("openssl")[0], "genpkey", "-algorithm", "ed25519", "-out", "key.pem"], check=True, timeout=60
     )
     store("noted", Path("key.pem").read_text())
-    assert main(["rotate", "noted", "--driver", "jwks", "--with", "file=jwks.json"]) == 0
-    listed = {each["name"]: each for each in _json(capfd, "list")}
+    fw("rotate noted --driver jwks --with file=jwks.json")
+    listed = {each["name"]: each for each in fw("list --json").json()}
     assert {name: (each["rotation"], each["due"] is not None) for name, each in listed.items()} == {
         "noted": ("installed", False),
         "old": (None, True),
         "session-key": (None, False),
     }
-    assert main(["list"]) == 0
-    table = capfd.readouterr().out
+    table = fw("list").text
     assert "ROTATION" in table
     assert "  installed" in table
     assert "  due 2" in table

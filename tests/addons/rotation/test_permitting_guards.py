@@ -14,10 +14,10 @@ from factorywager.addons.rotation.driver import Facts
 from factorywager.addons.rotation.drivers.rabbitmq import RabbitMqDriver
 from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.addons.rotation.schedule import ScheduledRotation
-from factorywager.cli.main import main
 from factorywager.cli.session import Session
 from factorywager.errors import ConflictError
 from factorywager.flow.blocking import run
+from harness.in_process import fw
 
 pytestmark = pytest.mark.external
 
@@ -29,7 +29,7 @@ def test_rotate_due_skips_a_passphrase_protected_secret_and_rotates_an_unprotect
     plan = ScheduledRotation("SESSION_KEY", ref, RotationTask(ref, "generated", {}), date, person=None, window=None)
     monkeypatch.setattr(due, "_load_plans", lambda _: [plan])
     monkeypatch.setattr(due, "_is_protected", lambda *_: is_protected)
-    assert main(["rotate", "--due", "--service", ref.service]) == (22 if is_protected else 0)
+    fw("rotate --due --service", ref.service, status=22 if is_protected else 0)
     assert (stored(ref) == "original") is is_protected
 
 
@@ -48,7 +48,7 @@ def test_rotate_due_unlocks_a_protected_secret_only_at_a_terminal_and_if_it_can_
     monkeypatch.setattr(due, "_is_protected", lambda *_: True)
     monkeypatch.setattr(Session, "can_prompt_at_terminal", has_terminal)
     monkeypatch.setattr(Session, "allow_protected", lambda _, refs=(): allowed.extend(refs))
-    assert main(["rotate", "--due", "--service", ref.service]) == (0 if may_unlock else 22)
+    fw("rotate --due --service", ref.service, status=0 if may_unlock else 22)
     assert (ref in allowed) is may_unlock
 
 

@@ -20,11 +20,9 @@ from factorywager.addons.rotation import drivers
 from factorywager.addons.rotation.record import RotationState
 from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.api import database
-from factorywager.cli.main import main
 from factorywager.detection.login import Login, parse_login
 from factorywager.errors import (
     ArgumentValueError,
-    AuthenticationError,
     ConflictError,
     DeadlineError,
     PlatformError,
@@ -35,7 +33,9 @@ from factorywager.model import Ref, Secret
 from factorywager.records.journal import Stage
 from factorywager.testing import DriverConformance
 from factorywager.testing.conformance.drivers import changing
+from harness.in_process import fw
 from harness.parts import require
+from harness.servers.logins import can_log_in
 from harness.servers.postgres import ADMIN, Postgres
 from harness.servers.web_server import Authority
 
@@ -70,11 +70,7 @@ class Role:
         return self._server.url(login)
 
     def accepts(self, value: str) -> bool:
-        try:
-            with self._server.session(parse_login(value)):
-                return True
-        except AuthenticationError:
-            return False
+        return can_log_in(self._server.session, parse_login(value))
 
 
 _WAYS: dict[str, dict[str, Any]] = {
@@ -249,7 +245,7 @@ def test_resume_and_undo_need_force_after_a_concurrent_password_change(server: P
 def test_rotate_works_on_a_url_with_a_host_name_and_port(server: Postgres) -> None:
     first = Role(server, {}).renew().replace("127.0.0.1", "localhost")
     ref = store("url", first)
-    assert main(["--store", "vault", "rotate", "url", "--service", SERVICE]) == 0
+    fw("--store vault rotate url --service", SERVICE)
     assert _psql(first) is False
     assert _psql(stored(ref)) is True
 
@@ -287,7 +283,7 @@ def test_rotate_infers_the_driver_from_stored_database_settings(
             last: "shop/eu",
         }
         run(operations().set_many(service, {f"{first}-{name}": Secret(value) for name, value in values.items()}))
-        assert main(["rotate", f"{first}-password", "--service", service]) == 0
+        fw("rotate", f"{first}-password", "--service", service)
         found = run(database.load(operations(), service))
         assert found.url_without_password() == f"postgresql://me%40corp@{place}"
         assert found.password != Secret("made-up")

@@ -30,7 +30,7 @@ def test_undo_fails_if_another_profile_was_rotated_later(alice: Colleague) -> No
     assert UNDO_PRODUCTION in text
     assert "`fw rotate API_KEY --undo`" in text
     assert (read_value(alice, ""), read_value(alice)) == before
-    assert "value of API_KEY (production)." in alice.fw(UNDO_PRODUCTION[4:-1], status=None).err
+    assert "value of API_KEY (production)." in alice.fw(UNDO_PRODUCTION[4:-1]).err
     alice.fw("rotate --undo")
     assert (read_value(alice, ""), read_value(alice)) == (DEVELOPMENT, LIVE)
 
@@ -51,7 +51,7 @@ def test_rotate_undo_with_a_secret_name_or_profile_option_undoes_only_that_rotat
 ) -> None:
     alice.fw(ROTATE)
     alice.fw(f"{ROTATE} {PRODUCTION}")
-    assert "old value of API_KEY." in alice.fw(f"rotate --undo {selection}", status=None).err
+    assert "old value of API_KEY." in alice.fw(f"rotate --undo {selection}").err
     assert read_value(alice, "") == DEVELOPMENT
     assert read_value(alice) != LIVE
     done = alice.fw("rotate --undo", status=3)
@@ -74,12 +74,12 @@ def test_rotate_reports_the_team_file_of_a_restricted_profile(tmp_path: Path) ->
     alice = Offboarding(tmp_path).alice
     alice.fw("team restrict production carol")
     for line in (ROTATE, "rotate --undo"):
-        done = alice.fw(f"{line} {PRODUCTION}", status=None)
+        done = alice.fw(f"{line} {PRODUCTION}")
         assert "Also updated API_KEY (production) in factorywager.production.team;" in done.err
     alice.fw("delete API_KEY --yes")
     alice.fw(f"delete API_KEY {PRODUCTION} --yes")
-    assert "add `--store team`" in alice.fw(f"secret history API_KEY {PRODUCTION}", status=None).err
-    assert "git" in alice.fw(f"secret history API_KEY {PRODUCTION} --store team", status=None).err
+    assert "add `--store team`" in alice.fw(f"secret history API_KEY {PRODUCTION}", status=3).err
+    assert "git" in alice.fw(f"secret history API_KEY {PRODUCTION} --store team", status=2).err
 
 
 @pytest.mark.parametrize("name", ["alice", "carol"])

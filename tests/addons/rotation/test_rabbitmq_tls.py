@@ -70,7 +70,6 @@ def test_rotate_changes_the_password_only_if_the_server_certificate_verifies(
     admin: bool,
     tls: TlsServer,
     monkeypatch: pytest.MonkeyPatch,
-    capfd: pytest.CaptureFixture[str],
 ) -> None:
     """``trusted`` is the system's CA.  The closed port shows that AMQP is verified before management is contacted."""
     user = User(tls.server)
@@ -79,6 +78,6 @@ def test_rotate_changes_the_password_only_if_the_server_certificate_verifies(
     url = f"amqps://app:made-up-4711@{address}".format(**tls.fields)
     monkeypatch.setenv("SSL_CERT_FILE", str(tls.fields[trusted]))
     options = ["--with", f"management={management}".format(**tls.fields), *(["--with", "admin=admin"] * admin)]
-    check_rotation(url, error, capfd, *options)
+    check_rotation(url, error, *options)
     assert user.accepts(stored(Ref(SERVICE, "url"))) is True
     assert user.accepts(url) == bool(error)

@@ -14,7 +14,7 @@ from factorywager.addons.rotation.drivers.postgresql import PostgresDriver
 from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.errors import ArgumentValueError, UnavailableError
 from factorywager.flow.blocking import run
-from harness.in_process import run_in_process
+from harness.in_process import fw
 
 _POSTGRES = "postgresql://app:made-up-7Qx2@127.0.0.1"
 _MYSQL = "mysql://app:made-up-7Qx2@127.0.0.1"
@@ -91,10 +91,9 @@ def test_rotate_fails_if_the_dotenv_file_sets_another_port(connect, monkeypatch,
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     Path(".env").write_text(f"DATABASE_URL={_POSTGRES}/shop\nPGPORT=5433\n")
-    assert run_in_process(["import", "--yes"]).status == 0
+    fw("import --yes")
 
-    done = run_in_process(["rotate", "DATABASE_URL", "--driver", "postgresql", "--yes"])
+    done = fw("rotate DATABASE_URL --driver postgresql --yes", status=2)
 
-    assert done.status == 2
     assert "PGPORT" in done.err
     connect.assert_not_called()

@@ -15,9 +15,8 @@ from addons.rotation.campaign import SERVICE, campaign, drawn, held_off, rotatio
 from factorywager.addons.databases.redis_session import RedisSession
 from factorywager.addons.rotation import drivers
 from factorywager.addons.rotation.rotations import RotationTask
-from factorywager.cli.main import main
 from factorywager.detection.login import Login, parse_login
-from factorywager.errors import AuthenticationError, ConflictError, PlatformError, UnavailableError
+from factorywager.errors import ConflictError, PlatformError, UnavailableError
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
 from factorywager.records.journal import Stage
@@ -25,8 +24,10 @@ from factorywager.system.database_tls.policy import TlsMode, TlsPolicy
 from factorywager.testing import DriverConformance
 from factorywager.testing.conformance.drivers import changing
 from harness.conda import install_programs
+from harness.in_process import fw
 from harness.parts import require
 from harness.process import WAIT_TIMEOUT, Process, eventually
+from harness.servers.logins import can_log_in
 from harness.servers.ports import free_ports
 
 pytestmark = [pytest.mark.external, pytest.mark.xdist_group("redis")]
@@ -68,11 +69,7 @@ class Server:
         return self.url(login)
 
     def accepts(self, value: str) -> bool:
-        try:
-            with self.session(parse_login(value)):
-                return True
-        except AuthenticationError:
-            return False
+        return can_log_in(self.session, parse_login(value))
 
 
 @pytest.fixture(scope="module", params=["redis", pytest.param("valkey", marks=pytest.mark.long)])
@@ -189,15 +186,12 @@ def other(program: str, tmp_path: Path) -> Iterator[Callable[..., str]]:
 FIRST = "made-up-4711"
 
 
-def test_rotate_fails_if_the_server_would_lose_the_password_on_restart(
-    other: Callable[..., str], capfd: pytest.CaptureFixture[str]
-) -> None:
+def test_rotate_fails_if_the_server_would_lose_the_password_on_restart(other: Callable[..., str]) -> None:
     """Most compose files start the server this way."""
     url = other("--requirepass", FIRST)
     ref = store("cache", url)
     for more in (["--dry-run"], [], ["--leaked"]):
-        assert main(["--store", "vault", "rotate", "cache", "--service", SERVICE, *more]) == ConflictError.exit_status
-        said = capfd.readouterr().err
+        said = fw("--store vault rotate cache --service", SERVICE, *more, status=ConflictError.exit_status).err
         assert "would lose the new password on restart" in said
         assert "fw rotate NAME --driver by-hand" in said
     assert stored(ref) == url

@@ -174,7 +174,7 @@ def test_revoke_gives_manual_instructions_if_crates_io_rejects_a_scoped_token(
 @pytest.mark.parametrize("issuer", ["Google"], indirect=True)
 def test_revoke_warns_that_google_revokes_the_whole_grant(command: CommandLine, issuer: Issuer) -> None:
     _replace_token(command, issuer)
-    assert "same grant" in command.fw("revoke token --at", issuer.url, "--dry-run", status=None).err
+    assert "same grant" in command.fw("revoke token --at", issuer.url, "--dry-run").err
     line = [sys.executable, "-m", "factorywager", "revoke", "token", "--at", issuer.url]
     terminal = Terminal(line, env=command.env, directory=command.directory, size=(80, 50))
     terminal.expect("[y/N]:")
@@ -201,7 +201,7 @@ def _replace(command: CommandLine, old: str, new: str = "made-up-new-value") -> 
 
 def _is_searched(command: CommandLine, secret: str) -> bool:
     (command.directory / "copy.txt").write_text(f"{secret}\n")
-    return {0: False, 20: True}[command.fw("scan copy.txt", status=None).status]
+    return command.fw("scan copy.txt", status=(0, 20)).status == 20
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,6 @@ from factorywager.detection.login import Login, parse_login
 from factorywager.errors import (
     AccessDeniedError,
     ArgumentValueError,
-    AuthenticationError,
     ConflictError,
     PlatformError,
     StoreError,
@@ -28,6 +27,7 @@ from factorywager.records.journal import Stage
 from factorywager.stores.memory import MemoryStore
 from factorywager.testing import DriverConformance
 from factorywager.testing.conformance.drivers import changing
+from harness.servers.logins import can_log_in
 from harness.servers.openbao import Development
 from harness.servers.postgres import ADMIN, Postgres
 
@@ -64,11 +64,7 @@ class Role:
         return self.postgres.url(Login(said["username"], said["password"]))
 
     def accepts(self, value: str) -> bool:
-        try:
-            with self.postgres.session(parse_login(value)):
-                return True
-        except AuthenticationError:
-            return False
+        return can_log_in(self.postgres.session, parse_login(value))
 
 
 @pytest.fixture(scope="module")

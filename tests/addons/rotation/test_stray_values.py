@@ -87,7 +87,7 @@ def test_rotate_exposed_still_lists_a_value_after_its_git_branch_is_deleted(team
     advice = read_advice(alice)
     assert "your vault has an exposed value" in advice
     assert b"your vault has an exposed value" in alice.fw("status").out
-    assert f"`fw delete pay-token {PRODUCTION}`".encode() in alice.fw(f"{EXPOSED} --store team").out
+    assert f"`fw delete pay-token {PRODUCTION}`".encode() in alice.fw(f"{EXPOSED} --store team", status=22).out
     follow(alice, advice.replace("fw delete", "fw delete --yes"), command, NEW)
     advice = read_advice(alice)
     assert re.search("exposed.* still has PAY_TOKEN", advice)
@@ -157,7 +157,7 @@ def test_rotate_exposed_lists_an_exposed_personal_override_but_not_an_outdated_l
     alice.git("pull -q")
     check_finished(alice)
     alice.fw(f"team pull {PRODUCTION}")
-    assert KNOWN in alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=LIVE, status=None).err
+    assert KNOWN in alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=LIVE).err
     follow(alice, read_advice(alice), "team pull")
     check_finished(alice)
 
@@ -169,7 +169,7 @@ def test_exposed_does_not_suggest_pushing_a_personal_value(team: Offboarding) ->
     done = team.alice.fw(FINISH, status=22)
     assert team.deployed == LIVE, done
     assert b"gets your own value" in done.out, done
-    assert "`fw push" not in done.err + team.alice.fw("status", status=None).err
+    assert "`fw push" not in done.err + team.alice.fw("status").err
 
 
 def test_restoring_an_exposed_value_with_undo_or_set_warns_and_does_not_suggest_fw_push(team: Offboarding) -> None:
@@ -177,17 +177,17 @@ def test_restoring_an_exposed_value_with_undo_or_set_warns_and_does_not_suggest_
     team.remove_bob()
     team.push(alice)
     alice.fw(FINISH)
-    done = alice.fw(f"rotate --undo --yes {PRODUCTION}", status=None)
+    done = alice.fw(f"rotate --undo --yes {PRODUCTION}")
     assert read_value(alice) == LIVE, done
     assert KNOWN in done.err, done
     assert "`fw push" not in done.err, done
-    assert "`fw push" not in alice.fw("status", status=None).err
+    assert "`fw push" not in alice.fw("status").err
     alice.fw(FINISH)
     status, screen = answer(alice, f"set API_KEY {PRODUCTION}", ("Value for", LIVE), ("Change it", "y"))
     assert status == 0, screen
     assert KNOWN in screen, screen
     assert "`fw push" not in screen, screen
-    done = alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=NEW, status=None)
+    done = alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=NEW)
     assert KNOWN not in done.err, done
     assert "`fw push" in done.err, done
 

@@ -185,7 +185,7 @@ def test_rotate_undo_picks_the_latest_rotation_across_the_vault_and_the_team_sto
 def test_undo_does_not_skip_another_profiles_later_rotation(load):
     alice = load(rotate_both).alice
     assert alice.answer("rotate --undo").status == CONFLICT
-    assert PRODUCTION in alice.fw("rotate --undo", status=None).err
+    assert PRODUCTION in alice.fw("rotate --undo").err
     assert alice.read_own("") == DEVELOPMENT
     assert alice.read() != LIVE
 
@@ -201,7 +201,8 @@ def test_an_undo_changes_only_the_selected_profile(load, selection):
 def test_rotate_undo_exits_with_3_if_only_a_different_profile_or_secret_was_rotated(load):
     alice = load().alice
     alice.fw("rotate API_KEY")
-    assert [alice.fw(line, status=3).status for line in (UNDO, "rotate other --undo")] == [3, 3]
+    alice.fw(UNDO, status=3)
+    alice.fw("rotate other --undo", status=3)
 
 
 @pytest.mark.parametrize("verb", ["--undo", "--resume --no-wait"])
@@ -219,21 +220,20 @@ def test_rotate_resume_keeps_the_old_value_valid_during_the_overlap_or_while_it_
     team.alice.fw(f"rotate --resume {PRODUCTION} --yes")
     team.alice.answer(f"rotate --resume {PRODUCTION} --no-wait", "n")
     assert LIVE in team.valid
-    assert "tee" in team.alice.fw(f"rotate --resume {PRODUCTION} --no-wait --dry-run", status=None).err
-    assert PRODUCTION in team.alice.fw("rotate --resume", status=None).err
+    assert "tee" in team.alice.fw(f"rotate --resume {PRODUCTION} --no-wait --dry-run").err
+    assert PRODUCTION in team.alice.fw("rotate --resume").err
 
 
 def test_rotate_undo_fails_and_keeps_a_value_that_was_set_after_the_rotation(load):
     alice = load(rotate_both).alice
     alice.share(OTHER, "")
-    assert [alice.fw(f"rotate API_KEY --undo {options}", status=None).status for options in ("--dry-run", "")] == [
-        CONFLICT
-    ] * 2
+    for options in ("--dry-run", ""):
+        alice.fw(f"rotate API_KEY --undo {options}", status=CONFLICT)
     assert alice.read_own("") == OTHER
 
 
 def test_rotate_undo_to_an_exposed_value_warns_that_the_host_has_the_undone_value(load):
-    assert "that you have just replaced" in load(replace_values).alice.fw(UNDO, status=None).err
+    assert "that you have just replaced" in load(replace_values).alice.fw(UNDO).err
 
 
 @pytest.mark.parametrize("is_replaced", [False, True])

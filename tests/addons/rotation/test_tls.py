@@ -75,7 +75,6 @@ def test_rotate_accepts_the_same_tls_setups_as_the_mariadb_client(
     error: str,
     mariadb: Database,
     files: dict[str, str],
-    capfd: pytest.CaptureFixture[str],
 ) -> None:
     url = f"{mariadb.renew().replace('127.0.0.1', host)}shop?{options.format(**files)}"
     argv = [*require("mariadb"), "--no-defaults", "--protocol=tcp", f"--host={host}", f"--port={mariadb.port}"]
@@ -83,7 +82,7 @@ def test_rotate_accepts_the_same_tls_setups_as_the_mariadb_client(
     environment = {"MYSQL_PWD": parse_login(url).password}
     done = subprocess.run(argv, env=environment, capture_output=True, text=True, timeout=60)
     assert (done.returncode != 0) is bool(error), done.stderr
-    check_rotation(url, error, capfd, "--with", "admin=admin")
+    check_rotation(url, error, "--with", "admin=admin")
 
 
 @pytest.mark.parametrize(
@@ -101,21 +100,19 @@ def test_rotate_accepts_the_same_tls_setups_as_the_mariadb_client(
     ],
 )
 def test_tls_options_apply_in_every_connection_string_format(
-    value: str, url: str, mariadb: Database, files: dict[str, str], capfd: pytest.CaptureFixture[str]
+    value: str, url: str, mariadb: Database, files: dict[str, str]
 ) -> None:
     fields = {**files, "port": mariadb.port, "password": parse_login(mariadb.renew()).password}
     options = ["--with", f"url={url.format(**fields)}"] if url else []
-    check_rotation(value.format(**fields), "not trusted", capfd, "--driver", "mariadb", *options)
+    check_rotation(value.format(**fields), "not trusted", "--driver", "mariadb", *options)
 
 
-def test_rotate_applies_the_tls_options_in_my_cnf(
-    mariadb: Database, files: dict[str, str], capfd: pytest.CaptureFixture[str]
-) -> None:
+def test_rotate_applies_the_tls_options_in_my_cnf(mariadb: Database, files: dict[str, str]) -> None:
     text = f'[mysqldump]\nssl-ca={files["ca"]}\n[client]\nssl-ca = "{files["other"]}"\nssl-verify-server-cert\n'
     home = Path(os.environ["HOME"])
     (home / "dotfile").write_text(text)
     (home / ".my.cnf").symlink_to("dotfile")
-    check_rotation(mariadb.renew().replace("127.0.0.1", "localhost"), "not trusted", capfd)
+    check_rotation(mariadb.renew().replace("127.0.0.1", "localhost"), "not trusted")
 
 
 @pytest.fixture
@@ -143,22 +140,20 @@ def redis(files: dict[str, str], tmp_path: Path) -> Iterator[int]:
     ],
 )
 def test_rotate_accepts_the_same_tls_setups_as_redis_cli(
-    options: str, flags: str, error: str, redis: int, files: dict[str, str], capfd: pytest.CaptureFixture[str]
+    options: str, flags: str, error: str, redis: int, files: dict[str, str]
 ) -> None:
     url = f"rediss://default:made-up-4711@localhost:{redis}/0"
     words = f"--cert {{cert}} --key {{key}} {flags}".format(**files).split()
     done = subprocess.run([*require("redis-cli"), "-u", url, *words, "PING"], capture_output=True, timeout=60)
     assert (done.stdout != b"PONG\n") is bool(error), done.stderr
-    check_rotation(f"{url}?ssl_certfile={{cert}}&ssl_keyfile={{key}}&{options}".format(**files), error, capfd)
+    check_rotation(f"{url}?ssl_certfile={{cert}}&ssl_keyfile={{key}}&{options}".format(**files), error)
 
 
-def test_rotate_fails_if_the_redis_url_disables_certificate_verification(
-    redis: int, capfd: pytest.CaptureFixture[str]
-) -> None:
+def test_rotate_fails_if_the_redis_url_disables_certificate_verification(redis: int) -> None:
     url = f"rediss://default:made-up-4711@localhost:{redis}/0?ssl_cert_reqs=none"
-    check_rotation(url, "add ssl_ca_certs=FILE", capfd)
+    check_rotation(url, "add ssl_ca_certs=FILE")
 
 
-def test_a_json_boolean_turns_tls_on_for_redis(redis: int, capfd: pytest.CaptureFixture[str]) -> None:
+def test_a_json_boolean_turns_tls_on_for_redis(redis: int) -> None:
     document = {"engine": "redis", "host": f"localhost:{redis}", "password": "made-up-4711", "tls": True}
-    check_rotation(json.dumps(document), "not trusted", capfd)
+    check_rotation(json.dumps(document), "not trusted")

@@ -6,10 +6,10 @@ from pathlib import Path
 from typing import Any
 
 from factorywager.detection.login import Login
-from factorywager.errors import AuthenticationError
 
 from ..command_line import CommandLine
 from ..process import eventually
+from .logins import can_log_in
 from .openbao import Development
 from .postgres import ADMIN, Postgres
 
@@ -94,11 +94,7 @@ class Lending:
 
     def accepts(self, user: str, password: str) -> bool:
         """Whether somebody can log in to the database with these."""
-        try:
-            with self.database.session(Login(user, password)):
-                return True
-        except AuthenticationError:
-            return False
+        return can_log_in(self.database.session, Login(user, password))
 
 
 def leave(command: CommandLine) -> None:
