@@ -12,10 +12,11 @@ from factorywager.addons.sync.one_way import Transfer
 from factorywager.addons.sync.side import ABSENT, ProtectedState, SideNames, SideState, SyncSide
 from factorywager.blocking import Secrets, Sync
 from factorywager.cli.session import Session
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.project import newer_declarations
 from factorywager.stores.memory import MemoryStore
 from factorywager.system.terminal.prompts import Prompts
-from harness.in_process import run_in_process
+from harness.in_process import fw
 
 from .machines import SERVICE, Machine, fill, held
 
@@ -31,13 +32,9 @@ def compare(here, there):
     return merging.merge({"a": here}, {"a": there}, {"a": SyncedState("old", "old", "old")})[0]
 
 
-def fw(line):
-    return run_in_process(line.split())
-
-
 def declare(text=REMOTE):
     Path("factorywager.toml").write_text(f'[project]\nname = "shop"\n[secrets.OURS]\n{text}')
-    assert fw("allow").status == 0
+    fw("allow")
 
 
 @pytest.fixture
@@ -141,26 +138,26 @@ def test_sync_records_equal_values_and_deletions_so_later_edits_are_not_conflict
 )
 def test_sync_pushes_nothing_in_a_dry_run_or_if_options_or_manifest_forbid_it(secrets, manifest, options, status):
     declare(manifest)
-    assert fw(f"store sync {options}").status == status
+    fw(f"store sync {options}", status=status)
     assert secrets.get("remote", "ours") is None
 
 
 def test_nothing_is_pulled_or_deleted_unless_the_manifest_allows_it(secrets):
     declare(REMOTE + 'direction = "push"')
     secrets.set("shop", "second", "example")
-    fw("store sync")
+    fw("store sync", status=EXIT_NEEDS_ATTENTION)
     secrets.delete("shop", "ours")
-    fw("store sync")
+    fw("store sync", status=EXIT_NEEDS_ATTENTION)
     assert (secrets.get("shop", "theirs"), secrets.get("remote", "ours")) == (None, "example")
     secrets.set("remote", "second", "newer")
-    assert fw("store sync --undo").status == 22
+    fw("store sync --undo", status=EXIT_NEEDS_ATTENTION)
 
 
 def test_a_sync_needs_trust_and_consent(secrets):
     with patch.object(Session, "can_prompt_at_terminal", True), patch.object(Prompts, "confirm", return_value=False):
-        assert "canceled" in fw("store sync").err
+        assert "canceled" in fw("store sync", status=6).err
     fw("deny")
-    assert fw("store sync").status == 4
+    fw("store sync", status=4)
     assert secrets.get("remote", "ours") is None
 
 
@@ -172,8 +169,7 @@ def test_sync_and_team_push_exit_with_the_stores_error_if_a_write_is_rejected(se
         declare("")
         fw("team init alice")
     with patch.object(SyncSide, "check_limits", side_effect=error):
-        done = fw(line)
-    assert done.status == error.exit_status
+        done = fw(line, status=error.exit_status)
     assert "1 change" not in done.err
 
 
@@ -211,13 +207,14 @@ def test_an_entry_outside_the_prefix_is_not_pulled(tmp_path):
 def test_team_push_rejects_ambiguous_options_and_names(secrets):
     declare("")
     fw("team init alice")
-    assert [fw(f"team push OURS {option}").status for option in ("--service other", "--store team")] == [2, 2]
-    run_in_process(["set", "OURS", "--store", "team"], "shared")
+    fw("team push OURS --service other", status=2)
+    fw("team push OURS --store team", status=2)
+    fw("set OURS --store team", stdin="shared")
     secrets.delete("shop", "ours")
-    assert fw("team push OURS --prune").status == 22
+    fw("team push OURS --prune", status=EXIT_NEEDS_ATTENTION)
     assert fw("get OURS --store team").out == b"shared\n"
     secrets.set_many("shop", {"ours": "one", "OURS": "another"})
-    assert "more than one name" in fw("team push OURS --force").err
+    assert "more than one name" in fw("team push OURS --force", status=EXIT_NEEDS_ATTENTION).err
 
 
 def test_find_common_state_ignores_a_value_that_was_synced_more_than_once():

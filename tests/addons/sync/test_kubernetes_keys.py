@@ -55,22 +55,22 @@ def _sync_by_stored_names(command: CommandLine, monkeypatch: pytest.MonkeyPatch)
 
 
 def test_sync_updates_the_existing_key(command: CommandLine, live: LiveSecret) -> None:
-    fw = VariableProject(command, "live", _SYNC)
-    assert fw("sync", "apply").out.split()[-2:] == [b"DB_PASSWORD", b"pull"]
-    assert fw.read_variables() == "old None"
-    fw("set", "DB_PASSWORD", value="new")
-    fw("set", "API_TOKEN", value="token")
-    fw("sync", "apply")
-    assert (live.read(), fw.list_changes()) == ({"DB_PASSWORD": "new", "API_TOKEN": "token"}, {})
-    fw("sync", "undo")
+    project = VariableProject(command, "live", _SYNC)
+    assert project.fw("sync apply").out.split()[-2:] == [b"DB_PASSWORD", b"pull"]
+    assert project.read_variables() == "old None"
+    project.fw("set DB_PASSWORD", stdin="new")
+    project.fw("set API_TOKEN", stdin="token")
+    project.fw("sync apply")
+    assert (live.read(), project.list_changes()) == ({"DB_PASSWORD": "new", "API_TOKEN": "token"}, {})
+    project.fw("sync undo")
     assert live.read() == {"DB_PASSWORD": "old"}
 
     live.patch("DB_PASSWORD", "theirs")
-    fw("sync", "apply", status=EXIT_NEEDS_ATTENTION)
-    fw("sync", "apply", "--there", "DB_PASSWORD")
-    assert fw.read_variables() == "theirs token"
-    fw("delete", "DB_PASSWORD")
-    fw("sync", "apply", "--prune")
+    project.fw("sync apply", status=EXIT_NEEDS_ATTENTION)
+    project.fw("sync apply --there DB_PASSWORD")
+    assert project.read_variables() == "theirs token"
+    project.fw("delete DB_PASSWORD")
+    project.fw("sync apply --prune")
     assert live.read() == {"API_TOKEN": "token"}
 
 
@@ -79,21 +79,21 @@ def test_project_reads_and_writes_a_secret_keyed_by_variable_names(
     command: CommandLine, live: LiveSecret, as_source: bool
 ) -> None:
     if as_source:
-        fw = VariableProject(
+        project = VariableProject(
             command, "shop", '[sources.pod]\nkind = "k8s"\nservice = "live"\n[defaults]\nchain = ["pod"]\n'
         )
     else:
-        fw = VariableProject(command, "live")
+        project = VariableProject(command, "live")
         command.env["FACTORYWAGER_STORE"] = "k8s"
-    assert (fw.read_variables(), fw("get", "DB_PASSWORD").out.strip()) == ("old None", b"old")
+    assert (project.read_variables(), project.fw("get DB_PASSWORD").out.strip()) == ("old None", b"old")
     command.env["FACTORYWAGER_STORE"] = "k8s"
-    fw("set", "DB_PASSWORD", value="new")
-    fw("set", "API_TOKEN", value="token")
-    fw("delete", "API_TOKEN")
+    project.fw("set DB_PASSWORD", stdin="new")
+    project.fw("set API_TOKEN", stdin="token")
+    project.fw("delete API_TOKEN")
     assert live.read() == {"DB_PASSWORD": "new"}
     if not as_source:
-        fw("set", "UNDECLARED", value="x")
-        assert fw("list", "--names").out.split() == [b"DB_PASSWORD", b"UNDECLARED"]
+        project.fw("set UNDECLARED", stdin="x")
+        assert project.fw("list --names").out.split() == [b"DB_PASSWORD", b"UNDECLARED"]
 
 
 @pytest.mark.parametrize("words", [("migrate", ".env", "--all"), ("import", "--all")], ids=lambda each: each[0])
@@ -101,55 +101,55 @@ def test_import_and_migrate_reuse_the_existing_key_of_a_kubernetes_secret(
     command: CommandLine, live: LiveSecret, words: tuple[str, ...]
 ) -> None:
     command.env["FACTORYWAGER_STORE"] = "k8s"
-    fw = VariableProject(command, "live")
+    project = VariableProject(command, "live")
     if words[0] == "import":
         (command.directory / "factorywager.toml").write_text('[project]\nname = "live"\n')
     (command.directory / ".env").write_text("DB_PASSWORD=old\nAPI_TOKEN=token\n")
-    fw(*words)
-    assert (live.read(), fw.read_variables()) == ({"DB_PASSWORD": "old", "API_TOKEN": "token"}, "old token")
+    project.fw(*words)
+    assert (live.read(), project.read_variables()) == ({"DB_PASSWORD": "old", "API_TOKEN": "token"}, "old token")
 
 
 def test_sync_updates_the_existing_key_if_an_earlier_sync_pulled_it_under_the_raw_name(
     command: CommandLine, live: LiveSecret, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    fw = VariableProject(command, "live", _SYNC)
+    project = VariableProject(command, "live", _SYNC)
     _sync_by_stored_names(command, monkeypatch)
-    assert (fw.read_variables(), fw.list_changes()) == ("old None", {})
-    fw("set", "DB_PASSWORD", value="new")
-    fw("sync", "apply")
+    assert (project.read_variables(), project.list_changes()) == ("old None", {})
+    project.fw("set DB_PASSWORD", stdin="new")
+    project.fw("sync apply")
     assert live.read() == {"DB_PASSWORD": "new"}
 
 
 def test_sync_keeps_using_the_lowercase_key_that_an_earlier_sync_pushed(
     command: CommandLine, live: LiveSecret, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    fw = VariableProject(command, "live", _SYNC)
-    fw("set", "API_TOKEN", value="1")
+    project = VariableProject(command, "live", _SYNC)
+    project.fw("set API_TOKEN", stdin="1")
     _sync_by_stored_names(command, monkeypatch)
-    fw("set", "API_TOKEN", value="2")
-    fw("sync", "apply")
-    fw("delete", "API_TOKEN")
-    fw("sync", "apply", "--prune")
-    fw("sync", "undo")
+    project.fw("set API_TOKEN", stdin="2")
+    project.fw("sync apply")
+    project.fw("delete API_TOKEN")
+    project.fw("sync apply --prune")
+    project.fw("sync undo")
     assert live.read() == {"DB_PASSWORD": "old", "api-token": "2"}
 
 
 def test_sync_keeps_both_values_and_warns_if_a_variable_is_stored_under_two_spellings(
     command: CommandLine, live: LiveSecret, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    fw = VariableProject(command, "live", _SYNC)
+    project = VariableProject(command, "live", _SYNC)
     _sync_by_stored_names(command, monkeypatch)
     with Secrets("vault", service="live") as secrets:  # no command creates a second spelling
         secrets.set("db-password", "new")
-    fw("sync", "apply", status=EXIT_NEEDS_ATTENTION)
+    project.fw("sync apply", status=EXIT_NEEDS_ATTENTION)
     assert live.read() == {"DB_PASSWORD": "old"}
 
     _sync_by_stored_names(command, monkeypatch)
-    assert "also stored as db-password" in fw("sync", "apply").err
-    assert "has both DB_PASSWORD and db-password" in fw("run", "--store", "k8s", "--", "true").err
-    assert (live.read(), fw.read_variables()) == ({"DB_PASSWORD": "old", "db-password": "new"}, "new None")
+    assert "also stored as db-password" in project.fw("sync apply").err
+    assert "has both DB_PASSWORD and db-password" in project.fw("run --store k8s -- true").err
+    assert (live.read(), project.read_variables()) == ({"DB_PASSWORD": "old", "db-password": "new"}, "new None")
 
-    fw("set", "--service", "live", "DB_PASSWORD", value="new")  # as the note advises
-    fw("delete", "--service", "live", "db-password")
-    fw("sync", "apply", "--prune")
-    assert (live.read(), fw.read_variables(), fw.list_changes()) == ({"DB_PASSWORD": "new"}, "new None", {})
+    project.fw("set --service live DB_PASSWORD", stdin="new")  # as the note advises
+    project.fw("delete --service live db-password")
+    project.fw("sync apply --prune")
+    assert (live.read(), project.read_variables(), project.list_changes()) == ({"DB_PASSWORD": "new"}, "new None", {})

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import random
 import shutil
 import tempfile
@@ -14,13 +13,13 @@ from typing import Final, NamedTuple
 import pytest
 
 from factorywager.addons.sync.merging import SyncAction, SyncConsent
+from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.vault.store import VaultStore
 from harness import team
 from harness.backups import KEY
 from harness.command_line import CommandLine
 from harness.plugin.repeats import often
-from harness.runner import Result
 from harness.servers.gnome_keyring import GnomeKeyring
 
 from .machines import Machine, fill, held
@@ -149,56 +148,50 @@ def test_restored_keyring_file_is_detected_as_older(keyring: GnomeKeyring, other
 def test_sync_plan_reports_which_store_was_restored(command: CommandLine) -> None:
     """The vault, and a team's file after `git checkout` of an earlier commit, which may be meant."""
 
-    def do(*words: str, value: str = "") -> Result:
-        return command.fw(*words, stdin=value, status=(0, 22))
-
     def put_back(copy: dict[Path, bytes]) -> None:
         for path, raw in copy.items():
             path.write_bytes(raw)
 
     team.pair(command)
     home = Path(command.env["FACTORYWAGER_HOME"])
-    do("allow")
-    do("set", "--service", "p", "a", value="made-up-1")
-    do("sync", "apply")
+    command.fw("allow")
+    command.fw("set --service p a", stdin="made-up-1")
+    command.fw("sync apply")
     vault = {path: path.read_bytes() for path in home.glob("vault*")}
     file = {path: path.read_bytes() for path in command.directory.glob("*.team")}
-    do("set", "--service", "p", "a", value="made-up-2")
-    do("sync", "apply")
+    command.fw("set --service p a", stdin="made-up-2")
+    command.fw("sync apply")
     put_back(vault)
-    shown = do("sync", "plan")
+    shown = command.fw("sync plan")
     assert "Your store appears to have been restored from a backup" in shown.err
     assert b"pull" in shown.out
-    do("sync", "apply")
-    assert do("get", "--service", "p", "a").out == b"made-up-2\n"
+    command.fw("sync apply")
+    assert command.fw("get --service p a").out == b"made-up-2\n"
     put_back(file)
-    shown = do("sync", "plan", "--json")
-    assert (json.loads(shown.out)["older"], json.loads(shown.out)["changes"][0]["action"]) == ("there", "conflict")
+    shown = command.fw("sync plan --json", status=EXIT_NEEDS_ATTENTION)
+    assert (shown.json()["older"], shown.json()["changes"][0]["action"]) == ("there", "conflict")
 
 
 @pytest.mark.smoke
 @pytest.mark.long
 def test_values_restored_from_a_backup_do_not_overwrite_newer_remote_values(command: CommandLine) -> None:
-    def do(*words: str, value: str = "") -> Result:
-        return command.fw(*words, stdin=value, status=(0, 22))
-
     team.pair(command)
     (command.directory / "key").write_text(f"{KEY}\n")
-    do("allow")
+    command.fw("allow")
     for name in ("a", "b"):
-        do("set", "--service", "p", name, value="made-up-1")
-    do("sync", "apply")
-    do("vault", "backup", "last-week", "--to", str(KEY.public))
-    do("set", "--service", "p", "a", value="made-up-2")
-    do("sync", "apply")
+        command.fw("set --service p", name, stdin="made-up-1")
+    command.fw("sync apply")
+    command.fw("vault backup last-week --to", str(KEY.public))
+    command.fw("set --service p a", stdin="made-up-2")
+    command.fw("sync apply")
     for path in Path(command.env["FACTORYWAGER_HOME"]).glob("vault*"):
         path.unlink()
-    do("vault", "restore", "last-week", "--key", "key")
-    do("set", "--service", "p", "b", value="made-up-3")
-    changes = {each["name"]: each["action"] for each in json.loads(do("sync", "plan", "--json").out)["changes"]}
+    command.fw("vault restore last-week --key key")
+    command.fw("set --service p b", stdin="made-up-3")
+    changes = {each["name"]: each["action"] for each in command.fw("sync plan --json").json()["changes"]}
     assert changes == {"a": "pull", "b": "push"}
-    do("sync", "apply")
-    assert do("get", "--service", "p", "a").out == b"made-up-2\n"
+    command.fw("sync apply")
+    assert command.fw("get --service p a").out == b"made-up-2\n"
 
 
 class Held(NamedTuple):

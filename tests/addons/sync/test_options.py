@@ -123,13 +123,13 @@ def test_empty_remote_value_does_not_delete_the_local_secret(
 @pytest.mark.long
 def test_saved_plan_is_applied_only_with_its_original_options(command: CommandLine) -> None:
     team.pair(command)
-    for line in (["allow"], ["set", "--service", "p", "old"], ["sync", "apply"], ["delete", "--service", "p", "old"]):
-        command.fw(*line, stdin="made-up")
+    for line in ("allow", "set --service p old", "sync apply", "delete --service p old"):
+        command.fw(line, stdin="made-up")
     command.fw("sync plan --deletions 1 --save plan")
     command.fw("sync apply --plan plan --prune", status=2)
     file = command.directory / "plan"
     file.write_text(file.read_text().replace('"deletions": 1', '"deletions": null'))
-    assert "the plan is out of date" in command.fw("sync apply --plan plan", status=None).err
+    assert "the plan is out of date" in command.fw("sync apply --plan plan", status=12).err
     file.write_text(file.read_text().replace('"deletions": null', '"deletions": 1'))
     command.fw("sync apply --plan plan")
     command.fw("get --service p --store team old", status=3)
@@ -138,21 +138,17 @@ def test_saved_plan_is_applied_only_with_its_original_options(command: CommandLi
 @pytest.mark.smoke
 @pytest.mark.long
 def test_sync_plan_prints_a_rename_and_the_here_option_resolves_a_later_conflict(command: CommandLine) -> None:
-    def do(*words: str, value: str = "") -> str:
-        done = command.fw(*words, stdin=value)
-        return done.text
-
     team.pair(command)
-    do("allow")
-    do("set", "--service", "p", "old", value="made-up")
-    do("sync", "apply")
-    do("delete", "--service", "p", "old")
-    do("set", "--service", "p", "new", value="made-up")
-    shown = do("sync", "plan", "--prune")
+    command.fw("allow")
+    command.fw("set --service p old", stdin="made-up")
+    command.fw("sync apply")
+    command.fw("delete --service p old")
+    command.fw("set --service p new", stdin="made-up")
+    shown = command.fw("sync plan --prune").text
     assert re.search(r"^old +rename to new$", shown, re.M), shown
-    do("sync", "apply", "--prune")
-    do("set", "--service", "p", "new", "--store", "team", value="theirs")
-    do("set", "--service", "p", "new", value="ours")
+    command.fw("sync apply --prune")
+    command.fw("set --service p new --store team", stdin="theirs")
+    command.fw("set --service p new", stdin="ours")
     command.fw("sync apply", status=22)
-    do("sync", "apply", "--here", "new")
-    assert do("get", "--service", "p", "new", "--store", "team") == "ours\n"
+    command.fw("sync apply --here new")
+    assert command.fw("get --service p new --store team").text == "ours\n"

@@ -15,10 +15,9 @@ from factorywager.addons.sync.base import SyncBase
 from factorywager.blocking import Secrets
 from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.errors import ConflictError
-from harness.in_process import run_in_process
+from harness.in_process import InProcess
 from harness.mocks import azure, doppler, google
 from harness.mocks.aws import Moto
-from harness.runner import Result
 from harness.servers.kube_apiserver import ApiServer, api_server
 from harness.servers.openbao import TOKEN, Development
 
@@ -31,7 +30,7 @@ _PRODUCTION = {"API_KEY": "equal", "DB_PASSWORD": "production"}
 _REFUSED = ConflictError.exit_status
 
 
-class Laptop:
+class Laptop(InProcess):
     """The project ``shop``, with a vault in a home of its own."""
 
     def __init__(self, directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -49,19 +48,14 @@ class Laptop:
             '[project]\nname = "shop"\n[profiles.production]\n[secrets.API_KEY]\n[secrets.DB_PASSWORD]\n'
             f'[sync.cloud]\nstore = "{store}"\nservice = "{self.service}"\n{more}'
         )
-        self("allow")
-        self("allow --profile production")
-
-    def __call__(self, line: str, value: str = "", status: int = 0) -> Result:
-        done = run_in_process(line.split(), value)
-        assert done.status == status, (line, done.out, done.err)
-        return done
+        self.fw("allow")
+        self.fw("allow --profile production")
 
     def expect_first_sync(self) -> None:
         """After a change of API_KEY here, with production's values there."""
-        changes = json.loads(self("store sync --json", status=EXIT_NEEDS_ATTENTION).out)["changes"]
+        changes = self.fw("store sync --json", status=EXIT_NEEDS_ATTENTION).json()["changes"]
         assert [change["action"] for change in changes] == ["conflict", "conflict"]
-        assert self("get DB_PASSWORD").out.strip() == b"development"
+        assert self.fw("get DB_PASSWORD").out.strip() == b"development"
 
 
 class Account:
@@ -123,7 +117,7 @@ def _sync_as_version_1_8_2(laptop: Laptop) -> None:
     set_place = SyncBase.set_place
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(SyncBase, "set_place", lambda base, place: set_place(base, place.partition("\n")[0]))
-        laptop("store sync")
+        laptop.fw("store sync")
 
 
 # --- accounts and clusters ----------------------------------------------------------------------
@@ -132,8 +126,8 @@ def _sync_as_version_1_8_2(laptop: Laptop) -> None:
 @pytest.mark.parametrize("profiles", [("dev", "prod"), ("work", "work"), (None, None)])
 def test_another_aws_account_gets_a_first_sync(laptop, development, production, profiles):
     development.log_in(profiles[0])
-    laptop("store sync")
-    laptop("set API_KEY", "experiment")
+    laptop.fw("store sync")
+    laptop.fw("set API_KEY", stdin="experiment")
     production.log_in(profiles[1])
     laptop.expect_first_sync()
     assert production.read() == _PRODUCTION
@@ -141,7 +135,7 @@ def test_another_aws_account_gets_a_first_sync(laptop, development, production, 
 
 def test_another_aws_account_gets_a_first_sync_after_an_upgrade(laptop, development, production):
     _sync_as_version_1_8_2(laptop)
-    laptop("set API_KEY", "experiment")
+    laptop.fw("set API_KEY", stdin="experiment")
     production.log_in()
     laptop.expect_first_sync()
 
@@ -151,33 +145,33 @@ def test_switching_aws_accounts_is_detected_even_if_the_first_account_started_em
 ):
     Account(moto, laptop, "333333333333", None).log_in("work")
     for name, value in _DEVELOPMENT.items():
-        laptop(f"set {name}", value)
-    laptop("store sync")
-    laptop("set API_KEY", "experiment")
+        laptop.fw(f"set {name}", stdin=value)
+    laptop.fw("store sync")
+    laptop.fw("set API_KEY", stdin="experiment")
     production.log_in("work")
     laptop.expect_first_sync()
 
 
 @pytest.mark.parametrize(("is_upgrade", "profile"), [(False, "renamed"), (True, None)])
 def test_a_new_login_to_the_same_account_continues_the_sync(laptop, development, is_upgrade, profile):
-    _sync_as_version_1_8_2(laptop) if is_upgrade else laptop("store sync")
-    laptop("set API_KEY", "ours")
+    _sync_as_version_1_8_2(laptop) if is_upgrade else laptop.fw("store sync")
+    laptop.fw("set API_KEY", stdin="ours")
     development.write({**_DEVELOPMENT, "DB_PASSWORD": "theirs"})
     development.log_in(profile)
-    laptop("store sync")
+    laptop.fw("store sync")
     assert development.read() == {"API_KEY": "ours", "DB_PASSWORD": "theirs"}
-    assert laptop("get DB_PASSWORD").out.strip() == b"theirs"
+    assert laptop.fw("get DB_PASSWORD").out.strip() == b"theirs"
 
 
 def test_undo_is_refused_in_another_account(laptop, development, production):
-    laptop("store sync")
-    laptop("set DB_PASSWORD", "production")
-    laptop("store sync")
+    laptop.fw("store sync")
+    laptop.fw("set DB_PASSWORD", stdin="production")
+    laptop.fw("store sync")
     production.log_in()
-    laptop("store sync --undo", status=_REFUSED)
+    laptop.fw("store sync --undo", status=_REFUSED)
     assert production.read() == _PRODUCTION
     development.log_in()
-    laptop("store sync --undo")
+    laptop.fw("store sync --undo")
     assert development.read() == _DEVELOPMENT
 
 
@@ -189,8 +183,8 @@ def test_another_doppler_config_gets_a_first_sync_if_only_the_token_selects_it(l
         laptop.export({"DOPPLER_API_HOST": server.url, "DOPPLER_TOKEN": doppler.TOKEN})
         laptop.declare("doppler")
         server.secrets = {**_DEVELOPMENT}
-        laptop("store sync")
-        laptop("set API_KEY", "experiment")
+        laptop.fw("store sync")
+        laptop.fw("set API_KEY", stdin="experiment")
         server.config, server.secrets = "prd", {**_PRODUCTION}
         laptop.expect_first_sync()
 
@@ -208,8 +202,8 @@ def test_another_google_project_gets_a_first_sync_if_only_the_login_selects_it(l
         laptop.export({"CLOUDSDK_API_ENDPOINT_OVERRIDES_SECRETMANAGER": server.url, "NO_GCE_CHECK": "true"})
         laptop.export({"GOOGLE_APPLICATION_CREDENTIALS": str(account)})
         laptop.declare("gcp")
-        _sync_as_version_1_8_2(laptop) if is_upgrade else laptop("store sync")
-        laptop("set API_KEY", "experiment")
+        _sync_as_version_1_8_2(laptop) if is_upgrade else laptop.fw("store sync")
+        laptop.fw("set API_KEY", stdin="experiment")
         account.write_text(json.dumps(json.loads(account.read_text()) | {"project_id": "production"}))
         laptop.expect_first_sync()
 
@@ -227,8 +221,8 @@ def test_another_key_vault_gets_a_first_sync_if_its_secrets_date_from_the_same_s
         laptop.export({"AZURE_AUTHORITY_HOST": vaults[0].url, "AZURE_KEYVAULT_URL": vaults[0].url})
         laptop.service = "/"
         laptop.declare("azure")
-        laptop("store sync")
-        laptop("set API_KEY", "experiment")
+        laptop.fw("store sync")
+        laptop.fw("set API_KEY", stdin="experiment")
         laptop.export({"AZURE_KEYVAULT_URL": vaults[1].url})
         laptop.expect_first_sync()
 
@@ -241,15 +235,15 @@ def test_sync_state_survives_a_new_openbao_address_but_resets_for_another_namesp
         server.cli("kv", "put", f"-namespace={namespace}", f"secret/{laptop.service}", *fields)
     laptop.export({"BAO_ADDR": server.address, "BAO_TOKEN": TOKEN})
     laptop.declare("openbao")
-    laptop("store sync")
-    laptop("set DB_PASSWORD", "moved")
+    laptop.fw("store sync")
+    laptop.fw("set DB_PASSWORD", stdin="moved")
     laptop.export({"BAO_ADDR": f"unix://{server.socket}"})
-    laptop("store sync")
+    laptop.fw("store sync")
     assert server.cli("kv", "get", "-field=DB_PASSWORD", f"secret/{laptop.service}") == "moved"
 
-    laptop("set DB_PASSWORD", "development")
-    laptop("store sync")
-    laptop("set API_KEY", "experiment")
+    laptop.fw("set DB_PASSWORD", stdin="development")
+    laptop.fw("store sync")
+    laptop.fw("set API_KEY", stdin="experiment")
     laptop.export({"BAO_NAMESPACE": laptop.service})
     laptop.expect_first_sync()
 
@@ -265,8 +259,8 @@ def test_another_kubectl_context_gets_a_first_sync(laptop, api_server: ApiServer
     config = api_server.write_config(tmp_path / "kubeconfig", namespaces[0])
     laptop.export({"KUBECONFIG": str(config), "PATH": f"{api_server.programs}:{os.environ['PATH']}"})
     laptop.declare("k8s")
-    laptop("store sync")
-    laptop("set API_KEY", "experiment")
+    laptop.fw("store sync")
+    laptop.fw("set API_KEY", stdin="experiment")
     api_server.write_config(config, namespaces[1])
     laptop.expect_first_sync()
 
@@ -278,53 +272,53 @@ def test_another_kubectl_context_gets_a_first_sync(laptop, api_server: ApiServer
 def test_sync_rejects_a_second_profile_for_one_remote_even_if_the_remote_values_changed(
     laptop, development, is_upgrade
 ):
-    _sync_as_version_1_8_2(laptop) if is_upgrade else laptop("store sync")
+    _sync_as_version_1_8_2(laptop) if is_upgrade else laptop.fw("store sync")
     changed = {"API_KEY": "changed"}
     development.write(changed)
-    laptop("set DB_PASSWORD --profile production", "production")
-    assert "profile default" in laptop("store sync --profile production", status=_REFUSED).err
+    laptop.fw("set DB_PASSWORD --profile production", stdin="production")
+    assert "profile default" in laptop.fw("store sync --profile production", status=_REFUSED).err
     assert development.read() == changed
 
 
 def test_sync_rejects_a_second_profile_if_the_remote_holds_the_first_profiles_values(laptop, development):
     development.write({"API_KEY": "equal"})
-    laptop("set API_KEY", "equal")
-    laptop("set DB_PASSWORD --profile production", "production")
-    laptop("store sync --profile production", status=_REFUSED)
+    laptop.fw("set API_KEY", stdin="equal")
+    laptop.fw("set DB_PASSWORD --profile production", stdin="production")
+    laptop.fw("store sync --profile production", status=_REFUSED)
     assert development.read() == {"API_KEY": "equal"}
 
 
 def test_each_profile_syncs_with_its_own_account_and_no_other(laptop, development, production):
-    laptop("store sync")
+    laptop.fw("store sync")
     production.log_in()
-    laptop("store sync --profile production")
-    assert laptop("get DB_PASSWORD --profile production").out.strip() == b"production"
-    laptop("store sync", status=_REFUSED)
+    laptop.fw("store sync --profile production")
+    assert laptop.fw("get DB_PASSWORD --profile production").out.strip() == b"production"
+    laptop.fw("store sync", status=_REFUSED)
     development.log_in()
-    laptop("store sync --profile production", status=_REFUSED)
-    laptop("store sync")
+    laptop.fw("store sync --profile production", status=_REFUSED)
+    laptop.fw("store sync")
 
 
 def test_two_profiles_may_pull_from_one_remote(laptop):
     with Secrets("vault") as secrets:
         secrets.set(laptop.service, "api-key", "shared")
     laptop.declare("vault", 'direction = "pull"')
-    laptop("store sync")
-    laptop("store sync --profile production")
+    laptop.fw("store sync")
+    laptop.fw("store sync --profile production")
 
 
 def test_sync_keeps_profiles_apart_on_a_remote_declared_without_a_service(laptop, server: Development):
     laptop.export({"BAO_ADDR": server.address, "BAO_TOKEN": TOKEN})
     laptop.declare("openbao")
-    laptop("set API_KEY", "development")
-    laptop("set DB_PASSWORD --profile production", "production")
-    laptop("store sync")
-    laptop("store sync --profile production", status=_REFUSED)
+    laptop.fw("set API_KEY", stdin="development")
+    laptop.fw("set DB_PASSWORD --profile production", stdin="production")
+    laptop.fw("store sync")
+    laptop.fw("store sync --profile production", status=_REFUSED)
 
     manifest = Path("factorywager.toml")
     manifest.write_text(manifest.read_text().partition("service =")[0])
     for profile in ("production", "default"):
-        laptop(f"allow --profile {profile}")
-        laptop(f"store sync --profile {profile}")
+        laptop.fw(f"allow --profile {profile}")
+        laptop.fw(f"store sync --profile {profile}")
     assert server.cli("kv", "get", "-field=value", "secret/shop/production/db-password") == "production"
-    laptop("get DB_PASSWORD", status=3)
+    laptop.fw("get DB_PASSWORD", status=3)

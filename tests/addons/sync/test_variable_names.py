@@ -31,20 +31,20 @@ def test_pair_spellings_drops_the_sync_state_of_two_spellings_that_were_synced_s
 
 
 def test_variable_with_an_explicit_entry_name_ignores_an_entry_named_like_the_variable(command: CommandLine) -> None:
-    fw = VariableProject(command, "shop", 'name = "staging-token"\n')
-    fw("set", "DB_PASSWORD", value="a")
+    project = VariableProject(command, "shop", 'name = "staging-token"\n')
+    project.fw("set DB_PASSWORD", stdin="a")
     with Secrets(service="shop") as secrets:  # `fw set` would write the entry that the manifest names
         secrets.set("API_TOKEN", "another")
-    assert fw.read_variables() == "a None"
+    assert project.read_variables() == "a None"
 
 
 @pytest.mark.long
 def test_sync_matches_spellings_of_undeclared_names_without_renaming_either_entry(command: CommandLine) -> None:
-    fw = VariableProject(command, "shop", '[sync.other]\nstore = "vault"\nservice = "other"\nprefix = "APP_"\n')
-    fw("set", "--service", "shop", "smtp-key", value="ours")
-    fw("set", "--service", "other", "APP_SMTP_KEY", value="theirs")
-    fw("set", "--service", "other", "APP_EXTRA", value="x")
-    fw("sync", "apply", "--here", "SMTP_KEY")
+    project = VariableProject(command, "shop", '[sync.other]\nstore = "vault"\nservice = "other"\nprefix = "APP_"\n')
+    project.fw("set --service shop smtp-key", stdin="ours")
+    project.fw("set --service other APP_SMTP_KEY", stdin="theirs")
+    project.fw("set --service other APP_EXTRA", stdin="x")
+    project.fw("sync apply --here SMTP_KEY")
     assert Secrets("vault").get_many("other") == {"APP_SMTP_KEY": "ours", "APP_EXTRA": "x"}
     assert Secrets("vault").get_many("shop") == {"smtp-key": "ours", "EXTRA": "x"}
 
@@ -85,24 +85,24 @@ def test_sync_updates_a_cloud_secret_under_its_existing_name_instead_of_adding_a
     new: str,
 ) -> None:
     with _serve(make, command, tmp_path):
-        fw = VariableProject(command, "shop", f'[sync.cloud]\nstore = "{store}"\nservice = "{service}"\n')
+        project = VariableProject(command, "shop", f'[sync.cloud]\nstore = "{store}"\nservice = "{service}"\n')
         there = ("--store", store, "--service", service)
 
         def read_remote() -> dict[str, str]:
-            return {each["name"]: each["value"] for each in json.loads(fw("list", "--show", "--json", *there).out)}
+            return {each["name"]: each["value"] for each in project.fw("list --show --json", *there).json()}
 
-        fw("set", existing, *there, value="old")
-        fw("sync", "apply")
-        assert fw.read_variables() == "old None"
-        fw("set", "DB_PASSWORD", value="new")
-        fw("set", "API_TOKEN", value="token")
-        fw("sync", "apply")
-        assert (read_remote(), fw.list_changes()) == ({existing: "new", new: "token"}, {})
+        project.fw("set", existing, *there, stdin="old")
+        project.fw("sync apply")
+        assert project.read_variables() == "old None"
+        project.fw("set DB_PASSWORD", stdin="new")
+        project.fw("set API_TOKEN", stdin="token")
+        project.fw("sync apply")
+        assert (read_remote(), project.list_changes()) == ({existing: "new", new: "token"}, {})
 
-        fw = VariableProject(command, service)
+        project = VariableProject(command, service)
         command.env["FACTORYWAGER_STORE"] = store
-        assert fw.read_variables() == "new token"
-        fw("set", "DB_PASSWORD", value="direct")
+        assert project.read_variables() == "new token"
+        project.fw("set DB_PASSWORD", stdin="direct")
         assert sorted(read_remote().values()) == ["direct", "token"]
 
 
@@ -111,17 +111,17 @@ def test_sync_treats_the_fields_of_an_aws_json_secret_as_separate_secrets(comman
     with _serve(start_aws, command, tmp_path) as place:
         aws = place.server.client("secretsmanager")
         aws.create_secret(Name="prod/web", SecretString=json.dumps({"DB_PASSWORD": "old", "port": 5432}))
-        fw = VariableProject(command, "prod/web", '[sync.cloud]\nstore = "aws"\n')
-        fw("sync", "apply")
-        assert fw.read_variables() == "old None"
-        fw("set", "DB_PASSWORD", value="new")
-        fw("set", "API_TOKEN", value="token")
-        fw("sync", "apply")
-        assert fw.list_changes() == {}
-        fw("set", "--store", "aws", "API_TOKEN", value="theirs")
-        fw("set", "API_TOKEN", value="ours")
-        fw("sync", "apply", status=EXIT_NEEDS_ATTENTION)
-        fw("delete", "--store", "aws", "DB_PASSWORD")
+        project = VariableProject(command, "prod/web", '[sync.cloud]\nstore = "aws"\n')
+        project.fw("sync apply")
+        assert project.read_variables() == "old None"
+        project.fw("set DB_PASSWORD", stdin="new")
+        project.fw("set API_TOKEN", stdin="token")
+        project.fw("sync apply")
+        assert project.list_changes() == {}
+        project.fw("set --store aws API_TOKEN", stdin="theirs")
+        project.fw("set API_TOKEN", stdin="ours")
+        project.fw("sync apply", status=EXIT_NEEDS_ATTENTION)
+        project.fw("delete --store aws DB_PASSWORD")
         stored = json.loads(aws.get_secret_value(SecretId="prod/web")["SecretString"])
         assert stored == {"API_TOKEN": "theirs", "port": 5432}
         assert [each["Name"] for each in aws.list_secrets()["SecretList"]] == ["prod/web"]

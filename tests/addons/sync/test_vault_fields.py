@@ -12,7 +12,7 @@ import pytest
 
 from factorywager.blocking import Secrets
 from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
-from factorywager.errors import BestPracticeWarning
+from factorywager.errors import BestPracticeWarning, ConflictError
 from harness.command_line import CommandLine
 from harness.servers.openbao import TOKEN, Development
 
@@ -60,36 +60,36 @@ def _limit_token(server: Development, command: CommandLine, *paths: str) -> None
 def test_sync_changes_single_fields(server: Development, command: CommandLine, web: str, is_limited: bool) -> None:
     if is_limited:
         _limit_token(server, command, f"secret/data/{web}")
-    fw = VariableProject(command, web, f"[secrets.SMTP_KEY]\nrequired = false\n{_SYNC}")
-    fw("sync", "apply")
-    assert fw.read_variables() == "a b"
-    fw("set", "DB_PASSWORD", value="new")
-    fw("set", "SMTP_KEY", value="smtp")
+    project = VariableProject(command, web, f"[secrets.SMTP_KEY]\nrequired = false\n{_SYNC}")
+    project.fw("sync apply")
+    assert project.read_variables() == "a b"
+    project.fw("set DB_PASSWORD", stdin="new")
+    project.fw("set SMTP_KEY", stdin="smtp")
     server.cli("kv", "patch", f"secret/{web}", "API_TOKEN=theirs")
-    fw("sync", "apply")
+    project.fw("sync apply")
     assert _read(server, web) == {"DB_PASSWORD": "new", "API_TOKEN": "theirs", "SMTP_KEY": "smtp"}
-    assert (fw.read_variables(), fw.list_changes()) == ("new theirs", {})
-    fw("delete", "SMTP_KEY")
-    fw("set", "API_TOKEN", value="ours")
+    assert (project.read_variables(), project.list_changes()) == ("new theirs", {})
+    project.fw("delete SMTP_KEY")
+    project.fw("set API_TOKEN", stdin="ours")
     server.cli("kv", "patch", f"secret/{web}", "API_TOKEN=again")
-    fw("sync", "apply", "--prune", status=EXIT_NEEDS_ATTENTION)
+    project.fw("sync apply --prune", status=EXIT_NEEDS_ATTENTION)
     assert _read(server, web) == {"DB_PASSWORD": "new", "API_TOKEN": "again"}
     assert server.api("LIST", f"secret/metadata/{web}")[0] == 404
 
 
 def test_project_reads_and_writes_the_fields_of_one_secret(server: Development, command: CommandLine, web: str) -> None:
-    fw = VariableProject(command, web)
+    project = VariableProject(command, web)
     command.env["FACTORYWAGER_STORE"] = "openbao"
-    fw("set", "DB_PASSWORD", value="new")
-    assert fw("get", "DB_PASSWORD", "--version", "1").out.strip() == b"a"
-    assert "cannot purge one field" in command.fw("purge --yes API_TOKEN", status=None).err
+    project.fw("set DB_PASSWORD", stdin="new")
+    assert project.fw("get DB_PASSWORD --version 1").out.strip() == b"a"
+    assert "cannot purge one field" in project.fw("purge --yes API_TOKEN", status=ConflictError.exit_status).err
     _limit_token(server, command, f"secret/data/{web}")
-    assert fw.read_variables() == "new b"
-    assert fw("list", "--names", "--service", web).out.split() == [b"API_TOKEN", b"DB_PASSWORD"]
-    fw("delete", "API_TOKEN")
+    assert project.read_variables() == "new b"
+    assert project.fw("list --names --service", web).out.split() == [b"API_TOKEN", b"DB_PASSWORD"]
+    project.fw("delete API_TOKEN")
     assert _read(server, web) == {"DB_PASSWORD": "new"}
-    fw("delete", "DB_PASSWORD")
-    fw("set", "API_TOKEN", value="c")
+    project.fw("delete DB_PASSWORD")
+    project.fw("set API_TOKEN", stdin="c")
     assert _read(server, web) == {"API_TOKEN": "c"}
 
 
@@ -122,9 +122,9 @@ def test_secret_at_its_own_path_takes_precedence_over_a_field_of_the_same_name(
     server: Development, command: CommandLine, web: str
 ) -> None:
     server.cli("kv", "put", f"secret/{web}/API_TOKEN", "value=beside")
-    fw = VariableProject(command, web, _SYNC)
-    assert "the field API_TOKEN" in fw("sync", "apply").err
-    assert fw.read_variables() == "a beside"
+    project = VariableProject(command, web, _SYNC)
+    assert "the field API_TOKEN" in project.fw("sync apply").err
+    assert project.read_variables() == "a beside"
     secrets = Secrets("openbao", service=web)
     secrets.set("API_TOKEN", "changed")
     assert _read(server, f"{web}/API_TOKEN") == {"value": "changed"}
@@ -144,10 +144,10 @@ def test_project_works_with_a_policy_for_only_its_per_secret_paths(
     server: Development, command: CommandLine, web: str
 ) -> None:
     _limit_token(server, command, f"secret/data/{web}-2/db-password", f"secret/data/{web}-2/api-token")
-    fw = VariableProject(command, f"{web}-2")
+    project = VariableProject(command, f"{web}-2")
     command.env["FACTORYWAGER_STORE"] = "openbao"
-    fw("set", "DB_PASSWORD", value="x")
-    assert fw.read_variables() == "x None"
+    project.fw("set DB_PASSWORD", stdin="x")
+    assert project.read_variables() == "x None"
 
 
 def test_fields_can_be_read_written_and_deleted_on_kv_v1(server: Development, web: str) -> None:

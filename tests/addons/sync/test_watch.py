@@ -43,7 +43,7 @@ def test_watch_pulls_changes_and_pushes_only_with_the_push_option(command: Comma
     finally:
         process.stop(signal.SIGINT)
     assert command.fw("get second --service p").out == b"made-up too\n"
-    assert (command.fw("get ours --service p --store team", status=None).status == 0) is pushes
+    command.fw("get ours --service p --store team", status=0 if pushes else 3)
     assert not [line for line in process.errors if "Traceback" in line]
 
 
