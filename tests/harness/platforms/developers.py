@@ -12,6 +12,7 @@ from typing import Final
 from packaging.requirements import Requirement
 
 from ..parts import require
+from ..runner import git
 from .darwin_like import DarwinLike
 from .newest_windows_python import PLATFORM, install_newest_python
 from .windows_python import kept, run
@@ -41,7 +42,7 @@ class WindowsDeveloper:
     def __init__(self, wine: Wine) -> None:
         self.home = wine.prefix / "drive_c/users" / USER
         self.clone = self.home / "factorywager"
-        run(["git", "clone", "-q", "-c", "core.autocrlf=true", str(ROOT), str(self.clone)])
+        git(ROOT, "clone -q -c core.autocrlf=true", ROOT, self.clone)
         assert wine.run(["winecfg", "-v", "win10"]).status == 0
         python = install_newest_python()
         self.prefix = [*require("wine64"), str(python), "-c", _LOG_IN]
@@ -64,7 +65,7 @@ class MacDeveloper:
     def __init__(self, darwin: DarwinLike, directory: Path) -> None:
         self.home = directory / "zoe"
         self.clone = self.home / "factorywager"
-        run(["git", "clone", "-q", str(ROOT), str(self.clone)])
+        git(ROOT, "clone -q", ROOT, self.clone)
         (self.clone / ".venv").symlink_to(darwin.bin.parent)
         passwd = directory / "passwd"
         passwd.write_text(f"zoe:x:501:20::{self.home}:/bin/zsh\n")

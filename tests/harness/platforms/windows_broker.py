@@ -1,15 +1,17 @@
-"""`WindowsShop`: a project under Wine whose token may go to an HTTPS server on loopback."""
+"""`WindowsBrokerProject`: a project under Wine whose token may go to an HTTPS server on loopback."""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from pathlib import Path
 
 import pytest
 
 from ..brokered import DATABASE, TOKEN, Services
+from ..runner import Result, Status
 from .windows_project import WindowsProject
-from .wine import Done, Wine
+from .wine import Wine
 
 _TABLES = """\
 [secrets.GITHUB_TOKEN]
@@ -31,7 +33,7 @@ sys.exit(main(['allow']))
 """
 
 
-class WindowsShop(WindowsProject):
+class WindowsBrokerProject(WindowsProject):
     """The program runs as it is, so the server is named by its address.
 
     Attributes:
@@ -48,14 +50,13 @@ class WindowsShop(WindowsProject):
 
     def extend(self, tables: str) -> None:
         """Add to the manifest, and allow it."""
-        with (self.root / "factorywager.toml").open("a") as file:
+        with (self.directory / "factorywager.toml").open("a") as file:
             file.write(tables)
-        done = self.fw("allow")
-        assert done.status == 0, done
+        self.fw("allow")
 
-    def behind(self, code: str, *options: str, **env: str) -> Done:
+    def behind(self, code: str, *options: str, env: Mapping[str, str] | None = None, status: Status = 0) -> Result:
         """Run Python code behind the broker."""
-        return self.fw("run", "--broker", *options, "--", *self.script(code), **env)
+        return self.fw("run --broker", *options, "--", *self.script(code), env=env, status=status)
 
 
 def drop_wine_notices(text: str) -> str:

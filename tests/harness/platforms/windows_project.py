@@ -1,7 +1,8 @@
-"""`WindowsProject`: a project folder with its own vault, in which the command line runs under Wine."""
+"""`WindowsCommandLine` runs `fw` under Wine; `WindowsProject` adds a project folder with its own vault."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import pytest
@@ -9,8 +10,9 @@ import pytest
 import factorywager
 
 from ..default_store import remember_vault
+from ..runner import Result, Runner
 from ..terminal import Terminal
-from .wine import Done, Wine
+from .wine import Wine
 
 _DRIVER = """\
 import ctypes, json, os, sys, time
@@ -25,47 +27,59 @@ def eventually(check): return import_module('factorywager.testing.waiting').even
 """
 
 
-class WindowsProject:
+class WindowsCommandLine(Runner):
+    """Runs this working tree's `fw` in the current directory. All tests share Wine's Credential Manager.
+
+    Args:
+        env: variables to add to Wine's.
+        program: what to start instead of ``fw.exe``, such as Python with a mock.
+    """
+
+    directory = Path()
+
+    def __init__(self, wine: Wine, env: Mapping[str, str] | None = None, program: Sequence[str] = ()) -> None:
+        self.wine = wine
+        self.program = list(program or [wine.launcher])
+        self.python = wine.path(wine.python_home / "python.exe")
+        self.env = {"PYTHONPATH": wine.path(Path(factorywager.__file__).parents[1]), **(env or {})}
+
+    def _execute(self, arguments: Sequence[str], stdin: bytes, env: Mapping[str, str]) -> Result:
+        return self.wine.run([*self.program, *arguments], env={**self.env, **env}, stdin=stdin)
+
+
+class WindowsProject(WindowsCommandLine):
     """The folder is the current directory; ``local`` is the user's LOCALAPPDATA."""
 
     def __init__(self, wine: Wine, directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.wine = wine
-        self.root = directory / "shop"
+        super().__init__(wine, {"LANG": "C.UTF-8"})
+        self.directory = directory / "shop"
         self.local = directory / "local"
-        self.root.mkdir()
+        self.directory.mkdir()
         self.local.mkdir()
         remember_vault(self.local / "factorywager")  # all tests share Wine's Credential Manager
-        monkeypatch.chdir(self.root)
-        self.python = wine.path(wine.python_home / "python.exe")
+        monkeypatch.chdir(self.directory)
         # Wine sets LOCALAPPDATA from its registry, whatever the caller has
         (directory / "sitecustomize.py").write_text(
             f"import os; os.environ['LOCALAPPDATA'] = {wine.path(self.local)!r}\n"
         )
-        self.env = {
-            "PYTHONPATH": f"{wine.path(Path(factorywager.__file__).parents[1])};{wine.path(directory)}",
-            "LANG": "C.UTF-8",
-        }
+        self.env["PYTHONPATH"] += f";{wine.path(directory)}"
 
     def declare(self, tables: str, **values: str) -> None:
         """Write the manifest, and store values."""
-        (self.root / "factorywager.toml").write_text(f'[project]\nname = "com.example.shop"\n{tables}')
+        (self.directory / "factorywager.toml").write_text(f'[project]\nname = "com.example.shop"\n{tables}')
         for name, value in values.items():
-            done = self.fw("set", name, "--yes", stdin=value.encode())
-            assert done.status == 0, done
+            self.fw("set", name, "--yes", stdin=value)
 
     def list_temporary_files(self) -> list[Path]:
         return list(self.local.glob("factorywager/temp/**/*"))
 
-    def fw(self, *words: str, stdin: bytes = b"", **env: str) -> Done:
-        return self.wine.factorywager(*words, stdin=stdin, env={**self.env, **env})
-
     def console(self, *words: str, **env: str) -> Terminal:
         env = {**self.env, "NO_COLOR": "1", **env}
-        return self.wine.console(self.wine.launcher, *words, env=env, directory=self.root)
+        return self.wine.console(self.wine.launcher, *words, env=env, directory=self.directory)
 
     def script(self, code: str, name: str = "program.py") -> list[str]:
         """The command that runs this Python code."""
-        (self.root / name).write_text(code)
+        (self.directory / name).write_text(code)
         return [self.python, name]
 
     def drive(self, code: str, *words: str, **env: str) -> str:
@@ -74,4 +88,4 @@ class WindowsProject:
             "-c", f"FW = [{self.wine.launcher!r}]\n{_DRIVER}{code}", *words, env={**self.env, **env}
         )
         assert done.status == 0, done
-        return done.out.decode().strip()
+        return done.text.strip()

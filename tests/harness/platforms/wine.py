@@ -10,11 +10,11 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
 from pathlib import Path
-from typing import NamedTuple
 
 from ..parts import require
 from ..plugin.crashes import crashes
 from ..process import Process
+from ..runner import Result
 from ..terminal import Terminal
 from .newest_windows_python import install_newest_python, write_launchers
 from .windows_python import kept, windows_python
@@ -25,14 +25,6 @@ _SOURCES = Path(__file__).parents[3] / "src"
 
 # Registry and file system as `wineboot` makes them; ``windows`` is large and is only read, so it is shared.
 _SHARED = ("drive_c", "windows")
-
-
-class Done(NamedTuple):
-    """How a Windows program ended."""
-
-    status: int
-    out: bytes
-    err: str
 
 
 class Wine:
@@ -110,7 +102,7 @@ class Wine:
         stdin: bytes = b"",
         within: float = _PATIENCE,
         heard: bool = True,
-    ) -> Done:
+    ) -> Result:
         """Run a Windows program.  Its output goes through pipes: a regular file stops Python under Wine 8 dead.
 
         Args:
@@ -126,15 +118,11 @@ class Wine:
             timeout=within,
             check=False,
         )
-        return Done(done.returncode, done.stdout or b"", (done.stderr or b"").decode(errors="replace"))
+        return Result(done.returncode, done.stdout or b"", (done.stderr or b"").decode(errors="replace"))
 
-    def python(self, *argv: str, **options) -> Done:
+    def python(self, *argv: str, **options) -> Result:
         """Run the Windows CPython."""
         return self.run([self.python_home / "python.exe", *argv], **options)
-
-    def factorywager(self, *argv: str, env: Mapping[str, str] | None = None, **options) -> Done:
-        """Run our command line, out of this working tree."""
-        return self.run([self.launcher, *argv], env={"PYTHONPATH": self.path(_SOURCES), **(env or {})}, **options)
 
     def console(self, *argv: str, env: Mapping[str, str], directory: Path) -> Terminal:
         """A Windows program at a console of its own, on a terminal that leaves all to it."""

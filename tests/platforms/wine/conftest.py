@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from harness.platforms.windows_project import WindowsCommandLine
 from harness.platforms.wine import Wine
 from harness.plugin.crashes import shared
 
@@ -17,3 +18,9 @@ def wine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Wine]:
     yield wine
     shared.remove(wine)
     wine.stop()
+
+
+@pytest.fixture(scope="session")
+def windows(wine: Wine) -> WindowsCommandLine:
+    """`fw` without a project."""
+    return WindowsCommandLine(wine)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import ssl
 from collections.abc import Iterator
 from pathlib import Path
@@ -11,7 +10,7 @@ import pytest
 
 from factorywager.detection.login import Login
 from harness.brokered import DATABASE, TOKEN, Services
-from harness.platforms.windows_broker import WindowsShop, drop_wine_notices
+from harness.platforms.windows_broker import WindowsBrokerProject, drop_wine_notices
 from harness.platforms.wine import Wine
 from harness.servers.ports import free_ports
 from harness.servers.postgres import Postgres
@@ -34,33 +33,30 @@ ADA = [200, '{"login": "ada"}']
 
 
 @pytest.fixture
-def shop(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[WindowsShop]:
+def shop(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[WindowsBrokerProject]:
     services = Services(tmp_path)
     try:
-        shop = WindowsShop(wine, tmp_path, monkeypatch, services)
+        shop = WindowsBrokerProject(wine, tmp_path, monkeypatch, services)
         yield shop
         assert shop.list_temporary_files() == []
     finally:
         services.stop()
 
 
-def _said(shop: WindowsShop, code: str, *options: str, **env: str) -> list:
-    done = shop.behind(CLIENT + code, *options, **env)
-    assert done.status == 0, done
-    return json.loads(done.out)
+def _said(shop: WindowsBrokerProject, code: str, *options: str, **env: str) -> list:
+    return shop.behind(CLIENT + code, *options, env=env).json()
 
 
-def test_broker_injects_the_token_while_clients_see_only_a_placeholder(shop: WindowsShop) -> None:
-    assert shop.fw("audit", "on").status == 0
+def test_broker_injects_the_token_while_clients_see_only_a_placeholder(shop: WindowsBrokerProject) -> None:
+    shop.fw("audit on")
     code = (
         "import httpx\n"
         "answer = httpx.get(f'{API}/user', auth=('me', os.environ['GITHUB_TOKEN']))\n"
         "say(get(f'{API}/user'), [answer.status_code, answer.text], get(f'{API}/orgs'), dict(os.environ))\n"
         "sys.exit(42)\n"
     )
-    done = shop.behind(CLIENT + code)
-    assert done.status == 42, done
-    by_urllib, by_httpx, rejected, environment = json.loads(done.out)
+    done = shop.behind(CLIENT + code, status=42)
+    by_urllib, by_httpx, rejected, environment = done.json()
     assert by_urllib == by_httpx == ADA
     assert rejected[0] == 403
     assert rejected[1].endswith(
@@ -68,19 +64,19 @@ def test_broker_injects_the_token_while_clients_see_only_a_placeholder(shop: Win
     )  # cmd.exe's quotes
     assert shop.services.seen == [("GET", shop.host, "/user")] * 2
     assert environment["GITHUB_TOKEN"].startswith("ghp_")
-    assert [value for value in (TOKEN, DATABASE) if value in done.out.decode() + done.err] == []
+    assert [value for value in (TOKEN, DATABASE) if value in done.output] == []
     first, _, last = drop_wine_notices(done.err).splitlines()
     assert first == "python.exe gets placeholders for GITHUB_TOKEN and STRIPE_KEY"
     assert last == "python.exe is not sandboxed and can still read the store directly"
-    rules = shop.fw("rule", "list").out.decode()
+    rules = shop.fw("rule list").text
     assert "used twice" in rules
     assert "blocked once" in rules
-    assert f"run python.exe ({shop.host}, 2 requests)" in shop.fw("audit", "show").out.decode()
-    assert shop.fw("audit", "verify").status == 0
+    assert f"run python.exe ({shop.host}, 2 requests)" in shop.fw("audit show").text
+    shop.fw("audit verify")
     assert [path for path in shop.local.rglob("*") if path.is_file() and TOKEN.encode() in path.read_bytes()] == []
 
 
-def test_broker_uses_a_value_stored_during_the_run_and_blocks_get(shop: WindowsShop) -> None:
+def test_broker_uses_a_value_stored_during_the_run_and_blocks_get(shop: WindowsBrokerProject) -> None:
     code = (
         "before = get(f'{API}/charges', 'STRIPE_KEY')\n"
         "subprocess.run([*FW, 'set', 'stripe-key'], input=os.environ['LATER'].encode(), check=True)\n"
@@ -96,7 +92,7 @@ def test_broker_uses_a_value_stored_during_the_run_and_blocks_get(shop: WindowsS
     assert "is disabled under `factorywager agent run`" in err
 
 
-def test_other_hosts_are_tunneled_or_rejected_and_plain_http_gets_no_value(shop: WindowsShop) -> None:
+def test_other_hosts_are_tunneled_or_rejected_and_plain_http_gets_no_value(shop: WindowsBrokerProject) -> None:
     def reply(connection) -> None:
         connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nok")
 
@@ -118,7 +114,7 @@ def test_other_hosts_are_tunneled_or_rejected_and_plain_http_gets_no_value(shop:
     assert "refused" in unreachable[1]
 
 
-def test_broker_ca_bundle_has_windows_trusted_roots_and_no_unix_ca_files(shop: WindowsShop) -> None:
+def test_broker_ca_bundle_has_windows_trusted_roots_and_no_unix_ca_files(shop: WindowsBrokerProject) -> None:
     company = ssl.PEM_cert_to_DER_cert(shop.services.authority.file.read_text())
     install = (
         "import ctypes, sys\n"
@@ -145,8 +141,8 @@ def test_broker_ca_bundle_has_windows_trusted_roots_and_no_unix_ca_files(shop: W
         assert has_key is False, store
 
 
-def test_broker_replaces_existing_proxy_variables_case_insensitively(shop: WindowsShop) -> None:
-    (shop.root / "other.env").write_text("Https_Proxy=http://127.0.0.1:1\nNo_Proxy=example.test\nGrpc_Proxy=x\n")
+def test_broker_replaces_existing_proxy_variables_case_insensitively(shop: WindowsBrokerProject) -> None:
+    (shop.directory / "other.env").write_text("Https_Proxy=http://127.0.0.1:1\nNo_Proxy=example.test\nGrpc_Proxy=x\n")
     code = (
         "names = subprocess.run('set', shell=True, capture_output=True).stdout.decode('latin-1').upper().splitlines()\n"
         "names = [line.partition('=')[0] for line in names]\n"
@@ -155,12 +151,12 @@ def test_broker_replaces_existing_proxy_variables_case_insensitively(shop: Windo
     assert _said(shop, code, "--env-file", "other.env") == [ADA, ["HTTPS_PROXY", "NODE_USE_ENV_PROXY", "NO_PROXY"]]
 
 
-def test_broker_works_with_mask_and_watch(shop: WindowsShop) -> None:
+def test_broker_works_with_mask_and_watch(shop: WindowsBrokerProject) -> None:
     code = "say(get(f'{API}/user'), os.environ['DATABASE_URL'])"
     assert _said(shop, code, "--mask", "--watch", "--give", "database_url") == [ADA, "[masked:DATABASE_URL]"]
 
 
-def test_clients_that_reset_do_not_stop_the_broker_or_show_in_the_output(shop: WindowsShop) -> None:
+def test_clients_that_reset_do_not_stop_the_broker_or_show_in_the_output(shop: WindowsBrokerProject) -> None:
     code = (
         "import socket, struct\n"
         "place = '127.0.0.1', int(os.environ['HTTPS_PROXY'].rpartition(':')[2])\n"
@@ -171,12 +167,11 @@ def test_clients_that_reset_do_not_stop_the_broker_or_show_in_the_output(shop: W
         "say(get(f'{API}/user'))\n"
     )
     done = shop.behind(CLIENT + code, "--quiet")
-    assert done.status == 0
-    assert json.loads(done.out) == [ADA]
+    assert done.json() == [ADA]
     assert drop_wine_notices(done.err) == ""
 
 
-def test_broker_ca_bundle_file_is_deleted_when_run_is_killed(shop: WindowsShop) -> None:
+def test_broker_ca_bundle_file_is_deleted_when_run_is_killed(shop: WindowsBrokerProject) -> None:
     program = "import os, sys; print(os.environ['SSL_CERT_FILE'], flush=True); sys.stdin.read()"
     code = (
         "run = start(stdin=PIPE, stdout=PIPE)\n"
@@ -188,20 +183,18 @@ def test_broker_ca_bundle_file_is_deleted_when_run_is_killed(shop: WindowsShop) 
     assert shop.drive(code, "run", "--broker", "--", *shop.script(program)).split() == ["True", "True"]
 
 
-def test_broker_run_that_fails_before_starting_the_command_leaves_no_temporary_file(shop: WindowsShop) -> None:
-    assert shop.fw("run", "--broker", "--", "no-such-command").status == 127
-    done = shop.behind("", HTTPS_PROXY="socks5://127.0.0.1:1")
-    assert done.status == 2, done
+def test_broker_run_that_fails_before_starting_the_command_leaves_no_temporary_file(shop: WindowsBrokerProject) -> None:
+    shop.fw("run --broker -- no-such-command", status=127)
+    done = shop.behind("", env={"HTTPS_PROXY": "socks5://127.0.0.1:1"}, status=2)
     assert "unsupported proxy URL in HTTPS_PROXY" in done.err, done
-    done = shop.behind("print('started')", "--contain")
-    assert done.status == 17
+    done = shop.behind("print('started')", "--contain", status=17)
     assert done.out == b""
     assert "the sandbox is only available on Linux" in done.err
     assert "WSL 2" in done.err
 
 
 @pytest.mark.xdist_group("postgres")
-def test_a_database_url_leads_to_postgresql_through_the_broker(shop: WindowsShop) -> None:
+def test_a_database_url_leads_to_postgresql_through_the_broker(shop: WindowsBrokerProject) -> None:
     """The client writes the protocol's messages itself, since the Windows Python has no driver."""
     app, postgres = Login("app", "made-up-app-4Xd7"), Postgres()
     code = (
@@ -222,7 +215,7 @@ def test_a_database_url_leads_to_postgresql_through_the_broker(shop: WindowsShop
     try:
         postgres.query(f"create role app login password '{app.password}'")
         url = f"{postgres.url(app)}?sslmode=verify-full&sslrootcert={shop.wine.path(postgres.authority.file)}"
-        assert shop.fw("set", "database-url", "--yes", stdin=url.encode()).status == 0
+        shop.fw("set database-url --yes", stdin=url)
         shop.extend(f'requests = ["127.0.0.1:{postgres.port}"]\n')
         given, answer = _said(shop, code)
     finally:

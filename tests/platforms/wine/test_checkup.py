@@ -13,7 +13,9 @@ import pytest
 
 from factorywager.model.shell import chain_commands, join_command, quote_argument
 from harness.platforms.powershell import run_powershell
-from harness.platforms.wine import Done, Wine
+from harness.platforms.windows_project import WindowsCommandLine
+from harness.platforms.wine import Wine
+from harness.runner import Result
 
 pytestmark = pytest.mark.long
 
@@ -95,14 +97,14 @@ def _write_files(home: Path, files: dict[str, str]) -> None:
         (home / name).write_text(text)
 
 
-def _run(wine: Wine, home: Path, *argv: str, **env: str) -> Done:
-    env |= {"PYTHONPATH": wine.path(ROOT / "src"), "FACTORYWAGER_STORE": "vault"}
-    return wine.python("-c", _WINDOWS, wine.path(home), "factorywager", *argv, env=env)
+def _make_command_line(wine: Wine, home: Path) -> WindowsCommandLine:
+    """The command line of a user with this home folder, on the mock of Windows."""
+    program = [wine.path(wine.python_home / "python.exe"), "-c", _WINDOWS, wine.path(home), "factorywager"]
+    return WindowsCommandLine(wine, {"FACTORYWAGER_STORE": "vault"}, program)
 
 
-def _list_findings(done: Done) -> list[dict[str, Any]]:
-    assert done.status == 20, done
-    return [each for each in json.loads(done.out)["findings"] if each["kind"] != "store"]
+def _list_findings(done: Result) -> list[dict[str, Any]]:
+    return [each for each in done.json()["findings"] if each["kind"] != "store"]
 
 
 def _list_rejected(lines: list[str], folder: Path) -> list[str]:
@@ -116,33 +118,31 @@ def _list_rejected(lines: list[str], folder: Path) -> list[str]:
 def test_checkup_exits_with_0_for_a_windows_user_folder_without_secrets(wine: Wine, tmp_path: Path) -> None:
     names = ["Cookies/a", "My Documents/a", "AppData/Local/Application Data/a", "ntuser.dat.LOG1"]
     _write_files(tmp_path, dict.fromkeys(names, "a"))
-    done = _run(wine, tmp_path, "checkup")
-    assert done.status == 0, done
+    _make_command_line(wine, tmp_path).fw("checkup")
 
 
 def test_checkup_finds_uv_credential_files_in_appdata(wine: Wine, tmp_path: Path) -> None:
     login = f'[[credential]]\nservice = "https://pkgs.example.com/"\nusername = "ada"\npassword = "{VALUE}"\n'
     names = [f"AppData/Roaming/uv/{folder}/credentials.toml" for folder in ("credentials", "data/credentials")]
     _write_files(tmp_path, dict.fromkeys(names, login))
-    findings = _list_findings(_run(wine, tmp_path, "checkup", "--json", "--timeout", "100"))
+    findings = _list_findings(_make_command_line(wine, tmp_path).fw("checkup --json --timeout 100", status=20))
     assert {file for each in findings for file in each["files"]} == {wine.path(tmp_path / name) for name in names}
 
 
 def test_checkup_follows_only_junctions_directly_in_the_home_folder(wine: Wine, tmp_path: Path) -> None:
     _write_files(tmp_path, {"linked/.env": LINE, "shop/linked/.env": LINE})
-    (finding,) = _list_findings(_run(wine, tmp_path, "checkup", "--json"))
+    (finding,) = _list_findings(_make_command_line(wine, tmp_path).fw("checkup --json", status=20))
     assert finding["files"] == [wine.path(tmp_path / "linked/.env")]
 
 
 def test_scan_enters_no_junction_and_downloads_nothing(wine: Wine, tmp_path: Path) -> None:
     _write_files(tmp_path, {"a/linked/.env": LINE, "a/Cookies/a": "", "b/cloud/.env": LINE})
-    done = _run(wine, tmp_path, "scan", "--unknown", "a")
-    assert done.status == 0, done
-    for command in (["scan", "--unknown", "b"], ["checkup", "b"]):
-        done = _run(wine, tmp_path, *command)
-        assert done.status == 21, done
+    cli = _make_command_line(wine, tmp_path)
+    cli.fw("scan --unknown a")
+    for line in ("scan --unknown b", "checkup b"):
+        done = cli.fw(line, status=21)
         assert "DOWNLOADED" not in done.err, done
-        assert "only in the cloud" in done.out.decode() + done.err
+        assert "only in the cloud" in done.output
 
 
 def test_commands_suggested_by_checkup_and_import_are_valid_in_windows_powershell(wine: Wine, tmp_path: Path) -> None:
@@ -159,13 +159,14 @@ def test_commands_suggested_by_checkup_and_import_are_valid_in_windows_powershel
     home = tmp_path / "Ada O'Neil"
     _write_files(home, files)
     modules = wine.path(home / "Elsewhere/WindowsPowerShell/Modules")
-    findings = _list_findings(_run(wine, home, "checkup", "--json", PSModulePath=modules, PROMPT="$P$G"))
+    cli = _make_command_line(wine, home)
+    findings = _list_findings(cli.fw("checkup --json", env={"PSModulePath": modules, "PROMPT": "$P$G"}, status=20))
     assert {each["where"] for each in findings} == {wine.path(home / name) for name in files}
     assert "powershell" in [each["tool"] for each in findings]
     steps = " ".join(step for each in findings for step in each["steps"])
     lines = [each["command"] for each in findings if each["command"]] + re.findall("`(.*?)`", steps)
-    imported = _run(wine, home, "import", "--yes", "my shop/.env")
-    lines += re.findall(r"Start your app: +(.*)", imported.out.decode())
+    imported = cli.fw("import --yes", "my shop/.env")
+    lines += re.findall(r"Start your app: +(.*)", imported.text)
     assert "cd " in lines[-1], imported
     wrong = ["cd a && b", "A=b c", "a < b", "export A=b"]
     assert _list_rejected([*lines, *wrong], tmp_path) == wrong

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from harness.platforms.windows_project import WindowsCommandLine
 from harness.platforms.wine import Wine
 from harness.process import eventually
 
@@ -31,19 +32,23 @@ user.CloseClipboard()
 """
 
 
-def test_value_is_copied_and_cleared_after_the_timeout(wine: Wine, tmp_path: Path) -> None:
+def test_value_is_copied_and_cleared_after_the_timeout(wine: Wine, windows: WindowsCommandLine, tmp_path: Path) -> None:
     def clipboard() -> Any:
         assert wine.python("-c", _READ, wine.path(tmp_path / "read"), heard=False).status == 0
         return json.loads((tmp_path / "read").read_text())
 
-    assert wine.factorywager("set", "token", "--yes", stdin=VALUE.encode(), env=STORE).status == 0
-    assert wine.factorywager("get", "token", "--clear", "600", env=STORE, heard=False).status == 0
+    def copy(seconds: str) -> None:
+        """The process that clears the clipboard would hold a pipe open."""
+        argv = [wine.launcher, "get", "token", "--clear", seconds]
+        assert wine.run(argv, env=windows.env | STORE, heard=False).status == 0
+
+    windows.fw("set token --yes", stdin=VALUE, env=STORE)
+    copy("600")
     assert clipboard() == [VALUE, True]
-    assert wine.factorywager("get", "token", "--clear", "1", env=STORE, heard=False).status == 0
+    copy("1")
     eventually(lambda: clipboard() == [None, False], "the clipboard is empty")
 
 
-def test_edit_refuses_to_write_the_value_to_disk_by_default(wine: Wine) -> None:
-    done = wine.factorywager("edit", "token", env=STORE)
-    assert done.status == 17
+def test_edit_refuses_to_write_the_value_to_disk_by_default(windows: WindowsCommandLine) -> None:
+    done = windows.fw("edit token", env=STORE, status=17)
     assert "must not be written to disk" in done.err

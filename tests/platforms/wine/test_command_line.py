@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 import pytest
 
+from harness.platforms.windows_project import WindowsCommandLine
 from harness.platforms.wine import Wine
 
 pytestmark = pytest.mark.long  # Windows starts slowly
@@ -15,22 +15,19 @@ SERVICE = "com.example.commands"
 STORE = {"FACTORYWAGER_STORE": "credential-manager", "FACTORYWAGER_SERVICE": SERVICE}
 
 
-def test_set_get_list_and_delete_work_with_credential_manager(wine: Wine) -> None:
+def test_set_get_list_and_delete_work_with_credential_manager(windows: WindowsCommandLine) -> None:
     service = f"{SERVICE}.listed"  # where no other test leaves an entry
     env = {**STORE, "FACTORYWAGER_SERVICE": service}
-    done = wine.factorywager("set", "token", stdin=b"made up\r\n", env=env)
-    assert done.status == 0
+    done = windows.fw("set token", stdin="made up\r\n", env=env)
     assert done.out == b""
     assert f"Stored {service}/token in the keyring" in done.err
-    done = wine.factorywager("get", "token", env=env)
-    assert done.status == 0
+    done = windows.fw("get token", env=env)
     assert done.out == b"made up\n"
     assert done.err == ""
-    done = wine.factorywager("list", "--json", env=env)
-    assert [entry["name"] for entry in json.loads(done.out)] == ["token"]
-    assert wine.factorywager("delete", "token", env=env).status == 0
-    done = wine.factorywager("get", "token", env=env)
-    assert done.status == 3
+    done = windows.fw("list --json", env=env)
+    assert [entry["name"] for entry in done.json()] == ["token"]
+    windows.fw("delete token", env=env)
+    done = windows.fw("get token", env=env, status=3)
     assert done.out == b""
     assert "hint:" in done.err
 
@@ -38,24 +35,23 @@ def test_set_get_list_and_delete_work_with_credential_manager(wine: Wine) -> Non
 @pytest.mark.parametrize(
     ("value", "status", "said"), [(b"x" * 2561, 15, "2,560"), (b"\xff\xfe", 2, "UTF-8"), (b"", 2, "empty")]
 )
-def test_set_rejects_oversized_non_utf8_and_empty_values(wine: Wine, value: bytes, status: int, said: str) -> None:
-    done = wine.factorywager("set", "token", stdin=value, env=STORE)
-    assert done.status == status
+def test_set_rejects_oversized_non_utf8_and_empty_values(
+    windows: WindowsCommandLine, value: bytes, status: int, said: str
+) -> None:
+    done = windows.fw("set token", stdin=value, env=STORE, status=status)
     assert said in done.err
 
 
-def test_migrate_reads_a_file_with_crlf_newlines(wine: Wine, tmp_path: Path) -> None:
+def test_migrate_reads_a_file_with_crlf_newlines(wine: Wine, windows: WindowsCommandLine, tmp_path: Path) -> None:
     (tmp_path / ".env").write_bytes(b"API_TOKEN=abc\r\nOTHER='x y'\r\n")
-    done = wine.factorywager("migrate", wine.path(tmp_path / ".env"), "--all", env=STORE)
-    assert done.status == 0, done
-    assert wine.factorywager("get", "-n", "other", env=STORE).out == b"x y"
-    assert wine.factorywager("migrate", wine.path(tmp_path / "none"), env=STORE).status == 3
+    windows.fw("migrate", wine.path(tmp_path / ".env"), "--all", env=STORE)
+    assert windows.fw("get -n other", env=STORE).out == b"x y"
+    windows.fw("migrate", wine.path(tmp_path / "none"), env=STORE, status=3)
 
 
-def test_doctor_reports_that_credential_manager_works(wine: Wine) -> None:
-    done = wine.factorywager("doctor", "--json")
-    report = json.loads(done.out)
-    assert done.status == 0
+def test_doctor_reports_that_credential_manager_works(windows: WindowsCommandLine) -> None:
+    done = windows.fw("doctor --json")
+    report = done.json()
     assert report["store"] == "credential-manager"
     assert report["works"] is True
     assert "secret-service" not in report["sections"]
@@ -63,22 +59,19 @@ def test_doctor_reports_that_credential_manager_works(wine: Wine) -> None:
     assert states == {"logon session": "ok", "contents": "ok", "limits": "ok", "Wine": "note"}
 
 
-def test_demo_runs_successfully(wine: Wine) -> None:
-    done = wine.factorywager("demo")
-    assert done.status == 0, done
-    assert "API_TOKEN = made-up-to…" in done.out.decode()
+def test_demo_runs_successfully(windows: WindowsCommandLine) -> None:
+    done = windows.fw("demo")
+    assert "API_TOKEN = made-up-to…" in done.text
 
 
-def test_sealed_vault_stores_a_value_too_long_for_credential_manager(wine: Wine) -> None:
-    done = wine.factorywager("vault", "init", "--mode", "sealed")
-    assert done.status == 0, done
+def test_sealed_vault_stores_a_value_too_long_for_credential_manager(windows: WindowsCommandLine) -> None:
+    done = windows.fw("vault init --mode sealed")
     assert "AppData\\Local\\factorywager" in done.err
-    assert wine.factorywager("--store", "vault", "set", "long", stdin=b"x" * 5000).status == 0
-    done = wine.factorywager("--store", "vault", "get", "-n", "long")
-    assert done.status == 0
+    windows.fw("--store vault set long", stdin=b"x" * 5000)
+    done = windows.fw("--store vault get -n long")
     assert done.out == b"x" * 5000
-    listed = json.loads(wine.factorywager("list", "--json", "--service", "com.factorywager.vault", env=STORE).out)
-    identity = json.loads(wine.factorywager("vault", "status", "--json").out)["id"]
+    listed = windows.fw("list --json --service com.factorywager.vault", env=STORE).json()
+    identity = windows.fw("vault status --json").json()["id"]
     assert [entry["name"].startswith(identity) for entry in listed].count(True) == 1
 
 
@@ -93,9 +86,8 @@ def test_tilde_in_factorywager_home_expands_to_the_windows_user_folder(wine: Win
     assert done.out.strip() == b"True", done
 
 
-def test_secret_service_store_fails_as_unavailable(wine: Wine) -> None:
-    done = wine.factorywager("--store", "secret-service", "get", "token")
-    assert done.status == 10
+def test_secret_service_store_fails_as_unavailable(windows: WindowsCommandLine) -> None:
+    done = windows.fw("--store secret-service get token", status=10)
     assert "hint:" in done.err
 
 
@@ -111,13 +103,15 @@ def test_secret_prompt_fails_without_a_console(wine: Wine) -> None:
     assert done.out.strip() == b"refused", done
 
 
-def test_set_reads_a_value_at_a_windows_console_without_echoing_it(wine: Wine, tmp_path: Path) -> None:
+def test_set_reads_a_value_at_a_windows_console_without_echoing_it(
+    wine: Wine, windows: WindowsCommandLine, tmp_path: Path
+) -> None:
     console = wine.console(wine.launcher, "set", "typed", env=STORE, directory=tmp_path)
     console.expect(":")  # the question comes sign by sign, each with its own movements of the cursor
     console.type("made ux\x7fp\r")
     assert console.end() == 0
     assert "x" not in console.screen.partition(":")[2].partition("Stored")[0].replace("\x1b[?25", "")
-    assert wine.factorywager("get", "-n", "typed", env=STORE).out == b"made up"
+    assert windows.fw("get -n typed", env=STORE).out == b"made up"
 
 
 def test_empty_input_cancels_the_prompt(wine: Wine, tmp_path: Path) -> None:
@@ -127,10 +121,12 @@ def test_empty_input_cancels_the_prompt(wine: Wine, tmp_path: Path) -> None:
     assert console.end() == 6
 
 
-def test_a_pem_block_that_is_pasted_at_a_console_is_stored_whole(wine: Wine, tmp_path: Path) -> None:
+def test_a_pem_block_that_is_pasted_at_a_console_is_stored_whole(
+    wine: Wine, windows: WindowsCommandLine, tmp_path: Path
+) -> None:
     pem = "-----BEGIN PRIVATE KEY-----\n" + "TWFkZSB1cCwgbm90IGEga2V5\n" * 5 + "-----END PRIVATE KEY-----"
     console = wine.console(wine.launcher, "set", "pasted", env=STORE, directory=tmp_path)
     console.expect(":")
     console.type(pem.replace("\n", "\r") + "\r")
     assert console.end() == 0
-    assert wine.factorywager("get", "-n", "pasted", env=STORE).out == pem.encode()
+    assert windows.fw("get -n pasted", env=STORE).out == pem.encode()

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from harness.platforms.windows_project import WindowsCommandLine
 from harness.platforms.wine import Wine
 
 pytestmark = pytest.mark.long
@@ -61,18 +62,18 @@ def spy(wine: Wine, directory: Path, script: str, *, legacy: bool = False) -> tu
     return bytes.fromhex("".join(text for text, _ in writes)).decode("utf-16-le"), {mode for _, mode in writes}, after
 
 
-def test_values_names_and_errors_are_shown_as_unicode(wine: Wine, tmp_path: Path) -> None:
-    assert wine.factorywager("set", "größe-€", stdin=TEXT.encode(), env=ENV).status == 0
+def test_values_names_and_errors_are_shown_as_unicode(wine: Wine, windows: WindowsCommandLine, tmp_path: Path) -> None:
+    windows.fw("set größe-€", stdin=TEXT, env=ENV)
     assert TEXT in show(wine, tmp_path, "get", "größe-€")
     assert "größe-€" in show(wine, tmp_path, "list")
     assert "пароль" in show(wine, tmp_path, "get", "пароль", status=3)
 
 
-def test_pipes_get_utf8_whatever_the_code_page(wine: Wine) -> None:
+def test_pipes_get_utf8_whatever_the_code_page(windows: WindowsCommandLine) -> None:
     value = f"{TEXT}\n🔑".encode()
-    done = wine.factorywager("set", "ключ", stdin=value, env=ENV)
+    done = windows.fw("set ключ", stdin=value, env=ENV)
     assert "ключ" in done.err
-    assert wine.factorywager("get", "-n", "ключ", env=ENV).out == value
+    assert windows.fw("get -n ключ", env=ENV).out == value
 
 
 def test_a_long_value_is_not_split_within_a_character(wine: Wine, tmp_path: Path) -> None:
@@ -123,10 +124,12 @@ except DeadlineError:
     [(f"{TEXT}-voilà", f"{TEXT}-voilà"), ("a€\x7fb", "ab"), ("a\x1b[D\x1b[Ab\x1bOPc", "abc")],
     ids=["unicode", "backspace", "arrows and F1"],
 )
-def test_typed_input_is_stored_as_utf8(wine: Wine, tmp_path: Path, typed: str, stored: str) -> None:
+def test_typed_input_is_stored_as_utf8(
+    wine: Wine, windows: WindowsCommandLine, tmp_path: Path, typed: str, stored: str
+) -> None:
     name = f"typed-{len(typed)}"
     console = wine.console(wine.launcher, "set", name, env=ENV, directory=tmp_path)
     console.expect(":")
     console.type(f"{typed}\r")
     assert console.end() == 0, console.screen
-    assert wine.factorywager("get", "-n", name, env=ENV).out == stored.encode()
+    assert windows.fw("get -n", name, env=ENV).out == stored.encode()

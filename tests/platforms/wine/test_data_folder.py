@@ -12,6 +12,7 @@ import pytest
 
 from harness.platforms.windows_project import WindowsProject
 from harness.platforms.wine import Wine
+from harness.runner import Result
 
 pytestmark = pytest.mark.long  # Windows starts slowly
 
@@ -59,12 +60,11 @@ def project(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Wind
 def _store(project: WindowsProject, value: str, version: str | None = None, **env: str) -> Path:
     """Store a value; with a version, leave it where an earlier release under that Python had it."""
     folder = project.local / (COPY.format(version) if version else "factorywager")
-    draft = {"FACTORYWAGER_HOME": project.wine.path(project.root / "draft")} if version else {}
-    done = project.fw("set", "token", stdin=value.encode(), **draft, **env)
-    assert done.status == 0, done
+    draft = {"FACTORYWAGER_HOME": project.wine.path(project.directory / "draft")} if version else {}
+    project.fw("set token", stdin=value, env=draft | env)
     if version:
         folder.parent.mkdir(parents=True)
-        (project.root / "draft").rename(folder)
+        (project.directory / "draft").rename(folder)
         shutil.rmtree(project.local / "factorywager", ignore_errors=True)
     return folder
 
@@ -72,7 +72,7 @@ def _store(project: WindowsProject, value: str, version: str | None = None, **en
 def test_vault_created_by_microsoft_store_python_survives_uninstalling_that_python(project: WindowsProject) -> None:
     _store(project, "made-up-new", MOCK_STORE="1")
     shutil.rmtree(project.local / "Packages", ignore_errors=True)
-    assert project.fw("get", "-n", "token") == (0, b"made-up-new", "")
+    assert project.fw("get -n token") == Result(0, b"made-up-new", "")
 
 
 @pytest.mark.parametrize("python", ["", "1"], ids=["other-python", "store-python"])
@@ -88,14 +88,14 @@ def test_concurrent_processes_move_the_vault_out_of_microsoft_store_pythons_priv
 
 def test_get_warns_and_keeps_both_vaults_if_microsoft_store_python_has_its_own(project: WindowsProject) -> None:
     copy = _store(project, "made-up-private", "3.13")
-    copy.rename(project.root / "aside")
+    copy.rename(project.directory / "aside")
     real = _store(project, "made-up-real")
-    (project.root / "aside").rename(copy)
+    (project.directory / "aside").rename(copy)
     for python, value in [("1", b"made-up-private"), ("", b"made-up-real")]:
-        done = project.fw("get", "-n", "token", MOCK_STORE=python)
+        done = project.fw("get -n token", env={"MOCK_STORE": python})
         assert (done.out, done.err.count("when that Python is uninstalled")) == (value, 1), done
-    real.rename(project.root / "renamed")  # as the warning advises
-    assert project.fw("get", "-n", "token", MOCK_STORE="1") == (0, b"made-up-private", "")
+    real.rename(project.directory / "renamed")  # as the warning advises
+    assert project.fw("get -n token", env={"MOCK_STORE": "1"}) == Result(0, b"made-up-private", "")
 
 
 def test_vault_copy_selected_by_factorywager_home_is_not_moved(project: WindowsProject) -> None:
@@ -106,23 +106,22 @@ def test_vault_copy_selected_by_factorywager_home_is_not_moved(project: WindowsP
 
 @pytest.mark.parametrize("folder", ["AppData/Local/factorywager", "factorywager"], ids=["usual", "release-1.6"])
 def test_the_vault_opens_without_localappdata(project: WindowsProject, folder: str) -> None:
-    profile = project.root / "ada"
+    profile = project.directory / "ada"
     (profile / "AppData/Local").mkdir(parents=True)
     _store(project, "made-up-old").rename(profile / folder)
-    with project.root.with_name("sitecustomize.py").open("a") as file:
+    with project.directory.with_name("sitecustomize.py").open("a") as file:
         file.write(f"del os.environ['LOCALAPPDATA']; os.environ['USERPROFILE'] = {project.wine.path(profile)!r}\n")
-    assert project.fw("get", "-n", "token") == (0, b"made-up-old", "")
+    assert project.fw("get -n token") == Result(0, b"made-up-old", "")
 
 
 def test_secret_stored_from_an_elevated_terminal_stays_readable(project: WindowsProject) -> None:
     real = _store(project, "made-up-elevated", MOCK_ELEVATED="1")
-    assert project.fw("get", "-n", "token") == (0, b"made-up-elevated", "")
+    assert project.fw("get -n token") == Result(0, b"made-up-elevated", "")
     assert real.stat().st_mode & 0o007 == 0  # Wine keeps the access list as a mode
 
 
 def test_access_denied_error_suggests_an_icacls_command(project: WindowsProject) -> None:
     real = project.wine.path(_store(project, "made-up-elevated"))
     (project.local / "locked").write_text(real)
-    done = project.fw("get", "token")
-    assert done.status != 0
+    done = project.fw("get token", status=4)
     assert f'run `icacls "{real}" /grant "*S-1-5-21-' in done.err, done

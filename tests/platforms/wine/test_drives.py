@@ -66,8 +66,8 @@ class Computer(WindowsProject):
         """Run each command line in its directory, and return what it printed."""
         lines = [[directory, *line.split()] for directory, line in steps]
         done = self.wine.python("-c", _DRIVER, json.dumps(lines), env=self.env, within=400)
-        *results, _ = done.out.decode().replace("\r", "").split(f"{_END}{status};\n")
-        assert len(results) == len(steps), done.out.decode() + done.err
+        *results, _ = done.text.replace("\r", "").split(f"{_END}{status};\n")
+        assert len(results) == len(steps), done.output
         return results
 
 
@@ -133,10 +133,10 @@ def test_team_key_that_release_1_5_trusted_under_a_linked_or_lower_case_path_sti
 def test_commands_accept_files_on_another_drive(computer: Computer) -> None:
     computer.create_project("Store")
     (computer.code / "Store" / "app.py").write_text("import os\nprint(os.environ['PORT'])\n")
-    (computer.root / ".env").write_text(DOTENV)
+    (computer.directory / ".env").write_text(DOTENV)
     (computer.code / "more.env").write_text("PORT=4000\n")
     (computer.code / "template").write_text("{{ API_TOKEN }}")
-    here = computer.wine.path(computer.root)
+    here = computer.wine.path(computer.directory)
     *_, ran = computer.run_steps(
         (here, "import --yes"),
         (here, r"import --yes D:\Code\Store\.env"),
@@ -155,7 +155,7 @@ def test_commands_accept_files_on_another_drive(computer: Computer) -> None:
 def test_format_path_prints_a_relative_path_only_if_it_resolves_from_a_linked_directory(computer: Computer) -> None:
     r"""Windows applies ``..`` to the typed directory, so from a link it misses the real parent."""
     (computer.code / "Mono" / "web").mkdir(parents=True)
-    link = computer.root / "web"
+    link = computer.directory / "web"
     link.symlink_to(computer.code / "Mono" / "web")
     code = (
         "import os, sys; from factorywager.model.paths import format_path\n"
@@ -163,7 +163,7 @@ def test_format_path_prints_a_relative_path_only_if_it_resolves_from_a_linked_di
     )
     paths = [r"D:\Code\Mono\web\.env", r"D:\Code\Mono\.env"]
     shown = [
-        computer.wine.python("-c", code, directory, *paths, env=computer.env).out.decode().split()
+        computer.wine.python("-c", code, directory, *paths, env=computer.env).text.split()
         for directory in (r"C:\Code\Mono\web", computer.wine.path(link), "C:\\")
     ]
     assert shown == [[".env", r"..\.env"], [".env", paths[1]], paths]

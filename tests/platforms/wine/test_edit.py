@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 import pytest
@@ -33,23 +32,22 @@ def project(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Wind
 
 
 def _name_editor(project: WindowsProject, codec: str, added: str) -> dict[str, str]:
-    path = project.wine.path(project.root / "O'Brien's Editor" / "my edit.cmd")
+    path = project.wine.path(project.directory / "O'Brien's Editor" / "my edit.cmd")
     return {"EDITOR": f'"{path}" {codec} {added}', "My_Setting": "1"}
 
 
 @pytest.mark.parametrize("codec", ["utf-8-sig", "utf-16"])
 def test_edit_ignores_the_editors_encoding_and_newline_changes(project: WindowsProject, codec: str) -> None:
-    done = project.fw("edit", "AUX", "--allow-disk", "--json", **_name_editor(project, codec, "-"))
-    assert json.loads(done.out)["outcome"] == "unchanged", done
-    done = project.fw("edit", "AUX", "--allow-disk", **_name_editor(project, codec, "third"))
-    assert project.fw("get", "-n", "AUX").out.decode() == f"{VALUE}\nthird", done
+    done = project.fw("edit AUX --allow-disk --json", env=_name_editor(project, codec, "-"))
+    assert done.json()["outcome"] == "unchanged", done
+    done = project.fw("edit AUX --allow-disk", env=_name_editor(project, codec, "third"))
+    assert project.fw("get -n AUX").text == f"{VALUE}\nthird", done
     assert project.list_temporary_files() == []
 
 
 def test_edit_writes_no_temporary_file_without_consent(project: WindowsProject) -> None:
     editor = _name_editor(project, "utf-8", "third")
-    done = project.fw("edit", "AUX", "--yes", **editor)
-    assert done.status == 17, done
+    done = project.fw("edit AUX --yes", env=editor, status=17)
     assert "--allow-disk" in done.err, done
     console = project.console("edit", "AUX", **editor)
     console.expect("[y/N]")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
 import zipfile
 from collections.abc import Mapping
 from pathlib import Path
@@ -12,7 +11,9 @@ import pytest
 
 from factorywager.cli.command_tree import SECTIONS
 from factorywager.cli.registry import NAMES
-from harness.platforms.wine import Done, Wine
+from harness.platforms.windows_project import WindowsCommandLine
+from harness.platforms.wine import Wine
+from harness.runner import git
 
 pytestmark = pytest.mark.long  # Windows starts slowly
 
@@ -44,11 +45,10 @@ def _in_one_process(wine: Wine, *lines: list[str], env: Mapping[str, str] | None
     return statuses
 
 
-def test_help_works_for_every_command(wine: Wine) -> None:
-    listed = wine.factorywager("help", "--all")
-    assert listed.status == 0, listed
+def test_help_works_for_every_command(wine: Wine, windows: WindowsCommandLine) -> None:
+    listed = windows.fw("help --all")
     first = [name for names in SECTIONS.values() for name in names]
-    assert [name for name in first if f"\n  {name} " not in listed.out.decode().replace("\r", "")] == []
+    assert [name for name in first if f"\n  {name} " not in listed.text.replace("\r", "")] == []
     assert set(_in_one_process(wine, *[[*name.split(), "--help"] for name in NAMES])) == {0}
 
 
@@ -83,40 +83,37 @@ def _corpus(directory: Path) -> None:
     (directory / "large.bin").write_bytes(b"\0" * (9 << 20) + LEAKED.encode())  # longer than the buffer
 
 
-def test_scan_and_prove_find_leaked_values_in_files_and_archives(wine: Wine, tmp_path: Path) -> None:
+def test_scan_and_prove_find_leaked_values_in_files_and_archives(
+    wine: Wine, windows: WindowsCommandLine, tmp_path: Path
+) -> None:
     env = _env("scan")
     corpus = tmp_path / "corpus"
     _corpus(corpus)
-    assert wine.factorywager("set", "token", stdin=LEAKED.encode(), env=env).status == 0
-    done = wine.factorywager("scan", "--json", wine.path(corpus), env=env)
-    assert done.status == 20, done
+    windows.fw("set token", stdin=LEAKED, env=env)
+    done = windows.fw("scan --json", wine.path(corpus), env=env, status=20)
     top = wine.path(corpus)
-    found = {(each["path"], each["line"]) for each in json.loads(done.out)["found"]}
+    found = {(each["path"], each["line"]) for each in done.json()["found"]}
     assert (f"{top}\\below\\notes.txt", 2) in found
     assert any(path == f"{top}\\large.bin" for path, _ in found)
     assert any("packed.zip" in path and "inner/old.txt" in path for path, _ in found)
     assert any("setup.exe" in path and "inner/old.txt" in path for path, _ in found)
     assert len(found) == 4
-    done = wine.factorywager("prove", "--json", wine.path(corpus), env=env)
-    assert done.status == 20
-    assert len(json.loads(done.out)["scan"]["found"]) == 5  # it follows no .fwignore unasked
+    done = windows.fw("prove --json", wine.path(corpus), env=env, status=20)
+    assert len(done.json()["scan"]["found"]) == 5  # it follows no .fwignore unasked
     report = tmp_path / "report.json"
     report.write_bytes(done.out)
-    assert wine.factorywager("prove", "--verify", wine.path(report), env=env).status == 0
+    windows.fw("prove --verify", wine.path(report), env=env)
     report.write_bytes(done.out.replace(b'"clean": false', b'"clean": true'))
-    assert wine.factorywager("prove", "--verify", wine.path(report), env=env).status not in (0, 70)
+    windows.fw("prove --verify", wine.path(report), env=env, status=7)
 
 
 def test_scan_finds_a_secret_in_a_git_packfile_that_has_no_index(wine: Wine, tmp_path: Path) -> None:
     """There is no git under Wine, so the search of what git does not read is called by itself."""
-    git = ["git", "-C", str(tmp_path)]
     (tmp_path / "file").write_bytes(f"\x1a {VALUE}\r\n".encode())
-    subprocess.run([*git, "init", "-q"], check=True, timeout=60)
-    blob = subprocess.run([*git, "hash-object", "-w", "file"], check=True, stdout=-1, timeout=60)
-    pack = subprocess.run(
-        [*git, "pack-objects", "--stdout", "-q"], input=blob.stdout, check=True, stdout=-1, timeout=60
-    )
-    (tmp_path / ".git/objects/pack/tmp_pack_x").write_bytes(pack.stdout)
+    git(tmp_path, "init -q")
+    blob = git(tmp_path, "hash-object -w file")
+    pack = git(tmp_path, "pack-objects --stdout -q", stdin=blob.out)
+    (tmp_path / ".git/objects/pack/tmp_pack_x").write_bytes(pack.out)
     code = (
         "import sys\n"
         "from factorywager.flow.blocking import run\n"
@@ -134,7 +131,9 @@ def test_scan_finds_a_secret_in_a_git_packfile_that_has_no_index(wine: Wine, tmp
     assert done.out.strip().endswith(b"\\tmp_pack_x!blob 1"), done
 
 
-def test_prove_searches_the_folders_of_windows_and_is_complete(wine: Wine, tmp_path: Path) -> None:
+def test_prove_searches_the_folders_of_windows_and_is_complete(
+    wine: Wine, windows: WindowsCommandLine, tmp_path: Path
+) -> None:
     home, project = tmp_path / "ada", tmp_path / "shop"
     roaming = tmp_path / "redirected"
     copies = [roaming / "Sublime Text/Local/Session.sublime_session", home / "AppData/Local/clink/clink_history"]
@@ -143,7 +142,7 @@ def test_prove_searches_the_folders_of_windows_and_is_complete(wine: Wine, tmp_p
         copy.write_text(VALUE)
     project.mkdir()
     env = {**_env("places"), "PYTHONPATH": wine.path(TESTS.parent / "src")}
-    assert wine.factorywager("set", "token", stdin=VALUE.encode(), env=env).status == 0
+    windows.fw("set token", stdin=VALUE, env=env)
     code = (
         "import os, sys\n"
         "os.environ.update(USERPROFILE=sys.argv.pop(), APPDATA=sys.argv.pop(), LOCALAPPDATA='')\n"
@@ -153,24 +152,24 @@ def test_prove_searches_the_folders_of_windows_and_is_complete(wine: Wine, tmp_p
     line = ["-c", code, "prove", "--json", "--places", "all", "--service", "com.example.places"]  # the store is shared
     done = wine.python(*line, wine.path(project), wine.path(roaming), wine.path(home), env=env)
     assert done.status == 20, done
-    report = json.loads(done.out)
+    report = done.json()
     assert sorted(each["place"] for each in report["scan"]["found"]) == ["editor", "history"]
     assert report["complete"] is True, json.dumps(report["scan"])
     assert report["scan"]["passed_over"] == [], json.dumps(report["scan"])
     assert not {"process", "journal"} & set(report["plan"]["places"])
 
 
-def test_scan_reports_that_the_journal_and_git_are_unavailable(wine: Wine, tmp_path: Path) -> None:
-    done = wine.factorywager("scan", "--json", "--places", "journal", wine.path(tmp_path), env=_env("none"))
-    assert done.status == 21, done  # a place that was named could not be searched
-    (unsearched,) = json.loads(done.out)["unsearched"]
+def test_scan_reports_that_the_journal_and_git_are_unavailable(
+    wine: Wine, windows: WindowsCommandLine, tmp_path: Path
+) -> None:
+    # 21: a place that was named could not be searched
+    done = windows.fw("scan --json --places journal", wine.path(tmp_path), env=_env("none"), status=21)
+    (unsearched,) = done.json()["unsearched"]
     assert unsearched["path"] == "journal"
-    done = wine.factorywager("scan", "--staged", env=_env("scan"))
-    assert done.status == 2, done
+    done = windows.fw("scan --staged", env=_env("scan"), status=2)
     assert "hint:" in done.err, done
     assert "git" in done.err, done
-    done = wine.factorywager("scan", "--install-hook", env=_env("scan"))
-    assert done.status == 17, done
+    done = windows.fw("scan --install-hook", env=_env("scan"), status=17)
     assert "hint: install git" in done.err, done
 
 
@@ -193,25 +192,23 @@ def test_read_into_reads_a_whole_pipe_and_honours_its_deadline(wine: Wine) -> No
     assert done.out.strip() == b"whole", done
 
 
-def test_bench_reports_timings_and_removes_its_entries(wine: Wine) -> None:
-    done = wine.factorywager("bench", "--json", "--rounds", "1", env=_env("bench"))
-    assert done.status == 0, done
-    medians = {result["key"]: result["median"] for result in json.loads(done.out)["results"]}
+def test_bench_reports_timings_and_removes_its_entries(windows: WindowsCommandLine) -> None:
+    done = windows.fw("bench --json --rounds 1", env=_env("bench"))
+    medians = {result["key"]: result["median"] for result in done.json()["results"]}
     assert medians.keys() >= {"library.get", "library.get_many_50", "python.process", "library.process"}
     assert min(medians.values()) > 0
-    assert b"com.factorywager.bench" not in wine.factorywager("list", "--all", env=STORE).out
+    assert b"com.factorywager.bench" not in windows.fw("list --all", env=STORE).out
 
 
-def test_adopt_imports_python_keyring_entries(wine: Wine) -> None:
+def test_adopt_imports_python_keyring_entries(wine: Wine, windows: WindowsCommandLine) -> None:
     env = _env("adopt")
     code = (
         "from keyring.backends.Windows import WinVaultKeyring\n"
         f"WinVaultKeyring().set_password('com.example.adopt', 'theirs', {VALUE!r})"
     )
     assert wine.python("-c", code).status == 0
-    done = wine.factorywager("adopt", env=env)
-    assert done.status == 0, done
-    assert wine.factorywager("get", "-n", "theirs", env=env).out == VALUE.encode()
+    windows.fw("adopt", env=env)
+    assert windows.fw("get -n theirs", env=env).out == VALUE.encode()
 
 
 # Of these Wine keeps, in the mode of the file beneath: whether it is read-only, and whether others may read it.
@@ -219,7 +216,9 @@ _KEPT = 0o204
 
 
 @pytest.mark.parametrize("mode", [0o604, 0o640, 0o444])
-def test_migrate_and_undo_keep_the_access_list_and_attributes(wine: Wine, tmp_path: Path, mode: int) -> None:
+def test_migrate_and_undo_keep_the_access_list_and_attributes(
+    wine: Wine, windows: WindowsCommandLine, tmp_path: Path, mode: int
+) -> None:
     env = {**_env(f"migrate{mode:o}"), "FACTORYWAGER_HOME": wine.path(tmp_path / "home")}
     file = tmp_path / "project" / ".env"
     file.parent.mkdir()
@@ -227,27 +226,22 @@ def test_migrate_and_undo_keep_the_access_list_and_attributes(wine: Wine, tmp_pa
     file.write_bytes(before)
     file.chmod(mode)
 
-    def migrate(*argv: str) -> Done:
-        done = wine.factorywager("migrate", *argv, wine.path(file), env=env)
-        assert done.status == 0, done
-        return done
-
-    migrate("--replace", "--all")
+    windows.fw("migrate --replace --all", wine.path(file), env=env)
     assert VALUE.encode() not in file.read_bytes()
     assert file.read_bytes().startswith(b"# mine\r\nAPI_TOKEN=")
     assert b"fw://" in file.read_bytes()
     assert file.stat().st_mode & _KEPT == mode & _KEPT
-    migrate("--undo")
+    windows.fw("migrate --undo", wine.path(file), env=env)
     assert file.read_bytes() == before
     assert file.stat().st_mode & _KEPT == mode & _KEPT
     assert [path.name for path in file.parent.iterdir()] == [".env"]  # no draft is left
 
 
-def test_vault_init_history_restore_and_rekey_work(wine: Wine, tmp_path: Path) -> None:
+def test_vault_init_history_restore_and_rekey_work(wine: Wine, windows: WindowsCommandLine, tmp_path: Path) -> None:
     home = {"FACTORYWAGER_STORE": "vault", "FACTORYWAGER_HOME": wine.path(tmp_path / "home")}
-    assert wine.factorywager("vault", "init", env=home).status == 0
+    windows.fw("vault init", env=home)
     for value in (b"first", b"second"):
-        assert wine.factorywager("set", "token", stdin=value, env=home).status == 0
+        windows.fw("set token", stdin=value, env=home)
     assert _in_one_process(
         wine,
         ["vault", "status"],
@@ -258,4 +252,4 @@ def test_vault_init_history_restore_and_rekey_work(wine: Wine, tmp_path: Path) -
         ["vault", "unlock"],
         env=home,
     )[:4] == [0, 0, 0, 0]
-    assert wine.factorywager("get", "-n", "token", env=home).out == b"first"
+    assert windows.fw("get -n token", env=home).out == b"first"

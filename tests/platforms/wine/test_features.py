@@ -25,9 +25,8 @@ def test_a_protected_secret_needs_its_passphrase(project: WindowsProject) -> Non
     project.declare("[secrets.API_TOKEN]\n", API_TOKEN=SECRET)
     Path("phrase").touch(0o600)
     Path("phrase").write_text(PHRASE)
-    done = project.fw("protect", "API_TOKEN", "--passphrase-file", "phrase")
-    assert done.status == 0, done
-    assert project.fw("get", "API_TOKEN", "--no-input").out == b""
+    project.fw("protect API_TOKEN --passphrase-file phrase")
+    assert project.fw("get API_TOKEN --no-input", status=5).out == b""
     console = project.console("get", "API_TOKEN")
     console.expect("assphrase:")
     console.type(f"{PHRASE}\r")
@@ -40,9 +39,9 @@ def test_openbao_is_reached_over_tls(project: WindowsProject, tmp_path: Path) ->
     try:
         project.env |= {"BAO_ADDR": server.secure_address, "BAO_TOKEN": server.api.token}
         trusted = {"BAO_CACERT": project.wine.path(server.authority.file)}
-        assert project.fw("--store", "openbao", "set", "token", stdin=SECRET.encode(), **trusted).status == 0
-        assert project.fw("--store", "openbao", "get", "token", **trusted).out.strip() == SECRET.encode()
-        assert "certificate" in project.fw("--store", "openbao", "get", "token").err
+        project.fw("--store openbao set token", stdin=SECRET, env=trusted)
+        assert project.fw("--store openbao get token", env=trusted).out.strip() == SECRET.encode()
+        assert "certificate" in project.fw("--store openbao get token", status=10).err
     finally:
         server.stop()
 
@@ -60,8 +59,7 @@ def test_push_calls_a_mock_of_the_host_s_cli(host: str, program: str, project: W
     (tmp_path / f"{program}.cmd").write_text(f'@"{project.python}" "{path(mock)}" "{path(state)}" {program} %*\r\n')
     Path("fly.toml").write_text('app = "shop"\n')
     Path("wrangler.toml").write_text('name = "shop"\n')
-    done = project.fw("push", *host.split(), "--yes", "--profile", "default", WINEPATH=path(tmp_path))
-    assert done.status == 0, done
+    project.fw(f"push {host} --yes --profile default", env={"WINEPATH": path(tmp_path)})
     assert json.loads(state.read_text())["secrets"]["API_TOKEN"]["value"] == SECRET
 
 
@@ -70,16 +68,16 @@ def test_a_scan_finds_a_value_in_the_console_s_code_page(project: WindowsProject
     value = "Grüße-für-2027Kq7x"
     project.declare("[secrets.DB_PASSWORD]\n", DB_PASSWORD=value)
     Path("app.log").write_bytes(f"login with {value} failed".encode("cp437"))
-    assert project.fw("scan", "app.log").status == 20
+    project.fw("scan app.log", status=20)
 
 
 def test_status_and_doctor_suggest_factorywager_instead_of_fw(project: WindowsProject) -> None:
     project.declare("[secrets.API_TOKEN]\n", API_TOKEN=SECRET)
     for line in ("team init ada", "allow", "team push --yes"):
-        assert project.fw(*line.split()).status == 0
-    assert project.fw("set", "API_TOKEN", stdin=b"made-up-own-3Lm8Qx7Z").status == 0
+        project.fw(line)
+    project.fw("set API_TOKEN", stdin="made-up-own-3Lm8Qx7Z")
     status, doctor = (
-        project.wine.python("-m", "factorywager", *words, env=project.env).out.decode()
+        project.wine.python("-m", "factorywager", *words, env=project.env).text
         for words in (["status"], ["doctor", "--all"])
     )
     assert "`factorywager " in status

@@ -44,8 +44,7 @@ class BashProject(WindowsProject):
         Path("start.sh").write_text(f"{exports}exec '{self.python}' app.py\n")
 
     def run_import(self) -> None:
-        done = self.fw("import", "--yes")
-        assert done.status == 0, done
+        done = self.fw("import --yes")
         assert KEY not in Path(".env").read_text(), done
 
     def run_bash(self, script: str, **env: str) -> bytes:
@@ -54,9 +53,7 @@ class BashProject(WindowsProject):
         return done.out
 
     def start_through(self, *words: str, **env: str) -> dict[str, str]:
-        done = self.fw(*words, "--", self.bash, "start.sh", **env)
-        assert done.status == 0, done
-        return json.loads(done.out)
+        return self.fw(*words, "--", self.bash, "start.sh", env=env).json()
 
     def start_after(self, code: bytes) -> dict[str, str]:
         """Evaluate shell code, and then run `start.sh` in the same shell."""
@@ -85,7 +82,7 @@ def test_git_bash_does_not_convert_path_like_values_in_any_mode_of_fw_run(projec
     assert project.start_through("run", **{EXCLUSIONS: "*"}) == VALUES | OWN
     Path("more.env").write_text("BASE_PATH=/v2\n")
     assert project.start_through("run", "--env-file", "more.env")["BASE_PATH"] == "/v2"
-    assert project.fw("allow").status == 0
+    project.fw("allow")
     behind_broker = project.start_through("agent", "run", "--give", "AWS_SECRET_ACCESS_KEY")
     assert (behind_broker["AWS_SECRET_ACCESS_KEY"], behind_broker["BASE_PATH"]) == (KEY, "/api")
 
@@ -99,13 +96,13 @@ def test_git_bash_does_not_convert_path_like_values_set_by_load_or_load_dotenv(
     project.run_import()
     code = f"{loading}\nimport subprocess\nsubprocess.run([{project.bash!r}, 'start.sh'])"
     done = project.wine.run(project.script(code), env=project.env)
-    assert json.loads(done.out) == EXPECTED, done
+    assert done.json() == EXPECTED, done
 
 
 def test_git_bash_does_not_convert_path_like_values_set_by_fw_export(project: BashProject) -> None:
     project.run_import()
-    assert project.start_after(project.fw("export", "--secrets").out) == EXPECTED
-    assert project.fw("export", "--secrets", "--format", "github", "-o", "github.env").status == 0
+    assert project.start_after(project.fw("export --secrets").out) == EXPECTED
+    project.fw("export --secrets --format github -o github.env")
     lines = Path("github.env").read_text().splitlines()  # NAME<<DELIMITER, the value, DELIMITER
     variables = {head.partition("<<")[0]: value for head, value in zip(lines[::3], lines[1::3], strict=True)}
     assert json.loads(project.run_bash(". ./start.sh", **variables)) == EXPECTED
@@ -114,12 +111,12 @@ def test_git_bash_does_not_convert_path_like_values_set_by_fw_export(project: Ba
 def test_git_bash_does_not_convert_an_exported_secret_that_was_never_in_a_dotenv_file(project: BashProject) -> None:
     Path(".env").unlink()
     project.declare("[secrets.AWS_SECRET_ACCESS_KEY]\n", AWS_SECRET_ACCESS_KEY=KEY)
-    assert project.start_after(project.fw("export", "--secrets").out)["AWS_SECRET_ACCESS_KEY"] == KEY
+    assert project.start_after(project.fw("export --secrets").out)["AWS_SECRET_ACCESS_KEY"] == KEY
 
 
 def test_shell_hook_sets_variables_inside_the_project_and_unsets_them_on_leaving(project: BashProject) -> None:
     project.run_import()
-    assert project.fw("allow", "--shell").status == 0
+    project.fw("allow --shell")
     update = f"exec '{project.wine.launcher}' hook bash --update"
     assert project.start_after(project.run_bash(update)) == EXPECTED
     Path("leave.sh").write_bytes(project.run_bash(f". ./code.sh; cd ..; {update}"))
@@ -141,11 +138,11 @@ def test_shell_hook_unsets_or_restores_mixed_case_variables_on_leaving_the_proje
     names = ("TF_VAR_db_password", "TF_VAR_api_token", "TF_VAR_mail_token")
     Path(".env").write_text("".join(f"{name}=prod-8Kq2Zx9Lm4{name[7]}\n" for name in names))
     project.run_import()
-    assert project.fw("allow", "--shell").status == 0
+    project.fw("allow --shell")
     update = f"exec '{project.wine.launcher}' hook bash --update"
     script = ":"
     for number, step in enumerate(["export TF_VAR_api_token=before", "export TF_VAR_mail_token=mine; cd .."]):
-        code = project.root / f"{number}.sh"
+        code = project.directory / f"{number}.sh"
         code.write_bytes(project.run_bash(f"{script}; {step}; {update}"))
         script += f"; {step}; . '{project.wine.path(code)}'"
     assert project.run_bash(f"{script}; echo ${',$'.join(names)}") == b",before,mine\n"

@@ -7,6 +7,7 @@ import json
 import re
 import tomllib
 import zipfile
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -15,7 +16,8 @@ import pytest
 
 from harness.platforms.newest_windows_python import install_newest_python
 from harness.platforms.windows_node import install_windows_node
-from harness.platforms.wine import Done, Wine
+from harness.platforms.wine import Wine
+from harness.runner import Result, Runner
 
 pytestmark = [pytest.mark.long, pytest.mark.release]
 
@@ -42,10 +44,12 @@ agent.write_bytes(subprocess.check_output([os.environ["SSH_ASKPASS"], f"Enter pa
 """
 
 
-class User:
+class WindowsUser(Runner):
+    """Starts ``factorywager.exe`` and other programs from the PATH, with a profile folder of its own."""
+
     def __init__(self, wine: Wine, directory: Path) -> None:
         self.wine = wine
-        self.home = directory / "Alice Smith"
+        self.home = self.directory = directory / "Alice Smith"
         self.bin = self.home / ".local/bin"
         self.bin.mkdir(parents=True)
         venv = self.home / "venv"
@@ -83,74 +87,73 @@ class User:
         path.write_bytes(text.encode())
         return path
 
-    def run(self, command: str | list[str], **env: str) -> Done:
+    def run(self, command: str | list[str], **env: str) -> Result:
         done = self.wine.python("-c", _START, stdin=json.dumps([command, self.env | env]).encode())
         assert done.status == 0, done
-        status, out, err = json.loads(done.out)
-        return Done(status, out.encode(), err)
+        status, out, err = done.json()
+        return Result(status, out.encode(), err)
 
-    def fw(self, *words: str, **env: str) -> Done:
-        done = self.run(["factorywager", *words], **env)
-        assert done.status == 0, done
-        return done
+    def _execute(self, arguments: Sequence[str], stdin: bytes, env: Mapping[str, str]) -> Result:
+        assert not stdin, "the relay passes no input"
+        return self.run(["factorywager", *arguments], **env)
 
 
 @pytest.fixture
-def user(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> User:
-    user = User(wine, tmp_path)
+def user(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> WindowsUser:
+    user = WindowsUser(wine, tmp_path)
     monkeypatch.chdir(user.home)
     return user
 
 
-def test_npm_gets_its_token_through_run(user: User) -> None:
+def test_npm_gets_its_token_through_run(user: WindowsUser) -> None:
     user.env["PATH"] += f";{user.wine.path(install_windows_node())}"
     user.env["npm_config_update_notifier"] = "false"
     text = "registry=http://127.0.0.1:9/\r\n//127.0.0.1:9/:_authToken=made-up-npm\r\n"
     file = user.write(".npmrc", text)
-    assert " run` gets npm:127.0.0.1:9 from the store" in user.fw("integrate", "npm").err
+    assert " run` gets npm:127.0.0.1:9 from the store" in user.fw("integrate npm").err
     assert "made-up-npm" not in file.read_text()
     # Node cannot connect under Wine, so this only reads the settings
-    assert b"//127.0.0.1:9/:_authToken = (protected)" in user.fw("run", "npm", "config", "list").out
-    user.fw("integrate", "npm", "--undo")
+    assert b"//127.0.0.1:9/:_authToken = (protected)" in user.fw("run npm config list").out
+    user.fw("integrate npm --undo")
     assert file.read_bytes() == text.encode()
 
 
-def test_ssh_match_exec_line_works_under_cmd(user: User) -> None:
+def test_ssh_match_exec_line_works_under_cmd(user: WindowsUser) -> None:
     user.install("ssh-add", _SSH_ADD)
     key = user.write(".ssh/id_ed25519", "private")
     user.write(".ssh/id_ed25519.pub", "public")
     entry = f"ssh-key:Z:{key}"
-    assert f'"{entry}"' in user.fw("integrate", "ssh", "--dry-run").err
+    assert f'"{entry}"' in user.fw("integrate ssh --dry-run").err
     user.fw("set", *HELPERS, entry, "made-up-phrase")
-    assert f"gets {entry} from the store" in user.fw("integrate", "ssh").err
+    assert f"gets {entry} from the store" in user.fw("integrate ssh").err
     (line,) = re.findall(r'^Match exec "([^"%]+)"$', (user.home / ".ssh/config").read_text(), re.M)
     done = user.run(f"cmd.exe /c {line}")  # as `system` does
     assert done.status == 0, done
     assert (user.home / "agent").read_text() == "made-up-phrase\n", done
-    assert "already" in user.fw("integrate", "ssh").err
+    assert "already" in user.fw("integrate ssh").err
 
 
-def test_integrate_terraform_installs_the_credentials_helper_and_undo_removes_it(user: User) -> None:
+def test_integrate_terraform_installs_the_credentials_helper_and_undo_removes_it(user: WindowsUser) -> None:
     tokens = {"credentials": {"tf.example.com": {"token": "made-up-tf"}}}
     user.write("AppData/Roaming/terraform.d/credentials.tfrc.json", json.dumps(tokens))
-    done = user.fw("integrate", "terraform")
+    done = user.fw("integrate terraform")
     assert "gets terraform:tf.example.com from the store" in done.err
     assert b"MZ" not in done.out
-    user.fw("integrate", "terraform", "--undo")
+    user.fw("integrate terraform --undo")
     assert not list((user.home / "AppData/Roaming/terraform.d/plugins").iterdir())
 
 
-def test_keyring_exe_stays_installed_until_both_pip_and_uv_integrations_are_undone(user: User) -> None:
+def test_keyring_exe_stays_installed_until_both_pip_and_uv_integrations_are_undone(user: WindowsUser) -> None:
     user.write("AppData/Roaming/pip/pip.ini", "[global]\r\nindex-url = https://bob:made-up-pip@a.example/simple\r\n")
-    user.fw("integrate", "pip")
-    user.fw("integrate", "uv")
-    user.fw("integrate", "pip", "--undo")
+    user.fw("integrate pip")
+    user.fw("integrate uv")
+    user.fw("integrate pip --undo")
     assert user.run(["keyring", "get", "a.example", "bob"]).out.strip() == b"made-up-pip"
-    user.fw("integrate", "uv", "--undo")
+    user.fw("integrate uv --undo")
     assert not (user.bin / "keyring.exe").exists()
 
 
-def test_integrate_moves_git_docker_aws_cargo_kubectl_and_pnpm_credentials(user: User) -> None:
+def test_integrate_moves_git_docker_aws_cargo_kubectl_and_pnpm_credentials(user: WindowsUser) -> None:
     user.write(".git-credentials", "https://bob:made-up@a.example\n")
     user.write(".docker/config.json", '{"auths": {"a.example": {"auth": "Ym9iOm1hZGUtdXA="}}}')
     user.write(".aws/credentials", "[default]\r\naws_access_key_id = AKIAMADEUP\r\naws_secret_access_key = made-up\r\n")
@@ -161,16 +164,16 @@ def test_integrate_moves_git_docker_aws_cargo_kubectl_and_pnpm_credentials(user:
         assert " from the store" in user.fw("integrate", tool).err, tool
 
 
-def test_vault_backup_install_timer_writes_a_scheduled_task_that_creates_a_backup(user: User) -> None:
+def test_vault_backup_install_timer_writes_a_scheduled_task_that_creates_a_backup(user: WindowsUser) -> None:
     folder = user.home / "OneDrive - R&D (Zürich)" / "Backups"
     folder.mkdir(parents=True)
     user.env["FACTORYWAGER_HOME"] = user.wine.path(user.home / "my vault")
-    user.fw("set", "token", "made-up")
-    done = user.fw("vault", "backup", "--sheet", "--install-timer", user.wine.path(folder))
+    user.fw("set token made-up")
+    done = user.fw("vault backup --sheet --install-timer", user.wine.path(folder))
     assert "without activating it" in done.err
     (file,) = user.home.glob("AppData/Local/factorywager/timers/*.xml")
     assert file.read_bytes().startswith(b"\xff\xfe")
-    registered = user.run(done.out.decode().splitlines()[-1])
+    registered = user.run(done.text.splitlines()[-1])
     assert registered.status == 0, registered
 
     # Wine does not start tasks, so this does what the XML says: no streams, and none of the shell's settings
@@ -183,9 +186,8 @@ def test_vault_backup_install_timer_writes_a_scheduled_task_that_creates_a_backu
     assert len(list(folder.iterdir())) == 1, ran
 
 
-def test_rotate_install_timer_accepts_task_scheduler_and_rejects_systemd(user: User) -> None:
-    rejected = user.run(["factorywager", "rotate", "--install-timer", "systemd"])
-    assert rejected.status == 10
+def test_rotate_install_timer_accepts_task_scheduler_and_rejects_systemd(user: WindowsUser) -> None:
+    rejected = user.fw("rotate --install-timer systemd", status=10)
     assert "to use task-scheduler" in rejected.err
-    (line,) = user.fw("rotate", "--install-timer", "task-scheduler").out.decode().splitlines()
+    (line,) = user.fw("rotate --install-timer task-scheduler").text.splitlines()
     assert user.run(line).status == 0

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from harness.platforms.windows_project import WindowsCommandLine
 from harness.platforms.windows_python import compile_windows, windows_bun
 from harness.platforms.wine import Wine
 
@@ -28,7 +29,7 @@ def cred(wine: Wine, tmp_path_factory: pytest.TempPathFactory) -> Callable[..., 
     def run(verb: str, *arguments: str) -> list[str]:
         done = wine.run([program, verb, *(text.encode().hex() for text in arguments)])
         assert done.status == 0, done
-        lines = done.out.decode().split()
+        lines = done.text.split()
         return [bytes.fromhex(line).decode() for line in lines[:3]] + lines[3:]
 
     return run
@@ -44,29 +45,28 @@ def bun(wine: Wine) -> Callable[..., Any]:
         calls = json.dumps([{"verb": verb, "args": [options]}])
         done = wine.run([program, wine.path(script)], stdin=calls.encode())
         assert done.status == 0, done
-        (result,) = json.loads(done.out)
+        (result,) = done.json()
         assert "thrown" not in result, result
         return result["value"]
 
     return call
 
 
-def _set(wine: Wine, name: str, value: str) -> None:
-    done = wine.factorywager("--store", "credential-manager", "set", "--service", SERVICE, name, stdin=value.encode())
-    assert done.status == 0, done
+def _set(windows: WindowsCommandLine, name: str, value: str) -> None:
+    windows.fw("--store credential-manager set --service", SERVICE, name, stdin=value)
 
 
-def _get(wine: Wine, name: str) -> str:
-    done = wine.factorywager("--store", "credential-manager", "get", "--service", SERVICE, "-n", name)
-    assert done.status == 0, done
-    return done.out.decode()
+def _get(windows: WindowsCommandLine, name: str) -> str:
+    return windows.fw("--store credential-manager get --service", SERVICE, "-n", name).text
 
 
-def test_a_c_program_reads_what_we_write_and_we_read_what_it_writes(wine: Wine, cred: Callable[..., list[str]]) -> None:
-    _set(wine, "to-c", VALUE)
+def test_a_c_program_reads_what_we_write_and_we_read_what_it_writes(
+    windows: WindowsCommandLine, cred: Callable[..., list[str]]
+) -> None:
+    _set(windows, "to-c", VALUE)
     assert cred("get", f"{SERVICE}/to-c") == [f"{SERVICE}/to-c", "to-c", VALUE, "3", "1"]
     cred("set", f"{SERVICE}/from-c", "from-c", VALUE)
-    assert _get(wine, "from-c") == VALUE
+    assert _get(windows, "from-c") == VALUE
 
 
 @pytest.mark.parametrize("name", ODD)
@@ -96,12 +96,14 @@ def _script(wine: Wine, line: str) -> None:
     assert done.status == 0, done
 
 
-def test_entries_persist_across_a_wine_server_restart(wine: Wine, cred: Callable[..., list[str]]) -> None:
+def test_entries_persist_across_a_wine_server_restart(
+    wine: Wine, windows: WindowsCommandLine, cred: Callable[..., list[str]]
+) -> None:
     """Wine's server writes its registry when the last program has ended; the next one reads it from there."""
-    _set(wine, "kept", VALUE)
+    _set(windows, "kept", VALUE)
     wine.stop()
     registry = (wine.prefix / "user.reg").read_text(errors="replace")
     assert f"Generic: {SERVICE}/kept" in registry
     assert "with spaces" not in registry
     wine.start()
-    assert _get(wine, "kept") == VALUE
+    assert _get(windows, "kept") == VALUE

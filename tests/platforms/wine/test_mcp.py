@@ -10,7 +10,7 @@ import pytest
 
 from harness.brokered import DATABASE, TOKEN, Services
 from harness.platforms.newest_windows_python import write_launchers
-from harness.platforms.windows_broker import WindowsShop, drop_wine_notices
+from harness.platforms.windows_broker import WindowsBrokerProject, drop_wine_notices
 from harness.platforms.wine import Wine
 
 pytestmark = pytest.mark.long  # Windows starts slowly
@@ -48,10 +48,10 @@ sys.exit(3)
 
 
 @pytest.fixture
-def shop(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[WindowsShop]:
+def shop(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[WindowsBrokerProject]:
     services = Services(tmp_path)
     try:
-        shop = WindowsShop(wine, tmp_path, monkeypatch, services)
+        shop = WindowsBrokerProject(wine, tmp_path, monkeypatch, services)
         (tmp_path / "Scripts").mkdir()
         shop.env["WINEPATH"] = wine.path(tmp_path / "Scripts")
         yield shop
@@ -60,13 +60,12 @@ def shop(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterato
 
 
 def test_mcp_client_can_use_every_tool_of_the_server_that_integrate_claude_configures(
-    shop: WindowsShop, tmp_path: Path
+    shop: WindowsBrokerProject, tmp_path: Path
 ) -> None:
     write_launchers(tmp_path / "Scripts", shop.python)
-    done = shop.fw("integrate", "claude")
-    assert done.status == 0, done
-    (shop.root / "leaked.txt").write_text(f"{TOKEN}\n{DATABASE}\n{UMLAUTS}\n", encoding="utf-8")
-    (shop.root / "hello.cmd").write_bytes(b"@echo hello %1\r\n")
+    shop.fw("integrate claude")
+    (shop.directory / "leaked.txt").write_text(f"{TOKEN}\n{DATABASE}\n{UMLAUTS}\n", encoding="utf-8")
+    (shop.directory / "hello.cmd").write_bytes(b"@echo hello %1\r\n")
     bearer = {"Authorization": "Bearer $GITHUB_TOKEN"}
     calls = [
         ("list_secrets", {}),
@@ -75,7 +74,7 @@ def test_mcp_client_can_use_every_tool_of_the_server_that_integrate_claude_confi
         ("run", {"command": [*shop.script(LEAK), 'Grüße "€" \x1a\nend']}),
         ("run", {"command": [".\\hello", "agent"]}),
     ]
-    (shop.root / "calls.json").write_text(json.dumps(calls))
+    (shop.directory / "calls.json").write_text(json.dumps(calls))
     done = shop.wine.python("-c", AGENT, UMLAUTS, env=shop.env, within=280)
     assert done.status == 0, done
     listed, asked, answer, leak, batch = map(json.loads, done.out.splitlines())
@@ -92,7 +91,7 @@ def test_mcp_client_can_use_every_tool_of_the_server_that_integrate_claude_confi
     assert shop.list_temporary_files() == []
 
 
-def test_messages_are_utf_8_with_plain_newlines_whatever_the_code_page(shop: WindowsShop) -> None:
+def test_messages_are_utf_8_with_plain_newlines_whatever_the_code_page(shop: WindowsBrokerProject) -> None:
     code = (
         "server = start(stdin=PIPE, stdout=PIPE)\n"
         "server.stdin.write(json.dumps({'jsonrpc': '2.0', 'id': '\\u20ac', 'method': 'ping'}, ensure_ascii=False)"
@@ -105,15 +104,13 @@ def test_messages_are_utf_8_with_plain_newlines_whatever_the_code_page(shop: Win
     assert (json.loads(line)["id"], line[-2:], status) == ("€", "}\n", 0)
 
 
-def test_integrate_fails_for_a_server_that_an_agent_cannot_start(shop: WindowsShop, tmp_path: Path) -> None:
+def test_integrate_fails_for_a_server_that_an_agent_cannot_start(shop: WindowsBrokerProject, tmp_path: Path) -> None:
     (tmp_path / "Scripts/factorywager.bat").write_text(f"@{shop.python} -m factorywager %*\r\n")  # as pyenv-win has
-    done = shop.fw("integrate", "claude")
-    assert done.status == 17, done
+    done = shop.fw("integrate claude", status=17)
     assert "factorywager.exe is not in PATH" in done.err, done
     write_launchers(tmp_path / "Scripts", shop.python)
     with (tmp_path / "sitecustomize.py").open("a") as file:
         file.write("import sys; sys.modules['h11'] = None\n")
-    done = shop.fw("integrate", "claude")
-    assert done.status == 10, done
+    done = shop.fw("integrate claude", status=10)
     assert "without the `agents` extra" in done.err, done
-    assert not (shop.root / ".mcp.json").exists()
+    assert not (shop.directory / ".mcp.json").exists()

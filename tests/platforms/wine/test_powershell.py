@@ -7,34 +7,32 @@ import json
 import pytest
 
 from factorywager.model.powershell import HOOK_LINE
-from harness.platforms.wine import Wine
+from harness.platforms.windows_project import WindowsCommandLine
 
 pytestmark = pytest.mark.long
 
 
-def _complete(wine: Wine, *words: str) -> tuple[list[str], bool]:
-    done = wine.factorywager(env={"_ARGCOMPLETE": "1", "_ARGCOMPLETE_WORDS": json.dumps(["fw", *words])})
-    assert done.status == 0
+def _complete(windows: WindowsCommandLine, *words: str) -> tuple[list[str], bool]:
+    done = windows.fw(env={"_ARGCOMPLETE": "1", "_ARGCOMPLETE_WORDS": json.dumps(["fw", *words])})
     assert done.err == ""
-    answer = json.loads(done.out)
+    answer = done.json()
     return [offer["code"] for offer in answer["offers"]], answer["files"]
 
 
-def test_completion_needs_neither_bash_nor_extra_descriptors(wine: Wine) -> None:
+def test_completion_needs_neither_bash_nor_extra_descriptors(windows: WindowsCommandLine) -> None:
     service = ("--service", "com.example.completion")
-    assert wine.factorywager("set", "schlüssel 1", *service, stdin=b"made-up").status == 0
-    assert _complete(wine, "get", *service, "") == (["'schlüssel 1'"], False)
-    assert _complete(wine, "run", "--env-file", "C:\\") == ([], True)
+    windows.fw("set", "schlüssel 1", *service, stdin="made-up")
+    assert _complete(windows, "get", *service, "") == (["'schlüssel 1'"], False)
+    assert _complete(windows, "run", "--env-file", "C:\\") == ([], True)
 
 
-def test_doctor_suggests_the_powershell_hook_only_if_it_is_not_loaded(wine: Wine) -> None:
-    assert HOOK_LINE.encode() in wine.factorywager("doctor").out
-    assert b"PowerShell" not in wine.factorywager("doctor", env={"FACTORYWAGER_POWERSHELL": "1"}).out
+def test_doctor_suggests_the_powershell_hook_only_if_it_is_not_loaded(windows: WindowsCommandLine) -> None:
+    assert HOOK_LINE.encode() in windows.fw("doctor").out
+    assert b"PowerShell" not in windows.fw("doctor", env={"FACTORYWAGER_POWERSHELL": "1"}).out
 
 
-def test_integrate_node_suggests_the_powershell_hook_only_if_it_is_not_loaded(wine: Wine) -> None:
+def test_integrate_node_suggests_the_powershell_hook_only_if_it_is_not_loaded(windows: WindowsCommandLine) -> None:
     for env in ({}, {"FACTORYWAGER_POWERSHELL": "1"}):
-        done = wine.factorywager("integrate", "node", env=env)
-        assert wine.factorywager("integrate", "node", "--undo").status == 0
-        assert done.status == 0, done
+        done = windows.fw("integrate node", env=env)
+        windows.fw("integrate node --undo")
         assert (HOOK_LINE in done.err) == (not env), done

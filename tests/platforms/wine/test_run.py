@@ -2,82 +2,79 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 import pytest
 
-from harness.platforms.wine import Done, Wine
+from harness.platforms.windows_project import WindowsCommandLine
+from harness.platforms.wine import Wine
 
 pytestmark = pytest.mark.long  # Windows starts slowly
 
-SOURCES = Path(__file__).parents[3] / "src"
 VALUE = "made up: %PATH% ü"
 STORE = {"FACTORYWAGER_STORE": "credential-manager", "FACTORYWAGER_SERVICE": "com.example.run"}
 REFERENCE = "fw://com.example.run/token"
 
 
 @pytest.fixture(scope="module")
-def token(wine: Wine) -> Wine:
-    assert wine.factorywager("set", "token", "--yes", stdin=VALUE.encode(), env=STORE).status == 0
-    return wine
+def windows(wine: Wine) -> WindowsCommandLine:
+    """The command line, with the secret of `REFERENCE` stored."""
+    windows = WindowsCommandLine(wine, STORE)
+    windows.fw("set token --yes", stdin=VALUE)
+    return windows
 
 
-def _run(wine: Wine, *words: str, code: str = "", **env: str) -> Done:
-    """Run a line of Python under `run`, or other words."""
-    program = [str(wine.path(wine.python_home / "python.exe")), "-c", code] if code else []
-    return wine.factorywager("run", *words, *program, env={**STORE, **env})
-
-
-def test_references_are_replaced_whatever_the_case_of_their_names(token: Wine, tmp_path: Path) -> None:
+def test_references_are_replaced_whatever_the_case_of_their_names(
+    wine: Wine, windows: WindowsCommandLine, tmp_path: Path
+) -> None:
     (tmp_path / ".env").write_text(f"Api_Token={REFERENCE}\nPlain=x\n")
     code = "import os, sys; sys.stdout.buffer.write(ascii([os.environ['API_TOKEN'], os.environ['PLAIN']]).encode())"
-    done = _run(token, "--env-file", token.path(tmp_path / ".env"), "--", code=code, API_TOKEN="outer")
-    assert done.status == 0, done
-    assert done.out.decode() == ascii([VALUE, "x"]), done
-    hidden = _run(
-        token, "--except", "api_token", "--", code="import os; print('API_TOKEN' in os.environ)", API_TOKEN="x"
+    done = windows.fw(
+        "run --env-file", wine.path(tmp_path / ".env"), "--", windows.python, "-c", code, env={"API_TOKEN": "outer"}
     )
+    assert done.text == ascii([VALUE, "x"]), done
+    code = "import os; print('API_TOKEN' in os.environ)"
+    hidden = windows.fw("run --except api_token --", windows.python, "-c", code, env={"API_TOKEN": "x"})
     assert hidden.out.split() == [b"False"], hidden
 
 
-def test_run_passes_through_standard_streams_and_the_full_32_bit_exit_status(token: Wine) -> None:
+def test_run_passes_through_standard_streams_and_the_full_32_bit_exit_status(
+    wine: Wine, windows: WindowsCommandLine
+) -> None:
     inner = "import ctypes, sys; print(sys.stdin.read(), flush=True); ctypes.windll.kernel32.ExitProcess(0xC0000005)"
     outer = (
         "import json, subprocess, sys\n"
-        f"line = [{token.launcher!r}, 'run', '--', sys.executable, '-c', sys.argv[1]]\n"
+        f"line = [{wine.launcher!r}, 'run', '--', sys.executable, '-c', sys.argv[1]]\n"
         "done = subprocess.run(line, input=b'typed', capture_output=True)\n"
         "print(json.dumps([done.returncode, done.stdout.decode().strip()]))\n"
     )
-    done = token.python("-c", outer, inner, env={**STORE, "PYTHONPATH": token.path(SOURCES)})
-    assert json.loads(done.out) == [0xC0000005, "typed"], done
+    done = wine.python("-c", outer, inner, env=windows.env)
+    assert done.json() == [0xC0000005, "typed"], done
 
 
 @pytest.mark.parametrize("words", [["no-such-command"], [r".\none.exe"]])
-def test_run_exits_127_for_a_missing_command(token: Wine, words: list[str]) -> None:
-    done = _run(token, *words)
-    assert done.status == 127
+def test_run_exits_127_for_a_missing_command(windows: WindowsCommandLine, words: list[str]) -> None:
+    done = windows.fw("run", *words, status=127)
     assert "command not found" in done.err
 
 
-def test_run_reports_a_variable_that_is_too_long(token: Wine, tmp_path: Path) -> None:
+def test_run_reports_a_variable_that_is_too_long(wine: Wine, windows: WindowsCommandLine, tmp_path: Path) -> None:
     (tmp_path / ".env").write_text(f"LARGE={'x' * 32_767}\n")
-    done = _run(token, "--env-file", token.path(tmp_path / ".env"), "--", code="pass")
-    assert done.status == 126
+    done = windows.fw("run --env-file", wine.path(tmp_path / ".env"), "--", windows.python, "-c", "pass", status=126)
     assert "LARGE is too long (32,767" in done.err
 
 
-def test_a_batch_file_gets_its_arguments_as_they_are(token: Wine, tmp_path: Path) -> None:
+def test_a_batch_file_gets_its_arguments_as_they_are(wine: Wine, windows: WindowsCommandLine, tmp_path: Path) -> None:
     (tmp_path / "show.cmd").write_text("@echo off\r\necho %1 %2 %3 %4\r\n")
-    done = _run(token, token.path(tmp_path / "show.cmd"), "a b", "x&echo broken", "", "plain")
-    assert done.out.decode().strip() == '"a b" "x&echo broken" "" plain', done
+    done = windows.fw("run", wine.path(tmp_path / "show.cmd"), "a b", "x&echo broken", "", "plain")
+    assert done.text.strip() == '"a b" "x&echo broken" "" plain', done
 
 
-def test_the_command_ends_when_run_is_killed(token: Wine, tmp_path: Path) -> None:
+def test_the_command_ends_when_run_is_killed(wine: Wine, windows: WindowsCommandLine, tmp_path: Path) -> None:
     outer = (
         "import ctypes, subprocess, sys\n"
         "inner = 'import os, threading; print(os.getpid(), flush=True); threading.Event().wait(600)'\n"
-        f"line = [{token.launcher!r}, 'run', '--', sys.executable, '-c', inner]\n"
+        f"line = [{wine.launcher!r}, 'run', '--', sys.executable, '-c', inner]\n"
         "run = subprocess.Popen(line, stdout=subprocess.PIPE)\n"
         "pid = int(run.stdout.readline())\n"
         "kernel = ctypes.windll.kernel32\n"
@@ -86,11 +83,13 @@ def test_the_command_ends_when_run_is_killed(token: Wine, tmp_path: Path) -> Non
         "run.kill()\n"
         "print(kernel.WaitForSingleObject(process, 30_000))\n"  # 0: it has ended
     )
-    done = token.python("-c", outer, env={**STORE, "PYTHONPATH": token.path(SOURCES)})
+    done = wine.python("-c", outer, env=windows.env)
     assert done.out.split() == [b"0"], done
 
 
-def test_ctrl_c_reaches_the_command_once_and_run_exits_with_the_commands_status(token: Wine, tmp_path: Path) -> None:
+def test_ctrl_c_reaches_the_command_once_and_run_exits_with_the_commands_status(
+    wine: Wine, windows: WindowsCommandLine, tmp_path: Path
+) -> None:
     code = (
         "import ctypes\n"
         "try:\n"
@@ -99,9 +98,8 @@ def test_ctrl_c_reaches_the_command_once_and_run_exits_with_the_commands_status(
         "except KeyboardInterrupt: print('stopped', flush=True); raise SystemExit(7)\n"
     )
     (tmp_path / "program.py").write_text(code)
-    python = token.path(token.python_home / "python.exe")
-    console = token.console(
-        token.launcher, "run", "--", python, token.path(tmp_path / "program.py"), env=STORE, directory=tmp_path
+    console = wine.console(
+        wine.launcher, "run", "--", windows.python, wine.path(tmp_path / "program.py"), env=STORE, directory=tmp_path
     )
     console.expect("stopped")
     assert console.end() == 7
@@ -109,9 +107,8 @@ def test_ctrl_c_reaches_the_command_once_and_run_exits_with_the_commands_status(
 
 
 def test_leased_credential_is_revoked_when_run_exits(
-    wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    windows: WindowsCommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    python = wine.path(wine.python_home / "python.exe")
     (tmp_path / "lend.py").write_text(
         "import json, sys\n"
         "lease = json.load(sys.stdin)['lease']\n"
@@ -120,13 +117,12 @@ def test_leased_credential_is_revoked_when_run_exits(
     )
     (tmp_path / "factorywager.toml").write_text(
         '[project]\nname = "com.example.lent"\n[sources.lent]\nkind = "lease"\n'
-        f"command = ['{python}', 'lend.py']\n[secrets.DB_USER]\nchain = ['lent']\nname = 'user'\n"
+        f"command = ['{windows.python}', 'lend.py']\n[secrets.DB_USER]\nchain = ['lent']\nname = 'user'\n"
     )
     monkeypatch.chdir(tmp_path)
-    assert wine.factorywager("allow", env=STORE).status == 0
+    windows.fw("allow")
     code = "import os; print(os.environ['DB_USER'], open('users').read()); raise SystemExit(3)"
-    done = wine.factorywager("run", "--", python, "-c", code, env=STORE)
-    assert done.status == 3, done
-    user, *then = done.out.decode().split()
+    done = windows.fw("run --", windows.python, "-c", code, status=3)
+    user, *then = done.text.split()
     assert then == ["obtain", user]
     assert (tmp_path / "users").read_text().split() == ["obtain", user, "revoke", user]

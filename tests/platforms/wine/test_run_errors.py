@@ -39,8 +39,7 @@ def project(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Wind
 def test_run_error_for_an_unstartable_command_suggests_the_missing_shell_or_interpreter(
     project: WindowsProject, words: list[str], status: int, hint: str
 ) -> None:
-    done = project.fw("run", "--", *words)
-    assert done.status == status, done
+    done = project.fw("run --", *words, status=status)
     assert hint in done.err, done
     assert not re.search("%1|spelling|made-up", done.err)
 
@@ -49,9 +48,8 @@ def test_run_error_for_an_unstartable_command_suggests_the_missing_shell_or_inte
 def test_command_suggested_by_run_for_a_shell_builtin_or_script_succeeds(
     project: WindowsProject, words: list[str]
 ) -> None:
-    failed = project.fw("run", "--", *words)
+    failed = project.fw("run --", *words, status=(126, 127))
     advice = re.search("hint: .*(put|write) `(.*)`", failed.err)
     assert advice, failed
-    done = project.fw("run", "--", *advice[2].split(), *words[advice[1] == "write" :])
-    assert done.status == 0, done
+    done = project.fw("run --", *advice[2].split(), *words[advice[1] == "write" :])
     assert done.out.strip() == b"hi", done

@@ -41,8 +41,7 @@ def project(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Wind
 
 def test_run_writes_a_secret_file_to_disk_only_after_confirmation_or_with_allow_disk(project: WindowsProject) -> None:
     command = project.script("print('started')")
-    done = project.fw("run", "--", *command)
-    assert done.status == 17, done
+    done = project.fw("run --", *command, status=17)
     assert done.out == b"", done
     assert project.list_temporary_files() == [], done
     assert "Key_Path: Windows has no in-memory directory" in done.err
@@ -55,8 +54,8 @@ def test_run_writes_a_secret_file_to_disk_only_after_confirmation_or_with_allow_
 
 
 def test_secret_file_is_not_readable_by_everyone_and_is_deleted_after_run(project: WindowsProject) -> None:
-    done = project.fw("run", "--", *project.script(ACCESS), FACTORYWAGER_ALLOW_DISK="1")
-    content, *access = done.out.decode().splitlines()
+    done = project.fw("run --", *project.script(ACCESS), env={"FACTORYWAGER_ALLOW_DISK": "1"})
+    content, *access = done.text.splitlines()
     assert content == f"key.pem {VALUE.encode()}", done
     # Wine keeps a Unix mode, and reports it as entries for the system and the owner; WD is everyone
     assert [(";S-1-5-21-" in each, ";WD)" in each) for each in access] == [(True, False)] * 2, access
@@ -92,7 +91,7 @@ def test_run_deletes_secret_files_left_by_a_power_failure(project: WindowsProjec
     (folder / "key.pem").write_text(VALUE)
     folder.with_suffix(".lock").touch()
     project.declare("")
-    assert project.fw("run", "--", *project.script("pass")).status == 0
+    project.fw("run --", *project.script("pass"))
     assert project.list_temporary_files() == []
 
 
@@ -118,6 +117,6 @@ def test_run_truncates_and_reports_a_secret_file_that_another_process_keeps_open
 
 def test_run_rejects_a_secret_file_name_that_windows_reserves(project: WindowsProject) -> None:
     project.declare(DECLARED.replace("key.pem", "aux.pem"))
-    done = project.fw("run", "--allow-disk", "--", *project.script("print('started')"))
+    done = project.fw("run --allow-disk --", *project.script("print('started')"), status=2)
     assert (done.out, project.list_temporary_files()) == (b"", [])
     assert "Key_Path: 'aux.pem' is not a valid file name on Windows" in done.err

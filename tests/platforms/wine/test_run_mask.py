@@ -30,8 +30,7 @@ def test_run_masks_stdout_and_stderr_and_preserves_binary_output_and_the_exit_st
         "os.write(2, b'oops ' + value.encode() + b'\\n')\n"
         "os.fstat(1); sys.exit(7)"
     )
-    done = project.fw("run", "--mask-report", "--", *project.script(PRELUDE + code))
-    assert done.status == 7, done.err
+    done = project.fw("run --mask-report --", *project.script(PRELUDE + code), status=7)
     assert done.out == bytes(range(256)) * 2000 + MASK + b"\n", done.err
     assert f"oops {MASK.decode()}\n" in done.err
     assert "Masked API_TOKEN 1 time in standard error" in done.err
@@ -96,12 +95,12 @@ def test_masked_output_is_complete_if_the_pipe_is_read_only_after_the_command_ex
 def test_a_value_in_the_code_page_of_cmd_is_masked(project: WindowsProject) -> None:
     project.declare("[secrets.API_TOKEN]\n", API_TOKEN="Paßwort-für-4711")
     Path("show.cmd").write_text("@echo is %API_TOKEN%\r\n")
-    assert project.fw("run", "--mask", "--", r".\show.cmd").out.strip() == b"is " + MASK
+    assert project.fw("run --mask --", r".\show.cmd").out.strip() == b"is " + MASK
 
 
 def test_utf_16_is_masked_and_stays_readable(project: WindowsProject) -> None:
     code = "os.write(1, f'is {value}, twice {value}\\r\\n'.encode('utf-16'))"  # as Windows PowerShell and wmic write
-    done = project.fw("run", "--mask", "--", *project.script(PRELUDE + code))
+    done = project.fw("run --mask --", *project.script(PRELUDE + code))
     assert done.out.decode("utf-16") == f"is {MASK.decode()}, twice {MASK.decode()}\r\n"
 
 
@@ -121,6 +120,5 @@ def test_console_output_is_masked_and_ctrl_c_reaches_the_command(project: Window
 
 
 def test_run_with_mask_flag_exits_with_127_if_the_command_is_not_found(project: WindowsProject) -> None:
-    done = project.fw("run", "--mask", "--", "no-such-command")
-    assert done.status == 127, done
+    done = project.fw("run --mask -- no-such-command", status=127)
     assert "command not found" in done.err, done

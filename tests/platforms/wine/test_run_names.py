@@ -26,19 +26,19 @@ def test_inherited_declared_and_file_names_keep_their_case(project: WindowsProje
     project.declare("[secrets.TF_VAR_db_password]\n", TF_VAR_db_password=VALUE)
     Path("more.env").write_text("TF_VAR_zone=${tf_var_REGION}-1\n")
     outer = {"TF_VAR_region": "eu", "TF_VAR_DB_PASSWORD": "outer", "TF_VAR_ZONE": "outer"}
-    done = project.fw("run", "--mask", "--env-file", "more.env", "--", *project.script(SHOW), **outer)
-    assert json.loads(done.out) == {
+    done = project.fw("run --mask --env-file more.env --", *project.script(SHOW), env=outer)
+    assert done.json() == {
         "TF_VAR_region": "eu",
         "TF_VAR_zone": "eu-1",
         "TF_VAR_db_password": "[masked:TF_VAR_db_password]",
     }, done
-    done = project.fw("run", "--except", "tf_var_DB_password", "--", *project.script(SHOW), TF_VAR_db_password="outer")
-    assert json.loads(done.out) == {}, done
+    done = project.fw("run --except tf_var_DB_password --", *project.script(SHOW), env={"TF_VAR_db_password": "outer"})
+    assert done.json() == {}, done
 
 
 def test_run_rejects_two_declared_variables_that_differ_only_in_case(project: WindowsProject) -> None:
     project.declare("[secrets.Mode]\ndefault = 'a'\n[secrets.MODE]\ndefault = 'b'\n")
-    done = project.fw("run", "--", *project.script("print('started')"))
+    done = project.fw("run --", *project.script("print('started')"), status=12)
     assert done.out == b"", done
     assert "are the same variable on Windows" in done.err, done
 
@@ -46,11 +46,11 @@ def test_run_rejects_two_declared_variables_that_differ_only_in_case(project: Wi
 @pytest.mark.smoke
 def test_imported_secrets_keep_their_case_under_run_and_load(project: WindowsProject) -> None:
     Path(".env").write_text(f"TF_VAR_db_password={VALUE}\nTF_VAR_region=us\nTF_VAR_zone=a\n")
-    assert project.fw("import").status == 0
+    project.fw("import")
     assert VALUE not in Path(".env").read_text()
     expected = {"TF_VAR_db_password": VALUE, "TF_VAR_region": "eu", "TF_VAR_zone": "a"}
-    done = project.fw("run", "--", *project.script(SHOW), TF_VAR_region="eu")
-    assert json.loads(done.out) == expected, done
+    done = project.fw("run --", *project.script(SHOW), env={"TF_VAR_region": "eu"})
+    assert done.json() == expected, done
     code = "from factorywager.blocking import load; load(); Popen([sys.executable, 'program.py']).wait()"
     assert json.loads(project.drive(code, TF_VAR_region="eu")) == expected
 

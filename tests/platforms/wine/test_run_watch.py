@@ -45,11 +45,10 @@ def test_run_watch_restarts_the_process_tree_when_a_secret_or_env_file_changes(p
 
 def test_watch_in_signal_mode_and_the_env_file_command_exit_with_17_and_a_hint(project: WindowsProject) -> None:
     project.declare("[commands.dev]\nrun = ['cmd']\nwatch = 'signal'\n")
-    assert project.fw("allow").status == 0
-    for words, hint in [
-        (["run", "@dev"], 'use `watch = "restart"`'),
-        (["env-file", ".env"], "run -- COMMAND"),
+    project.fw("allow")
+    for line, hint in [
+        ("run @dev", 'use `watch = "restart"`'),
+        ("env-file .env", "run -- COMMAND"),
     ]:
-        done = project.fw(*words)
-        assert done.status == 17, done
+        done = project.fw(line, status=17)
         assert hint in done.err, done

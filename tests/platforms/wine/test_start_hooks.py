@@ -11,7 +11,8 @@ import pytest
 
 from harness.platforms.newest_windows_python import install_newest_python, write_launchers
 from harness.platforms.windows_node import install_windows_node
-from harness.platforms.wine import Done, Wine
+from harness.platforms.wine import Wine
+from harness.runner import Result
 
 pytestmark = pytest.mark.long
 
@@ -69,7 +70,7 @@ class User:
             "NPM_CONFIG_UPDATE_NOTIFIER": "false",
         }
 
-    def start(self, line: str, **env: str) -> Done:
+    def start(self, line: str, **env: str) -> Result:
         """Run a line of cmd.exe; an empty value removes a variable."""
         return self._wine.run([self._python, "-c", _RELAY, json.dumps(self._env | env), line])
 
@@ -137,7 +138,7 @@ def test_check_reports_a_hidden_pth_hook_file_and_integrate_python_repairs_it(us
     user.read(rf"attrib +h {SITE_PACKAGES}\factorywager_start.pth")
     assert json.loads(user.read(f"{PYTHON} app.py")) == {}
     done = user.start("fw check")
-    assert "fw integrate python" in done.out.decode() + done.err, done
+    assert "fw integrate python" in done.output, done
     user.read("fw integrate python")
     assert json.loads(user.read(f"{PYTHON} app.py")) == SECRETS
 

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from harness.platforms.windows_project import WindowsCommandLine
 from harness.platforms.wine import Wine
 
 pytestmark = pytest.mark.long
@@ -37,7 +38,7 @@ def check_arguments(wine: Wine, directory: Path, cases: list[tuple[list[str], st
     env = {"PYTHONPATH": wine.path(Path(__file__).parents[3] / "src")}
     done = wine.python("-c", home + READ, stdin=json.dumps([case[:2] for case in cases]).encode(), env=env)
     assert done.status == 0, done.err
-    assert json.loads(done.out) == [case[2] for case in cases]
+    assert done.json() == [case[2] for case in cases]
 
 
 def test_wildcards_are_expanded_wherever_several_paths_are_allowed(wine: Wine, tmp_path: Path) -> None:
@@ -89,15 +90,15 @@ def test_a_tilde_is_the_home_directory(wine: Wine, tmp_path: Path) -> None:
     check_arguments(wine, directory, cases)
 
 
-def test_migrate_takes_every_matching_file(wine: Wine, tmp_path: Path) -> None:
+def test_migrate_takes_every_matching_file(wine: Wine, windows: WindowsCommandLine, tmp_path: Path) -> None:
     (tmp_path / ".env").write_text("FIRST_TOKEN=one\n")
     (tmp_path / ".env.local").write_text("SECOND_TOKEN=two\n")
-    done = wine.factorywager("migrate", wine.path(tmp_path / ".env*"), "--all", env=ENV)
-    assert done.status == 0, done
-    assert [wine.factorywager("get", "-n", f"{n}-token", env=ENV).out for n in ("first", "second")] == [b"one", b"two"]
+    windows.fw("migrate", wine.path(tmp_path / ".env*"), "--all", env=ENV)
+    assert [windows.fw("get -n", f"{n}-token", env=ENV).out for n in ("first", "second")] == [b"one", b"two"]
 
 
-def test_scan_exits_with_3_if_a_wildcard_matches_no_file(wine: Wine, tmp_path: Path) -> None:
-    done = wine.factorywager("scan", wine.path(tmp_path / "*.log"), env=ENV)
-    assert done.status == 3
+def test_scan_exits_with_3_if_a_wildcard_matches_no_file(
+    wine: Wine, windows: WindowsCommandLine, tmp_path: Path
+) -> None:
+    done = windows.fw("scan", wine.path(tmp_path / "*.log"), env=ENV, status=3)
     assert "no file matches" in done.err
