@@ -16,6 +16,7 @@ from factorywager.cli.options import CommonOptions
 from factorywager.cli.reader import split_command_line
 from factorywager.cli.registry import GROUPS, NAMES, load
 from harness.parts import require
+from harness.runner import git
 
 pytestmark = pytest.mark.external
 
@@ -136,7 +137,7 @@ def shell(own_environment: None, tmp_path: Path) -> dict[str, str]:
     project = tmp_path / "project"
     project.mkdir()
     (project / ".env").write_text(_ENV)
-    subprocess.run(["git", "init", "-q", str(project)], check=True, timeout=60)
+    git(project, "init -q")
     return {
         **os.environ,
         "PATH": f"{programs}:{os.environ['PATH']}",

@@ -18,6 +18,7 @@ from hatchling.plugin.manager import PluginManager
 from readme_renderer.markdown import render
 
 from harness.release import ROOT, commit_all, copy_project, read_record
+from harness.runner import git
 
 pytestmark = pytest.mark.long
 
@@ -95,7 +96,7 @@ def test_pypi_description_has_only_https_links_and_valid_anchors(
 
 def test_pypi_description_links_point_to_repository_files_at_the_built_commit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FACTORYWAGER_BUILD_REPOSITORY", f"{REPOSITORY}.git")
-    commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=ROOT, text=True).strip()
+    commit = git(ROOT, "rev-parse HEAD").text.strip()
     targets = _list_targets(_render_description())
     assert {f"{REPOSITORY}/raw/{commit}/docs/session.svg", f"{REPOSITORY}/tree/{commit}/docs/adr"} <= set(targets)
     original = _list_targets(render((ROOT / "README.md").read_text()))

@@ -10,6 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from harness.command_line import CommandLine
+
 GUIDE = Path(__file__).parents[2] / "docs/guides/providers.md"
 
 
@@ -22,7 +24,7 @@ def _run(*argv: str, **env: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
         [sys.executable, *argv],
         env={"PATH": os.environ["PATH"], **env},
-        input="made-up",
+        input="",
         capture_output=True,
         text=True,
         timeout=200,
@@ -57,17 +59,18 @@ def env(installed: Path, tmp_path: Path) -> dict[str, str]:
     }
 
 
-def _command(*argv: str, **env: str) -> str:
-    done = _run("-m", "factorywager", *argv, **env)
-    assert done.returncode == 0, done.stderr
-    return done.stdout
+@pytest.fixture
+def cli(env: dict[str, str], tmp_path: Path) -> CommandLine:
+    cli = CommandLine(tmp_path)
+    cli.env = {"PATH": os.environ["PATH"], **env}
+    return cli
 
 
 @pytest.mark.long
-def test_library_and_cli_can_use_an_installed_provider(env: dict[str, str]) -> None:
-    _command("--store", "directory", "set", "token", **env)
-    assert _command("get", "token", "--store", "directory", **env) == "made-up\n"
-    assert _command("get", "token", **env, FACTORYWAGER_STORE="directory") == "made-up\n"
+def test_library_and_cli_can_use_an_installed_provider(cli: CommandLine, env: dict[str, str]) -> None:
+    cli.fw("--store directory set token", stdin="made-up")
+    assert cli.fw("get token --store directory").text == "made-up\n"
+    assert cli.fw("get token", env={"FACTORYWAGER_STORE": "directory"}).text == "made-up\n"
     code = (
         "from factorywager.blocking import Secrets, secrets\n"
         "own = Secrets(store='directory', service='com.factorywager.cli')\n"
@@ -79,8 +82,8 @@ def test_library_and_cli_can_use_an_installed_provider(env: dict[str, str]) -> N
 
 
 @pytest.mark.long
-def test_doctor_and_the_registry_find_an_installed_provider(env: dict[str, str]) -> None:
-    out = _command("doctor", "--store", "directory", "--json", **env)
+def test_doctor_and_the_registry_find_an_installed_provider(cli: CommandLine, env: dict[str, str]) -> None:
+    out = cli.fw("doctor --store directory --json").text
     assert '"works": true' in out or '"works":true' in out
     code = "from factorywager.stores.registry import PROVIDERS; print(*PROVIDERS.names())"
     assert _run("-c", code, **env).stdout.split()[-1] == "directory"
@@ -111,23 +114,23 @@ def test_listing_provider_names_does_not_import_the_provider(env: dict[str, str]
 
 
 @pytest.mark.long
-def test_installed_rotation_driver_works_in_the_cli_and_library(env: dict[str, str], tmp_path: Path) -> None:
-    env |= {"FACTORYWAGER_STORE": "vault", "FACTORYWAGER_HOME": str(tmp_path / "vault")}
+def test_installed_rotation_driver_works_in_the_cli_and_library(cli: CommandLine, tmp_path: Path) -> None:
+    cli.env |= {"FACTORYWAGER_STORE": "vault", "FACTORYWAGER_HOME": str(tmp_path / "vault")}
     codes = tmp_path / "codes"
     codes.write_text("made-up")
-    _command("set", "token", **env)
-    _command("rotate", "token", "--driver", "door", "--with", f"file={codes}", **env)
-    assert codes.read_text() == _command("get", "token", **env).strip() != "made-up"
+    cli.fw("set token", stdin="made-up")
+    cli.fw("rotate token --driver door --with", f"file={codes}")
+    assert codes.read_text() == cli.fw("get token").text.strip() != "made-up"
     code = (
         "from factorywager.blocking import Rotation, Secrets\n"
         "rotation = Rotation(Secrets(service='com.factorywager.cli'))\n"
         f"print(rotation.rotate('token', 'door', options={{'file': {str(codes)!r}}}).state)"
     )
-    assert _run("-c", code, **env).stdout == "done\n"
-    assert codes.read_text() == _command("get", "token", **env).strip()
-    done = _run("-m", "factorywager", "rotate", "token", "--driver", "window", **env)
-    assert "use one of: generated," in done.stderr
-    assert "command, door\n" in done.stderr
+    assert _run("-c", code, **cli.env).stdout == "done\n"
+    assert codes.read_text() == cli.fw("get token").text.strip()
+    done = cli.fw("rotate token --driver window", status=2)
+    assert "use one of: generated," in done.err
+    assert "command, door\n" in done.err
 
 
 @pytest.mark.long

@@ -68,8 +68,8 @@ def test_with_a_shared_fixture(shared):
 
 @pytest.mark.everyday
 def test_command(command):
-    done = command("set", "com.example.guard", "token", "--store", KEYRING, stdin=b"made-up")
-    assert done.status == UnavailableError.exit_status, done
+    line = f"set com.example.guard token --store {KEYRING}"
+    command.fw(line, stdin="made-up", status=UnavailableError.exit_status)
 """
 
 

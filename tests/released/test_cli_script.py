@@ -59,7 +59,7 @@ def _differences(rows: Sequence[tuple[str, str]], expected: Mapping[str, int], c
     said: list[str] = []
 
     def run(words: Sequence[str], data: bytes, variables: Mapping[str, str]) -> tuple[int, bytes]:
-        done = command.fw(*words, stdin=data, env=variables, status=None)
+        done = command.fw("", *words, stdin=data, env=variables, status=None)  # compared with the recorded one
         said.append(done.err)
         return done.status, done.out
 

@@ -128,13 +128,8 @@ def _home(command: CommandLine) -> Path:
     return Path(command.env["FACTORYWAGER_HOME"])
 
 
-def _done(command: CommandLine, line: str, stdin: bytes = b"") -> bytes:
-    done = command.fw(line, stdin=stdin)
-    return done.out
-
-
 def _vault(command: CommandLine) -> Stored:
-    _done(command, "set token", b"made-up")
+    command.fw("set token", stdin="made-up")
     path = _home(command) / "vault.header"
     text = path.read_bytes().rpartition(b"check ")[0].replace(b"-vault 1\n", b"-vault 2\n")
     later = text + b"check " + formats._sha256(text).hex().encode() + b"\n"
@@ -142,7 +137,7 @@ def _vault(command: CommandLine) -> Stored:
 
 
 def _database(command: CommandLine) -> Stored:
-    _done(command, "set token", b"made-up")
+    command.fw("set token", stdin="made-up")
     header = formats.decode_header((_home(command) / "vault.header").read_bytes())
     key = formats.random_key()
     key.view[:] = (_home(command) / header.key_file).read_bytes()
@@ -159,8 +154,8 @@ def _database(command: CommandLine) -> Stored:
 
 
 def _team(command: CommandLine) -> Stored:
-    _done(command, "team init alice")
-    _done(command, "--store team set token", b"made-up")
+    command.fw("team init alice")
+    command.fw("--store team set token", stdin="made-up")
     path = command.directory / "factorywager.team"
     later = path.read_bytes().replace(b'{"factorywager-team":1}', b'{"factorywager-team":2}')
     refused = ["--store team get token", "--store team set token", "team list", "team remove alice"]
@@ -168,7 +163,7 @@ def _team(command: CommandLine) -> Stored:
 
 
 def _audit(command: CommandLine) -> Stored:
-    _done(command, "audit on")
+    command.fw("audit on")
     path = _home(command) / "audit/state"
     block = path.read_bytes()
     raw = b"fwaudit2" + block[8:-4]
@@ -177,7 +172,7 @@ def _audit(command: CommandLine) -> Stored:
 
 def _records(command: CommandLine) -> Stored:
     """The records are asked only if the state is damaged."""
-    _done(command, "audit on")
+    command.fw("audit on")
     (_home(command) / "audit/state").write_bytes(bytes(STATE_BYTES))
     path = _home(command) / "audit/00000001.jsonl"
     text = path.read_bytes()
@@ -185,9 +180,9 @@ def _records(command: CommandLine) -> Stored:
 
 
 def _cursor(command: CommandLine) -> Stored:
-    _done(command, "audit on")
-    _done(command, "audit export ecs --cursor cursor")
-    _done(command, "audit off")
+    command.fw("audit on")
+    command.fw("audit export ecs --cursor cursor")
+    command.fw("audit off")
     path = command.directory / "cursor"
     text = path.read_bytes()
     return Stored(path, text.replace(b"\n", b" 2\n"), text, ["audit export ecs --cursor cursor"])
@@ -196,17 +191,17 @@ def _cursor(command: CommandLine) -> Stored:
 def _plan(command: CommandLine) -> Stored:
     """Of a sync with a team's file."""
     _project(command, '[sync.company]\nstore = "team"')
-    _done(command, "allow")
-    _done(command, "team init alice")
-    _done(command, "set --service shop token", b"made-up")
-    _done(command, "sync plan --save plan")
+    command.fw("allow")
+    command.fw("team init alice")
+    command.fw("set --service shop token", stdin="made-up")
+    command.fw("sync plan --save plan")
     path = command.directory / "plan"
     return _numbered(path, ["sync apply --plan plan"])
 
 
 def _allowed(command: CommandLine) -> Stored:
     _project(command, '[commands]\nhello = { run = ["true"] }')
-    _done(command, "allow")
+    command.fw("allow")
     (path,) = (Path(command.env["HOME"]) / ".local/state/factorywager/allowed").iterdir()
     return _numbered(path, ["allow", "run @hello"])
 
@@ -240,7 +235,8 @@ def test_what_a_later_version_has_stored_is_refused_and_left_as_it_is(
     before = _files(_home(command), command.directory)
     for line in refused:
         done = command.fw(line, stdin="another", status=10)
-        assert ((REFUSAL in done.err), ("upgrade factorywager" in done.err)) == (True, True), done
+        assert REFUSAL in done.err
+        assert "upgrade factorywager" in done.err
         assert "backup" not in done.err
         assert _files(_home(command), command.directory) == before, line
 
@@ -253,7 +249,7 @@ def test_what_a_released_version_has_stored_without_a_number_is_read(
     assert without is not None
     path.write_bytes(without)
     for line in lines:
-        _done(command, line)
+        command.fw(line)
 
 
 # --- in vaults of records -----------------------------------------------------------------------

@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from harness.runner import git
+
 ROOT = Path(__file__).parents[2]
 
 pytestmark = [pytest.mark.long, pytest.mark.release]  # it needs the repository's history
@@ -22,10 +24,8 @@ class Turns:
     """
 
     def __init__(self, directory: Path, commit: str) -> None:
-        packed = subprocess.run(
-            ["git", "archive", commit, "src"], cwd=ROOT, capture_output=True, check=True, timeout=60
-        )
-        subprocess.run(["tar", "-x"], input=packed.stdout, cwd=directory, check=True, timeout=60)
+        packed = git(ROOT, "archive", commit, "src")
+        subprocess.run(["tar", "-x"], input=packed.out, cwd=directory, check=True, timeout=60)
         self._sources = {"old": directory / "src", "new": ROOT / "src"}
         self._env = {**os.environ, "HOME": str(directory), "FACTORYWAGER_STORE": "vault"}
         self.home = Path(os.environ["FACTORYWAGER_HOME"])

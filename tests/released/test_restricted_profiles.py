@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from harness.colleagues import found_team
+from harness.runner import git
 
 ROOT = Path(__file__).parents[2]
 GET = "get API_KEY --profile production"
@@ -20,10 +21,8 @@ pytestmark = [pytest.mark.long, pytest.mark.release]  # it needs the repository'
 @pytest.fixture(params=["3ef5fb5", "0e615b9"], ids=["1.4.0", "1.5.0"])
 def run_release(request, tmp_path):
     """Runs the released program in a colleague's checkout. Not every command of 1.4.0 has ``--profile``."""
-    packed = subprocess.run(
-        ["git", "archive", request.param, "src"], cwd=ROOT, capture_output=True, check=True, timeout=60
-    )
-    subprocess.run(["tar", "-x"], input=packed.stdout, cwd=tmp_path, check=True, timeout=60)
+    packed = git(ROOT, "archive", request.param, "src")
+    subprocess.run(["tar", "-x"], input=packed.out, cwd=tmp_path, check=True, timeout=60)
 
     def run(person, line, stdin="", profile="production"):
         return subprocess.run(

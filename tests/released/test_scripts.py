@@ -102,7 +102,7 @@ def _play(name: str, command: CommandLine) -> list[str]:
             ended = subprocess.run(argv, input=given, stdout=subprocess.PIPE, cwd=directory, env=env, timeout=60)
             return ended.returncode, ended.stdout
         command.directory = directory
-        done = command.fw(*words, stdin=given, env=variables, status=None)
+        done = command.fw("", *words, stdin=given, env=variables, status=None)  # compared with the recorded one
         return done.status, done.out
 
     return play_script(name, Path(command.env["HOME"]), run)

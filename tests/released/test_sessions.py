@@ -67,7 +67,7 @@ def test_example_has_its_released_results(name: str, place: str, command: Comman
             ended = subprocess.run(argv, stdout=subprocess.PIPE, cwd=directory, env=command.env, timeout=60)
             return ended.returncode, ended.stdout
         command.directory = directory
-        done = command.fw(*words, stdin=given, status=None)
+        done = command.fw("", *words, stdin=given, status=None)  # compared with the recorded one
         return done.status, done.out
 
     kept = KEPT.get((name, place))

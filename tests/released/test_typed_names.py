@@ -79,13 +79,13 @@ def test_the_spelling_of_1_5_0_stays_the_only_entry(
 
 def test_set_names_the_command_that_restores_the_typed_name(shop: CommandLine) -> None:
     shop.fw("set oauth-token", stdin="example-old")
-    warning = shop.fw("set oauth_token", stdin="example-new", status=None).err
+    warning = shop.fw("set oauth_token", stdin="example-new").err
     shop.fw(*shlex.split(re.findall(r"to rename it, run `fw (.*?)`", warning)[0]))
     assert _list_names(shop) == ["oauth_token"]
     assert shop.fw("get oauth_token --version 1").out == b"example-old\n"
 
 
 def test_set_says_under_which_name_a_declared_variable_is_stored(shop: CommandLine) -> None:
-    assert "stored name" not in shop.fw("set API_TOKEN", stdin="example-old", status=None).err
-    assert "by its stored name, api-token" in shop.fw("set API_TOKEN", *SHOP, stdin="example-new", status=None).err
+    assert "stored name" not in shop.fw("set API_TOKEN", stdin="example-old").err
+    assert "by its stored name, api-token" in shop.fw("set API_TOKEN", *SHOP, stdin="example-new").err
     assert _list_names(shop) == ["api-token"]

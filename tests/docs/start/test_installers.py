@@ -19,6 +19,7 @@ from harness.process import eventually
 from harness.ready_client import servers
 from harness.release import ROOT, commit_all, copy_project
 from harness.requirements import PROJECT
+from harness.runner import git
 
 from . import projects
 from .readme import Machine, check_demo, check_import_run_and_undo, check_library_example
@@ -202,7 +203,7 @@ def test_a_release_is_complete_and_reproducible(release: Release, tmp_path: Path
     assert {path.name for path in release.dist.iterdir()} == names
     bill = release.dist.with_suffix(".cdx.json").read_text()
     assert {"factorywager", "cryptography", "textual"} <= {each["name"] for each in json.loads(bill)["components"]}
-    _run("git", "clone", "-q", release.clone, tmp_path / "clone")
+    git(tmp_path, "clone -q", release.clone, "clone")
     _run(tmp_path / "clone/.ci/release", sys.executable, tmp_path / "dist", env=os.environ | CACHES)
     assert [
         name for name in names if (release.dist / name).read_bytes() != (tmp_path / "dist" / name).read_bytes()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import subprocess
 from collections.abc import Callable
 from pathlib import Path
 from subprocess import CompletedProcess
@@ -33,14 +32,14 @@ def test_zsh_setup_lines_in_help_completion_enable_completion_in_a_fresh_zsh(mac
 
 def test_ds_store_files_are_not_reported_as_damage(command: CommandLine) -> None:
     (command.directory / ".env").write_text(DOTENV)
-    assert command.fw("import --yes", status=None).status == command.fw("allow", status=None).status == 0
+    command.fw("import --yes")
+    command.fw("allow")
     folders = [path for path in Path(command.env["HOME"]).rglob("*") if path.is_dir()]
     assert "allowed" in {folder.name for folder in folders}
     for folder in folders:
         (folder / ".DS_Store").write_bytes(b"\0\0\0\1Bud1")
-    for words in (["doctor"], ["status"], ["import", "--undo"]):
-        done = command.fw(*words)
-        assert ".DS_Store" not in done.output
+    for line in ("doctor", "status", "import --undo"):
+        assert ".DS_Store" not in command.fw(line).output
 
 
 def test_import_warns_if_git_cannot_say_what_is_committed(command: CommandLine, tmp_path: Path) -> None:
@@ -50,8 +49,8 @@ def test_import_warns_if_git_cannot_say_what_is_committed(command: CommandLine, 
     stub.write_text("#!/bin/sh\necho 'xcode-select: note: No developer tools were found' >&2\nexit 1\n")
     stub.chmod(0o755)
     without_tools = {"PATH": f"{stub.parent}:{command.env['PATH']}"}
-    assert "git cannot read" not in command.fw("import --dry-run", env=without_tools, status=None).err
-    subprocess.run(["git", "init", "-q", command.directory], check=True, timeout=60)
-    assert "git cannot read" not in command.fw("import --dry-run", status=None).err
+    assert "git cannot read" not in command.fw("import --dry-run", env=without_tools).err
+    command.git("init -q")
+    assert "git cannot read" not in command.fw("import --dry-run").err
     done = command.fw("import --yes", env=without_tools)
     assert "git cannot read" in done.err

@@ -28,7 +28,7 @@ SERVICE = f"services:\n  app:\n    image: my-app\n{OFFLINE}"
 RUN = "docker compose run --rm -T app"
 
 
-class Shop(CommandLine):
+class ContainerProject(CommandLine):
     """A project folder whose commands use the engine."""
 
     def __init__(self, engine: Engine) -> None:
@@ -43,7 +43,7 @@ class Shop(CommandLine):
     def check(self, line: str) -> str:
         done = self.shell(line)
         assert done.status == 0, done.err
-        return done.out.decode()
+        return done.text
 
     def read_values(self, prefix: str = "") -> list[dict[str, str]]:
         """What the app sees in the container, and what its tests see."""
@@ -59,7 +59,7 @@ class Shop(CommandLine):
         write(self, {file: text})
 
 
-def build_image_with_fw(shop: Shop) -> None:
+def build_image_with_fw(shop: ContainerProject) -> None:
     for package in ("factorywager", "cryptography", "apsw", "wcwidth"):
         shutil.copytree(Path(importlib.util.find_spec(package).origin).parent, shop.directory / package)
     shutil.copy(importlib.util.find_spec("_cffi_backend").origin, shop.directory)

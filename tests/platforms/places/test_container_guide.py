@@ -12,7 +12,7 @@ import pytest
 from harness.engine import Engine, start_engine
 from migration.importing.workshop import OTHER, SECRET, import_files, read, write
 
-from .container_project import APP, OFFLINE, RUN, SERVICE, Shop, build_image_with_fw
+from .container_project import APP, OFFLINE, RUN, SERVICE, ContainerProject, build_image_with_fw
 
 pytestmark = [pytest.mark.external, pytest.mark.xdist_group("engine")]
 
@@ -29,14 +29,14 @@ def engine() -> Iterator[Engine]:
 
 
 @pytest.fixture
-def shop(engine: Engine, own_environment: None, monkeypatch: pytest.MonkeyPatch) -> Shop:
+def shop(engine: Engine, own_environment: None, monkeypatch: pytest.MonkeyPatch) -> ContainerProject:
     monkeypatch.setattr("harness.command_line._PATIENCE", 240)  # a build can take over a minute
-    return Shop(engine)
+    return ContainerProject(engine)
 
 
 def read_twin(engine: Engine, files: Mapping[str, str]) -> list[dict[str, str]]:
     """The values in a project that keeps its plaintext."""
-    twin = Shop(engine)
+    twin = ContainerProject(engine)
     write(twin, files)
     twin.check("docker compose build")
     return twin.read_values()
@@ -48,7 +48,7 @@ def find_block(language: str, containing: str) -> str:
 
 
 def test_bind_mounted_app_and_its_tests_get_the_same_variables_after_following_import_advice(
-    shop: Shop, engine: Engine
+    shop: ContainerProject, engine: Engine
 ) -> None:
     files = {**APP, "compose.yaml": MOUNTING, ".env.test": "DATABASE_URL=postgres://db/test\nMAIL=memory\n"}
     files[".env"] = f"{TOKEN['.env']}DATABASE_URL=postgres://app:{OTHER}@db/dev\n"
@@ -61,17 +61,19 @@ def test_bind_mounted_app_and_its_tests_get_the_same_variables_after_following_i
     app, tests = shop.read_values("fw run --")
     assert [app, tests] == read_twin(engine, files)
     assert (app["API_TOKEN"], tests["DATABASE_URL"], tests["MAIL"]) == (SECRET, "postgres://db/test", "memory")
-    assert "warning" not in shop.fw("check", status=None).err
+    assert "warning" not in shop.fw("check").err
     write(shop, {".env": "MAIL=smtp\n"})  # a teammate who does not need that secret
     assert shop.read_values()[0]["API_TOKEN"] is None
 
 
-def test_changed_and_newly_set_secrets_reach_a_container_that_mounts_the_project(shop: Shop, engine: Engine) -> None:
+def test_changed_and_newly_set_secrets_reach_a_container_that_mounts_the_project(
+    shop: ContainerProject, engine: Engine
+) -> None:
     files = {**APP, **TOKEN, "compose.yaml": MOUNTING}
     shop.list_secrets(import_files(shop, files))
     shop.fw("set API_TOKEN", stdin=AWKWARD)
     shop.fw("set NEW_TOKEN", stdin=OTHER)
-    shop.list_secrets(shop.fw("check", status=None).err)
+    shop.list_secrets(shop.fw("check").err)
     files[".env"] = files[".env"].replace(SECRET, f"'{AWKWARD}'\nNEW_TOKEN={OTHER}")
     assert shop.read_values("fw run --") == read_twin(engine, files)
 
@@ -92,7 +94,9 @@ def test_run_warns_if_a_mounted_project_would_miss_a_profiles_settings(shop):
     assert "warning:" not in done.err
 
 
-def test_container_from_a_multi_stage_build_gets_the_same_variables_after_import(shop: Shop, engine: Engine) -> None:
+def test_container_from_a_multi_stage_build_gets_the_same_variables_after_import(
+    shop: ContainerProject, engine: Engine
+) -> None:
     files = {**APP, **TOKEN, "compose.yaml": SERVICE.replace("image: my-app", "build: .")}
     files["Dockerfile"] = "FROM my-app AS builder\nCOPY . /src/out\nFROM my-app\nCOPY --from=builder /src/out /app\n"
     shop.list_secrets(import_files(shop, files))
@@ -100,7 +104,7 @@ def test_container_from_a_multi_stage_build_gets_the_same_variables_after_import
     assert shop.read_values("fw run --") == read_twin(engine, files)
 
 
-def test_compose_without_fw_run_fails_and_the_database_keeps_its_password(shop: Shop) -> None:
+def test_compose_without_fw_run_fails_and_the_database_keeps_its_password(shop: ContainerProject) -> None:
     compose = SERVICE + '    env_file: .env\n    command: [redis-server, --requirepass, "${DB_PASSWORD}"]\n'
     import_files(shop, {".env": f"API_TOKEN={SECRET}\nDB_PASSWORD={OTHER}\n", "compose.yaml": compose})
     [line] = re.findall(r"top-level line `(.*)`", import_files(shop, {}, "--dry-run"))
@@ -114,7 +118,9 @@ def test_compose_without_fw_run_fails_and_the_database_keeps_its_password(shop: 
     assert (answers[0], answers[-1]) == ("NOAUTH", "PONG")
 
 
-def test_compose_down_with_a_different_env_file_under_fw_run_keeps_the_default_projects_volume(shop: Shop) -> None:
+def test_compose_down_with_a_different_env_file_under_fw_run_keeps_the_default_projects_volume(
+    shop: ContainerProject,
+) -> None:
     files = {".env": f"{TOKEN['.env']}COMPOSE_PROJECT_NAME=dev\n", ".env.ci": "API_TOKEN=x\n"}
     import_files(shop, {**files, "compose.yaml": f"{SERVICE}    volumes: ['data:/data']\nvolumes:\n  data:\n"})
     shop.check("fw run -- docker compose create")
@@ -124,26 +130,26 @@ def test_compose_down_with_a_different_env_file_under_fw_run_keeps_the_default_p
 
 
 @pytest.mark.long
-def test_env_file_added_after_the_import_keeps_working(shop: Shop, engine: Engine) -> None:
+def test_env_file_added_after_the_import_keeps_working(shop: ContainerProject, engine: Engine) -> None:
     import_files(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING})
     edited = {"compose.yaml": f"{MOUNTING}    env_file: .env\n"}
     import_files(shop, edited)
     assert shop.read_values("fw run --") == read_twin(engine, {**APP, **TOKEN, **edited})
-    assert "warning" not in shop.fw("check", status=None).err
+    assert "warning" not in shop.fw("check").err
     write(shop, {"compose.yaml": find_block("yaml", ".:/app")})
     assert shop.read_values("fw run --") == read_twin(engine, {**APP, **TOKEN, "compose.yaml": MOUNTING})
     assert "[masked:API_TOKEN]" in shop.check("fw run --mask -- docker compose config")
 
 
 @pytest.mark.long
-def test_secrets_reach_a_service_whose_compose_file_is_in_another_folder(shop: Shop) -> None:
+def test_secrets_reach_a_service_whose_compose_file_is_in_another_folder(shop: ContainerProject) -> None:
     shop.list_secrets(import_files(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING}))
     shop.check("mkdir docker; sed 's|.:/app|..:/app|' compose.yaml >docker/dev.yaml; rm compose.yaml")
     assert SECRET in shop.check("fw run -- docker compose -f docker/dev.yaml run --rm -T app python app.py")
 
 
 @pytest.mark.long
-def test_a_compose_secret_changes_when_the_container_is_recreated(shop: Shop) -> None:
+def test_a_compose_secret_changes_when_the_container_is_recreated(shop: ContainerProject) -> None:
     compose = find_block("yaml", "api_token").replace(OFFLINE, f"{OFFLINE}    command: redis-server\n")
     import_files(shop, {**TOKEN, "compose.yaml": compose})
     show = "docker compose exec -T app sh -c 'printenv API_TOKEN; cat /run/secrets/api_token'"
@@ -153,7 +159,7 @@ def test_a_compose_secret_changes_when_the_container_is_recreated(shop: Shop) ->
 
 
 @pytest.mark.long
-def test_suggested_docker_run_command_passes_a_secret_that_env_test_also_defines(shop: Shop) -> None:
+def test_suggested_docker_run_command_passes_a_secret_that_env_test_also_defines(shop: ContainerProject) -> None:
     files = {**APP, **TOKEN, ".env.test": "API_TOKEN=\n", "README.md": "docker run --env-file .env my-app\n"}
     assert "README.md (docker run)" in import_files(shop, files)
     [advice] = re.findall(r"`(fw run .*) …`", import_files(shop, {}, "--dry-run"))
@@ -162,7 +168,7 @@ def test_suggested_docker_run_command_passes_a_secret_that_env_test_also_defines
 
 
 @pytest.mark.long
-def test_a_build_step_gets_a_build_secret(shop: Shop) -> None:
+def test_a_build_step_gets_a_build_secret(shop: ContainerProject) -> None:
     """With Podman's own builder, because its API has no BuildKit."""
     [step] = re.findall(r"(?s)(RUN --mount.*?) npm ci", PAGE)
     import_files(shop, {**TOKEN, "Dockerfile": f"FROM my-app\n{step} env\n"})
@@ -172,7 +178,7 @@ def test_a_build_step_gets_a_build_secret(shop: Shop) -> None:
 
 
 @pytest.mark.long
-def test_a_vault_on_a_volume_outlives_the_container(shop: Shop) -> None:
+def test_a_vault_on_a_volume_outlives_the_container(shop: ContainerProject) -> None:
     build_image_with_fw(shop)
     start = find_block("sh", "fw-data").strip()
     shop.check(f"{start} sh -c 'printf {SECRET} | python -m factorywager set token'")

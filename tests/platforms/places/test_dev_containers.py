@@ -17,7 +17,7 @@ from harness.parts import require
 from harness.shell import Question, Shell
 from migration.importing.workshop import OTHER, SECRET, import_files, read, write
 
-from .container_project import APP, SERVICE, Shop, build_image_with_fw
+from .container_project import APP, SERVICE, ContainerProject, build_image_with_fw
 
 pytestmark = [pytest.mark.external, pytest.mark.long, pytest.mark.xdist_group("engine"), pytest.mark.timeout(900)]
 
@@ -38,7 +38,7 @@ SETUPS = {
 }
 
 
-class Workspace(Shop):
+class Workspace(ContainerProject):
     """A project with a dev container. The CLI has no network."""
 
     def __init__(self, engine: Engine, config: dict, temporary: Path) -> None:
@@ -68,7 +68,7 @@ class Workspace(Shop):
 
     def follow_import(self) -> str:
         """Import, do what the warnings say, and return the prefix for a rebuild."""
-        advice = self.expand_list(self("import").err)
+        advice = self.expand_list(self.fw("import").err)
         for keep, undo in re.findall(r"`(fw import --except .*?)`, after `(.*?)`", advice):
             advice = self.expand_list(self.check(f"{undo} && {keep} 2>&1"))
         if "`environment`" in advice:
@@ -114,7 +114,7 @@ def test_dev_container_gets_the_same_values_after_import_and_undo(engine, tmp_pa
     user.check("docker stop -t 0 $(docker ps -q)")
     user.open()
     assert user.run_app_and_tests() == before
-    assert "container" not in user("check").err
+    assert "container" not in user.fw("check").err
 
     teammate = Workspace(engine, config, tmp_path)
     write(teammate, {name: read(user, name) for name in (*files, CONFIG)} | {".env": DOTENV.replace(SECRET, "own")})
@@ -127,7 +127,7 @@ def test_dev_container_gets_the_same_values_after_import_and_undo(engine, tmp_pa
 
 
 def test_import_in_a_dev_container_warns_of_losing_the_vault_unless_it_is_on_a_volume(engine, tmp_path):
-    build_image_with_fw(Shop(engine))
+    build_image_with_fw(ContainerProject(engine))
     mounts = {"workspaceMount": "source=work,target=/app,type=volume", "mounts": ["source=fw,target=/data,type=volume"]}
     user = Workspace(engine, {**IMAGE, **mounts, "image": "my-dev-image", "workspaceFolder": "/app"}, tmp_path)
     user.open()

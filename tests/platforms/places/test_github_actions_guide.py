@@ -76,7 +76,7 @@ def _run_job(laptop: CommandLine, *, team: bool, profile: str = "default") -> di
     root = laptop.directory.parent
     home = root / "runner"
     home.mkdir()
-    subprocess.run(["git", "clone", "-q", laptop.directory, home / "work"], check=True, timeout=60)
+    laptop.git("clone -q .", home / "work")
     (home / "npm").write_text(_NPM)
     (home / "npm").chmod(0o755)
     job = _load_workflow(team=team)["jobs"]["test"]
