@@ -49,7 +49,7 @@ class PythonProject(User):
         self.write("bare.py", RECORD)
         self.site_packages = create_environment(self.root / ".venv", python)
         self.python = self.root / ".venv/bin/python"
-        self.git("init -q")
+        self.shell("git init -q")
         self.fw("import --yes")
 
     def write(self, name, text):

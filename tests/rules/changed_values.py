@@ -21,6 +21,17 @@ EXAMPLE = "API_TOKEN=\nMAIL_PASSWORD=\nOPENAI_API_KEY=your-key-here\nPORT=8000\n
 each_loader = pytest.mark.parametrize("loader", APPS)
 
 
+class LeakCheckedUser(User):
+    """No command may print one of this module's values to standard error."""
+
+    def check_output(self, arguments, result):
+        assert_no_leak(result)
+
+
+def assert_no_leak(done):
+    assert [value for value in (OLD, NEW, OTHER) if value in done.err] == []
+
+
 def import_shop(user, loader="load_dotenv", **files):
     texts = {
         ".gitignore": ".env\n.env.*\n!.env.example\n",
@@ -37,7 +48,7 @@ def import_shop(user, loader="load_dotenv", **files):
 
 def share_with_bob(ann):
     """Return a teammate who has cloned the project and set it up."""
-    bob = User(ann.home.parent / "bob")
+    bob = LeakCheckedUser(ann.home.parent / "bob")
     (ann.home / "bob.pub").write_text(bob.fw("team key").text)
     for line in ("team init ann", "allow", "team push --yes", f"team add bob {ann.home}/bob.pub"):
         ann.fw(line)
@@ -53,10 +64,7 @@ def start_app(user, *options):
     return done.json(), done.err
 
 
-def change(user, line, stdin=NEW, **env):
-    """Run a command that must succeed, and return its warnings."""
-    done = user.fw(line, stdin=stdin, env=env)
-    assert not any(value in done.err for value in (OLD, NEW, OTHER))
+def list_warnings(done):
     return [row for row in done.err.splitlines() if row.startswith("warning:")]
 
 

@@ -30,19 +30,14 @@ class Colleague(User):
         self.shell("git add -A; git commit -qm change")
 
     def deploy(self):
-        self.fw("push command", *PRODUCTION.split(), "--yes", "--", "tee", self.host / "{name}")
+        self.fw(f"push command {PRODUCTION} --yes -- tee", self.host / "{name}")
 
     def read_host(self, name="API_KEY"):
         return (self.host / name).read_text()
 
-    def report(self, line, status=0, stdin="", **env):
-        """Run a command that must exit with this status, and return all of its output on one line."""
-        done = self.fw(line, stdin=stdin, env=env, status=status)
-        return " ".join((done.output).split())
-
-    def plan(self, line, status=0, **env):
+    def plan(self, line, status=0):
         """Run `fw push`, and return each secret's action, or the reason for skipping it."""
-        done = self.fw(f"push --json {line}", env=env, status=status)
+        done = self.fw(f"push --json {line}", status=status)
         targets = done.json()["targets"]
         return {each["name"]: each["reason"] or each["action"] for target in targets for each in target["secrets"]}
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import subprocess
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import chdir, closing, contextmanager
@@ -155,7 +156,20 @@ class Member(Runner):
         return steps, "\n".join(document["problems"])
 
     def _execute(self, arguments: Sequence[str], stdin: bytes, env: Mapping[str, str]) -> Result:
-        return self._run(arguments, stdin, None, env)
+        if "run" not in arguments[:1]:
+            return self._run(arguments, stdin, None, env)
+
+        # `fw run` replaces its process, so it gets one of its own, without the mocks.
+        done = subprocess.run(
+            [sys.executable, "-m", "factorywager", *arguments],
+            input=stdin,
+            capture_output=True,
+            cwd=self.directory,
+            env={**self.env, **env},
+            timeout=120,
+            check=False,
+        )
+        return Result(done.returncode, done.stdout, done.stderr.decode())
 
     def _run(
         self, arguments: Sequence[str], stdin: bytes, terminal: _Terminal | None, env: Mapping[str, str]
@@ -265,11 +279,8 @@ def _create_team(team: LocalTeam) -> None:
         (team.root / folder).mkdir()
     (team.root / "valid" / LIVE).touch()
     team.manifest.write_text(_MANIFEST)
-    for line in (
-        "team init alice",
-        f"team add bob {SOMEBODY}",
-        f"team add carol {team.carol.fw('team key').text.strip()}",
-    ):
+    carol_key = team.carol.fw("team key").text.strip()
+    for line in ("team init alice", f"team add bob {SOMEBODY}", f"team add carol {carol_key}"):
         team.alice.fw(line)
     team.alice.share(DEVELOPMENT, "")
     team.alice.share(LIVE)

@@ -17,7 +17,7 @@ def create_team(user, folder, value, manifest=MANIFEST):
 
 def keep_apart(user):
     """Follow the hint of the error."""
-    line = re.search("add the line `(.*?)`", user.fw("get API_KEY", status=None).err)[1]
+    line = re.search("add the line `(.*?)`", user.fw("get API_KEY", status=4).err)[1]
     (user.directory / "factorywager.local.toml").write_text(f"{line}\n")
 
 

@@ -271,7 +271,7 @@ class FarSide:
         line = ["forward", folder / "forwarded", "--", "sh", "-c", f"echo > {folder}/ready; cat {folder}/finish"]
 
         def serve():
-            done = near.fw(line, status=None)
+            done = near.fw(*line, status=None)  # raising in this thread would leave the test waiting
             if done.status:
                 (folder / "ready").write_text(done.err)
 

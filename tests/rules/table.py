@@ -85,8 +85,7 @@ def _plant_copies(world, situations):
 def check_scan(world):
     planted = _plant_copies(world, world.situations)
     try:
-        done = world.user.fw("scan .", status=20)
-        said = done.output
+        said = world.user.fw("scan .", status=20).output
         assert [name for name in planted if name not in said] == [], said
         assert "protected" in said or Protected not in world.situations or FarSide in world.situations
     finally:
@@ -98,7 +97,7 @@ def check_commit_hook(world):
     try:
         world.user.fw("scan --install-hook")
         done = world.user.start("sh", "-c", "git add planted-* && git commit -m Leak")
-        said = done.out.decode() + done.err
+        said = done.output
         assert done.status == 1, said
         assert [name for name in planted if name not in said] == [], said
     finally:
@@ -127,7 +126,7 @@ def check_delete(world):
     """Another place may have a value too, and then `delete` says so."""
     world.user.fw(f"set {PASSWORD}", stdin=make_value("deleted"))
     deleted = world.user.fw(f"delete {PASSWORD}")
-    done = world.user.fw("run -- env", status=None)
+    done = world.user.fw("run -- env", status=(0, 3))
     world.user.fw(f"set {PASSWORD}", stdin=world.values[PASSWORD])
     assert make_value("deleted") not in done.text, deleted
     assert done.status == 3 or "still has a value" in deleted.err, (deleted, done)
@@ -136,12 +135,11 @@ def check_delete(world):
 def check_protect(world):
     world.user.prepare_protection()
     secrets = {world.values[TOKEN], *(value for value, name in world.elsewhere.items() if name == TOKEN)}
-    done = world.user.fw(f"protect {TOKEN}")
-    said = done.output
+    said = world.user.fw(f"protect {TOKEN}").output
     readable = [row for row in world.user.fw("list --all --show --json").json() if row["value"] in secrets]
     assert [row for row in readable if row["service"] not in said] == [], said
     assert not (world.root / "factorywager.team").exists() or "team" in said
-    assert world.user.fw(f"get {TOKEN} --no-input").out == b""
+    assert world.user.fw(f"get {TOKEN} --no-input", status=5).out == b""
     assert read_delivered(world) == world.values
     if Protected not in world.situations:
         world.user.fw(f"protect --undo {TOKEN}")
@@ -156,8 +154,8 @@ def check_push(world):
     world.user.fw("push command --profile", profile, *names, "--yes", "--", "tee", host / "{name}")
     assert {file.name: file.read_text() for file in host.iterdir()} == world.values
     world.user.fw("push --check")
-    assert "old value" not in world.user.fw("status", status=None).err
-    done = world.user.fw(f"set {PASSWORD}", stdin=make_value("not pushed"), status=None)
+    assert "old value" not in world.user.fw("status").err
+    done = world.user.fw(f"set {PASSWORD}", stdin=make_value("not pushed"))
     assert f"still has the old value of {PASSWORD}" in done.err, done
     world.user.fw("push --check", status=20)
     world.user.fw(f"set {PASSWORD}", stdin=world.values[PASSWORD])
@@ -199,8 +197,7 @@ REJECTED = {
 
 
 def check_rejected(world, line, word):
-    done = world.user.fw(line, stdin=make_value("rejected"), status=None)
-    assert done.status != 0, done
+    done = world.user.fw(line, stdin=make_value("rejected"), status=4)
     assert word in done.err, done
     assert read_delivered(world) == world.values
 

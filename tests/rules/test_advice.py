@@ -391,7 +391,8 @@ class Shell:
             name, _, value = line.removeprefix("export ").partition("=")
             user.env[name] = value
         elif line.startswith("fw "):
-            return user.fw(shlex.split(line)[1:], stdin=(given or stdin), status=None)
+            # As in a shell, a line may fail. `require_success` and `paste_command` check the status.
+            return user.fw(*shlex.split(line)[1:], stdin=given or stdin, status=None)
         elif line:
             return user.start("bash", "-ec", line)
         return None
@@ -399,11 +400,10 @@ class Shell:
     def require_success(self, line, stdin=""):
         done = self.run_line(line.removesuffix(" || true"), stdin)
         if done is not None and not line.endswith(" || true"):
-            assert done.status == 0, f"`{line}` exited with {done.status}:\n{done.out.decode()}{done.err}"
+            assert done.status == 0, f"`{line}` exited with {done.status}:\n{done.output}"
 
     def read_output(self, line):
-        done = self.run_line(line)
-        return done.out.decode() + done.err
+        return self.run_line(line).output
 
     def read_delivered(self, variable, place=""):
         self.user.directory = self.root / place if "/" in place else self.root
@@ -505,7 +505,7 @@ def test_an_error_mentions_an_unreadable_entry_only_once(snapshots):
     shell = open_shell(snapshots, "team")
     stranger = User(snapshots / "stranger")
     stranger.directory = shell.root
-    assert stranger.fw("get API_TOKEN", status=None).err.count("local.shop/api-token") == 1
+    assert stranger.fw("get API_TOKEN", status=3).err.count("local.shop/api-token") == 1
 
 
 @pytest.mark.long

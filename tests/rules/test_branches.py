@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import subprocess
 import tomllib
 
 import pytest
 
 from factorywager.project.manifest.writing import add_declarations
+from harness.runner import git
 
 from .changed_values import NEW, OTHER, import_shop, start_app
 from .user import User
@@ -28,11 +28,7 @@ def test_git_merges_two_new_declarations(tmp_path, form, names, newline):
     (tmp_path / "base").write_text(base, newline="")
     for name in names:
         (tmp_path / name).write_text(add_declarations(base, {name: {"required": False}}), newline="")
-    done = subprocess.run(
-        ["git", "merge-file", "-p", names[0], "base", names[1]], cwd=tmp_path, capture_output=True, check=False
-    )
-    assert done.returncode == 0
-    merged = done.stdout.decode()
+    merged = git(tmp_path, "merge-file -p", names[0], "base", names[1]).text
     added = {name: {"required": False} for name in names}
     assert tomllib.loads(merged)["secrets"] == tomllib.loads(base)["secrets"] | added
     assert "API_TOKEN" in merged.partition(f"# Ours{newline}")[2].splitlines()[0]

@@ -14,10 +14,12 @@ from .changed_values import (
     NEW,
     OLD,
     OTHER,
+    LeakCheckedUser,
     answer_at_terminal,
-    change,
+    assert_no_leak,
     each_loader,
     import_shop,
+    list_warnings,
     share_with_bob,
     start_app,
 )
@@ -29,7 +31,7 @@ pytestmark = pytest.mark.external
 
 @pytest.fixture
 def ann(tmp_path):
-    return User(tmp_path / "ann")
+    return LeakCheckedUser(tmp_path / "ann")
 
 
 def share_value(ann, bob, name):
@@ -54,7 +56,9 @@ def replace_line(file, name, new):
 @pytest.mark.smoke
 def test_set_fills_a_blank_line_on_each_default_store(user):
     file = import_shop(user)
-    assert change(user, "set MAIL_PASSWORD") == []
+    done = user.fw("set MAIL_PASSWORD", stdin=NEW)
+    assert list_warnings(done) == []
+    assert_no_leak(done)
     values, warnings = start_app(user)
     assert (values["MAIL_PASSWORD"], warnings) == (NEW, "")
     assert NEW not in file.read_text()
@@ -64,7 +68,7 @@ def test_set_fills_a_blank_line_on_each_default_store(user):
 @pytest.mark.parametrize("name", ["MAIL_PASSWORD", "OPENAI_API_KEY", "NEW_TOKEN"])
 def test_set_delivers_the_value_if_the_dotenv_line_was_blank_a_sample_or_missing(ann, loader, name):
     import_shop(ann, loader)
-    assert change(ann, f"set {name}") == []
+    assert list_warnings(ann.fw(f"set {name}", stdin=NEW)) == []
     values, warnings = start_app(ann)
     assert (values[name], values["PORT"], values["API_TOKEN"], warnings) == (NEW, "3000", OLD, "")
 
@@ -86,7 +90,7 @@ def test_app_gets_the_new_value_after_each_command_that_stores_a_secret(ann, lin
     editor = ann.home / "editor"
     editor.write_text(f'#!/bin/sh\nprintf {NEW} > "$1"\n')
     editor.chmod(0o755)
-    assert change(ann, line, EDITOR=str(editor)) == []
+    assert list_warnings(ann.fw(line, stdin=NEW, env={"EDITOR": str(editor)})) == []
     stored = ann.fw("get -n fw://local.shop/mail-password").text
     assert stored
     assert start_app(ann)[0]["MAIL_PASSWORD"] == stored
@@ -98,7 +102,7 @@ def test_app_gets_the_value_after_rotate_or_secret_restore_even_if_its_dotenv_li
     file = import_shop(ann)
     ann.fw("set API_TOKEN", stdin=OTHER)
     replace_line(file, "API_TOKEN", "API_TOKEN=")
-    assert change(ann, line) == []
+    assert list_warnings(ann.fw(line, stdin=NEW)) == []
     assert start_app(ann)[0]["API_TOKEN"] == ann.fw("get -n API_TOKEN").text != OTHER
 
 
@@ -109,7 +113,7 @@ def test_set_of_a_protected_secret_updates_its_blank_dotenv_line_without_prompti
     ann.prepare_protection()
     ann.fw("protect API_TOKEN")
     replace_line(file, "API_TOKEN", "API_TOKEN=")
-    assert change(ann, "set API_TOKEN", FACTORYWAGER_INTERACTIVE="0") == []
+    assert list_warnings(ann.fw("set API_TOKEN", stdin=NEW, env={"FACTORYWAGER_INTERACTIVE": "0"})) == []
     assert start_app(ann)[0]["API_TOKEN"] == NEW
 
 
@@ -119,7 +123,7 @@ def test_non_interactive_set_warns_of_and_keeps_a_hand_written_or_commented_out_
     file = import_shop(ann)
     replace_line(file, "API_TOKEN", line)
     before = file.read_bytes()
-    (warning,) = change(ann, f"set API_TOKEN {options}")
+    (warning,) = list_warnings(ann.fw(f"set API_TOKEN {options}", stdin=NEW))
     assert re.search(r"API_TOKEN is (set|commented out) in \.env:3", warning)
     assert file.read_bytes() == before
 
@@ -155,7 +159,7 @@ def test_setup_offers_to_replace_a_teammates_old_value(ann):
 
 def test_set_on_a_setting_warns_and_does_not_declare_it(ann):
     import_shop(ann)
-    (warning,) = change(ann, "set PORT", "4000")
+    (warning,) = list_warnings(ann.fw("set PORT", stdin="4000"))
     assert "PORT is a setting in .env:6" in warning
     assert ann.shell("git status --porcelain") == ""
     values, warnings = start_app(ann)
@@ -166,7 +170,7 @@ def test_set_of_a_secret_url_over_a_dotenv_setting_takes_effect_once_that_line_i
     file = import_shop(ann)
     file.write_text(f"{file.read_text()}DATABASE_URL=sqlite:///dev.db\n")
     url = f"postgres://app:{NEW}@db/shop"
-    (warning,) = change(ann, "set DATABASE_URL", url)
+    (warning,) = list_warnings(ann.fw("set DATABASE_URL", stdin=url))
     assert "remove that line" in warning
     replace_line(file, "DATABASE_URL", "")
     assert start_app(ann)[0]["DATABASE_URL"] == url
@@ -177,7 +181,7 @@ def test_set_of_a_secret_url_over_a_dotenv_setting_takes_effect_once_that_line_i
 def test_run_warns_of_a_url_whose_input_is_overridden_on_a_later_line(ann):
     file = import_shop(ann)
     file.write_text(f"{file.read_text()}SMTP_URL=smtp://app:${{MAIL_PASSWORD}}@mail\n")
-    assert change(ann, "set MAIL_PASSWORD") == []
+    assert list_warnings(ann.fw("set MAIL_PASSWORD", stdin=NEW)) == []
     assert start_app(ann)[0]["SMTP_URL"] == f"smtp://app:{NEW}@mail"
     file.write_text(f"{file.read_text()}MAIL_PASSWORD={OTHER}\n")
     assert "SMTP_URL may get an empty MAIL_PASSWORD" in start_app(ann)[1]
@@ -190,7 +194,7 @@ def test_set_warns_of_a_url_that_godotenv_cannot_build(ann):
     }
     write_project(ann, ann.home / "shop", texts)
     ann.fw("import")
-    (warning,) = change(ann, "set DB_PASSWORD")
+    (warning,) = list_warnings(ann.fw("set DB_PASSWORD", stdin=NEW))
     assert "godotenv builds DB_URL without" in warning
 
 
@@ -219,7 +223,7 @@ def test_a_job_at_a_monorepos_root_gets_the_stored_value_for_a_sample(ann):
     assert ann.fw("run -- printenv API_TOKEN").text == f"{OLD}\n"
     colleague = User(ann.home.parent / "bob")
     colleague.directory = ann.directory
-    assert "pipe one value at a time" in colleague.fw("setup", status=None).err
+    assert "pipe one value at a time" in colleague.fw("setup", status=8).err
     ann.fw("setup")
     assert ann.fw("run --only API_TOKEN -- printenv API_TOKEN").text == f"{OLD}\n"
 
@@ -233,7 +237,7 @@ def test_set_warns_if_an_app_s_blank_line_hides_a_shared_value(ann):
     }
     write_project(ann, ann.home / "shop", texts)
     ann.fw("import")
-    (warning,) = change(ann, "set MAIL_PASSWORD")
+    (warning,) = list_warnings(ann.fw("set MAIL_PASSWORD", stdin=NEW))
     assert "MAIL_PASSWORD has a line in apps/api/.env:4" in warning
     ann.directory /= "apps/api"
     replace_line(ann.directory / ".env", "MAIL_PASSWORD", "")
@@ -244,7 +248,7 @@ def test_set_move_and_delete_change_no_file_in_a_dry_run(ann):
     file = import_shop(ann)
     before = file.read_bytes()
     for line in ("set MAIL_PASSWORD", "secret move API_TOKEN NEW_TOKEN", "delete API_TOKEN --undeclare"):
-        change(ann, f"{line} --dry-run")
+        ann.fw(f"{line} --dry-run", stdin=NEW)
     assert (file.read_bytes(), ann.shell("git status --porcelain")) == (before, "")
 
 
@@ -259,7 +263,7 @@ def test_app_still_gets_a_new_secret_after_switching_to_a_branch_that_does_not_d
 @each_loader
 def test_delete_with_undeclare_flag_removes_the_variable_from_the_app_without_warnings(ann, loader):
     import_shop(ann, loader)
-    assert change(ann, "delete API_TOKEN --undeclare") == []
+    assert list_warnings(ann.fw("delete API_TOKEN --undeclare")) == []
     values, warnings = start_app(ann)
     assert "API_TOKEN" not in values
     assert values["PORT"] == "3000"
@@ -269,14 +273,14 @@ def test_delete_with_undeclare_flag_removes_the_variable_from_the_app_without_wa
 def test_delete_with_undeclare_flag_warns_of_and_keeps_a_hand_written_dotenv_value(ann):
     file = import_shop(ann)
     replace_line(file, "API_TOKEN", f"API_TOKEN={OTHER}")
-    (warning,) = change(ann, "delete API_TOKEN --undeclare")
+    (warning,) = list_warnings(ann.fw("delete API_TOKEN --undeclare"))
     assert "API_TOKEN still has a value in .env" in warning
     assert start_app(ann)[0]["API_TOKEN"] == OTHER
 
 
 def test_undeclare_warns_if_another_profile_still_has_a_value(ann):
     import_shop(ann, production=f"API_TOKEN={OTHER}\n")
-    (warning,) = change(ann, "delete API_TOKEN --undeclare")
+    (warning,) = list_warnings(ann.fw("delete API_TOKEN --undeclare"))
     assert "API_TOKEN still has a value in the vault (production)" in warning
 
 
@@ -294,7 +298,7 @@ def test_secret_move_renames_the_variable_and_keeps_its_description(ann, loader)
     import_shop(ann, loader)
     ann.fw("project add MAIL_TOKEN --about Mailgun")
     ann.fw("set MAIL_TOKEN", stdin=NEW)
-    assert change(ann, "secret move MAIL_TOKEN SMTP_TOKEN") == []
+    assert list_warnings(ann.fw("secret move MAIL_TOKEN SMTP_TOKEN")) == []
     values, warnings = start_app(ann)
     assert "MAIL_TOKEN" not in values
     assert values["SMTP_TOKEN"] == NEW
@@ -311,7 +315,7 @@ def test_set_in_the_production_profile_does_not_change_dotenv_or_development_val
         with open(ann.directory / "factorywager.toml", "a") as manifest:
             manifest.write('\n[profiles.production]\ninherits = ["default"]\n')
     before = file.read_bytes(), start_app(ann)
-    assert change(ann, f"set {name} --profile production") == []
+    assert list_warnings(ann.fw(f"set {name} --profile production", stdin=NEW)) == []
     assert start_app(ann, "--profile", "production")[0][name] == NEW
     assert (file.read_bytes(), start_app(ann)[0].get(name)) == (before[0], before[1][0].get(name))
     ann.fw("check")
@@ -321,13 +325,13 @@ def test_undeclare_warns_of_a_line_built_from_the_removed_variable(ann):
     file = import_shop(ann)
     file.write_text(f"{file.read_text()}API_URL=https://${{API_TOKEN}}@api\n")
     warning = "warning: API_URL is still built from API_TOKEN; update .env:6"
-    assert change(ann, "delete API_TOKEN --undeclare") == [warning]
+    assert list_warnings(ann.fw("delete API_TOKEN --undeclare")) == [warning]
 
 
 def test_set_inserts_a_new_dotenv_line_above_the_line_that_expands_it(ann):
     file = import_shop(ann, "dotenv_values")
     file.write_text(f"{file.read_text()}API_URL=https://${{NEW_TOKEN}}@api\n")
-    assert change(ann, "set NEW_TOKEN") == []
+    assert list_warnings(ann.fw("set NEW_TOKEN", stdin=NEW)) == []
     assert start_app(ann)[0]["API_URL"] == f"https://{NEW}@api"
 
 
@@ -358,7 +362,7 @@ def test_moving_at_a_terminal_removes_the_old_declaration(ann):
 def test_secret_move_keeps_a_commented_out_dotenv_line_commented_out_and_warns(ann, loader):
     file = import_shop(ann, loader)
     file.write_text(re.sub(r"(?m)^(?=(# )?API_TOKEN=)", "# ", file.read_text()))
-    (warning,) = change(ann, "secret move API_TOKEN NEW_TOKEN")
+    (warning,) = list_warnings(ann.fw("secret move API_TOKEN NEW_TOKEN"))
     assert "NEW_TOKEN is commented out in .env:3" in warning
     assert not {"API_TOKEN", "NEW_TOKEN"} & start_app(ann)[0].keys()
 
@@ -367,19 +371,19 @@ def test_secret_move_keeps_a_commented_out_dotenv_line_commented_out_and_warns(a
 def test_moving_keeps_each_profile_s_value_and_can_be_reversed(ann):
     import_shop(ann, production=f"API_TOKEN={OTHER}\n")
     for old, new in (("API_TOKEN", "NEW_TOKEN"), ("NEW_TOKEN", "API_TOKEN")):
-        assert change(ann, f"secret move {old} {new}") == []
+        assert list_warnings(ann.fw(f"secret move {old} {new}")) == []
         values, warnings = start_app(ann)
         assert values[new] == OLD
         assert old not in values
         assert warnings == ""
         assert start_app(ann, "--profile", "production")[0][new] == OTHER
-        assert change(ann, f"secret move {old} {new} --profile production") == []
+        assert list_warnings(ann.fw(f"secret move {old} {new} --profile production")) == []
         assert old not in start_app(ann, "--profile", "production")[0]
 
 
 def test_delete_in_a_profile_removes_the_variable_from_that_profiles_dotenv_file(ann):
     import_shop(ann, production=f"API_TOKEN={OTHER}\n")
-    (warning,) = change(ann, "delete API_TOKEN --profile production")
+    (warning,) = list_warnings(ann.fw("delete API_TOKEN --profile production"))
     assert "which this profile inherits" in warning
     ann.fw("import --undo --all")
     assert "API_TOKEN" not in (ann.directory / ".env.production").read_text()
@@ -388,9 +392,9 @@ def test_delete_in_a_profile_removes_the_variable_from_that_profiles_dotenv_file
 @pytest.mark.parametrize("name", ["NEW_TOKEN", "MAIL_PASSWORD"])
 def test_set_warns_if_the_loader_cannot_read_the_profile_s_value(ann, name):
     import_shop(ann, "dotenv_values", production=f"API_TOKEN={OTHER}\n")
-    (warning,) = change(ann, f"set {name} --profile production")
+    (warning,) = list_warnings(ann.fw(f"set {name} --profile production", stdin=NEW))
     assert f"takes {name} from .env, not from production" in warning
-    assert name in ann.fw("check --profile production", status=None).err
+    assert name in ann.fw("check --profile production").err
     ann.fw(re.findall(r"`fw ([^`]+)`", warning)[0])
     assert f"{name}={NEW}" in (ann.directory / "FILE").read_text()
 
@@ -400,13 +404,13 @@ def test_restore_warns_of_a_secret_that_is_not_declared(ann):
     backup, sheet = ann.home / "backup.age", ann.home / "sheet.txt"
     sheet.write_text(ann.fw(f"store backup {backup} --sheet").text)
     ann.fw("delete API_TOKEN --undeclare")
-    (warning,) = change(ann, f"store restore {backup} --key {sheet}")
+    (warning,) = list_warnings(ann.fw(f"store restore {backup} --key {sheet}"))
     assert "does not declare API_TOKEN" in warning
 
 
 def test_set_warns_if_a_shell_variable_overrides_the_value(ann):
     import_shop(ann)
-    (warning,) = change(ann, "set API_TOKEN", API_TOKEN=OTHER)
+    (warning,) = list_warnings(ann.fw("set API_TOKEN", stdin=NEW, env={"API_TOKEN": OTHER}))
     assert "`fw run` still takes API_TOKEN from env" in warning
 
 
@@ -414,14 +418,15 @@ def test_set_warns_if_env_development_overrides_the_value(ann):
     import_shop(ann)
     (ann.directory / ".env.development").write_text(f"API_TOKEN={OTHER}\n")
     (ann.directory / "dev.py").write_text("import dotenv\ndotenv.load_dotenv('.env.development')\n")
-    assert any(".env.development" in warning and "API_TOKEN" in warning for warning in change(ann, "set API_TOKEN"))
+    warnings = list_warnings(ann.fw("set API_TOKEN", stdin=NEW))
+    assert any(".env.development" in warning and "API_TOKEN" in warning for warning in warnings)
 
 
 def test_set_warns_of_a_value_that_the_loader_would_alter(ann):
     texts = {"package.json": '{"dependencies":{"next":"15"}}', ".env.local": f"API_TOKEN={OLD}\n"}
     write_project(ann, ann.home / "shop", texts)
     ann.fw("import")
-    (warning,) = change(ann, "set API_TOKEN", "pa$&word")
+    (warning,) = list_warnings(ann.fw("set API_TOKEN", stdin="pa$&word"))
     assert "`fw run` will fail" in warning
     ann.fw("run -- true", status=12)
 
@@ -435,12 +440,12 @@ def test_a_profiles_new_line_turns_a_tracked_comment_into_a_reference(ann):
     write_project(ann, ann.home / "shop", texts)
     ann.fw("import .env .env.production")
     ann.shell("git add -A; git commit -qm Import")
-    assert change(ann, "set API_TOKEN --profile production") == []
-    done = ann.fw("run -- env -0", status=None)
+    assert list_warnings(ann.fw("set API_TOKEN --profile production", stdin=NEW)) == []
+    done = ann.fw("run -- env -0")
     variables = parse_environment(done.text)
     assert "API_TOKEN" not in variables
     assert "API_TOKEN, OTHER_TOKEN are also passed with production's value" in done.err
-    assert ann.fw("run -- true", status=None).err == ""
+    assert ann.fw("run -- true").err == ""
     for file, value in ((".env", OLD), (".env.production", NEW)):
         (reference,) = re.findall(r"API_TOKEN=\$\{(\w+)\}", (ann.directory / file).read_text())
         assert variables[reference] == value
@@ -449,14 +454,15 @@ def test_a_profiles_new_line_turns_a_tracked_comment_into_a_reference(ann):
 def test_set_warns_if_it_cannot_update_the_dotenv_file(ann):
     file = import_shop(ann)
     file.write_text(file.read_text(), "utf-16")
-    assert any("MAIL_PASSWORD is empty in .env" in warning for warning in change(ann, "set MAIL_PASSWORD"))
+    warnings = list_warnings(ann.fw("set MAIL_PASSWORD", stdin=NEW))
+    assert any("MAIL_PASSWORD is empty in .env" in warning for warning in warnings)
 
 
 def test_set_delivers_a_new_secret_even_if_the_manifest_has_a_dotenv_variables_list(ann):
     import_shop(ann, "dotenv_values")
     manifest = ann.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace("[dotenv]\n", '[dotenv]\nvariables = ["API_TOKEN"]\n'))
-    assert change(ann, "set MAIL_PASSWORD") == []
+    assert list_warnings(ann.fw("set MAIL_PASSWORD", stdin=NEW)) == []
     assert start_app(ann)[0]["MAIL_PASSWORD"] == NEW
 
 
@@ -467,7 +473,7 @@ def test_every_run_warns_if_a_team_value_has_no_dotenv_line(ann, loader, name):
     bob = share_with_bob(ann)
     bob.fw("setup")
     share_value(ann, bob, name)
-    assert name in bob.fw("check", status=None).err
+    assert name in bob.fw("check").err
     (warning,) = start_app(bob)[1].splitlines()
     assert name in warning
     assert start_app(bob)[1] == f"{warning}\n"
@@ -481,7 +487,7 @@ def test_app_gets_a_secret_pulled_by_name_even_if_its_dotenv_line_was_blank(ann)
     bob = share_with_bob(ann)
     bob.fw("setup")
     share_value(ann, bob, "MAIL_PASSWORD")
-    assert change(bob, "team pull MAIL_PASSWORD") == []
+    assert list_warnings(bob.fw("team pull MAIL_PASSWORD")) == []
     assert start_app(bob)[0]["MAIL_PASSWORD"] == NEW
 
 
@@ -494,7 +500,7 @@ def test_a_full_pull_adds_missing_lines_and_warns_of_blank_ones(ann, line):
     share_value(ann, bob, "MAIL_PASSWORD")
     share_value(ann, bob, "NEW_TOKEN")
     bob.fw("allow")
-    (warning,) = change(bob, line)
+    (warning,) = list_warnings(bob.fw(line, stdin=NEW))
     assert "MAIL_PASSWORD is empty in .env" in warning
     values, _ = start_app(bob)
     assert (values["NEW_TOKEN"], values["MAIL_PASSWORD"]) == (NEW, "")
@@ -510,7 +516,7 @@ def test_pruning_a_secret_that_a_teammate_has_removed_removes_its_line(ann):
     ann.fw("team push API_TOKEN --prune")
     ann.shell("git commit -qam Remove")
     bob.shell("git pull -q")
-    assert change(bob, "team pull API_TOKEN --prune") == []
+    assert list_warnings(bob.fw("team pull API_TOKEN --prune")) == []
     assert "API_TOKEN" not in start_app(bob)[0]
 
 
@@ -521,7 +527,7 @@ def test_restoring_a_backup_adds_the_missing_line(ann):
     sheet.write_text(ann.fw(f"store backup {backup} --sheet").text)
     ann.fw("delete API_TOKEN")
     replace_line(file, "API_TOKEN", "")
-    change(ann, f"store restore {backup} --key {sheet}")
+    ann.fw(f"store restore {backup} --key {sheet}")
     assert start_app(ann)[0]["API_TOKEN"] == OLD
 
 
@@ -530,7 +536,7 @@ def test_a_job_that_copies_the_example_gets_a_warning_with_a_working_fix(ann):
     import_shop(ann, "dotenv_values")
     job = share_with_bob(ann)
     shutil.copy(job.directory / ".env.example", job.directory / ".env")
-    assert "API_TOKEN" in job.fw("check", status=None).err
+    assert "API_TOKEN" in job.fw("check").err
     (warning,) = start_app(job)[1].splitlines()
     follow_advice(job, warning)
     assert start_app(job)[0]["API_TOKEN"] == OLD
@@ -542,8 +548,8 @@ def test_set_in_a_fresh_copy_of_the_example_keeps_the_other_stored_values(ann):
     import_shop(ann)
     job = share_with_bob(ann)
     shutil.copy(job.directory / ".env.example", job.directory / ".env")
-    change(job, "set MAIL_PASSWORD")
-    change(job, "set NEW_TOKEN")
+    job.fw("set MAIL_PASSWORD", stdin=NEW)
+    job.fw("set NEW_TOKEN", stdin=NEW)
     values, _ = start_app(job)
     assert (values["API_TOKEN"], values["MAIL_PASSWORD"]) == (OLD, NEW)
 
@@ -557,10 +563,10 @@ def test_run_warns_a_teammate_who_lacks_the_profile_s_file(ann):
     ann.shell("git add -A; git commit -qm Production")
     bob.shell("git pull -q; cp .env.example .env")
     bob.fw("allow --profile production")
-    assert ".env.production not found" in bob.fw("run --profile production -- true", status=None).err  # as in a CI job
+    assert ".env.production not found" in bob.fw("run --profile production -- true").err  # as in a CI job
     bob.fw("allow")
     bob.fw("setup")
-    assert ".env.production not found" in bob.fw("run --profile production -- true", status=None).err
+    assert ".env.production not found" in bob.fw("run --profile production -- true").err
 
 
 @pytest.mark.long

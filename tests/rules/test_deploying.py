@@ -14,7 +14,7 @@ import pytest
 from harness.colleagues import Colleague
 from harness.loader_apps import APPS
 from harness.loaders import Values, parse_output
-from harness.runner import Result
+from harness.runner import Result, Status
 
 pytestmark = [pytest.mark.long, pytest.mark.smoke]
 
@@ -30,7 +30,7 @@ def find_in_manual(page: str, pattern: str) -> str:
     return re.findall(pattern, (ROOT / page).read_text(), re.M)[0]
 
 
-class Shop:
+class DeployedProject:
     """Alice and the server can read production. The job of a pull request cannot."""
 
     def __init__(self, root: Path, loader: str, secrets_file: str) -> None:
@@ -44,7 +44,7 @@ class Shop:
             self.alice.fw(f"team add {member.name} {member.fw('team key').text}")
         self.alice.fw("team restrict production server")
         self.alice.fw(f"allow {PRODUCTION}")
-        self.shared = self.alice.fw(f"team push {PRODUCTION} --yes", status=None)
+        self.shared = self.alice.fw(f"team push {PRODUCTION} --yes")
         self.alice.git("add -f .env.production .env.example")
         self.alice.share()
         self.alice.git("branch -q -u origin/main")
@@ -103,11 +103,11 @@ class Shop:
         return self._load_on_server(script), done.output
 
     def start_server(self) -> tuple[Values, str]:
-        done = self.server.fw("run", *PRODUCTION.split(), "--", *self.probe, status=None)
+        done = self.server.fw(f"run {PRODUCTION} --", *self.probe)
         return parse_output(done.out, NAMES), done.err
 
-    def build_pull_request(self) -> Result:
-        return self.job.fw("run --", *self.probe, "build", env={"CI": "true"}, status=None)
+    def build_pull_request(self, status: Status = 0) -> Result:
+        return self.job.fw("run --", *self.probe, "build", env={"CI": "true"}, status=status)
 
     def _load_on_server(self, script: str) -> Values:
         output = self.server.shell(f"{script}; {shlex.join(self.probe)}; git clean -qfx")
@@ -116,7 +116,8 @@ class Shop:
 
 @pytest.mark.parametrize(("loader", "target"), [("next", ".env.production.local"), ("django-environ", ".env")])
 def test_a_server_gets_production_s_values_and_a_warning_for_inherited_ones(tmp_path, loader, target):
-    shop = Shop(tmp_path, loader, find_in_manual("docs/guides/deploy.md", r"^fw import (\.env\.production.*)"))
+    secrets_file = find_in_manual("docs/guides/deploy.md", r"^fw import (\.env\.production.*)")
+    shop = DeployedProject(tmp_path, loader, secrets_file)
     assert "warning: production only inherits NGROK_AUTHTOKEN, so" in shop.shared.err
 
     values, messages = shop.export(target)
@@ -141,7 +142,7 @@ def test_a_server_gets_production_s_values_and_a_warning_for_inherited_ones(tmp_
     own = {"NGROK_AUTHTOKEN": "live4Tq9Wm3Xe7Ka", "SKIP_LOGIN": "false"}
     shop.append(".env.production", "SKIP_LOGIN=false")
     shop.alice.fw(f"set NGROK_AUTHTOKEN {PRODUCTION}", stdin=own["NGROK_AUTHTOKEN"])
-    assert "warning" not in shop.alice.fw(f"team push {PRODUCTION} --yes", status=None).err
+    assert "warning" not in shop.alice.fw(f"team push {PRODUCTION} --yes").err
     shop.update_clones()
     for values, messages in (shop.export(target), shop.push(), shop.start_server()):
         assert values == LIVE | own
@@ -149,14 +150,13 @@ def test_a_server_gets_production_s_values_and_a_warning_for_inherited_ones(tmp_
 
 
 def test_export_and_push_warn_of_references_in_a_committed_env_production_until_moved(tmp_path):
-    shop = Shop(tmp_path, "next", ".env.production")
+    shop = DeployedProject(tmp_path, "next", ".env.production")
     advice = "move the ${FW_…} lines to .env.production.local"
     for values, messages in (shop.export(), shop.push(), shop.push()):  # the second push changes nothing
         assert values["API_KEY"] != LIVE["API_KEY"]
         assert advice in messages
-    assert advice in shop.alice.fw(f"export --secrets --format docker {PRODUCTION}", status=None).err
-    refused = shop.build_pull_request()
-    assert refused.status == 4
+    assert advice in shop.alice.fw(f"export --secrets --format docker {PRODUCTION}").err
+    refused = shop.build_pull_request(status=4)
     assert advice in refused.err
     assert "team add" not in refused.err
 

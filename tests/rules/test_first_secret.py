@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from .changed_values import APPS, NEW, OLD, answer_at_terminal, change, each_loader, start_app
+from .changed_values import APPS, NEW, OLD, LeakCheckedUser, answer_at_terminal, each_loader, list_warnings, start_app
 from .situations import write_project
 from .user import User
 
@@ -18,7 +18,7 @@ EXAMPLE = "DB_PASSWORD=minioadmin\nOPENAI_API_KEY=\nPORT=8000\n"
 
 @pytest.fixture
 def ann(tmp_path):
-    return User(tmp_path / "ann")
+    return LeakCheckedUser(tmp_path / "ann")
 
 
 def make_app(text=EXAMPLE, loader="load_dotenv", folder=""):
@@ -45,10 +45,10 @@ def test_set_delivers_the_first_secret_after_importing_only_samples_also_in_a_cl
     assert "Nothing was changed" in ann.fw("import").text
     assert start_app(ann)[1] == ""
     ann.fw("check")
-    assert change(ann, "set OPENAI_API_KEY") == []
+    assert list_warnings(ann.fw("set OPENAI_API_KEY", stdin=NEW)) == []
     values, warnings = start_app(ann)
     assert (values["OPENAI_API_KEY"], values["DB_PASSWORD"], warnings) == (NEW, "minioadmin", "")
-    assert "warning" not in ann.fw("check", status=None).err
+    assert "warning" not in ann.fw("check").err
 
     ann.shell("git add -A; git commit -qm Import")
     bob = User(ann.home.parent / "bob")
@@ -118,10 +118,10 @@ def test_import_of_sample_values_prepares_each_monorepo_app_for_fw_set(ann, api_
     assert "cd apps/web && fw set " in ann.fw("import").text
     assert "Nothing was changed" in ann.fw("import").text
     ann.fw("check")
-    assert ann.fw("run -- true", status=None).err == ""
+    assert ann.fw("run -- true").err == ""
     root = ann.directory
     ann.directory = root / "apps/web"
-    assert change(ann, "set OPENAI_API_KEY") == []
+    assert list_warnings(ann.fw("set OPENAI_API_KEY", stdin=NEW)) == []
     values, warnings = start_app(ann)
     assert (values["OPENAI_API_KEY"], warnings) == (NEW, "")
     ann.directory = root / "apps/api"

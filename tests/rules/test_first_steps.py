@@ -46,8 +46,8 @@ def test_run_and_check_give_one_advice_for_a_shadowed_line(ada):
     write(ada, {**FILES, **NEXT, ".env.local": f"API_TOKEN={OTHER}\n"})
     ada.fw("import")
     (ada.directory / ".env.local").unlink()
-    warning = ada.fw("run -- true", status=None).err
-    report = ada.fw("check", status=None).err
+    warning = ada.fw("run -- true").err
+    report = ada.fw("check").err
     assert warning in report
     assert report.count("used to override") == 1
     answer(ada, list_commands(warning)[-1], "[y/N]", "y")
@@ -62,7 +62,7 @@ def test_hint_after_deleting_env_local_is_to_remove_the_stale_placeholder_then_r
     assert "remove that line, and run `fw setup`" in ada.start("python", "-c", app).err
     ada.shell("sed -i /API_TOKEN/d .env; fw setup")
     done = ada.start("python", "-c", app)
-    assert (done.out.decode().strip(), done.err) == (OTHER, "")
+    assert (done.text.strip(), done.err) == (OTHER, "")
 
 
 def test_importing_env_keys_advises_dotenvx_decrypt(ada):
@@ -82,7 +82,7 @@ def test_the_first_hint_on_a_new_computer_is_to_restore_the_backup(ada, tmp_path
     laptop = User(tmp_path / "laptop")
     laptop.directory = ada.directory
     (first,) = {
-        list_commands(laptop.fw(line, status=None).err)[0] for line in (f"run {PRINT}", "get API_TOKEN --store team")
+        list_commands(laptop.fw(line, status=3).err)[0] for line in (f"run {PRINT}", "get API_TOKEN --store team")
     }
     laptop.fw(first.replace("FILE", "../saved --key ../sheet"))
     assert laptop.fw("get API_TOKEN --store team").text.strip() == TOKEN
@@ -95,9 +95,9 @@ def test_the_first_hint_on_a_new_computer_is_to_restore_the_backup(ada, tmp_path
 )
 def test_fw_run_and_check_suggest_fw_allow_before_fw_setup_if_setup_needs_permission(ada, name, keys):
     write(ada, {"factorywager.toml": f'[project]\nname = "shop"\n[secrets]\n{name} = {keys}\n'})
-    allow, setup = list_commands(ada.fw("run -- true", status=None).err)
-    assert list_commands(ada.fw("check", status=None).err) == [allow, setup]
-    assert list_commands(ada.fw(setup, stdin=TOKEN, status=None).err) == [allow]
+    allow, setup = list_commands(ada.fw("run -- true", status=3).err)
+    assert list_commands(ada.fw("check", status=3).err) == [allow, setup]
+    assert list_commands(ada.fw(setup, stdin=TOKEN, status=4).err) == [allow]
     ada.fw(allow)
     ada.fw(setup, stdin=TOKEN)
     assert ada.fw(f"run -- printenv {name}").text.strip() == TOKEN
@@ -106,9 +106,9 @@ def test_fw_run_and_check_suggest_fw_allow_before_fw_setup_if_setup_needs_permis
 @pytest.mark.parametrize("call", ["import factorywager; factorywager.load()", "from factorywager import load; load()"])
 def test_import_recognizes_factorywager_load_as_a_loader(ada, call):
     write(ada, {**FILES, "src/app.py": "import factorywager\n"})
-    assert "Found nothing that loads" in ada.fw("import --dry-run", status=None).err
+    assert "Found nothing that loads" in ada.fw("import --dry-run").err
     (ada.directory / "src/app.py").write_text(f"{call}\nimport os\nprint(os.environ['API_TOKEN'], os.environ['PORT'])")
-    assert "Found nothing that loads" not in ada.fw("import", status=None).err
+    assert "Found nothing that loads" not in ada.fw("import").err
     assert ada.shell("python src/app.py").split() == [TOKEN, "3000"]
 
 
@@ -121,11 +121,11 @@ def test_run_warns_that_an_unshared_profile_may_inherit_secrets(ada, tmp_path):
     bob.directory = ada.directory
     bob.shell("mv .env.production ..")
     start = f"run --profile production {PRINT} PORT"
-    done = bob.fw(start, status=None)
+    done = bob.fw(start)
     assert done.text.split() == [TOKEN, "3000"]
     assert "gets the settings of .env, and may inherit its secrets; get it from" in done.err
     bob.shell("mv ../.env.production .")
-    answer(bob, list_commands(bob.fw(start, status=None).err)[0], "Value for API_TOKEN", OTHER)
+    answer(bob, list_commands(bob.fw(start, status=3).err)[0], "Value for API_TOKEN", OTHER)
     assert bob.fw(start).text.split() == [OTHER, "80"]
 
 
@@ -141,11 +141,11 @@ def test_the_advice_for_a_line_that_loaders_parse_differently_works(ada, file, p
     seed = f"require('dotenv').config({{ path: '{file}' }})\n"
     write(ada, {**FILES, **NEXT, "seed.js": seed, file: f"API_TOKEN={TOKEN}\nDB_PASSWORD={start}{OTHER}\n"})
     assert why in ada.fw(f"import {file} --json").text
-    advice = ada.fw(f"import {file}", status=None).err
+    advice = ada.fw(f"import {file}", status=20).err
     assert "remove it from this line" in advice
     ada.shell(f"sed -i 's/^DB_PASSWORD=.*/DB_PASSWORD=/' {file}")
     for command in list_commands(advice.partition("this line")[2]):
         ada.fw(command.removesuffix("< FILE"), stdin=f"a${OTHER}")
     assert ada.fw(f"get DB_PASSWORD --profile {profile}").text.strip() == f"a${OTHER}"
-    assert "DB_PASSWORD" not in ada.fw(f"check --profile {profile}", status=None).err
-    assert (ada.fw("get DB_PASSWORD", status=None).status == 0) == (profile == "default")
+    assert "DB_PASSWORD" not in ada.fw(f"check --profile {profile}").err
+    ada.fw("get DB_PASSWORD", status=0 if profile == "default" else 3)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import random
 import re
 import shutil
-import subprocess
 import sys
 from itertools import product
 from types import SimpleNamespace
@@ -17,6 +16,7 @@ from factorywager.errors import PlatformError
 from factorywager.stores.vault.store import VaultStore
 from harness.loader_apps import APPS, LAYERED_APPS
 from harness.loaders import build_environment, parse_output
+from harness.runner import check_status, git
 from rules.local_team import Member, _Terminal
 from rules.twin.checkout import mentions
 from rules.user import User
@@ -108,27 +108,22 @@ class Team:
         (self.directory / ".gitignore").write_text(".env*\n!*.example\n")
         if self.folder != self.directory:
             (self.directory / "package.json").write_text('{"workspaces": ["apps/*"]}')
-        self.git("init -q")
-        self.git("add .")
-        self.git("commit -qm start")
+        git(self.directory, "init -q")
+        git(self.directory, "add .")
+        git(self.directory, "commit -qm start")
         self.write({founder_file: f"PORT=3000\n{format_values(FIRST)}"})
         for line in ("import --yes", "team init alice", f"team add bob {self.bob.fw('team key').text.strip()}"):
             alice.fw(line)
         alice.directory = self.folder
         alice.fw(f"team push --yes {' '.join(LINES)}")
-        self.git("add .")
-        self.git("commit -qm share")
+        git(self.directory, "add .")
+        git(self.directory, "commit -qm share")
         for name, value in SECOND.items():
             alice.fw(f"set {name} --store team", stdin=value)
-        self.git("commit -qam change")
-        self.git("tag changed")
-        self.git("reset -q --hard HEAD~")
-        self.git("clean -qfx")
-
-    def git(self, *lines):
-        for line in lines:
-            words = ["git", "-c", "user.name=a", "-c", "user.email=a@example.com", *line.split()]
-            subprocess.run(words, cwd=self.directory, check=True)
+        git(self.directory, "commit -qam change")
+        git(self.directory, "tag changed")
+        git(self.directory, "reset -q --hard HEAD~")
+        git(self.directory, "clean -qfx")
 
     def write(self, files):
         for name, text in files.items():
@@ -137,26 +132,27 @@ class Team:
     def read_files(self):
         return {path.name: path.read_text() for path in self.folder.glob(".env*")}
 
-    def set_up(self, policy, options="", meanwhile=lambda: None, **env):
+    def set_up(self, policy, options="", meanwhile=lambda: None, status=0, **env):
         """Run Bob's `fw setup`; the policy ``script`` has no terminal."""
         dialogue = Dialogue(policy, meanwhile)
         env["COLUMNS"] = "1000"
         if policy == "script":
-            done = self.bob.fw(f"setup {options}", env=env, status=None)
+            done = self.bob.fw(f"setup {options}", env=env, status=status)
         else:
             done = self.bob._run(f"setup {options}".split(), b"", dialogue, {"FACTORYWAGER_INTERACTIVE": "1", **env})
-        return SimpleNamespace(status=done.status, err=done.err, chosen=dialogue.chosen)
+            check_status(["fw", "setup"], done, status)
+        return SimpleNamespace(err=done.err, chosen=dialogue.chosen)
 
     def start(self, *options, mode="development"):
         """Return what Bob's app gets, and what `fw run` prints."""
         user = User(self.bob.home)
         user.directory = self.folder
         words = ["run", *options, "--", *self.app.probe.build_command(self.folder, NAMES)]
-        done = user.fw(words, env={**build_environment(mode) | self.bob.env, "COLUMNS": "1000"})
+        done = user.fw(*words, env={**build_environment(mode) | self.bob.env, "COLUMNS": "1000"})
         return parse_output(done.out, NAMES), done.err
 
     def enter_worktree(self):
-        self.git("worktree add -q ../fix")
+        git(self.directory, "worktree add -q ../fix")
         self.folder = self.bob.directory = self.root / "fix"
 
 
@@ -181,7 +177,6 @@ def join(tmp_path_factory):
 def check_joining(team, policy):
     before = team.app.probe.read(team.folder, NAMES)
     setup = team.set_up(policy)
-    assert setup.status == 0, setup.err
     after, messages = team.start()
     equal = [name for name in LINES if before[name] == FIRST[name]]
     chosen = dict.fromkeys(equal, setup.chosen.get("equal")) | setup.chosen
@@ -200,7 +195,7 @@ def check_joining(team, policy):
     assert "another value" not in again.err
     assert all(chosen.get(name) == "n" for name in again.chosen), again.err
 
-    team.git("reset -q --hard changed")
+    git(team.directory, "reset -q --hard changed")
     later, messages = team.start()
     for name in LINES:
         if before[name] is None or chosen.get(name) == "y":
@@ -292,14 +287,14 @@ def test_setup_in_a_fresh_clone_asks_no_question(join, source):
     if source != "none":
         team.write({".env": EXAMPLE + "HOST=localhost\n" * (source == "tracked")})
     if source == "tracked":
-        team.git("add -f .env")
-        team.git("commit -qm defaults")
+        git(team.directory, "add -f .env")
+        git(team.directory, "commit -qm defaults")
     setup = team.set_up("n")
     assert not setup.chosen
     assert "warning" not in setup.err
     assert mentions(setup.err, "SAMPLE_TOKEN") == (source != "none")
     assert team.start() == ({**FIRST, "PORT": "3000"}, "")
-    team.git("diff --exit-code")
+    git(team.directory, "diff --exit-code")
 
 
 @pytest.mark.parametrize("member_files", ["both", "local"])
@@ -308,7 +303,7 @@ def test_setup_removes_duplicate_lines_so_that_tests_get_the_team_s_values(join,
     team.write(MEMBER_FILES[member_files])
     team.set_up("y")
     assert "first" not in str(team.read_files())
-    team.git("reset -q --hard changed")
+    git(team.directory, "reset -q --hard changed")
     assert team.start(mode="test")[0].items() >= SECOND.items()
 
 
@@ -317,8 +312,7 @@ def test_setup_in_a_script_warns_of_changed_values_even_if_it_fails(join):
     manifest = team.folder / "factorywager.toml"
     team.write({".env": f"SAMPLE_TOKEN={SAMPLE}\nPOOL=${{SAMPLE_TOKEN}}?pool=1\n"})
     manifest.write_text(f"{manifest.read_text()}\n[secrets.UNSHARED_TOKEN]\nrequired = true\n")
-    setup = team.set_up("script")
-    assert setup.status
+    setup = team.set_up("script", status=8)
     assert "warning: your app now gets another value for SAMPLE_TOKEN, POOL" in setup.err
 
 
@@ -338,7 +332,7 @@ def test_setup_reports_secrets_that_remain_in_plaintext(join):
 def test_setup_fails_and_keeps_a_dotenv_edit_made_during_its_prompt(join, policy):
     team = join()
     team.write({".env": f"OWN_TOKEN={OWN}\n"})
-    assert team.set_up(policy, meanwhile=lambda: team.write({".env": f"OWN_TOKEN={OWN}2\n"})).status
+    team.set_up(policy, meanwhile=lambda: team.write({".env": f"OWN_TOKEN={OWN}2\n"}), status=12)
     assert team.start()[0]["OWN_TOKEN"] == f"{OWN}2"
     assert team.bob.read_own("", "OWN_TOKEN") == FIRST["OWN_TOKEN"]
 
@@ -347,7 +341,7 @@ def test_setup_keeps_the_plaintext_dotenv_value_if_the_store_fails_to_save_it(jo
     team = join()
     team.write({".env": f"OWN_TOKEN={OWN}\n"})
     with patch.object(VaultStore, "wait_until_saved", create=True, side_effect=PlatformError("it was restarted")):
-        assert team.set_up("mine").status
+        team.set_up("mine", status=PlatformError.exit_status)
     assert OWN in team.read_files()[".env"]
 
 
@@ -419,12 +413,10 @@ def test_a_shadowed_line_whose_override_is_gone_is_reported_and_repaired(join):
     team.set_up("y")
     team.write({".env.local": f"OWN_TOKEN={OWN}\n"})
     team.bob.fw("import --yes")
-    assert "used to override" not in team.bob.fw("check", env={"COLUMNS": "1000"}, status=None).err
+    assert "used to override" not in team.bob.fw("check", env={"COLUMNS": "1000"}).err
     (team.folder / ".env.local").unlink()
-    assert (
-        "`fw set` has no effect"
-        in team.bob.fw("set OWN_TOKEN", stdin=f"{OWN}2", env={"COLUMNS": "1000"}, status=None).err
-    )
+    done = team.bob.fw("set OWN_TOKEN", stdin=f"{OWN}2", env={"COLUMNS": "1000"})
+    assert "`fw set` has no effect" in done.err
     assert team.set_up("y").chosen == {"OWN_TOKEN": "y"}
     assert team.start()[0]["OWN_TOKEN"] == f"{OWN}2"
 

@@ -26,7 +26,7 @@ def kept(command, tmp_path):
 def test_an_excepted_secret_stays_in_its_file_but_is_masked_and_not_exported(command, tmp_path):
     assert command.fw("run --mask -- printenv DATABASE_URL").out == b"[masked:DATABASE_URL]\n"
     assert b"7Qx2Lm9Kp4" not in command.fw("export").out
-    assert "warning" not in command.fw("import", status=None).err
+    assert "warning" not in command.fw("import").err
     assert LOCAL in (tmp_path / ".env").read_text()
 
 

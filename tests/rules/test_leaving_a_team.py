@@ -25,8 +25,8 @@ def test_a_member_who_left_and_came_back_gets_the_team_s_changes(tmp_path):
     alice, bob, _ = found_team(tmp_path)
     alice.fw("team restrict production alice bob")
     alice.share()
-    done = alice.fw(LEAVE, status=None)
-    said = " ".join(f"{done.text} {done.err}".split())
+    done = alice.fw(LEAVE)
+    said = done.unwrapped
     assert not re.search("--prune|Delete it", said)
     assert "Kept factorywager.toml, for anybody who still uses" in said
     alice.fw("import --yes")
@@ -68,12 +68,12 @@ def test_undo_all_advises_removing_the_node_hook_although_a_reference_stays(tmp_
     alice.fw("secret migrate --forget --all")
     (alice.directory / ".env").write_text("PORT=3000\n")
     (alice.directory / ".env.production").write_text("PORT=80\n")
-    assert "`fw integrate node --undo`" in alice.fw(LEAVE, status=None).err
+    assert "`fw integrate node --undo`" in alice.fw(LEAVE).err
 
 
 def turn_on_hook(user):
     venv.create(user.directory / ".venv", symlinks=True)
-    assert "`python -c`" in user.fw("integrate python", status=None).err
+    assert "`python -c`" in user.fw("integrate python").err
 
 
 def has_hook(user):
@@ -135,7 +135,7 @@ def test_undo_all_treats_a_restricted_profiles_values_as_optional_for_a_non_memb
 def test_team_push_does_not_report_copies_that_undo_all_removed(tmp_path):
     alice, _, _ = found_team(tmp_path)
     alice.fw(LEAVE)
-    assert "skipped" not in alice.fw("team push", status=None).err
+    assert "skipped" not in alice.fw("team push").err
 
 
 @pytest.mark.long
@@ -165,7 +165,7 @@ def test_delete_commands_suggested_by_undo_all_do_not_advise_deleting_further_co
     lines = re.findall("fw (delete .*)", alice.fw(LEAVE).text)
     assert len(lines) == 2
     for line in lines:
-        _, kept = alice.fw(f"{line} --yes", status=None).err.splitlines()
+        _, kept = alice.fw(f"{line} --yes").err.splitlines()
         assert kept.startswith("Any copies")
 
 
@@ -186,14 +186,14 @@ def team(tmp_path):
 def test_hints_never_suggest_team_push_for_a_value_that_a_removed_member_knows(team):
     alice = team.alice
     push = f"push command {PRODUCTION} --yes -- {team.root}/deploy {{name}}"
-    said = [alice.fw(line, status=None) for line in (f"run {PRODUCTION} -- true", push)]
+    said = [alice.fw(line) for line in (f"run {PRODUCTION} -- true", push)]
     alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=NEWEST)
-    said.append(alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=LIVE, status=None))
+    said.append(alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=LIVE))
     alice.fw(f"set API_KEY {IN_TEAM} --yes", stdin=NEWEST)
     alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=NEW)
-    said.append(alice.fw(f"team pull API_KEY {PRODUCTION}", status=None))
+    said.append(alice.fw(f"team pull API_KEY {PRODUCTION}", status=22))
     for done in said:
-        text = done.out.decode() + done.err
+        text = done.output
         assert re.search("fw team pull|--store team", text), text
         assert not re.search("fw team push|--to-store team", text), text
 
@@ -203,14 +203,14 @@ def test_team_push_warns_of_an_exposed_value_before_it_writes(team):
     alice = team.alice
     push = f"team push API_KEY {PRODUCTION} --force"
     warning = "knows this value of API_KEY"
-    assert warning in alice.fw(f"{push} --dry-run", status=None).err
+    assert warning in alice.fw(f"{push} --dry-run").err
     answer(alice, push, ("a removed team member", None), ("Push 1 change", "n"))
     assert read_value(alice, IN_TEAM) == NEW
     done = alice.fw(push)
     assert done.err.count(warning) == 1
     assert read_value(alice, IN_TEAM) == LIVE
     alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin="mine4Fg7Tq2Ns8Lb")
-    assert warning not in alice.fw(push, status=None).err
+    assert warning not in alice.fw(push).err
 
 
 @pytest.mark.long
@@ -223,7 +223,7 @@ def test_rotating_an_exposed_secret_updates_the_personal_copy_team_file_and_host
 def test_rotating_says_that_it_keeps_a_personal_value(team):
     alice = team.alice
     alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin="mine4Fg7Tq2Ns8Lb")
-    said = alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes --driver generated", status=None).err
+    said = alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes --driver generated", status=22).err
     assert said.count("your own value of API_KEY (production) in your vault was not replaced") == 1
     assert read_steps(alice)["production"] == "deploy"
     alice.fw(re.search("was not replaced.*`fw (.*)`", said)[1])

@@ -243,7 +243,7 @@ def test_library_calls_read_the_team_file_and_reject_a_restricted_profile(librar
     ada.fw(f"team push {TOKEN}")
     library.check_calls(bob, find_expected(bob, f"{DEV}{TOKEN}={NEW}"))
 
-    assert bob.fw("run -- printenv", env=PRODUCTION, status=None).status != 0
+    bob.fw("run -- printenv", env=PRODUCTION, status=4)
     results = library.try_calls(bob, PRODUCTION, "CALLS | OVERRIDING_CALLS")
     assert results == dict.fromkeys(results, "OutsiderError") | {"%secrets": "UsageError"}
 

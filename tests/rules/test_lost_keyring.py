@@ -33,7 +33,7 @@ def ada(keyring, tmp_path):
     }.items():
         (user.directory / file).write_text("".join(f"{name}={value}\n" for name, value in values.items()))
     user.shell("git init -q; echo '.env*' > .gitignore; echo python-dotenv > requirements.txt")
-    imported = user.fw("import .env .env.production", status=None)
+    imported = user.fw("import .env .env.production")
     assert "fw store backup FILE" in imported.output
     user.fw("team init ada")
     user.fw("set API_TOKEN --expires 900d", stdin=DEVELOPMENT["API_TOKEN"])
@@ -66,7 +66,7 @@ def enter_values(user, message, values):
 
 def assert_right_and_quiet(user):
     for option, values in {"": DEVELOPMENT, "--profile production": PRODUCTION}.items():
-        done = user.fw(f"run {option} {PRINT}", status=None)
+        done = user.fw(f"run {option} {PRINT}")
         assert (done.text.split(), done.err) == ([*values.values()], "")
 
 
@@ -76,13 +76,13 @@ def read_records(user):
 
 def test_store_restore_recovers_all_profiles_and_team_access_after_a_keyring_reset(ada, keyring):
     ada.fw("team push API_TOKEN --yes")
-    assert "fw store backup FILE" in ada.fw("status", status=None).err
+    assert "fw store backup FILE" in ada.fw("status").err
     converse(ada, "store backup ../saved.age", ("assphrase", PASSPHRASE), ("again", PASSPHRASE))
-    assert "fw store backup" not in ada.fw("status", status=None).err
+    assert "fw store backup" not in ada.fw("status").err
     records = read_records(ada)
     reset(keyring)
 
-    assert "run `fw store restore FILE`" in ada.fw(f"run {PRINT}", status=None).err
+    assert "run `fw store restore FILE`" in ada.fw(f"run {PRINT}", status=3).err
     screen = converse(ada, "store restore ../saved.age", ("assphrase", PASSPHRASE))
     assert "warning" not in screen
     assert_right_and_quiet(ada)
@@ -117,9 +117,9 @@ def test_without_a_backup_every_lost_value_is_reported_and_asked_for(ada, keyrin
         assert "have a value" not in done.err, done.err
         assert "no problems" not in done.err
     assert LOST in ada.start("python", "-c", "import factorywager; factorywager.load(profile='production')").err
-    for report in (ada.fw("push --yes", status=None), ada.fw("status", status=None)):
-        assert "fw set API_TOKEN --profile production" in report.out.decode() + report.err
-        assert "delete" not in report.out.decode() + report.err
+    for report in (ada.fw("push --yes", status=22), ada.fw("status")):
+        assert "fw set API_TOKEN --profile production" in report.output
+        assert "delete" not in report.output
     assert (ada.home / "API_TOKEN").read_text() == PRODUCTION["API_TOKEN"]
 
     assert LOST not in enter_values(ada, done.err, PRODUCTION)
@@ -146,18 +146,18 @@ def test_undo_keeps_the_migration_records_if_the_keyring_is_only_locked_or_unrea
     keyring.lock()
     ada.fw("import --undo", status=8)
     keyring.kill()
-    assert "keyring" in ada.fw("import --undo", status=None).err
+    assert "keyring" in ada.fw("import --undo", status=10).err
     assert read_records(ada) == records
 
 
 def test_store_restore_and_status_report_a_newer_pushed_value_as_different_not_as_old(ada, keyring):
     ada.fw("push command --profile production --yes -- tee ../{name}")
     ada.shell("fw store backup ../saved/ --sheet > ../sheet")
-    assert "the old value" in ada.fw("set API_TOKEN --profile production", stdin="newer-2Vx5eZ37mQa9", status=None).err
+    assert "the old value" in ada.fw("set API_TOKEN --profile production", stdin="newer-2Vx5eZ37mQa9").err
     ada.fw("push --yes")
     reset(keyring)
     for line in ("store restore ../saved --key ../sheet", "status"):
-        assert "another value of API_TOKEN; if you have restored" in ada.fw(line, status=None).err
+        assert "another value of API_TOKEN; if you have restored" in ada.fw(line).err
 
 
 def test_a_team_key_that_was_created_too_early_can_be_replaced(ada, keyring):
@@ -165,7 +165,7 @@ def test_a_team_key_that_was_created_too_early_can_be_replaced(ada, keyring):
     reset(keyring)
     ada.fw("team key")
     restore = "store restore ../saved --key ../sheet"
-    ada.fw(re.search(r"`fw (delete .*?)`", ada.fw(restore, status=None).err)[1])
+    ada.fw(re.search(r"`fw (delete .*?)`", ada.fw(restore, status=22).err)[1])
     ada.fw(restore)
     assert ada.fw("get API_TOKEN --store team").text.strip() == DEVELOPMENT["API_TOKEN"]
 
@@ -176,6 +176,6 @@ def test_a_sole_member_without_a_backup_starts_a_new_team(ada, keyring):
     start = ada.fw(f"run {PRINT}", status=3)
     assert [name in start.err for name in DEVELOPMENT] == [True, True], start.err
     ada.shell("git rm -q factorywager.team; git commit -qm Delete; fw team init ada --force")
-    enter_values(ada, ada.fw(f"run {PRINT}", status=None).err, DEVELOPMENT)
-    enter_values(ada, ada.fw(f"run --profile production {PRINT}", status=None).err, PRODUCTION)
+    enter_values(ada, ada.fw(f"run {PRINT}", status=3).err, DEVELOPMENT)
+    enter_values(ada, ada.fw(f"run --profile production {PRINT}").err, PRODUCTION)
     assert_right_and_quiet(ada)

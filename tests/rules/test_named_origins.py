@@ -21,11 +21,6 @@ def write_files(user, files):
         path.write_text(f"{text}\n")
 
 
-def read_messages(user, line, **env):
-    done = user.fw(line, env=env)
-    return done.err
-
-
 @pytest.fixture
 def ada(tmp_path):
     """Production has only a password of its own, and no file."""
@@ -43,28 +38,28 @@ def test_export_inject_and_forward_warn_of_inherited_values(ada):
     write_files(ada, {"template": "{{ DB_HOST }} {{ API_KEY }} {{ DB_PASSWORD }}"})
     exports = [f"export --secrets --format {name} -o {name}" for name in ("sh", "dotenv", "github", "gitlab")]
     for line in (*exports, "project inject template"):
-        messages = read_messages(ada, f"{line} {PRODUCTION}")
+        messages = ada.fw(f"{line} {PRODUCTION}").err
         assert "warning: production gets DB_HOST from .env; set each one in .env.production\n" in messages
         assert "warning: production has no value of its own for API_KEY, so" in messages
         assert ("`--except NAME`" in messages) == (line in exports)
-    assert "of its own for API_KEY, so" in read_messages(ada, f"project forward {PRODUCTION} ../socket true")
+    assert "of its own for API_KEY, so" in ada.fw(f"project forward {PRODUCTION} ../socket true").err
 
-    assert read_messages(ada, f"{EXPORT} --except DB_HOST --except API_KEY") == ""
-    assert read_messages(ada, "export --secrets --format json") == ""
+    assert ada.fw(f"{EXPORT} --except DB_HOST --except API_KEY").err == ""
+    assert ada.fw("export --secrets --format json").err == ""
 
 
 def test_setup_on_a_server_warns_of_settings_taken_from_the_example(ada):
     (ada.directory / ".env").unlink()
     write_files(ada, {".env.example": "DB_PASSWORD=\nAPI_KEY=\nDEBUG=true"})
-    assert "warning: production gets DEBUG from .env;" in read_messages(ada, f"setup {PRODUCTION}")
+    assert "warning: production gets DEBUG from .env;" in ada.fw(f"setup {PRODUCTION}").err
 
 
 def test_export_reports_an_inherited_input_of_a_built_value(ada):
     write_files(ada, {".env.production": URL})
     line = f"{EXPORT} --only DB_URL"
-    assert "warning: production gets DB_HOST (in DB_URL) from .env;" in read_messages(ada, line)
+    assert "warning: production gets DB_HOST (in DB_URL) from .env;" in ada.fw(line).err
     ada.git("add -f .env")
-    assert read_messages(ada, line) == "The profile production gets DB_HOST (in DB_URL) from .env, which git tracks.\n"
+    assert ada.fw(line).err == "The profile production gets DB_HOST (in DB_URL) from .env, which git tracks.\n"
 
 
 def test_export_and_push_warn_of_base_dotenv_values_even_if_the_profile_inherits_nothing(ada):
@@ -72,16 +67,16 @@ def test_export_and_push_warn_of_base_dotenv_values_even_if_the_profile_inherits
     manifest.write_text(manifest.read_text().replace('inherits = ["default"]', ""))
     write_files(ada, {".env.production": URL})
     for line in (f"{EXPORT} --only DB_URL", f"push command {PRODUCTION} --only DB_URL --yes -- tee {{name}}"):
-        assert "warning: production gets DB_HOST (in DB_URL) from .env;" in read_messages(ada, line)
+        assert "warning: production gets DB_HOST (in DB_URL) from .env;" in ada.fw(line).err
 
 
 def test_export_advises_fw_set_for_an_inherited_plaintext_secret(ada):
     with (ada.directory / ".env").open("a") as file:
         file.write(f"MAIL_PASSWORD=mail{DEVELOPMENT}\n")
     line = f"{EXPORT} --only MAIL_PASSWORD"
-    assert f"run `fw set NAME {PRODUCTION}`" in read_messages(ada, line)
+    assert f"run `fw set NAME {PRODUCTION}`" in ada.fw(line).err
     ada.fw(f"set MAIL_PASSWORD {PRODUCTION}", stdin=LIVE)
-    done = ada.fw(line, status=None)
+    done = ada.fw(line)
     assert LIVE in done.text
     assert done.err == ""
 
@@ -90,19 +85,19 @@ def test_export_reports_values_from_manifest_defaults_and_the_shell(ada):
     with (ada.directory / "factorywager.toml").open("a") as manifest:
         manifest.write('[secrets.DEBUG]\nsecret = false\ndefault = "1"\n')
     line = f"{EXPORT} --only DEBUG"
-    assert read_messages(ada, line) == "The profile production gets DEBUG from the manifest's defaults.\n"
-    assert "warning: production gets DEBUG from your shell" in read_messages(ada, line, DEBUG="2")
-    assert read_messages(ada, line, DEBUG="2", CI="1").startswith("The profile production gets DEBUG from this job")
+    assert ada.fw(line).err == "The profile production gets DEBUG from the manifest's defaults.\n"
+    assert "warning: production gets DEBUG from your shell" in ada.fw(line, env={"DEBUG": "2"}).err
+    assert ada.fw(line, env={"DEBUG": "2", "CI": "1"}).err.startswith("The profile production gets DEBUG from this job")
     ada.fw("set DEBUG", stdin="3")
-    assert "warning: production has no value of its own for DEBUG" in read_messages(ada, line)
+    assert "warning: production has no value of its own for DEBUG" in ada.fw(line).err
 
 
 def test_run_on_a_server_advises_adding_missing_settings_to_the_profile_s_file(ada):
     (ada.directory / ".env").unlink()
     write_files(ada, {".env.example": "DEBUG=true"})
     line = f"run {PRODUCTION} -- true"
-    assert "lacks DEBUG, which .env.example lists; set each one in .env.production" in read_messages(ada, line)
-    assert read_messages(ada, line, DEBUG="false") == ""
+    assert "lacks DEBUG, which .env.example lists; set each one in .env.production" in ada.fw(line).err
+    assert ada.fw(line, env={"DEBUG": "false"}).err == ""
 
 
 def test_run_on_a_server_suggests_fw_set_for_a_missing_secret(ada):
@@ -110,9 +105,9 @@ def test_run_on_a_server_suggests_fw_set_for_a_missing_secret(ada):
     (ada.directory / ".env").unlink()
     write_files(ada, {".env.example": "API_KEY=\nDEBUG=true"})
     line = f"run {PRODUCTION} -- printenv API_KEY DEBUG"
-    assert f"hint: run `fw set NAME {PRODUCTION}`" in ada.fw(line, status=None).err
+    assert f"hint: run `fw set NAME {PRODUCTION}`" in ada.fw(line, status=3).err
     ada.fw(f"set API_KEY {PRODUCTION}", stdin=LIVE)
-    assert ada.fw(line).text.split() == [LIVE]
+    assert ada.fw(line, status=1).text.split() == [LIVE]  # printenv finds no DEBUG
 
 
 def test_export_advises_storing_a_built_url_as_a_whole(tmp_path):
@@ -126,11 +121,11 @@ def test_export_advises_storing_a_built_url_as_a_whole(tmp_path):
     write_files(ada, files)
     ada.fw("import --yes .env .env.production.local")
     advice = f"`fw set NAME {PRODUCTION}`"
-    assert advice in read_messages(ada, EXPORT)
+    assert advice in ada.fw(EXPORT).err
     ada.fw(f"set DB_PASSWORD {PRODUCTION}", stdin=f"a${LIVE}")
-    assert advice in ada.fw(EXPORT, status=None).err
+    assert advice in ada.fw(EXPORT).err
     ada.fw(f"set DB_URL {PRODUCTION}", stdin=f"postgres://app:a${LIVE}@live/shop")
-    done = ada.fw(EXPORT, status=None)
+    done = ada.fw(EXPORT)
     assert f"app:a${LIVE}@live" in done.text
     assert done.err == ""
 
@@ -140,9 +135,9 @@ def test_export_warns_if_a_loader_would_keep_the_escaping_backslash(tmp_path):
     write_files(ada, {**APPS["django-environ"].files, **APPS["vite"].files, ".env": f"SECRET_KEY={DEVELOPMENT}"})
     ada.fw("import --yes")
     line = "export --secrets --format dotenv-expand"
-    assert read_messages(ada, line) == ""
+    assert ada.fw(line).err == ""
     ada.fw("set SECRET_KEY", stdin=f"a${LIVE}")
-    assert "warning: django-environ will read each $ in SECRET_KEY as \\$;" in read_messages(ada, line)
+    assert "warning: django-environ will read each $ in SECRET_KEY as \\$;" in ada.fw(line).err
 
 
 def test_export_at_a_monorepo_root_warns_of_secrets_that_an_apps_profile_inherits(tmp_path):
@@ -158,4 +153,4 @@ def test_export_at_a_monorepo_root_warns_of_secrets_that_an_apps_profile_inherit
     }
     write_files(ada, files)
     ada.fw("import --yes .env.production web/.env web/.env.production")
-    assert "no value of its own for API_KEY, so" in read_messages(ada, f"export --secrets {PRODUCTION}")
+    assert "no value of its own for API_KEY, so" in ada.fw(f"export --secrets {PRODUCTION}").err

@@ -49,12 +49,12 @@ def test_undoing_says_which_lines_have_old_values(tmp_path):
     alice.fw("set MAIL_TOKEN --yes", stdin=NEW["default"])
     alice.fw("team push MAIL_TOKEN")
     alice.push_value(NEW["production"])
-    first = alice.fw("import --undo", status=None)
+    first = alice.fw("import --undo")
     assert b"(the OLD values stay): fw import --undo --all" in first.out
     assert "the team has replaced the value of MAIL_TOKEN in .env.local" in first.err
     assert "an outsider knows the value of MAIL_TOKEN in .env.local" in first.err
     assert "API_KEY" not in first.err
-    second = alice.fw("import --undo --all", status=None)
+    second = alice.fw("import --undo --all")
     assert "an outsider knows the value of API_KEY in .env\n" in second.err
     assert ".env.production" not in second.err
     pattern = "No dotenv file has the stored value of mail-token.*: fw (.*)"
@@ -98,8 +98,8 @@ def test_push_check_advises_removing_an_outdated_dotenv_line_to_use_the_stored_v
     team.push(alice)
     alice.fw("import --undo --all")
     alice.push_value(NEW["production"])
-    done = alice.fw("push --check", status=None)
-    assert "(remove that line to use the stored value;" in " ".join(f"{done.text} {done.err}".split())
+    done = alice.fw("push --check", status=20)
+    assert "(remove that line to use the stored value;" in done.unwrapped
     (alice.directory / ".env.production").write_text("")
     team.push(alice)
     assert team.deployed == NEW["production"]
@@ -114,13 +114,13 @@ def test_commands_never_suggest_team_push_for_an_imported_value_that_the_team_re
     bob.share()
     alice.git("pull -q")
     for line in (f"{IMPORT} --yes", "check", f"check {PRODUCTION}", "status"):
-        done = alice.fw(line, status=None)
-        said = " ".join(f"{done.text} {done.err}".split())
+        done = alice.fw(line)
+        said = done.unwrapped
         assert "newer" not in said
         assert "fw team push" not in said, said
         assert ("the team has replaced" in said) == line.startswith("import")
         assert ("is outdated" in said) == (line == "status")
-    assert "is outdated" not in alice.fw("setup", status=None).err
+    assert "is outdated" not in alice.fw("setup").err
     for command in re.findall("`fw (team pull [^`]*)`", said):
         alice.fw(command)
     assert "is outdated" not in alice.fw("status").text

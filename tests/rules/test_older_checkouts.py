@@ -44,7 +44,7 @@ def test_an_older_branch_does_not_deploy_a_replaced_value(tmp_path, copy):
 
     bob.shell("git switch -q old")
     assert bob.fw(RUN).text == f"{OLD}\n"
-    require_only_merge_advice(status := bob.report("status"))
+    require_only_merge_advice(status := bob.fw("status").unwrapped)
     assert bob.plan("--check", OUT_OF_DATE) == {"API_KEY": "older"}
     for options in ("", "--force", "--only API_KEY"):
         assert bob.plan(f"--yes {options}", SKIPPED) == {"API_KEY": "older"}
@@ -56,7 +56,7 @@ def test_an_older_branch_does_not_deploy_a_replaced_value(tmp_path, copy):
     bob.follow(status, "git merge")
     bob.fw("push --yes")
     assert bob.read_host() == NEW
-    assert "is up to date" in bob.report("push --check")
+    assert "is up to date" in bob.fw("push --check").unwrapped
 
 
 def test_an_older_team_value_does_not_replace_a_newer_copy(tmp_path):
@@ -68,9 +68,9 @@ def test_an_older_team_value_does_not_replace_a_newer_copy(tmp_path):
     bob.shell("git switch -q old")
 
     for line in ("team push", "team pull", "team pull API_KEY", "team push API_KEY", "store sync --yes"):
-        require_only_merge_advice(bob.report(f"{line} {PRODUCTION}", SKIPPED))
+        require_only_merge_advice(bob.fw(f"{line} {PRODUCTION}", status=SKIPPED).unwrapped)
     for line in (f"check {PRODUCTION}", f"project explain API_KEY {PRODUCTION}", "status", RUN):
-        require_only_merge_advice(bob.report(line))
+        require_only_merge_advice(bob.fw(line).unwrapped)
     assert bob.fw(RUN).text == f"{NEW}\n"
     assert bob.shell("git status --porcelain") == ""
     bob.deploy()  # his own value is the newest
@@ -101,10 +101,10 @@ def test_fw_run_uses_the_winning_value_of_a_team_conflict_even_on_the_losing_bra
     assert "vault" in explained["source"]
     assert not any("vault" in str(each) and "production" in str(each) for each in explained["others"])
     alice.shell("git switch -q conflict")
-    require_only_merge_advice(alice.report("status"))
+    require_only_merge_advice(alice.fw("status").unwrapped)
     bob.fw(f"delete API_KEY {PRODUCTION}")
     bob.shell("git switch -q conflict")
-    require_only_merge_advice(bob.report(RUN, 12))
+    require_only_merge_advice(bob.fw(RUN, status=12).unwrapped)
 
 
 def test_a_secret_that_only_a_newer_branch_has_is_not_pruned(tmp_path):
@@ -118,12 +118,12 @@ def test_a_secret_that_only_a_newer_branch_has_is_not_pruned(tmp_path):
         alice.shell(f"git switch -q {branch}")
         alice.fw(f"allow {PRODUCTION}")
         for line in ("team pull MAIL_KEY --prune", "store sync --yes --prune"):
-            require_only_merge_advice(alice.report(f"{line} {PRODUCTION}", SKIPPED))
+            require_only_merge_advice(alice.fw(f"{line} {PRODUCTION}", status=SKIPPED).unwrapped)
         assert alice.shell("git status --porcelain") == ""
     assert alice.fw(f"get MAIL_KEY {PRODUCTION}").text.strip() == OTHER
     alice.fw(f"delete MAIL_KEY {PRODUCTION}")  # now the profile only inherits a value here
     assert alice.plan("--prune --yes", SKIPPED)["MAIL_KEY"] == "older"
-    assert "--prune" not in alice.report("status")
+    assert "--prune" not in alice.fw("status").unwrapped
 
 
 def test_a_replaced_value_is_not_deployed_from_any_source(tmp_path):
@@ -133,10 +133,10 @@ def test_a_replaced_value_is_not_deployed_from_any_source(tmp_path):
     alice.share()
     bob.pull()
     bob.deploy()
-    assert "ignores API_KEY in your shell" in bob.report("push --yes --only API_KEY", 0, API_KEY=OLD)
+    assert "ignores API_KEY in your shell" in bob.fw("push --yes --only API_KEY", env={"API_KEY": OLD}).unwrapped
 
-    advice = bob.report(f"set API_KEY {PRODUCTION} --yes", stdin=OLD)
-    report = bob.report("push --yes", SKIPPED)
+    advice = bob.fw(f"set API_KEY {PRODUCTION} --yes", stdin=OLD).unwrapped
+    report = bob.fw("push --yes", status=SKIPPED).unwrapped
     assert OLDER not in report
     assert "--to-store team" not in report
     assert "team push" not in report
@@ -164,7 +164,7 @@ def test_a_branch_from_before_the_team_does_not_deploy_an_old_copy(tmp_path):
     alice.share()
     alice.deploy()
     alice.shell("git switch -q --detach main~2")
-    require_only_merge_advice(alice.report("status"))
+    require_only_merge_advice(alice.fw("status").unwrapped)
     assert alice.plan("--yes", SKIPPED) == {"API_KEY": "older"}
 
 
@@ -184,13 +184,13 @@ def test_team_push_lists_who_can_read_and_rejects_a_profile_s_non_member(tmp_pat
         bob.fw(f"allow {options}")
         bob.fw(f"store sync --yes {options}")
     alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=NEW)
-    report = alice.report(f"team push API_KEY {PRODUCTION}")
+    report = alice.fw(f"team push API_KEY {PRODUCTION}").unwrapped
     assert "All members and CI keys can read factorywager.team: alice, bob." in report
     assert "`fw team restrict production MEMBER...`" in report
 
     alice.fw("team restrict production alice")
     alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=OTHER)
-    report = alice.report(f"team push API_KEY {PRODUCTION}")
+    report = alice.fw(f"team push API_KEY {PRODUCTION}").unwrapped
     assert "Pushed 1 change. Commit factorywager.production.team and" in report
     assert "Only the members of production can read factorywager.production.team: alice." in report
     assert "restrict" not in report
@@ -200,10 +200,10 @@ def test_team_push_lists_who_can_read_and_rejects_a_profile_s_non_member(tmp_pat
     for options in ("", PRODUCTION):
         bob.fw(f"allow {options}")
     for line in ("team push --yes", "team pull", "team pull API_KEY --prune", "store sync --yes --prune"):
-        assert "not a member of the profile production" in bob.report(f"{line} {PRODUCTION}", DENIED)
+        assert "not a member of the profile production" in bob.fw(f"{line} {PRODUCTION}", status=DENIED).unwrapped
     for line in ("team push --yes", "team pull", "store sync --yes --prune"):
-        assert "--profile" not in bob.report(line)
-    assert "may differ from the team's value" in bob.report("status")
+        assert "--profile" not in bob.fw(line).unwrapped
+    assert "may differ from the team's value" in bob.fw("status").unwrapped
     assert bob.fw(RUN).text == f"{OLD}\n"  # his own copy
     assert bob.shell("git status --porcelain") == ""
 
@@ -214,10 +214,10 @@ def test_branch_from_before_a_members_removal_can_read_secrets_but_cannot_team_p
     alice.fw("team remove bob")
     alice.share()
     alice.shell("git switch -q old")
-    require_only_merge_advice(alice.report(f"set API_KEY {PRODUCTION} --yes", stdin=NEW))
+    require_only_merge_advice(alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=NEW).unwrapped)
     for line, status in ((f"team push API_KEY {PRODUCTION}", SKIPPED), (RUN, 0)):
-        require_only_merge_advice(alice.report(line, status))
-    assert alice.fw(f"team push API_KEY --force {PRODUCTION}", status=None).status
+        require_only_merge_advice(alice.fw(line, status=status).unwrapped)
+    alice.fw(f"team push API_KEY --force {PRODUCTION}", status=12)
     assert alice.shell("git status --porcelain") == ""
 
 
@@ -231,7 +231,7 @@ def test_a_sync_deletes_nothing_that_only_another_branch_declares(tmp_path):
         alice.fw(line)
     alice.shell("git switch -q old")
     alice.fw("allow")
-    require_only_merge_advice(alice.report("store sync copy --yes --prune", SKIPPED))
+    require_only_merge_advice(alice.fw("store sync copy --yes --prune", status=SKIPPED).unwrapped)
     alice.fw("store sync copy --yes --here mail-key")
     assert alice.fw("get mail-key --service local.copy").text.strip() == OTHER
 
@@ -255,5 +255,5 @@ def test_warning_that_a_copy_differs_from_the_teams_names_the_profile_if_not_sel
     (alice,) = start_team(tmp_path, "alice")
     alice.deploy()
     alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=NEW)
-    assert "API_KEY (production) in your vault differs" in alice.report("set API_KEY --yes", stdin=OTHER)
-    assert "API_KEY in your vault differs" in alice.report("run -- true")
+    assert "API_KEY (production) in your vault differs" in alice.fw("set API_KEY --yes", stdin=OTHER).unwrapped
+    assert "API_KEY in your vault differs" in alice.fw("run -- true").unwrapped

@@ -89,8 +89,8 @@ def test_factorywager_profile_in_a_dotenv_file_is_ignored_with_a_warning(ann):
     values, warnings = start_app(ann)
     assert values["API_TOKEN"] == OLD
     assert "ignores FACTORYWAGER_PROFILE in .env" in warnings
-    assert "ignores FACTORYWAGER_PROFILE in .env" in ann.fw("check", status=None).err
-    assert "ignores" not in ann.fw("run -- true", env={"FACTORYWAGER_PROFILE": "staging"}, status=None).err
+    assert "ignores FACTORYWAGER_PROFILE in .env" in ann.fw("check").err
+    assert "ignores" not in ann.fw("run -- true", env={"FACTORYWAGER_PROFILE": "staging"}).err
 
 
 @pytest.mark.long

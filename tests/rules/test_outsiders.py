@@ -45,15 +45,13 @@ def exclude(team, *, user=None, has_copies=True):
 
 def assert_excluded(done):
     error, hint = done.err.splitlines()
-    assert done.status == 4
     assert done.out == b""
     assert error == ERROR
     assert "fw team add" in hint
 
 
 def assert_quiet(done):
-    said = done.out.decode() + done.err
-    assert done.status == 0, said
+    said = done.output
     assert not any(words in said for words in ("not a member", "could not", "did not search", "incomplete")), said
 
 
@@ -64,12 +62,11 @@ def test_reading_a_restricted_profile_fails_with_one_error_for_a_non_member(team
     manifest.write_text(f'{text}\n[profiles.canary]\ninherits = ["production"]\n')
     bob = exclude(team, has_copies=has_copies)
     for line in READERS:
-        assert_excluded(bob.fw(line, env={"FACTORYWAGER_PROFILE": "production"}, status=None))
-    assert_excluded(bob.fw("run --profile canary -- true", status=None))
-    assert_excluded(bob.fw(f"run {PRODUCTION} --only DB_PASSWORD -- true", status=None))
-    assert_excluded(bob.fw(f"push command {PRODUCTION} --yes -- tee ../{{name}}", status=None))
-    status = bob.fw(f"status {PRODUCTION}", status=21)
-    said = status.output
+        assert_excluded(bob.fw(line, env={"FACTORYWAGER_PROFILE": "production"}, status=4))
+    assert_excluded(bob.fw("run --profile canary -- true", status=4))
+    assert_excluded(bob.fw(f"run {PRODUCTION} --only DB_PASSWORD -- true", status=4))
+    assert_excluded(bob.fw(f"push command {PRODUCTION} --yes -- tee ../{{name}}", status=4))
+    said = bob.fw(f"status {PRODUCTION}", status=21).output
     assert said.count("not a member") == 1
     assert "no problems" not in said
     assert "missing" not in said.lower()
@@ -79,20 +76,22 @@ def test_reading_a_restricted_profile_fails_with_one_error_for_a_non_member(team
 def test_everyday_commands_work_without_warnings_for_a_non_member(team, has_copies):
     bob = exclude(team, has_copies=has_copies)
     for line in EVERYDAY:
-        assert_quiet(bob.fw(line, status=None))
-    assert_quiet(bob.fw("store backup ../backup.age --to", bob.fw("team key").text.strip(), status=None))
+        assert_quiet(bob.fw(line))
+    assert_quiet(bob.fw("store backup ../backup.age --to", bob.fw("team key").text.strip()))
     assert "no problems found" in bob.show_ui()
     bob.shell("echo NEW_TOKEN=new8Qm2Lp9Rt4Kz >> .env")
     for line in ("import --yes", "import --undo", "scan --install-hook"):
-        assert_quiet(bob.fw(line, status=None))
-    assert_quiet(bob.start("bash", "-ec", "echo a > a; git add a; git commit -qm Add; git push -q origin HEAD"))
+        assert_quiet(bob.fw(line))
+    pushed = bob.start("bash", "-ec", "echo a > a; git add a; git commit -qm Add; git push -q origin HEAD")
+    assert pushed.status == 0, pushed
+    assert_quiet(pushed)
 
 
 def test_a_non_member_on_the_default_store_is_denied_only_production(user):
     bob = exclude(ShopTeam(User(user.home.parent / "lead")), user=user)
-    assert_excluded(bob.fw(f"run {PRODUCTION} -- true", status=None))
+    assert_excluded(bob.fw(f"run {PRODUCTION} -- true", status=4))
     assert bob.fw("run -- printenv API_KEY").text == DEV["API_KEY"] + "\n"
-    assert_quiet(bob.fw("status", status=None))
+    assert_quiet(bob.fw("status"))
 
 
 def test_a_non_member_can_use_their_own_values_for_the_profile(team):
@@ -101,7 +100,7 @@ def test_a_non_member_can_use_their_own_values_for_the_profile(team):
         bob.fw(f"set {name} {PRODUCTION}", stdin="own7Hq2Lm9Rt4Kpp")
     assert bob.fw(f"run {PRODUCTION} -- printenv API_KEY").text == "own7Hq2Lm9Rt4Kpp\n"
     for line in ("run -- true", "check", "list", "status"):
-        assert_quiet(bob.fw(line, env={"FACTORYWAGER_PROFILE": "production"}, status=None))
+        assert_quiet(bob.fw(line, env={"FACTORYWAGER_PROFILE": "production"}))
 
 
 def test_a_protected_development_copy_is_not_used_for_production(team):
@@ -109,7 +108,7 @@ def test_a_protected_development_copy_is_not_used_for_production(team):
     bob.prepare_protection()
     bob.fw("protect API_KEY")
     for line in ("run -- true", "get API_KEY", "check"):
-        assert_excluded(bob.fw(line, env={"FACTORYWAGER_PROFILE": "production"}, status=None))
+        assert_excluded(bob.fw(line, env={"FACTORYWAGER_PROFILE": "production"}, status=4))
     assert bob.fw("run -- printenv API_KEY").text == DEV["API_KEY"] + "\n"
 
 
@@ -142,9 +141,9 @@ def test_a_non_member_is_denied_in_an_app_a_worktree_and_an_older_branch(team):
     bob.shell(f"git worktree add -q ~/early -b early before-import; cp {ada.directory}/.env ~/early")
     for folder in (shop, shop / "apps/web", bob.home / "other", bob.home / "early"):
         bob.directory = folder
-        assert_excluded(bob.fw(f"get {'API_KEY' if folder.name == 'early' else 'WEB_TOKEN'} {PRODUCTION}", status=None))
+        assert_excluded(bob.fw(f"get {'API_KEY' if folder.name == 'early' else 'WEB_TOKEN'} {PRODUCTION}", status=4))
         for line in ("list", "status", "scan ."):
-            assert_quiet(bob.fw(line, status=None))
+            assert_quiet(bob.fw(line))
 
 
 def test_only_the_deployment_key_reads_production(team):
@@ -156,8 +155,8 @@ def test_only_the_deployment_key_reads_production(team):
     job.shell("git pull -q")
     job.env["FACTORYWAGER_TEAM_IDENTITY_FILE"] = str(job.home / "ci")
     for line in ("check", "scan .", "run -- true"):
-        assert_quiet(job.fw(line, status=None))
-    assert_excluded(job.fw(f"run {PRODUCTION} -- true", status=None))
+        assert_quiet(job.fw(line))
+    assert_excluded(job.fw(f"run {PRODUCTION} -- true", status=4))
     assert job.fw(f"run {PRODUCTION} -- printenv API_KEY", env=LIVE).text == LIVE["API_KEY"] + "\n"
     job.env["FACTORYWAGER_TEAM_IDENTITY_FILE"] = str(job.home / "deploy")
     assert job.fw(f"run {PRODUCTION} -- printenv API_KEY").text == LIVE["API_KEY"] + "\n"
@@ -185,15 +184,14 @@ def test_doctor_and_status_report_a_corrupt_team_file_of_a_restricted_profile(me
     path = member.directory / "factorywager.production.team"
     assert path.name in member.fw("doctor --json").text
     path.write_text("junk\n")
-    done = member.fw("doctor", status=None)
-    assert done.status != 0
+    done = member.fw("doctor", status=14)
     assert path.name in done.text
-    assert f"{path.name} is not a valid team file" in member.fw("status", status=None).err
+    assert f"{path.name} is not a valid team file" in member.fw("status", status=21).err
 
 
 def test_the_warning_about_a_differing_copy_names_the_profile_s_team_file(member):
     member.fw(f"set API_KEY {PRODUCTION} --yes", stdin="own7Hq2Lm9Rt4Kpp")
-    assert "differs from factorywager.production.team" in member.fw(f"run {PRODUCTION} -- true", status=None).err
+    assert "differs from factorywager.production.team" in member.fw(f"run {PRODUCTION} -- true").err
 
 
 def test_a_removed_member_s_development_copies_are_not_used_for_production(team, member):
@@ -216,7 +214,7 @@ def test_shell_hook_reloads_when_a_restricted_profiles_team_file_changes(team, m
 
 
 def test_set_does_not_advise_an_outsider_to_push(team):
-    said = exclude(team).fw(f"set API_KEY {PRODUCTION}", stdin="own7Hq2Lm9Rt4Kpp", status=None).err
+    said = exclude(team).fw(f"set API_KEY {PRODUCTION}", stdin="own7Hq2Lm9Rt4Kpp").err
     assert "Stored API_KEY" in said
     assert "team push" not in said
     assert "--to-store team" not in said
@@ -228,14 +226,13 @@ def test_status_omits_a_push_target_once_the_user_is_excluded_from_its_profile(t
     if has_copies:
         bob.fw("team pull", *LIVE, *PRODUCTION.split())
     only = [f"--only={name}" for name in LIVE]
-    bob.fw("push command", *PRODUCTION.split(), *only, "--yes", "--", "tee", tmp_path / "{name}")
+    bob.fw(f"push command {PRODUCTION}", *only, "--yes", "--", "tee", tmp_path / "{name}")
     team.ada.fw(f"set API_KEY --store team {PRODUCTION}", stdin="live2Kd4Fg6Hj8Lp")
     team.restrict()
     bob.shell("git pull -q")
-    done = bob.fw("status", status=None)
-    said = done.output
+    said = bob.fw("status").output
     assert ("no problems found" in said) == (not has_copies)
     assert "tee" not in said
-    assert bob.fw("push --yes", status=None).status != 0
+    bob.fw("push --yes", status=4)
     for name in LIVE:
-        assert "fw push" not in bob.fw(f"set {name} {PRODUCTION}", stdin="own7Hq2Lm9Rt4Kpp", status=None).err
+        assert "fw push" not in bob.fw(f"set {name} {PRODUCTION}", stdin="own7Hq2Lm9Rt4Kpp").err

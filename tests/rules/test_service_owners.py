@@ -36,7 +36,6 @@ HINT = (
 
 
 def assert_rejected(done):
-    assert done.status == 4, done.err
     assert done.out == b"", done.err
     assert "local.api holds the secrets of ~/api" in done.err
 
@@ -55,14 +54,14 @@ def owner(ada):
 
 def test_unrelated_clone_reads_the_owners_secrets_only_between_fw_allow_and_project_deny(owner):
     clone_stranger(owner)
-    assert owner.fw(READ, status=None).err == REJECTED + HINT
-    assert_rejected(owner.fw("set API_KEY", stdin=THEIRS, status=None))
-    assert "local.api holds the secrets of ~/api" in owner.fw("allow --dry-run", status=None).err
-    assert_rejected(owner.fw(READ, status=None))
-    assert "local.api holds the secrets of ~/api" in owner.fw("allow", status=None).err
+    assert owner.fw(READ, status=4).err == REJECTED + HINT
+    assert_rejected(owner.fw("set API_KEY", stdin=THEIRS, status=4))
+    assert "local.api holds the secrets of ~/api" in owner.fw("allow --dry-run").err
+    assert_rejected(owner.fw(READ, status=4))
+    assert "local.api holds the secrets of ~/api" in owner.fw("allow").err
     assert owner.fw(READ).text.strip() == MINE
     owner.fw("project deny")
-    assert_rejected(owner.fw(READ, status=None))
+    assert_rejected(owner.fw(READ, status=4))
 
 
 @pytest.mark.long
@@ -80,7 +79,7 @@ def test_every_command_in_an_unrelated_clone_is_denied_the_owner_s_service(owner
         assert MINE not in done.text, line
     owner.fw("check", status=4)
     (owner.directory / ".env").write_text(f"API_KEY={THEIRS}\n")
-    assert_rejected(owner.fw("import --force --yes", status=None))
+    assert_rejected(owner.fw("import --force --yes", status=4))
     assert REJECTED.removeprefix("error: ") in owner.start("python", "-c", "import factorywager as f; f.load()").err
     assert read_owners_value(owner) == owner.fw("get fw://local.api/api-key").text.strip() == MINE
     assert owner.fw("list --all --names").text.split() == ["local.api/api-key"]
@@ -94,12 +93,12 @@ def test_an_allow_from_before_the_service_had_an_owner_grants_no_access(ada):
     create(ada, "api")
     ada.fw("set API_KEY", stdin=MINE)
     enter(ada, "demo")
-    assert_rejected(ada.fw(READ, status=None))
+    assert_rejected(ada.fw(READ, status=4))
     ada.fw("get OTHER", status=4)
     load = 'eval "$(fw hook bash)"; eval "$PROMPT_COMMAND"; echo "$API_KEY"'
-    assert MINE not in ada.start("bash", "-c", load).out.decode()
+    assert MINE not in ada.start("bash", "-c", load).text
     ada.fw("allow")
-    assert MINE in ada.start("bash", "-c", load).out.decode()
+    assert MINE in ada.start("bash", "-c", load).text
 
 
 @pytest.mark.long
@@ -108,7 +107,7 @@ def test_a_scan_in_the_clone_works_and_finds_the_owners_value(owner):
     owner.shell("echo text > notes; git add notes")
     owner.fw("scan --staged")
     owner.shell(f"echo {MINE} > notes; git add notes")
-    assert owner.fw("scan --staged", status=None).status not in (0, 4)
+    owner.fw("scan --staged", status=20)
 
 
 @pytest.mark.long
@@ -135,7 +134,7 @@ def test_an_import_before_the_first_commit_owns_the_service(ada):
     (enter(ada, "api") / ".env").write_text(f"API_KEY={MINE}\n")
     ada.fw("import --yes")
     clone_stranger(ada)
-    assert_rejected(ada.fw(READ, status=None))
+    assert_rejected(ada.fw(READ, status=4))
     enter(ada, "api")
     commit(ada)
     ada.fw(READ)
@@ -153,7 +152,7 @@ def test_the_owner_keeps_access_with_only_a_folder_record_or_no_record(ada):
     state = ada.home / ".local/state/factorywager"
     shutil.rmtree(state / "owners")
     clone_stranger(ada)
-    assert_rejected(ada.fw(READ, status=None))
+    assert_rejected(ada.fw(READ, status=4))
     shutil.rmtree(state / "owners")
     shutil.rmtree(state / "folders")
     enter(ada, "api")
@@ -184,9 +183,9 @@ def test_clone_whose_local_manifest_omits_the_store_uses_team_values_not_the_own
     ada.fw("set API_KEY", stdin=MINE)
     enter(ada, "demo")
     for line in (READ, "team pull API_KEY --yes --force", "team push API_KEY --yes --force"):
-        assert_rejected(ada.fw(line, status=None))
+        assert_rejected(ada.fw(line, status=4))
     (ada.directory / "factorywager.local.toml").write_text('[defaults]\nchain = ["env", "team"]\n')
-    assert "holds" not in ada.fw("allow", status=None).err
+    assert "holds" not in ada.fw("allow").err
     for line in (READ, "get API_KEY", "list --show", "export --secrets"):
         assert THEIRS in ada.fw(line).text
     for line in ("check", "status", "setup", "rotate API_KEY --driver generated"):
@@ -221,11 +220,11 @@ def test_two_monorepos_with_the_same_app_names_do_not_share_secrets(ada, tmp_pat
     enter(ada, "")
     ada.shell(f"git clone -q {bob.directory} shop")
     enter(ada, "shop/apps/web")
-    assert "~/one" in ada.fw("get API_KEY", status=None).err
+    assert "~/one" in ada.fw("get API_KEY", status=4).err
     enter(ada, "shop")
     for line in ("run -- env", "export --secrets", "list --show", "set API_KEY --yes"):
         assert MINE not in ada.fw(line, stdin=THEIRS).text
-    assert "~/one" in ada.fw("allow", status=None).err
+    assert "~/one" in ada.fw("allow").err
     enter(ada, "shop/apps/web")
     assert ada.fw("get API_KEY").text.strip() == MINE
 
@@ -284,7 +283,7 @@ def test_manifest_that_reads_another_service_exits_with_4_until_fw_allow(ada, ca
         done = ada.fw(line, status=4)
         assert done.out == b"", done.err
         assert "run `fw allow`" in done.err
-    ada.fw("set API_KEY --yes", stdin=THEIRS)
+    ada.fw("set API_KEY --yes", stdin=THEIRS, status=4)
     assert ada.fw(f"get api-key --service {service}").text.strip() == MINE
     ada.fw("allow")
     assert ada.fw(READ).text.strip() == MINE

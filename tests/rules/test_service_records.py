@@ -46,7 +46,7 @@ def assert_no_targets(user):
 def test_an_unrelated_clone_cannot_forget_the_owner_s_push_target(ada):
     create_owner(ada)
     clone_stranger(ada)
-    assert NOT_PUSHED in ada.fw("push command --forget", status=None).err
+    assert NOT_PUSHED in ada.fw("push command --forget", status=3).err
     enter(ada, "api")
     ada.fw("push --check")
 
@@ -58,16 +58,16 @@ def test_a_repository_that_avoids_the_owner_s_service_has_its_own_push_targets(a
     before = first.read_bytes()
     create_team(ada, "demo", THEIRS)
     keep_apart(ada)
-    assert "tee" not in ada.fw("status", status=None).err
+    assert "tee" not in ada.fw("status").err
     assert_no_targets(ada)
     deploy(ada, "theirs")
-    warnings = ada.fw("set API_KEY --store team --yes", stdin=NEW, status=None).err
-    assert "/host/" not in warnings + ada.fw("status", status=None).err
+    warnings = ada.fw("set API_KEY --store team --yes", stdin=NEW).err
+    assert "/host/" not in warnings + ada.fw("status").err
     ada.fw("push --yes")
     assert (read_host(ada, "host"), read_host(ada, "theirs")) == (MINE, NEW)
     assert first.read_bytes() == before  # which is all that 1.5.0 reads
     enter(ada, "api")
-    assert "/theirs/" not in ada.fw("set API_KEY --yes", stdin=MINE + "2", status=None).err
+    assert "/theirs/" not in ada.fw("set API_KEY --yes", stdin=MINE + "2").err
     ada.fw("push --yes")
     ada.fw("push command --forget")
     assert (read_host(ada, "host"), read_host(ada, "theirs")) == (MINE + "2", NEW)
@@ -82,7 +82,7 @@ def test_two_repositories_with_the_same_unowned_service_do_not_share_push_target
     deploy(ada, "host")
     create_team(ada, "demo", THEIRS)
     ada.shell(then)
-    assert "tee" not in ada.fw("status", status=None).err
+    assert "tee" not in ada.fw("status").err
     assert_no_targets(ada)
     assert read_host(ada, "host") == MINE
 
@@ -92,9 +92,9 @@ def test_set_in_an_allowed_clone_warns_of_the_owners_push_targets_but_cannot_use
     create_owner(ada)
     clone_stranger(ada)
     ada.fw("allow")
-    assert "tee" not in ada.fw("status", status=None).err
+    assert "tee" not in ada.fw("status").err
     warning = "a target of ~/api, may have an old value of API_KEY; run `fw push` in that folder"
-    assert warning in ada.fw("set API_KEY --yes", stdin=NEW, status=None).err
+    assert warning in ada.fw("set API_KEY --yes", stdin=NEW).err
     assert_no_targets(ada)
     assert read_host(ada, "host") == MINE
     enter(ada, "api")
@@ -121,7 +121,7 @@ def test_related_checkouts_keep_push_targets_and_unrelated_clones_get_none(ada, 
         drop_repositories(ada)
     ada.shell(RELATIVES[case])
     clone_stranger(ada)
-    assert NOT_PUSHED in ada.fw("push command --forget", status=None).err
+    assert NOT_PUSHED in ada.fw("push command --forget", status=3).err
     enter(ada, "other")
     ada.fw("set API_KEY --yes", stdin=NEW)
     ada.fw("push --yes")
@@ -173,8 +173,8 @@ def test_a_clone_cannot_see_or_undo_the_owner_s_rotations_and_syncs(ada, is_apar
     if is_apart:
         keep_apart(ada)
         ada.fw("allow")
-    assert "No rotations in progress, and none to undo" in ada.fw("rotate --status", status=None).err
-    assert "no rotation to undo" in ada.fw("rotate --undo", status=None).err
+    assert "No rotations in progress, and none to undo" in ada.fw("rotate --status").err
+    assert "no rotation to undo" in ada.fw("rotate --undo", status=3).err
     for line in ("store sync --undo", "store sync --undo --dry-run", "store sync --status", "rotate --leaked --all"):
         done = ada.fw(line, status=4)
         assert "holds the secrets of ~/api" in done.err, (line, done.err)
@@ -203,9 +203,8 @@ def test_an_unrelated_clone_at_the_owner_s_path_cannot_undo_its_import(ada):
 @pytest.mark.long
 def test_delete_advises_forgetting_a_secret_pushed_to_a_command_target(ada):
     create_owner(ada)
-    advice = re.search(
-        "delete it there, then run `(.*?)`", ada.fw("delete API_KEY --undeclare --yes", status=None).err
-    )[1]
-    assert advice in ada.fw("status", status=None).err
+    deleted = ada.fw("delete API_KEY --undeclare --yes")
+    advice = re.search("delete it there, then run `(.*?)`", deleted.err)[1]
+    assert advice in ada.fw("status").err
     ada.shell(advice)
-    assert "tee" not in ada.fw("status", status=None).err
+    assert "tee" not in ada.fw("status").err

@@ -57,7 +57,7 @@ def test_push_lists_a_secret_that_is_blank_in_env_production_as_skipped(carol):
         assert "SESSION_SECRET skip: it is empty or a sample in .env.production:" in " ".join(
             carol.fw(PUSH).text.split()
         )
-    said = carol.fw(f"check {PRODUCTION}", status=None).err
+    said = carol.fw(f"check {PRODUCTION}").err
     assert f"the profile production has no stored value of its own; run `fw setup SESSION_SECRET {PRODUCTION}`" in said
     carol.fw(f"setup SESSION_SECRET {PRODUCTION}", stdin=NEW)
     assert read_value(carol, "SESSION_SECRET", PRODUCTION) == NEW
@@ -66,13 +66,13 @@ def test_push_lists_a_secret_that_is_blank_in_env_production_as_skipped(carol):
 @pytest.mark.long
 def test_push_warns_of_a_value_that_a_removed_member_knows(alice, bob):
     dry_run = PUSH.replace("--yes", "--dry-run")
-    assert "warning" not in alice.fw(dry_run, status=None).err
+    assert "warning" not in alice.fw(dry_run).err
     alice.fw("team remove bob")
     for line in (dry_run, PUSH):
         done = alice.fw(line)
         assert "knows this value of API_KEY; to replace it" in done.err
     alice.fw(f"set API_KEY {PRODUCTION}", stdin=NEW)
-    assert "knows this value" not in alice.fw(PUSH, status=None).err
+    assert "knows this value" not in alice.fw(PUSH).err
 
 
 @pytest.mark.parametrize("has_profile_file", [True, False])
@@ -84,9 +84,9 @@ def test_run_and_check_warn_of_a_missing_dotenv_file(carol, has_profile_file):
         done = carol.fw(line)
         assert ".env not found, so the command gets your secrets" in done.err
     if has_profile_file:
-        assert ".env not found" not in carol.fw(f"check {PRODUCTION}", status=None).err
+        assert ".env not found" not in carol.fw(f"check {PRODUCTION}").err
     carol.env["CI"] = "true"
-    assert "no problems found" in carol.fw("check", status=None).err
+    assert "no problems found" in carol.fw("check").err
 
 
 @pytest.mark.long
@@ -107,7 +107,7 @@ def test_set_warns_of_a_pasted_line_and_stores_it(carol, value, problem):
     assert f"the value for SESSION_SECRET {problem}" in screen if problem else "warning" not in screen
     assert NEW not in screen
     assert carol.fw("get SESSION_SECRET").text.removesuffix("\n") == value
-    assert "warning" not in carol.fw("set SESSION_SECRET", stdin=value, status=None).err
+    assert "warning" not in carol.fw("set SESSION_SECRET", stdin=value).err
 
 
 def test_setup_warns_of_a_pasted_line(carol):
@@ -118,7 +118,7 @@ def test_setup_warns_of_a_pasted_line(carol):
 
 def test_setup_reports_a_production_secret_that_has_only_a_sample_value_in_development(carol):
     (carol.directory / ".env").unlink()
-    said = carol.fw("setup", status=None).err
+    said = carol.fw("setup").err
     assert "only a placeholder for OAUTH_SECRET. If it needs a real value, run `fw setup OAUTH_SECRET`." in said
     carol.fw("setup OAUTH_SECRET", stdin=NEW)
     assert read_value(carol, "OAUTH_SECRET") == NEW
@@ -132,7 +132,7 @@ def test_an_outsider_s_delete_keeps_the_line_of_the_team_s_value(alice, bob):
     send(alice, bob)
     path = bob.directory / ".env.production"
     before = path.read_text()
-    bob.fw(f"delete API_KEY {PRODUCTION}")
+    bob.fw(f"delete API_KEY {PRODUCTION}", status=3)
     bob.fw(f"set API_KEY {PRODUCTION}", stdin=NEW)
     bob.fw(f"delete API_KEY {PRODUCTION}")
     assert path.read_text() == before

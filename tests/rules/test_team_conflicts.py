@@ -24,8 +24,8 @@ def test_a_merge_conflict_is_reported_to_every_member_until_resolved(tmp_path):
 
     # Only bob's copy is known to be as new as the team's values.
     for member, status in ((bob, 0), (alice, CONFLICT), (carol, CONFLICT)):
-        reports = [member.report(f"{line} {PRODUCTION}", status) for line in ("check", "get API_KEY")]
-        reports += [member.report(f"run {PRODUCTION} -- true", status), member.report("status")]
+        reports = [member.fw(f"{line} {PRODUCTION}", status=status).unwrapped for line in ("check", "get API_KEY")]
+        reports += [member.fw(f"run {PRODUCTION} -- true", status=status).unwrapped, member.fw("status").unwrapped]
         for text in reports:
             assert text.count("has a merge conflict: it was changed by alice and bob") == 1, text
             assert f"`{RESOLVE}`" in text, text
@@ -38,7 +38,7 @@ def test_a_merge_conflict_is_reported_to_every_member_until_resolved(tmp_path):
     for member in (alice, bob, carol):
         member.pull()
         assert member.fw(f"run {PRODUCTION} -- printenv API_KEY").text == f"{NEW}\n"
-        assert "conflict" not in member.report("status")
+        assert "conflict" not in member.fw("status").unwrapped
 
 
 def make_conflict(tmp_path):
@@ -56,7 +56,8 @@ def make_conflict(tmp_path):
 @pytest.mark.parametrize("line", ["rotate API_KEY --driver generated", "rotate API_KEY", "get API_KEY --store team"])
 def test_team_resolve_command_suggested_by_rotate_or_get_targets_the_conflicting_profile(tmp_path, line):
     carol = make_conflict(tmp_path)
-    carol.follow(carol.report(f"{line} {PRODUCTION}", CONFLICT).replace("MEMBER", "alice"), "fw team resolve")
+    done = carol.fw(f"{line} {PRODUCTION}", status=CONFLICT)
+    carol.follow(done.unwrapped.replace("MEMBER", "alice"), "fw team resolve")
     assert carol.fw(f"get API_KEY {PRODUCTION}").text.strip() == NEW
 
 
@@ -73,4 +74,4 @@ def test_a_protected_copy_of_the_team_s_value_is_not_reported_as_different(tmp_p
     alice.fw(f"protect API_KEY {PRODUCTION}")
     alice.deploy()
     for line in ("push --check", "status"):
-        assert "differs" not in alice.report(line)
+        assert "differs" not in alice.fw(line).unwrapped

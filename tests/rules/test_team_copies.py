@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-
 import pytest
 
 from harness.colleagues import DEVELOPMENT, LIVE
@@ -32,13 +30,9 @@ def add_remote(team):
     team.alice.fw("allow")
 
 
-def git(team, script):
-    identity = "git config user.name A; git config user.email a@example.com"
-    subprocess.run(["sh", "-ec", f"git init -qb main; {identity}; {script}"], cwd=team.directory, check=True)
-
-
 def start_branch(team):
-    git(team, "git add -A; git commit -qm first; git switch -qc topic")
+    for line in ("init -qb main", "add -A", "commit -qm first", "switch -qc topic"):
+        team.alice.git(line)
 
 
 @pytest.fixture
@@ -53,18 +47,17 @@ def load(tmp_path_factory):
 def test_get_warns_of_a_local_copy_once_the_user_can_no_longer_read_the_teams_value(load, line):
     team = load()
     team.carol.fw(line)
-    done = team.alice.fw(GET, status=None)
+    done = team.alice.fw(GET)
     assert done.text.strip() == LIVE
     assert "API_KEY" in done.err
-    status = team.alice.fw("status", status=None)
-    assert "not a member" in " ".join((status.output).split())
+    assert "not a member" in team.alice.fw("status").unwrapped
 
 
 def test_get_does_not_warn_of_a_value_that_a_non_member_set_for_a_restricted_profile(load):
     team = load()
     team.carol.fw("team restrict production")
     team.alice.fw(f"set API_KEY {PRODUCTION}", stdin=NEW)
-    assert team.alice.fw(GET, status=None).err == ""
+    assert team.alice.fw(GET).err == ""
 
 
 @pytest.mark.parametrize("had_copy", [True, False])
@@ -73,7 +66,7 @@ def test_a_user_without_a_team_key_is_warned_only_if_they_have_a_copy(load, had_
     alice.fw("delete identity --service com.factorywager.team --internal --yes")
     if not had_copy:
         alice.forget_copies()
-    assert ("API_KEY" in alice.fw(GET, status=None).err) == had_copy
+    assert ("API_KEY" in alice.fw(GET).err) == had_copy
 
 
 def test_a_copy_of_a_replaced_value_is_outdated_even_without_a_sync_record(load):
@@ -97,7 +90,7 @@ def test_get_returns_the_teams_current_value_after_importing_one_that_it_replace
     team = load(import_token)
     team.alice.share(OTHER, "", "PAY_TOKEN")
     (team.directory / ".env").write_text(f"PAY_TOKEN={NEW}\n")
-    assert "fw team push" not in team.alice.fw("import --yes --force .env", status=None).err
+    assert "fw team push" not in team.alice.fw("import --yes --force .env").err
     assert (team.alice.read_own("", "PAY_TOKEN"), team.alice.fw("get PAY_TOKEN").text.strip()) == (NEW, OTHER)
 
 
@@ -126,7 +119,7 @@ def test_store_restore_does_not_suggest_replacing_the_teams_value_with_the_resto
 def test_export_warns_that_a_team_value_was_replaced_on_another_branch(load):
     team = load()
     export = f"export --secrets --format dotenv {PRODUCTION}"
-    assert team.carol.fw(export, status=None).err == ""
+    assert team.carol.fw(export).err == ""
     with team.on_branch():
         change_in_team(team)
     done = team.carol.fw(export)
@@ -137,7 +130,8 @@ def test_export_warns_that_a_team_value_was_replaced_on_another_branch(load):
 def test_a_copy_from_a_branch_is_neither_used_nor_pushed_on_main(load):
     team = load(start_branch)
     team.alice.share(NEW)
-    git(team, "git commit -qam change; git switch -q main")
+    team.alice.git("commit -qam change")
+    team.alice.git("switch -q main")
     assert team.alice.fw(GET).text.strip() == LIVE
     assert team.alice.push().status == NEEDS_ATTENTION
     assert team.deployed == LIVE
@@ -149,9 +143,9 @@ def test_a_copy_from_a_branch_is_neither_used_nor_pushed_on_main(load):
 @pytest.mark.parametrize(("option", "status", "deployed"), [("", NEEDS_ATTENTION, OTHER), ("--dry-run", 0, LIVE)])
 def test_push_on_main_does_not_overwrite_a_value_deployed_from_a_branch(load, option, status, deployed):
     team = load(start_branch, change_in_team)
-    git(team, "git commit -qam change")
+    team.alice.git("commit -qam change")
     team.alice.push(f"{PRODUCTION} {option}")
-    git(team, "git switch -q main")
+    team.alice.git("switch -q main")
     assert team.alice.push().status == status
     assert team.deployed == deployed
 
@@ -274,4 +268,4 @@ def test_reports_list_a_member_who_was_added_on_another_branch(load):
     with team.on_branch():
         team.alice.fw(f"team add dave {type(team.alice)(team, 'dave').fw('team key').text.strip()}")
     for line in ("status", "team list", "rotate --exposed"):
-        assert "dave" in team.alice.fw(line, status=None).err
+        assert "dave" in team.alice.fw(line).err

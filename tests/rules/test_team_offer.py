@@ -87,7 +87,7 @@ def test_answering_no_or_canceling_changes_nothing(alice, bob, typed):
         assert terminal.end() != 0
     assert read_team_files(alice) == before
     assert read_value(alice) == OLD
-    assert alice.fw("get NEW_KEY", status=None).status != 0
+    alice.fw("get NEW_KEY", status=3)
 
 
 @pytest.mark.parametrize("line", ["set NEW_KEY", "secret edit NEW_KEY"])
@@ -99,7 +99,7 @@ def test_set_and_edit_add_a_new_variable_to_the_team_file_if_confirmed(alice, bo
     alice.fw("team pull NEW_KEY")
     bob.fw("delete NEW_KEY --store team")
     send(bob, alice)
-    skipped = alice.fw("team push NEW_KEY", status=None).err
+    skipped = alice.fw("team push NEW_KEY", status=22).err
     assert "the team does not have it" in skipped
     assert "to share it, run `fw team push NEW_KEY --force`" in skipped
     alice.fw("team push NEW_KEY --force")
@@ -111,7 +111,7 @@ def test_answering_mine_keeps_a_new_variable_out_of_the_team_file(alice, bob):
     assert "for you only" in answer(alice, "set NEW_KEY", ADD, "mine")
     assert read_value(alice, "NEW_KEY") == NEW
     finish(alice, "set NEW_KEY", OTHER)
-    assert alice.fw("get NEW_KEY --store team", status=None).status != 0
+    alice.fw("get NEW_KEY --store team", status=3)
 
 
 def test_set_and_edit_keep_the_expiry_date_when_they_update_the_teams_value(alice, bob):
@@ -138,7 +138,7 @@ def test_set_with_a_profile_changes_the_teams_value_only_for_that_profile(alice,
 
 
 def test_deleting_a_profile_s_copy_points_to_the_team_s_value(alice):
-    warnings = alice.fw(f"delete API_KEY {PRODUCTION}", status=None).err
+    warnings = alice.fw(f"delete API_KEY {PRODUCTION}").err
     assert f"`fw delete API_KEY {PRODUCTION} --store team`" in warnings
     assert "`fw delete API_KEY`" not in warnings
 
@@ -253,7 +253,7 @@ def test_commands_on_an_outdated_branch_suggest_git_merge_instead_of_team_comman
     answer(alice, "set API_KEY", REPLACE, "y", OTHER)
     commit(alice)
     alice.shell("git switch -q old")
-    text = finish(alice, line) if line.startswith("set") else alice.fw(line, status=None).err
+    text = finish(alice, line) if line.startswith("set") else alice.fw(line).err
     assert "this checkout is older than one that you have used or fetched; run `git merge main`" in text
     assert not any(advice in text for advice in ("team push API_KEY", "team pull", "--store team", SHARE))
 
@@ -263,7 +263,7 @@ def test_set_in_a_restricted_profile_names_its_members_and_team_file_and_warns_n
     screen = answer(alice, f"set API_KEY {PRODUCTION}", "for the team (alice)? [y/n/mine]: ", "y")
     assert "for the team. Commit factorywager.production.team." in screen
     send(alice, bob)
-    assert "production (restricted)" in bob.fw("status", status=None).err
+    assert "production (restricted)" in bob.fw("status").err
     for name in ("API_KEY", "NEW_KEY"):
         done = bob.fw(f"set {name} {PRODUCTION}", stdin=OTHER)
         assert "not a member of the profile production" in done.err

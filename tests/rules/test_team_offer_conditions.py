@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
 from datetime import datetime
 from unittest.mock import Mock, patch
 
@@ -23,8 +21,7 @@ DIFFERS = "API_KEY in your vault differs"
 
 
 def read_start_messages(member):
-    argv = [sys.executable, "-m", "factorywager", "run", "--", "true"]
-    return subprocess.run(argv, cwd=member.directory, env=member.env, capture_output=True, text=True, check=True).stderr
+    return member.fw("run -- true").err
 
 
 def change_in_team(team):
@@ -110,7 +107,7 @@ def test_a_new_variable_is_shared_only_after_a_yes(load, answer, is_shared):
     alice = load().alice
     alice.answer("set NEW_KEY", NEW, answer)
     assert alice.read("", "NEW_KEY") == NEW
-    assert (alice.fw(f"get NEW_KEY {IN_TEAM}", status=None).status == 0) == is_shared
+    alice.fw(f"get NEW_KEY {IN_TEAM}", status=0 if is_shared else 3)
 
 
 @pytest.mark.parametrize(("answer", "shared"), [("y", NEW), ("mine", DEVELOPMENT)])
@@ -230,7 +227,7 @@ def test_run_does_not_warn_of_a_chosen_personal_value(load):
     assert "warning" not in alice.answer(SET, NEW, "mine").err
     assert read_start_messages(alice) == ""
     for line in ("check", "export --format json --secrets"):
-        assert DIFFERS in alice.fw(line, status=None).err
+        assert DIFFERS in alice.fw(line).err
     assert alice.fw("check --json").json()["differs_from_team"] == ["API_KEY"]
     change_in_team(team)
     assert read_start_messages(alice) == ""
@@ -241,7 +238,7 @@ def test_run_does_not_warn_of_a_chosen_personal_value(load):
 def test_a_value_set_by_a_script_warns_that_it_differs_from_the_team_s(load):
     alice = load().alice
     alice.answer(SET, NEW, "mine")
-    assert "still has a different value" in alice.fw(SET, stdin=OTHER, status=None).err
+    assert "still has a different value" in alice.fw(SET, stdin=OTHER).err
     assert DIFFERS in read_start_messages(alice)
 
 

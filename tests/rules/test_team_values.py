@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-import subprocess
 from types import SimpleNamespace
 
 import pytest
@@ -91,10 +90,10 @@ def test_push_from_an_older_branch_keeps_the_newer_value_on_the_host(load, optio
 def test_a_branch_from_before_the_team_deploys_no_replaced_value(load):
     team = load(deploy_new_value)
     team.alice.fw(f"set API_KEY {PRODUCTION}", stdin=LIVE)
-    commit = "git -c user.name=Ada -c user.email=ada@example.com commit -q --allow-empty -m"
-    script = f"git init -q; {commit} start; git branch early; git add .; {commit} team; git switch -q early"
     manifest = team.manifest.read_text().partition("[sources")[0]
-    subprocess.run(["sh", "-ec", script], cwd=team.directory, check=True, timeout=60)
+    for line in ("init -q", "commit -qm start --allow-empty", "branch early", "add .", "commit -qm team"):
+        team.alice.git(line)
+    team.alice.git("switch -q early")
     team.manifest.write_text(f"{manifest}[secrets.API_KEY]\n")
     team.alice.push()
     assert team.deployed == NEW
@@ -139,7 +138,7 @@ def test_push_from_an_older_branch_does_not_overwrite_a_value_deployed_from_a_ne
         team.alice.push()
     done = team.alice.push(f"{PRODUCTION} --only PAY_TOKEN")
     assert (team.root / "host/PAY_TOKEN").read_text() == NEW
-    assert "older" in done.out.decode() + done.err
+    assert "older" in done.output
 
 
 @pytest.mark.long
@@ -226,8 +225,8 @@ def test_find_older_changes_detects_a_newer_entry_or_manifest_elsewhere(
 @pytest.mark.parametrize("lose_access", [remove_carol, exclude_carol, damage_file, replace_file])
 def test_a_development_copy_does_not_replace_an_unreadable_value(load, lose_access):
     carol = load(give_carol_a_copy, lose_access).carol
-    done = carol.fw(f"get API_KEY {PRODUCTION}", status=None)
-    assert done.status != 0
+    status = {remove_carol: 4, exclude_carol: 4, damage_file: 14, replace_file: CONFLICT}[lose_access]
+    done = carol.fw(f"get API_KEY {PRODUCTION}", status=status)
     assert done.out == b""
     assert carol.read("") == DEVELOPMENT
 

@@ -74,21 +74,23 @@ def make_deleted(team):
     return bob
 
 
-def assert_fails_for_production(user):
+def assert_fails_for_production(user, status):
     (user.directory / "template").write_text("{{ API_KEY }}\n")
-    results = [user.fw(line, env={"FACTORYWAGER_PROFILE": "production"}, status=None) for line in READERS]
-    results.append(user.start("env", "FACTORYWAGER_PROFILE=production", sys.executable, "-c", LOAD))
-    for done in results:
-        said = done.out.decode() + done.err
-        assert done.status != 0, said
-        assert "team" in said
-        assert DEV["API_KEY"] not in said
+    results = [user.fw(line, env={"FACTORYWAGER_PROFILE": "production"}, status=status) for line in READERS]
+    loaded = user.start("env", "FACTORYWAGER_PROFILE=production", sys.executable, "-c", LOAD)
+    assert loaded.status != 0, loaded
+    for done in (*results, loaded):
+        assert "team" in done.output
+        assert DEV["API_KEY"] not in done.output
 
 
-@pytest.mark.parametrize("make", [make_leaver, make_keyless, make_damaged, make_newer, make_foreign, make_deleted])
+STATUSES = {make_leaver: 4, make_keyless: 3, make_damaged: 14, make_newer: 10, make_foreign: 12, make_deleted: 3}
+
+
+@pytest.mark.parametrize("make", STATUSES)
 def test_development_copies_are_not_used_for_production(team, make):
     bob = make(team)
-    assert_fails_for_production(bob)
+    assert_fails_for_production(bob, STATUSES[make])
     assert bob.fw("run -- printenv API_KEY").text == DEV["API_KEY"] + "\n"
 
 
@@ -97,9 +99,8 @@ def test_explain_status_and_push_do_not_choose_the_development_copy(team):
     explained = bob.fw(f"project explain API_KEY {PRODUCTION} --json").json()
     assert explained["status"] == "failed"
     assert any("not used here" in each["state"] for each in explained["others"])
-    assert bob.fw(f"status {PRODUCTION}", status=None).status != 0
-    pushed = bob.fw(f"push command {PRODUCTION} --yes --only API_KEY -- tee {bob.home}/pushed", status=None)
-    assert pushed.status != 0
+    bob.fw(f"status {PRODUCTION}", status=21)
+    bob.fw(f"push command {PRODUCTION} --yes --only API_KEY -- tee {bob.home}/pushed", status=4)
     assert not (bob.home / "pushed").exists()
 
 
@@ -112,9 +113,7 @@ def test_user_without_team_access_gets_production_values_from_the_shell_or_their
     bob = make(team)
     assert bob.fw(f"run {PRODUCTION} -- printenv API_KEY", env=LIVE).text == LIVE["API_KEY"] + "\n"
     assert bob.fw(f"get API_KEY {PRODUCTION}", env=LIVE).text == LIVE["API_KEY"] + "\n"
-    assert (
-        bob.fw(f"run -- fw run {PRODUCTION} -- true", status=None).status != 0
-    )  # those are not the user's own variables
+    bob.fw(f"run -- fw run {PRODUCTION} -- true", status=4)  # those are not the user's own variables
     for name, value in LIVE.items():
         bob.fw(f"set {name} {PRODUCTION}", stdin=value)
     assert bob.fw(f"run {PRODUCTION} -- printenv API_KEY").text == LIVE["API_KEY"] + "\n"
@@ -133,7 +132,7 @@ def test_a_development_dotenv_line_is_not_used_for_production(team, inherits):
     manifest = bob.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace('["default"]', inherits))
     (bob.directory / ".env").write_text(format_lines(DEV))
-    assert_fails_for_production(bob)
+    assert_fails_for_production(bob, 3)
 
 
 def test_a_line_in_env_local_is_not_used_for_production(team):
@@ -166,4 +165,4 @@ def test_the_shell_hook_loads_no_development_value(team):
     script = 'export FACTORYWAGER_PROFILE=production; eval "$(fw hook bash)"; eval "$PROMPT_COMMAND"; env'
     done = bob.start("bash", "-c", script)
     assert "not a member" in done.err
-    assert DEV["API_KEY"] not in done.out.decode()
+    assert DEV["API_KEY"] not in done.text

@@ -12,10 +12,10 @@ from factorywager.system.terminal.prompts import Prompts
 from harness.default_store import remember_vault
 from harness.in_process import capture_main
 from harness.runner import Result
-from rules.user import User
+from rules.changed_values import LeakCheckedUser
 
 
-class LocalUser(User):
+class LocalUser(LeakCheckedUser):
     """The test has this user's environment and directory too. `fw run` needs a real `User`.
 
     Attributes:

@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-import json
-import subprocess
-import sys
-
 from harness.colleagues import DEVELOPMENT
 from harness.loaders import MODULES, find_node
 
@@ -22,10 +18,9 @@ def import_next_project(team):
 
 def start_app(member, options="", **variables):
     """Return the app's variables, and what `fw` has printed."""
-    argv = [sys.executable, "-m", "factorywager", "run", *options.split(), "--", find_node(), "-e", _APP]
-    env = member.env | {"NODE_PATH": str(MODULES), "COLUMNS": "1000"} | variables
-    done = subprocess.run(argv, cwd=member.directory, env=env, capture_output=True, text=True, check=True)
-    return json.loads(done.stdout), done.stderr
+    env = {"NODE_PATH": str(MODULES), "COLUMNS": "1000"} | variables
+    done = member.fw(f"run {options} --", find_node(), "-e", _APP, env=env)
+    return done.json(), done.err
 
 
 def read_key(member, options="", **variables):

@@ -21,7 +21,7 @@ from factorywager.project.dotenv.delivery import dry_run
 from factorywager.project.folder_services import plan_service_record
 from factorywager.system.terminal.prompts import Prompts
 from project.dotenv.checkout import COMMENT, NEXT, PRODUCTION, PYTHON
-from rules.changed_values import NEW, OLD, change
+from rules.changed_values import NEW, OLD, list_warnings
 
 from .change_warnings import PROFILES, assert_warns, read_manifest
 from .linked_lines import DECLARED, LINK, OTHER, OTHER_LINK, open_layout, read
@@ -48,7 +48,7 @@ def test_set_warns_if_the_app_does_not_get_the_value(ada, shop, files, loaders, 
     shop.add(files, loaders, declare={"KEY": keys})
     if not files:
         shop.write({"factorywager.toml": f'[project]\nname = "shop"\nservice = "shop"\n[secrets]\nKEY = {{ {keys} }}'})
-    assert_warns(change(ada, "set KEY"), *words)
+    assert_warns(list_warnings(ada.fw("set KEY", stdin=NEW)), *words)
 
 
 @pytest.mark.parametrize(
@@ -66,15 +66,15 @@ def test_set_warning_names_the_dotenv_file_that_overrides_the_stored_value(
 ):
     files = {base: "KEY=dev # reference", ".env.development": "KEY=typed", ".env.production": f"KEY={production}"}
     shop.add(files, loaders, declare={"KEY": keys}, toml="" if "#" in production else PRODUCTION)
-    assert_warns(change(ada, "set KEY --yes"), *words)
+    assert_warns(list_warnings(ada.fw("set KEY --yes", stdin=NEW)), *words)
 
 
 @pytest.mark.parametrize("keys", ['type = "int"', 'field = "/user"'])
 def test_copy_warns_if_the_value_violates_its_declaration(ada, shop, keys):
     shop.write({"factorywager.toml": f'[project]\nname = "shop"\nservice = "shop"\n[secrets.KEY]\n{keys}'})
     for entry in ("blog/key", "shop/undeclared"):
-        assert change(ada, f"set fw://{entry}") == []
-    assert_warns(change(ada, "secret copy fw://blog/key fw://shop/key"), "will fail")
+        assert list_warnings(ada.fw(f"set fw://{entry}", stdin=NEW)) == []
+    assert_warns(list_warnings(ada.fw("secret copy fw://blog/key fw://shop/key")), "will fail")
 
 
 def test_only_six_known_commands_skip_the_delivery_check_after_a_change():
@@ -85,28 +85,29 @@ def test_only_six_known_commands_skip_the_delivery_check_after_a_change():
 def test_delivery_check_after_set_wipes_the_secret_values_that_it_read(ada, shop):
     shop.add(COMMENT)
     with patch.object(dry_run, "try_delivery", wraps=dry_run.try_delivery) as spy:
-        change(ada, "set KEY")
+        ada.fw("set KEY", stdin=NEW)
     with pytest.raises(SecretReleasedError):
         spy.call_args.args[1]["KEY"].value.reveal()
 
 
 def test_set_warns_if_the_shell_or_a_profile_overrides_the_new_value(ada, shop):
     shop.add(COMMENT, toml=PRODUCTION)
-    assert_warns(change(ada, "set KEY", KEY=OLD), "from env")
-    change(ada, "set KEY --profile production")
-    assert_warns(change(ada, "set fw://shop/key", FACTORYWAGER_PROFILE="production"), "vault (production)")
+    assert_warns(list_warnings(ada.fw("set KEY", stdin=NEW, env={"KEY": OLD})), "from env")
+    ada.fw("set KEY --profile production", stdin=NEW)
+    done = ada.fw("set fw://shop/key", stdin=NEW, env={"FACTORYWAGER_PROFILE": "production"})
+    assert_warns(list_warnings(done), "vault (production)")
 
 
 def test_set_does_not_warn_of_a_shell_variable_that_the_loader_overrides(ada, shop):
     shop.add(COMMENT, "env-cmd")
-    assert change(ada, "set KEY", KEY=OLD) == []
+    assert list_warnings(ada.fw("set KEY", stdin=NEW, env={"KEY": OLD})) == []
 
 
 def test_delivery_check_after_set_does_not_run_a_command_source(ada, shop):
     source = '[sources.tool]\nkind = "command"\ncommand = ["touch", "started"]'
     shop.add(COMMENT, declare={"KEY": 'chain = ["tool", "store"]'}, toml=source)
     ada.fw("allow")
-    change(ada, "set KEY")
+    ada.fw("set KEY", stdin=NEW)
     assert not (shop.root / "started").exists()
     ada.fw("get KEY")
     assert (shop.root / "started").exists()
@@ -114,7 +115,7 @@ def test_delivery_check_after_set_does_not_run_a_command_source(ada, shop):
 
 def test_a_value_that_the_loader_alters_fails_set_and_check(ada, shop):
     shop.add({".env": "KEY=dev # reference"}, NEXT)
-    assert_warns(change(ada, "set KEY", "pa$&word"), "will fail")
+    assert_warns(list_warnings(ada.fw("set KEY", stdin="pa$&word")), "will fail")
     ada.fw("check", status=12)
 
 
@@ -193,7 +194,7 @@ def test_a_full_pull_sync_or_restore_keeps_a_blank_line_and_warns(ada, shop, lin
         for each in ("team init ada", "allow", "set fw://shop/key --store team"):
             ada.fw(each, stdin=NEW)
         shop.write({".env": "KEY="})
-    assert_warns(change(ada, line), "KEY is empty")
+    assert_warns(list_warnings(ada.fw(line, stdin=NEW)), "KEY is empty")
     assert read(shop) == "KEY="
 
 
@@ -202,18 +203,19 @@ def test_team_pull_of_a_named_secret_replaces_its_blank_dotenv_line_with_a_place
     for line in ("team init ada", "allow", "set fw://shop/key --store team"):
         ada.fw(line, stdin=NEW)
     shop.write({".env": f"KEY=\n{OTHER_LINK}"})
-    assert (change(ada, "team pull KEY"), read(shop)) == ([], f"{LINK}\n{OTHER_LINK}")
+    assert list_warnings(ada.fw("team pull KEY")) == []
+    assert read(shop) == f"{LINK}\n{OTHER_LINK}"
 
 
 def test_import_from_stdin_warns_if_a_dotenv_line_overrides_the_imported_value(ada, shop):
     shop.add({".env": "API_KEY=typed"}, declare={"API_KEY": ""})
-    assert ".env:3" in change(ada, "import -", f"API_KEY={NEW}")[-1]
+    assert ".env:3" in list_warnings(ada.fw("import -", stdin=f"API_KEY={NEW}"))[-1]
 
 
 def test_set_warns_if_it_cannot_check_the_dotenv_files(ada, shop, monkeypatch):
     shop.add(COMMENT)
     monkeypatch.setattr("factorywager.project.dotenv.layout.MAX_DOTENV_BYTES", 1)
-    assert "could not check" in change(ada, "set fw://shop/key")[0]
+    assert "could not check" in list_warnings(ada.fw("set fw://shop/key", stdin=NEW))[0]
 
 
 def test_set_reports_the_stored_value_after_a_late_ctrl_c(ada, shop):
@@ -237,7 +239,7 @@ def monorepo(shop):
 )
 def test_set_at_the_root_warns_if_an_app_keeps_another_value(ada, monorepo, line, words):
     monorepo.add({".env": line}, PYTHON, folder="web")
-    assert_warns(change(ada, "set KEY"), *words)
+    assert_warns(list_warnings(ada.fw("set KEY", stdin=NEW)), *words)
 
 
 def test_status_and_the_ui_show_an_apps_folder(ada, monorepo):
@@ -282,9 +284,8 @@ def test_moving_or_deleting_a_root_secret_leaves_a_monorepo_apps_dotenv_unchange
 def test_hint_to_rerun_a_command_in_an_apps_folder_keeps_options_but_omits_secret_values(ada, monorepo):
     monorepo.add({".env": "KEY=dev # reference"}, PYTHON, members=["web"], toml=PRODUCTION)
     monorepo.add({".env": OTHER}, PYTHON, folder="web")
-    assert (
-        "delete A --profile production" in ada.fw("delete A", env={"FACTORYWAGER_PROFILE": "production"}, status=3).err
-    )
+    done = ada.fw("delete A", env={"FACTORYWAGER_PROFILE": "production"}, status=3)
+    assert "delete A --profile production" in done.err
     assert "cd web && fw delete A --dry-run" in ada.fw("delete A --dry-run", status=3).err
     done = ada.fw(f"secret move A fw://blog/{NEW}", status=3)
     assert "belongs to web" in done.err
@@ -311,27 +312,27 @@ def test_delete_removes_the_dotenv_placeholder_only_if_no_value_is_still_expecte
     ada, shop, files, keys, line, words, after
 ):
     shop.add(files, declare={"KEY": keys})
-    assert_warns(change(ada, line), *words)
+    assert_warns(list_warnings(ada.fw(line, stdin=NEW)), *words)
     assert [read(shop, name) for name in files] == after
 
 
 def test_delete_removes_only_the_undeclared_placeholder_that_refers_to_the_deleted_entry(ada, shop):
     shop.add(PROFILES | {".env": f"KEY=dev # comment\n{OTHER}"}, declare={"KEY": None, "A": None})
-    change(ada, "delete fw://shop/a")
+    ada.fw("delete fw://shop/a")
     assert read(shop) == LINK
-    change(ada, "delete fw://shop/key", FACTORYWAGER_PROFILE="production")
+    ada.fw("delete fw://shop/key", env={"FACTORYWAGER_PROFILE": "production"})
     assert read(shop, ".env.production") == PROFILE_LINK
 
 
 def test_delete_warns_if_a_file_source_still_has_the_value(ada, shop):
     source = '[sources.extra]\nkind = "file"\npath = "values"'
     shop.add(COMMENT | {"values": f"KEY={OLD}"}, declare={"KEY": 'chain = ["store", "extra"]'}, toml=source)
-    assert_warns(change(ada, "delete KEY"), "still has a value")
+    assert_warns(list_warnings(ada.fw("delete KEY")), "still has a value")
 
 
 def test_delete_removes_the_line_and_warns_if_the_shell_sets_the_variable(ada, shop):
     shop.add(COMMENT, declare=DECLARED)
-    assert_warns(change(ada, "delete KEY", KEY=OLD), "still has a value")
+    assert_warns(list_warnings(ada.fw("delete KEY", env={"KEY": OLD})), "still has a value")
     assert read(shop) == ""
 
 
@@ -343,7 +344,7 @@ def test_delete_keeps_the_dotenv_placeholder_if_the_team_file_may_still_have_the
     ada.fw("set KEY --store team", stdin=NEW)
     if not is_readable:
         shop.write({"factorywager.team": "damaged"})
-    assert ("still has a value" if is_readable else "could not check") in change(ada, "delete KEY")[0]
+    assert ("still has a value" if is_readable else "could not check") in list_warnings(ada.fw("delete KEY"))[0]
     assert read(shop) == LINK
 
 
@@ -351,7 +352,7 @@ def test_move_renames_the_uses_in_every_profile(ada, shop):
     uses = "\nURL=db://${KEY}@$KEY/${KEY:-x}/${KEYS}/\\$KEY"
     shop.add({name: text + uses for name, text in PROFILES.items()})
     ada.sit_at_terminal("yes")
-    assert change(ada, "secret move KEY NEW_KEY") == []
+    assert list_warnings(ada.fw("secret move KEY NEW_KEY")) == []
     for name in PROFILES:
         assert "URL=db://${NEW_KEY}@$NEW_KEY/${NEW_KEY:-x}/${KEYS}/\\$KEY" in (shop.root / name).read_text()
 
@@ -366,7 +367,7 @@ def test_secret_move_in_a_monorepo_app_exits_with_12_for_a_variable_of_the_root(
 
 def test_undeclare_warns_of_each_profile_that_still_has_a_value(ada, shop):
     shop.add(PROFILES | {".env.staging": "KEY=test # comment"})
-    assert_warns(sorted(change(ada, "delete KEY --undeclare")), "(production)", "(staging)")
+    assert_warns(sorted(list_warnings(ada.fw("delete KEY --undeclare"))), "(production)", "(staging)")
 
 
 def test_check_advises_importing_a_profile_s_only_value_not_removing_it(ada, shop):
@@ -382,7 +383,7 @@ def test_secret_move_renames_the_dotenv_placeholder_and_keeps_the_declarations_o
     shop.add(COMMENT, declare={"KEY": 'deliver = "run", name = "key"'})
     ada.fw("secret move KEY NEW_KEY --dry-run")
     assert read(shop) == LINK
-    assert change(ada, "secret move KEY NEW_KEY", KEY=OLD)[1:] == []
+    assert list_warnings(ada.fw("secret move KEY NEW_KEY", env={"KEY": OLD}))[1:] == []
     declarations = shop.open().manifest.declarations
     assert read(shop) == "# NEW_KEY=fw://shop/new-key"
     assert (declarations["NEW_KEY"].entry, declarations["NEW_KEY"].delivery) == ("new-key", "run")
@@ -391,13 +392,13 @@ def test_secret_move_renames_the_dotenv_placeholder_and_keeps_the_declarations_o
 
 def test_secret_move_to_a_declared_variable_keeps_its_dotenv_line_commented_out(ada, shop):
     shop.add({".env": "KEY=dev # disabled\nURL=db/${HOST}"}, declare={"NEW_KEY": ""})
-    assert_warns(change(ada, "secret move KEY NEW_KEY"), "commented out")
+    assert_warns(list_warnings(ada.fw("secret move KEY NEW_KEY")), "commented out")
     assert read(shop) == "# # NEW_KEY=fw://shop/new-key\nURL=db/${HOST}"
 
 
 def test_secret_move_renames_the_values_of_both_dotenv_and_the_overriding_env_local(ada, shop):
     shop.add({".env": "KEY=base # shadowed reference", ".env.local": "KEY=mine # reference"}, NEXT)
-    assert change(ada, "secret move KEY NEW_KEY") == []
+    assert list_warnings(ada.fw("secret move KEY NEW_KEY")) == []
     assert [read(shop, name).partition("=")[0] for name in (".env", ".env.local")] == ["NEW_KEY", "NEW_KEY"]
     assert (ada.fw("get new-key.base").text, ada.fw("get NEW_KEY").text) == ("base\n", "mine\n")
 
@@ -429,7 +430,8 @@ def test_non_interactive_secret_move_renames_a_variable_one_profile_at_a_time(ad
     for profile in values:
         ada.fw(f"secret move KEY NEW_KEY --profile {profile}")
         assert {each: ada.fw(f"get NEW_KEY --profile {each}").text for each in values} == values
-    assert [ada.fw(f"get KEY --profile {each}", status=3).status for each in values] == [3, 3, 3]
+    for profile in values:
+        ada.fw(f"get KEY --profile {profile}", status=3)
     assert not shop.open(profiles="production").manifest.declarations["KEY"].required
     assert "# KEY=" not in "".join(read(shop, name) for name in (*PROFILES, ".env.staging"))
 
@@ -438,7 +440,7 @@ def test_non_interactive_secret_move_renames_a_variable_one_profile_at_a_time(ad
 def test_move_of_one_profile_in_a_script_keeps_the_other_profile_s_value(ada, shop, profile, other):
     shop.add(PROFILES)
     before = ada.fw(f"get KEY --profile {other}").text
-    warnings = change(ada, f"secret move KEY KEY_OLD --profile {profile}")
+    warnings = list_warnings(ada.fw(f"secret move KEY KEY_OLD --profile {profile}"))
     assert_warns(warnings, *["inherits"] * (other == "default"))
     ada.fw(f"set KEY --profile {profile}", stdin=NEW)
     assert ada.fw(f"get KEY --profile {other}").text == before
@@ -481,7 +483,7 @@ def test_secret_move_exits_with_12_and_keeps_the_dotenv_line_if_the_team_has_the
 )
 def test_export_warns_if_the_file_lacks_a_required_secret(ada, shop, line, keys, words):
     shop.add({".env": f"{OTHER}\n{line}"}, declare={"KEY": keys})
-    assert_warns(change(ada, "export --secrets --format dotenv"), *words)
+    assert_warns(list_warnings(ada.fw("export --secrets --format dotenv")), *words)
 
 
 def test_a_pasted_name_quote_or_space_gets_a_warning_without_the_value():
@@ -540,7 +542,7 @@ def test_move_in_a_profile_keeps_the_default_s_variable_required(ada, shop):
 def test_set_links_no_line_if_a_prompt_or_lease_comes_first_in_the_chain(ada, shop, kind):
     shop.add({".env": "KEY="}, declare={"KEY": 'chain = ["first", "store"]'}, toml=f"[sources.first]\nkind = {kind}")
     ada.fw("allow")
-    assert len(change(ada, "set KEY")) == 1
+    assert len(list_warnings(ada.fw("set KEY", stdin=NEW))) == 1
     assert read(shop) == "KEY="
     assert (shop.root / "started").exists() is False
 
@@ -551,4 +553,5 @@ def test_set_warns_of_an_overriding_profile_even_if_a_source_fails(ada, shop):
     shop.write({"factorywager.team": "damaged"})
     shop.store("shop/production/key", OLD)
     ada.fw("allow --profile production")
-    assert "from the vault (production)" in str(change(ada, "set fw://shop/key", FACTORYWAGER_PROFILE="production"))
+    done = ada.fw("set fw://shop/key", stdin=NEW, env={"FACTORYWAGER_PROFILE": "production"})
+    assert "from the vault (production)" in str(list_warnings(done))

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import shutil
-import subprocess
 import sys
 import warnings
 
@@ -12,7 +11,6 @@ import pytest
 
 from factorywager.system.git import reject_tracked
 from harness.colleagues import DEVELOPMENT
-from harness.parts import require
 from harness.team import SOMEBODY
 from rules.local_team import NEW, PRODUCTION, load_team
 
@@ -25,16 +23,18 @@ PUSH = f"push command {PRODUCTION} --yes -- tee ../host/{{name}}"
 
 
 def commit_checkout(team):
-    (git,) = require("git")
     (team.directory / "template").write_text("key={{ API_KEY }}\n")
     (team.directory / "tracked").write_text("key=\n")
-    for line in ("init", "add -A", "-c user.name=Ada -c user.email=ada@example.com commit -m first"):
-        subprocess.run([git, *line.split()], cwd=team.directory, check=True, capture_output=True, timeout=60)
+    for line in ("init", "add -A", "commit -m first"):
+        team.alice.git(line)
 
 
 @pytest.fixture
 def team(tmp_path_factory):
-    return load_team(tmp_path_factory, commit_checkout)
+    team = load_team(tmp_path_factory, commit_checkout)
+    for member in (team.alice, team.carol):
+        member.env["COLUMNS"] = "1000"
+    return team
 
 
 def change_owner(team):
@@ -61,16 +61,11 @@ def lose_main_worktree(team):
     (team.directory / ".git").write_text("gitdir: ../not-mounted/.git/worktrees/shop\n")
 
 
-def count_warnings(member, line):
-    done = member.fw(line, stdin=NEW, env={"COLUMNS": "1000"})
-    return done.err.count(WARNING)
-
-
 @pytest.mark.parametrize("break_git", [change_owner, uninstall_git, damage_index, lose_main_worktree])
 @pytest.mark.parametrize("line", [INJECT, EXPORT])
 def test_inject_and_export_warn_if_git_fails(team, break_git, line):
     break_git(team)
-    assert count_warnings(team.alice, f"{line} --store team") == 1
+    assert team.alice.fw(f"{line} --store team").err.count(WARNING) == 1
     assert DEVELOPMENT in (team.directory / "tracked").read_text()
 
 
@@ -78,15 +73,15 @@ def test_inject_and_export_warn_if_git_fails(team, break_git, line):
 def test_sharing_and_pushing_warn_until_git_works(team, line):
     team.alice.fw("team remove bob")
     change_owner(team)
-    assert count_warnings(team.alice, line) == 1
+    assert team.alice.fw(line, stdin=NEW).err.count(WARNING) == 1
     (team.alice.home / ".gitconfig").write_text(f"[safe]\ndirectory = {team.directory}\n")
-    assert count_warnings(team.alice, "team remove bob" if "add" in line else line) == 0
+    assert team.alice.fw("team remove bob" if "add" in line else line, stdin=NEW).err.count(WARNING) == 0
 
 
 def test_team_init_warns_if_git_cannot_read_the_repository(team):
     change_owner(team)
     team.file.unlink()
-    assert count_warnings(team.alice, "team init alice") == 1
+    assert team.alice.fw("team init alice").err.count(WARNING) == 1
 
 
 def test_a_push_that_finds_a_removed_variable_warns_without_a_team(team):
@@ -105,21 +100,20 @@ def test_integrate_undo_warns_if_git_fails(team):
     team.alice.env["PATH"] = f"{team.root / 'bin'}:{os.path.dirname(sys.executable)}"
     team.alice.env["AWS_SHARED_CREDENTIALS_FILE"] = str(credentials)
     team.alice.fw("integrate aws")
-    assert count_warnings(team.alice, "integrate aws --undo") == 1
+    assert team.alice.fw("integrate aws --undo").err.count(WARNING) == 1
 
 
 def test_read_only_commands_do_not_warn_if_git_fails(team):
     change_owner(team)
-    argv = [sys.executable, "-m", "factorywager", "run", "--", "printenv", "API_KEY"]
-    done = subprocess.run(argv, cwd=team.directory, env=team.carol.env, capture_output=True, timeout=60, check=True)
-    assert (done.stdout.decode().strip(), done.stderr) == (DEVELOPMENT, b"")
+    done = team.carol.fw("run -- printenv API_KEY")
+    assert (done.text.strip(), done.err) == (DEVELOPMENT, "")
     for line in ("get API_KEY", "export --secrets", "check", "team list", "push --check"):
-        assert count_warnings(team.alice, line) == 0, line
+        assert team.alice.fw(line).err.count(WARNING) == 0, line
 
 
 def test_a_file_outside_of_a_repository_needs_no_git(team):
     uninstall_git(team)
-    assert team.alice.fw("export --secrets -o ../outside", status=None).err.count("git") == 0
+    assert team.alice.fw("export --secrets -o ../outside").err.count("git") == 0
 
 
 def test_git_failure_warning_names_the_repository_and_does_not_raise_under_w_error(team):

@@ -117,11 +117,11 @@ def test_resolver_used_outside_the_cli_returns_no_secret_of_another_repository(o
 
 
 def test_a_reference_in_the_environment_needs_allow(owner):
-    def export():
-        return owner.fw("export --secrets", env={"API_KEY": "fw://local.api/api-key"}, status=None).text
+    def export(status=0):
+        return owner.fw("export --secrets", env={"API_KEY": "fw://local.api/api-key"}, status=status).text
 
     clone_stranger(owner, MANIFEST.replace("local.api", "local.demo"))
-    assert MINE not in export()
+    assert MINE not in export(status=DENIED)
     owner.fw("allow")
     assert MINE in export()
 
@@ -195,20 +195,21 @@ def test_the_service_option_shares_a_service_only_if_a_manifest_is_created(owner
 
 
 def test_import_of_a_sops_file_claims_its_service_and_is_denied_another_repositorys(ada, monkeypatch):
-    def import_encrypted(value, options=""):
+    def import_encrypted(value, options="", status=0):
         write_dotenv(ada, value)
         ada.shell(f"sops encrypt --in-place --age {KEY.public} .env")
-        return ada.fw(f"import --yes --force {options}", status=None).status
+        ada.fw(f"import --yes --force {options}", status=status)
 
     monkeypatch.setenv("PATH", os.path.dirname(require_from_conda("sops")), prepend=os.pathsep)
     monkeypatch.setenv("SOPS_AGE_KEY", str(KEY))
     enter(ada, "api")
     commit_without_reflog(ada)
-    assert import_encrypted(MINE) == 0
+    import_encrypted(MINE)
     assert read_record("local.api")["commits"]
     clone_stranger(ada)
-    assert (import_encrypted(THEIRS), read_owners_value(ada)) == (DENIED, MINE)
-    assert import_encrypted(MINE, "--service local.api") == 0
+    import_encrypted(THEIRS, status=DENIED)
+    assert read_owners_value(ada) == MINE
+    import_encrypted(MINE, "--service local.api")
     assert is_shared() is True
 
 
@@ -248,7 +249,7 @@ def test_an_unrelated_clone_at_the_owner_s_path_cannot_undo_the_import(imported,
     for line in ("import --undo", "secret migrate --undo", "secret migrate --forget"):
         imported.fw(f"{line} --force", status=DENIED)
     imported.fw("secret migrate - --force", stdin=f"API_KEY={THEIRS}", status=DENIED)
-    assert imported.fw("import --undo --force", env={"FACTORYWAGER_SERVICE": "local.blog"}, status=None).status != 0
+    imported.fw("import --undo --force", env={"FACTORYWAGER_SERVICE": "local.blog"}, status=DENIED)
     assert read_owners_value(imported) == MINE
     assert (imported.directory / ".env").exists() is False
     imported.fw("secret migrate --forget --force --service local.api")

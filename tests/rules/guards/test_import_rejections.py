@@ -34,11 +34,10 @@ def read_files():
     return {path: path.read_bytes() for path in Path().iterdir() if path.is_file()}
 
 
-def assert_rejected(user, line, message):
+def assert_rejected(user, line, message, status=12):
     """The command fails with this message, and leaves the project's files as they were."""
     before = read_files()
-    done = user.fw(line, status=None)
-    assert done.status != 0, done
+    done = user.fw(line, status=status)
     assert message in done.err
     assert read_files() == before
 

@@ -18,7 +18,7 @@ from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
 from factorywager.system.files.lock import FileLock
 from factorywager.system.terminal.prompts import Prompts
 from project.dotenv.checkout import NEXT, PRODUCTION, PYTHON
-from rules.changed_values import NEW, change
+from rules.changed_values import NEW, list_warnings
 from rules.guards.linked_lines import DECLARED, LINK, OTHER, OTHER_LINK, open_layout, read
 
 pytestmark = pytest.mark.external
@@ -58,15 +58,17 @@ def move_outside(shop, name):
 def test_set_writes_a_placeholder_for_a_blank_dotenv_line_except_in_a_dry_run(ada, shop, before, loaders, after):
     shop.add({".env": before}, loaders, declare=DECLARED)
     raw = (shop.root / ".env").read_bytes()
-    change(ada, "set KEY --dry-run")
+    ada.fw("set KEY --dry-run", stdin=NEW)
     assert (shop.root / ".env").read_bytes() == raw
-    assert (change(ada, "set KEY"), read(shop)) == ([], after)
+    assert list_warnings(ada.fw("set KEY", stdin=NEW)) == []
+    assert read(shop) == after
 
 
 def test_set_dry_run_keeps_a_blank_dotenv_line_even_if_a_value_is_already_stored(ada, shop):
     shop.add({".env": "KEY="}, declare=DECLARED)
     shop.store("shop/key", "old")
-    assert (change(ada, "set KEY --dry-run"), read(shop)) == ([], "KEY=")
+    assert list_warnings(ada.fw("set KEY --dry-run", stdin=NEW)) == []
+    assert read(shop) == "KEY="
 
 
 @pytest.mark.parametrize(
@@ -83,7 +85,7 @@ def test_set_dry_run_keeps_a_blank_dotenv_line_even_if_a_value_is_already_stored
 def test_set_keeps_a_line_that_the_user_wrote_and_warns(ada, shop, files):
     shop.add(files, PYTHON, declare=DECLARED)
     before = [read(shop, name) for name in files]
-    (warning,) = change(ada, "set KEY")
+    (warning,) = list_warnings(ada.fw("set KEY", stdin=NEW))
     assert f"{list(files)[-1]}:" in warning
     assert [read(shop, name) for name in files] == before
 
@@ -97,7 +99,8 @@ def test_set_replaces_a_hand_written_dotenv_line_only_if_the_prompt_is_answered_
         ada.fw(f"set KEY {options}", stdin=NEW)
         assert read(shop) == before
     ada.sit_at_terminal("yes")
-    assert (change(ada, "set KEY"), read(shop)) == ([], LINK)
+    assert list_warnings(ada.fw("set KEY", stdin=NEW)) == []
+    assert read(shop) == LINK
 
 
 @pytest.mark.parametrize(
@@ -132,23 +135,24 @@ def test_set_keeps_a_dotenv_line_that_is_edited_during_the_confirmation_prompt(a
 def test_set_edits_no_dotenv_file_in_a_checkout_that_was_not_set_up(ada, shop):
     shop.add({".env": "KEY=\nA=changeme"}, declare=DECLARED | {"B": ""}, is_set_up=False)
     for name in ("KEY", "B"):
-        change(ada, f"set {name}")
+        ada.fw(f"set {name}", stdin=NEW)
     assert read(shop) == "KEY=\nA=changeme"
 
 
 def test_set_adds_no_dotenv_line_for_a_secret_that_only_fw_get_delivers(ada, shop):
     shop.add({".env": "PORT=1"}, "dotenv-values", declare={"KEY": 'deliver = "get"'})
-    assert (change(ada, "set KEY"), read(shop)) == ([], "PORT=1")
+    assert list_warnings(ada.fw("set KEY", stdin=NEW)) == []
+    assert read(shop) == "PORT=1"
 
 
 def test_a_line_goes_only_to_the_file_of_its_profile(ada, shop):
     staging = PRODUCTION.replace("production", "staging")
     shop.add({".env": "KEY=", ".env.production": OTHER}, declare=DECLARED | {"B": ""}, toml=staging)
     for name in ("KEY", "B"):
-        change(ada, f"set {name} --profile staging")
-    change(ada, "set fw://shop/key", FACTORYWAGER_PROFILE="production")
+        ada.fw(f"set {name} --profile staging", stdin=NEW)
+    ada.fw("set fw://shop/key", stdin=NEW, env={"FACTORYWAGER_PROFILE": "production"})
     assert read(shop, ".env.production") == "# A=fw://shop/production/a"
-    change(ada, "set KEY --profile production")
+    ada.fw("set KEY --profile production", stdin=NEW)
     assert (read(shop), read(shop, ".env.production").split()[-1]) == ("KEY=", "KEY=fw://shop%2Fproduction/key")
 
 
@@ -166,7 +170,7 @@ def test_set_in_a_profile_without_inherits_edits_only_that_profiles_dotenv_file(
 def test_set_edits_a_git_tracked_dotenv_file_only_if_it_already_has_placeholders(ada, shop, line, after):
     shop.add({".env": f"KEY=\n{line}"}, declare=DECLARED)
     track(ada, ".env")
-    assert bool(change(ada, "set KEY")) == (LINK not in after)
+    assert bool(list_warnings(ada.fw("set KEY", stdin=NEW))) == (LINK not in after)
     assert read(shop) == after
 
 
@@ -174,7 +178,8 @@ def test_set_edits_a_git_tracked_dotenv_file_only_if_it_already_has_placeholders
 def test_set_writes_the_placeholder_to_env_local_if_git_tracks_the_default_in_dotenv(ada, shop, default):
     shop.add({".env": default, ".env.local": OTHER}, declare=DECLARED)
     track(ada, ".env")
-    assert (change(ada, "set KEY"), read(shop), read(shop, ".env.local")) == ([], default, f"{OTHER_LINK}\n{LINK}")
+    assert list_warnings(ada.fw("set KEY", stdin=NEW)) == []
+    assert (read(shop), read(shop, ".env.local")) == (default, f"{OTHER_LINK}\n{LINK}")
 
 
 @pytest.mark.parametrize("is_tracked", [False, True])
@@ -203,10 +208,10 @@ def test_setup_overrides_a_stale_tracked_line_in_env_local_only_after_yes(ada, s
 
 def test_set_writes_a_placeholder_in_the_variables_existing_file_and_creates_no_env_local(ada, shop):
     shop.add({".env": "KEY=", ".env.local": OTHER}, declare=DECLARED | {"B": "required = false"})
-    change(ada, "set KEY")
+    ada.fw("set KEY", stdin=NEW)
     assert (read(shop), read(shop, ".env.local")) == (LINK, OTHER_LINK)
     (shop.root / ".env.local").unlink()
-    change(ada, "set B")
+    ada.fw("set B", stdin=NEW)
     assert read(shop) == f"{LINK}\n# B=fw://shop/b"
     assert (shop.root / ".env.local").exists() is False
 
@@ -226,7 +231,7 @@ def test_set_of_a_root_secret_in_a_monorepo_app_edits_only_the_root_dotenv_file(
     shop.add({".env": "PORT=1"}, members=["web"], declare=DECLARED)
     shop.add({".env": "PORT=2"}, folder="web")
     ada.directory = shop.root / "web"
-    change(ada, "set KEY")
+    ada.fw("set KEY", stdin=NEW)
     assert (read(shop), read(shop, "web/.env")) == (f"PORT=1\n{LINK}", "PORT=2")
 
 
@@ -244,14 +249,14 @@ def test_a_utf16_file_is_left_as_it_is_with_a_warning(ada, shop):
     path.write_text(path.read_text(), "utf-16")
     before = path.read_bytes()
     for line in ("set KEY", "delete A --undeclare"):
-        assert "UTF-8" in change(ada, line)[0]
+        assert "UTF-8" in list_warnings(ada.fw(line, stdin=NEW))[0]
         assert path.read_bytes() == before
 
 
 def test_set_writes_a_line_that_requires_fw_run_if_compose_has_a_default_for_the_secret(ada, shop):
     shop.write({"compose.yaml": "services:\n  db:\n    environment:\n      KEY: ${KEY:-postgres}"})
     shop.add({".env": "KEY="}, "compose", declare=DECLARED)
-    change(ada, "set KEY")
+    ada.fw("set KEY", stdin=NEW)
     assert read(shop) == REFERENCE + "${FW_RUN?start with fw run}"
 
 
@@ -260,7 +265,7 @@ def test_set_in_a_monorepo_app_adds_a_reference_only_to_that_apps_dotenv_file(ad
     for folder in ("api", "web"):
         shop.add({".env": "PORT=1"}, "dotenv", folder=folder, declare=DECLARED if folder == "web" else None)
     ada.directory = shop.root / "web"
-    change(ada, "set KEY")
+    ada.fw("set KEY", stdin=NEW)
     assert (read(shop, "web/.env"), read(shop, "api/.env")) == (f"PORT=1\n{REFERENCE}", "PORT=1")
 
 
@@ -278,20 +283,20 @@ def test_a_profile_s_new_secret_turns_the_base_comment_into_a_reference(ada, sho
     shop.add({".env": f"KEY={value} # comment", ".env.production": OTHER}, loader)
     if is_outside:
         move_outside(shop, ".env")
-    change(ada, "set KEY --profile production")
+    ada.fw("set KEY --profile production", stdin=NEW)
     assert read(shop) == after
 
 
 def test_set_in_a_profile_keeps_the_plain_value_in_the_base_dotenv_file(ada, shop):
     shop.add({".env": "KEY=typed", ".env.production": OTHER}, NEXT, declare=DECLARED)
-    change(ada, "set KEY --profile production")
+    ada.fw("set KEY --profile production", stdin=NEW)
     assert read(shop) == "KEY=typed"
 
 
 @pytest.mark.parametrize(("value", "after"), [(NEW, REFERENCE), ("pa$&word", LINK)])
 def test_set_writes_a_placeholder_comment_if_expanding_a_reference_would_alter_the_value(ada, shop, value, after):
     shop.add({".env": "KEY=", ".env.test": "KEY=test"}, NEXT, declare=DECLARED)
-    change(ada, "set KEY", value)
+    ada.fw("set KEY", stdin=value)
     assert read(shop) == after
 
 
@@ -383,7 +388,7 @@ def test_an_interrupted_delete_undeclare_can_be_repeated(ada, shop, monkeypatch,
     shop.add({".env": f"{LINK}\nPORT=80"}, PYTHON, declare=DECLARED)
     with monkeypatch.context() as patch:
         patch.setattr(ManifestChange, "write", write)
-        assert ada.fw("delete KEY --undeclare", status=None).status != 0
+        ada.fw("delete KEY --undeclare", status=130)
     ada.fw("delete KEY --undeclare")
     assert read(shop) == "PORT=80"
     assert "KEY" not in (shop.root / "factorywager.toml").read_text()

@@ -93,21 +93,21 @@ def test_rename_keeps_the_old_entry_if_its_previous_versions_were_not_copied(ada
     ada.fw("set old", stdin="first")
     ada.fw("set old", stdin="second")
     monkeypatch.setattr(VaultStore, "inherit", do_nothing)
-    assert "did not save the previous versions" in ada.fw("rename old new", status=None).err
+    assert "did not save the previous versions" in ada.fw("rename old new", status=17).err
     assert ada.fw("get -n old --version 1").text == "first"
 
 
 def test_secret_edit_rejects_oversized_text_and_keeps_the_stored_value(ada):
     ada.fw("set key", stdin="original")
     (ada.home / "long").write_text("x" * 2**21)
-    done = ada.fw("secret edit key --allow-disk", env={"VISUAL": f"cp {ada.home / 'long'}"}, status=None)
+    done = ada.fw("secret edit key --allow-disk", env={"VISUAL": f"cp {ada.home / 'long'}"}, status=15)
     assert "the text is longer than" in done.err
     assert ada.fw("get -n key").text == "original"
 
 
 def test_secret_copy_refuses_to_copy_a_reserved_internal_key_into_a_project(ada):
     key = create_key(VaultStore()).ref
-    assert "reserved" in ada.fw(f"secret copy {key.name} fw://local.shop/key --service {key.service}", status=None).err
+    assert "reserved" in ada.fw(f"secret copy {key.name} fw://local.shop/key --service {key.service}", status=2).err
     ada.fw("get fw://local.shop/key", status=3)
 
 
@@ -127,13 +127,13 @@ def test_adopt_keeps_an_original_whose_protected_copy_has_changed(ada):
 @pytest.mark.parametrize("name", ["fw://team@local.shop/key", "fw://local.shop/key?field=/password"])
 def test_set_rejects_a_reference_with_a_store_or_field_and_keeps_the_stored_value(ada, name):
     ada.fw("set fw://local.shop/key", stdin="original")
-    assert "expected a plain reference" in ada.fw(f"set {name}", stdin="other", status=None).err
+    assert "expected a plain reference" in ada.fw(f"set {name}", stdin="other", status=2).err
     assert ada.fw("get -n fw://local.shop/key").text == "original"
 
 
 def test_standard_input_is_not_cut_at_the_size_limit(ada):
     ada.fw("set key", stdin="original")
-    assert "standard input is longer than" in ada.fw("set key", stdin="x" * (MAX_INPUT_SIZE + 1), status=None).err
+    assert "standard input is longer than" in ada.fw("set key", stdin="x" * (MAX_INPUT_SIZE + 1), status=15).err
     assert ada.fw("get -n key").text == "original"
 
 
@@ -172,5 +172,5 @@ def test_encryption_fails_if_the_header_would_be_too_large_to_read():
 def test_unfinished_standard_input_is_not_stored(ada):
     ada.fw("set key", stdin="original")
     with patch("factorywager.cli.terminal.secret_input.read_into", side_effect=[4, None]):  # 4 bytes, then a timeout
-        assert "standard input was not closed" in ada.fw("set key", status=None).err
+        assert "standard input was not closed" in ada.fw("set key", status=11).err
     assert ada.fw("get -n key").text == "original"

@@ -38,7 +38,7 @@ def choose_value(member, way):
         done = member.answer("setup", "mine")
     else:
         (member.directory / way).write_text(f"API_KEY={OTHER}\n")
-        done = member.fw(f"import --yes {way}", status=None)
+        done = member.fw(f"import --yes {way}")
         assert "imported for you only" in done.err
     assert done.status == 0, done
 
@@ -167,7 +167,7 @@ def test_get_and_export_warn_if_the_shell_overrides_the_team_s_value(team, line)
 
 
 def test_a_shell_variable_gets_no_warning_if_it_is_equal_or_passed_by_run(team):
-    assert team.carol.fw("get API_KEY", env={"API_KEY": DEVELOPMENT}, status=None).err == ""
+    assert team.carol.fw("get API_KEY", env={"API_KEY": DEVELOPMENT}).err == ""
     assert read_key(team.carol, API_KEY=OTHER) == (OTHER, "")
 
 

@@ -9,7 +9,7 @@ import pytest
 from factorywager.errors import CorruptError
 from factorywager.stores.vault.store import VaultStore
 from project.dotenv.checkout import COMMENT, PRODUCTION
-from rules.changed_values import NEW, OLD, change
+from rules.changed_values import NEW, OLD, list_warnings
 
 from .change_warnings import PROFILES, assert_warns, read_manifest
 from .linked_lines import read
@@ -66,7 +66,7 @@ def test_set_asks_to_confirm_a_new_variable_only_if_its_name_is_a_likely_typo(ad
     ada.sit_at_terminal("no")
     ada.fw(f"set {name}", stdin=NEW, status=status)
     assert (name.split()[0] in read_manifest(shop)) == (status == 0)
-    assert (ada.fw(f"secret history {name.split()[0]}", status=None).status == 0) == (status == 0)
+    ada.fw(f"secret history {name.split()[0]}", status=0 if status == 0 else 3)
 
 
 @pytest.mark.parametrize(
@@ -109,7 +109,7 @@ def test_interactive_set_exits_with_2_rather_than_turn_a_non_secret_setting_into
 def test_delete_undeclares_only_a_required_variable_without_a_value(ada, shop, files, keys, line, is_declared, words):
     shop.add(files, declare={"KEY": keys})
     ada.sit_at_terminal("yes")
-    assert_warns(change(ada, line), *words)
+    assert_warns(list_warnings(ada.fw(line, stdin=NEW)), *words)
     assert ("KEY" in read_manifest(shop)) == is_declared
     assert len(ada.questions) == ("--" not in line)
     assert any("factorywager.toml and .env?" in each for each in ada.questions) == (not is_declared)

@@ -5,8 +5,6 @@ from __future__ import annotations
 import json
 import os
 import shutil
-import subprocess
-import sys
 
 import pytest
 
@@ -52,11 +50,9 @@ def test_a_non_member_cannot_build_without_production_s_secrets(team, tmp_path, 
     }
     (team.directory / "package.json").write_text(json.dumps({"dependencies": {"next": "15"}, "scripts": scripts}))
     (tmp_path / command.split()[0]).symlink_to(shutil.which("echo"))
-    argv = [sys.executable, "-m", "factorywager", "run", "--", *command.split()]
-    env = team.carol.env | {"PATH": f"{tmp_path}{os.pathsep}{os.environ['PATH']}"}
-    done = subprocess.run(argv, cwd=team.directory, env=env, capture_output=True, check=False)
-    assert done.returncode == status, done.stderr
-    assert bool(done.stdout) == (status == 0), done.stderr
+    env = {"PATH": f"{tmp_path}{os.pathsep}{os.environ['PATH']}"}
+    done = team.carol.fw(f"run -- {command}", env=env, status=status)
+    assert bool(done.out) == (status == 0), done.err
 
 
 def test_only_production_fails_for_a_non_member(team):

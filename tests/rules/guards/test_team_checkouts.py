@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import shutil
-import subprocess
 from contextlib import chdir, closing
 from functools import partial
 from itertools import count
@@ -29,6 +28,7 @@ pytestmark = pytest.mark.external
 PASSWORD = "dev3Hd8Wn5Zc1Ty"
 URL = "postgres://app:{}@db/x"
 ENV = f"PORT=3000\nAPI_KEY={DEVELOPMENT}\nDB_PASSWORD={PASSWORD}\nDB_URL={URL.format('${DB_PASSWORD}')}\n"
+EXPORT = "export --secrets"
 RETIRED = "which the team has renamed or deleted"
 
 
@@ -47,16 +47,19 @@ def import_dotenv_files(team):
 
 @pytest.fixture
 def team(tmp_path_factory):
-    return load_team(tmp_path_factory, import_dotenv_files)
+    team = load_team(tmp_path_factory, import_dotenv_files)
+    for member in (team.alice, team.carol):
+        member.env["COLUMNS"] = "1000"
+    return team
 
 
 def read_values(member, options=""):
     return member.fw(f"export --secrets --format json {options}").json()
 
 
-def list_warnings(member, line="export --secrets"):
+def list_warnings(done):
     """Return a command's warnings, without the one that every export gives because the app names .env.production."""
-    rows = member.fw(line, env={"COLUMNS": "1000"}).err.splitlines()
+    rows = done.err.splitlines()
     return [row for row in rows if row.startswith("warning") and "also passed with production's value" not in row]
 
 
@@ -75,7 +78,7 @@ def change_elsewhere(team, line):
 def test_setup_by_default_removes_plaintext_team_values_in_every_profile(team):
     (team.directory / ".env").write_text(ENV)
     (team.directory / ".env.production").write_text(f"API_KEY={LIVE}\n")
-    assert list_warnings(team.carol) == []
+    assert list_warnings(team.carol.fw(EXPORT)) == []
     team.carol.fw("setup")
     assert (team.directory / ".env").read_text() == ENV
     team.carol.answer("setup", "", "")
@@ -91,11 +94,11 @@ def test_commands_warn_of_a_dotenv_value_differing_from_the_teams_until_setup_re
 ):
     (team.directory / ".env").write_text(ENV.replace(DEVELOPMENT, OTHER))
     for line in ("export --secrets", "export --secrets --format dotenv", "check"):
-        (warning,) = list_warnings(team.carol, line)
+        (warning,) = list_warnings(team.carol.fw(line))
         assert "`fw setup`" in warning
     team.carol.answer("setup", "", "", answer)  # Enter discards nothing, and asks again
     assert read_values(team.carol)["API_KEY"] == value
-    assert sum("`fw setup`" in warning for warning in list_warnings(team.carol)) == warnings
+    assert sum("`fw setup`" in warning for warning in list_warnings(team.carol.fw(EXPORT))) == warnings
     assert "differs" not in team.carol.fw("setup").err
     assert team.carol.read("--store team") == DEVELOPMENT
 
@@ -145,7 +148,7 @@ def test_import_redeclares_a_renamed_variable_only_if_it_is_selected(team):
 def test_setup_follows_a_rename_and_import_does_not_undo_it(team):
     change_elsewhere(team, "rename API_KEY SHOP_KEY")
     for member in (team.alice, team.carol):
-        (warning,) = list_warnings(member)
+        (warning,) = list_warnings(member.fw(EXPORT))
         assert f"API_KEY, {RETIRED}; run `fw setup`" in warning
     with (team.directory / ".env").open("a") as file:
         file.write(f"NEW_TOKEN={NEW}\n")
@@ -153,14 +156,14 @@ def test_setup_follows_a_rename_and_import_does_not_undo_it(team):
     assert "API_KEY" not in team.manifest.read_text()
     team.alice.fw("setup")
     assert all("SHOP_KEY" in text and "API_KEY" not in text for text in read_files(team).values())
-    assert list_warnings(team.alice) == []
+    assert list_warnings(team.alice.fw(EXPORT)) == []
 
 
 def test_setup_asks_for_the_new_name_of_a_renamed_input_instead_of_guessing(team):
     team.carol.fw("set DB_PASSWORD --store team", stdin=NEW)
     change_elsewhere(team, "rename DB_PASSWORD PG_PASSWORD")
     assert "DB_URL is built from DB_PASSWORD" in team.alice.fw("setup").err
-    assert RETIRED in list_warnings(team.alice)[0]
+    assert RETIRED in list_warnings(team.alice.fw(EXPORT))[0]
     team.alice.answer("setup", "TYPO", "PG_PASSWORD")
     assert read_values(team.alice)["DB_URL"] == URL.format(NEW)
 
@@ -168,9 +171,9 @@ def test_setup_asks_for_the_new_name_of_a_renamed_input_instead_of_guessing(team
 def test_setup_warns_if_a_teammate_renames_a_secret_with_a_personal_value(team):
     team.alice.answer("set DB_PASSWORD", OTHER, "mine")
     change_elsewhere(team, "rename DB_PASSWORD PG_PASSWORD")
-    assert "`fw rename DB_PASSWORD NEW_NAME`" in list_warnings(team.alice, "setup")[0]
+    assert "`fw rename DB_PASSWORD NEW_NAME`" in list_warnings(team.alice.fw("setup"))[0]
     assert "DB_URL in .env:6 now uses PG_PASSWORD" in team.alice.answer("rename DB_PASSWORD PG_PASSWORD").err
-    assert list_warnings(team.alice, "setup --dry-run") == []
+    assert list_warnings(team.alice.fw("setup --dry-run")) == []
     assert read_values(team.alice)["DB_URL"] == URL.format(OTHER)
     assert "is newer" not in team.alice.fw("status --json").text
 
@@ -182,12 +185,12 @@ def test_a_personal_value_stays_personal_when_its_owner_renames_it(team, options
     team.carol.fw(f"set SHOP_KEY --store team {options}", stdin=NEW)
     assert read_values(team.alice, options)["SHOP_KEY"] == OTHER
     change_elsewhere(team, "rename SHOP_KEY STORE_KEY")
-    assert "your own value of SHOP_KEY" in list_warnings(team.alice, "setup")[0]
+    assert "your own value of SHOP_KEY" in list_warnings(team.alice.fw("setup"))[0]
 
 
 def test_rename_lists_the_team_files_and_tracked_dotenv_file_to_commit(team):
-    git = "git init -q && git add .env && git -c user.name=a -c user.email=a@example.com commit -qm a"
-    subprocess.run(["sh", "-c", git], cwd=team.directory, check=True)
+    for line in ("init -q", "add .env", "commit -qm a"):
+        team.alice.git(line)
     output = team.alice.answer("rename DB_PASSWORD PG_PASSWORD", "y").err
     assert "PG_PASSWORD for the team.\nCommit the team files, the manifest and .env." in output
 
@@ -200,13 +203,13 @@ def test_a_plaintext_line_of_a_renamed_secret_is_kept_with_a_warning(team, is_pa
     url = URL.format("${DB_PASSWORD}" if is_part else "${PG_PASSWORD}")
     path.write_text(f"DB_PASSWORD={OTHER}\nDB_URL={url}\n")
     for line in ("setup", "check"):
-        (warning,) = list_warnings(team.carol, line)
+        (warning,) = list_warnings(team.carol.fw(line))
         assert "DB_PASSWORD is in plaintext in .env, but renamed or deleted" in warning
     assert url in path.read_text()
-    assert len(list_warnings(team.carol)) == is_part
+    assert len(list_warnings(team.carol.fw(EXPORT))) == is_part
     team.carol.answer("set PG_PASSWORD", OTHER, "mine")
     path.write_text(path.read_text().replace(f"DB_PASSWORD={OTHER}\n", ""))
-    assert list_warnings(team.carol, "setup") == []
+    assert list_warnings(team.carol.fw("setup")) == []
     assert read_values(team.carol)["DB_URL"] == URL.format(OTHER)
 
 
@@ -222,7 +225,7 @@ def test_a_branch_from_before_a_rename_warns_of_a_line_s_missing_input(team):
     with team.on_branch():
         team.alice.answer("rename DB_PASSWORD PG_PASSWORD", "y")
     for line in ("setup", "export --secrets"):
-        (warning,) = list_warnings(team.carol, line)
+        (warning,) = list_warnings(team.carol.fw(line))
         assert "DB_URL lacks its part PG_PASSWORD" in warning
     path = team.directory / ".env"
     path.write_text(path.read_text().replace("PG_PASSWORD", "DB_PASSWORD"))
@@ -232,16 +235,16 @@ def test_a_branch_from_before_a_rename_warns_of_a_line_s_missing_input(team):
 def test_setup_explains_how_to_keep_a_personal_value_of_a_secret_that_the_team_deleted(team):
     team.alice.answer("set DB_PASSWORD", OTHER, "mine")
     change_elsewhere(team, "delete DB_PASSWORD")
-    assert "`fw project add DB_PASSWORD --optional`" in list_warnings(team.alice, "setup")[0]
+    assert "`fw project add DB_PASSWORD --optional`" in list_warnings(team.alice.fw("setup"))[0]
     team.alice.fw("project add DB_PASSWORD --optional")
-    assert list_warnings(team.alice) == []
+    assert list_warnings(team.alice.fw(EXPORT)) == []
     assert read_values(team.alice)["DB_URL"] == URL.format(OTHER)
 
 
 def test_setup_does_not_warn_of_a_personal_value_while_checking_for_a_start_hook(team):
     team.carol.answer("set API_KEY", OTHER, "mine")
     with patch("factorywager.migration.commands.hook_offer.find_environment", return_value=str(team.root)):
-        assert list_warnings(team.carol, "setup") == []
+        assert list_warnings(team.carol.fw("setup")) == []
 
 
 def test_load_lists_all_variables_that_dotenv_overrides_in_one_warning(team):
@@ -298,7 +301,7 @@ def test_rename_keeps_a_personal_value_but_not_an_outdated_copy_of_the_teams_val
         team.alice.answer("set DB_PASSWORD", OTHER, "mine")
     assert "DB_URL in .env:6 now uses PG_PASSWORD" in team.alice.answer("rename DB_PASSWORD PG_PASSWORD", "y").err
     assert [read_values(member)["PG_PASSWORD"] for member in (team.alice, team.carol)] == [value, NEW]
-    assert list_warnings(team.alice, "setup") == []
+    assert list_warnings(team.alice.fw("setup")) == []
 
 
 @pytest.mark.parametrize(
@@ -339,7 +342,7 @@ def test_a_setting_with_a_deleted_secret_s_name_gets_no_warning(team):
     team.alice.answer("delete DB_PASSWORD", "y")
     path = team.directory / ".env"
     path.write_text(f"DB_PASSWORD=postgres\n{path.read_text()}")
-    assert list_warnings(team.alice, "setup") == []
+    assert list_warnings(team.alice.fw("setup")) == []
 
 
 def test_check_suggests_setup_once_for_a_copied_example_file_with_several_loaders(team):
@@ -348,7 +351,7 @@ def test_check_suggests_setup_once_for_a_copied_example_file_with_several_loader
     (team.directory / ".env.production").unlink()
     for name in (".env", ".env.example"):
         (team.directory / name).write_text("API_KEY=\nDB_URL=unused\n")
-    assert sum("`fw setup`" in warning for warning in list_warnings(team.carol, "check")) == 1
+    assert sum("`fw setup`" in warning for warning in list_warnings(team.carol.fw("check"))) == 1
 
 
 def fail_at_step(step, steps, original, *arguments, **options):
@@ -368,9 +371,6 @@ def test_an_interrupted_rename_can_be_repeated(team, step):
         assert team.alice.answer("rename API_KEY SHOP_KEY --yes").status
     assert team.alice.answer("rename API_KEY SHOP_KEY --yes").status == 0
     assert "API_KEY" not in team.manifest.read_text() + str(read_files(team))
-    assert (
-        "api-key"
-        not in team.alice.fw("list --all --json").text.strip()
-        + team.alice.fw("list --all --json --store team").text.strip()
-    )
+    for options in ("", "--store team"):
+        assert "api-key" not in team.alice.fw(f"list --all --json {options}").text
     assert [read_values(team.carol, options)["SHOP_KEY"] for options in ("", PRODUCTION)] == [DEVELOPMENT, LIVE]

@@ -18,14 +18,14 @@ def team(tmp_path_factory):
 
 def test_team_pull_with_force_flag_requires_secret_names_and_keeps_the_personal_value(team):
     team.alice.fw("set API_KEY", stdin=OTHER)
-    assert "require the names" in team.alice.fw("team pull --force --yes", status=None).err
+    assert "require the names" in team.alice.fw("team pull --force --yes", status=2).err
     assert team.alice.read_own("") == OTHER
 
 
 def test_a_profile_does_not_rotate_a_value_that_it_inherits(team):
     team.declare('[secrets.SALT]\nrotate = { driver = "generated" }')
     team.alice.fw("set SALT", stdin=OTHER)
-    assert "SALT was not rotated" in team.alice.fw(f"rotate SALT {PRODUCTION} --yes", status=None).err
+    assert "SALT was not rotated" in team.alice.fw(f"rotate SALT {PRODUCTION} --yes", status=22).err
     assert team.alice.read("", "SALT") == OTHER
 
 

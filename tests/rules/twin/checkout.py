@@ -77,7 +77,7 @@ class Checkout:
         pipe = f"printf {shlex.quote(stdin)} | " if stdin else ""
         self.record(f"{pipe}{_format_variables(variables)}fw {shlex.join(words)}")
         self.user.directory = self.folder
-        done = self.user.fw(*words, stdin=stdin, env=variables, status=None)
+        done = self.user.fw(*words, stdin=stdin, env=variables, status=None)  # a random step may fail
         self.record_messages(done.err)
         if done.status == 70 or "Traceback" in done.err:
             raise CommandFailedError(f"`fw {shlex.join(words)}` crashed")
@@ -88,7 +88,7 @@ class Checkout:
         done = self.try_fw(words, stdin, variables)
         if done.status and not any(mentions(done.err, word) for word in words if word in files.NAMES):
             raise CommandFailedError(f"`fw {shlex.join(words)}` exited with {done.status}")
-        return done.out.decode()
+        return done.text
 
     def run_at_terminal(self, *words):
         """Agree to a change for the team, decline a start hook, and press Enter at any other question."""
@@ -117,7 +117,7 @@ class Checkout:
         done = self.user.start("bash", "-ec", line)
         if done.status:
             raise CommandFailedError(f"`{line}` exited with {done.status}: {done.err}")
-        return done.out.decode()
+        return done.text
 
     def start_twin(self, environment, variables):
         """Return what the app gets from the plaintext files. It is started again only if they have changed."""

@@ -149,4 +149,6 @@ class GitHub:
 
 def read_app_variables(person, profile, *options):
     """Empty if the app does not start."""
-    return parse_environment(person.fw("run", *select_profile(profile), *options, "--", "env", "-0").text)
+    # In a random state, a value may be missing, restricted or in conflict.
+    done = person.fw("run", *select_profile(profile), *options, "--", "env", "-0", status=None)
+    return parse_environment(done.text)

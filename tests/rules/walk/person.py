@@ -6,7 +6,6 @@ import json
 import os
 import re
 import select
-import subprocess
 import threading
 import tomllib
 
@@ -68,7 +67,7 @@ class Person(User):
         return self.seen | self.fetched <= self.view
 
     def read_branch(self):
-        return self.run_git(["branch", "--show-current"]).out.decode().strip()
+        return self.git("branch --show-current").text.strip()
 
     def list_variables(self):
         return sorted(tomllib.loads((self.directory / "factorywager.toml").read_text())["secrets"])
@@ -77,14 +76,9 @@ class Person(User):
         rows = json.loads(self.run_module("rules.walk.inside", "print_store", *PROFILES))
         return {find_entry(service, name): value for service, name, value in rows}
 
-    def run_git(self, words):
-        done = subprocess.run(
-            ["git", *words], cwd=self.directory, env=self.env, capture_output=True, check=False, timeout=120
-        )
-        if words[0] in ("fetch", "pull"):
-            notes = self.run_git(["ls-tree", "--name-only", "origin/main:notes"]).out
-            self.fetched = frozenset(map(int, notes.split()))
-        return Result(done.returncode, done.stdout, done.stderr.decode())
+    def update_fetched(self):
+        notes = self.git("ls-tree --name-only origin/main:notes", status=(0, 128))  # 128 until the first note is pushed
+        self.fetched = frozenset(map(int, notes.out.split()))
 
     def fix_manifest(self):
         """Settle git's conflicts in the manifest: keep the lines that either side added, without the deleted ones."""

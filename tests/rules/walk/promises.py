@@ -55,7 +55,7 @@ class Outcome(NamedTuple):
 
     @property
     def text(self):
-        return self.done.out.decode() + self.done.err
+        return self.done.text + self.done.err
 
     @property
     def profile(self):
@@ -251,7 +251,7 @@ class Promises:
             if self._can_start(person, outcome.profile):
                 self._report(EVERYTHING_WORKS, f"{person.name}'s app does not start")
             return
-        variables = parse_environment(outcome.done.out.decode())
+        variables = parse_environment(outcome.done.text)
         for name in person.list_variables():
             entry = Entry(outcome.profile, name)
             shared = history.list_values(entry, view) - {None}

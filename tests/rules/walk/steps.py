@@ -95,7 +95,7 @@ def go_back(week, person):
             person.directory = person.clone
             week.git(person, "checkout", "-q", branch)
         return
-    count = int(person.run_git(["rev-list", "--count", "--first-parent", "HEAD"]).out)
+    count = int(person.git("rev-list --count --first-parent HEAD").out)
     distance = min(week.random.choice([1, 1, 1, 2, 4]), count - 1)
     start_branch(week, person, f"HEAD~{distance}", is_worktree=week.toss(0.35))
 
@@ -396,7 +396,7 @@ def carry_on(week, person):
 
 def _find_last_roster(week, person):
     number = max(number for number in person.view if week.history.changes[number].roster)
-    return person.run_git(["log", "-1", "--format=%h", "--", f"notes/{number}"]).out.decode().strip()
+    return person.git(f"log -1 --format=%h -- notes/{number}").text.strip()
 
 
 def finish_removal(week, _person):

@@ -6,6 +6,7 @@ import contextlib
 import subprocess
 
 from harness.release import ROOT
+from harness.runner import git
 from harness.servers.bus import Bus
 from harness.servers.gnome_keyring import GnomeKeyring
 
@@ -99,9 +100,8 @@ def extract_release(folder, variant):
         return None
     folder /= variant
     folder.mkdir()
-    command = ["git", "archive", RELEASES[variant], "src"]
-    archive = subprocess.run(command, cwd=ROOT, capture_output=True, check=True, timeout=60)
-    subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True, timeout=60)
+    archive = git(ROOT, "archive", RELEASES[variant], "src")
+    subprocess.run(["tar", "-x"], input=archive.out, cwd=folder, check=True, timeout=60)
     return folder / "src"
 
 
@@ -202,7 +202,7 @@ def finish_week(week):
         week.report(TO_ROTATE, f"{entry} is still exposed")
     steps.deploy(week, lead)
     job = steps.run_ci_job(week, None)
-    variables = parse_environment(job.done.out.decode())
+    variables = parse_environment(job.done.text)
     for name in lead.list_variables():
         values = week.history.list_values(Entry(PRODUCTION, name), lead.view) - {None}
         if values and values != {variables.get(name)}:
@@ -226,12 +226,11 @@ def _catch_up_and_tidy(week, person):
 def check_remote(week):
     """Try everybody's key on every team file of every commit."""
     founder = week.people[FOUNDER]
-    git = ["--git-dir", str(week.remote)]
     lines = []
-    for row in founder.run_git([*git, "rev-list", "--all", "--objects"]).out.decode().splitlines():
+    for row in founder.git("--git-dir", week.remote, "rev-list", "--all", "--objects").text.splitlines():
         blob, _, name = row.partition(" ")
         if name.endswith(".team"):
-            lines += week.keys.read_lines({name: founder.run_git([*git, "cat-file", "blob", blob]).out})
+            lines += week.keys.read_lines({name: founder.git("--git-dir", week.remote, "cat-file", "blob", blob).out})
     week.promises.check_readers(lines)
 
 

@@ -96,14 +96,16 @@ class Week:
     # --- git ---
 
     def git(self, person, *words, check=True):
-        done = person.run_git(words)
+        done = person.git(*words, status=None)  # a failure is logged first
+        if words[0] in ("fetch", "pull"):
+            person.update_fetched()
         self._log(person, f"git {shlex.join(words)}", "", done.status)
         if check and done.status:
-            raise StuckError(f"git {words[0]} failed: {done.out.decode()}{done.err}")
+            raise StuckError(f"git {words[0]} failed: {done.output}")
         return done
 
     def commit(self, person):
-        if person.run_git(["status", "--porcelain"]).out:
+        if person.git("status --porcelain").out:
             self.git(person, "add", "-A")
             self.git(person, "commit", "-qm", "Change")
 
@@ -113,8 +115,8 @@ class Week:
         done = self.git(person, *words, check=False)
         if done.status == 0:
             return
-        if person.run_git(["diff", "--name-only", "--diff-filter=U"]).out != b"factorywager.toml\n":
-            raise StuckError(f"git {words[0]} failed: {done.out.decode()}{done.err}")
+        if person.git("diff --name-only --diff-filter=U").out != b"factorywager.toml\n":
+            raise StuckError(f"git {words[0]} failed: {done.output}")
         person.fix_manifest()
         self.git(person, "commit", "-qam", "Keep both sides' declarations")
 
@@ -135,7 +137,7 @@ class Week:
         seen = person.view if person.is_on_release else person.seen | person.view
         entered = [value] if value else []
         if answer is None:
-            done = person.fw(*words, stdin=(value or ""), status=None)
+            done = person.fw(*words, stdin=value or "", status=None)  # a random step may fail; the promises judge it
         else:
             done = person.use_terminal(words, self._make_typist(answer, entered))
         self._log_command(person, words, done, value, entered)
@@ -239,7 +241,7 @@ class Week:
             line += f" <<< {value}"
         elif entered:
             line += f"  # types {', '.join(entered)}"
-        output = done.out.decode()
+        output = done.text
         if words[0] == "export":
             output = " ".join(output.split())
         elif words[0] == "run":
