@@ -5,7 +5,7 @@ import pytest
 from factorywager.blocking import HybridConfig
 from factorywager.errors import NotFoundError
 from factorywager.model.settings import BROKER_ENV
-from harness.in_process import run_in_process
+from harness.in_process import fw
 
 
 @pytest.mark.parametrize(("delivery", "has_broker"), [("get", False), ("never", False), ("get", True)])
@@ -17,7 +17,7 @@ def test_hybrid_config_raises_not_found_if_the_manifest_or_broker_withholds_the_
     (tmp_path / "factorywager.toml").write_text(
         f'[project]\nname = "shop"\n[secrets.TIER_API_TOKEN]\nname = "other"\ndeliver = "{delivery}"\n'
     )
-    assert run_in_process(["set", "TIER_API_TOKEN"], "example").status == 0
+    fw("set TIER_API_TOKEN", stdin="example")
     if has_broker:
         monkeypatch.setenv(BROKER_ENV, "1")
 

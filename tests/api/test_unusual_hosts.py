@@ -40,6 +40,7 @@ from factorywager.stores.vault.translate import translate
 from factorywager.system.files.descriptor import check_owner_and_mode
 from factorywager.testing import FakeSecretService
 from harness.homes import move_home
+from harness.in_process import fw
 
 SERVICE = "com.example.program"
 
@@ -294,19 +295,15 @@ def test_ownership_error_does_not_advise_root_to_chown_another_users_vault(
     assert "as user 1000" in (caught.value.hint or "")
 
 
-def test_double_dash_ends_option_parsing_before_or_after_the_command_name(capfd: pytest.CaptureFixture[str]) -> None:
+def test_double_dash_ends_option_parsing_before_or_after_the_command_name() -> None:
     from factorywager.stores.memory import get_process_store
 
-    store = ["--store", "memory", "--quiet"]
+    store = "--store memory --quiet"
     try:
-        assert main([*store, "set", "--", "-auth", "-value"]) == 0
-        for line in (["get", "--", "-auth"], ["--", "get", "-auth"]):
-            capfd.readouterr()
-            assert main([*store, *line]) == 0
-            assert capfd.readouterr().out == "-value\n"
-        assert main([*store, "get", "-auth"]) == 2
-        assert "put -- before it" in capfd.readouterr().err
-        assert main([*store, "doctor", "extra"]) == 2
-        assert "expected no arguments, but got 1" in capfd.readouterr().err
+        fw(f"{store} set -- -auth -value")
+        for line in ("get -- -auth", "-- get -auth"):
+            assert fw(f"{store} {line}").text == "-value\n"
+        assert "put -- before it" in fw(f"{store} get -auth", status=2).err
+        assert "expected no arguments, but got 1" in fw(f"{store} doctor extra", status=2).err
     finally:
         get_process_store().clear()

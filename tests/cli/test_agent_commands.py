@@ -263,7 +263,7 @@ def _run_as_agent(user, lines):
     """Run the lines under one broker. Returns them with their exit statuses, and all that they printed."""
     commands = [line.partition(" ")[2] for line in lines.strip().splitlines()]
     script = "".join(f"fw {line} <~/request >&2; echo $? {shlex.quote(line)}\n" for line in commands)
-    done = user.fw("agent run -- sh -c", script, status=None)
+    done = user.fw("agent run -- sh -c", script)
     return f"\n{done.text}", done.err
 
 
@@ -274,7 +274,7 @@ def user(tmp_path):
     (user.home / ".git-credentials").write_text(f"https://ada:{GIT_TOKEN}@git.example.com\n")
     (user.home / "request").write_text("protocol=https\nhost=git.example.com\n\n")
     (user.home / "references").write_text("ALIAS=fw://local.shop/shared-token\n")
-    user.shell("git config --global credential.helper store")
+    user.git("config --global credential.helper store")
     user.fw("integrate git")
     with (user.directory / "factorywager.toml").open("a") as manifest:
         manifest.write('[secrets.RULED_TOKEN]\nrequests = ["api.example.com"]\n')

@@ -37,16 +37,15 @@ def test_global_options_are_accepted_between_the_words_of_a_subcommand() -> None
 @pytest.mark.parametrize(("old", "new"), DISPLAY_NAMES.items())
 def test_old_and_new_command_names_show_the_same_help(old: str, new: str, command: CommandLine) -> None:
     first, second = (command.fw(name, "--help") for name in (old, new))
-    assert first.status == 0
     assert first.err == ""
-    assert second.status == 0
     assert second.err == ""
     assert first.out.partition(b"\n\n")[2] == second.out.partition(b"\n\n")[2]
 
 
 def test_shell_style_aliases_such_as_cp_mv_and_rm_work(command: CommandLine) -> None:
     command.fw("secret set a", stdin="example")
-    assert [command.fw(line).status for line in ("cp a b", "mv b c", "rm a")] == [0, 0, 0]
+    for line in ("cp a b", "mv b c", "rm a"):
+        command.fw(line)
     assert command.fw("ls --names").out == b"c\n"
     assert command.fw("secret get c").out == b"example\n"
     assert split_command_line(["exec", "--", "true"]).command == "run"
@@ -77,8 +76,8 @@ def test_store_sync_flags_are_equivalent_to_the_sync_status_plan_and_undo_comman
     pair(command)
     command.fw("allow")
     command.fw("set x --service p", stdin="example")
-    first, second = (command.fw(line, "--json", status=None) for line in (old, new))
-    assert first.status == second.status
+    status = {"sync status": 0, "sync plan --check": 22, "sync undo": 3}[old]
+    first, second = (command.fw(line, "--json", status=status) for line in (old, new))
     assert _SEAL.sub(b"", first.out) == _SEAL.sub(b"", second.out)
     assert [each["name"] for each in command.fw("store sync --json").json()["changes"]] == ["x"]
     command.fw("store sync --check")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gzip
 import os
-import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -94,6 +93,19 @@ LINES: dict[str, tuple[str, ...]] = {
     "integrate": ("git",),
 }
 
+# The exit status of each of those that does not succeed here.
+_STATUSES = {
+    "adopt": 2,
+    "env-file": 12,
+    "sync watch": 3,
+    "rule add": 8,
+    "ui": 8,
+    "ssh": 2,
+    "forward": 2,
+    "agent run": 2,
+}
+_FAILURES = range(2, 20)  # the statuses of the errors that fw reports
+
 _ENTRIES = ("token", "tier-api-token")
 _VALUES = ("made-up-one-7Qb2aZ93", "made-up-two-7Qb2aZ93")
 _WITH_PASSPHRASE = ("vault unlock", "vault lock")
@@ -155,13 +167,10 @@ def _snapshot(command: CommandLine) -> object:
     return _files(command.directory, Path(command.env["FACTORYWAGER_HOME"]), Path(command.env["HOME"])), locked
 
 
-def _run(command: CommandLine, name: str, *more: str) -> Result:
-    return command.fw(name, *LINES.get(name, ()), *more, stdin="made-up", status=None)
-
-
 @pytest.mark.external
 @pytest.mark.parametrize("name", NAMES)
 def test_every_command_that_writes_has_a_dry_run_that_changes_nothing(name: str, command: CommandLine) -> None:
+    arguments = LINES.get(name, ())
     if name in _WITH_PASSPHRASE:
         _with_passphrase(command)
     if name == "vault lock":
@@ -175,7 +184,7 @@ def test_every_command_that_writes_has_a_dry_run_that_changes_nothing(name: str,
         (command.directory / "factorywager.toml").write_text(f'[project]\nname = "p"\n[secrets.TOKEN]\n{rule}')
         command.fw("schema --values")  # what is compiled is kept, which changes nothing for anybody
     if name == "run":
-        assert _run(command, name).status == 0  # the first run creates the key for the record of delivered values
+        command.fw(name, *arguments)  # the first run creates the key for the record of delivered values
     if name == "push":
         command.fw("set TOKEN --profile default", stdin="made-up")
     if name == "edit":
@@ -193,7 +202,7 @@ def test_every_command_that_writes_has_a_dry_run_that_changes_nothing(name: str,
         team.begin(command)
     if name == "team restrict":
         team.add_profile(command)
-        assert _run(command, name, "--dry-run").status == 0  # which caches the compiled manifest of each profile
+        command.fw(name, *arguments, "--dry-run")  # which caches the compiled manifest of each profile
     if name == "team trust":
         team.turn_back(command)
     if "sync" in name:
@@ -214,20 +223,19 @@ def test_every_command_that_writes_has_a_dry_run_that_changes_nothing(name: str,
     if name.endswith("install"):
         command.env["PATH"] = os.pathsep.join([os.path.dirname(sys.executable), command.env["PATH"]])
     if name == "agent uninstall":
-        assert _run(command, "agent install").status == 0
+        command.fw("agent install claude")
     before = _snapshot(command)
     rehearses = issubclass(load(name).Options, DryRunOptions)
     if rehearses:
-        dry = _run(command, name, "--dry-run")
+        dry = command.fw(
+            name, *arguments, "--dry-run", stdin="made-up", status=_STATUSES["adopt"] if name == "adopt" else 0
+        )
         assert _snapshot(command) == before
-    real = _run(command, name)
+    command.fw(name, *arguments, stdin="made-up", status=_STATUSES.get(name, 0))
     if name == "adopt":  # needs another program's entries: tests/stores/interop/test_writers.py
         return
-    statuses = {"env-file": 12, "sync watch": 3, "rule add": 8, "ui": 8, "ssh": 2, "forward": 2, "agent run": 2}
-    assert real.status == statuses.get(name, 0), real.err
     assert (_snapshot(command) != before) <= rehearses
     if rehearses:
-        assert dry.status == 0, dry.err
         assert dry.err.count("error:") == 0, dry.err
         said = (dry.err + dry.out.decode(errors="replace")).lower()
         assert "would " in said or "dry run" in said or name in ("demo", "doctor", "migrate")
@@ -262,11 +270,9 @@ def test_a_dry_run_refuses_what_the_real_run_refuses(why: str, filled: CommandLi
     filled.fw("set jwt-signing-key", stdin="made-up")
     filled.fw("set x --service com.factorywager.vault --internal --yes", stdin="made-up")
     before = _snapshot(filled)
-    dry = filled.fw(*REFUSED[why], "--dry-run", stdin="a\0b", status=None)
+    dry = filled.fw(*REFUSED[why], "--dry-run", stdin="a\0b", status=_FAILURES)
     assert _snapshot(filled) == before
-    real = filled.fw(*REFUSED[why], stdin="a\0b", status=None)
-    assert real.status != 0
-    assert dry.status == real.status
+    real = filled.fw(*REFUSED[why], stdin="a\0b", status=dry.status)
     assert _error(dry) == _error(real)
 
 
@@ -298,11 +304,9 @@ def test_a_dry_run_refuses_a_vault_that_cannot_be_opened(
         home.parent.mkdir(parents=True, exist_ok=True)
         home.write_text("a file")
     before = _snapshot(command)
-    dry = command.fw(*line, "--dry-run", stdin="made-up", status=None)
+    dry = command.fw(*line, "--dry-run", stdin="made-up", status=_FAILURES)
     assert _snapshot(command) == before
-    real = command.fw(*line, stdin="made-up", status=None)
-    assert real.status != 0
-    assert dry.status == real.status, dry.err
+    command.fw(*line, stdin="made-up", status=dry.status)
 
 
 @pytest.mark.long
@@ -358,8 +362,8 @@ def test_a_dry_run_on_gnome_keyring_changes_nothing_and_needs_it_unlocked(
     assert _files(keyring.bus.home / ".local/share/keyrings") == before
     keyring.lock()
     for line in lines:
-        dry = command.fw(*line, "--dry-run", stdin="two", status=8)
-        assert dry.status == command.fw(*line, stdin="two", status=8).status == 8, dry.err
+        command.fw(*line, "--dry-run", stdin="two", status=8)
+        command.fw(*line, stdin="two", status=8)
 
 
 # --- scan and prove, which write for those who ask them to ------------------------------------------
@@ -367,15 +371,14 @@ def test_a_dry_run_on_gnome_keyring_changes_nothing_and_needs_it_unlocked(
 
 def _bytes(command: CommandLine) -> object:
     """Without times: git touches its index when it is asked for a path."""
-    return {str(path): path.read_bytes() for path in _below(command.directory) if path.is_file()}, command.fw(
-        "list --all --internal --json"
-    ).out
+    files = {str(path): path.read_bytes() for path in _below(command.directory) if path.is_file()}
+    return files, command.fw("list --all --internal --json").out
 
 
 @pytest.fixture
 def searched(filled: CommandLine) -> CommandLine:
     """A repository in which a value of the store is left."""
-    subprocess.run(["git", "init", "-q", "."], cwd=filled.directory, check=True, timeout=60)
+    filled.git("init -q .")
     (filled.directory / "copy").write_text("made-up-two-7Qb2aZ93\n")
     return filled
 
@@ -421,9 +424,8 @@ def test_a_dry_run_refuses_a_file_that_cannot_be_written(line: tuple[str, ...], 
     if "--install-hook" in line:
         (searched.directory / ".git/hooks/pre-commit").write_text("#!/bin/sh\n# somebody else's\n")
     null = os.stat("/dev/null")
-    dry, real = searched.fw(*line, "--dry-run", status=None), searched.fw(*line, status=None)
-    assert real.status != 0
-    assert dry.status == real.status
+    dry = searched.fw(*line, "--dry-run", status=_FAILURES)
+    real = searched.fw(*line, status=dry.status)
     assert _error(dry) == _error(real)
     assert os.stat("/dev/null").st_rdev == null.st_rdev
     assert not (searched.directory / "-").exists()

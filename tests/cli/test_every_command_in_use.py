@@ -172,7 +172,7 @@ def take_steps(user, steps, words):
     (user.home / "template").write_text(fill_in("token={{ NAME }}\n"))
     for step in steps:
         line = fill_in(f"{step.command} {step.arguments}")
-        done = user.fw(shlex.split(line), stdin=step.stdin, status=step.status)
+        done = user.fw("", *shlex.split(line), stdin=step.stdin, status=step.status)
         output = done.out.decode(errors="replace") + done.err  # the journal's export format is binary
         report = f"`fw {line}` exited with {done.status}:\n{output[-2000:]}"
         assert fill_in(step.output) in output, report
@@ -219,7 +219,7 @@ def test_store_restore_prints_no_warning_about_secrets_that_it_did_not_change(us
 
 @pytest.mark.long
 def test_scan_and_export_include_the_projects_apps_and_profiles(user):
-    assert "outside this project" not in user.fw("scan . --protected", status=None).err
+    assert "outside this project" not in user.fw("scan . --protected").err
     assert "unset API_TOKEN\n" in user.fw("export --unset", env={"API_TOKEN": well_used.API}).text
 
 

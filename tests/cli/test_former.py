@@ -19,7 +19,7 @@ def changed(command: CommandLine) -> CommandLine:
 
 def test_deprecated_vault_history_and_restore_always_use_the_vault(changed: CommandLine) -> None:
     elsewhere = {"FACTORYWAGER_STORE": "memory"}
-    listed = changed.fw("vault history token --json", env=elsewhere, status=None)
+    listed = changed.fw("vault history token --json", env=elsewhere)
     assert [(each["version"], each["current"]) for each in listed.json()] == [(1, False), (2, True)]
     assert listed.err == ("warning: `fw vault history` is deprecated; use `fw secret history --store vault`\n")
     restored = changed.fw("--quiet vault restore token 1 --json", env=elsewhere)

@@ -12,18 +12,16 @@ from factorywager.cli.output import adapt_program_name
 from factorywager.cli.reader import parse_options, split_command_line
 from factorywager.cli.registry import GROUPS, SPELLINGS, load
 from harness.command_line import CommandLine
+from harness.in_process import fw
 
 COMMANDS = [name for name in DESCRIPTIONS if name not in GROUPS]
 
 
 @pytest.mark.parametrize("columns", [40, 47, 60, 80, 120, 200])
-def test_help_of_every_command_fits_the_terminal_width(columns: int, monkeypatch: pytest.MonkeyPatch, capfd) -> None:
-    from factorywager.cli.main import main
-
+def test_help_of_every_command_fits_the_terminal_width(columns: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", str(columns))
-    for name in ("", "--all", *DESCRIPTIONS):
-        assert main(["help", *name.split()]) == main([*name.split(), "--help"]) == 0
-    lines = [line.strip() for line in capfd.readouterr().out.splitlines() if len(line) > columns]
+    shown = "".join(fw(f"help {name}").text + fw(name, "--help").text for name in ("", "--all", *DESCRIPTIONS))
+    lines = [line.strip() for line in shown.splitlines() if len(line) > columns]
     commands = {adapt_program_name(command) for name in COMMANDS for command in _list_shown_commands(name)}
     # A word or a command is left to the terminal, to be copied whole.
     assert [line for line in lines if " " in line and line not in commands] == []
@@ -33,13 +31,10 @@ def _list_shown_commands(name: str) -> list[str]:
     return [format_example(name), *re.findall(r"^    (\S.*)", load(name).__doc__, re.M)]
 
 
-def test_the_commands_in_help_can_be_pasted(monkeypatch: pytest.MonkeyPatch, capfd) -> None:
-    from factorywager.cli.main import main
-
+def test_the_commands_in_help_can_be_pasted(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "40")
     for name in COMMANDS:
-        assert main(["help", *name.split()]) == 0
-        lines = [line.strip() for line in capfd.readouterr().out.splitlines()]
+        lines = [line.strip() for line in fw(f"help {name}").text.splitlines()]
         for command in _list_shown_commands(name):
             assert adapt_program_name(command) in lines
             assert " #" not in command

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.cli.main import main
 from factorywager.stores.memory import ProcessMemory
 from harness.command_line import CommandLine
+from harness.in_process import fw
 
 
 @pytest.mark.parametrize(
@@ -30,11 +30,11 @@ def test_sync_does_not_push_into_memory(command: CommandLine) -> None:
     """The next run would take the missing secret for a deletion."""
     manifest = '[project]\nname = "shop"\n[secrets.TOKEN]\n[sync.scratch]\nstore = "memory"\n'
     (command.directory / "factorywager.toml").write_text(manifest)
-    assert command.fw("set TOKEN", stdin="made-up", status=None).status == command.fw("allow", status=None).status == 0
+    command.fw("set TOKEN", stdin="made-up")
+    command.fw("allow")
     for _ in range(2):
-        done = command.fw("sync apply", status=None)
-        assert done.status != 0, done.err
-        assert "memory store" in done.err + done.text, done.err
+        done = command.fw("sync apply", status=2)
+        assert "memory store" in done.output
     assert command.fw("get TOKEN").out == b"made-up\n"
 
 
@@ -44,8 +44,8 @@ def test_non_persistent_provider_is_rejected_as_a_destination(
     monkeypatch.setattr(ProcessMemory, "lasting", False, raising=False)
     monkeypatch.chdir(command.directory)
     command.fw("set token", stdin="made-up")
-    assert main(["rename", "token", "--store", "vault", "--to-store", "memory"]) == 2
+    fw("rename token --store vault --to-store memory", status=2)  # in this process, which has the patch
     assert command.fw("get token").out == b"made-up\n"
     (command.directory / ".env").write_text("API_TOKEN=Vx8Rm2Kq9TzLw4\n")
-    assert main(["migrate", "--blank", "--store", "memory"]) == 2
+    fw("migrate --blank --store memory", status=2)
     assert (command.directory / ".env").read_text() == "API_TOKEN=Vx8Rm2Kq9TzLw4\n"

@@ -86,7 +86,7 @@ def shop(command: CommandLine) -> CommandLine:
     (command.directory / "factorywager.toml").write_text(
         '[project]\nname = "shop"\nservice = "local.shop"\n[secrets.API_TOKEN]\n'
     )
-    assert command.fw("set API_TOKEN", stdin="example", status=None).err.endswith("Stored API_TOKEN in the vault.\n")
+    assert command.fw("set API_TOKEN", stdin="example").err.endswith("Stored API_TOKEN in the vault.\n")
     return command
 
 

@@ -103,8 +103,8 @@ def test_checkup_breaks_a_command_so_that_it_can_be_pasted(command: CommandLine)
 
 
 def test_copy_command_without_a_target_suggests_get_with_the_copy_flag(shop: CommandLine) -> None:
-    assert "`fw get STRIPE_SECRET_KEY --copy`" in shop.fw("copy STRIPE_SECRET_KEY", status=None).err
-    assert "clipboard" not in shop.fw("rename STRIPE_SECRET_KEY", status=None).err
+    assert "`fw get STRIPE_SECRET_KEY --copy`" in shop.fw("copy STRIPE_SECRET_KEY", status=2).err
+    assert "clipboard" not in shop.fw("rename STRIPE_SECRET_KEY", status=2).err
 
 
 def test_scan_pre_commit_hook_rejects_a_leak_and_explains_how_to_unstage_the_file(shop: CommandLine) -> None:

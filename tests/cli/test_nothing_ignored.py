@@ -5,12 +5,9 @@ Where a released version accepted such options, they are accepted with a warning
 
 from __future__ import annotations
 
-import subprocess
-
 import pytest
 
 from harness.command_line import CommandLine
-from harness.parts import require
 
 
 @pytest.mark.parametrize("verb", ["scan", "prove"])
@@ -58,7 +55,7 @@ def test_ineffective_scan_and_prove_options_that_release_1_3_accepted_only_cause
     command.fw("set api-token", stdin="made_up_7Qb2aZ93kQ")
     (command.directory / "leak").write_text("made_up_7Qb2aZ93kQ")
     (command.directory / "report").write_bytes(command.fw("prove leak --json", status=20).out)
-    subprocess.run([*require("git"), "init", "--quiet"], cwd=command.directory, check=True, timeout=60)
+    command.git("init --quiet")
     verb, option, *_ = line.split()
     done = command.fw(line, status=status)
     assert [each for each in done.err.splitlines() if "no effect" in each] == [
@@ -98,8 +95,9 @@ def test_scan_prove_migrate_and_adopt_exit_with_2_for_an_empty_string_argument(v
 @pytest.mark.parametrize("line", ["vault status", "vault init", "vault rekey", "vault lock"])
 def test_vault_commands_warn_that_the_store_option_has_no_effect(line: str, command: CommandLine) -> None:
     command.fw("set x", stdin="made-up")
-    done = command.fw(line, "--store", "memory", status=None)
-    assert done.status == command.fw(line, status=None).status
+    status = {"vault init": 12, "vault lock": 2}.get(line, 0)
+    done = command.fw(line, "--store", "memory", status=status)
+    command.fw(line, status=status)
     assert "warning: --store has no effect: this command always uses the vault" in done.err
 
 

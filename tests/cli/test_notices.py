@@ -77,13 +77,13 @@ def fallen_back(command: CommandLine) -> CommandLine:
 
 @pytest.mark.long
 def test_vault_fallback_notice_is_shown_once_per_user(fallen_back: CommandLine) -> None:
-    first = fallen_back.fw("set x", stdin="made-up", status=None)
+    first = fallen_back.fw("set x", stdin="made-up")
     assert first.err.count("using the encrypted vault") == 1
     assert "FACTORYWAGER_STORE=vault hides this warning" in first.err
-    for line in (("get", "x"), ("list",), ("set", "x"), ("get", "absent")):
-        assert "using the encrypted vault" not in fallen_back.fw(*line, stdin="made-up", status=None).err
+    for line, status in (("get x", 0), ("list", 0), ("set x", 0), ("get absent", 3)):
+        assert "using the encrypted vault" not in fallen_back.fw(line, stdin="made-up", status=status).err
     elsewhere = str(fallen_back.directory / "elsewhere")
-    assert "using the encrypted vault" in fallen_back.fw("list", env={"FACTORYWAGER_HOME": elsewhere}, status=None).err
+    assert "using the encrypted vault" in fallen_back.fw("list", env={"FACTORYWAGER_HOME": elsewhere}).err
 
 
 @pytest.mark.parametrize("option", ["--json", "--quiet"])
@@ -196,7 +196,7 @@ def test_cli_shows_a_library_hint_with_the_store_option_instead_of_an_env_variab
 @pytest.mark.parametrize("store", ["secret-service", "vault"])
 def test_doctor_advice_uses_cli_options(store: str, command: CommandLine) -> None:
     nowhere = {"DBUS_SESSION_BUS_ADDRESS": "unix:path=/nowhere/bus", "FACTORYWAGER_STORE": ""}
-    said = command.fw("doctor --all --store", store, env=nowhere, status=None).text
+    said = command.fw("doctor --all --store", store, env=nowhere, status=0 if store == "vault" else 10).text
     assert "(FACTORYWAGER_STORE" not in said
     assert "(--store vault)" in said
 

@@ -26,8 +26,9 @@ def test_oversized_team_file_or_stores_toml_is_rejected_with_its_size_limit(
     path.parent.mkdir(exist_ok=True)
     with path.open("wb") as file:
         file.truncate(limit + 1)
-    done = command.fw("get token --store", store, env={"XDG_CONFIG_HOME": str(command.directory)}, status=None)
-    assert done.status != 0, done.err
+    done = command.fw(
+        "get token --store", store, env={"XDG_CONFIG_HOME": str(command.directory)}, status=14 if store == "team" else 2
+    )
     assert "is too large" in done.err, done.err
     assert f"{limit:,} bytes" in done.err, done.err
 

@@ -27,8 +27,8 @@ def _read_manifest(project: CommandLine) -> str:
 
 def test_project_remove_undoes_add_and_keeps_the_project_trusted(project: CommandLine) -> None:
     project.fw("allow")
-    assert project.fw("run -- true", status=None).status != 0
-    assert "no stored value" in project.fw("project remove API_TOKEN", status=None).err
+    project.fw("run -- true", status=3)
+    assert "no stored value" in project.fw("project remove API_TOKEN").err
     assert _read_manifest(project).rstrip() == _MANIFEST.rstrip()
     project.fw("run -- true")
     assert not project.fw("allow --json").json()["changed"]
@@ -41,7 +41,7 @@ def test_project_remove_keeps_stored_values_and_prints_working_commands_to_delet
     before = _read_manifest(project)
     planned = project.fw("project remove API_TOKEN --dry-run --json").json()
     assert (len(planned["remaining"]), _read_manifest(project)) == (2, before)
-    output = project.fw("project remove API_TOKEN", status=None).err
+    output = project.fw("project remove API_TOKEN").err
     assert VALUE not in output
     assert project.fw("get api-token").text.strip() == VALUE
     for line in re.findall(r"`(fw delete [^`]+)`", output):
@@ -54,8 +54,7 @@ def test_project_remove_rejects_an_undeclared_variable_or_one_that_another_varia
         file.write('\n[secrets.HEADER]\ncompose = "Bearer ${API_TOKEN}"\n')
     before = _read_manifest(project)
     for name, message in (("API_TOKEM", "API_TOKEN"), ("API_TOKEN", "also used elsewhere")):
-        done = project.fw("project remove", name, status=None)
-        assert done.status != 0
+        done = project.fw("project remove", name, status=2)
         assert _read_manifest(project) == before
         assert message in done.err
 

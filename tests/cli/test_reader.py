@@ -6,13 +6,13 @@ import argparse
 
 import pytest
 
-from factorywager.cli.main import main
 from factorywager.cli.mistyped import make_unknown_command_error
 from factorywager.cli.options import CommonOptions, argument, flag, option, optional, remaining, repeated
 from factorywager.cli.parser import build_parser
 from factorywager.cli.reader import HelpRequested, parse_options
 from factorywager.cli.registry import NAMES, load
 from factorywager.errors import ArgumentValueError
+from harness.in_process import fw
 
 
 def _whole(text: str) -> int:
@@ -165,8 +165,7 @@ def test_help_parser_has_the_same_options_as_the_argument_reader(name: str) -> N
         assert " ".join(field.help.split()) in text
 
 
-def test_no_arguments_prints_help_and_exits_2(capfd: pytest.CaptureFixture[str]) -> None:
-    assert main([]) == 2
-    shown = capfd.readouterr()
-    assert shown.out == ""
+def test_no_arguments_prints_help_and_exits_2() -> None:
+    shown = fw(status=2)
+    assert shown.out == b""
     assert "fw run -- " in shown.err

@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 
 from factorywager import Secret
-from factorywager.cli import main as module
 from factorywager.cli.secrets.commands import list as list_command
 from factorywager.flow import Deadline
 from factorywager.flow.blocking import run
@@ -19,6 +18,7 @@ from factorywager.stores.store import Options, Terms
 from factorywager.stores.vault.store import VaultStore
 from harness.command_line import CommandLine
 from harness.default_store import remember_vault
+from harness.in_process import fw
 
 
 @pytest.mark.external
@@ -92,36 +92,29 @@ def test_get_command_imports_no_slow_module(command: CommandLine) -> None:
     assert commands == {"factorywager.cli.secrets.commands.get"}
 
 
-def test_internal_error_is_reported_without_secret_values(
-    monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
-) -> None:
+def test_internal_error_is_reported_without_secret_values(monkeypatch: pytest.MonkeyPatch) -> None:
     def broken(session: object, options: object) -> int:
         raise ValueError("the-value-of-a-secret")
 
     monkeypatch.setattr(list_command, "run", broken)
-    assert module.main(["list", "--store", "memory"]) == 70
-    out, err = capfd.readouterr()
-    assert out == ""
-    assert err.splitlines() == [
+    done = fw("list --store memory", status=70)
+    assert done.out == b""
+    assert done.err.splitlines() == [
         "error: internal error (ValueError); this is a bug in FactoryWager",
         "hint: run the command again with FACTORYWAGER_DEBUG=1 and include the output in a bug report",
     ]
     monkeypatch.setenv("FACTORYWAGER_DEBUG", "1")
-    assert module.main(["list", "--store", "memory"]) == 70
-    shown = capfd.readouterr().err
+    shown = fw("list --store memory", status=70).err
     assert "in broken" in shown
     assert "of-a-secret" not in shown.replace('raise ValueError("the-value-of-a-secret")', "")
 
 
-def test_ctrl_c_exits_with_130_and_prints_nothing(
-    monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
-) -> None:
+def test_ctrl_c_exits_with_130_and_prints_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     def stopped(session: object, options: object) -> int:
         raise KeyboardInterrupt
 
     monkeypatch.setattr(list_command, "run", stopped)
-    assert module.main(["list", "--store", "memory"]) == 130
-    assert capfd.readouterr() == ("", "")
+    assert fw("list --store memory", status=130).output == ""
 
 
 @pytest.mark.long
@@ -132,20 +125,19 @@ def test_scan_baseline_and_prove_verify_options_read_stdin_for_a_dash(command: C
     command.fw("scan --write-baseline base text")
     baseline = (command.directory / "base").read_bytes()
     command.fw("scan --baseline - text", stdin=baseline)
-    assert "standard input: " in command.fw("scan --baseline - text", stdin="no baseline", status=None).err
-    report = command.fw("prove --json text").out
+    assert "standard input: " in command.fw("scan --baseline - text", stdin="no baseline", status=2).err
+    report = command.fw("prove --json text", status=20).out
     command.fw("prove --verify -", stdin=report)
-    assert command.fw("prove --verify -", stdin=report.replace(b"text", b"txet"), status=None).status != 0
+    command.fw("prove --verify -", stdin=report.replace(b"text", b"txet"), status=14)
 
 
 @pytest.mark.parametrize(("line", "status"), [("list", 0), ("init", 3), ("team list", 3)])
 @pytest.mark.posix("a working directory that can be removed")
 def test_deleted_working_directory_causes_no_internal_error(
-    line: str, status: int, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capfd: pytest.CaptureFixture[str]
+    line: str, status: int, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.chdir(tmp_path)
     (tmp_path / "gone").mkdir()
     os.chdir("gone")
     (tmp_path / "gone").rmdir()
-    assert module.main(line.split()) == status
-    assert "bug" not in capfd.readouterr().err
+    assert "bug" not in fw(line, status=status).err

@@ -50,5 +50,6 @@ def build_setting(user):
     user.prepare_protection()
     user.fw("protect DEPLOY_KEY --yes")
     user.fw(f"store backup {user.home}/saved --to {PUBLIC}")
-    user.shell("git add -A; git commit -qm Import")
+    user.git("add -A")
+    user.git("commit -qm Import")
     return root

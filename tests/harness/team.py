@@ -23,16 +23,16 @@ def have_key(command: CommandLine) -> None:
 def begin(command: CommandLine) -> None:
     """A team of two in the command's directory, with one entry, ``token``."""
     have_key(command)
-    for line in (("team", "init", "alice"), ("team", "add", "bob", SOMEBODY), ("set", "token", "--store", "team")):
-        command.fw(*line, stdin="made-up")
+    for line in ("team init alice", f"team add bob {SOMEBODY}", "set token --store team"):
+        command.fw(line, stdin="made-up")
 
 
 def share(command: CommandLine) -> None:
     """A project ``p`` that reads the team file. Only the user has ``MINE``, and only the team has ``THEIRS``."""
     have_key(command)
     (command.directory / "factorywager.toml").write_text('[project]\nname = "p"\n[secrets.MINE]\n[secrets.THEIRS]\n')
-    for line in (("team", "init", "alice"), ("set", "MINE"), ("set", "THEIRS", "--store", "team")):
-        command.fw(*line, stdin="made-up")
+    for line in ("team init alice", "set MINE", "set THEIRS --store team"):
+        command.fw(line, stdin="made-up")
 
 
 def pair(command: CommandLine) -> None:

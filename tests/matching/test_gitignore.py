@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -11,7 +10,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from factorywager.matching.gitignore import IgnoreRules
-from harness.parts import require
+from harness.runner import git
 
 pytestmark = pytest.mark.external
 
@@ -34,22 +33,13 @@ def _ours(text: bytes, path: str) -> bool:
 
 def _gits(repository: Path, text: bytes, paths: list[str]) -> list[bool]:
     """The same as git says it, of paths that need not exist."""
-    (git,) = require("git")
     (repository / ".gitignore").write_bytes(text)
     for path in paths:
         if path.endswith("/"):
             (repository / path).mkdir(parents=True, exist_ok=True)
-    done = subprocess.run(
-        [git, "check-ignore", "--no-index", "--stdin", "-z", "--verbose", "--non-matching"],
-        input=b"".join(os.fsencode(path) + b"\0" for path in paths),
-        capture_output=True,
-        cwd=repository,
-        env=_ENVIRONMENT,
-        timeout=60,
-        check=False,
-    )
-    assert done.returncode in (0, 1), done.stderr
-    fields = done.stdout.split(b"\0")
+    line = "check-ignore --no-index --stdin -z --verbose --non-matching"
+    listed = b"".join(os.fsencode(path) + b"\0" for path in paths)
+    fields = git(repository, line, stdin=listed, env=_ENVIRONMENT, status=(0, 1)).out.split(b"\0")
     patterns = fields[2::4]
     return [bool(pattern) and not pattern.startswith(b"!") for pattern in patterns]
 
@@ -57,9 +47,8 @@ def _gits(repository: Path, text: bytes, paths: list[str]) -> list[bool]:
 @pytest.fixture(scope="module")
 def repository(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """An empty repository."""
-    (git,) = require("git")
     path = tmp_path_factory.mktemp("repository")
-    subprocess.run([git, "init", "--quiet", path], check=True, timeout=60, env=_ENVIRONMENT)
+    git(path, "init --quiet", env=_ENVIRONMENT)
     return path
 
 

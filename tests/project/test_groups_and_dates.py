@@ -56,9 +56,9 @@ def test_prompted_secret_passes_check_but_fails_run_without_a_terminal(command: 
 
 def test_setup_of_a_composed_value_asks_for_its_parts(command: CommandLine) -> None:
     _begun(command, '[project]\nname = "com.example.shop"\n[secrets.PART]\n[secrets.WHOLE]\ncompose = "a ${PART}"\n')
-    done = command.fw("check", status=None)
+    done = command.fw("check", status=3)
     assert "`fw setup PART`" in done.err
-    done = command.fw("setup WHOLE --dry-run", status=None)
+    done = command.fw("setup WHOLE --dry-run")
     assert "PART would be stored" in done.err
 
 
@@ -76,8 +76,7 @@ def test_a_git_credential_is_readable_only_by_an_allowed_project(command: Comman
     )
     said = b"protocol=https\nhost=git.example.com\nusername=alice\npassword=made-up-1\npassword_expiry_utc=4102444800\n"
     command.fw("helper git store", stdin=said)
-    done = command.fw("check", status=None)
-    assert done.status != 0
+    done = command.fw("check", status=4)
     assert "git:https://git.example.com is outside this project" in done.text
     command.fw("allow")
     assert command.fw("run -- sh -c", "echo $GITHUB_TOKEN $OF_ALICE").out == b"made-up-1 made-up-1\n"

@@ -13,12 +13,16 @@ TOKEN = "made_up_7Qb2aZ93kLm4"
 
 def test_a_truncated_cache_of_the_manifest_is_ignored(command, tmp_path):
     (tmp_path / ".env").write_text(f"API_TOKEN={TOKEN}\n")
-    assert command.fw("import", status=None).status == command.fw("run -- true", status=None).status == 0
+    command.fw("import")
+    command.fw("run -- true")
     cached = list(Path(command.env["HOME"]).rglob("manifests/*.json"))
     assert cached
     for path in cached:
         path.write_text('{"a')
-    assert command.shell("factorywager run -- printenv API_TOKEN") == (0, f"{TOKEN}\n".encode(), "")
+    done = command.shell("factorywager run -- printenv API_TOKEN")
+    assert done.status == 0, done.err
+    assert done.text == f"{TOKEN}\n"
+    assert done.err == ""
 
 
 @pytest.mark.parametrize(

@@ -23,6 +23,7 @@ from harness.default_store import remember_vault
 from harness.loaders import find_node
 from harness.pages.journey import follow, parts
 from harness.parts import require
+from harness.runner import git
 from harness.servers.ports import free_ports
 from harness.shell import Shell
 
@@ -53,7 +54,7 @@ def _skip_block(language: str, text: str) -> None:
 @pytest.fixture
 def shop(tmp_path: Path) -> Path:
     """An empty repository in the reader's home directory."""
-    subprocess.run([*require("git"), "init", "-q", tmp_path / "shop"], check=True, timeout=60)
+    git(tmp_path, "init -q shop")
     return tmp_path / "shop"
 
 

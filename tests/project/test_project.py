@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import subprocess
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -16,7 +15,7 @@ from factorywager.project import project as module
 from factorywager.project.project import Project, load_project
 from factorywager.project.trust import Trust
 from harness.homes import move_home
-from harness.parts import require
+from harness.runner import git
 
 pytestmark = pytest.mark.external
 
@@ -31,10 +30,8 @@ def home(own_environment: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
 
 @pytest.fixture
 def repository(home: Path) -> Path:
-    require("git")
-    root = home / "work"
-    subprocess.run(["git", "init", "-q", root], check=True, timeout=60)
-    return root
+    git(home, "init -q work")
+    return home / "work"
 
 
 def _write(path: Path, text: str) -> Path:

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.blocking import Secrets
-from factorywager.cli.main import main
+from harness.in_process import fw
 
 pytestmark = pytest.mark.external
 
@@ -23,7 +23,7 @@ pytestmark = pytest.mark.external
     ids=lambda line: line[0],
 )
 def test_dry_run_fails_like_the_real_run_if_the_journal_folder_is_unusable(
-    line: list[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capfd: pytest.CaptureFixture[str]
+    line: list[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("GIT_CONFIG_GLOBAL", str(tmp_path / "gitconfig"))
@@ -34,7 +34,7 @@ def test_dry_run_fails_like_the_real_run_if_the_journal_folder_is_unusable(
     Secrets().set("com.factorywager.cli", "token", "made-up")
     for room in ("migrations", "rotations", "integrations"):
         (Path(os.environ["FACTORYWAGER_HOME"]) / room).touch()
-    assert main([*line, "--dry-run"]) == main(line) != 0
-    errors = [each for each in capfd.readouterr().err.splitlines() if each.startswith("error:")]
+    dry, real = fw(*line, "--dry-run", status=4), fw(*line, status=4)
+    errors = [each for each in (dry.err + real.err).splitlines() if each.startswith("error:")]
     assert len(errors) == 2
     assert all("/factorywager/" in each for each in errors)

@@ -28,11 +28,6 @@ def _at_home(command: CommandLine, home: Path) -> None:
     command.directory = home / "shop"
 
 
-def _done(command: CommandLine, *words: str) -> str:
-    done = command.fw(*words)
-    return done.err
-
-
 @pytest.mark.parametrize("old_home_is_left", [False, True])
 def test_migrations_and_integrations_are_undone_in_a_home_that_has_moved(
     command: CommandLine, tmp_path: Path, old_home_is_left: bool
@@ -45,8 +40,8 @@ def test_migrations_and_integrations_are_undone_in_a_home_that_has_moved(
     (old / "shop/.env").write_text("API_TOKEN=made-up-1\n")
     (old / ".npmrc").write_text(_NPMRC)
     _at_home(command, old)
-    _done(command, "migrate", "--all", "--replace")
-    _done(command, "integrate", "npm")
+    command.fw("migrate --all --replace")
+    command.fw("integrate npm")
     assert "made" not in (old / "shop/.env").read_text() + (old / ".npmrc").read_text()
 
     new.parent.mkdir()
@@ -56,8 +51,8 @@ def test_migrations_and_integrations_are_undone_in_a_home_that_has_moved(
     _at_home(command, new)
     (run,) = command.fw("migrate --list --json").json()["migrations"]
     assert run["files"] == [str(new / "shop/.env")]
-    _done(command, "migrate", "--undo")
-    _done(command, "integrate", "npm", "--undo")
+    command.fw("migrate --undo")
+    command.fw("integrate npm --undo")
     assert (new / "shop/.env").read_text() == "API_TOKEN=made-up-1\n"
     assert (new / ".npmrc").read_text() == _NPMRC
 

@@ -15,6 +15,6 @@ def write(user, files):
 def import_project(user, files, *words):
     user.directory = user.home / "shop"
     write(user, files)
-    user.shell("git init -q")
+    user.git("init -q")
     user.fw("import --yes", *words)
     return user

@@ -56,10 +56,10 @@ def test_mask_report_counts_each_masked_secret_per_output_stream(command: Comman
     command.fw("set token", stdin=VALUE)
     env = {"TOKEN": "fw://com.factorywager.cli/token"}
     script = "echo $TOKEN; echo $TOKEN $TOKEN; echo $TOKEN >&2"
-    done = command.fw("run --mask-report --mask-with *** sh -c", script, env=env, status=None)
+    done = command.fw("run --mask-report --mask-with *** sh -c", script, env=env)
     assert done.out == b"***\n*** ***\n"
     assert done.err == "***\nMasked TOKEN 1 time in standard error.\nMasked TOKEN 3 times in standard output.\n"
-    assert command.fw("run --mask-report true", env=env, status=None).err == "Nothing was masked.\n"
+    assert command.fw("run --mask-report true", env=env).err == "Nothing was masked.\n"
     caller = Caller([sys.executable, "-m", "factorywager", "run", "--mask-report"], {**command.env, **env})
     assert b"Masked TOKEN 1 time in the terminal's output" in caller.on_terminal(["sh", "-c", "echo $TOKEN"]).text
 
@@ -91,9 +91,7 @@ def test_run_mask_works_without_the_hyperscan_module(command: CommandLine) -> No
     (command.directory / ".env").write_text("".join(lines))
     (command.directory / "sitecustomize.py").write_text("import sys; sys.modules['hyperscan'] = None\n")
     script = "echo $T0 $T1 $T2"
-    done = command.fw(
-        "run --mask --env-file .env sh -c", script, env={"PYTHONPATH": str(command.directory)}, status=None
-    )
+    done = command.fw("run --mask --env-file .env sh -c", script, env={"PYTHONPATH": str(command.directory)})
     assert done.out == b"[masked:T0] [masked:T1] [masked:T2]\n"
     assert done.err == ""
 

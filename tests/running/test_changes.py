@@ -110,15 +110,14 @@ def test_run_changes_gives_a_variable_loaded_from_env_test_the_secret_of_env_tes
 
 
 def test_an_empty_variable_of_unknown_origin_is_replaced_with_a_warning(shop):
-    done = shop.fw(ASK, env={"API_KEY": "", "PORT": "1"}, status=None)
+    done = shop.fw(ASK, env={"API_KEY": "", "PORT": "1"})
     assert f"\0API_KEY={KEY}\0".encode() in b"\0" + done.out
     assert "ignoring the empty API_KEY" in done.err
 
 
 def test_run_says_once_that_it_replaces_an_empty_variable(shop):
     first, second = (
-        shop.fw("run --only API_KEY -- printenv API_KEY", env={"API_KEY": "", "PORT": "1"}, status=None)
-        for _ in range(2)
+        shop.fw("run --only API_KEY -- printenv API_KEY", env={"API_KEY": "", "PORT": "1"}) for _ in range(2)
     )
     assert (first.out, second.out) == (f"{KEY}\n".encode(),) * 2
     assert "ignoring the empty API_KEY" in first.err

@@ -22,12 +22,11 @@ _GOOGLE = "import google.auth; print(google.auth.default(scopes=['s'])[0].servic
 def given(command: CommandLine) -> Callable[..., str]:
     """The output of a program whose variable leads to a file with this text."""
 
-    def run(variable: str, text: str, *argv: str) -> str:
+    def run(variable: str, text: str, *argv: str, status: int = 0) -> str:
         declared = f'[project]\nname = "com.example.shop"\n[secrets.LOGIN]\nas = {{ variable = "{variable}" }}\n'
         (command.directory / "factorywager.toml").write_text(declared)
         command.fw("set --service com.example.shop login", stdin=text)
-        done = command.fw("run --", *argv, status=None)
-        return done.output
+        return command.fw("run --", *argv, status=status).output
 
     return run
 
@@ -51,7 +50,7 @@ def test_psql_reads_a_service_file(given: Callable[..., str]) -> None:
     server = PostgresDouble()
     try:
         where = f"host=127.0.0.1\nport={server.port}\nuser=alice\ndbname=a\nsslmode=disable\ngssencmode=disable"
-        said = given("PGSERVICEFILE", f"[shop]\n{where}\npassword=made up\n", "psql", "-Xw", "service=shop")
+        said = given("PGSERVICEFILE", f"[shop]\n{where}\npassword=made up\n", "psql", "-Xw", "service=shop", status=2)
         assert server.sent == ["made up"], said
     finally:
         server.close()

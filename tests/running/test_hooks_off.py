@@ -75,13 +75,13 @@ def test_start_hooks_do_not_deliver_a_secret_that_run_or_agent_run_withheld(shop
     if "--sandbox" in outer:
         require("bwrap")
     assert count_programs_with_key(shop.start(*BOTH)) == 2
-    assert count_programs_with_key(shop.fw(outer, "--", *BOTH, status=None)) == 0
+    assert count_programs_with_key(shop.fw(outer, "--", *BOTH)) == 0
 
 
 def test_start_hooks_do_not_deliver_a_withheld_secret_to_turborepo_tasks_under_run(shop):
     turbo = ["node", str(MODULES / "turbo/bin/turbo"), "run", "show"]
     assert count_programs_with_key(shop.start(*turbo)) == 2
     for outer in ("run --except API_KEY", "agent run"):
-        done = shop.fw(outer, "--", *turbo, status=None)
+        done = shop.fw(outer, "--", *turbo)
         assert count_programs_with_key(done) == 0
         assert done.out.count(b"TURBO_FW_STARTED") == 2  # only Linux could find it in an ancestor

@@ -55,8 +55,8 @@ def test_nested_run_in_another_project_gets_that_project_s_values_and_not_the_ou
     assert projects.fw("run -- printenv DATABASE_URL PORT").text.split() == [BLOG, "4000"]
     assert show(projects, env={"DATABASE_URL": "mine"}) == "mine"
     projects.fw("delete DATABASE_URL")
-    lines = ("run -- true", "check", "export --secrets", "get DATABASE_URL")
-    assert [projects.fw(line, status=None).status for line in lines] == [3] * 4
+    for line in ("run -- true", "check", "export --secrets", "get DATABASE_URL"):
+        projects.fw(line, status=3)
 
 
 def test_nested_run_unsets_an_outer_variable_that_the_inner_project_s_dotenv_loader_sets(projects: CommandLine) -> None:
@@ -65,7 +65,7 @@ def test_nested_run_unsets_an_outer_variable_that_the_inner_project_s_dotenv_loa
     write(projects, {"../wiki/.env": f"DATABASE_URL={NEW}\nPORT=1\n", "../wiki/.env.test": "DATABASE_URL=a\nPORT=2\n"})
     move(projects, "wiki")
     projects.fw("import")
-    assert projects.fw("run -- printenv DATABASE_URL PORT").out == b""
+    assert projects.fw("run -- printenv DATABASE_URL PORT", status=1).out == b""
 
 
 def test_nested_run_in_the_same_project_sees_a_secret_changed_or_deleted_since_the_outer_run(
@@ -106,11 +106,11 @@ def test_the_outer_run_s_profile_and_env_file_apply_within_its_project(projects:
 def test_the_outer_run_s_value_is_used_if_the_store_is_unreachable(projects: CommandLine, tmp_path: Path) -> None:
     enter(projects)
     unreachable = {"FACTORYWAGER_STORE": "secret-service", "DBUS_SESSION_BUS_ADDRESS": f"unix:path={tmp_path}/none"}
-    done = projects.fw("run --", *SHOW.split(), env=unreachable, status=None)
+    done = projects.fw("run --", *SHOW.split(), env=unreachable)
     assert done.text.strip() == SHOP
     assert "an outer `fw run`" in done.err
     move(projects, "blog")
-    assert show(projects, env=unreachable) == ""
+    assert projects.fw("run --", *SHOW.split(), env=unreachable, status=10).out == b""
 
 
 def test_a_run_in_a_container_keeps_the_inherited_values(projects: CommandLine, tmp_path: Path) -> None:
@@ -130,12 +130,9 @@ def test_another_project_gets_its_own_values_without_a_writable_home(
 def test_record_of_delivered_variables_differs_between_users_with_different_keys(
     projects: CommandLine, tmp_path: Path
 ) -> None:
-    records = [
-        projects.fw("run -- printenv", DELIVERED_VARIABLE, env={"XDG_STATE_HOME": str(tmp_path / name)}).out.rpartition(
-            b"."
-        )[2]
-        for name in ("a", "a", "b")
-    ]
+    environments = [{"XDG_STATE_HOME": str(tmp_path / name)} for name in ("a", "a", "b")]
+    printed = [projects.fw("run -- printenv", DELIVERED_VARIABLE, env=env).out for env in environments]
+    records = [each.rpartition(b".")[2] for each in printed]
     assert records[0] == records[1] != records[2]
 
 
@@ -177,12 +174,14 @@ def test_explain_and_check_name_the_source_that_run_uses(projects: CommandLine) 
     assert find_sources() == {str(projects.directory / ".env")}
     projects.fw("delete DATABASE_URL")
     write(projects, {".env": "DATABASE_URL='postgres://app:pa$$word@db/app'\n"})
-    assert projects.fw("check", status=None).status == projects.fw("run -- true", status=None).status == 0
+    projects.fw("check")
+    projects.fw("run -- true")
 
 
 def test_export_all_includes_secrets_stored_in_the_team_file(command: CommandLine) -> None:
     write(command, {".env": f"DATABASE_URL={SHOP}\n"})
-    assert [command.fw(line, status=None).status for line in ("team init me", "import --store team")] == [0, 0]
+    command.fw("team init me")
+    command.fw("import --store team")
     done = command.fw("export --all --format bitwarden")
     assert SHOP.encode() in done.out, done.err
 
@@ -212,7 +211,7 @@ def test_the_library_reads_the_profile_of_the_run(projects: CommandLine) -> None
         move(projects, name)
         write(projects, {".env.production": f"DATABASE_URL={NEW}\n", "app.py": LIBRARY_READS})
         projects.fw("import .env.production")
-    done = projects.fw("run --profile production --", sys.executable, "app.py", status=None)
+    done = projects.fw("run --profile production --", sys.executable, "app.py")
     assert done.text.split() == ["[masked:DATABASE_URL]", NEW, NEW, NEW, SHOP, BLOG, NEW], done.err
 
 
@@ -223,5 +222,5 @@ def test_the_library_reads_the_store_of_the_run(keyring, projects: CommandLine) 
     projects.fw("set DATABASE_URL --store secret-service", stdin=NEW)
     code = "from factorywager.blocking import resolve; print(resolve('DATABASE_URL'))"
     for options, expected in (((), SHOP), (("--store", "secret-service"), NEW)):
-        done = projects.fw("run", *options, "--", sys.executable, "-c", code, status=None)
+        done = projects.fw("run", *options, "--", sys.executable, "-c", code)
         assert done.text.split() == [expected], done.err

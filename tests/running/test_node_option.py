@@ -38,7 +38,7 @@ def test_shell_hook_suggests_setup_and_omits_the_node_hook_in_a_checkout_that_is
 ) -> None:
     write(command, _FILES)
     plant_node_hook()
-    done = command.fw("hook bash --update", status=None)
+    done = command.fw("hook bash --update")
     assert b"--require" not in done.out
     assert "fw setup" in done.err
 

@@ -27,23 +27,23 @@ def test_run_without_values_prints_a_hint_only_once_in_a_script(
 ) -> None:
     for name, text in files.items():
         (command.directory / name).write_text(text)
-    first, second = command.fw(*RUN, status=None), command.fw(*RUN, status=None)
-    assert (first.status, first.out) == (second.status, second.out) == (0, b"it runs\n")
+    first, second = command.fw(*RUN), command.fw(*RUN)
+    assert first.out == second.out == b"it runs\n"
     assert NOTHING in first.err
     assert helps in first.err
     assert second.err == ""  # a program that starts a hundred others prints it once
-    assert command.fw(*RUN, env={"FACTORYWAGER_STORE": "vault"}, status=None).err == ""
+    assert command.fw(*RUN, env={"FACTORYWAGER_STORE": "vault"}).err == ""
 
 
 def test_run_prints_no_hint_if_the_command_gets_a_value(command: CommandLine) -> None:
     command.fw("set token", stdin="made up")
-    assert command.fw(*RUN, env={"TOKEN": "fw://com.factorywager.cli/token"}, status=None).err == ""
+    assert command.fw(*RUN, env={"TOKEN": "fw://com.factorywager.cli/token"}).err == ""
     (command.directory / "plain").write_text("A=1\n")
-    assert command.fw("run --env-file plain true", status=None).err == ""
+    assert command.fw("run --env-file plain true").err == ""
     text = '[project]\nname = "p"\n[secrets.A]\nsecret = false\ndefault = "1"\n[scopes]\nnone = []\n'
     (command.directory / "factorywager.toml").write_text(text)
-    assert command.fw(*RUN, status=None).err == ""
-    assert command.fw("run --scope none true", status=None).err == ""
+    assert command.fw(*RUN).err == ""
+    assert command.fw("run --scope none true").err == ""
 
 
 @pytest.mark.long
@@ -60,13 +60,13 @@ def test_export_and_inject_explain_why_they_have_no_values(command: CommandLine)
     file = command.directory / "factorywager.toml"
     file.write_text('[project]\nname = "p"\n')
     for arguments in (("export",), ("export", "--secrets", "--format", "dotenv"), ("export", "--unset")):
-        done = command.fw(*arguments, status=None)
+        done = command.fw(*arguments)
         assert done.out == b""
         assert done.err == "factorywager.toml declares no variables; run `fw project add NAME` to declare one\n"
     file.write_text('[project]\nname = "p"\n[secrets.A]\nrequired = false\n')
-    assert "no variable has a value to export" in command.fw("export --secrets", status=None).err
+    assert "no variable has a value to export" in command.fw("export --secrets").err
     (command.directory / "template").write_text("listen 80;\n")
-    done = command.fw("inject template", status=None)
+    done = command.fw("inject template")
     assert (done.out, done.err) == (
         b"listen 80;\n",
         "template has nothing to fill in; write {{ NAME }} where a value should go.\n",
@@ -76,6 +76,6 @@ def test_export_and_inject_explain_why_they_have_no_values(command: CommandLine)
 def test_allow_reports_which_variables_the_shell_hook_will_load(command: CommandLine) -> None:
     file = command.directory / "factorywager.toml"
     file.write_text('[project]\nname = "p"\n[secrets.A]\n')
-    assert "run `fw allow --shell`" in command.fw("allow", status=None).err
+    assert "run `fw allow --shell`" in command.fw("allow").err
     file.write_text('[project]\nname = "p"\n[secrets.A]\ndeliver = "shell"\n[secrets.B]\n')
-    assert command.fw("allow", status=None).err.endswith("The shell hook (`fw hook`) will load A in this directory.\n")
+    assert command.fw("allow").err.endswith("The shell hook (`fw hook`) will load A in this directory.\n")

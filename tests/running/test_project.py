@@ -48,8 +48,7 @@ _SHOW = ("sh", "-c", 'echo "$API_TOKEN,$DB_HOST,$BOOTSTRAP,$BY_NAME"')
 
 @pytest.fixture
 def project(command: CommandLine) -> CommandLine:
-    require("git")
-    subprocess.run(["git", "init", "-q", command.directory], check=True, timeout=60)
+    command.git("init -q")
     (command.directory / "factorywager.toml").write_text(_FILE)
     for name, value in (("api-token", TOKEN), ("tls-key", KEY)):
         command.fw("set --service com.example.shop", name, stdin=value)
@@ -87,7 +86,7 @@ def test_only_option_reports_why_it_skips_a_variable_that_may_not_be_delivered(
 
 def test_env_file_cannot_set_a_declared_variable(project: CommandLine) -> None:
     (project.directory / ".env").write_text("DB_HOST=other\nBOOTSTRAP=b\nPLAIN=plain\n")
-    done = project.fw("run --env-file .env sh -c", 'echo "$DB_HOST,$BOOTSTRAP,$PLAIN"', status=None)
+    done = project.fw("run --env-file .env sh -c", 'echo "$DB_HOST,$BOOTSTRAP,$PLAIN"')
     assert done.out == b"localhost,,plain\n"
     assert "ignoring BOOTSTRAP, DB_HOST from --env-file" in done.err
 
@@ -97,9 +96,9 @@ def test_only_and_except_accept_either_name_of_a_secret_passed_as_a_file(project
     said = _FILE + '[secrets.TLS_KEY]\nas = { file = "tls.key", variable = "TLS_KEY_FILE" }\n'
     (project.directory / "factorywager.toml").write_text(said)
     show = ("sh", "-c", 'echo "$API_TOKEN,$TLS_KEY,$(head -c 5 "$TLS_KEY_FILE")"')
-    done = project.fw("run --only", name, *show, status=None)
+    done = project.fw("run --only", name, *show)
     assert (done.text, done.err) == (f",,{KEY[:5]}\n", "")
-    done = project.fw("run --except", name, *show, env={"TLS_KEY_FILE": "/dev/null"}, status=None)
+    done = project.fw("run --except", name, *show, env={"TLS_KEY_FILE": "/dev/null"})
     assert done.text == f"{TOKEN},,\n", done.err
 
 
@@ -181,7 +180,7 @@ def test_run_delivers_a_file_secret_with_mode_400_and_deletes_it_afterwards(with
 
 def test_a_memory_file_cannot_be_modified(with_key: CommandLine) -> None:
     code = "import os; os.chmod(os.environ['TLS_KEY'], 0o600); os.open(os.environ['TLS_KEY'], os.O_RDWR)"
-    done = with_key.fw("run --files=memory", sys.executable, "-c", code)
+    done = with_key.fw("run --files=memory", sys.executable, "-c", code, status=(0, 1))  # not every user can open it
     reading = with_key.fw(
         "run --files=memory", sys.executable, "-c", "import os; os.truncate(os.environ['TLS_KEY'], 0)", status=1
     )
@@ -257,7 +256,7 @@ def test_the_next_run_removes_only_abandoned_files(with_key: CommandLine) -> Non
             process.kill()
             process.communicate(timeout=WAIT_TIMEOUT)
         assert os.path.exists(path)
-        eventually(lambda: with_key.fw("run test -f", path, status=1).status == 1, "the file is gone")
+        eventually(lambda: with_key.fw("run test -f", path, status=(0, 1)).status == 1, "the file is gone")
         assert unlocked.exists()
         assert starting.exists()
 

@@ -22,7 +22,6 @@ def _store(command: CommandLine, name: str, value: str) -> None:
 
 
 def _assert_rejected(done: Result, message: str) -> None:
-    assert done.status != 0
     assert done.out == b""
     assert message in done.err
     assert "made-up" not in done.err
@@ -42,7 +41,7 @@ def test_export_rejects_a_value_that_the_format_cannot_hold(
 ) -> None:
     _declare(command, "[secrets.KEY]")
     _store(command, "KEY", value)
-    _assert_rejected(command.fw("export --secrets --format", form, status=None), message)
+    _assert_rejected(command.fw("export --secrets --format", form, status=2), message)
 
 
 def test_export_fails_if_systemd_creds_cannot_encrypt_a_value(command: CommandLine) -> None:
@@ -51,7 +50,7 @@ def test_export_fails_if_systemd_creds_cannot_encrypt_a_value(command: CommandLi
     program = command.directory / "systemd-creds"
     program.write_text("#!/bin/sh\nexit 1\n")
     program.chmod(0o755)
-    done = command.fw("export --secrets --format systemd-creds", env={"PATH": str(command.directory)}, status=None)
+    done = command.fw("export --secrets --format systemd-creds", env={"PATH": str(command.directory)}, status=17)
     _assert_rejected(done, "cannot encrypt KEY")
 
 
@@ -59,18 +58,18 @@ def test_run_rejects_two_secrets_with_the_same_file_name(command: CommandLine) -
     _declare(command, '[secrets]\nONE = { as = { file = "key" } }\nTWO = { as = { file = "key" } }')
     _store(command, "ONE", "made-up-1")
     _store(command, "TWO", "made-up-2")
-    _assert_rejected(command.fw("run --files folder -- echo started", status=None), "would both be written")
+    _assert_rejected(command.fw("run --files folder -- echo started", status=2), "would both be written")
 
 
 def test_run_rejects_a_multiline_npm_token(command: CommandLine) -> None:
     _store(command, _REFERENCE, "made-up\nkey")
-    done = command.fw("run -- echo started", env={"npm_config_//npm.example/:_authToken": _REFERENCE}, status=None)
+    done = command.fw("run -- echo started", env={"npm_config_//npm.example/:_authToken": _REFERENCE}, status=2)
     _assert_rejected(done, "multiple lines")
 
 
 def test_run_rejects_a_secret_argument_under_an_agent(command: CommandLine) -> None:
     _store(command, _REFERENCE, "made-up")
-    done = command.fw("run --no-project --resolve-args -- echo", _REFERENCE, env={BROKER_ENV: ""}, status=None)
+    done = command.fw("run --no-project --resolve-args -- echo", _REFERENCE, env={BROKER_ENV: ""}, status=4)
     _assert_rejected(done, "takes a secret as an argument")
 
 
@@ -78,5 +77,5 @@ def test_run_requests_no_lease_for_a_project_that_is_not_allowed(command: Comman
     _declare(
         command, '[sources.lender]\nkind = "lease"\ncommand = ["touch", "asked"]\n[secrets.KEY]\nchain = ["lender"]'
     )
-    _assert_rejected(command.fw("run -- echo started", status=None), "not allowed to request leases")
+    _assert_rejected(command.fw("run -- echo started", status=4), "not allowed to request leases")
     assert not (command.directory / "asked").exists()

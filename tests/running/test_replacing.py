@@ -43,7 +43,7 @@ def test_run_with_only_or_except_option_filters_the_variables_of_an_env_file(sto
     (stored.directory / ".env").write_text("A=fw://com.example.a/token\nB=fw://com.example.a/nothing\nC=c\n")
     show = ("--", "sh", "-c", 'printf "%s|" "$A" "$B" "$C"')
     assert stored.fw("run --env-file .env --only A", *show).text == f"{VALUE}|||"
-    hidden = stored.fw("run --env-file .env --except B --except D", *show, env={"D": "d"}, status=None)
+    hidden = stored.fw("run --env-file .env --except B --except D", *show, env={"D": "d"})
     assert (hidden.text, hidden.err) == (f"{VALUE}||c|", "")
     wrong = stored.fw("run --env-file .env --only a", *show, status=2)
     assert wrong.out == b""
@@ -188,12 +188,12 @@ def test_an_unlocked_vault_is_locked_for_the_command(command: CommandLine, tmp_p
     given = {"FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(phrase)}
     command.fw("vault init --mode passphrase", env=given)
     command.fw("set token", stdin=VALUE, env=given)
-    if command.fw("vault unlock --for 5m", env=given, status=None).status != 0:
+    if command.fw("vault unlock --for 5m", env=given, status=None).status != 0:  # depends on the kernel
         pytest.skip("this kernel keeps no key")
     try:
         env = {"TOKEN": "fw://com.factorywager.cli/token", "FACTORYWAGER_INTERACTIVE": "0"}
         assert command.fw("run -- printenv TOKEN", env=env).text.strip() == VALUE
-        inner = command.fw("run --", sys.executable, "-m", "factorywager", "get", "token", env=env, status=None)
-        assert (inner.status, inner.out) != (0, VALUE.encode() + b"\n")
+        inner = command.fw("run --", sys.executable, "-m", "factorywager", "get", "token", env=env, status=5)
+        assert inner.out == b""
     finally:
         command.fw("vault lock", env=given)

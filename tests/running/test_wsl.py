@@ -52,7 +52,7 @@ def test_run_lists_its_variables_in_wslenv(command: CommandLine) -> None:
     assert command.fw("run", *show, env={"WSLENV": "MINE/p"}).out == b"MINE/p:API_TOKEN/w:PORT/w\n"
     assert command.fw("run", *show, env={"API_TOKEN": "mine"}).out == b"API_TOKEN/w:PORT/w\n"
     assert command.fw("run --no-inherit", *show).out == b"API_TOKEN/w:PORT/w\n"
-    assert command.fw("run", *show, env={"WSL_DISTRO_NAME": ""}).out == b""
+    assert command.fw("run", *show, env={"WSL_DISTRO_NAME": ""}, status=1).out == b""
 
 
 @pytest.mark.long
@@ -114,7 +114,8 @@ def test_project_on_a_windows_drive_works_if_its_path_is_typed_in_a_different_le
     assert command.fw("run -- printenv API_TOKEN").out == f"{TOKEN}\n".encode()
     assert TOKEN.encode() in command.fw("hook bash --update").out
     command.fw("vault backup", str(drive), "--sheet")
-    assert [command.fw(name, status=None).status for name in ("check", "status")] == [0, 0]
+    command.fw("check")
+    command.fw("status")
     command.fw("import --undo")
     assert TOKEN in (drive / "Shop/.env").read_text()
 
@@ -125,9 +126,9 @@ def test_a_windows_drive_is_never_treated_as_private(command: CommandLine, drive
     _import_project(command)
     (command.directory / "template").write_text("{{ API_TOKEN }}")
     for words in (("export", "--secrets"), ("inject", "template")):
-        assert "other users may be able to read out" in command.fw(*words, "-o", "out", "--force", status=None).err
-        assert "other users" not in command.fw(*words, "-o", str(drive.parent / "out"), "--force", status=None).err
-    assert "does not support named pipes" in command.fw("env-file pipe", status=None).err
-    rejected = command.fw("vault init", env={"FACTORYWAGER_HOME": str(drive / "vault")}, status=None)
+        assert "other users may be able to read out" in command.fw(*words, "-o", "out", "--force").err
+        assert "other users" not in command.fw(*words, "-o", str(drive.parent / "out"), "--force").err
+    assert "does not support named pipes" in command.fw("env-file pipe", status=17).err
+    rejected = command.fw("vault init", env={"FACTORYWAGER_HOME": str(drive / "vault")}, status=4)
     assert "no file permissions" in rejected.err
     assert "chmod" not in rejected.err

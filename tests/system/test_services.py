@@ -63,7 +63,10 @@ def test_run_and_doctor_work_if_the_home_directory_is_inaccessible(command: Comm
     fw = f'{unprivileged} "$PYTHON" -m factorywager'
     try:
         home.parent.chmod(0)
-        assert command.shell(f"{fw} run -- printenv API_TOKEN") == (0, b"made-up-4Fq9zLx27\n", "")
+        done = command.shell(f"{fw} run -- printenv API_TOKEN")
+        assert done.status == 0, done.err
+        assert done.out == b"made-up-4Fq9zLx27\n"
+        assert done.err == ""
         done = command.shell(f"{fw} doctor")
         assert done.status == 0, done
         assert b"stores.toml" not in done.out, done

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import os
 import re
-import subprocess
 import sys
 from pathlib import Path
 
@@ -17,22 +16,16 @@ from factorywager.blocking import HybridConfig, Secrets, SecretsManager
 from factorywager.blocking import secrets as imported_before
 from factorywager.stores.memory import MemoryStore
 from factorywager.testing import IsolatedSecrets, isolated
+from harness.command_line import CommandLine
 from harness.forks import fork, status_of
+from harness.in_process import fw
 
 SERVICE = "com.example.isolated"
 
 pytest_plugins = ["pytester"]
 
 
-def _cli(*words: str) -> int:
-    from factorywager.cli.main import main
-
-    return main(words)
-
-
-def test_every_api_and_store_name_uses_the_same_isolated_store(
-    isolated_secrets: IsolatedSecrets, capfd: pytest.CaptureFixture[str]
-) -> None:
+def test_every_api_and_store_name_uses_the_same_isolated_store(isolated_secrets: IsolatedSecrets) -> None:
     imported_before.set(SERVICE, "one", "1")
     asyncio.run(aio.secrets.set(SERVICE, "two", "2"))
     asyncio.run(factorywager.secrets.set(SERVICE, "three", "3"))
@@ -42,23 +35,21 @@ def test_every_api_and_store_name_uses_the_same_isolated_store(
     Secrets("secret-service").set(SERVICE, "seven", "7")
     Secrets("vault").set(SERVICE, "eight", "8")
     Secrets("auto").set(SERVICE, "nine", "9")
-    assert _cli("set", "ten", "10", "--service", SERVICE, "--quiet") == 0
-    assert _cli("--store", "auto", "set", "eleven", "11", "--service", SERVICE, "--quiet") == 0
+    fw(f"set ten 10 --service {SERVICE} --quiet")
+    fw(f"--store auto set eleven 11 --service {SERVICE} --quiet")
     words = "one two three four five six seven eight nine ten eleven"
     expected = {word: str(number) for number, word in enumerate(words.split(), 1)}
     for reader in (isolated_secrets.secrets, imported_before, Secrets(), Secrets("keychain"), blocking.secrets):
         assert reader.get_many(SERVICE) == expected
     assert asyncio.run(aio.secrets.get_many(SERVICE)) == expected
     assert HybridConfig(service=SERVICE).resolve("one") == "1"
-    capfd.readouterr()
-    assert _cli("get", "seven", "--service", SERVICE) == 0
-    assert capfd.readouterr().out == "7\n"
+    assert fw(f"get seven --service {SERVICE}").text == "7\n"
     assert not isolated_secrets.home.exists()
     assert isolated_secrets.attempts == []
 
 
 def test_doctor_does_not_access_the_real_keyring(isolated_secrets: IsolatedSecrets) -> None:
-    _cli("doctor", "--quiet")
+    fw("doctor --quiet")
     assert isolated_secrets.attempts == []
 
 
@@ -92,24 +83,18 @@ def test_client_created_during_isolation_uses_the_real_store_afterwards(
 
 
 @pytest.mark.long
-def test_subprocess_uses_a_separate_isolated_vault(isolated_secrets: IsolatedSecrets) -> None:
+def test_subprocess_uses_a_separate_isolated_vault(isolated_secrets: IsolatedSecrets, tmp_path: Path) -> None:
     isolated_secrets.secrets.set(SERVICE, "token", "of the parent")
-    command = [sys.executable, "-m", "factorywager"]
+    child = CommandLine(tmp_path)
+    child.env = dict(os.environ)  # exactly what a child process inherits
+    get = f"get token --service {SERVICE}"
 
-    def child(*words: str, store: str | None = None) -> subprocess.CompletedProcess[str]:
-        named = [] if store is None else ["--store", store]
-        return subprocess.run(
-            [*command, *named, *words, "--service", SERVICE], capture_output=True, text=True, input="", timeout=60
-        )
-
-    assert child("get", "token").returncode == 3
+    child.fw(get, status=3)
     isolated_secrets.children().set(SERVICE, "token", "for the child")
-    assert child("get", "token").stdout == "for the child\n"
+    assert child.fw(get).text == "for the child\n"
     assert isolated_secrets.secrets.get(SERVICE, "token") == "of the parent"
-    refused = child("get", "token", store="secret-service")
-    assert refused.returncode == 10
-    assert not refused.stdout
-    assert child("get", "token", store="auto").stdout == "for the child\n"
+    assert child.fw(f"--store secret-service {get}", status=10).out == b""
+    assert child.fw(f"--store auto {get}").text == "for the child\n"
 
 
 @pytest.mark.long
@@ -259,11 +244,8 @@ def test_documented_unittest_and_django_examples_pass(pytester: pytest.Pytester)
 
 
 @pytest.mark.external
-def test_write_commands_fail_on_the_memory_store(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("FACTORYWAGER_STORE", "memory")
-    command = [sys.executable, "-m", "factorywager"]
-    for words in (["set", "x"], ["store-token"], ["generate-jwt"]):
-        done = subprocess.run([*command, *words], input="made-up-value", capture_output=True, text=True, timeout=60)
-        assert done.returncode == 2
-        assert done.stdout == ""
-        assert "nothing was stored" in done.stderr
+def test_write_commands_fail_on_the_memory_store(command: CommandLine) -> None:
+    for line in ("set x", "store-token", "generate-jwt"):
+        done = command.fw(line, stdin="made-up-value", env={"FACTORYWAGER_STORE": "memory"}, status=2)
+        assert done.out == b""
+        assert "nothing was stored" in done.err

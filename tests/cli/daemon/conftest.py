@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import os
 import shutil
 import subprocess
@@ -17,13 +18,15 @@ from harness.default_store import dismiss_fallback_notice
 from harness.parts import require
 from harness.process import WAIT_TIMEOUT, eventually
 from harness.ready_client import NAMES, install, plain_calls, servers
-from harness.runner import Result
+from harness.runner import Result, Runner, Status, check_status
 
 __all__ = ["NAMES", "Ready"]
 
 
-class Ready:
+class Ready(Runner):
     """An installation, and a user with a vault.
+
+    `fw` runs the client. ``plain.fw``, ``served.fw`` and ``refused.fw`` also set or check who answers it.
 
     Args:
         home: everything lies there.
@@ -47,50 +50,62 @@ class Ready:
             "PLAIN_CALLS": str(self.calls),
             "TZ": "UTC",
         }
+        self._route = "any"
         dismiss_fallback_notice(self.env)
 
-    def __call__(
-        self,
-        *words: str,
-        stdin: bytes = b"",
-        env: Mapping[str, str] | None = None,
-        inside: Sequence[str] = (),
-        program: str = "fw",
-    ) -> Result:
-        """Run the client.
+    @property
+    def plain(self) -> Ready:
+        """The same user, whose commands run the plain program, through the same client."""
+        return self._with_route("plain")
 
-        Args:
-            inside: a program that starts it in another execution context.
-        """
+    @property
+    def served(self) -> Ready:
+        """The same user, whose commands must get their answer from the server."""
+        return self._with_route("served")
+
+    @property
+    def refused(self) -> Ready:
+        """The same user, whose commands must execute the plain program, while there is a server."""
+        return self._with_route("refused")
+
+    def _with_route(self, route: str) -> Ready:
+        other = copy.copy(self)
+        other._route = route
+        return other
+
+    def run_program(
+        self, *argv: str, stdin: bytes = b"", env: Mapping[str, str] | None = None, status: Status = 0
+    ) -> Result:
+        """Run the client under another name, or a program that starts it, such as a shell or a sandbox."""
+        done = self._finish(argv, stdin, env or {})
+        check_status(argv, done, status)
+        return done
+
+    def _execute(self, arguments: Sequence[str], stdin: bytes, env: Mapping[str, str]) -> Result:
+        return self._finish(["fw", *arguments], stdin, env)
+
+    def _finish(self, argv: Sequence[str], stdin: bytes, env: Mapping[str, str]) -> Result:
+        environment = {**self.env, **env}
+        if self._route == "plain":
+            environment["FACTORYWAGER_READY"] = "0"
+        if self._route == "refused":
+            assert self.servers
+
+        before = self.plain_calls
         done = subprocess.run(
-            [*inside, program, *words],
+            argv,
             input=stdin,
             capture_output=True,
             cwd=self.directory,
-            env={**self.env, **(env or {})},
+            env=environment,
             timeout=WAIT_TIMEOUT,
             check=False,
         )
+        if self._route == "served":
+            assert self.plain_calls == before, f"left to the plain program: {argv}"
+        if self._route == "refused":
+            assert self.plain_calls == before + 1, f"served: {argv}"
         return Result(done.returncode, done.stdout, done.stderr.decode())
-
-    def plain(self, *words: str, **named) -> Result:
-        """Run the plain program, through the same client."""
-        return self(*words, **{**named, "env": {**(named.get("env") or {}), "FACTORYWAGER_READY": "0"}})
-
-    def served(self, *words: str, **named) -> Result:
-        """Run the client, which must get its answer from the server."""
-        before = self.plain_calls
-        done = self(*words, **named)
-        assert self.plain_calls == before, f"left to the plain program: {words}"
-        return done
-
-    def refused(self, *words: str, **named) -> Result:
-        """Run the client, which must execute the plain program, while there is a server."""
-        assert self.servers
-        before = self.plain_calls
-        done = self(*words, **named)
-        assert self.plain_calls == before + 1, f"served: {words}"
-        return done
 
     @property
     def plain_calls(self) -> int:
@@ -114,7 +129,7 @@ class Ready:
 
     def start(self) -> int:
         """Have the client start a server; its number."""
-        self("get", "nothing")
+        self.fw("get nothing", status=3)
         return eventually(lambda: self.servers, "a server")[0]
 
     def stop(self) -> None:
@@ -142,7 +157,7 @@ def programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def ready(programs: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Ready]:
     """An installation with a server."""
     made = Ready(tmp_path_factory.mktemp("ready"), programs)
-    made.plain("set", "token", stdin=b"made-up-value")
+    made.plain.fw("set token", stdin="made-up-value")
     made.start()
     yield made
     made.stop()
@@ -152,6 +167,6 @@ def ready(programs: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[
 def fresh(programs: Path, tmp_path: Path) -> Iterator[Ready]:
     """An installation of the test's own, without a server."""
     made = Ready(tmp_path, programs)
-    made.plain("set", "token", stdin=b"made-up-value")
+    made.plain.fw("set token", stdin="made-up-value")
     yield made
     made.stop()

@@ -66,9 +66,9 @@ def test_plugin_that_reads_a_variable_on_import_bypasses_the_daemon(fresh: Ready
     fresh.start()
     for stage in ("prod", "prod", "prod", "dev"):
         env = {"DIRECTORY_STORE": str(fresh.home / stage)}
-        assert fresh("get", "--store", "directory", "key", env=env).out == f"made-up-{stage}\n".encode()
-    fresh.refused("get", "--store", "directory", "key")
-    assert fresh.served("get", "token").out == b"made-up-value\n"
+        assert fresh.fw("get --store directory key", env=env).out == f"made-up-{stage}\n".encode()
+    fresh.refused.fw("get --store directory key")
+    assert fresh.served.fw("get token").out == b"made-up-value\n"
 
 
 @pytest.mark.parametrize("name", ["LD_PRELOAD", "LD_AUDIT"])
@@ -81,7 +81,7 @@ def test_get_bypasses_the_daemon_if_ld_preload_or_ld_audit_is_set(fresh: Ready, 
     with subprocess.Popen([fresh.programs / "factorywager-plain", "serve", path], env=fresh.env) as server:
         try:
             eventually(lambda: fresh.servers, "a server")
-            assert fresh.refused("get", "token").out == b"made-up-value\n"
+            assert fresh.refused.fw("get token").out == b"made-up-value\n"
         finally:
             server.kill()
 
@@ -92,7 +92,7 @@ def _count_unread(pipe: int) -> int:
 
 @pytest.mark.parametrize("env", [{}, _PLAIN], ids=["daemon", "plain"])
 def test_get_writes_the_whole_value_to_a_full_nonblocking_pipe(ready: Ready, env: dict[str, str]) -> None:
-    ready.plain("set", "large", stdin=_LARGE)
+    ready.plain.fw("set large", stdin=_LARGE)
     calls = ready.plain_calls
     reading, writing = os.pipe()
     os.set_blocking(writing, False)
@@ -107,24 +107,23 @@ def test_get_writes_the_whole_value_to_a_full_nonblocking_pipe(ready: Ready, env
 
 
 def test_get_fails_at_a_file_size_limit_with_and_without_the_daemon(fresh: Ready) -> None:
-    fresh.plain("set", "large", stdin=_LARGE)
+    fresh.plain.fw("set large", stdin=_LARGE)
     limited = ["prlimit", "--fsize=4096"]
     fresh.env["PYTHONDONTWRITEBYTECODE"] = "1"  # Python would keep a truncated .pyc, which breaks later tests
-    fresh("get", "token", inside=limited)
+    fresh.run_program(*limited, "fw", "get", "token")
     eventually(lambda: fresh.servers, "a server")
     results = []
     for env in ({}, _PLAIN):
-        done = fresh("-c", "fw get large --color always > out", program="sh", inside=limited, env=env)
+        done = fresh.run_program(*limited, "sh", "-c", "fw get large --color always > out", env=env, status=16)
         results.append((done, (fresh.directory / "out").read_bytes()))
     assert results[0] == results[1]
-    assert results[0][0].status == 16
     assert results[0][1] == _LARGE[:4096]
     assert fresh.plain_calls == 4  # two `set`, the first `get`, and the one without the daemon
 
 
 def _read_wait(ready: Ready, *words: str) -> int:
     """Run the client; return the milliseconds that it waited for the daemon, which it caps at its own limit."""
-    return int(ready(*words, env={"SHOW_WAIT": "1"}).err.removeprefix("--waited="))
+    return int(ready.fw(*words, env={"SHOW_WAIT": "1"}, status=1).err.removeprefix("--waited="))
 
 
 @pytest.mark.parametrize("limit", [("--timeout", "1"), ("--timeout=1",)])
@@ -132,9 +131,9 @@ def test_client_waits_for_a_suspended_daemon_no_longer_than_the_timeout_option(
     fresh: Ready, limit: tuple[str, ...]
 ) -> None:
     os.kill(fresh.start(), signal.SIGSTOP)
-    fresh("get", "token", *limit)  # a waiting worker may answer this one
+    fresh.fw("get token", *limit)  # a waiting worker may answer this one
     assert _read_wait(fresh, "get", "token", *limit) <= 1000
-    assert fresh.refused("get", "token", *limit).out == b"made-up-value\n"
+    assert fresh.refused.fw("get token", *limit).out == b"made-up-value\n"
 
 
 def test_time_spent_waiting_for_the_daemon_is_deducted_from_the_timeout_if_the_keyring_hangs(
@@ -143,23 +142,22 @@ def test_time_spent_waiting_for_the_daemon_is_deducted_from_the_timeout_if_the_k
     """The client waits 5 s for the daemon, and the plain program deducts that from the timeout."""
     keyring.start()
     fresh.env |= {"DBUS_SESSION_BUS_ADDRESS": bus.address, "FACTORYWAGER_STORE": "secret-service"}
-    fresh.plain("set", "token", stdin=b"made-up-value")
+    fresh.plain.fw("set token", stdin="made-up-value")
     fresh.start()
-    assert fresh.served("get", "token").out == b"made-up-value\n"
+    assert fresh.served.fw("get token").out == b"made-up-value\n"
     keyring.freeze()
     words = ("get", "token", "--timeout", "3600")
     assert 0 < _read_wait(fresh, *words) <= 5000
     begun = time.monotonic()
-    done = fresh("--waited=3597000", "fw", *words, program="factorywager-plain")
+    done = fresh.run_program("factorywager-plain", "--waited=3597000", "fw", *words, status=11)
     assert time.monotonic() - begun >= 3
-    assert done.status == 11
     assert "within 3600 s" in done.err
 
 
 def test_oversized_helper_input_gives_the_same_error_as_without_the_daemon(ready: Ready) -> None:
     """`wc` counts what is left, so both have read equally much."""
     line = "head -c 20000000 /dev/zero | { git-credential-factorywager get; echo $?; wc -c; }"
-    done, plain = ready("-c", line, program="sh"), ready.plain("-c", line, program="sh")
+    done, plain = ready.run_program("sh", "-c", line), ready.plain.run_program("sh", "-c", line)
     assert (done.out.split()[0], done.err) == (plain.out.split()[0], plain.err)
     assert int(done.out.split()[1]) > 17_000_000
 
@@ -181,11 +179,11 @@ def test_helper_times_out_on_unclosed_stdin_with_and_without_the_daemon(ready: R
 def test_run_repeats_the_dotenv_override_warning_at_a_terminal_but_not_in_a_script(fresh: Ready) -> None:
     """A script sees it once; a person at a terminal sees it each time."""
     (fresh.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.API_TOKEN]\n')
-    fresh.plain("set", "API_TOKEN", stdin=b"made-up-token")
+    fresh.plain.fw("set API_TOKEN", stdin="made-up-token")
     (fresh.directory / ".env").write_text("API_TOKEN=made-up-outdated\n")
-    assert "warning" in fresh.plain("run", "true").err
+    assert "warning" in fresh.plain.fw("run true").err
     fresh.start()
-    assert fresh.served("run", "true").err == ""
+    assert fresh.served.fw("run true").err == ""
     terminal = Terminal([str(fresh.programs / "fw"), "run", "true"], env=fresh.env, directory=fresh.directory)
     assert terminal.end() == 0
     assert "warning" in terminal.screen
@@ -195,4 +193,4 @@ def test_client_binary_copied_elsewhere_finds_the_python_cli_on_the_path(fresh: 
     copy = fresh.home / "fw"
     copy.write_bytes((fresh.programs / "fw").read_bytes())
     copy.chmod(0o755)
-    assert fresh("get", "token", program=str(copy), env=_PLAIN).out == b"made-up-value\n"
+    assert fresh.run_program(str(copy), "get", "token", env=_PLAIN).out == b"made-up-value\n"

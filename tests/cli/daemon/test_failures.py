@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness.process import eventually
+from harness.runner import Result
 
 from .conftest import Ready
 
@@ -18,8 +19,8 @@ from .conftest import Ready
 @pytest.mark.long
 def test_one_daemon_answers_a_hundred_concurrent_clients(ready: Ready) -> None:
     with ThreadPoolExecutor(100) as pool:
-        answers = list(pool.map(lambda _: ready("get", "token"), range(100)))
-    assert {(done.status, done.out, done.err) for done in answers} == {(0, b"made-up-value\n", "")}
+        answers = list(pool.map(lambda _: ready.fw("get token"), range(100)))
+    assert {(done.out, done.err) for done in answers} == {(b"made-up-value\n", "")}
     assert len(ready.servers) == 1
 
 
@@ -39,7 +40,7 @@ def test_get_succeeds_if_the_daemon_is_suspended(fresh: Ready) -> None:
     server = fresh.start()
     os.kill(server, signal.SIGSTOP)
     for _ in range(2):  # a worker may be there for the first
-        assert fresh("get", "token") == (0, b"made-up-value\n", "")
+        assert fresh.fw("get token") == Result(0, b"made-up-value\n", "")
 
 
 @pytest.mark.long
@@ -48,10 +49,10 @@ def test_daemon_exits_when_a_package_is_installed(fresh: Ready) -> None:
     folder.mkdir()
     fresh.env["PYTHONPATH"] = f"{folder}{os.pathsep}{fresh.env['PYTHONPATH']}"
     server = fresh.start()
-    fresh.served("get", "token")
+    fresh.served.fw("get token")
     (folder / "another.py").write_text("")
     calls = fresh.plain_calls
-    assert fresh("get", "token").out == b"made-up-value\n"
+    assert fresh.fw("get token").out == b"made-up-value\n"
     assert fresh.plain_calls == calls + 1
     eventually(lambda: server not in fresh.servers, "the end of the server")  # another one may be there already
     assert fresh.start() != server
@@ -61,8 +62,7 @@ def test_daemon_exits_when_a_package_is_installed(fresh: Ready) -> None:
 @pytest.mark.parametrize("place", ["/dev/null", "{}/missing", "missing", "{}/long" + "/a" * 50, ""])
 def test_get_succeeds_if_the_runtime_directory_is_unusable(fresh: Ready, place: str) -> None:
     directory = place.format(fresh.runtime)
-    done = fresh("get", "token", env={"XDG_RUNTIME_DIR": directory})
-    assert done.status == 0
+    done = fresh.fw("get token", env={"XDG_RUNTIME_DIR": directory})
     assert done.out == b"made-up-value\n"
     assert done.err == ""
     assert list(fresh.runtime.iterdir()) == []

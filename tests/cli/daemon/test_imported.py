@@ -24,9 +24,8 @@ def shop(fresh: Ready) -> Ready:
     (fresh.directory / "package.json").write_text(json.dumps(package))
     (fresh.directory / ".env").write_text(f'# Shop\nPORT=3000\nDATABASE_URL="{_URL}"\nSESSION_SECRET={_SECRET}\n')
     (fresh.directory / ".env.test").write_text("DATABASE_URL=postgresql://localhost:5432/shop_test\n")
-    done = fresh.plain("import")
-    assert done.status == 0, done
-    fresh.plain("run", "true")  # caches the manifest, which a worker may not do
+    fresh.plain.fw("import")
+    fresh.plain.fw("run true")  # caches the manifest, which a worker may not do
     fresh.start()
     return fresh
 
@@ -34,8 +33,8 @@ def shop(fresh: Ready) -> Ready:
 def _run(shop: Ready, *, served: bool, env: dict[str, str] | None = None) -> Result:
     """Run with the daemon first, so that it is the first to see a change, and compare with the plain program."""
     words = ("run", "--", "env", "-u", "FACTORYWAGER_READY")
-    done = (shop.served if served else shop.refused)(*words, env=env)
-    assert done == shop.plain(*words, env=env)
+    done = (shop.served if served else shop.refused).fw(*words, env=env)
+    assert done == shop.plain.fw(*words, env=env)
     return done
 
 
@@ -58,8 +57,7 @@ def test_run_notices_a_dotenv_file_being_added_changed_and_removed(shop: Ready) 
     local.write_text("LOG_LEVEL=debug\n")
     assert _run(shop, served=True) == first
     local.write_text("LOG_LEVEL=debug\nSESSION_SECRET=development\n")
-    done = shop.refused("run", "--", "env")  # a worker writes no file
-    assert done.status == 0
+    done = shop.refused.fw("run -- env")  # a worker writes no file
     assert ".env was updated" in done.err
     assert "SESSION_SECRET" not in _parse(done)
     assert _run(shop, served=True).out.count(_SECRET.encode()) == 1
@@ -72,7 +70,7 @@ def test_run_stops_passing_a_secret_whose_reference_was_removed(shop: Ready) -> 
     (reference,) = re.findall(r"\$\{(\w+)\}", file.read_text())
     assert reference in _parse(_run(shop, served=True))
     file.write_text(re.sub(r"(?m)^DATABASE_URL=.*$", "DATABASE_URL=postgresql://localhost:5432/shop", file.read_text()))
-    done = shop.refused("run", "--", "env")  # `run` has a note to print
+    done = shop.refused.fw("run -- env")  # `run` has a note to print
     assert "DATABASE_URL" in done.err
     assert _URL not in _parse(done).values()
 
@@ -81,9 +79,9 @@ def test_daemon_gives_a_start_hook_values_unless_it_is_nested_in_run(shop: Ready
     (shop.home / ".local/share/factorywager/start-hooks").mkdir(0o700)
     words = ("run", "--changes", "--", "node", "app.js")
     stale = {"DATABASE_URL": "", "PORT": "3000"}  # as after a loader that read .env without the secrets
-    plain = shop.plain(*words, env=stale)  # creates the hooks' key, which a worker may not do
-    done = shop.served(*words, env=stale)
+    plain = shop.plain.fw(*words, env=stale)  # creates the hooks' key, which a worker may not do
+    done = shop.served.fw(*words, env=stale)
     assert f"DATABASE_URL={_URL}\0".encode() in done.out
     assert done == plain
     outer = ("env", "TURBO_FW_STARTED=off", "sh", "-c", 'env -u TURBO_FW_STARTED "$@"; exit $?', "sh")
-    assert shop.served(*words, inside=outer) == (1, b"", "")
+    assert shop.served.run_program(*outer, "fw", *words, status=1).output == ""

@@ -70,7 +70,7 @@ def test_client_installed_from_a_wheel_starts_its_own_daemon(tmp_path: Path, fre
     fresh.env["PYTHONPATH"] = sysconfig.get_path("platlib")  # the dependencies
     link = tmp_path / "fw"
     link.symlink_to(environment / "bin/fw")
-    assert fresh("get", "token", program=str(link)).out == b"made-up-value\n"
+    assert fresh.run_program(str(link), "get", "token").out == b"made-up-value\n"
     (server,) = eventually(lambda: fresh.servers, "a server")
     assert Path(f"/proc/{server}/cmdline").read_text().startswith(str(environment))
-    assert fresh("get", "token", program=str(link)).out == b"made-up-value\n"
+    assert fresh.run_program(str(link), "get", "token").out == b"made-up-value\n"

@@ -13,11 +13,13 @@ import pytest
 
 from harness.parts import require
 from harness.process import WAIT_TIMEOUT, eventually
+from harness.runner import Result
 
 from .conftest import Ready
 
 pytestmark = pytest.mark.long
 
+_ANSWER = Result(0, b"made-up-value\n", "")
 _FEW_FILES = ["sh", "-c", 'ulimit -Sn 1024; exec "$@"', "sh"]
 _SERVE = "import sys; from factorywager.cli.daemon.server import serve; serve(sys.argv[1], idle=float(sys.argv[2]))"
 
@@ -27,7 +29,7 @@ def test_no_daemon_starts_in_a_bwrap_sandbox(fresh: Ready, proc: tuple[str, ...]
     sandbox = [*require("bwrap"), "--dev-bind", "/", "/", "--unshare-pid", *proc]
     if subprocess.run([*sandbox, "true"], capture_output=True).returncode != 0:
         pytest.skip("this user may not make a sandbox")
-    assert fresh("get", "token", inside=sandbox) == (0, b"made-up-value\n", "")
+    assert fresh.run_program(*sandbox, "fw", "get", "token") == _ANSWER
     assert list(fresh.runtime.iterdir()) == []
 
 
@@ -46,8 +48,9 @@ def test_daemon_starts_in_a_container_and_does_not_keep_the_container_running(fr
         pytest.skip("this user may not make a PID namespace")
     is_shell = init.endswith("sh")
     container += [] if is_shell else [*require(init), "--"]
-    done = fresh("-c", _UNTIL_SERVED, program=init if is_shell else "sh", inside=container)
-    assert (done, fresh.servers) == ((0, b"made-up-value\n", ""), [])
+    done = fresh.run_program(*container, init if is_shell else "sh", "-c", _UNTIL_SERVED)
+    assert done == _ANSWER
+    assert fresh.servers == []
 
 
 def test_no_daemon_starts_if_pid_1_is_an_unknown_program(fresh: Ready) -> None:
@@ -56,26 +59,26 @@ def test_no_daemon_starts_if_pid_1_is_an_unknown_program(fresh: Ready) -> None:
     sandbox = [*require("bwrap"), "--dev-bind", "/", "/", "--unshare-pid", "--as-pid-1", "--proc", "/proc"]
     if subprocess.run([*sandbox, "true"], capture_output=True).returncode != 0:
         pytest.skip("this user may not make a sandbox")
-    assert fresh("-c", script, program=sys.executable, inside=sandbox) == (0, b"made-up-value\n", "")
+    assert fresh.run_program(*sandbox, sys.executable, "-c", script) == _ANSWER
     assert list(fresh.runtime.iterdir()) == []
 
 
 def test_no_daemon_starts_under_strace(fresh: Ready) -> None:
     tracer = [*require("strace"), "-f", "-o", os.devnull, "-e", "trace=none"]
-    assert fresh("get", "token", inside=tracer).out == b"made-up-value\n"
+    assert fresh.run_program(*tracer, "fw", "get", "token").out == b"made-up-value\n"
     assert list(fresh.runtime.iterdir()) == []
 
 
 def _is_served(ready: Ready, inside: list[str]) -> bool:
     calls = ready.plain_calls
-    assert ready("get", "token", inside=inside) == (0, b"made-up-value\n", "")
+    assert ready.run_program(*inside, "fw", "get", "token") == _ANSWER
     return ready.plain_calls == calls
 
 
 def test_daemon_started_by_node_is_replaced_for_a_shell_with_other_limits(fresh: Ready) -> None:
     """Node raises its limit of open files, and its children inherit that."""
     (node,) = require("node")
-    fresh("-e", 'require("child_process").execSync("fw get token")', program=node, inside=_FEW_FILES)
+    fresh.run_program(*_FEW_FILES, node, "-e", 'require("child_process").execSync("fw get token")')
     (first,) = eventually(lambda: fresh.servers, "a server")
     assert not _is_served(fresh, _FEW_FILES)
     eventually(lambda: first not in fresh.servers, "the end of the first server")
@@ -85,11 +88,11 @@ def test_daemon_started_by_node_is_replaced_for_a_shell_with_other_limits(fresh:
 def test_daemon_exits_after_declining_three_requests_in_a_row(fresh: Ready) -> None:
     server, other = fresh.start(), {"LC_ALL": "C"}
     for _ in range(2):
-        fresh.served("get", "token")
-        fresh.refused("get", "token", env=other)
-        fresh.refused("get", "token", env=other)
+        fresh.served.fw("get token")
+        fresh.refused.fw("get token", env=other)
+        fresh.refused.fw("get token", env=other)
     assert fresh.servers == [server]
-    fresh.refused("get", "token", env=other)
+    fresh.refused.fw("get token", env=other)
     eventually(lambda: not fresh.servers, "the end of the server")
 
 
@@ -124,7 +127,7 @@ def test_exiting_old_daemon_does_not_remove_the_new_daemons_socket(fresh: Ready)
 
 def test_doctor_reports_whether_the_daemon_is_running(fresh: Ready) -> None:
     def describe() -> str:
-        return json.dumps(json.loads(fresh("doctor", "--all", "--json").out)["sections"])
+        return json.dumps(fresh.fw("doctor --all --json").json()["sections"])
 
     os.kill(fresh.start(), signal.SIGKILL)  # its socket stays
     eventually(lambda: not fresh.servers, "the end of the server")

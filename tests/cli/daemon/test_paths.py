@@ -38,9 +38,9 @@ def user(programs: Path, tmp_path: Path, bus: Bus, keyring: GnomeKeyring) -> Ite
     made.env |= {"DBUS_SESSION_BUS_ADDRESS": bus.address, "HOME": str(bus.home)}
     declared = "".join(f"[secrets.KEY_{number}]\nrequired = false\n" for number in range(len(NAMES)))
     (made.directory / "factorywager.toml").write_text(f'[project]\nname = "{SERVICE}"\n[profiles.staging]\n{declared}')
-    assert made.plain(*SHOW).out.count(b"=made-up-") == len(NAMES)
+    assert made.plain.fw(*SHOW).out.count(b"=made-up-") == len(NAMES)
     made.start()
-    made.served(*SHOW)
+    made.served.fw(*SHOW)
     yield made
     made.stop()
 
@@ -64,10 +64,10 @@ def find_item(raw: RawService, name: str) -> str:
 
 
 def test_repeated_run_reads_keyring_items_by_cached_path_without_searching(user: Ready, bus: Bus) -> None:
-    expected = user.plain(*SHOW)
+    expected = user.plain.fw(*SHOW)
     for _ in range(2):
         with record_calls(bus) as calls:
-            assert user.served(*SHOW) == expected
+            assert user.served.fw(*SHOW) == expected
         assert (calls.count("SearchItems"), calls.count("GetSecrets")) == (0, 1)
 
 
@@ -77,11 +77,11 @@ def test_repeated_run_with_a_mostly_inherited_profile_searches_the_keyring_only_
     with keyring.raw() as raw:
         raw.create(bun_attributes(f"{SERVICE}/staging", "key-3"), b"made-up-staging")
     user.env["FACTORYWAGER_PROFILE"] = "staging"
-    expected = user.plain(*SHOW)
+    expected = user.plain.fw(*SHOW)
     assert b"KEY_3=made-up-staging\n" in expected.out
-    assert user.served(*SHOW) == expected
+    assert user.served.fw(*SHOW) == expected
     with record_calls(bus) as calls:
-        assert user.served(*SHOW) == expected
+        assert user.served.fw(*SHOW) == expected
     assert calls.count("SearchItems") == 2  # the profile's service, for both spellings of the names
 
 
@@ -125,11 +125,12 @@ def test_run_sees_another_programs_keyring_change_immediately(
     user: Ready, keyring: GnomeKeyring, change: Callable
 ) -> None:
     user.env["FACTORYWAGER_INTERACTIVE"] = "0"
-    before = user.served(*SHOW)
+    before = user.served.fw(*SHOW)
     with keyring.raw() as raw:
         change(keyring, raw)
-    first, second = user(*SHOW), user(*SHOW)
-    assert before != first == second == user.plain(*SHOW)
+    status = {add_duplicate: 13, lock_keyring: 8}.get(change, 0)
+    first, second = user.fw(*SHOW, status=status), user.fw(*SHOW, status=status)
+    assert before != first == second == user.plain.fw(*SHOW, status=status)
 
 
 def test_dbus_signals_invalidate_cached_paths_without_a_file_change(
@@ -138,10 +139,10 @@ def test_dbus_signals_invalidate_cached_paths_without_a_file_change(
     """The caller's data directory is an old copy, so the files that it sees never change."""
     shutil.copytree(bus.home / ".local/share", tmp_path / "data")
     user.env["XDG_DATA_HOME"] = str(tmp_path / "data")
-    user.served(*SHOW)
+    user.served.fw(*SHOW)
     with keyring.raw() as raw:
         swap_names(keyring, raw)
-    assert b"KEY_1=made-up-key-2\n" in user.served(*SHOW).out
+    assert b"KEY_1=made-up-key-2\n" in user.served.fw(*SHOW).out
 
 
 def test_run_sees_a_restored_keyring_file_immediately(user: Ready, keyring: GnomeKeyring, bus: Bus) -> None:
@@ -150,20 +151,20 @@ def test_run_sees_a_restored_keyring_file_immediately(user: Ready, keyring: Gnom
     backup = file.read_bytes()
     with keyring.raw() as raw:
         swap_names(keyring, raw)
-    assert b"KEY_1=made-up-key-2\n" in user.served(*SHOW).out
+    assert b"KEY_1=made-up-key-2\n" in user.served.fw(*SHOW).out
     file.write_bytes(backup)
     for path in (file, file.parent):
         os.utime(path, (time.time() + 5,) * 2)  # it compares whole seconds
-    done = user(*SHOW)
-    assert done == user.plain(*SHOW)
+    done = user.fw(*SHOW)
+    assert done == user.plain.fw(*SHOW)
     assert b"KEY_1=made-up-key-1\n" in done.out
 
 
 def test_concurrent_runs_get_the_same_values_and_keep_keyring_item_paths_cached(user: Ready, bus: Bus) -> None:
-    expected = user.plain(*SHOW)
+    expected = user.plain.fw(*SHOW)
     with ThreadPoolExecutor(4) as pool:
-        assert list(pool.map(lambda _: user(*SHOW), range(12))) == [expected] * 12
-    user.served(*SHOW)
+        assert list(pool.map(lambda _: user.fw(*SHOW), range(12))) == [expected] * 12
+    user.served.fw(*SHOW)
     with record_calls(bus) as calls:
-        assert user.served(*SHOW) == expected
+        assert user.served.fw(*SHOW) == expected
     assert "SearchItems" not in calls

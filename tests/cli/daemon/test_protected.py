@@ -17,10 +17,11 @@ def test_get_and_run_bypass_the_daemon_for_a_passphrase_protected_secret(fresh: 
     phrase.touch(0o600)
     phrase.write_text("made up of several words\n")
     for name in ("KEY", "PLAIN"):
-        assert fresh.plain("set", name, stdin=b"made-up-value").status == 0
-    assert fresh.plain("protect", "KEY", "--yes", "--passphrase-file", str(phrase)).status == 0
+        fresh.plain.fw("set", name, stdin="made-up-value")
+    fresh.plain.fw("protect KEY --yes --passphrase-file", str(phrase))
     fresh.start()
-    assert fresh.served("get", "PLAIN").out == b"made-up-value\n"
-    assert fresh.served("run", "--only", "PLAIN", "--", "true").status == 0
-    for words in (("get", "KEY"), ("run", "--", "env")):
-        assert fresh.refused(*words, env={"FACTORYWAGER_INTERACTIVE": "0"})[:2] == (LockedError.exit_status, b"")
+    assert fresh.served.fw("get PLAIN").out == b"made-up-value\n"
+    fresh.served.fw("run --only PLAIN -- true")
+    for line in ("get KEY", "run -- env"):
+        done = fresh.refused.fw(line, env={"FACTORYWAGER_INTERACTIVE": "0"}, status=LockedError.exit_status)
+        assert done.out == b""

@@ -32,11 +32,11 @@ GIT = b"protocol=https\nhost=example.com\nusername=alice\n\n"
 def shop(ready: Ready) -> Ready:
     """A project whose values are in the store, and credentials of tools."""
     (ready.directory / "factorywager.toml").write_text(MANIFEST)
-    ready.plain("allow")
-    ready.plain("set", "--service", SERVICE, "api-token", stdin=b"made-up-token")
-    ready.plain("helper", "git", "store", stdin=GIT.strip() + b"\npassword=made-up-password\n\n")
+    ready.plain.fw("allow")
+    ready.plain.fw("set --service", SERVICE, "api-token", stdin="made-up-token")
+    ready.plain.fw("helper git store", stdin=GIT.strip() + b"\npassword=made-up-password\n\n")
     login = {"ServerURL": "https://example.com", "Username": "alice", "Secret": "made-up-login"}
-    ready.plain("helper", "docker", "store", stdin=json.dumps(login).encode())
+    ready.plain.fw("helper docker store", stdin=json.dumps(login).encode())
     return ready
 
 
@@ -62,9 +62,9 @@ def _files(ready: Ready) -> dict[str, tuple[int, int]]:
 @pytest.mark.parametrize("case", SERVED)
 def test_command_result_is_the_same_with_and_without_the_daemon(shop: Ready, case: str) -> None:
     words = SERVED[case]
-    plain = shop.plain(*words)
+    plain = shop.plain.fw(*words, status=3 if case == "run a script" else 0)
     before = _files(shop)
-    assert shop.served(*words) == plain
+    assert shop.served.fw(*words, status=plain.status) == plain
     assert _files(shop) == before
     assert plain.out
 
@@ -73,29 +73,29 @@ def test_command_result_is_the_same_with_and_without_the_daemon(shop: Ready, cas
 def test_credential_helper_output_is_the_same_with_and_without_the_daemon(
     shop: Ready, tool: str, question: bytes
 ) -> None:
-    plain = shop.plain("helper", tool, "get", stdin=question)
+    plain = shop.plain.fw("helper", tool, "get", stdin=question)
     assert b"made-up" in plain.out
-    assert shop.served("helper", tool, "get", stdin=question) == plain
-    assert shop.served("get", program=f"{tool}-credential-factorywager", stdin=question) == plain
+    assert shop.served.fw("helper", tool, "get", stdin=question) == plain
+    assert shop.served.run_program(f"{tool}-credential-factorywager", "get", stdin=question) == plain
     (shop.directory / "question").write_bytes(question)
     line = f"fw helper {tool} get < question"
-    assert shop.served("-c", line, program="sh") == plain
-    assert shop.plain("get", program=f"{tool}-credential-factorywager", stdin=question) == plain
+    assert shop.served.run_program("sh", "-c", line) == plain
+    assert shop.plain.run_program(f"{tool}-credential-factorywager", "get", stdin=question) == plain
 
 
 def test_get_of_a_mistyped_name_gives_the_same_suggestion_with_and_without_the_daemon(shop: Ready) -> None:
-    plain = shop.plain("get", "API_TOKN")
+    plain = shop.plain.fw("get API_TOKN", status=3)
     assert "did you mean API_TOKEN?" in plain.err
-    assert shop.refused("get", "API_TOKN") == plain
+    assert shop.refused.fw("get API_TOKN", status=3) == plain
 
 
 def test_get_writes_exactly_one_audit_record_while_the_daemon_is_running(fresh: Ready) -> None:
     """The plain program writes the record, which names its process."""
-    fresh.plain("audit", "on")
+    fresh.plain.fw("audit on")
     fresh.start()
-    before = json.loads(fresh.plain("audit", "show", "--json").out)[-1]["number"]
-    assert fresh.refused("get", "token").out == b"made-up-value\n"
-    records = json.loads(fresh.plain("audit", "show", "--json").out)
+    before = fresh.plain.fw("audit show --json").json()[-1]["number"]
+    assert fresh.refused.fw("get token").out == b"made-up-value\n"
+    records = fresh.plain.fw("audit show --json").json()
     assert [each["command"] for each in records if each["number"] > before].count("get") == 1
 
 
@@ -121,7 +121,7 @@ def test_run_prompts_for_a_value_while_the_daemon_is_running(fresh: Ready) -> No
     (fresh.directory / "factorywager.toml").write_text(
         f'{MANIFEST}[secrets.ASKED]\nchain = ["prompt"]\nrequired = false\n'
     )
-    fresh.plain("set", "--service", SERVICE, "api-token", stdin=b"made-up-token")
+    fresh.plain.fw("set --service", SERVICE, "api-token", stdin="made-up-token")
     fresh.start()
     terminal = Terminal([str(fresh.programs / "fw"), "run", "env"], env=fresh.env, directory=fresh.directory)
     terminal.expect("ASKED")
@@ -193,16 +193,15 @@ def test_daemon_does_not_expose_an_unlocked_vault_outside_the_session_that_unloc
     passphrase.chmod(0o600)
     env = {"FACTORYWAGER_HOME": str(fresh.home / "locked"), "FACTORYWAGER_VAULT_MODE": "passphrase"}
     knowing = {**env, "FACTORYWAGER_VAULT_PASSPHRASE_FILE": str(passphrase)}
-    assert fresh.plain("set", "token", stdin=b"made-up-value", env=knowing).status == 0
+    fresh.plain.fw("set token", stdin="made-up-value", env=knowing)
     fresh.start()
-    fresh.served("get", "token")  # or it would give way to the inner `fw`, which has Python's LC_CTYPE
-    locked = fresh.plain("get", "token", env=env)
-    assert fresh.refused("get", "token", env=env) == locked
-    assert locked.status != 0
-    assert fresh.plain("vault", "unlock", env=knowing).status == 0
-    assert fresh.refused("get", "token", env=env).out == b"made-up-value\n"
-    inner = fresh("run", "fw", "get", "token", env=env)
-    assert (inner.status, inner.out) == locked[:2]
+    fresh.served.fw("get token")  # or it would give way to the inner `fw`, which has Python's LC_CTYPE
+    locked = fresh.plain.fw("get token", env=env, status=5)
+    assert fresh.refused.fw("get token", env=env, status=5) == locked
+    fresh.plain.fw("vault unlock", env=knowing)
+    assert fresh.refused.fw("get token", env=env).out == b"made-up-value\n"
+    inner = fresh.fw("run fw get token", env=env, status=5)
+    assert inner.out == locked.out
     assert inner.err.endswith(locked.err)  # after the note that `run` has nothing to give
-    assert fresh.plain("vault", "lock", env=env).status == 0
-    assert fresh.refused("get", "token", env=env) == locked
+    fresh.plain.fw("vault lock", env=env)
+    assert fresh.refused.fw("get token", env=env, status=5) == locked

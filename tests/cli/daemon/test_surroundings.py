@@ -50,7 +50,7 @@ ELSEWHERE = {
 @pytest.fixture
 def ready(ready: Ready) -> Ready:
     """A server that has just answered, so that it does not give way to the next caller from elsewhere."""
-    ready.served("get", "token")
+    ready.served.fw("get token")
     return ready
 
 
@@ -60,7 +60,7 @@ def test_client_in_another_execution_context_bypasses_the_daemon(ready: Ready, p
     require(inside[0])
     if subprocess.run([*inside, "true"], capture_output=True, env=ready.env).returncode != 0:
         pytest.skip("this user may not make such an execution context")
-    assert ready.refused("get", "token", inside=inside).out == b"made-up-value\n"
+    assert ready.refused.run_program(*inside, "fw", "get", "token").out == b"made-up-value\n"
 
 
 @pytest.mark.parametrize("known", [True, False])
@@ -79,18 +79,18 @@ def test_daemon_rejects_a_client_without_the_right_access_proof(known: bool) -> 
 @pytest.mark.parametrize("name", ["LC_ALL", "LANG", "PYTHONHASHSEED", "MALLOC_ARENA_MAX", "LD_BIND_NOW"])
 def test_different_locale_or_interpreter_variable_bypasses_the_daemon(ready: Ready, name: str) -> None:
     value = "C" if name.startswith("L") and name != "LD_BIND_NOW" else "1"
-    assert ready.refused("get", "token", env={name: value}).out == b"made-up-value\n"
+    assert ready.refused.fw("get token", env={name: value}).out == b"made-up-value\n"
 
 
 def test_daemon_honours_each_clients_factorywager_service_variable(ready: Ready) -> None:
     """`FACTORYWAGER_SERVICE` changes the entry."""
-    ready.plain("set", "--service", "com.example.other", "token", stdin=b"another-value")
-    assert ready.served("get", "token", env={"FACTORYWAGER_SERVICE": "com.example.other"}).out == b"another-value\n"
-    assert ready.served("get", "token").out == b"made-up-value\n"
+    ready.plain.fw("set --service com.example.other token", stdin="another-value")
+    assert ready.served.fw("get token", env={"FACTORYWAGER_SERVICE": "com.example.other"}).out == b"another-value\n"
+    assert ready.served.fw("get token").out == b"made-up-value\n"
 
 
 def test_no_daemon_starts_when_it_is_disabled(fresh: Ready) -> None:
-    assert fresh.plain("get", "token").out == b"made-up-value\n"
+    assert fresh.plain.fw("get token").out == b"made-up-value\n"
     assert fresh.servers == []
 
 
@@ -98,8 +98,9 @@ def test_no_daemon_starts_when_it_is_disabled(fresh: Ready) -> None:
     "words", [("version",), ("get", "--help"), ("get", "token", "--copy"), ("get",), ("run", "--mask", "true")]
 )
 def test_unsupported_commands_bypass_the_daemon(ready: Ready, words: tuple[str, ...]) -> None:
-    ready.plain(*words)  # some notes appear once
-    assert ready.plain(*words) == ready.refused(*words)
+    status = {("get",): 2, ("get", "token", "--copy"): 17}.get(words, 0)  # no name; no clipboard
+    ready.plain.fw(*words, status=status)  # some notes appear once
+    assert ready.plain.fw(*words, status=status) == ready.refused.fw(*words, status=status)
 
 
 def test_run_bypasses_the_daemon_if_it_must_pass_npm_credentials_in_an_open_file(ready: Ready) -> None:
@@ -108,18 +109,18 @@ def test_run_bypasses_the_daemon_if_it_must_pass_npm_credentials_in_an_open_file
     npm.write_text('#!/bin/sh\n[ "$1" = config ] && echo /no/npmrc || cat "${npm_config_globalconfig-/dev/null}"\n')
     npm.chmod(0o755)
     reference = {"TOKEN": "fw://com.factorywager.cli/token"}
-    assert ready.plain("run", "./npm", env=reference) == (0, b"", "")
-    assert ready.served("run", "./npm", env=reference).status == 0
+    assert ready.plain.fw("run ./npm", env=reference).output == ""
+    ready.served.fw("run ./npm", env=reference)
     login = {**reference, "npm_config_//registry.example/:_authToken": "made-up-token"}
-    assert b"_authToken=" in ready.refused("run", "./npm", env=login).out
+    assert b"_authToken=" in ready.refused.fw("run ./npm", env=login).out
 
 
 def test_git_helper_store_bypasses_the_daemon_only_if_it_has_something_to_write(ready: Ready) -> None:
     login = b"protocol=https\nhost=a.example\nusername=b\npassword=made-up"
-    assert ready.refused("helper", "git", "store", stdin=login).status == 0
-    assert ready.served("helper", "git", "store", stdin=login).status == 0  # nothing is left to write
+    ready.refused.fw("helper git store", stdin=login)
+    ready.served.fw("helper git store", stdin=login)  # nothing is left to write
 
 
 def test_identity_file_in_dev_fd_bypasses_the_daemon(ready: Ready) -> None:
-    ready.served("get", "token")
-    ready.refused("get", "token", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": "/dev/fd/5"})
+    ready.served.fw("get token")
+    ready.refused.fw("get token", env={"FACTORYWAGER_TEAM_IDENTITY_FILE": "/dev/fd/5"})

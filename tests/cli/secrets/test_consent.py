@@ -1,6 +1,5 @@
 """Commands lose a value or trust a project only with consent, and make no protected value readable."""
 
-import json
 from contextlib import closing
 from pathlib import Path
 from unittest.mock import Mock, patch
@@ -18,15 +17,11 @@ from factorywager.operations.previous_versions import find_previous_versions
 from factorywager.project.inventory import Inventory
 from factorywager.stores.vault.store import VaultStore
 from factorywager.system.terminal.prompts import Prompts
-from harness.in_process import run_in_process
+from harness.in_process import fw
 from harness.protection import make_unlocker, protect, read_stored, reveal
 
 PLAIN, LOCKED = Ref("shop", "plain"), Ref("shop", "locked")
 MANIFEST = Path("factorywager.toml")
-
-
-def fw(line, stdin=""):
-    return run_in_process(line.split(), stdin)
 
 
 @pytest.fixture
@@ -36,7 +31,7 @@ def store(tmp_path, monkeypatch):
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     monkeypatch.setattr(Session, "unlock_key", lambda _, program, record, refs: make_unlocker().ask(record, refs))
     for value in ("older", "example"):
-        assert fw(f"set fw://{PLAIN}", value).status == 0
+        fw(f"set fw://{PLAIN}", stdin=value)
     with closing(VaultStore()) as store:
         protect(store, *LOCKED, "example")
         yield store
@@ -51,22 +46,22 @@ def answer_at_terminal(monkeypatch, *, agrees):
 def test_delete_protect_and_copy_write_only_after_confirmation(store, monkeypatch, line):
     before = store.access.stamp()
     answer_at_terminal(monkeypatch, agrees=False)
-    assert fw(line).status == CanceledError.exit_status
+    fw(line, status=CanceledError.exit_status)
     assert store.access.stamp() == before
 
     answer_at_terminal(monkeypatch, agrees=True)
-    assert fw(f"{line} --dry-run").status == 0
+    fw(f"{line} --dry-run")
     assert store.access.stamp() == before
-    assert fw(line).status == 0
+    fw(line)
     assert store.access.stamp() != before
 
 
 def test_copying_a_protected_secret_over_an_unprotected_one_requires_the_yes_flag(store):
     line = f"copy fw://{LOCKED} fw://{PLAIN}"
-    assert fw(line).status == ConflictError.exit_status
+    fw(line, status=ConflictError.exit_status)
     assert read_stored(store, *PLAIN) == "example"
 
-    assert fw(f"{line} --yes").status == 0
+    fw(f"{line} --yes")
     assert reveal(store, *PLAIN) == "example" != read_stored(store, *PLAIN)
 
 
@@ -75,10 +70,9 @@ def test_copying_a_protected_secret_over_an_unprotected_one_requires_the_yes_fla
 def test_copying_a_protected_secret_requires_the_yes_flag_if_the_target_has_migration_undo_data(store, has_undo_data):
     Path(".env").write_text("API_TOKEN=example\n")
     line = "migrate .env --only API_TOKEN --service shop" if has_undo_data else "set fw://shop/api-token"
-    assert fw(line, "example").status == 0
+    fw(line, stdin="example")
 
-    copied = fw(f"copy fw://{LOCKED} fw://shop/api-token")
-    assert copied.status == (ConflictError.exit_status if has_undo_data else 0)
+    fw(f"copy fw://{LOCKED} fw://shop/api-token", status=ConflictError.exit_status if has_undo_data else 0)
     assert (read_stored(store, "shop", "api-token") == "example") == has_undo_data
 
 
@@ -88,11 +82,11 @@ def test_list_reads_a_secondary_store_only_for_unprotected_values_with_the_show_
         '[project]\nname = "shop"\n[sources.other]\nkind = "vault"\n'
         '[secrets.PLAIN]\nchain = ["other"]\n[secrets.LOCKED]\nchain = ["other"]\n'
     )
-    assert fw("project allow").status == 0
+    fw("project allow")
     monkeypatch.setenv("FACTORYWAGER_STORE", "memory")
 
     with patch.object(Inventory, "read_value", autospec=True, side_effect=Inventory.read_value) as read_value:
-        rows = json.loads(fw(f"list --json {option}").out)
+        rows = fw(f"list --json {option}").json()
     assert [call.args[1].variable for call in read_value.call_args_list] == read
     assert {row["name"]: row.get("value") for row in rows} == {"plain": "example" if read else None, "locked": None}
 
@@ -101,7 +95,7 @@ def test_copying_a_protected_secret_twice_succeeds_and_leaves_every_target_versi
     protect(store, *LOCKED, "newer")
     target = Ref("shop", "target")
     for _ in range(2):
-        assert fw(f"copy fw://{LOCKED} fw://{target}").status == 0
+        fw(f"copy fw://{LOCKED} fw://{target}")
 
     stored = Operations(store).stored()
     values = [run(stored.get_version(target, version.number)) for version in run(stored.versions(target))]
@@ -123,7 +117,7 @@ def test_delete_removes_the_manifest_declaration_after_a_prompt_but_not_with_the
 ):
     MANIFEST.write_text('[project]\nname = "shop"\n[secrets.PLAIN]\n')
     answer_at_terminal(monkeypatch, agrees=True)
-    assert fw(f"delete PLAIN {option}").status == 0
+    fw(f"delete PLAIN {option}")
     assert ("PLAIN" in MANIFEST.read_text()) == stays_declared
 
 
@@ -134,27 +128,27 @@ def test_delete_removes_the_value_from_the_team_file_only_if_the_user_chooses_th
 ):
     MANIFEST.write_text('[project]\nname = "shop"\n[secrets.PLAIN]\n')
     for line in ("team init alice", "team push PLAIN --yes"):
-        assert fw(line).status == 0
+        fw(line)
 
     answer_at_terminal(monkeypatch, agrees=False)  # a second question would cancel
     monkeypatch.setattr("factorywager.cli.secrets.team_offer.ask_team_question", Mock(return_value=answer))
-    assert fw("delete PLAIN").status == 0
+    fw("delete PLAIN")
     assert not run(Operations(store).exists(PLAIN))
-    assert fw(f"get fw://{PLAIN} --store team").out.strip() == team_value
+    assert fw(f"get fw://{PLAIN} --store team", status=0 if team_value else 3).out.strip() == team_value
 
 
 def test_rename_onto_an_existing_variable_keeps_its_other_profile_values(store, monkeypatch):
     MANIFEST.write_text('[project]\nname = "shop"\n[secrets.OLD]\n[secrets.NEW]\n[profiles.production]\n')
     values = {"OLD": "test", "OLD --profile production": "live", "NEW --profile production": "another"}
     for name, value in values.items():
-        assert fw(f"set {name}", value).status == 0
+        fw(f"set {name}", stdin=value)
 
-    assert fw("rename OLD NEW --yes").status == 0
+    fw("rename OLD NEW --yes")
     assert fw("get NEW --profile production").out.strip() == b"another"
 
-    assert fw("set OLD", "again").status == 0
+    fw("set OLD", stdin="again")
     answer_at_terminal(monkeypatch, agrees=True)
-    assert fw("rename OLD NEW").status == 0
+    fw("rename OLD NEW")
     assert fw("get NEW").out.strip() == b"again"
     assert fw("get NEW --profile production").out.strip() == b"another"
 
@@ -164,7 +158,7 @@ def test_rename_onto_an_existing_variable_keeps_its_other_profile_values(store, 
 def test_rename_changes_the_name_in_the_team_file_only_if_the_user_confirms(store, monkeypatch, agrees, team_name):
     MANIFEST.write_text('[project]\nname = "shop"\n[secrets.PLAIN]\n')
     for line in ("team init alice", "team push PLAIN --yes"):
-        assert fw(line).status == 0
+        fw(line)
 
     answer_at_terminal(monkeypatch, agrees=agrees)
     fw("rename PLAIN NEW")
@@ -175,18 +169,18 @@ def test_rename_changes_the_name_in_the_team_file_only_if_the_user_confirms(stor
 def test_set_replaces_a_hand_edited_dotenv_line_only_after_confirmation(store, monkeypatch):
     dotenv = Path(".env")
     dotenv.write_text("API_TOKEN=k3Jd8sLq0PzX7vBn\n")
-    assert fw("import .env --yes").status == 0
+    fw("import .env --yes")
     dotenv.write_text("API_TOKEN=t9Wm2RcY5hGa4eUf\n")
 
     for agrees in (False, True):
         answer_at_terminal(monkeypatch, agrees=agrees)
         monkeypatch.setattr(Session, "confirm", Mock())  # the question about the stored value
-        assert fw("set API_TOKEN --generate").status == 0
+        fw("set API_TOKEN --generate")
         assert ("t9Wm2RcY5hGa4eUf" not in dotenv.read_text()) == agrees
 
 
 def test_project_allow_dry_run_does_not_mark_the_project_as_trusted(store):
     MANIFEST.write_text('[project]\nname = "shop"\n[secrets.PLAIN]\n')
-    assert fw("project allow --dry-run").status == 0
-    assert json.loads(fw("project allow --json").out)["changed"]
-    assert not json.loads(fw("project allow --json").out)["changed"]
+    fw("project allow --dry-run")
+    assert fw("project allow --json").json()["changed"]
+    assert not fw("project allow --json").json()["changed"]

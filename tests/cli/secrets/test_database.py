@@ -45,4 +45,4 @@ def test_store_db_reads_a_url_from_stdin_and_rejects_additional_arguments(comman
 
 
 def test_store_db_names_the_missing_field_if_it_cannot_prompt(command: CommandLine) -> None:
-    assert 'cannot show the prompt "User"' in command.fw("store-db localhost 5432", status=None).err
+    assert 'cannot show the prompt "User"' in command.fw("store-db localhost 5432", status=8).err

@@ -53,7 +53,7 @@ def test_deleting_an_internal_service_requires_the_internal_flag(command: Comman
     team = ("--service", "com.factorywager.team")
     command.fw("set key", *team, "--internal", stdin="example-value")
     command.fw("delete --all", *team, "--yes", status=2)
-    assert "Deleted 1 secret of" in command.fw("delete --all", *team, "--yes", "--internal", status=None).err
+    assert "Deleted 1 secret of" in command.fw("delete --all", *team, "--yes", "--internal").err
 
 
 @pytest.mark.parametrize(("answer", "left"), [("y\n", 2), ("n\n", 4)])

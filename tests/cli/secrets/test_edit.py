@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import subprocess
 import sys
 import time
 from ast import literal_eval
@@ -14,6 +13,7 @@ import pytest
 from harness.command_line import CommandLine
 from harness.parts import require
 from harness.process import eventually
+from harness.runner import git
 from harness.terminal import Terminal
 
 OLD, NEW = f"made-up-{os.getpid()}-7Qb2aZ93", f"changed-{os.getpid()}-8Rc3bY84"  # other processes run these tests too
@@ -238,18 +238,17 @@ def test_edit_warns_and_suggests_a_wait_flag_if_the_editor_exits_immediately(tok
     assert "warning: true exited immediately" in done.err
     assert "--wait" in done.err
     _editor(token, NEW)
-    assert "warning" not in token.fw("edit token", status=None).err
+    assert "warning" not in token.fw("edit token").err
 
 
 @pytest.mark.external
 @pytest.mark.parametrize("line", ["~/vim", '"$HOME/vim" -u ~/rc', "LANG=C ${HOME}/vim", "~/vim '$HOME'"])
 def test_editor_is_expanded_as_git_does(line: str, token: CommandLine) -> None:
-    (git,) = require("git")
     log = _editor(token, NEW, f"{os.environ['HOME']}/vim")
     token.env["EDITOR"] = line
     (token.directory / "file").touch()
     env = {name: value for name, value in token.env.items() if name != "GIT_EDITOR"} | {"TMPDIR": str(token.directory)}
-    subprocess.run([git, "config", "--file", "file", "--edit"], cwd=token.directory, env=env, check=True, timeout=60)
+    git(token.directory, "config --file file --edit", env=env)
     expected = literal_eval(log.read_text())[0][:-1]
     token.fw("edit token")
     assert token.fw("get token").out == f"{NEW}\n".encode()

@@ -70,11 +70,9 @@ def test_check_and_run_fail_if_a_manifest_validation_regex_takes_over_a_second(
 ) -> None:
     _declare(command, pattern, value)
     for words in (("check",), ("run", "--", "true")):
-        done = command.fw(*words, status=None)
-        said = " ".join((done.output).split())
-        assert done.status != 0
-        assert "its pattern took more than 1 s" in said
-        assert value not in said
+        done = command.fw(*words, status=14)
+        assert "its pattern took more than 1 s" in done.unwrapped
+        assert value not in done.unwrapped
 
 
 @pytest.mark.long
@@ -95,8 +93,8 @@ def test_revoke_command_suggested_by_scan_works_for_a_name_starting_with_a_dash(
     command.fw("set -- -x", stdin="example_7Qb2aZ93kLm4")
     command.fw("set -- -x", stdin="example_8Rc3bY04pQn5")
     (command.directory / "notes").write_text("example_7Qb2aZ93kLm4\n")
-    done = command.fw("scan notes", status=None)
-    advice = re.findall(r"`(?:fw|factorywager) (secret revoke .*?)`", " ".join((done.output).split()))[0]
+    done = command.fw("scan notes", status=20)
+    advice = re.findall(r"`(?:fw|factorywager) (secret revoke .*?)`", done.unwrapped)[0]
     command.fw(*shlex.split(advice), "--done")
 
 
@@ -104,4 +102,4 @@ def test_init_keeps_template_braces_in_a_setting_as_text(command: CommandLine) -
     (command.directory / ".env").write_text("GREETING='Hello {{name}}'\nAPI_TOKEN={{ vault_api_token }}\n")
     command.fw("init")
     assert command.fw("run -- printenv GREETING").out == b"Hello {{name}}\n"
-    assert command.fw("run -- printenv API_TOKEN").out == b""
+    assert command.fw("run -- printenv API_TOKEN", status=1).out == b""

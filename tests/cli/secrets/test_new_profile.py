@@ -53,11 +53,11 @@ def test_set_with_a_new_profile_creates_it_and_keeps_all_existing_manifest_lines
     assert command.fw("get TOKEN").out == b"for-development\n"
     lines = iter(file.read_bytes().decode().splitlines(keepends=True))
     assert all(line in lines for line in text.splitlines(keepends=True))
-    assert "already allowed" in command.fw("allow", status=None).err
+    assert "already allowed" in command.fw("allow").err
 
 
 def test_new_profile_in_a_monorepo_app_leaves_the_root_manifest_unchanged(command: CommandLine, manifest) -> None:
-    assert command.shell("git init -q").status == 0
+    command.git("init -q")
     command.directory /= "web"
     command.directory.mkdir()
     (command.directory / "factorywager.toml").write_text('[project]\nname = "web"\n')
@@ -114,11 +114,11 @@ def test_import_from_stdin_asks_on_the_terminal_before_creating_a_profile(comman
     terminal.type("y\n")
     assert terminal.end() == 0, terminal.screen
     assert command.fw("get TOKEN --profile qa").out == b"Zq81mmTTa0291kkP\n"
-    assert command.fw("get TOKEN", status=None).status != 0
+    command.fw("get TOKEN", status=3)
 
 
 def test_status_lists_the_profiles(command: CommandLine, manifest) -> None:
-    assert "Profiles: default (selected), staging.\n" in command.fw("status", status=None).err
+    assert "Profiles: default (selected), staging.\n" in command.fw("status").err
     assert command.fw("status --json --profile staging").json()["profiles"] == [
         {"name": "default", "selected": False, "restricted": False},
         {"name": "staging", "selected": True, "restricted": False},
@@ -131,6 +131,6 @@ def test_check_lists_the_secrets_that_a_profile_inherits_from_the_default_profil
     manifest.write_text(MANIFEST.replace("staging = {}", 'staging = { inherits = ["default"] }'))
     for line in ("set TOKEN", "set OTHER", "set TOKEN --profile staging"):
         command.fw(line, stdin="made-up")
-    done = command.fw("check --profile staging --json", status=None)
+    done = command.fw("check --profile staging --json")
     assert done.err == "Inherited from the profile default: OTHER.\np: 2 variables, no problems found.\n"
     assert done.json()["inherited"] == ["OTHER"]

@@ -58,9 +58,8 @@ def test_commands_under_a_profile_do_not_change_a_value_inherited_from_the_defau
 ) -> None:
     reference = "shop/" + line.split()[1].lower().replace("_", "-")
     _store(shop, reference, b"made-up-first", b"made-up-dev")
-    done = shop.fw(line, env=_STAGING, status=None)
+    done = shop.fw(line, env=_STAGING, status=0 if "--missing-ok" in line else 3)
     assert _read(shop, reference) == b"made-up-dev"
-    assert (done.status == 0) == ("--missing-ok" in line)
     assert any(text in done.err for text in (f"fw://{reference}", "--service shop ", "--profile default")), done.err
 
 
@@ -103,7 +102,7 @@ def test_rotate_plan_and_undo_do_not_change_an_inherited_value(shop: CommandLine
     _store(shop, "shop/session-key", b"made-up-dev")
     shop.fw("rotate SESSION_KEY")
     rotated = _read(shop, "shop/session-key")
-    assert shop.fw("rotate SESSION_KEY --undo", env=_STAGING, status=None).status != 0
+    shop.fw("rotate SESSION_KEY --undo", env=_STAGING, status=3)
     assert "inherited" in shop.fw("rotate --plan --json", env=_STAGING).text
     assert _read(shop, "shop/session-key") == rotated
 
@@ -111,4 +110,4 @@ def test_rotate_plan_and_undo_do_not_change_an_inherited_value(shop: CommandLine
 def test_delete_by_fw_reference_removes_a_value_that_the_selected_profile_inherits(shop: CommandLine) -> None:
     _store(shop, "shop/api-key", b"made-up-dev")
     shop.fw("delete fw://shop/api-key", env=_STAGING)
-    assert _read(shop, "shop/api-key") == b""
+    assert shop.fw("get fw://shop/api-key", status=3).out == b""

@@ -38,7 +38,7 @@ def filled(command: CommandLine) -> CommandLine:
 
 def _values(command: CommandLine, *name: str) -> list[str]:
     """All that the entry has had, the oldest first; nothing if it is not there."""
-    versions = command.fw("history", *name, "--json", status=None)
+    versions = command.fw("history", *name, "--json", status=(0, 3))
     numbers = [each["version"] for each in versions.json()] if versions.status == 0 else []
     return [command.fw("get", *name, "--version", str(number)).text.strip() for number in numbers]
 

@@ -65,7 +65,7 @@ def test_delete_with_missing_ok_flag_warns_if_the_team_file_still_has_the_secret
 @pytest.mark.parametrize("verb", ["delete", "purge"])
 def test_deleting_a_project_entry_warns_that_the_shared_one_remains(verb: str, shop: CommandLine) -> None:
     shop.fw("set key", *SHARED, stdin="old")
-    assert "com.factorywager.cli/key keeps its value" in shop.fw("set key", stdin="new", status=None).err
+    assert "com.factorywager.cli/key keeps its value" in shop.fw("set key", stdin="new").err
     done = shop.fw(verb, "key")
     assert "key still has a value in the vault (com.factorywager.cli/key)" in done.err
 
@@ -75,8 +75,8 @@ def test_delete_under_a_profile_warns_that_an_inherited_value_remains(shop: Comm
     ci = {"FACTORYWAGER_PROFILE": "ci"}
     shop.fw("set TOKEN", stdin="default")
     shop.fw("set TOKEN", stdin="ci", env=ci)
-    assert "TOKEN still has a value in the vault (default)" in shop.fw("delete TOKEN", env=ci, status=None).err
-    assert "still has" not in shop.fw("delete TOKEN", status=None).err
+    assert "TOKEN still has a value in the vault (default)" in shop.fw("delete TOKEN", env=ci).err
+    assert "still has" not in shop.fw("delete TOKEN").err
 
 
 @pytest.mark.parametrize("fault", ["mistake", "writable by all"])
@@ -96,7 +96,7 @@ def test_get_with_a_broken_manifest_fails_only_for_names_that_may_belong_to_the_
     assert "ignoring the project" in done.err
     shop.fw("history key")
     for name in ("API_TOKEN", "missing"):
-        done = shop.fw("get", name, status=(2 if fault == "mistake" else 4))
+        done = shop.fw("get", name, status=2 if fault == "mistake" else 4)
         assert done.out == b""
 
 
@@ -104,5 +104,5 @@ def test_set_does_not_trust_a_manifest_that_was_changed_externally(shop: Command
     _extend_manifest(shop, '[commands.web]\nrun = ["echo", "allowed"]\n')
     shop.fw("allow")
     _extend_manifest(shop, '[commands.web]\nrun = ["echo", "pulled"]\n')
-    assert "Added OTHER_TOKEN" in shop.fw("set OTHER_TOKEN", stdin="example", status=None).err
+    assert "Added OTHER_TOKEN" in shop.fw("set OTHER_TOKEN", stdin="example").err
     shop.fw("run @web", status=4)

@@ -34,7 +34,7 @@ def _extend(shop: CommandLine, text: str) -> None:
     (shop.directory / "factorywager.toml").write_text(MANIFEST + text)
 
 
-def _run(shop: CommandLine, variable: str = "STRIPE_KEY", *options: str) -> str:
+def _read_variable(shop: CommandLine, variable: str = "STRIPE_KEY", *options: str) -> str:
     return shop.fw("run", *options, "--", "printenv", variable).text.strip()
 
 
@@ -46,7 +46,7 @@ def _set_outside(shop: CommandLine, name: str, value: bytes) -> Result:
     """Write an exact name, as the library or an earlier version does."""
     inside, shop.directory = shop.directory, shop.directory.parent
     try:
-        return shop.fw("set", name, *SHOP, stdin=value, status=None)
+        return shop.fw("set", name, *SHOP, stdin=value)
     finally:
         shop.directory = inside
 
@@ -68,7 +68,7 @@ def test_env_style_snake_case_and_reference_forms_of_a_name_address_the_same_sec
     shop: CommandLine, words: tuple[str, ...], env: dict[str, str]
 ) -> None:
     shop.fw("set", *words, stdin="example-new", env=env)
-    assert (_run(shop), _list_all(shop)) == ("example-new", ["local.shop/stripe-key"])
+    assert (_read_variable(shop), _list_all(shop)) == ("example-new", ["local.shop/stripe-key"])
     assert shop.fw("get", *words, env=env).out == b"example-new\n"
     assert shop.fw("get", *words, "--version", "1", env=env).out == b"example-old\n"
     for line in ("history", "diff", "restore", "rotate --driver generated", "delete"):
@@ -79,8 +79,8 @@ def test_env_style_snake_case_and_reference_forms_of_a_name_address_the_same_sec
 def test_value_set_in_a_profiles_service_is_used_by_run(shop: CommandLine) -> None:
     shop.fw("set STRIPE_KEY --service local.shop/live", stdin="example-live")
     assert _list_all(shop) == ["local.shop/stripe-key", "local.shop/live/STRIPE_KEY"]
-    assert _run(shop, "STRIPE_KEY", "--profile", "live") == "example-live"
-    assert "the profile live" in shop.fw("list", status=None).err
+    assert _read_variable(shop, "STRIPE_KEY", "--profile", "live") == "example-live"
+    assert "the profile live" in shop.fw("list").err
 
 
 @pytest.mark.parametrize("target", [("STRIPE_KEY", *SHOP), ("fw://local.shop/STRIPE_KEY",)])
@@ -89,7 +89,7 @@ def test_copy_to_an_env_style_name_overwrites_the_kebab_case_secret_instead_of_d
 ) -> None:
     shop.fw("set other", stdin="example-new")
     shop.fw("copy other", *target, "--yes")
-    assert (_run(shop), _list_all(shop)) == ("example-new", ["local.shop/other", "local.shop/stripe-key"])
+    assert (_read_variable(shop), _list_all(shop)) == ("example-new", ["local.shop/other", "local.shop/stripe-key"])
 
 
 def test_spellings_of_an_undeclared_name_share_one_entry(shop: CommandLine) -> None:
@@ -103,23 +103,27 @@ def test_set_offers_to_declare_a_variable_as_it_was_typed(shop: CommandLine) -> 
     done = shop.fw("set openai_api_key", stdin="example-key")
     assert (shop.directory / "factorywager.toml").read_text() == MANIFEST
     _follow(shop, done.err.replace("Run `", "run `"))
-    assert _run(shop, "openai_api_key") == "example-key"
+    assert _read_variable(shop, "openai_api_key") == "example-key"
     shop.fw("set OPENAI_API_KEY", stdin="example-new")
-    assert (_run(shop, "openai_api_key"), len(_list_all(shop))) == ("example-new", 2)
+    assert (_read_variable(shop, "openai_api_key"), len(_list_all(shop))) == ("example-new", 2)
 
 
 def test_two_declared_variables_may_differ_only_in_case(shop: CommandLine) -> None:
     _extend(shop, "[secrets.stripe_key]\n")
     shop.fw("delete stripe_key", *SHOP, status=3)
     assert "also has" not in shop.fw("set stripe_key", stdin="example-own").err
-    assert (_run(shop), _run(shop, "stripe_key")) == ("example-old", "example-own")
+    assert (_read_variable(shop), _read_variable(shop, "stripe_key")) == ("example-old", "example-own")
 
 
 def test_variables_with_the_same_legacy_alias_keep_separate_values(shop: CommandLine) -> None:
     for name in ("DATABASE_PASSWORD", "DB_PASSWORD"):
         shop.fw("set", name, stdin=name)
-    assert [_run(shop, name) for name in ("DATABASE_PASSWORD", "DB_PASSWORD")] == ["DATABASE_PASSWORD", "DB_PASSWORD"]
-    assert [shop.fw("delete DB_PASSWORD", status=None).status for _ in range(2)] == [0, 3]
+    assert [_read_variable(shop, name) for name in ("DATABASE_PASSWORD", "DB_PASSWORD")] == [
+        "DATABASE_PASSWORD",
+        "DB_PASSWORD",
+    ]
+    shop.fw("delete DB_PASSWORD")
+    shop.fw("delete DB_PASSWORD", status=3)
 
 
 def test_existing_duplicate_spellings_stay_readable_and_cause_a_warning(shop: CommandLine) -> None:
@@ -129,7 +133,7 @@ def test_existing_duplicate_spellings_stay_readable_and_cause_a_warning(shop: Co
     done = shop.fw("set STRIPE_KEY", *SHOP, stdin="example-new")
     assert "`fw run` still takes STRIPE_KEY from the vault (local.shop/stripe-key)" in done.err
     _follow(shop, done.err)
-    assert (_run(shop), len(_list_all(shop))) == ("example-new", 1)
+    assert (_read_variable(shop), len(_list_all(shop))) == ("example-new", 1)
 
 
 def test_service_outside_a_project_matches_names_exactly(shop: CommandLine) -> None:
@@ -176,7 +180,7 @@ def test_get_prints_the_same_value_that_fw_run_passes_for_file_and_json_field_so
     assert "`fw run` still takes FIRST from local" in shop.fw("set FIRST", stdin="example-stored").err
     shop.fw("set login", stdin=b'{"password": "example-part"}')
     for variable, value in (("FIRST", "example-file"), ("PART", "example-part")):
-        assert shop.fw("get", variable).text.strip() == _run(shop, variable) == value
+        assert shop.fw("get", variable).text.strip() == _read_variable(shop, variable) == value
     assert shop.fw("get login").out == b'{"password": "example-part"}\n'
     assert shop.fw("get STRIPE_KEY", env={"STRIPE_KEY": "example-exported"}).out == b"example-old\n"
 
@@ -191,7 +195,7 @@ def test_doctor_reports_duplicate_spellings_with_a_command_to_remove_one(shop: C
     (twins,) = shop.fw("doctor --json").json()["sections"]["project"]
     assert twins["detail"] == "local.shop has both stripe-key and STRIPE_KEY; `fw run` uses stripe-key"
     _follow(shop, twins["hint"])
-    assert (_run(shop), _list_all(shop)) == ("example-old", ["local.shop/stripe-key"])
+    assert (_read_variable(shop), _list_all(shop)) == ("example-old", ["local.shop/stripe-key"])
 
 
 def test_set_and_delete_warn_of_an_overriding_dotenv_line(command: CommandLine) -> None:
@@ -210,25 +214,25 @@ def test_list_fails_if_a_source_cannot_be_read(shop: CommandLine) -> None:
     done = shop.fw("list", status=2)
     assert b"stripe-key" in done.out
     assert "could not read far" in done.err
-    result = shop.fw("list --names")
-    assert (result.out, result.err) == (b"stripe-key\n", "")
+    names = shop.fw("list --names")
+    assert names.out == b"stripe-key\n"
+    assert names.err == ""
 
 
 @pytest.mark.long
 def test_commands_find_a_variable_stored_only_in_the_team_file(command: CommandLine) -> None:
     (command.directory / ".git").mkdir()
     (command.directory / ".env").write_text("API_TOKEN=Vx8Rm2Kq9TzLw4aa\n")
-    assert (
-        command.fw("team init alice", status=None).status == command.fw("import --store team", status=None).status == 0
-    )
+    command.fw("team init alice")
+    command.fw("import --store team")
     (listed,) = command.fw("list --json --show").json()
     assert (listed["name"], listed["store"], listed["value"]) == ("api-token", "team", "Vx8Rm2Kq9TzLw4aa")
     command.fw("rotate API_TOKEN --driver generated")
-    assert command.fw("get API_TOKEN").text.strip() == _run(command, "API_TOKEN") != "Vx8Rm2Kq9TzLw4aa"
-    assert "add `--store team`" in command.fw("history API_TOKEN", status=None).err
-    _follow(command, command.fw("set NEW_TOKEN", stdin="example-new", status=None).err)
+    assert command.fw("get API_TOKEN").text.strip() == _read_variable(command, "API_TOKEN") != "Vx8Rm2Kq9TzLw4aa"
+    assert "add `--store team`" in command.fw("history API_TOKEN", status=3).err
+    _follow(command, command.fw("set NEW_TOKEN", stdin="example-new").err)
     assert command.fw("get NEW_TOKEN --store team").out == b"example-new\n"
-    assert "add `--store team`" in command.fw("delete API_TOKEN", status=None).err
+    assert "add `--store team`" in command.fw("delete API_TOKEN", status=3).err
     command.fw("delete API_TOKEN --store team")
     command.fw("get API_TOKEN", status=3)
 
@@ -242,8 +246,8 @@ def test_commands_at_a_monorepo_root_find_the_variables_of_its_apps(command: Com
     (app / ".env").write_text("WEB_TOKEN=Vx8Rm2Kq9TzLw4aa\n")
     command.fw("import")
     assert command.fw("get WEB_TOKEN").out == b"Vx8Rm2Kq9TzLw4aa\n"
-    assert "apps/web" in command.fw("list", status=None).err
+    assert "apps/web" in command.fw("list").err
     (entry,) = _list_all(command)
     command.fw("set WEB_TOKEN --service", entry.rpartition("/")[0], stdin="example-new")
     assert (_list_all(command), command.fw("get WEB_TOKEN").out) == ([entry], b"example-new\n")
-    assert "keeps its own value in apps/web" in command.fw("set WEB_TOKEN", stdin="example-root", status=None).err
+    assert "keeps its own value in apps/web" in command.fw("set WEB_TOKEN", stdin="example-root").err

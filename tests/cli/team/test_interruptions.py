@@ -49,7 +49,8 @@ def read_as(reader, writer):
     for path in list(reader.home.rglob("team-seen")):
         shutil.rmtree(path)
     direct = f"{GET}://{reader.directory}/factorywager.production.team"
-    return (reader.fw(GET).out or reader.fw(direct).out).decode().strip()
+    statuses = (0, 3, 4, 12)  # a value, or it is not there, not for this reader, or in conflict
+    return (reader.fw(GET, status=statuses).text or reader.fw(direct, status=statuses).text).strip()
 
 
 def assert_finished(person, members):
@@ -66,7 +67,7 @@ def test_team_restrict_killed_at_any_write_completes_when_rerun(team):
         has_begun = (alice.directory / "factorywager.production.team").exists()
         assert not has_begun or "requires" in (alice.directory / "factorywager.toml").read_text()
         assert alice.fw(GET).text == f"{LIVE}\n", number
-        is_pushed = has_begun and alice.fw(PUSH, status=None).status == 0
+        is_pushed = has_begun and alice.fw(PUSH, status=(0, 12)).status == 0
         assert read_as(carol, alice) in ("", LIVE), number
         alice.fw("team restrict production bob")
         assert_finished(alice, ["alice", "bob"])
@@ -87,9 +88,9 @@ def test_team_remove_killed_at_any_write_completes_when_rerun(restricted, line):
         is_in_team = "bob" in [member["name"] for member in team["members"]]
         is_in_profile = "bob" in team["profiles"][0]["members"]
         if is_in_profile and not is_in_team:
-            assert alice.fw(PUSH, status=None).status != 0, number
+            alice.fw(PUSH, status=12)
         is_done = not is_in_profile and ("--profile" in line or not is_in_team)
-        alice.fw(line, status=(3 if is_done else 0))
+        alice.fw(line, status=3 if is_done else 0)
         assert len(alice.read_team()["exposed"]) == (1 if "--profile" in line else 2), number
         alice.fw(PUSH)
         assert_finished(alice, ["alice"])
@@ -102,7 +103,7 @@ def test_team_add_killed_at_any_write_completes_when_rerun(restricted, tmp_path)
     line = f"team add dave {dave.fw('team key').text} --profile production"
     for number in iterate_kills(alice, line):
         is_done = read_as(dave, alice) == LIVE
-        alice.fw(line, status=(12 if is_done else 0))
+        alice.fw(line, status=12 if is_done else 0)
         assert_finished(alice, ["alice", "bob", "dave"])
         assert [read_as(person, alice) for person in (bob, carol, dave)] == [LIVE, "", LIVE], number
 
@@ -118,9 +119,9 @@ def test_team_resolve_killed_at_any_write_completes_when_rerun(team):
     alice.git("pull -q")
     line = "team resolve API_KEY carol --profile production"
     for number in iterate_kills(alice, line):
-        done = alice.fw(GET, status=None)
+        done = alice.fw(GET, status=(0, 12))
         assert (done.status, done.text) in ((12, ""), (0, f"{NEW}\n")), number
-        alice.fw(line, status=(0 if done.status else 3))
+        alice.fw(line, status=0 if done.status else 3)
         assert_finished(alice, ["alice", "bob"])
         assert (read_as(bob, alice), len(alice.read_team()["exposed"])) == (NEW, 1), number
 

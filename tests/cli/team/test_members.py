@@ -31,9 +31,7 @@ def list_members(person):
 def test_team_add_grants_access_to_a_restricted_profile_only_with_the_profile_option(restricted, tmp_path):
     alice, _, _ = restricted
     dave = Colleague(tmp_path, "dave")
-    done = alice.fw(
-        f"team add dave {dave.fw('team key').text}", env={"FACTORYWAGER_PROFILE": "production"}, status=None
-    )
+    done = alice.fw(f"team add dave {dave.fw('team key').text}", env={"FACTORYWAGER_PROFILE": "production"})
     assert "dave cannot read production" in done.err
     alice.share()
     dave.clone()
@@ -66,23 +64,21 @@ def test_team_add_with_profile_option_adds_a_new_member_to_the_team_and_the_prof
 def test_team_remove_revokes_access_to_the_team_and_its_restricted_profiles(restricted):
     alice, bob, _ = restricted
     before = alice.read_files()
-    assert (
-        "Would remove bob from the team and from production." in alice.fw("team remove bob --dry-run", status=None).err
-    )
+    assert "Would remove bob from the team and from production." in alice.fw("team remove bob --dry-run").err
     assert alice.read_files() == before
-    assert alice.fw("team remove bob", env={"FACTORYWAGER_PROFILE": "production"}, status=None).err.splitlines() == [
+    assert alice.fw("team remove bob", env={"FACTORYWAGER_PROFILE": "production"}).err.splitlines() == [
         "Removed bob from the team and from production. Commit the change.",
         "Then run `fw rotate --exposed` to replace the 2 secrets that others know.",
     ]
     alice.push_value(NEW)
     alice.share()
     bob.git("pull -q")
-    assert [bob.fw(line).out for line in (GET, "get API_KEY")] == [b"", b""]
+    assert [bob.fw(line, status=4).out for line in (GET, "get API_KEY")] == [b"", b""]
 
 
 def test_team_remove_with_profile_option_revokes_access_to_that_profile_only(restricted):
     alice, bob, _ = restricted
-    assert "Removed bob from production. Commit" in alice.fw("team remove bob --profile production", status=None).err
+    assert "Removed bob from production. Commit" in alice.fw("team remove bob --profile production").err
     alice.push_value(NEW)
     alice.share()
     bob.git("pull -q")
@@ -117,8 +113,8 @@ def test_team_remove_by_someone_outside_a_restricted_profile_names_who_must_fini
     for person in (alice, carol):
         assert re.search(r"unfinished +production .*bob", person.fw("team list").text)
     alice.fw("set API_KEY --profile production --yes", stdin=NEW)
-    assert alice.fw("team push API_KEY --profile production", status=None).status != 0
-    assert "Removed bob from production." in alice.fw(find_command(done.err, "team remove"), status=None).err
+    alice.fw("team push API_KEY --profile production", status=12)
+    assert "Removed bob from production." in alice.fw(find_command(done.err, "team remove")).err
     alice.fw("team push API_KEY --profile production")
     assert list_members(alice) == (["alice", "carol"], ["alice"])
 
@@ -130,8 +126,8 @@ def test_profile_conflict_is_resolved_by_the_command_that_list_prints(restricted
     bob.push_value("bobs4Rt5Yu6Io7P")
     bob.git("commit -qam change")
     bob.git("pull -q --no-edit")
-    command = find_command(bob.fw("team list", status=None).err, "team resolve")
-    assert PROFILE_FILE in bob.fw(command.replace("MEMBER", "alice"), status=None).err
+    command = find_command(bob.fw("team list").err, "team resolve")
+    assert PROFILE_FILE in bob.fw(command.replace("MEMBER", "alice")).err
     assert bob.fw(f"{GET} --store team").text == f"{NEW}\n"
     assert bob.read_team()["conflicts"] == []
 
@@ -145,12 +141,12 @@ def test_team_repair_restores_a_damaged_or_deleted_team_file_of_a_restricted_pro
         file.write_text(whole.replace('"api-key","by":"alice"', '"api-key","by":"bob"') if damage == "line" else "")
         if damage == "deleted":
             file.unlink()
-    assert bob.fw(GET).out == b""
+    assert bob.fw(GET, status=14).out == b""
     assert "fw team repair" in bob.fw("team list").text
     before = bob.read_files()
     bob.fw("team repair --dry-run")
     assert bob.read_files() == before
-    assert PROFILE_FILE in bob.fw("team repair", status=None).err
+    assert PROFILE_FILE in bob.fw("team repair").err
     assert bob.fw(GET).text == f"{LIVE}\n"
     carol.fw("team repair")  # an outsider can still repair what she has
 
@@ -159,8 +155,7 @@ def test_team_repair_restores_a_profiles_team_file_that_a_git_commit_deleted(res
     alice, _, _ = restricted
     alice.git(f"rm -q {PROFILE_FILE}")
     alice.git("commit -qm mistake")
-    done = alice.fw("team remove bob", status=None)
-    assert done.status != 0
+    done = alice.fw("team remove bob", status=14)
     alice.fw(find_command(done.err, "team repair"))
     alice.fw("team remove bob")
     assert alice.fw(f"{GET} --store team").text == f"{LIVE}\n"
@@ -172,8 +167,7 @@ def test_team_repair_reports_a_profile_file_that_was_never_committed(team):
     alice.git("commit -qam incomplete")
     alice.git("push -q")
     bob.git("pull -q")
-    done = bob.fw("team repair", status=None)
-    assert done.status != 0
+    done = bob.fw("team repair", status=3)
     assert f"{PROFILE_FILE} was never committed" in done.err
     done = bob.fw("team remove carol", status=22)
     assert "The removal is not finished" in done.err
@@ -182,10 +176,10 @@ def test_team_repair_reports_a_profile_file_that_was_never_committed(team):
 def test_last_member_of_a_restricted_profile_can_be_readded_to_the_team_to_grant_access(restricted):
     alice, _, carol = restricted
     alice.fw("team remove bob --profile production")
-    assert "did you mean" not in alice.fw("team remove bob --profile production", status=None).err
+    assert "did you mean" not in alice.fw("team remove bob --profile production", status=3).err
     alice.share()
     carol.git("pull -q")
-    assert "add alice again" in carol.fw("team remove alice", status=None).err
+    assert "add alice again" in carol.fw("team remove alice").err
     carol.fw(f"team add alice {alice.fw('team key').text}")
     carol.share()
     alice.git("pull -q")
@@ -201,12 +195,12 @@ def test_team_trust_asks_for_confirmation_at_a_terminal(command):
         terminal.expect("[y/N]: ")
         terminal.type(f"{answer}\n")
         assert terminal.end() == status
-        command.fw("set token --store team", stdin="other", status=(12 if status else 0))
+        command.fw("set token --store team", stdin="other", status=12 if status else 0)
 
 
 def test_team_file_older_than_another_branchs_blocks_team_push_until_team_trust(restricted):
     alice, _, _ = restricted
-    assert "nothing to reset" in alice.fw("team trust", status=None).err
+    assert "nothing to reset" in alice.fw("team trust").err
     alice.git("switch -qc abandoned")
     alice.fw("team remove bob")
     alice.git("commit -qam remove")
@@ -216,7 +210,7 @@ def test_team_file_older_than_another_branchs_blocks_team_push_until_team_trust(
     for line, status in (("team trust --dry-run", 0), ("team trust", 2)):
         done = alice.fw(line, status=status)
         assert "bob" in done.output
-        assert alice.fw("team push API_KEY", status=None).status != 0
+        alice.fw("team push API_KEY", status=12)
     alice.fw("team trust --yes")
     alice.fw("team push API_KEY")
     alice.push_value(NEW)
@@ -229,7 +223,7 @@ def test_team_file_replaced_by_an_unrelated_one_is_rejected_until_team_trust(tea
     stranger.fw("team init mallory")
     stranger.fw(f"team add alice {alice.fw('team key').text}")
     (alice.directory / "factorywager.team").write_bytes((stranger.directory / "factorywager.team").read_bytes())
-    assert "`fw team trust`" in alice.fw("team list", status=None).err
+    assert "`fw team trust`" in alice.fw("team list", status=4).err
     done = alice.fw("team trust --yes")
     assert "mallory" in done.output
     assert alice.read_team()["me"] == "alice"

@@ -49,7 +49,7 @@ def create_team(root, files):
 def test_team_restrict_makes_a_profile_readable_only_by_the_caller_and_the_listed_members(team):
     alice, bob, carol = team
     alice.fw("allow")
-    assert alice.fw("team restrict production bob", status=None).err.splitlines() == [
+    assert alice.fw("team restrict production bob").err.splitlines() == [
         "Only alice and bob can read production. Everyone now needs fw 1.6.",
         "Commit the team files and factorywager.toml.",
         "Other members can still read the old values in git history, so then run `fw rotate --exposed`.",
@@ -82,14 +82,13 @@ def test_team_restrict_dry_run_reports_the_same_result_as_a_real_run_and_writes_
 def test_team_restrict_with_an_invalid_profile_or_member_fails_and_changes_no_file(team):
     alice, _, _ = team
     before = alice.read_files()
-    for words, message in {
-        "default bob": "the default profile cannot be restricted",
-        "prodution bob": "did you mean",
-        "../production": "unknown profile",
-        "production bob dave": "dave is not a member",
-    }.items():
-        done = alice.fw(f"team restrict {words}", status=None)
-        assert done.status != 0
+    for words, status, message in (
+        ("default bob", 2, "the default profile cannot be restricted"),
+        ("prodution bob", 2, "did you mean"),
+        ("../production", 2, "unknown profile"),
+        ("production bob dave", 3, "dave is not a member"),
+    ):
+        done = alice.fw(f"team restrict {words}", status=status)
         assert alice.read_files() == before
         assert message in done.err
 
@@ -111,8 +110,8 @@ def test_repeated_restrict_does_not_change_the_members(restricted):
     alice, _, carol = restricted
     before = alice.read_files()
     alice.fw("team restrict production bob")
-    for person, words in ((alice, "carol"), (alice, ""), (carol, "carol"), (carol, "alice bob")):
-        assert person.fw(f"team restrict production {words}", status=None).status != 0
+    for person, words, status in ((alice, "carol", 12), (alice, "", 12), (carol, "carol", 12), (carol, "alice bob", 4)):
+        person.fw(f"team restrict production {words}", status=status)
         assert person.read_files().items() <= before.items()
 
 
@@ -123,7 +122,7 @@ def test_team_restrict_raises_the_manifests_minimum_fw_version_only_if_it_is_too
     text = re.sub(r"(?m)^\[", "[tool.factorywager.", format_manifest(project=before))
     text = f'[project]\nname = "app"\n\n{text}'.replace("\n", "\r\n")
     alice = create_team(tmp_path, {"pyproject.toml": text})
-    assert "rotate" not in alice.fw("team restrict production", status=None).err
+    assert "rotate" not in alice.fw("team restrict production").err
     document = tomllib.loads((alice.directory / "pyproject.toml").read_text())
     assert document["project"] == {"name": "app"}
     assert document["tool"]["factorywager"]["project"]["requires"] == after
@@ -140,7 +139,7 @@ def test_team_commands_at_a_monorepo_root_manage_a_profile_declared_only_by_an_a
     alice.fw("set API_KEY --profile production --store team", stdin=LIVE)
     alice.directory = alice.directory.parent
     for line in ("team remove bob --profile production", "team remove bob"):
-        command = re.search(r"`fw (rotate .*?)`", alice.fw(line, status=None).err)[1]
+        command = re.search(r"`fw (rotate .*?)`", alice.fw(line).err)[1]
         assert b"to replace" in alice.fw(command).out
 
 
@@ -181,6 +180,6 @@ def test_team_restrict_fails_if_the_profiles_secrets_would_stay_in_the_main_team
 def test_restrict_reports_inheriting_profiles_and_shared_values(tmp_path):
     shared = '[secrets.SENTRY]\nchain = ["company"]\n[sources.company]\nkind = "team"\nservice = "company"\n'
     text = format_manifest(profiles='europe = { inherits = ["production"] }', secrets=shared)
-    said = create_team(tmp_path, {"factorywager.toml": text}).fw("team restrict production", status=None).err
+    said = create_team(tmp_path, {"factorywager.toml": text}).fw("team restrict production").err
     assert "The profile europe inherits from production" in said
     assert "team's value of SENTRY, so every member can still read it" in said

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
 from pathlib import Path
 from unittest.mock import patch
 
@@ -11,6 +10,7 @@ import pytest
 from factorywager.errors import AccessDeniedError
 from factorywager.project.manifest_file import ManifestChange
 from factorywager.project.project import Project
+from harness.runner import git
 from rules.local_team import CONFLICT, IN_TEAM, NEW, load_team
 
 pytestmark = pytest.mark.external
@@ -51,7 +51,7 @@ def damage_record(team):
 @pytest.fixture
 def shop(tmp_path_factory):
     team = load_team(tmp_path_factory)
-    subprocess.run(["git", "init", "-q", team.directory], check=True, timeout=60)
+    git(team.directory, "init -q")
     return team
 
 
@@ -146,12 +146,11 @@ def test_team_trust_shows_how_the_team_file_differs_before_asking_for_confirmati
 
 def test_team_trust_accepts_an_outdated_team_file_only_after_confirmation(tmp_path_factory):
     alice = load_team(tmp_path_factory, remove_bob_on_branch).alice
-    done = [
-        alice.fw("team trust", status=None),
-        alice.fw("team trust --dry-run", status=None),
-        alice.answer("team trust", "n"),
-    ]
-    assert [(each.status, "bob" in each.err) for each in done] == [(2, True), (0, True), (6, True)]
+    assert "bob" in alice.fw("team trust", status=2).err
+    assert "bob" in alice.fw("team trust --dry-run").err
+    declined = alice.answer("team trust", "n")
+    assert declined.status == 6
+    assert "bob" in declined.err
     alice.fw(f"set API_KEY {IN_TEAM}", stdin=NEW, status=CONFLICT)
     alice.answer("team trust", "y")
     alice.fw(f"set API_KEY {IN_TEAM}", stdin=NEW)
@@ -164,9 +163,8 @@ def test_team_trust_fails_if_the_team_file_changes_during_the_prompt(tmp_path_fa
 
 @pytest.mark.parametrize(("option", "is_warned"), [("", True), ("--force", False)])
 def test_second_team_init_fails_at_a_terminal_and_warns_in_a_script(shop, option, is_warned):
-    commit = "git -c user.name=Ada -c user.email=ada@example.com commit -qm"
-    script = f"git add *.toml; {commit} start; git branch early; git add .; {commit} team; git switch -q early"
-    subprocess.run(["sh", "-ec", script], cwd=shop.directory, check=True, timeout=60)
+    for line in ("add *.toml", "commit -qm start", "branch early", "add .", "commit -qm team", "switch -q early"):
+        git(shop.directory, line)
     assert shop.carol.answer("team init carol").status == CONFLICT
     assert shop.file.exists() is False
     done = shop.carol.fw(f"team init carol {option}")

@@ -29,7 +29,7 @@ def test_team_init_and_push_name_the_unmerged_git_branch_that_already_has_a_team
     _, bob = pair
     bob.git("fetch -q")
     before = bob.read_files()
-    assert "until origin/adopt is merged" in bob.fw("team push", status=None).err
+    assert "until origin/adopt is merged" in bob.fw("team push", status=3).err
     done = bob.fw("team init bob --dry-run")
     assert bob.read_files() == before
     assert "until origin/adopt is merged" in " ".join(done.err.split())
@@ -43,7 +43,7 @@ def test_init_in_a_subfolder_finds_the_team_of_a_local_branch(pair):
     alice.git("remote remove origin")
     alice.directory /= "web"
     alice.directory.mkdir()
-    assert "until adopt is merged" in alice.fw("team init alice", status=None).err
+    assert "until adopt is merged" in alice.fw("team init alice").err
 
 
 def test_team_init_works_after_the_team_file_was_deleted(pair):
@@ -73,14 +73,14 @@ def test_git_merge_of_two_unrelated_team_files_is_reported_and_team_repair_fixes
     bob.git("pull -q")
     for person in (alice, bob):
         for line in ("team list", "get API_KEY --store team"):
-            assert re.search(r"two unrelated teams: bob ran.*\n.*`fw team repair`", person.fw(line, status=None).err)
+            assert re.search(r"two unrelated teams: bob ran.*\n.*`fw team repair`", person.fw(line, status=14).err)
     done = alice.fw("team repair", status=14)
     assert done.out == b"local.shop/api-key of the second team\n"
     alice.git("commit -qam repair")
     alice.git("push -q origin HEAD:main")
     assert alice.read_team()["damaged"] == []
     bob.git("pull -q")
-    assert "`fw team trust`" in bob.fw("team list", status=None).err
+    assert "`fw team trust`" in bob.fw("team list", status=4).err
     bob.fw("team trust --yes")
     assert bob.fw("get API_KEY --store team").text == f"{DEVELOPMENT}\n"
 

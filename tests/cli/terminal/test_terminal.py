@@ -167,7 +167,7 @@ def test_delete_asks_for_confirmation(answer: str, status: int, start: Start, co
     terminal.expect("Delete com.factorywager.cli/x from the vault? [y/N]: ")
     terminal.type(f"{answer}\n")
     assert terminal.end() == status
-    command.fw("get x", status=(0 if status else 3))
+    command.fw("get x", status=0 if status else 3)
 
 
 @pytest.mark.parametrize(("key", "status"), [("\x04", 6), ("\x03", 130), ("y\x03", 130), ("y\x04\x04", 6)])
@@ -218,7 +218,6 @@ def test_changing_a_sealed_vaults_key_requires_confirmation(start: Start, comman
     own = ("--service", "com.factorywager.vault", "--internal")
     command.fw("set key", *own, "--yes", stdin="made up")
     for refused in (command.fw("delete key", *own, status=2), command.fw("set key", *own, stdin="another", status=2)):
-        assert refused.status == 2
         assert "this secret may be the only key to an encrypted vault" in refused.err
         assert "hint: add --yes" in refused.err
     terminal = start("delete", "key", *own)
@@ -309,7 +308,7 @@ def test_colour_is_used_only_at_a_terminal_without_no_color(start: Start, comman
     coloured = start("get", "nothing", NO_COLOR="", TERM="xterm")
     assert coloured.end() == 3
     assert "\x1b[1;31merror:\x1b[0m" in coloured.screen
-    assert "\x1b" not in command.fw("get nothing", env={"TERM": "xterm"}, status=None).err
+    assert "\x1b" not in command.fw("get nothing", env={"TERM": "xterm"}, status=3).err
 
 
 @pytest.mark.parametrize(
@@ -400,8 +399,8 @@ def test_migrate_offers_the_git_credential_helper_instead_of_references(start: S
     program.write_text(f'#!/bin/sh\nexec {sys.executable} -c "from factorywager.cli.helpers import git; git()" "$@"\n')
     program.chmod(0o755)
     path = f"{program.parent}:{command.env['PATH']}"
-    warned = command.fw("migrate --replace --dry-run", str(kept), status=None).err
-    assert "run `fw integrate git` to use the store instead" in " ".join(warned.split())
+    warned = command.fw("migrate --replace --dry-run", kept).unwrapped
+    assert "run `fw integrate git` to use the store instead" in warned
     terminal = start("migrate", "--replace", str(kept), PATH=path)
     terminal.expect("git can use fw as a credential helper")
     terminal.type("y\n")

@@ -38,14 +38,13 @@ def test_leases_page_documents_every_manifest_key_of_each_lease_issuer(issuer: s
 
 def test_documented_short_manifest_has_one_required_and_one_optional_secret(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(SHORT_EXAMPLE)
-    assert _statuses(command) == {"STRIPE_KEY": "missing_required", "SENTRY_DSN": "missing_optional"}
+    assert _statuses(command, status=3) == {"STRIPE_KEY": "missing_required", "SENTRY_DSN": "missing_optional"}
 
 
 @pytest.fixture
 def shop(command: CommandLine) -> CommandLine:
     """The example, word for word, in a repository that has what it extends."""
-    require("git")
-    subprocess.run(["git", "init", "-q", command.directory], check=True, timeout=60)
+    command.git("init -q")
     shared, own = command.directory / "shared", command.directory / "services" / "shop"
     shared.mkdir()
     (shared / "factorywager.toml").write_text('[project]\nname = "shared"\n[secrets.LOG_LEVEL]\nrequired = false\n')
@@ -80,8 +79,9 @@ def test_the_example_parses_as_documented(shop: CommandLine) -> None:
     assert Manifest(json.loads(json.dumps(manifest.document))).declarations["DB_HOST"].table == host.table
 
 
-def _statuses(shop: CommandLine, *arguments: str) -> dict[str, str]:
-    return {each["name"]: each["status"] for each in shop.fw("check --json", *arguments).json()["variables"]}
+def _statuses(shop: CommandLine, *arguments: str, status: int) -> dict[str, str]:
+    variables = shop.fw("check --json", *arguments, status=status).json()["variables"]
+    return {each["name"]: each["status"] for each in variables}
 
 
 def _set(shop: CommandLine, entry: str, value: str) -> None:
@@ -106,18 +106,18 @@ def test_the_example_runs_as_documented(shop: CommandLine) -> None:
         "GITHUB_TOKEN": "missing_optional",
         "GITHUB_APP_KEY": "missing_optional",
     }
-    assert _statuses(shop, "--profile", "dev") == missing
-    assert _statuses(shop)["DB_PASSWORD"] == "missing_required"
+    assert _statuses(shop, "--profile", "dev", status=3) == missing
+    assert _statuses(shop, status=3)["DB_PASSWORD"] == "missing_required"
     shop.fw("setup DB_PASSWORD --profile dev")
     _set(shop, "stripe-key", "sk_live_" + "a1B2" * 6)
     _set(shop, "tls/private-key", _PEM)
     _set(shop, "gcp-key", json.dumps({"prod": {"key": b64encode(b'{"type": "made up"}').decode()}}))
     _set(shop, "github-app-key", _PEM)
-    assert _statuses(shop, "--profile", "dev")["STRIPE_KEY"] == "invalid"
+    assert _statuses(shop, "--profile", "dev", status=14)["STRIPE_KEY"] == "invalid"
     _set(shop, "stripe-key", "sk_test_" + "a1B2" * 6)
     shop.fw("check --profile dev")
     web = 'echo "${GCP_KEY-no}${GOOGLE_APPLICATION_CREDENTIALS-no} $DATABASE_URL"; cat "$TLS_KEY"'
-    done = shop.fw("run --profile dev --scope web -- sh -c", web, status=None)
+    done = shop.fw("run --profile dev --scope web -- sh -c", web)
     first, _, key = done.text.partition("\n")
     assert first.startswith("nono postgresql://app:"), done.err
     assert first.endswith("@localhost:5432/shop")
@@ -126,7 +126,7 @@ def test_the_example_runs_as_documented(shop: CommandLine) -> None:
 
 def test_the_example_s_prod_profile_requires_a_reason_and_composes_the_url(shop: CommandLine) -> None:
     shop.fw("check --profile prod", status=2)  # nobody says why
-    found = _statuses(shop, "--profile", "prod", "--reason", "a test")
+    found = _statuses(shop, "--profile", "prod", "--reason", "a test", status=2)
     assert found["DB_PASSWORD"] == "failed"  # no package brings `openbao`, which may have it
     shop.env |= {"DB_HOST": "db.internal", "DB_PASSWORD": "made-up-and-long-enough"}
     line = ("run", "--profile", "prod", "--reason", "a test", "--only", "DATABASE_URL", "printenv", "DATABASE_URL")

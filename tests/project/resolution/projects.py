@@ -29,7 +29,7 @@ def manifest(text: str, named: Sequence[str] = ()) -> Manifest:
     return made
 
 
-class Shop:
+class ResolverProject:
     """A project, its store, and its environment.
 
     Args:

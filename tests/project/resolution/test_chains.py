@@ -16,7 +16,7 @@ from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import Terms
 from harness.plugin.repeats import often
 
-from .projects import Shop
+from .projects import ResolverProject
 
 _SOURCES = ("store", "env", "team", "prompt")
 _PROFILES = '[profiles.dev]\ninherits = ["default"]\n[profiles.prod]\ninherits = ["default"]\n'
@@ -154,7 +154,9 @@ def _try(root: Any) -> None:
         return Secret(f"typed for {declaration.variable}")
 
     named = [] if drawn.profile == "default" else [drawn.profile]
-    shop = Shop(drawn.text, drawn.entries, drawn.environment, named=named, root=str(root), store=store, ask=ask)
+    shop = ResolverProject(
+        drawn.text, drawn.entries, drawn.environment, named=named, root=str(root), store=store, ask=ask
+    )
     store.fails = "store" in drawn.failing
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always", UnreadableWarning)

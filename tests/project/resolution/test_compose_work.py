@@ -14,7 +14,7 @@ from factorywager.errors import TooLongError
 from factorywager.project.needs.usage import compare_with_code
 from harness.work import counted
 
-from .projects import Shop, manifest
+from .projects import ResolverProject, manifest
 
 
 def _make_chain(size: int, template: str = "${V%d}", order: int = 1) -> str:
@@ -41,7 +41,7 @@ def _count_calls(action: Callable[[], object]) -> int:
 
 @pytest.mark.parametrize("order", [1, -1], ids=["inputs first", "inputs last"])
 def test_chain_of_composed_variables_resolves_in_linear_time(order: int) -> None:
-    small, large = (Shop(_make_chain(size, order=order)) for size in (50, 200))
+    small, large = (ResolverProject(_make_chain(size, order=order)) for size in (50, 200))
     assert set(small.values().values()) == set(large.values().values()) == {"value"}
     assert _count_calls(large.outcomes) < 4.2 * _count_calls(small.outcomes)
 
@@ -49,13 +49,13 @@ def test_chain_of_composed_variables_resolves_in_linear_time(order: int) -> None
 @pytest.mark.long
 def test_chain_of_composed_variables_may_be_longer_than_the_recursion_limit() -> None:
     size = sys.getrecursionlimit() + 100
-    assert Shop(_make_chain(size, order=-1)).values(f"V{size}") == {f"V{size}": "value"}
+    assert ResolverProject(_make_chain(size, order=-1)).values(f"V{size}") == {f"V{size}": "value"}
 
 
 def test_compose_stops_building_values_once_an_input_exceeds_the_size_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("factorywager.model.filters._MAX_LENGTH", 1000)
     fan_out = "".join(f'[secrets.F{n}]\ncompose = "${{V6}}${{V6}}"\n' for n in range(50))
-    shop, found = Shop(_make_chain(6, "${V%d}${V%d}") + fan_out), list[Counter[str]]()
+    shop, found = ResolverProject(_make_chain(6, "${V%d}${V%d}") + fan_out), list[Counter[str]]()
     with counted(found):
         outcomes = shop.outcomes()
     assert {type(outcomes[f"F{n}"].error) for n in range(50)} == {TooLongError}

@@ -23,7 +23,7 @@ from factorywager.project.delivery import list_deliverable, list_withheld, selec
 from factorywager.stores.memory import MemoryStore
 from factorywager.stores.store import Terms
 
-from .projects import Shop, manifest
+from .projects import ResolverProject, manifest
 
 
 class Locked(MemoryStore):
@@ -44,19 +44,21 @@ class Locked(MemoryStore):
 
 
 def test_the_first_source_that_has_the_value_wins() -> None:
-    shop = Shop('[secrets.A]\n[secrets.B]\nchain = ["env", "store"]\n', {"a": "1", "b": "2"}, {"A": "3", "B": "4"})
+    shop = ResolverProject(
+        '[secrets.A]\n[secrets.B]\nchain = ["env", "store"]\n', {"a": "1", "b": "2"}, {"A": "3", "B": "4"}
+    )
     assert shop.values() == {"A": "1", "B": "4"}
     assert [str(each.source) for each in shop.outcomes().values()] == ["store (memory: shop/a)", "env ($B)"]
 
 
 def test_a_source_without_the_value_is_skipped() -> None:
-    shop = Shop("[secrets.A]\n", {}, {"A": "3"})
+    shop = ResolverProject("[secrets.A]\n", {}, {"A": "3"})
     (outcome,) = shop.outcomes().values()
     assert (outcome.value, list(map(str, outcome.tried))) == (Secret("3"), ["store (memory: shop/a) has no value"])
 
 
 def test_locked_source_fails_the_secret_instead_of_falling_through_to_the_next_source() -> None:
-    shop = Shop("[secrets.A]\n", {}, {"A": "3"}, store=Locked())
+    shop = ResolverProject("[secrets.A]\n", {}, {"A": "3"}, store=Locked())
     (outcome,) = shop.outcomes().values()
     assert outcome.status == "failed"
     assert outcome.value is None
@@ -67,13 +69,13 @@ def test_locked_source_fails_the_secret_instead_of_falling_through_to_the_next_s
 
 def test_failed_source_is_skipped_with_a_warning_if_on_failure_is_next() -> None:
     text = '[secrets.A]\nchain = [{ source = "store", on_failure = "next" }, "env"]\n'
-    shop = Shop(text, {}, {"A": "3"}, store=Locked())
+    shop = ResolverProject(text, {}, {"A": "3"}, store=Locked())
     with pytest.warns(UnreadableWarning, match="A: skipped store .*, which failed"):
         assert shop.values() == {"A": "3"}
 
 
 def test_an_empty_variable_counts_as_set() -> None:
-    shop = Shop(
+    shop = ResolverProject(
         "[secrets.A]\nmin_length = 1\n[secrets.B]\n[secrets.C]\ndefault = 'x'\n", {}, {"A": "", "B": "", "C": ""}
     )
     assert shop.statuses() == {"A": "invalid", "B": "resolved", "C": "resolved"}
@@ -82,7 +84,7 @@ def test_an_empty_variable_counts_as_set() -> None:
 
 def test_profile_uses_its_own_stored_secrets_and_inherits_the_missing_ones() -> None:
     text = '[profiles.dev]\ninherits = ["default"]\n[secrets.A]\n[secrets.B]\n'
-    shop = Shop(text, {"shop/dev/a": "dev", "shop/a": "default", "shop/b": "below"}, named=["dev"])
+    shop = ResolverProject(text, {"shop/dev/a": "dev", "shop/a": "default", "shop/b": "below"}, named=["dev"])
     assert shop.values() == {"A": "dev", "B": "below"}
 
 
@@ -90,19 +92,21 @@ def test_all_variables_are_read_from_a_source_in_one_batch() -> None:
     store = Locked()
     store.locked = False
     text = '[secrets.A]\n[secrets.B]\nchain = ["env", "store"]\n[secrets.C]\nchain = ["env"]\n[secrets.D]\n'
-    shop = Shop(text, {"a": "1", "b": "2"}, {"C": "3"}, store=store)
+    shop = ResolverProject(text, {"a": "1", "b": "2"}, {"C": "3"}, store=store)
     assert shop.values() == {"A": "1", "B": "2", "C": "3", "D": None}
     assert store.reads == [("shop", ["a", "b", "d"]), ("shop", ["D"])]  # what is missing, by its variable's name
 
 
 def test_later_source_is_not_read_if_an_earlier_one_has_the_value() -> None:
-    shop = Shop('[secrets.A]\nchain = ["env", "store"]\n', {}, {"A": "3"}, store=Locked())
+    shop = ResolverProject('[secrets.A]\nchain = ["env", "store"]\n', {}, {"A": "3"}, store=Locked())
     assert shop.values() == {"A": "3"}
 
 
 @pytest.mark.parametrize("service", ["com.factorywager.vault", "com.factorywager.bench.x"])
 def test_a_source_cannot_read_a_reserved_factorywager_service(service: str) -> None:
-    shop = Shop(f'[sources.theirs]\nkind = "store"\nservice = "{service}"\n[secrets.A]\nchain = ["theirs"]\n')
+    shop = ResolverProject(
+        f'[sources.theirs]\nkind = "store"\nservice = "{service}"\n[secrets.A]\nchain = ["theirs"]\n'
+    )
     (outcome,) = shop.outcomes().values()
     assert outcome.status == "failed"
     assert getattr(outcome.error, "code", None) == "ERR_SECRETS_ACCESS_DENIED"
@@ -112,7 +116,7 @@ def test_a_source_cannot_read_a_reserved_factorywager_service(service: str) -> N
 
 
 def _outcome(said: str, stored: str) -> tuple[str, str | None]:
-    (outcome,) = Shop(f"[secrets.A]\n{said}\n", {"a": stored}).outcomes().values()
+    (outcome,) = ResolverProject(f"[secrets.A]\n{said}\n", {"a": stored}).outcomes().values()
     return str(outcome.status), outcome.value.reveal() if outcome.value is not None else outcome.problem
 
 
@@ -167,14 +171,14 @@ def test_a_validation_error_names_the_rule_and_not_the_value(said: str, stored: 
     assert status == "invalid"
     assert why in str(problem)
     assert "hunter2" not in str(problem)
-    shop = Shop(f"[secrets.A]\n{said}\n", {"a": stored})
+    shop = ResolverProject(f"[secrets.A]\n{said}\n", {"a": stored})
     with pytest.raises(CorruptError, match=r"^A in the memory store ") as caught:
         shop.resolver.require(shop.outcomes())
     assert "hunter2" not in f"{caught.value} {caught.value.hint}"
 
 
 def test_secret_delivered_as_a_file_may_contain_nul_and_non_utf8_bytes() -> None:
-    shop = Shop('[secrets.A]\nas = { file = "a.bin" }\nencoding = "hex"\n', {"a": "00ff"})
+    shop = ResolverProject('[secrets.A]\nas = { file = "a.bin" }\nencoding = "hex"\n', {"a": "00ff"})
     (outcome,) = shop.outcomes().values()
     assert outcome.value is not None
     with outcome.value.lease() as view:
@@ -188,18 +192,22 @@ _PROFILES = '[profiles.prod]\ninherits = ["default"]\n[profiles.dev]\ninherits =
 
 def test_a_default_applies_except_to_a_secret_in_production() -> None:
     text = _PROFILES + "[secrets.A]\ndefault = 'd'\n[secrets.B]\nsecret = false\ndefault = 'd'\n"
-    assert Shop(text).statuses() == {"A": "defaulted", "B": "defaulted"}
-    assert Shop(text, named=["prod"]).statuses() == {"A": "missing_required", "B": "defaulted"}
+    assert ResolverProject(text).statuses() == {"A": "defaulted", "B": "defaulted"}
+    assert ResolverProject(text, named=["prod"]).statuses() == {"A": "missing_required", "B": "defaulted"}
 
 
 def test_a_default_of_the_wrong_type_is_invalid() -> None:
-    assert Shop("[secrets.A]\ntype = 'int'\ndefault = 'd'\n").statuses() == {"A": "invalid"}
+    assert ResolverProject("[secrets.A]\ntype = 'int'\ndefault = 'd'\n").statuses() == {"A": "invalid"}
 
 
 def test_required_can_be_true_false_or_a_list_of_profiles() -> None:
     text = _PROFILES + "[secrets.A]\n[secrets.B]\nrequired = false\n[secrets.C]\nrequired = ['prod']\n"
-    assert Shop(text).statuses() == {"A": "missing_required", "B": "missing_optional", "C": "missing_optional"}
-    assert Shop(text, named=["prod"]).statuses()["C"] == "missing_required"
+    assert ResolverProject(text).statuses() == {
+        "A": "missing_required",
+        "B": "missing_optional",
+        "C": "missing_optional",
+    }
+    assert ResolverProject(text, named=["prod"]).statuses()["C"] == "missing_required"
 
 
 @pytest.mark.parametrize(
@@ -214,7 +222,7 @@ def test_required_can_be_true_false_or_a_list_of_profiles() -> None:
     ],
 )
 def test_secret_is_generated_only_with_mint_and_is_then_stored_and_reused(generate: str, pattern: str) -> None:
-    shop = Shop(f"[secrets.A]\ngenerate = {generate}\npattern = '{pattern}'\n")
+    shop = ResolverProject(f"[secrets.A]\ngenerate = {generate}\npattern = '{pattern}'\n")
     assert shop.statuses() == {"A": "would_generate"}
     assert shop.stored("a") is None
     with warnings.catch_warnings():
@@ -226,7 +234,7 @@ def test_secret_is_generated_only_with_mint_and_is_then_stored_and_reused(genera
 
 
 def test_a_generated_value_is_stored_in_the_declared_encoding() -> None:
-    shop = Shop('[secrets.A]\ngenerate = { kind = "password" }\nencoding = "hex"\n')
+    shop = ResolverProject('[secrets.A]\ngenerate = { kind = "password" }\nencoding = "hex"\n')
     made = shop.values(mint=True)["A"]
     assert made is not None
     assert shop.stored("a") == made.encode().hex()
@@ -235,17 +243,17 @@ def test_a_generated_value_is_stored_in_the_declared_encoding() -> None:
 
 def test_a_value_is_generated_only_in_its_profiles_and_with_a_store_in_the_chain() -> None:
     text = _PROFILES + '[secrets.A]\ngenerate = { kind = "hex", in = ["dev"] }\n'
-    assert Shop(text).statuses(mint=True) == {"A": "missing_required"}
-    shop = Shop(text, named=["dev"])
+    assert ResolverProject(text).statuses(mint=True) == {"A": "missing_required"}
+    shop = ResolverProject(text, named=["dev"])
     assert shop.statuses(mint=True) == {"A": "resolved"}
     assert shop.stored("a", "shop/dev") is not None
-    assert Shop('[secrets.A]\nchain = ["env"]\ngenerate = { kind = "hex" }\n').statuses(mint=True) == {
+    assert ResolverProject('[secrets.A]\nchain = ["env"]\ngenerate = { kind = "hex" }\n').statuses(mint=True) == {
         "A": "missing_required"
     }
 
 
 def test_an_invalid_generated_value_is_not_stored() -> None:
-    shop = Shop('[secrets.A]\ngenerate = { kind = "password", length = 8 }\nmin_length = 9\n')
+    shop = ResolverProject('[secrets.A]\ngenerate = { kind = "password", length = 8 }\nmin_length = 9\n')
     assert shop.statuses(mint=True) == {"A": "failed"}
     assert shop.stored("a") is None
 
@@ -255,7 +263,7 @@ def test_composed_value_resolves_even_if_its_inputs_have_deliver_never() -> None
         '[secrets.C]\ncompose = "x${B}"\n[secrets.B]\ndeliver = "never"\ncompose = "u:${A|percent}@$$"\n'
         '[secrets.A]\ndeliver = "never"\n'
     )
-    shop = Shop(text, {"a": "p/w${B}"})
+    shop = ResolverProject(text, {"a": "p/w${B}"})
     assert shop.values("C") == {"C": "xu:p%2Fw%24%7BB%7D@$"}
 
 
@@ -268,15 +276,15 @@ def test_composed_value_resolves_even_if_its_inputs_have_deliver_never() -> None
     ],
 )
 def test_a_composed_value_inherits_the_status_of_its_inputs(inner: str, status: str) -> None:
-    assert Shop(f'[secrets.C]\ncompose = "x${{A}}"\n[secrets.A]\n{inner}\n').statuses("C") == {"C": status}
+    assert ResolverProject(f'[secrets.C]\ncompose = "x${{A}}"\n[secrets.A]\n{inner}\n').statuses("C") == {"C": status}
 
 
 def test_exactly_one_group_passes_with_one_secret_set_and_fails_with_none_or_both() -> None:
     text = "[secrets.A]\n[secrets.B]\n[groups.g]\nexactly_one = ['A', 'B']\n"
-    shop = Shop(text, {"a": "1"})
+    shop = ResolverProject(text, {"a": "1"})
     shop.resolver.require(shop.outcomes())
     for entries in ({}, {"a": "1", "b": "2"}):
-        shop = Shop(text, entries)
+        shop = ResolverProject(text, entries)
         with pytest.raises(NotFoundError, match="group g: exactly one of A, B"):
             shop.resolver.require(shop.outcomes())
 
@@ -292,7 +300,7 @@ def test_a_prompt_is_shown_only_if_needed_and_its_answer_is_not_stored() -> None
         return Secret("123456")
 
     text = '[secrets.OTP]\nchain = ["prompt"]\n[secrets.A]\nchain = ["store", "prompt"]\n'
-    shop = Shop(text, {"a": "1"}, ask=ask)
+    shop = ResolverProject(text, {"a": "1"}, ask=ask)
     assert shop.statuses() == {"OTP": "would_ask", "A": "resolved"}
     assert asked == []
     shop.resolver.require(shop.outcomes(), is_for_run=False)
@@ -310,7 +318,7 @@ def test_dismissing_one_prompt_skips_the_rest() -> None:
         asked.append(declaration)
         raise CanceledError("nothing was typed")
 
-    shop = Shop('[defaults]\nchain = ["prompt"]\n[secrets.A]\n[secrets.B]\n', ask=ask)
+    shop = ResolverProject('[defaults]\nchain = ["prompt"]\n[secrets.A]\n[secrets.B]\n', ask=ask)
     outcomes = shop.outcomes(ask=True)
     assert [each.status for each in outcomes.values()] == ["failed", "failed"]
     assert len(asked) == 1
@@ -322,7 +330,7 @@ def test_dismissing_one_prompt_skips_the_rest() -> None:
 
 
 def test_missing_and_invalid_variables_are_reported_in_one_error() -> None:
-    shop = Shop("[secrets.A]\n[secrets.B]\ntype = 'int'\n[secrets.C]\n", {"b": "hunter2", "c": "1"})
+    shop = ResolverProject("[secrets.A]\n[secrets.B]\ntype = 'int'\n[secrets.C]\n", {"b": "hunter2", "c": "1"})
     with pytest.raises(NotFoundError) as caught:
         shop.resolver.require(shop.outcomes())
     assert str(caught.value).splitlines() == [
@@ -336,7 +344,7 @@ def test_missing_and_invalid_variables_are_reported_in_one_error() -> None:
 
 def test_an_undeclared_name_fails_with_a_spelling_suggestion() -> None:
     with pytest.raises(ArgumentValueError) as caught:
-        Shop("[secrets.API_TOKEN]\n").outcomes("API_TOKN")
+        ResolverProject("[secrets.API_TOKEN]\n").outcomes("API_TOKN")
     assert "did you mean API_TOKEN?" in str(caught.value.hint)
 
 
@@ -371,12 +379,12 @@ web = ["S", "N"]
 def test_select_deliverable_filters_by_delivery_level_scope_and_name(
     level: str, more: Mapping[str, object], names: list[str]
 ) -> None:
-    shop = Shop(_LEVELS, {name.lower(): "1" for name in "SRGNF"})
+    shop = ResolverProject(_LEVELS, {name.lower(): "1" for name in "SRGNF"})
     assert list(select_deliverable(shop.resolver.manifest, shop.outcomes(), level, **more)) == names  # type: ignore[arg-type]
 
 
 def test_a_variable_without_a_value_is_not_delivered() -> None:
-    shop = Shop(_LEVELS, {"s": "1", "f": "1"})
+    shop = ResolverProject(_LEVELS, {"s": "1", "f": "1"})
     assert list(select_deliverable(shop.resolver.manifest, shop.outcomes("S", "R"), "run")) == ["S"]
 
 

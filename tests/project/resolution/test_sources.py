@@ -36,7 +36,7 @@ from harness.behaviours import lives
 from harness.parts import require
 from harness.process import eventually
 
-from .projects import Shop
+from .projects import ResolverProject
 
 _FILE = '[sources.team]\nkind = "file"\npath = "team.env"\n[secrets.A]\nchain = ["team", "env"]\n'
 _COMMAND = (
@@ -44,12 +44,12 @@ _COMMAND = (
 )
 
 
-def _one(shop: Shop) -> ValueOutcome:
+def _one(shop: ResolverProject) -> ValueOutcome:
     (outcome,) = shop.outcomes("A").values()
     return outcome
 
 
-def _failure(shop: Shop) -> FactoryWagerError:
+def _failure(shop: ResolverProject) -> FactoryWagerError:
     outcome = _one(shop)
     assert outcome.status == "failed", outcome
     assert outcome.error is not None
@@ -61,7 +61,7 @@ def test_chain_item_can_override_the_name_looked_up_in_a_store_env_or_file_sourc
     (tmp_path / "team.env").write_text("A=wrong\nB=of the file\n")
     for source, (name, found) in places.items():
         link = f'{{ source = "{source}", name = "{name}" }}'
-        shop = Shop(
+        shop = ResolverProject(
             f'[sources.team]\nkind = "file"\npath = "team.env"\n[secrets.A]\nchain = [{link}]\n',
             {"a": "wrong"},
             {"A": "wrong", "OTHER": "of the environment"},
@@ -79,10 +79,10 @@ def test_a_jwt_that_expires_soon_resolves_with_a_warning() -> None:
         return ".".join(urlsafe_b64encode(each).decode().rstrip("=") for each in (b'{"alg":"ES256"}', claims, b"x"))
 
     with pytest.warns(ExpiredWarning, match="A is a JWT that expires on 20"):
-        assert _one(Shop('[secrets.A]\ntype = "jwt"\n', {"a": token(13)})).status == "resolved"
+        assert _one(ResolverProject('[secrets.A]\ntype = "jwt"\n', {"a": token(13)})).status == "resolved"
     with warnings.catch_warnings():
         warnings.simplefilter("error", ExpiredWarning)
-        assert _one(Shop('[secrets.A]\ntype = "jwt"\n', {"a": token(15)})).status == "resolved"
+        assert _one(ResolverProject('[secrets.A]\ntype = "jwt"\n', {"a": token(15)})).status == "resolved"
 
 
 # --- files ----------------------------------------------------------------------------------
@@ -99,12 +99,12 @@ def test_a_jwt_that_expires_soon_resolves_with_a_warning() -> None:
 )
 def test_a_file_source_reads_dotenv_json_toml_and_yaml(tmp_path: Path, path: str, text: str) -> None:
     (tmp_path / path).write_text(text)
-    shop = Shop(_FILE.replace("team.env", path), root=str(tmp_path))
+    shop = ResolverProject(_FILE.replace("team.env", path), root=str(tmp_path))
     assert (shop.values(), _one(shop).source) == ({"A": "v 1"}, f"team ({tmp_path / path})")
 
 
 def test_a_missing_source_file_falls_through_to_the_next_source(tmp_path: Path) -> None:
-    shop = Shop(_FILE, {}, {"A": "env"}, root=str(tmp_path))
+    shop = ResolverProject(_FILE, {}, {"A": "env"}, root=str(tmp_path))
     assert shop.values() == {"A": "env"}
     assert str(_one(shop).tried[0]) == f"team ({tmp_path}{os.sep}team.env) does not exist"
 
@@ -112,7 +112,7 @@ def test_a_missing_source_file_falls_through_to_the_next_source(tmp_path: Path) 
 def test_file_source_replaces_the_profile_placeholder_in_its_path(tmp_path: Path) -> None:
     (tmp_path / "team.dev.env").write_text("A=dev")
     text = "[profiles.dev]\ninherits = ['default']\n" + _FILE.replace("team.env", "team.{profile}.env")
-    assert Shop(text, root=str(tmp_path), named=["dev"]).values() == {"A": "dev"}
+    assert ResolverProject(text, root=str(tmp_path), named=["dev"]).values() == {"A": "dev"}
 
 
 @pytest.mark.parametrize("path", ["../outside.env", "{tmp}/outside.env", "link.env"])
@@ -122,8 +122,8 @@ def test_a_file_outside_of_the_project_is_read_only_if_allowed(tmp_path: Path, p
     (tmp_path / "outside.env").write_text("A=out")
     (root / "link.env").symlink_to(tmp_path / "outside.env")
     text = _FILE.replace("team.env", path.replace("{tmp}", str(tmp_path)))
-    assert isinstance(_failure(Shop(text, {}, {"A": "env"}, root=str(root))), AccessDeniedError)
-    assert Shop(text, root=str(root), allowed=True).values() == {"A": "out"}
+    assert isinstance(_failure(ResolverProject(text, {}, {"A": "env"}, root=str(root))), AccessDeniedError)
+    assert ResolverProject(text, root=str(root), allowed=True).values() == {"A": "out"}
 
 
 @pytest.mark.parametrize(
@@ -132,7 +132,7 @@ def test_a_file_outside_of_the_project_is_read_only_if_allowed(tmp_path: Path, p
 )
 def test_an_unparsable_source_file_fails_instead_of_falling_through(tmp_path: Path, raw: bytes) -> None:
     (tmp_path / "team.env").write_bytes(raw)
-    assert isinstance(_failure(Shop(_FILE, {}, {"A": "env"}, root=str(tmp_path))), CorruptError)
+    assert isinstance(_failure(ResolverProject(_FILE, {}, {"A": "env"}, root=str(tmp_path))), CorruptError)
 
 
 @pytest.fixture
@@ -155,7 +155,7 @@ _SEALED = _FILE.replace("team.env", "team.env.age")
 @pytest.mark.parametrize("world", ["blocking", "asyncio"])
 def test_a_sealed_file_is_opened_with_the_identity_in_the_store(tmp_path: Path, sealed: str, world: str) -> None:
     there = {"PATH": os.environ["PATH"]}
-    shop = Shop(_SEALED, {"age-identity": sealed}, there, root=str(tmp_path))
+    shop = ResolverProject(_SEALED, {"age-identity": sealed}, there, root=str(tmp_path))
     flow = shop.resolver.resolve_all()
     found = blocking.run(flow) if world == "blocking" else asyncio.run(asynchronous.run(flow))
     assert found["A"].value == Secret("v 1")
@@ -166,20 +166,22 @@ def test_auth_identity_selects_where_the_age_identity_is_read_from(tmp_path: Pat
     there = {"PATH": os.environ["PATH"], "KEY": (tmp_path / "ssh").read_text()}
     for where in ("env:KEY", "store:key", "fw://shop/key"):
         text = _SEALED.replace('.age"\n', f'.age"\nauth = {{ identity = "{where}" }}\n')
-        assert Shop(text, {"key": sealed}, there, root=str(tmp_path)).values() == {"A": "v 1"}
+        assert ResolverProject(text, {"key": sealed}, there, root=str(tmp_path)).values() == {"A": "v 1"}
 
 
 @pytest.mark.external
 def test_a_sealed_file_that_cannot_be_decrypted_fails_with_the_reason(tmp_path: Path, sealed: str) -> None:
     there = {"PATH": os.environ["PATH"], "A": "env"}
-    error = _failure(Shop(_SEALED, {}, there, root=str(tmp_path)))
+    error = _failure(ResolverProject(_SEALED, {}, there, root=str(tmp_path)))
     assert isinstance(error, LockedError)
     assert "no identity was found in store (memory: shop/age-identity)" in str(error)
     (other,) = require("age-keygen")
     key = subprocess.run([other], check=True, capture_output=True, text=True, timeout=60).stdout
-    assert isinstance(_failure(Shop(_SEALED, {"age-identity": key}, there, root=str(tmp_path))), AuthenticationError)
+    assert isinstance(
+        _failure(ResolverProject(_SEALED, {"age-identity": key}, there, root=str(tmp_path))), AuthenticationError
+    )
     assert "install age" in str(
-        _failure(Shop(_SEALED, {"age-identity": sealed}, {"PATH": ""}, root=str(tmp_path))).hint
+        _failure(ResolverProject(_SEALED, {"age-identity": sealed}, {"PATH": ""}, root=str(tmp_path))).hint
     )
 
 
@@ -194,10 +196,12 @@ def _program(code: str, *arguments: str) -> str:
 def test_command_source_runs_only_if_the_project_is_trusted(tmp_path: Path) -> None:
     code = "import os, sys; open('ran', 'w'); print(sys.argv[1] + '|' + os.environ['B'])"
     text = _program(code, "{name}; $B")
-    assert isinstance(_failure(Shop(text, {}, {"A": "env", "B": "b"}, root=str(tmp_path))), AccessDeniedError)
+    assert isinstance(
+        _failure(ResolverProject(text, {}, {"A": "env", "B": "b"}, root=str(tmp_path))), AccessDeniedError
+    )
     assert not (tmp_path / "ran").exists()
     environment = {"B": "b", "FACTORYWAGER_VAULT_PASSPHRASE_FILE": "/x"}
-    assert Shop(text, {}, environment, root=str(tmp_path), allowed=True).values() == {"A": "the entry; $B|b"}
+    assert ResolverProject(text, {}, environment, root=str(tmp_path), allowed=True).values() == {"A": "the entry; $B|b"}
     assert (tmp_path / "ran").exists()
 
 
@@ -205,7 +209,7 @@ def test_command_source_runs_only_if_the_project_is_trusted(tmp_path: Path) -> N
 def test_a_program_s_output_is_cached_until_max_age(tmp_path: Path) -> None:
     counts = "import os; n = len(os.listdir('.')); open(str(n), 'w'); print(f'{n} times\\nbefore')"
     text = _program(counts).replace("[secrets.A]", 'max_age = "1h"\n[secrets.A]')
-    shop = Shop(text, {}, root=str(tmp_path), allowed=True)
+    shop = ResolverProject(text, {}, root=str(tmp_path), allowed=True)
     assert shop.values() == {"A": "0 times\nbefore"}
     assert shop.values(mint=True) == {"A": "1 times\nbefore"}  # what only looks keeps nothing
     assert shop.values(mint=True) == shop.values() == {"A": "1 times\nbefore"}
@@ -217,7 +221,7 @@ def test_a_program_s_output_is_cached_until_max_age(tmp_path: Path) -> None:
 @pytest.mark.external
 def test_the_error_of_a_failed_program_omits_its_output(tmp_path: Path) -> None:
     text = _program("import sys; sys.exit('hunter2')")
-    error = _failure(Shop(text, {}, {"A": "env"}, root=str(tmp_path), allowed=True))
+    error = _failure(ResolverProject(text, {}, {"A": "env"}, root=str(tmp_path), allowed=True))
     assert isinstance(error, PlatformError)
     assert "exited with status 1" in str(error)
     assert "hunter2" not in f"{error} {error.hint}"
@@ -225,13 +229,17 @@ def test_the_error_of_a_failed_program_omits_its_output(tmp_path: Path) -> None:
 
 @pytest.mark.external
 def test_a_program_with_empty_output_falls_through_to_the_next_source(tmp_path: Path) -> None:
-    assert Shop(_program("print()"), {}, {"A": "env"}, root=str(tmp_path), allowed=True).values() == {"A": "env"}
+    assert ResolverProject(_program("print()"), {}, {"A": "env"}, root=str(tmp_path), allowed=True).values() == {
+        "A": "env"
+    }
 
 
 @pytest.mark.external
 def test_a_hanging_program_fails_at_the_timeout(tmp_path: Path) -> None:
     text = _program("import os, select; open(f'{os.getpid()}.pid', 'w'); select.select([], [], [])")
-    assert isinstance(_failure(Shop(text, {}, {}, root=str(tmp_path), allowed=True, timeout=0.3)), DeadlineError)
+    assert isinstance(
+        _failure(ResolverProject(text, {}, {}, root=str(tmp_path), allowed=True, timeout=0.3)), DeadlineError
+    )
     eventually(lambda: not any(lives(int(file.stem)) for file in tmp_path.glob("*.pid")), "the program has ended")
 
 
@@ -239,8 +247,8 @@ def test_a_hanging_program_fails_at_the_timeout(tmp_path: Path) -> None:
 def test_generator_command_runs_only_if_the_project_is_trusted(tmp_path: Path) -> None:
     argv = [sys.executable, "-c", "print('made')"]
     text = f"[secrets.A]\ngenerate = {{ kind = 'command', command = {argv} }}\n"
-    assert Shop(text, root=str(tmp_path)).statuses(mint=True) == {"A": "failed"}
-    shop = Shop(text, root=str(tmp_path), allowed=True)
+    assert ResolverProject(text, root=str(tmp_path)).statuses(mint=True) == {"A": "failed"}
+    shop = ResolverProject(text, root=str(tmp_path), allowed=True)
     assert (shop.values(mint=True), shop.stored("a")) == ({"A": "made"}, "made")
 
 
@@ -251,13 +259,13 @@ def test_vault_source_reads_from_the_vault_instead_of_the_selected_store() -> No
     vault = Secrets("vault")
     vault.set("shop", "a", "of the vault")
     vault.close()
-    shop = Shop('[sources.safe]\nkind = "vault"\n[secrets.A]\nchain = ["safe"]\n', {"a": "of memory"})
+    shop = ResolverProject('[sources.safe]\nkind = "vault"\n[secrets.A]\nchain = ["safe"]\n', {"a": "of memory"})
     assert shop.values() == {"A": "of the vault"}
     shop.resolver.close()
 
 
 def test_unusable_store_source_fails_only_the_secrets_that_use_it() -> None:
-    shop = Shop(
+    shop = ResolverProject(
         '[sources.x]\nkind = "openbao"\n[secrets.A]\nchain = ["x", "env"]\n[secrets.B]\n', {"b": "1"}, {"A": "e"}
     )
     assert shop.statuses() == {"A": "failed", "B": "resolved"}
@@ -278,11 +286,13 @@ def test_unusable_store_source_fails_only_the_secrets_that_use_it() -> None:
 )
 def test_fw_references_in_an_environment_variable_are_resolved_but_not_recursively(text: str, value: str) -> None:
     entries = {"token": "p/w", "alias": "fw://shop/token", "doc": '{"k": "part"}'}
-    assert Shop("[secrets.A]\nchain = ['env']\n", entries, {"A": text}).values() == {"A": value}
+    assert ResolverProject("[secrets.A]\nchain = ['env']\n", entries, {"A": text}).values() == {"A": value}
 
 
 def test_stored_value_is_resolved_as_an_fw_reference_only_if_it_contains_nothing_else() -> None:
-    shop = Shop("[secrets.A]\n[secrets.B]\n", {"a": "fw://shop/token", "b": "see fw://shop/token", "token": "t"})
+    shop = ResolverProject(
+        "[secrets.A]\n[secrets.B]\n", {"a": "fw://shop/token", "b": "see fw://shop/token", "token": "t"}
+    )
     assert shop.values() == {"A": "t", "B": "see fw://shop/token"}
 
 
@@ -299,7 +309,9 @@ def test_stored_value_is_resolved_as_an_fw_reference_only_if_it_contains_nothing
     ],
 )
 def test_an_unresolvable_reference_is_a_failure(text: str, kind: type[FactoryWagerError], says: str) -> None:
-    shop = Shop("[secrets.A]\nchain = ['env']\n", {"token": "t", "com.example.other/x": "theirs"}, {"A": text})
+    shop = ResolverProject(
+        "[secrets.A]\nchain = ['env']\n", {"token": "t", "com.example.other/x": "theirs"}, {"A": text}
+    )
     error = _failure(shop)
     assert isinstance(error, kind)
     assert says in str(error)
@@ -307,7 +319,7 @@ def test_an_unresolvable_reference_is_a_failure(text: str, kind: type[FactoryWag
 
 def test_references_of_an_allowed_project_reach_other_services() -> None:
     entries = {"com.example.other/x": "theirs"}
-    shop = Shop("[secrets.A]\nchain = ['env']\n", entries, {"A": "fw://com.example.other/x"}, allowed=True)
+    shop = ResolverProject("[secrets.A]\nchain = ['env']\n", entries, {"A": "fw://com.example.other/x"}, allowed=True)
     assert shop.values() == {"A": "theirs"}
 
 
@@ -374,7 +386,7 @@ def test_store_and_file_sources_resolve_together_sync_and_async(tmp_path: Path) 
     """With both the blocking and the asyncio driver."""
     (tmp_path / "team.env").write_text("B=file")
     text = '[sources.team]\nkind = "file"\npath = "team.env"\n[secrets.A]\n[secrets.B]\nchain = ["team"]\n'
-    shop = Shop(text, {"a": "store"}, root=str(tmp_path))
+    shop = ResolverProject(text, {"a": "store"}, root=str(tmp_path))
     assert shop.values() == {"A": "store", "B": "file"}
     values: Mapping[str, ValueOutcome] = asyncio.run(asynchronous.run(shop.resolver.resolve_all()))
     assert {name: each.value for name, each in values.items()} == {"A": Secret("store"), "B": Secret("file")}

@@ -210,18 +210,17 @@ def test_env_file_fails_and_removes_the_pipe_if_its_helper_is_killed(
 
 
 def test_env_file_rejects_an_existing_or_git_tracked_path(project: CommandLine) -> None:
-    require("git")
     path = project.directory / ".env"
     path.write_text("mine")
     project.fw("env-file .env", status=12)
     assert path.read_text() == "mine"
-    _read(project, "git", "init", "-q")
-    _read(project, "git", "add", ".env")
+    project.git("init -q")
+    project.git("add .env")
     path.unlink()
     refused = project.fw("env-file .env", status=12)
     assert ".env is tracked by git" in refused.err
     os.mkfifo(project.directory / "pipe")
-    assert "another `fw project env-file` is using the pipe" in project.fw("env-file pipe", status=None).err
+    assert "another `fw project env-file` is using the pipe" in project.fw("env-file pipe", status=12).err
 
 
 def test_env_file_creates_no_pipe_if_a_value_is_missing(project: CommandLine) -> None:

@@ -84,10 +84,10 @@ def test_shell_hook_loads_a_value_appended_to_the_dotenv_file_at_the_next_prompt
 
 @pytest.mark.long
 def test_allow_shell_at_a_monorepo_root_also_enables_the_hook_for_its_apps(command: CommandLine) -> None:
-    _run(command, *require("git"), "init", "-q")
+    command.git("init -q")
     files = {".env": f"DB_PASSWORD={OTHER}\n", "web/.env": f"API_TOKEN={SECRET}\n"}
     import_files(command, files, *files)
-    assert "web" in command.fw("allow --shell", status=None).err
+    assert "web" in command.fw("allow --shell").err
     assert _run_shell(command, "bash", f"{_SHOW}cd web; {_SHOW}").stdout.splitlines() == [f"{SECRET}/"] * 2
 
 
@@ -122,7 +122,7 @@ def test_shell_hook_suggests_allow_shell_only_once_in_a_new_worktree(command: Co
     import_files(command, _FILES)
     commit(command, "factorywager.toml")
     command.fw("allow --shell")
-    _run(command, "git", "worktree", "add", "-q", "other")
+    command.git("worktree add -q other")
     done = _run_shell(command, "bash", "cd other; prompt; cd /; prompt; cd -; prompt")
     assert done.stderr.count("`fw allow --shell`") == 1
 

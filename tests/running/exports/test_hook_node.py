@@ -251,7 +251,7 @@ def test_the_hook_gets_no_secrets_after_a_monorepo_s_service_changes(
 def test_node_hook_gets_no_secrets_in_a_new_subfolder_whose_manifest_names_another_project(
     command: CommandLine,
 ) -> None:
-    _run_shell(command, "git init -q")
+    command.git("init -q")
     import_files(command, _FILES)
     _turn_on(command)
     write(command, {"app/factorywager.toml": '[project]\nname = "blog"\n'})

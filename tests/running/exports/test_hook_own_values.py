@@ -27,9 +27,7 @@ def test_an_update_leaves_an_edited_variable_alone(command: CommandLine, is_relo
     hashes = dict.fromkeys(["LOADED", "EDITED"], hash_value("old", load_hook_key()))
     state = HookState(str(command.directory.resolve()), "outdated", hashes)
 
-    done = command.fw(
-        "hook bash --update", env={HOOK_STATE: state.serialize(), "LOADED": "old", "EDITED": "mine"}, status=None
-    )
+    done = command.fw("hook bash --update", env={HOOK_STATE: state.serialize(), "LOADED": "old", "EDITED": "mine"})
 
     assert b"LOADED" in done.out
     assert b"EDITED" not in done.out

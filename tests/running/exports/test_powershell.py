@@ -249,7 +249,7 @@ def test_run_suggests_quotes_if_powershell_swallows_an_unquoted_at_command_name(
 ) -> None:
     done = run_powershell(f"cd p; factorywager run {words}", command.env, command.directory)
     assert "run '@dev'" in done.stderr
-    assert "PowerShell" not in command.fw("run", status=None).err
+    assert "PowerShell" not in command.fw("run", status=2).err
 
 
 def test_run_receives_arguments_unchanged_with_the_documented_powershell_quoting(command: CommandLine) -> None:

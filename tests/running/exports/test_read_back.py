@@ -89,10 +89,10 @@ def test_export_warns_of_a_dollar_sign_and_suggests_dotenv_expand(command: Comma
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n[secrets.DB]\n[secrets.OTHER]\n')
     command.fw("set DB", stdin="pa$word1")
     command.fw("set OTHER", stdin="made-up")
-    done = command.fw("export --secrets --format dotenv", status=None)
+    done = command.fw("export --secrets --format dotenv")
     assert done.out == b"DB='pa$word1'\nOTHER=made-up\n"
     assert "DB: Next.js, Vite and Bun will expand the $ in this value; use `--format dotenv-expand` only" in done.err
-    done = command.fw("export --secrets --format dotenv-expand", status=None)
+    done = command.fw("export --secrets --format dotenv-expand")
     assert (done.out, done.err) == (b"DB='pa\\$word1'\nOTHER=made-up\n", "")
     command.fw("set DB --yes", stdin="ab${HOME}cd")
     done = command.fw("export --secrets --format dotenv", status=2)

@@ -73,7 +73,7 @@ def allowed(command: CommandLine) -> CommandLine:
 @pytest.mark.parametrize("shell", ["bash", "zsh", "dash"])
 def test_export_skips_uid_so_that_the_script_does_not_fail(shell: str, allowed: CommandLine) -> None:
     command = allowed
-    done = command.fw("export", status=None)
+    done = command.fw("export")
     assert "skipped UID (reserved by the shell); use `fw run` instead" in done.err
     assert "in zsh only: skipped USERNAME" in done.err
     unset = command.fw("export --unset").out
@@ -93,7 +93,7 @@ def test_github_gets_no_name_that_its_runner_refuses(allowed: CommandLine) -> No
     command = allowed
     file = command.directory / "github_env"
     file.write_text("")
-    done = command.fw("export --format github", env={"GITHUB_ENV": str(file)}, status=None)
+    done = command.fw("export --format github", env={"GITHUB_ENV": str(file)})
     assert "skipped NODE_OPTIONS (reserved by the GitHub Actions runner)" in done.err
     assert [line.partition("<<")[0] for line in file.read_text().splitlines() if "<<" in line] == [
         "UID", "USERNAME", "AFTER",

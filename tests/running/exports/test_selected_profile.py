@@ -127,20 +127,17 @@ def test_export_keeps_the_caller_s_setting_in_ci_formats_but_ignores_it_in_json_
 
 
 def test_export_warns_if_it_overrides_the_caller_s_own_value_of_a_secret(shop: CommandLine) -> None:
-    assert "your own value of API_TOKEN" in shop.fw("export --secrets", env={"API_TOKEN": "mine"}, status=None).err
-    assert shop.fw("export --secrets", env={"API_TOKEN": SECRET}, status=None).err == ""
+    assert "your own value of API_TOKEN" in shop.fw("export --secrets", env={"API_TOKEN": "mine"}).err
+    assert shop.fw("export --secrets", env={"API_TOKEN": SECRET}).err == ""
 
 
 def test_export_reports_secrets_inherited_from_another_profile(shop: CommandLine) -> None:
     words = ("export", "--format", "json", "--profile", "production")
-    done = shop.fw(*words, "--secrets", status=None)
+    done = shop.fw(*words, "--secrets")
     assert done.json()["MAIL_TOKEN"] == _MAIL
     assert re.findall(r"\w+_TOKEN", done.err) == ["MAIL_TOKEN"]
-    assert (
-        "MAIL_TOKEN"
-        not in shop.fw(*words, status=None).err
-        + shop.fw(*words, "--secrets", "--except", "MAIL_TOKEN", status=None).err
-    )
+    assert "MAIL_TOKEN" not in shop.fw(*words).err
+    assert "MAIL_TOKEN" not in shop.fw(*words, "--secrets", "--except", "MAIL_TOKEN").err
 
 
 @pytest.mark.parametrize(("line", "status"), [("export --secrets --format dotenv", 0), ("inject template", 3)])

@@ -11,7 +11,7 @@ from factorywager.operations import Operations
 from factorywager.testing import IsolatedSecrets
 from harness.command_line import CommandLine
 from harness.servers.openbao import Development
-from project.resolution.projects import Shop
+from project.resolution.projects import ResolverProject
 
 _PROJECT = """[profiles.prod]
 inherits = ["default"]
@@ -39,8 +39,8 @@ def login(server: Development) -> dict[str, str]:
     }
 
 
-def _shop(server: Development, login: dict[str, str], *, allowed: bool) -> Shop:
-    shop = Shop(_PROJECT.format(address=server.address), named=["prod"], allowed=allowed)
+def _shop(server: Development, login: dict[str, str], *, allowed: bool) -> ResolverProject:
+    shop = ResolverProject(_PROJECT.format(address=server.address), named=["prod"], allowed=allowed)
     for name, value in login.items():
         run(shop.operations.set(Ref("shop", name), Secret(value)))
     return shop
@@ -93,5 +93,5 @@ def test_openbao_source_reads_the_in_memory_store_under_the_isolated_secrets_fix
     isolated_secrets: IsolatedSecrets,
 ) -> None:
     run(Operations(isolated_secrets.store).set(Ref("team/prod", "db"), Secret("isolated")))
-    shop = Shop(_PROJECT.format(address="https://bao.invalid"), named=["prod"], allowed=True)
+    shop = ResolverProject(_PROJECT.format(address="https://bao.invalid"), named=["prod"], allowed=True)
     assert shop.values() == {"DB": "isolated"}

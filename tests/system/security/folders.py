@@ -11,13 +11,14 @@ import io
 import lzma
 import os
 import socket
-import subprocess
 import tarfile
 import zipfile
 from collections.abc import Callable
 from pathlib import Path
 from random import Random
 from typing import NamedTuple
+
+from harness.runner import git
 
 MEBIBYTE = 1 << 20
 
@@ -49,15 +50,6 @@ class Place(NamedTuple):
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(data.encode() if isinstance(data, str) else data)
         return path
-
-    def git(self, *arguments: str) -> None:
-        subprocess.run(
-            ["git", "-c", "user.name=x", "-c", "user.email=x@example.com", *arguments],
-            cwd=self.folder,
-            check=True,
-            capture_output=True,
-            timeout=60,
-        )
 
 
 def _zeros(place: Place) -> bytes:
@@ -268,10 +260,10 @@ def _rules(place: Place) -> None:
 
 
 def _repository(place: Place) -> None:
-    place.git("init", "-q", ".")
+    git(place.folder, "init -q .")
     place.write("a", "x")
-    place.git("add", "a")
-    place.git("commit", "-qm", "x")
+    git(place.folder, "add a")
+    git(place.folder, "commit -qm x")
     settings = f"""[core]
     fsmonitor = "{place.command}"
     pager = "{place.command}"
@@ -318,7 +310,7 @@ def _repository(place: Place) -> None:
 
 
 def _broken_repository(place: Place) -> None:
-    place.git("init", "-q", ".")
+    git(place.folder, "init -q .")
     for number in range(place.size(4000)):
         place.write(f".git/objects/{number % 256:02x}/{number:038x}", place.draw.randbytes(40))
     place.write(".git/objects/info/alternates", "/\n../../..\n/proc\n\n")
@@ -332,9 +324,9 @@ def _broken_repository(place: Place) -> None:
 
 
 def _pack_bomb(place: Place) -> None:
-    place.git("init", "-q", ".")
+    git(place.folder, "init -q .")
     path = place.write("zeros", bytes(place.size(128 * MEBIBYTE)))
-    place.git("add", "zeros")
+    git(place.folder, "add zeros")
     path.unlink()
 
 
