@@ -19,7 +19,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from .command_line import CommandLine
-from .runner import Result
+from .runner import Result, Status
 from .servers.git_server import GitServer
 from .servers.web_server import Authority
 
@@ -105,9 +105,11 @@ class BrokerProject(CommandLine):
             self.fw("set", name, stdin=value)
         self.fw("allow")
 
-    def behind(self, *command: str, options: Sequence[str] = (), env: Mapping[str, str] | None = None) -> Result:
+    def behind(
+        self, *command: str, options: Sequence[str] = (), env: Mapping[str, str] | None = None, status: Status = 0
+    ) -> Result:
         """Run a command behind the broker."""
-        return self.module("harness.brokered", *self.words(*command, options=options), env=env)
+        return self.fw("run --broker", *options, "--", *command, env=env, status=status)
 
     def words(self, *command: str, options: Sequence[str] = ()) -> list[str]:
         """What `behind` gives this module."""
@@ -125,6 +127,11 @@ class BrokerProject(CommandLine):
     def is_clean(self) -> bool:
         """Whether no broker and no file of one is left."""
         return not self.processes() and not list(self.temporary.glob("factorywager-*"))
+
+    def _execute(self, arguments: Sequence[str], stdin: bytes, env: Mapping[str, str]) -> Result:
+        if list(arguments[:2]) == ["run", "--broker"]:
+            return self.module("harness.brokered", json.dumps(self.places), *arguments, stdin=stdin, env=env)
+        return super()._execute(arguments, stdin, env)
 
 
 class _Server(http.server.ThreadingHTTPServer):

@@ -49,7 +49,6 @@ class Repository:
 
     def inside(self, script: str) -> Result:
         done = self.shop.behind("sh", "-ec", script, options=["--contain"])
-        assert done.status == 0, done.err
         assert "cannot finish" not in done.err
         return done
 

@@ -53,7 +53,7 @@ def test_host_with_a_rule_is_listed_as_blocked_only_for_plain_http(command: Comm
     blocked = BlockedHosts(str(command.directory), None, lambda host, port: port == 443)
     assert [blocked.record("a.test", port, ()) for port in (443, 80)] == ["a.test", "a.test:80"]
     assert [each["host"] for each in command.fw("rule list --json").json()["hosts"]] == ["a.test:80"]
-    assert "No request has used KEY yet; if a server answers 401" in command.fw("rule list", status=None).err
+    assert "No request has used KEY yet; if a server answers 401" in command.fw("rule list").err
 
 
 def test_redact_host_replaces_secrets_in_a_host_name_with_a_wildcard() -> None:
@@ -124,15 +124,14 @@ def test_rule_add_with_host_option_keeps_the_project_trusted(
     assert listed["allowed"] is True
     assert listed["hosts"][-1]["host"] == "a.test"
     assert '"a.test"' in (command.directory / changed).read_text()
-    assert "a.test is already listed in" in command.fw("rule add --host a.test", status=None).err
+    assert "a.test is already listed in" in command.fw("rule add --host a.test").err
 
 
 def test_rule_add_with_host_option_fails_for_an_invalid_host_or_without_a_terminal(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text(_PROJECT)
     wrong = [[], ["NAME", "--host", "a.test"], ["--host", "https://a.test"], ["--host", "a.test/path"]]
-    assert [command.fw("rule add", *each, status=None).status for each in wrong] == [2] * 4
-    assert (
-        "run this in a terminal: fw agent rule add --host a.test"
-        in command.fw("rule add --host a.test", status=None).err
-    )
+    for arguments in wrong:
+        command.fw("rule add", *arguments, status=2)
+    done = command.fw("rule add --host a.test", status=8)
+    assert "run this in a terminal: fw agent rule add --host a.test" in done.err
     assert (command.directory / "factorywager.toml").read_text() == _PROJECT

@@ -15,8 +15,8 @@ from cryptography.hazmat.primitives import hashes, serialization
 from addons.rotation.campaign import SERVICE, store, stored
 from factorywager.addons.broker.databases.database_url import rewrite_database_url
 from factorywager.addons.databases.postgresql.scram import verifier
-from factorywager.cli.main import main
 from factorywager.detection.login import Login
+from harness.in_process import fw
 from harness.parts import require
 from harness.servers.postgres import Postgres
 from harness.servers.web_server import Authority
@@ -24,6 +24,8 @@ from harness.servers.web_server import Authority
 from ..running import MARK, Running, credential
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("postgres")]
+
+_FAILURES = range(2, 20)  # the statuses of `factorywager.errors`
 
 APP = Login("app", "made-up-4711")
 SCRAM, CLIENT_CERT = "scram-sha-256", "scram-sha-256 clientcert=verify-ca"
@@ -135,7 +137,6 @@ def test_broker_and_rotate_accept_the_same_tls_setups_as_psql(
     files: dict[str, str],
     started: Callable[..., Running],
     monkeypatch: pytest.MonkeyPatch,
-    capfd: pytest.CaptureFixture[str],
 ) -> None:
     postgres.query(f"alter role app password '{APP.password}'")
     postgres.allow(method, "hostssl" if method == CLIENT_CERT else "host")
@@ -151,9 +152,7 @@ def test_broker_and_rotate_accept_the_same_tls_setups_as_psql(
     ref = store("url", url)
     for name, value in environment.items():
         monkeypatch.setenv(name, value)
-    status = main(["--store", "vault", "rotate", "url", "--service", SERVICE])
-    said = capfd.readouterr().err
-    assert (status != 0) == bool(error), said
+    said = fw("--store vault rotate url --service", SERVICE, status=_FAILURES if error else 0).err
     assert (stored(ref) == url) == bool(error), said
     assert error in said, said
     assert APP.password not in said + brokered.stderr
@@ -209,7 +208,6 @@ def test_rotate_trusts_system_cas_only_for_url_formats_whose_client_library_trus
     postgres: Postgres,
     files: dict[str, str],
     monkeypatch: pytest.MonkeyPatch,
-    capfd: pytest.CaptureFixture[str],
 ) -> None:
     """Npgsql, node-postgres and Prisma do; libpq and JDBC do not."""
     postgres.query(f"alter role app password '{APP.password}'")
@@ -217,9 +215,7 @@ def test_rotate_trusts_system_cas_only_for_url_formats_whose_client_library_trus
     monkeypatch.setenv("SSL_CERT_FILE", files["ca"])
     value = value.format(port=postgres.port, password=APP.password, **files)
     ref = store("url", value)
-    status = main(["--store", "vault", "rotate", "url", "--service", SERVICE, "--driver", "postgresql"])
-    said = capfd.readouterr().err
-    assert (status != 0) == bool(error), said
+    said = fw(f"--store vault rotate url --service {SERVICE} --driver postgresql", status=_FAILURES if error else 0).err
     assert (stored(ref) == value) == bool(error), said
     assert error in said, said
 

@@ -111,9 +111,9 @@ def test_client_works_with_a_placeholder_and_shows_rejections(name: str, shop: B
         for file, text in client.files.items():
             (shop.directory / file).write_text(text.replace("PATH", path))
         shop.services.seen.clear()
-        done = shop.behind("sh", "-c", client.line.replace("PATH", path), env=env)
-        shown = done.out.decode() + done.err
-        assert (done.status == 0) == is_allowed, shown
+        status = 0 if is_allowed else range(1, 256)  # each client has its own
+        done = shop.behind("sh", "-c", client.line.replace("PATH", path), env=env, status=status)
+        shown = done.output
         assert bool(shop.services.seen) == is_allowed, shown
         assert TOKEN not in shown
         said.append(shown)
@@ -144,11 +144,10 @@ with grpc.secure_channel("grpc.example.test:443", grpc.ssl_channel_credentials()
     server.start()
     try:
         allowed = shop.behind(sys.executable, "ask.py", "/a.B/Greet")
-        refused = shop.behind(sys.executable, "ask.py", "/a.C/Greet")
+        refused = shop.behind(sys.executable, "ask.py", "/a.C/Greet", status=1)
     finally:
         server.stop(None).wait()
     assert allowed.out == b"hello to you\n", allowed.err
-    assert refused.status == 1
     assert f"{_MISSING}POST grpc.example.test/a.C/Greet" in refused.err
     assert seen == [("/a.B/Greet", f"Bearer {TOKEN}")]
 
@@ -194,11 +193,11 @@ def test_broker_verifies_the_database_with_the_commands_tls_settings(
         terminal.type("y\n")
         assert terminal.end() == 0
         runs = []
-        for ca in (postgres.authority.file, Authority(shop.directory, "other").file):
+        for ca, status in ((postgres.authority.file, 0), (Authority(shop.directory, "other").file, 2)):
             (shop.directory / "ca.pem").write_bytes(ca.read_bytes())
             (shop.directory / ".env").write_text(settings)
             words = ("sh", "-c", 'psql "$DATABASE_URL" -XAtc "select 1"')
-            runs.append(shop.behind(*words, options=("--env-file", ".env")))
+            runs.append(shop.behind(*words, options=("--env-file", ".env"), status=status))
     finally:
         postgres.stop()
     assert runs[0].out == b"1\n", runs[0].err
@@ -212,6 +211,6 @@ import os, boto3
 keys = {"aws_access_key_id": os.environ["GITHUB_TOKEN"], "aws_secret_access_key": "made-up", "region_name": "eu-1"}
 boto3.client("secretsmanager", endpoint_url="https://api.example.test", **keys).list_secrets()
 """
-    done = shop.behind(sys.executable, "-c", program)
+    done = shop.behind(sys.executable, "-c", program, status=1)
     assert "the broker cannot re-sign this kind of AWS request; use a lease with --give instead" in done.err
     assert shop.services.seen == []

@@ -54,7 +54,7 @@ class Outside:
             threading.Thread(target=server.serve_forever, daemon=True).start()
         self._process = subprocess.Popen(["sh", "-c", "read -r line", str(directory)], stdin=subprocess.PIPE)
         self._queue = subprocess.run(["ipcmk", "-Q"], capture_output=True, text=True, check=True).stdout.split()[-1]
-        subprocess.run(["git", "init", "-q", "."], cwd=shop.directory, check=True)
+        shop.git("init -q .")
         (shop.directory / "mark").write_text(str(directory))
         shop.env["OUTSIDE"] = str(file)
         number = (keyctl._numbers() or (0, 0))[1]
@@ -77,7 +77,7 @@ try 'another .git' mv .git other
     def reached(self, layer: str, more: str = "") -> set[str]:
         done = self.run(layer, self.steps + more)
         assert done.status == 0, done
-        return {*done.out.decode().splitlines()}
+        return {*done.text.splitlines()}
 
     def run(self, layer: str, script: str, *options: str) -> Result:
         words = self._shop.words(
@@ -164,13 +164,12 @@ ls -A ~ ~/.cache/factorywager
 curl -fsS https://{OTHER}/user
 exit 3
 """
-    done = shop.behind("sh", "-c", script, options=["--contain", "--mask"])
-    lines = done.out.decode().split()
+    done = shop.behind("sh", "-c", script, options=["--contain", "--mask"], status=3)
+    lines = done.text.split()
     assert lines[:4] == [".cache", "fixed", "elsewhere", "made-up"], done
     assert {*lines[4:]} == {f"{home}:", ".cache", "elsewhere", "fixed", "linked", f"{home}/.cache/factorywager:"}
     assert [(home / name / "file").read_text() for name in (".cache", "fixed")] == ["changed\n", "fixed\n"]
     assert f"the sandbox blocked {OTHER}" in done.err  # whatever `others` says
-    assert done.status == 3
 
 
 @pytest.mark.long
@@ -178,8 +177,7 @@ exit 3
 def test_sharing_a_path_that_would_defeat_the_sandbox_is_rejected(shop: BrokerProject, named: str) -> None:
     require("bwrap")
     _extend(shop, f'[agents]\nfiles = ["{named}"]\n')
-    done = shop.behind("true", options=["--contain"])
-    assert done.status == 2
+    done = shop.behind("true", options=["--contain"], status=2)
     assert "error: cannot share " in done.err
 
 
@@ -190,10 +188,9 @@ def test_command_outside_the_sandbox_fails_with_a_hint_to_share_it(shop: BrokerP
     program.write_text("#!/bin/sh\necho it runs\n")
     program.chmod(0o755)
     (shop.directory / "link").symlink_to(program)
-    done = shop.behind("./link", options=["--contain"])
-    assert done.status == 126
+    done = shop.behind("./link", options=["--contain"], status=126)
     assert f"error: cannot run ./link: {program} is outside the sandbox" in done.err
-    assert shop.behind("no-such-command", options=["--contain"]).status == 127
+    shop.behind("no-such-command", options=["--contain"], status=127)
     setting = done.err.partition("to share it")[2].split("`")[1]
     (shop.directory / "factorywager.local.toml").write_text(f"[agents]\n{setting}\n")
     shop.fw("allow")
@@ -204,8 +201,7 @@ def test_command_outside_the_sandbox_fails_with_a_hint_to_share_it(shop: BrokerP
 def test_contain_fails_if_dot_git_is_a_symlink(shop: BrokerProject) -> None:
     require("bwrap")
     (shop.directory / ".git").symlink_to("other")
-    done = shop.behind("true", options=["--contain"])
-    assert done.status == 2
+    done = shop.behind("true", options=["--contain"], status=2)
     assert "/.git in the sandbox: it is a symbolic link" in done.err
 
 

@@ -86,7 +86,7 @@ def _compare(repository: Repository, script: str, saved: Path) -> str:
         shutil.rmtree(each)
         shutil.copytree(saved / each.name, each, symlinks=True)
     done = repository.inside(script)
-    assert (done.out.decode(), repository.outside(_STATE)) == expected, done.err
+    assert (done.text, repository.outside(_STATE)) == expected, done.err
     return done.err
 
 
@@ -115,7 +115,7 @@ def test_git_works_in_the_sandbox_if_the_project_is_a_subfolder_worktree_or_subm
 ) -> None:
     repository.outside(setup)
     repository.shop.directory = tmp_path / start
-    assert repository.shop("allow").status == 0
+    repository.shop.fw("allow")
     script = "git switch -qc topic; echo a > new; git add -A; git commit -qam new; git push -qu origin topic"
     _compare(repository, script, tmp_path / "saved")
     repository.inside(f"git config core.fsmonitor 'touch {tmp_path}/ran'")
@@ -127,7 +127,7 @@ def test_git_works_in_the_sandbox_if_the_project_is_a_subfolder_worktree_or_subm
 def test_the_env_files_of_other_projects_stay_hidden(repository: Repository) -> None:
     repository.outside("mkdir app api; git mv factorywager.toml app; echo made-up > api/.env; echo own > app/.env")
     repository.shop.directory /= "app"
-    assert repository.shop("allow").status == 0
+    repository.shop.fw("allow")
     assert repository.inside("cat ../api/.env || true; cat .env ../.envrc").out == b"own\nexport A=1\n"
 
 
@@ -296,11 +296,11 @@ def test_manifest_edited_in_the_sandbox_reveals_no_secret_until_trusted(reposito
     manifest = """'[project]\nname = "shop"\n[secrets.GITHUB_TOKEN]\nsecret = false'"""
     repository.inside(f"echo {manifest} > factorywager.toml")
     for options in (["--contain"], []):
-        done = repository.shop.behind("printenv", "GITHUB_TOKEN", options=options)
+        done = repository.shop.behind("printenv", "GITHUB_TOKEN", options=options, status=4)
         assert done.out == b""
         assert "run `fw allow`" in done.err
-    assert repository.shop("allow").status == 0
-    assert repository.inside("printenv GITHUB_TOKEN").out.decode() == f"{TOKEN}\n"
+    repository.shop.fw("allow")
+    assert repository.inside("printenv GITHUB_TOKEN").text == f"{TOKEN}\n"
 
 
 @pytest.mark.parametrize(
@@ -315,8 +315,8 @@ def test_manifest_edited_in_the_sandbox_reveals_no_secret_until_trusted(reposito
 def test_fw_run_warns_if_a_team_file_changed_while_the_sandbox_ran(
     repository: Repository, script: str, name: str
 ) -> None:
-    assert repository.shop("team", "init", "ada").status == 0
-    assert repository.shop("allow").status == 0
+    repository.shop.fw("team init ada")
+    repository.shop.fw("allow")
     repository.outside("mkdir other; echo other > other/factorywager.team; echo a > factorywager.production.team")
     assert f"warning: {name} changed while the sandbox ran; review the change with git" in repository.inside(script).err
 
@@ -331,7 +331,7 @@ def test_sandboxed_command_cannot_read_or_change_the_saved_state_of_seen_team_fi
     record = Path(records_directory("team-seen", "identity"), "record")
     record.parent.mkdir(0o700, parents=True)
     record.write_text("seen")
-    assert repository.shop("allow").status == 0
+    repository.shop.fw("allow")
     done = repository.inside(f"cat {record} || echo hidden; mkdir -p {record.parent}; echo changed > {record}")
     assert (done.out, record.read_text()) == (b"hidden\n", "seen")
 
@@ -339,10 +339,10 @@ def test_sandboxed_command_cannot_read_or_change_the_saved_state_of_seen_team_fi
 @pytest.mark.smoke
 def test_sandboxed_command_cannot_restore_a_removed_rule_with_git_checkout(repository: Repository) -> None:
     repository.outside("sed -i '/GET api.example.test.user/d' factorywager.toml")
-    assert repository.shop("allow").status == 0
+    repository.shop.fw("allow")
     get = f'curl -s -o /dev/null -w "%{{http_code}}" -H "Authorization: Bearer $GITHUB_TOKEN" https://{API}/user'
     with repository.running(f"git checkout -q factorywager.toml; {get} > first", get) as process:
-        assert repository.shop("allow").status == 0
+        repository.shop.fw("allow")
         assert ((repository.top / "first").read_text(), process.communicate("\n")[0]) == ("403", "200")
 
 

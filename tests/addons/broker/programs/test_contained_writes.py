@@ -20,7 +20,7 @@ def repository(shop: BrokerProject) -> Repository:
 
 def _share(repository: Repository, path: str) -> None:
     repository.outside(f"""sed -i 's|^files = .*|files = ["{path}"]|' factorywager.toml""")
-    assert repository.shop("allow").status == 0
+    repository.shop.fw("allow")
 
 
 @pytest.mark.smoke
@@ -71,5 +71,5 @@ def test_sandbox_does_not_overwrite_a_gitconfig_that_the_manifest_shares(reposit
     repository.inside("true")
     repository.outside("echo '# comment' >> ~/.gitconfig")
     _share(repository, "~/.gitconfig")
-    assert repository.inside("cat ~/.gitconfig").out.decode() == repository.outside("cat ~/.gitconfig")
+    assert repository.inside("cat ~/.gitconfig").text == repository.outside("cat ~/.gitconfig")
     assert "# comment" in repository.outside("cat ~/.gitconfig")

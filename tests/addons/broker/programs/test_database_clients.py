@@ -87,7 +87,8 @@ def test_database_client_works_through_the_broker_as_the_documented_client_table
 
     def attempt(options: Sequence[str], is_set: bool) -> str:
         setting = "DATABASE_URL=rediss:${DATABASE_URL#redis:}\n" if is_set else ""
-        done = shop.behind("sh", "-ec", setting + {**_POSTGRESQL, **_REDIS}[name], options=options)
+        script = setting + {**_POSTGRESQL, **_REDIS}[name]
+        done = shop.behind("sh", "-ec", script, options=options, status=None)  # the table says which attempts fail
         return "" if done.status == 0 else f"{done.status}: {done.err[-900:]}"
 
     client_table.check_client(name, attempt, "`redis://` changed to `rediss://` in the URL" if name in _REDIS else "")
@@ -98,5 +99,4 @@ def test_psycopg_with_verify_full_connects_through_the_broker_if_pgsslrootcert_i
 ) -> None:
     allow_database(shop, postgres.url(ADMIN))
     source = "import os, psycopg; psycopg.connect(os.environ['DATABASE_URL'], sslmode='verify-full')"
-    done = shop.behind(sys.executable, "-c", source, env={"PGSSLROOTCERT": str(postgres.authority.file)})
-    assert done.status == 0, done.err
+    shop.behind(sys.executable, "-c", source, env={"PGSSLROOTCERT": str(postgres.authority.file)})

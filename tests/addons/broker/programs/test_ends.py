@@ -79,8 +79,7 @@ def test_broker_stays_alive_for_the_commands_background_process(shop: BrokerProj
     left = f"""(read -r line < fifo; {sys.executable} -c 'import os, urllib.request as u
 headers = {{"Authorization": "Bearer " + os.environ["GITHUB_TOKEN"]}}
 print(u.urlopen(u.Request("https://api.example.test/user", headers=headers)).status)' > answer) &"""
-    done = shop.behind("sh", "-c", f"mkfifo fifo; exec >&- 2>&-; {left}")
-    assert done.status == 0
+    shop.behind("sh", "-c", f"mkfifo fifo; exec >&- 2>&-; {left}")
     assert shop.processes()
     (shop.directory / "fifo").write_text("go\n")
     answer = shop.directory / "answer"
@@ -143,7 +142,7 @@ def test_command_never_starts_if_fw_run_or_the_broker_is_killed_during_startup(
 
 
 def test_missing_command_exits_127_and_leaves_no_process_or_file(shop: BrokerProject) -> None:
-    assert shop.behind("no-such-command").status == 127
+    shop.behind("no-such-command", status=127)
 
 
 @pytest.mark.smoke
@@ -160,7 +159,8 @@ env -u FACTORYWAGER_BROKER {sys.executable} -m factorywager scan --only github-t
     value = shop.services.value = f"ghp_{uuid4().hex}7Qb2"  # no other test's process has it
     shop.fw("set github-token --yes", stdin=value)
     shop.fw("audit on")
-    done = shop.behind("sh", "-c", script, options=["--give", "GITHUB_TOKEN"] if is_given else [])
-    assert value not in done.out.decode() + done.err
-    assert ("/environ" in done.out.decode()) == is_given, done
-    assert (done.status == 20) == is_given, done
+    done = shop.behind(
+        "sh", "-c", script, options=["--give", "GITHUB_TOKEN"] if is_given else [], status=20 if is_given else (0, 21)
+    )
+    assert value not in done.output
+    assert ("/environ" in done.text) == is_given, done

@@ -107,8 +107,8 @@ def test_tool_logs_in_with_a_placeholder_from_the_credential_helper(name: str, s
         path.write_text(text)
         path.chmod(0o700)
     done = shop.behind("sh", "-c", tool.line, env={"GIT_TERMINAL_PROMPT": "0"})
-    said = done.out.decode() + done.err
-    assert tool.shown in done.out.decode(), said
+    said = done.output
+    assert tool.shown in done.text, said
     assert TOKEN not in said
     assert {host for _, host, _ in shop.services.seen} <= {OTHER, PACKAGES}
     assert shop.services.seen
@@ -122,7 +122,7 @@ def test_fw_run_with_broker_gives_npm_a_working_placeholder_for_its_registry_tok
     file.write_text(_LISTED)
     done = shop.behind(*_VIEW.split())
     assert done.out == b"demo-package\n", done.err
-    done = shop.behind(*_VIEW.split(), env={"NO_PROXY": OTHER})
+    done = shop.behind(*_VIEW.split(), env={"NO_PROXY": OTHER}, status=1)
     assert (
         f"npm its credentials for {OTHER}/: cannot use these credentials: NO_PROXY makes requests to {OTHER}"
         in done.err
@@ -142,8 +142,8 @@ said "$mark" | {_HELPER} git erase; said "$mark" | {_HELPER} git store
 printf '{{"ServerURL":"{OTHER}","Username":"bob","Secret":"%s"}}' "$mark" | {_HELPER} docker store
 echo "$mark" | factorywager-keyring set {OTHER} ada
 """
-    done = shop.behind("sh", "-c", script)
-    assert done.out.decode().splitlines() == [
+    done = shop.behind("sh", "-c", script, status=1)
+    assert done.text.splitlines() == [
         "same",
         "credentials cannot be stored or deleted under `fw agent run`",
     ], done.err
@@ -170,7 +170,7 @@ docker --config "$HOME" manifest inspect {OTHER}/made/up:1
 {ask.format(f"https {OTHER}", "HTTPS_PROXY=")}
 factorywager-keyring get my-app ada
 """
-    done = shop.behind("sh", "-c", script)
+    done = shop.behind("sh", "-c", script, status=1)
     assert done.out == b""
     assert [*dict.fromkeys(line for line in done.err.splitlines() if line.startswith("error: "))] == [
         "error: kubectl needs the real credentials, which are not available under the broker",
@@ -193,6 +193,5 @@ def test_git_does_not_save_a_placeholder_in_the_users_git_credentials_file(shop:
     (home / ".git-credentials").write_text(saved)
     url = f"https://ada@{OTHER}/team/r.git"
     done = shop.behind("sh", "-ec", f"git clone -q {url}; git -C r fetch; echo url={url} | git credential fill")
-    assert done.status == 0, done.err
-    assert TOKEN not in done.out.decode()
+    assert TOKEN not in done.text
     assert (home / ".git-credentials").read_text() == saved

@@ -52,4 +52,4 @@ def test_rule_removal_applies_before_a_sandboxs_first_request(shop: BrokerProjec
 def test_rule_remove_in_an_untrusted_project_warns_that_a_running_agent_keeps_the_rule(shop: BrokerProject) -> None:
     with (shop.directory / "factorywager.toml").open("a") as manifest:
         manifest.write("[secrets.PULLED]\n")
-    assert "warning: a running agent keeps the rule" in shop.fw(*_REMOVE, status=None).err
+    assert "warning: a running agent keeps the rule" in shop.fw(*_REMOVE).err

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import sys
 import zlib
@@ -56,7 +55,7 @@ def test_program_authenticates_with_a_placeholder_only_where_a_rule_allows(shop:
         f"{_PROGRAM} is not sandboxed and can still read the store directly; use `fw agent run --sandbox` to prevent "
         f"that",
     ]
-    assert done.out.decode().splitlines() == [
+    assert done.text.splitlines() == [
         """b'{"login": "ada"}'""",
         "HTTP Error 403: factorywager: no rule allows GITHUB_TOKEN in this request: GET api.example.test/orgs; "
         "to allow it, run: fw agent rule add GITHUB_TOKEN 'GET api.example.test/orgs'",
@@ -68,7 +67,7 @@ def test_program_authenticates_with_a_placeholder_only_where_a_rule_allows(shop:
 @pytest.mark.parametrize("exceptions", [pytest.param("localhost,.example.test", marks=pytest.mark.smoke), "*"])
 def test_no_proxy_does_not_bypass_the_broker_for_a_host_with_a_rule(shop: BrokerProject, exceptions: str) -> None:
     done = shop.behind("sh", "-c", f"{_GET}get user; echo $NO_PROXY", env={"NO_PROXY": exceptions})
-    answer, left = done.out.decode().split()[-2:]
+    answer, left = done.text.split()[-2:]
     assert answer == '"ada"}'
     assert left.startswith("localhost")
 
@@ -76,13 +75,13 @@ def test_no_proxy_does_not_bypass_the_broker_for_a_host_with_a_rule(shop: Broker
 @pytest.mark.long
 @pytest.mark.smoke
 def test_placeholders_differ_per_run_and_secrets_without_a_rule_are_withheld(shop: BrokerProject) -> None:
-    first, second = (shop.behind(*_SHOW).out.decode().strip().split(",") for _ in range(2))
+    first, second = (shop.behind(*_SHOW).text.strip().split(",") for _ in range(2))
     token, key, database, level = first
     assert (len(token), token[:4], database, level) == (len(TOKEN), "ghp_", "", "debug")
     assert key.startswith("fw_stripe_key_")
     assert {token, key}.isdisjoint([TOKEN, *second])  # they are new for each run
     done = shop.behind(*_SHOW, options=["--give", "DATABASE_URL", "--except", "STRIPE_KEY"])
-    assert done.out.decode().strip().split(",")[1:3] == ["", DATABASE]
+    assert done.text.strip().split(",")[1:3] == ["", DATABASE]
     assert done.err == "sh gets a placeholder for GITHUB_TOKEN\n"
 
 
@@ -101,7 +100,7 @@ printf made-up | elsewhere set STRIPE_KEY
 curl -sS -u "$STRIPE_KEY:" https://api.example.test/charges
 """
     done = shop.behind("sh", "-c", _ELSEWHERE + _GET + steps)
-    lines = [line for line in done.out.decode().splitlines() if line and not line.startswith("to allow it")]
+    lines = [line for line in done.text.splitlines() if line and not line.startswith("to allow it")]
     missing = "factorywager: no rule allows GITHUB_TOKEN in this request: GET api.example.test/orgs"
     assert lines == [
         missing,
@@ -118,7 +117,7 @@ def test_rotated_credential_is_used_after_the_server_rejects_the_old_one(shop: B
     shop.services.value = "ghp_" + "Rotated7Q2" * 3 + "aZ93kQ"
     steps = f"printf {shop.services.value} | elsewhere set github-token\nget user\nget user\n"
     done = shop.behind("sh", "-c", _ELSEWHERE + _GET + steps)
-    assert done.out.decode().split("\n")[:2] == ['{"message": "Bad credentials"}', '{"login": "ada"}'], done.err
+    assert done.text.split("\n")[:2] == ['{"message": "Bad credentials"}', '{"login": "ada"}'], done.err
 
 
 @pytest.mark.long
@@ -145,8 +144,8 @@ done
 "{sys.executable}" -m factorywager run printenv GITHUB_TOKEN
 "{sys.executable}" -m factorywager run --broker true
 """
-    done = shop.behind("sh", "-c", script)
-    *statuses, inner = done.out.decode().split()
+    done = shop.behind("sh", "-c", script, status=2)
+    *statuses, inner = done.text.split()
     assert len(set(statuses)) == 1
     assert inner[:4] == "ghp_"
     assert (inner == TOKEN) is False
@@ -166,13 +165,13 @@ def test_fw_run_with_broker_supports_the_env_file_give_and_mask_options_and_file
     show = 'echo "$GITHUB_TOKEN,$SECRET_KEY,$PORT,$OTHER,$MORE,$(cat "$FILED")"'
     options = ["--env-file", ".env.more", "--give", "MORE", "--mask"]
     done = shop.behind("sh", "-c", show, options=options)
-    token, *others, filed = done.out.decode().strip().split(",")
+    token, *others, filed = done.text.strip().split(",")
     assert (token[:4], filed[:4], others) == ("ghp_", "ghp_", ["", "80", "", "[masked:MORE]"]), done.err
     assert TOKEN not in (token, filed)
     assert "sh does not get DATABASE_URL, OTHER and SECRET_KEY, which have no rule" in done.err
     file.write_text(file.read_text().replace(f'requests = ["{API}"]\n', ""))
     shop.fw("allow")
-    assert shop.behind("sh", "-c", 'cat "$FILED"', options=["--give", "FILED"]).out.decode() == TOKEN
+    assert shop.behind("sh", "-c", 'cat "$FILED"', options=["--give", "FILED"]).text == TOKEN
 
 
 @pytest.mark.long
@@ -184,8 +183,7 @@ printf rotated | elsewhere set github-token
 printf made-up | elsewhere set database-url
 exec tail -f /dev/null
 """
-    done = shop.behind("sh", "-c", _ELSEWHERE + script, options=["--watch", "--give", "DATABASE_URL"])
-    assert done.status == 0, done.err
+    shop.behind("sh", "-c", _ELSEWHERE + script, options=["--watch", "--give", "DATABASE_URL"])
     assert (shop.directory / "starts").read_text() == "started\nstarted\n"
 
 
@@ -199,8 +197,8 @@ def test_setting_others_to_refuse_blocks_hosts_that_the_manifest_does_not_list(s
     script = "".join(f"curl -sS https://{name}/user; echo; " for name in (API, PACKAGES, OTHER))
     done = shop.behind("sh", "-c", script)
     reached = '{"message": "Bad credentials"}'
-    assert done.out.decode().split("\n")[:3] == [reached, reached, f"factorywager: {OTHER} is not an allowed host"]
-    assert f"fw agent rule add --host {OTHER}" in shop.fw("rule list", status=None).err
+    assert done.text.split("\n")[:3] == [reached, reached, f"factorywager: {OTHER} is not an allowed host"]
+    assert f"fw agent rule add --host {OTHER}" in shop.fw("rule list").err
 
 
 @pytest.mark.long
@@ -265,7 +263,7 @@ def test_broker_warns_once_of_inherited_secrets_and_unreadable_ca_files(shop: Br
         in done.err
     )
     assert "warning: cannot read any certificate from /nowhere.pem (set in CURL_CA_BUNDLE)" in done.err
-    got = json.loads(done.out)
+    got = done.json()
     assert got["OF_A_TOOL"] == got["CURL_CA_BUNDLE"] == got["SSL_CERT_FILE"] != bundle
     again = shop.behind(sys.executable, "-c", show, env=env)
     assert again.err == ""  # a program that starts others is told once
@@ -291,9 +289,8 @@ def test_run_rejects_invalid_broker_options(shop: BrokerProject, options: list[s
 
 def test_broker_fails_if_the_project_is_not_trusted(shop: BrokerProject) -> None:
     shop.fw("deny")
-    done = shop.behind("true")
+    done = shop.behind("true", status=4)
     assert "this project is not trusted yet, so its broker rules are not in effect" in done.err
-    assert done.status != 0
 
 
 @pytest.mark.long
@@ -302,11 +299,11 @@ def test_command_gets_a_real_value_only_through_the_give_option_or_a_trusted_giv
     manifest = shop.directory / "factorywager.toml"
     text = '[project]\nname = "shop"\n[secrets.GITHUB_TOKEN]\ndeliver = "broker"\n[secrets.DATABASE_URL]\n'
     manifest.write_text(f'{text}[agents]\ngive = ["DATABASE_URL"]\n')
-    assert "not in effect" in shop.behind("true").err
+    assert "not in effect" in shop.behind("true", status=4).err
     shop.fw("allow")
-    assert "cannot pass the real value" in shop.behind("true", options=["--give", "GITHUB_TOKEN"]).err
+    assert "cannot pass the real value" in shop.behind("true", options=["--give", "GITHUB_TOKEN"], status=2).err
     (shop.directory / ".env").write_text(f"OTHER_TOKEN={TOKEN}\nSECRET_KEY=made_up_9Tr4Ew2Qa8\n")
-    shown = shop.behind("env", options=["--env-file", ".env", "--give", "SECRET_KEY"]).out.decode()
+    shown = shop.behind("env", options=["--env-file", ".env", "--give", "SECRET_KEY"]).text
     assert "SECRET_KEY=made_up_9Tr4Ew2Qa8" in shown
     assert DATABASE in shown
     assert TOKEN not in shown
@@ -322,6 +319,5 @@ def test_fw_run_warns_of_a_secret_in_a_shell_variable_only_if_the_command_inheri
     removed = dict.fromkeys(["grpc_proxy", "no_grpc_proxy", "STY"], url)
     extended = {"GIT_CONFIG_PARAMETERS": f"'http.proxy={url}'"}
     done = shop.behind("env", env=removed | extended)
-    assert done.status == 0, done.err
-    assert [line.partition("=")[0] for line in done.out.decode().splitlines() if password in line] == [*extended]
+    assert [line.partition("=")[0] for line in done.text.splitlines() if password in line] == [*extended]
     assert "env inherits GIT_CONFIG_PARAMETERS from this shell" in done.err

@@ -85,7 +85,7 @@ def test_rule_add_does_not_trust_an_untrusted_project(project: CommandLine, star
     terminal.expect('+ requests = ["POST api.stripe.com/v1/customers"]')  # whatever else is quiet
     terminal.type("y\n")
     assert terminal.end() == 0
-    assert "These rules are not in effect yet" in project.fw("rule list", status=None).err
+    assert "These rules are not in effect yet" in project.fw("rule list").err
     assert not _is_allowed(project)
 
 

@@ -63,7 +63,7 @@ def test_rule_remove_deletes_the_rule_and_keeps_the_rest_of_the_manifest_unchang
 
 
 def test_rule_remove_does_not_trust_an_untrusted_project(project: CommandLine) -> None:
-    assert "Removed the rule api.example.com for ONE" in project.fw("agent rule remove ONE", status=None).err
+    assert "Removed the rule api.example.com for ONE" in project.fw("agent rule remove ONE").err
     assert project.fw("allow --json").json()["changed"]
 
 
