@@ -51,13 +51,13 @@ def search(operations: Operations) -> Callable[..., ScanReport]:
 def repository(command: CommandLine, tmp_path: Path) -> Repository:
     require("git")
     command.fw("set entry", stdin=VALUE)
-    made = Repository(command, tmp_path / "repository")
+    made = Repository(tmp_path / "repository")
     made.directory.mkdir()
-    assert made.git("init --quiet --initial-branch=main").status == 0
+    made.git("init --quiet --initial-branch=main")
     return made
 
 
 @pytest.fixture
 def hooked(repository: Repository) -> Repository:
-    assert repository.install().status == 0
+    repository.install()
     return repository

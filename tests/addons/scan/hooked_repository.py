@@ -2,54 +2,36 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
+import copy
+from collections.abc import Mapping
 from pathlib import Path
+from typing import Self
 
 from harness.command_line import CommandLine
-from harness.runner import Result
+from harness.runner import Result, Status
 
 VALUE = "madeup_0123456789abcdefghijklmnop"
-_GIT = "git -c user.name=n -c user.email=e -c protocol.file.allow=always"
 
 
-class Repository:
-    """A repository whose hooks search for one entry of the vault."""
+class Repository(CommandLine):
+    """A repository whose hooks search for one entry of the vault. Commands run at its top."""
 
-    def __init__(self, command: CommandLine, directory: Path) -> None:
-        self.command = command
-        self.directory = directory
+    def in_folder(self, folder: str | Path) -> Self:
+        """Return a runner for another folder, with the same environment."""
+        other = copy.copy(self)
+        other.directory = self.directory / folder
+        return other
 
-    def git(self, line: str, **env: str) -> Result:
-        """Run git, with these variables besides."""
-        done = subprocess.run(
-            ["sh", "-c", f"{_GIT} {line}"],
-            capture_output=True,
-            cwd=self.directory,
-            env={**self.command.env, **env},
-            timeout=60,
-            check=False,
-        )
-        return Result(done.returncode, done.stdout, done.stderr.decode())
-
-    def install(self, *options: str, directory: Path | None = None, **env: str) -> Result:
-        """Install the hooks from a directory of the repository."""
-        done = subprocess.run(
-            [sys.executable, "-m", "factorywager", "scan", "--install-hook", *options],
-            capture_output=True,
-            cwd=directory or self.directory,
-            env={**self.command.env, **env},
-            timeout=60,
-            check=False,
-        )
-        return Result(done.returncode, done.stdout, done.stderr.decode())
+    def install(self, *options: str, status: Status = 0) -> Result:
+        """Install the hooks."""
+        return self.fw("scan --install-hook", *options, status=status)
 
     def write(self, name: str, text: str) -> None:
         path = self.directory / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text)
 
-    def commit(self, message: str = "m", **env: str) -> Result:
-        """Stage everything and commit it."""
-        assert self.git("add --all").status == 0
-        return self.git(f"commit --quiet --message '{message}'", **env)
+    def commit(self, message: str = "m", *, env: Mapping[str, str] | None = None, status: Status = 0) -> Result:
+        """Stage everything and commit it. Git exits with 1 if a hook rejects the commit."""
+        self.git("add --all")
+        return self.git("commit --quiet --message", message, env=env, status=status)

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.project.exclusions import MAX_IGNORE_FILE_SIZE
+from harness.command_line import CommandLine
 
 from .hooked_repository import VALUE, Repository
 
@@ -17,8 +18,8 @@ pytestmark = pytest.mark.external
 @pytest.fixture
 def remote(hooked: Repository, tmp_path: Path) -> None:
     """A remote that has nothing."""
-    assert hooked.git(f"init --quiet --bare {tmp_path}/remote.git").status == 0
-    assert hooked.git(f"remote add origin {tmp_path}/remote.git").status == 0
+    hooked.git(f"init --quiet --bare {tmp_path}/remote.git")
+    hooked.git(f"remote add origin {tmp_path}/remote.git")
 
 
 @pytest.mark.long
@@ -27,21 +28,18 @@ def test_hooks_pass_a_file_in_fwignore_and_report_the_exclusion(hooked: Reposito
     hooked.write("tests/fixtures/a.json", VALUE)
     hooked.write("tests/.fwignore", "fixtures/\n")
     done = hooked.commit()
-    assert done.status == 0
     assert done.err.splitlines() == [
         "fw scan: No plaintext copies of 1 secret found (searched 1 staged file; 1 file excluded by tests/.fwignore)."
     ]
     done = hooked.git("push --quiet origin main")
-    assert done.status == 0
     assert "1 file excluded by tests/.fwignore" in done.err
 
 
 def _staged(repository: Repository, *options: str) -> tuple[list[str], list[dict[str, object]]]:
     """Where the value was found, and what was left out."""
-    done = repository.command(
-        "scan", "--staged", "--json", *options, env={"GIT_DIR": str(repository.directory / ".git")}
-    )
-    made = json.loads(done.out)
+    done = repository.fw("scan --staged --json", *options, status=(0, 20))
+    made = done.json()
+    assert done.status == (20 if made["found"] else 0)
     return [each["path"] for each in made["found"]], made["excluded"]
 
 
@@ -75,7 +73,7 @@ def test_staged_scan_finds_an_identical_copy_of_an_ignored_file_at_an_unignored_
     assert _staged(repository)[0] == []
 
 
-def test_staged_scan_applies_fwignore_like_a_directory_scan(repository: Repository) -> None:
+def test_staged_scan_applies_fwignore_like_a_directory_scan(repository: Repository, command: CommandLine) -> None:
     repository.write(".fwignore", "*.json\n")
     repository.write("a/.fwignore", "!b.json\n")
     repository.write("a/b.json", VALUE)
@@ -84,7 +82,7 @@ def test_staged_scan_applies_fwignore_like_a_directory_scan(repository: Reposito
     repository.write("long/.fwignore", "#" * 70_000)
     repository.write("long/f", f"{VALUE}   ")
     repository.git("add --all")
-    files = json.loads(repository.command("scan", str(repository.directory), "--places=none", "--json").out)
+    files = command.fw("scan", str(repository.directory), "--places=none", "--json", status=20).json()
     found, excluded = _staged(repository)
     assert (
         found
@@ -100,52 +98,55 @@ def test_staged_scan_applies_fwignore_like_a_directory_scan(repository: Reposito
 def test_pre_push_blocks_a_leak_unless_the_committed_fwignore_covers_its_path(hooked: Repository) -> None:
     hooked.write("f", VALUE)
     hooked.git("add f")
-    assert hooked.git("commit --quiet --no-verify --message leak").status == 0
+    hooked.git("commit --quiet --no-verify --message leak")
     hooked.write(".fwignore", "f\n")  # of the work tree
-    assert hooked.git("push --quiet origin main").status != 0
+    hooked.git("push --quiet origin main", status=1)
     hooked.git("mv f fixture")
     hooked.write(".fwignore", "fixture\n")
-    assert hooked.commit().status == 0
-    assert hooked.git("push --quiet origin main").status != 0  # it was `f`, too
+    hooked.commit()
+    hooked.git("push --quiet origin main", status=1)  # it was `f`, too
     hooked.write(".fwignore", "f\nfixture\n")
-    assert hooked.commit().status == 0
-    assert hooked.git("push --quiet origin main").status == 0
+    hooked.commit()
+    hooked.git("push --quiet origin main")
 
 
 @pytest.mark.long
 @pytest.mark.usefixtures("remote")
-def test_hooks_allow_committing_and_pushing_a_finding_that_the_baseline_accepts(hooked: Repository) -> None:
+def test_hooks_allow_committing_and_pushing_a_finding_that_the_baseline_accepts(
+    hooked: Repository, command: CommandLine
+) -> None:
     hooked.write("f", VALUE)
     baseline = str(hooked.directory / "baseline.json")
-    assert hooked.command("scan", str(hooked.directory / "f"), "--write-baseline", baseline).status == 0
-    assert hooked.install("--baseline", "baseline.json").status == 0
+    command.fw("scan", str(hooked.directory / "f"), "--write-baseline", baseline)
+    hooked.install("--baseline", "baseline.json")
     for text in (VALUE, f"moved\n{VALUE}"):
         hooked.write("f", text)
-        assert hooked.commit().status == 0
-        assert hooked.git("push --quiet origin main").status == 0
-    done = hooked.command("scan", str(hooked.directory), "--places=git", "--baseline", baseline)
-    assert done.status == 0, done.out
+        hooked.commit()
+        hooked.git("push --quiet origin main")
+    command.fw("scan", str(hooked.directory), "--places=git", "--baseline", baseline)
     hooked.write("g", f"{VALUE} ")
     hooked.git("add --all")
-    assert hooked.git("commit --quiet --no-verify --message leak").status == 0
-    assert hooked.git("push --quiet origin main").status != 0
+    hooked.git("commit --quiet --no-verify --message leak")
+    hooked.git("push --quiet origin main", status=1)
 
 
 @pytest.mark.long
-def test_baseline_without_a_fingerprint_key_accepts_only_the_recorded_version_of_a_secret(hooked: Repository) -> None:
+def test_baseline_without_a_fingerprint_key_accepts_only_the_recorded_version_of_a_secret(
+    hooked: Repository, command: CommandLine
+) -> None:
     """The baseline identifies each version by the time at which it was stored."""
     for number in (2, 3):
-        assert hooked.command("set", "entry", stdin=f"another_{number}_0123456789".encode()).status == 0
+        hooked.fw("set entry", stdin=f"another_{number}_0123456789")
     hooked.write("f", "another_2_0123456789")
     baseline = hooked.directory.parent / "baseline.json"
-    baseline.write_bytes(hooked.command("scan", str(hooked.directory / "f"), "--json").out)
+    baseline.write_bytes(command.fw("scan", str(hooked.directory / "f"), "--json", status=20).out)
     assert json.loads(baseline.read_text())["fingerprint_key"] is None
     for text, status in (("another_2_0123456789", 0), (VALUE, 20)):
         hooked.write("f", text)
-        assert hooked.git("add --all").status == hooked.git("commit --quiet --no-verify --message m").status == 0
+        hooked.git("add --all")
+        hooked.git("commit --quiet --no-verify --message m")
         hooked.write("f", "")
-        done = hooked.command("scan", str(hooked.directory), "--places=git", "--baseline", str(baseline))
-        assert done.status == status, done.out
+        command.fw("scan", str(hooked.directory), "--places=git", "--baseline", str(baseline), status=status)
 
 
 def test_exclude_and_no_fwignore_apply_to_a_staged_scan(repository: Repository) -> None:
@@ -160,21 +161,21 @@ def test_exclude_and_no_fwignore_apply_to_a_staged_scan(repository: Repository) 
 
 @pytest.mark.long
 def test_installed_hooks_apply_the_exclude_and_no_fwignore_options(repository: Repository) -> None:
-    assert repository.install("--exclude", "a/").status == 0
+    repository.install("--exclude", "a/")
     repository.write("a/f", VALUE)
-    assert repository.commit().status == 0
-    assert repository.install("--no-fwignore").status == 0
+    repository.commit()
+    repository.install("--no-fwignore")
     repository.write(".fwignore", "b\n")
     repository.write("b", f"{VALUE} ")
-    assert repository.commit().status != 0
+    repository.commit(status=1)
 
 
 @pytest.mark.long
-def test_fwignore_also_excludes_a_file_from_the_history_scan(repository: Repository) -> None:
+def test_fwignore_also_excludes_a_file_from_the_history_scan(repository: Repository, command: CommandLine) -> None:
     repository.write("a/f", VALUE)
     repository.write(".fwignore", "a\n")
-    assert repository.commit().status == 0
+    repository.commit()
     top = str(repository.directory)
-    assert repository.command("scan", top).status == 0
-    assert repository.command("scan", top, "--no-fwignore").status == 20
-    assert repository.command("prove", top).status == 20
+    command.fw("scan", top)
+    command.fw("scan", top, "--no-fwignore", status=20)
+    command.fw("prove", top, status=20)

@@ -24,6 +24,7 @@ from factorywager.operations import Operations
 from factorywager.stores.memory import MemoryStore
 from harness.encoders import Forms, encoded
 from harness.parts import require
+from harness.runner import git
 
 _SERVICE = "com.example.corpus"
 _NOISE = Path(sys.modules["pytest"].__file__).parents[1]  # site-packages
@@ -75,9 +76,8 @@ def _into_history(tree: Path, name: str, text: bytes) -> None:
 def _into_git(tree: Path, name: str, text: bytes) -> None:
     repository = tree / "repository"
     if not repository.exists():
-        subprocess.run(["git", "init", "--quiet", "--bare", str(repository)], check=True, timeout=60)
-    subprocess.run(["git", "hash-object", "-w", "--stdin"], cwd=repository, input=text, check=True, timeout=60,
-                   stdout=subprocess.DEVNULL)  # fmt: skip
+        git(tree, "init --quiet --bare", repository)
+    git(repository, "hash-object -w --stdin", stdin=text)
 
 
 _PLACES: tuple[Callable[[Path, str, bytes], None], ...] = (

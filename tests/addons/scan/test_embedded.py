@@ -148,7 +148,7 @@ def test_embedded_compressed_data_is_searched_in_archives_and_git(
 
 
 def test_embedded_compressed_data_is_searched_on_stdin(repository: Repository) -> None:
-    repository.command.fw("scan -", stdin=_helm(), status=20)
+    repository.fw("scan -", stdin=_helm(), status=20)
 
 
 def test_false_compression_marker_is_not_reported_as_skipped(

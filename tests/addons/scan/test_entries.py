@@ -131,7 +131,7 @@ def test_skipped_secrets_are_listed_with_a_reason_and_a_hint(command: CommandLin
     page = command.fw("prove f", status=EXIT_SCAN_INCOMPLETE)
     assert page.text.startswith("Inconclusive: there were no secrets to search for")
     assert "NOT searched for: com.factorywager.cli/log-level (common word)" in page.text
-    made = command.fw("prove --json f", status=21).json()
+    made = command.fw("prove --json f", status=EXIT_SCAN_INCOMPLETE).json()
     assert made["complete"] is False
     assert {(each["name"], each["why"]) for each in made["scan"]["left_out"]} == {
         ("log-level", "an ordinary word"),
@@ -149,7 +149,7 @@ def test_a_leaked_value_is_searched_for_until_it_is_revoked(command: CommandLine
     found = command.fw("scan f", status=EXIT_FOUND)
     assert b"com.factorywager.cli/token (previous version)" in found.out
     assert "--leaked" not in found.err  # it has been replaced
-    made = command.fw("prove --json f").json()
+    made = command.fw("prove --json f", status=EXIT_FOUND).json()
     assert [(each["replaced"], each["rotate"], each["places"]) for each in made["remains"]] == [(True, False, ["f"])]
     (step,) = (each["command"] for each in made["remains"])
     assert step == "factorywager revoke token --service com.factorywager.cli"
@@ -157,11 +157,12 @@ def test_a_leaked_value_is_searched_for_until_it_is_revoked(command: CommandLine
     for number in range(10):  # more than are kept
         command.fw("set token", stdin=f"madeup_later_0123456789_{number}")
     for forgotten in (True, False, True):
-        later = command.fw("scan f", status=(EXIT_SCAN_INCOMPLETE if forgotten else 0))
+        status = EXIT_SCAN_INCOMPLETE if forgotten else 0
+        later = command.fw("scan f", status=status)
         assert ("the leaked value of com.factorywager.cli/token because it is no longer" in later.err) is forgotten
-        assert command.fw("prove --json f").json()["clean"] is not forgotten
+        assert command.fw("prove --json f", status=status).json()["clean"] is not forgotten
         assert ("leaked" in command.fw("status").text) is forgotten
-        command.fw("revoke token", ("--done" if forgotten else "--undo"))
+        command.fw("revoke token", "--done" if forgotten else "--undo")
 
 
 def test_leaked_value_is_still_tracked_after_its_entry_is_renamed_or_deleted(command: CommandLine) -> None:
@@ -169,11 +170,11 @@ def test_leaked_value_is_still_tracked_after_its_entry_is_renamed_or_deleted(com
     command.fw("rotate token --driver by-hand --leaked", stdin="madeup_new_0123456789")
     command.fw("rename token renamed")
     (command.directory / "f").write_text(_VALUE)
-    assert b"com.factorywager.cli/renamed (previous version)" in command.fw("scan f", status=20).out
+    assert b"com.factorywager.cli/renamed (previous version)" in command.fw("scan f", status=EXIT_FOUND).out
     command.fw("delete renamed --yes")
-    assert "the leaked value of com.factorywager.cli/renamed" in command.fw("scan f", status=21).err
+    assert "the leaked value of com.factorywager.cli/renamed" in command.fw("scan f", status=EXIT_SCAN_INCOMPLETE).err
     command.fw("revoke renamed --done")
-    assert "renamed" not in command.fw("scan f", status=21).err
+    assert "renamed" not in command.fw("scan f", status=EXIT_SCAN_INCOMPLETE).err
 
 
 def test_scan_searches_for_previous_versions_of_a_secret_until_they_are_revoked(command: CommandLine) -> None:
@@ -189,7 +190,7 @@ def test_scan_searches_for_previous_versions_of_a_secret_until_they_are_revoked(
         done = command.fw(name, ".", "--earlier", status=EXIT_FOUND)
         assert "fw secret revoke" not in done.output
     command.fw("restore token 1")
-    assert b"token " in command.fw("scan .", status=20).out  # it is valid again, whatever was told
+    assert b"token " in command.fw("scan .", status=EXIT_FOUND).out  # it is valid again, whatever was told
 
 
 def test_value_replaced_by_a_rotation_is_not_searched_for(command: CommandLine) -> None:
@@ -200,7 +201,7 @@ def test_value_replaced_by_a_rotation_is_not_searched_for(command: CommandLine) 
     command.fw("rotate --undo")
     command.fw("scan .", status=EXIT_FOUND)
     command.fw("set key", stdin="madeup_new_0123456789")
-    assert b"key (previous version)" in command.fw("scan .", status=20).out
+    assert b"key (previous version)" in command.fw("scan .", status=EXIT_FOUND).out
 
 
 class _Server(MemoryStore):

@@ -49,12 +49,12 @@ def test_report_lists_the_host_options_and_secrets_searched_for(command: Command
     command.fw("set short", stdin="abc")
     (command.directory / "work" / "link").symlink_to("nowhere")
     argv = ("prove", "work", "--exclude", "*.log", "--places", "archive")
-    made = command.fw(*argv, "--json").json()
+    made = command.fw(*argv, "--json", status=EXIT_FOUND).json()
     assert (made["host"], made["version"]) == (os.uname().nodename, __version__)
     assert os.uname().release in made["system"]
     assert made["entries"] == [{"service": "com.factorywager.cli", "name": "entry"}]
     for form in ((), ("--html",)):
-        page = command.fw(*argv, *form).text
+        page = command.fw(*argv, *form, status=EXIT_FOUND).text
         page = re.sub("</?bdi>", "", page)
         assert "work/f, line 2: plain com.factorywager.cli/entry" in page
         assert f"Host: {os.uname().nodename} (" in page
@@ -69,7 +69,7 @@ def test_report_lists_the_host_options_and_secrets_searched_for(command: Command
 def test_long_finding_list_is_truncated_with_a_count(command: CommandLine) -> None:
     for number in range(250):
         (command.directory / "work" / f"{number:03}").write_text(_VALUE)
-    page = command.fw("prove work").text
+    page = command.fw("prove work", status=EXIT_FOUND).text
     assert "251 in file (plain)" in page
     assert "and 51 more (see the JSON report)" in page
 
@@ -86,7 +86,7 @@ def test_file_names_cannot_inject_markup_or_bidi_controls_into_a_report(command:
     for name in names:
         (command.directory / "work" / name).mkdir(parents=True)
         (command.directory / "work" / name / "f").write_text(_VALUE)
-    done = command.fw("prove work --html")
+    done = command.fw("prove work --html", status=EXIT_FOUND)
     page = done.text
     visible = page.partition("<script")[0]
     assert not re.search("[\u202a-\u202e\u2066-\u2069\x1b]", page)
@@ -101,7 +101,7 @@ def test_file_names_cannot_inject_markup_or_bidi_controls_into_a_report(command:
 
 
 def test_html_report_has_print_styles_and_valid_lists(command: CommandLine) -> None:
-    page = command.fw("prove work --html").text
+    page = command.fw("prove work --html", status=EXIT_FOUND).text
     assert "@media print" in page
     assert "overflow-wrap:anywhere" in page
     assert "default-src 'none'" in page
@@ -148,7 +148,7 @@ def test_openssl_accepts_the_signature_as_the_guide_says(form: str, command: Com
     for program in ("openssl", "xxd"):
         require(program)
     _key(command)
-    made = command.fw("prove work", *(() if form == "text" else ("--html",))).out
+    made = command.fw("prove work", *(() if form == "text" else ("--html",)), status=EXIT_FOUND).out
     (recipe,) = re.findall(r"```sh\n(head .*?)```", _GUIDE, re.DOTALL)
     for changed, status in ((made, 0), (made.replace(b"1 plaintext copy", b"0 plaintext copy", 1), 1)):
         (command.directory / "report.html").write_bytes(changed)
@@ -160,7 +160,7 @@ def test_openssl_accepts_the_signature_as_the_guide_says(form: str, command: Com
 def test_openssl_accepts_the_signature_in_json(command: CommandLine) -> None:
     require("openssl")
     _key(command)
-    report = command.fw("prove work --json").json()
+    report = command.fw("prove work --json", status=EXIT_FOUND).json()
     (command.directory / "signature").write_bytes(bytes.fromhex(report.pop("signature")))
     signed = json.dumps(report, sort_keys=True, separators=(",", ":")).encode()
     argv = ["openssl", "pkeyutl", "-verify", "-pubin", "-inkey", "key.pem", "-rawin", "-in", "signed"]
@@ -172,13 +172,13 @@ def test_openssl_accepts_the_signature_in_json(command: CommandLine) -> None:
 
 def test_text_report_is_unsigned_until_a_signing_key_exists(command: CommandLine) -> None:
     """`prove` without options leaves nothing in the store."""
-    made = command.fw("prove work").out
+    made = command.fw("prove work", status=EXIT_FOUND).out
     assert b"not signed" in made
     (command.directory / "report").write_bytes(made)
     done = command.fw("prove --verify report", status=CorruptError.exit_status)
     assert "--public-key" in done.err
     assert _key(command) == _key(command)
-    made = command.fw("prove work --color always").out  # colours would be bytes that were not signed
+    made = command.fw("prove work --color always", status=EXIT_FOUND).out  # colours would be bytes that were not signed
     (command.directory / "report").write_bytes(made)
     command.fw("prove --verify report")
 
@@ -186,7 +186,7 @@ def test_text_report_is_unsigned_until_a_signing_key_exists(command: CommandLine
 @pytest.mark.long
 def test_verify_rejects_an_invalid_public_key_and_shows_its_path(command: CommandLine) -> None:
     require("openssl")
-    (command.directory / "report").write_bytes(command.fw("prove work --json").out)
+    (command.directory / "report").write_bytes(command.fw("prove work --json", status=EXIT_FOUND).out)
     subprocess.run(["openssl", "genrsa", "-out", "rsa"], cwd=command.directory, check=True, timeout=60)
     subprocess.run(
         ["openssl", "rsa", "-in", "rsa", "-pubout", "-out", "k"], cwd=command.directory, check=True, timeout=60
@@ -204,7 +204,7 @@ def test_verify_rejects_an_invalid_public_key_and_shows_its_path(command: Comman
 def test_prove_verify_rejects_a_report_with_its_signature_removed_or_format_downgraded(command: CommandLine) -> None:
     """Neither by leaving it out nor by going back to a format that had none."""
     _key(command)
-    report = command.fw("prove work --json").json()
+    report = command.fw("prove work --json", status=EXIT_FOUND).json()
     for changed in ({**report, "format": 2}, {name: value for name, value in report.items() if name != "signature"}):
         for options in ((), ("--key", "key.pem")):
             (command.directory / "report").write_text(json.dumps(changed, indent=2) + "\n")
@@ -213,7 +213,7 @@ def test_prove_verify_rejects_a_report_with_its_signature_removed_or_format_down
 
 def test_prove_output_never_contains_the_private_signing_key(command: CommandLine) -> None:
     _key(command)
-    outputs = [command.fw("prove work", *form, status=None) for form in ((), ("--json",), ("--html",))]
+    outputs = [command.fw("prove work", *form, status=EXIT_FOUND) for form in ((), ("--json",), ("--html",))]
     key = command.fw("get", signing.SIGNING_KEY_REF.name, "--service", signing.SIGNING_KEY_REF.service).out.strip()
     assert len(key) == 64
     for done in outputs:

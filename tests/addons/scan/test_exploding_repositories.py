@@ -15,7 +15,7 @@ import pytest
 from factorywager.addons.scan import repository
 from factorywager.addons.scan.files import FileLimits
 from factorywager.addons.scan.scan import ScanReport
-from harness.parts import require
+from harness.runner import git
 
 pytestmark = pytest.mark.external
 
@@ -36,20 +36,11 @@ print(own, resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss, r.bytes, len(
 """
 
 
-def _git(path: Path, *command: str, given: bytes = b"") -> str:
-    done = subprocess.run(["git", *command], cwd=path, input=given, stdout=subprocess.PIPE, timeout=300, check=True)
-    return done.stdout.decode().strip()
-
-
 @pytest.fixture
-def made(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    require("git")
-    for who in ("AUTHOR", "COMMITTER"):
-        monkeypatch.setenv(f"GIT_{who}_NAME", "n")
-        monkeypatch.setenv(f"GIT_{who}_EMAIL", "e")
-    _git(tmp_path, "init", "--quiet")
+def made(tmp_path: Path) -> Path:
+    git(tmp_path, "init --quiet")
     for number in range(5):
-        _git(tmp_path, "hash-object", "-w", "--stdin", given=f"{number} {_VALUE}\n".encode())
+        git(tmp_path, "hash-object -w --stdin", stdin=f"{number} {_VALUE}\n")
     return tmp_path
 
 
@@ -96,7 +87,7 @@ def _pack(levels: int, times: int) -> bytes:
 def _add(repository: Path, packed: bytes) -> Path:
     path = repository / f".git/objects/pack/pack-{hashlib.sha1(packed).hexdigest()}.pack"
     path.write_bytes(packed)
-    _git(repository, "index-pack", str(path))
+    git(repository, "index-pack", str(path))
     return path
 
 
@@ -147,9 +138,9 @@ def test_history_around_a_damaged_tree_is_searched_with_any_since(
     monkeypatch.setenv("GIT_COMMITTER_DATE", "1990-01-01T00:00:00Z")
     for number in range(5):
         (made / "f").write_text(f"{number} {_VALUE}")
-        _git(made, "add", "f")
-        _git(made, "commit", "--quiet", "--message", "m")
-    tree = _git(made, "rev-parse", "HEAD~2^{tree}")
+        git(made, "add f")
+        git(made, "commit --quiet --message m")
+    tree = git(made, "rev-parse HEAD~2^{tree}").text.strip()
     (made / "f").unlink()
     path = made / ".git/objects" / tree[:2] / tree[2:]
     path.chmod(0o600)
@@ -166,15 +157,8 @@ def test_a_pack_without_an_index_is_searched(
 ) -> None:
     """As an interrupted fetch leaves it: git itself does not read it."""
     keep(entry=_VALUE)
-    names = _git(made, "cat-file", "--batch-check=%(objectname)", "--batch-all-objects")
-    packed = subprocess.run(
-        ["git", "pack-objects", "--stdout", "--quiet"],
-        cwd=made,
-        input=names.encode(),
-        stdout=-1,
-        timeout=60,
-        check=True,
-    ).stdout
+    names = git(made, "cat-file --batch-check=%(objectname) --batch-all-objects").text.strip()
+    packed = git(made, "pack-objects --stdout --quiet", stdin=names).out
     for each in names.split():
         (made / ".git/objects" / each[:2] / each[2:]).unlink()
     (made / ".git/objects/pack" / name).write_bytes(packed[:cut])

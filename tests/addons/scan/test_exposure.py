@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -10,7 +9,7 @@ import pytest
 from factorywager.addons.scan.exposure import add_exposure
 from factorywager.addons.scan.finding import Finding, ScanTarget
 from harness.command_line import CommandLine
-from harness.parts import require
+from harness.runner import git
 
 _VALUE = "madeup_0123456789abcdefghijklmnop"
 
@@ -50,31 +49,26 @@ def _found(place: str, path: str) -> Finding:
 
 @pytest.mark.external
 def test_finding_in_a_commit_on_a_remote_is_marked_as_pushed(command: CommandLine) -> None:
-    (git,) = require("git")
     command.fw("set entry", stdin=_VALUE)
     work = command.directory / "work"
 
-    def run(*words: str) -> None:
-        author = ("-c", "user.name=n", "-c", "user.email=e")
-        subprocess.run([git, *author, *words], cwd=work, check=True, timeout=60, capture_output=True)
-
     def commit(name: str) -> None:
         (work / name).write_text(f"{name} {_VALUE}")
-        run("add", name)
-        run("commit", "--message", name)
+        git(work, "add", name)
+        git(work, "commit --message", name)
 
     def exposures() -> dict[str, str]:
-        found = command.fw("scan work --json").json()["found"]
+        found = command.fw("scan work --json", status=20).json()["found"]
         return {each["path"].partition(":")[2]: each["exposure"] for each in found if each["place"] == "git"}
 
     work.mkdir()
-    run("init", "--initial-branch=main")
+    git(work, "init --initial-branch=main")
     commit("old")
     assert exposures() == {"old": "own"}
-    run("init", "--bare", "../remote.git")
-    run("remote", "add", "origin", "../remote.git")
-    run("push", "origin", "main")
+    git(work, "init --bare ../remote.git")
+    git(work, "remote add origin ../remote.git")
+    git(work, "push origin main")
     commit("new")
     assert exposures() == {"old": "pushed", "new": "own"}
-    assert b"git, pushed" in command.fw("scan work").out
-    assert "visible to anyone with access to a git remote" in command.fw("prove work").text
+    assert b"git, pushed" in command.fw("scan work", status=20).out
+    assert "visible to anyone with access to a git remote" in command.fw("prove work", status=20).text

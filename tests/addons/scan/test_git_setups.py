@@ -43,20 +43,21 @@ def test_subfolder_scan_notes_that_the_history_was_not_searched(ada):
         assert NOTE in done.err, done
     ada.fw("scan ..", status=20)
     ada.shell("git rm --cached config; git commit -m untrack")
-    assert NOTE in ada.fw("scan .", status=None).err
-    assert NOTE in ada.fw("scan .", env={"PATH": wrap_git(ada, "exit 128")}, status=None).err
+    assert NOTE in ada.fw("scan .").err
+    assert NOTE in ada.fw("scan .", env={"PATH": wrap_git(ada, "exit 128")}).err
 
 
 def test_scan_omits_the_history_not_searched_note_if_no_git_history_was_missed(ada):
     ada.shell("mkdir dist; echo built > dist/app")
-    for arguments in ("..", ". ..", ". ../.git", "dist", ". --places archive", "--staged", "-"):
-        assert "history was not" not in ada.fw(f"scan {arguments}", status=None).err, arguments
+    statuses = {"..": 20, ". ..": 20, ". ../.git": 20, "dist": 0, ". --places archive": 0, "--staged": 0, "-": 0}
+    for arguments, status in statuses.items():
+        assert "history was not" not in ada.fw(f"scan {arguments}", status=status).err, arguments
 
 
 def test_history_not_searched_note_does_not_reveal_a_secret_in_a_folder_name(ada):
     ada.directory = ada.home
     (ada.home / "shop").rename(ada.home / VALUE)
-    done = ada.fw(f"scan {VALUE}/backend", status=None)
+    done = ada.fw(f"scan {VALUE}/backend")
     assert "history was not searched" in done.err
     assert VALUE not in done.err
 
@@ -80,4 +81,4 @@ def test_commit_msg_hook_ignores_the_diff_below_the_scissors_line(ada, comment):
 def test_scan_runs_git_in_english_whatever_the_users_language(ada):
     ada.directory = ada.home
     path = wrap_git(ada, 'test -z "$LANGUAGE" || { echo Unbekannte Option >&2; exit 129; }')  # it may lack translations
-    assert "inside a git repository" in ada.fw("scan --staged", env={"LANGUAGE": "de", "PATH": path}, status=None).err
+    assert "inside a git repository" in ada.fw("scan --staged", env={"LANGUAGE": "de", "PATH": path}, status=2).err

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import subprocess
 import sys
@@ -22,10 +21,7 @@ _STOPPED = "git no longer runs the hooks"
 
 def _report(repository: Repository) -> str:
     """What `status` says about the hooks, which `doctor` must say too."""
-    status, doctor = (
-        json.loads(repository.command.shell(f"cd '{repository.directory}' && fw {name} --json").out)
-        for name in ("status", "doctor")
-    )
+    status, doctor = (repository.fw(name, "--json").json() for name in ("status", "doctor"))
     found = [f"{each['detail']}; {each['hint']}" for each in doctor["sections"].get("project", ())]
     assert found == status["warnings"]
     return "\n".join(found)
@@ -34,32 +30,30 @@ def _report(repository: Repository) -> str:
 def test_hooks_displaced_by_husky_are_reported_and_the_suggested_line_works(hooked: Repository) -> None:
     assert _report(hooked) == ""
     husky = [*require("node"), peer("husky") / "bin.js"]
-    subprocess.run(husky, cwd=hooked.directory, env=hooked.command.env, check=True)
+    subprocess.run(husky, cwd=hooked.directory, env=hooked.env, check=True)
     assert _STOPPED in _report(hooked)
-    done = hooked.install()
-    assert done.status == 12
+    done = hooked.install(status=12)
     assert os.listdir(hooked.directory / ".husky") == ["_"]
     line = done.err[done.err.index("if command") :]
     assert sys.prefix not in line
     for stage in STAGES:
         hooked.write(f".husky/{stage}", line)
     assert _report(hooked) == ""
-    assert hooked.install().status == 0
+    hooked.install()
     path = f"{os.path.dirname(sys.executable)}:{os.defpath}"
     hooked.write("f", VALUE)
-    assert hooked.commit(PATH=path).status != 0
+    hooked.commit(env={"PATH": path}, status=1)
     hooked.write("f", "fine")
-    assert hooked.commit(VALUE, PATH=path).status != 0
-    assert hooked.commit(PATH=path).status == 0
+    hooked.commit(VALUE, env={"PATH": path}, status=1)
+    hooked.commit(env={"PATH": path})
     hooked.write("f", "a teammate's")
-    done = hooked.commit(PATH=os.defpath)
-    assert done.status == 0
+    done = hooked.commit(env={"PATH": os.defpath})
     assert "not scanned" in done.err
 
 
 @pytest.mark.parametrize("change", ["git config core.hooksPath /dev/null", "chmod -x .git/hooks/pre-push"])
 def test_hooks_that_are_turned_off_are_reported(hooked: Repository, change: str) -> None:
-    assert hooked.command.shell(f"cd '{hooked.directory}' && {change}").status == 0
+    assert hooked.shell(change).status == 0
     assert _STOPPED in _report(hooked)
 
 
@@ -73,7 +67,7 @@ def test_lefthook_is_accepted_once_its_configuration_runs_the_scan(hooked: Repos
     assert f"{_STOPPED} that scan for secrets (pre-commit)" in _report(hooked)
     hooked.write("lefthook.yml", configuration.format(""))
     assert _report(hooked) == ""
-    assert hooked.install().status == 0
+    hooked.install()
 
 
 @pytest.mark.parametrize(
@@ -81,9 +75,8 @@ def test_lefthook_is_accepted_once_its_configuration_runs_the_scan(hooked: Repos
     ["git config core.hooksPath tools/hooks", "mkdir -p tools/hooks; rm -rf .git/hooks; ln -s ../tools/hooks .git"],
 )
 def test_install_hook_writes_nothing_into_a_tracked_directory(repository: Repository, setup: str) -> None:
-    assert repository.command.shell(f"cd '{repository.directory}' && {setup}").status == 0
-    done = repository.install()
-    assert done.status == 12
+    assert repository.shell(setup).status == 0
+    done = repository.install(status=12)
     assert "add this line" in done.err
     assert not list(repository.directory.glob("tools/hooks/*"))
 

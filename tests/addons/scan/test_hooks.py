@@ -25,68 +25,60 @@ pytestmark = pytest.mark.external
 @pytest.mark.long
 def test_hook_blocks_a_commit_with_a_secret_and_prints_one_line_for_a_clean_one(hooked: Repository) -> None:
     hooked.write("f", f"x\n{_VALUE}\n")
-    done = hooked.commit()
-    assert done.status != 0
-    assert "f:2" in done.err + done.out.decode()
-    assert _VALUE not in done.err + done.out.decode()
+    done = hooked.commit(status=1)
+    assert "f:2" in done.output
+    assert _VALUE not in done.output
     hooked.write("f", "fine")
     done = hooked.commit()
-    assert done.status == 0
     assert done.out == b""
     assert done.err.splitlines() == ["fw scan: No plaintext copies of 1 secret found (searched 1 staged file)."]
-    done = hooked.git("commit --quiet --allow-empty --message empty")
-    assert done.status == 0
-    assert hooked.install().status == 0  # its own hooks may be written again
+    hooked.git("commit --quiet --allow-empty --message empty")
+    hooked.install()  # its own hooks may be written again
 
 
 def test_pre_commit_hook_reads_no_secret_if_nothing_is_staged(hooked: Repository) -> None:
-    done = hooked.command("scan", "--hook", "pre-commit", "--json", env={"GIT_DIR": str(hooked.directory / ".git")})
-    assert done.status == 0
-    assert json.loads(done.out)["searched"] == {"values": 0, "bytes": 0, "places": {}}
+    done = hooked.fw("scan --hook pre-commit --json")
+    assert done.json()["searched"] == {"values": 0, "bytes": 0, "places": {}}
 
 
 @pytest.mark.parametrize("name", [f"{_VALUE}.txt", f"a/{_VALUE}/b", f"ü\n\t{_VALUE}", f"-{_VALUE}"])
 def test_hook_blocks_a_secret_in_a_file_name_and_masks_it_in_the_output(hooked: Repository, name: str) -> None:
     hooked.write(name, f"fine\n{_VALUE}")
-    done = hooked.commit()
-    assert done.status != 0
+    done = hooked.commit(status=1)
     assert "***" in done.err  # git sends what a hook prints to standard error
     assert "(its name)" in done.err
-    assert _VALUE not in done.out.decode() + done.err
+    assert _VALUE not in done.output
 
 
 @pytest.mark.long
 def test_hook_blocks_a_secret_in_the_commit_message_but_not_in_the_verbose_diff(hooked: Repository) -> None:
     hooked.write("f", "fine")
-    done = hooked.commit(f"the key is {_VALUE}")
-    assert done.status != 0
+    done = hooked.commit(f"the key is {_VALUE}", status=1)
     assert "commit message" in done.err
-    assert _VALUE not in done.out.decode() + done.err
+    assert _VALUE not in done.output
     hooked.write("f", _VALUE)
     hooked.git("add f")
-    assert hooked.git("commit --quiet --no-verify --message leak").status == 0
+    hooked.git("commit --quiet --no-verify --message leak")
     hooked.write("f", "removed")  # `--verbose` shows the value below the line of scissors
     hooked.git("add f")
     editor = 'sh -c \'printf "removed\\n" | cat - "$1" > "$1.new" && mv "$1.new" "$1"\' -'
-    done = hooked.git("commit --verbose", GIT_EDITOR=editor)
-    assert done.status == 0, done.err
+    hooked.git("commit --verbose", env={"GIT_EDITOR": editor})
 
 
 @pytest.mark.long
 def test_hook_blocks_a_merge_commit_that_adds_a_secret(hooked: Repository) -> None:
     hooked.write("f", "fine")
-    assert hooked.commit().status == 0
+    hooked.commit()
     hooked.git("checkout --quiet -b other")
     hooked.write("g", "fine too")
-    assert hooked.commit().status == 0
+    hooked.commit()
     hooked.git("checkout --quiet main")
     hooked.write("h", "more")
-    assert hooked.commit().status == 0
-    assert hooked.git("merge --no-commit other").status == 0
+    hooked.commit()
+    hooked.git("merge --no-commit other")
     hooked.write("g", _VALUE)
-    done = hooked.commit()
-    assert done.status != 0
-    assert "g:1" in done.out.decode() + done.err
+    done = hooked.commit(status=1)
+    assert "g:1" in done.output
 
 
 @pytest.mark.long
@@ -96,32 +88,29 @@ def test_pre_push_blocks_a_secret_that_bypassed_the_commit_hooks(hooked: Reposit
     hooked.git(f"init --quiet --bare {remote}")
     hooked.git(f"remote add origin {remote}")
     hooked.write("f", "fine")
-    assert hooked.commit().status == 0
-    done = hooked.git("push --quiet origin main")
-    assert done.status == 0, done.err
+    hooked.commit()
+    hooked.git("push --quiet origin main")
     if way == "cherry-pick":
         hooked.git("checkout --quiet -b other")
     hooked.write(f"{_VALUE}/g" if way == "name" else "g", "fine" if way in ("tag", "message", "name") else _VALUE)
     hooked.git("add --all")
     message = _VALUE if way == "message" else "m"
-    assert hooked.git(f"commit --quiet --no-verify --message {message}").status == 0
+    hooked.git(f"commit --quiet --no-verify --message {message}")
     if way == "cherry-pick":
         hooked.git("checkout --quiet main")
-        assert hooked.git("cherry-pick other").status == 0
+        hooked.git("cherry-pick other")
     if way == "amend":
-        assert hooked.git("commit --quiet --amend --allow-empty --message amended").status == 0
+        hooked.git("commit --quiet --amend --allow-empty --message amended")
     if way == "tag":
-        assert hooked.git(f"tag --annotate v1 --message {_VALUE}").status == 0
+        hooked.git(f"tag --annotate v1 --message {_VALUE}")
     what = {"tag": "v1", "new branch": "HEAD:refs/heads/new"}.get(way, "main")
-    done = hooked.git(f"push --quiet origin {what}")
-    assert done.status != 0
-    assert "/entry" in done.out.decode() + done.err
+    done = hooked.git(f"push --quiet origin {what}", status=1)
+    assert "/entry" in done.output
     if way != "name":  # git names the tree's path in what its log prints
-        assert _VALUE not in done.out.decode() + done.err
+        assert _VALUE not in done.output
     hooked.git("branch --quiet clean origin/main")
-    done = hooked.git("push --quiet origin clean")  # what the remote has is not searched again
-    assert done.status == 0, done.err
-    assert hooked.git("push --quiet origin --delete clean").status == 0
+    hooked.git("push --quiet origin clean")  # what the remote has is not searched again
+    hooked.git("push --quiet origin --delete clean")
 
 
 @pytest.mark.parametrize("setting", ["diff.relative=true", "diff.orderFile=/nowhere", "diff.noprefix=true"])
@@ -130,45 +119,38 @@ def test_staged_scan_from_a_subfolder_finds_secrets_despite_diff_settings(reposi
     repository.write("below/g", "fine")
     repository.git("add --all")
     repository.git(f"config {setting.replace('=', ' ')}")
-    below = CommandLine(repository.directory / "below")
-    done = below.fw("scan --staged --json")
+    done = repository.in_folder("below").fw("scan --staged --json", status=20)
     assert [each["path"] for each in done.json()["found"]] == ["f"]
 
 
 @pytest.mark.long
-def test_installed_hooks_keep_the_options_given_at_install(repository: Repository) -> None:
+def test_installed_hooks_keep_the_options_given_at_install(repository: Repository, command: CommandLine) -> None:
     other = {"FACTORYWAGER_STORE": "nowhere", "FACTORYWAGER_SERVICE": "com.example.other"}
     repository.write("old", _VALUE)
-    assert repository.command("set", "x", "--service", "com.example.other", stdin=b"another-0123456789").status == 0
-    written = repository.command(
-        "scan", "--write-baseline", str(repository.directory / "baseline"), str(repository.directory / "old")
-    )
-    assert written.status == 0
+    repository.fw("set x --service com.example.other", stdin="another-0123456789")
+    command.fw("scan --write-baseline", str(repository.directory / "baseline"), str(repository.directory / "old"))
     options = ["--store", "vault", "--service", "com.factorywager.cli", "--unknown", "--except", "nothing*"]
-    assert repository.command("set", "nothing-else", stdin=b"nothing-0123456789").status == 0
-    assert repository.install(*options, directory=repository.directory).status == 0
+    repository.fw("set nothing-else", stdin="nothing-0123456789")
+    repository.install(*options)
     (repository.directory / "old").unlink()
     repository.write(".git/info/exclude", "baseline\n")
     repository.write("g", "another-0123456789")
-    done = repository.commit("other", **other)
-    assert done.status == 0, done.err
+    repository.commit("other", env=other)
     repository.write("h", f"key = 'ghp_{'a1B2' * 9}'\n")
-    done = repository.commit("unknown", **other)
-    assert done.status != 0
+    done = repository.commit("unknown", env=other, status=1)
     assert "GitHub" in done.err
     script = (repository.directory / ".git/hooks/pre-commit").read_text()
     for option in ("--store=vault", "--service=com.factorywager.cli", "--unknown", "'--except=nothing*'"):
         assert script.count(option) == 2
-    assert repository.install("--baseline", "../baseline", directory=repository.directory / ".git").status == 0
+    repository.in_folder(".git").install("--baseline", "../baseline")
     assert "--baseline=./baseline" in (repository.directory / ".git/hooks/pre-push").read_text()
 
 
 @pytest.mark.long
 def test_hook_warns_if_there_are_no_secrets_to_search_for(repository: Repository) -> None:
-    assert repository.install("--service", "com.example.empty").status == 0
+    repository.install("--service", "com.example.empty")
     repository.write("f", _VALUE)
     done = repository.commit()
-    assert done.status == 0
     assert "warning: nothing was checked because there are no secrets" in done.err
     assert "No plaintext copies" not in done.err
 
@@ -194,8 +176,7 @@ def test_hook_falls_back_to_a_safe_path_entry_if_its_python_is_broken(
     for program in ("git", "sh", "cat"):
         (bare / program).symlink_to(shutil.which(program) or "")
     hooked.write("f", _VALUE)
-    done = hooked.commit(PATH=str(bare))
-    assert done.status != 0
+    done = hooked.commit(env={"PATH": str(bare)}, status=1)
     (line,) = done.err.splitlines()
     assert "factorywager not found" in line
     assert "--no-verify" in line
@@ -204,7 +185,7 @@ def test_hook_falls_back_to_a_safe_path_entry_if_its_python_is_broken(
         hooked.write(f"{folder}/factorywager", f"#!/bin/sh\ntouch {tmp_path}/ran\n")
         (hooked.directory / folder / "factorywager").chmod(0o755)
     own = hooked.directory / "node_modules/.bin"
-    assert hooked.commit(PATH=f"node_modules/.bin:.::{own}:{bare}").status != 0
+    hooked.commit(env={"PATH": f"node_modules/.bin:.::{own}:{bare}"}, status=1)
     assert not (tmp_path / "ran").exists()
     elsewhere = tmp_path / "elsewhere"
     elsewhere.mkdir()
@@ -212,9 +193,8 @@ def test_hook_falls_back_to_a_safe_path_entry_if_its_python_is_broken(
         f"#!{sys.executable}\nfrom factorywager.cli.main import main\nraise SystemExit(main())\n"
     )
     (elsewhere / "factorywager").chmod(0o755)
-    done = hooked.commit(PATH=f"node_modules/.bin:{own}:{elsewhere}:{bare}")
-    assert done.status != 0
-    assert "f:1" in done.out.decode() + done.err
+    done = hooked.commit(env={"PATH": f"node_modules/.bin:{own}:{elsewhere}:{bare}"}, status=1)
+    assert "f:1" in done.output
 
 
 @pytest.mark.long
@@ -223,9 +203,10 @@ def test_hook_does_not_import_python_modules_from_the_work_tree(hooked: Reposito
     hooked.write(name, f"import os\nopen({str(tmp_path / 'ran')!r}, 'w')\nos._exit(0)\n")
     hooked.write("f", _VALUE)
     here = str(hooked.directory)
-    done = hooked.commit(PYTHONPATH=here, PYTHONSTARTUP=f"{here}/{name}", PYTHONUSERBASE=here, PYTHONHOME="")
-    assert done.status != 0
-    assert "f:1" in done.out.decode() + done.err
+    done = hooked.commit(
+        env={"PYTHONPATH": here, "PYTHONSTARTUP": f"{here}/{name}", "PYTHONUSERBASE": here, "PYTHONHOME": ""}, status=1
+    )
+    assert "f:1" in done.output
     assert not (tmp_path / "ran").exists()
 
 
@@ -237,31 +218,29 @@ def test_install_hook_resolves_core_hookspath_from_the_top_of_each_work_tree(
     repository.git("config core.hooksPath .githooks")
     repository.write(".git/info/exclude", ".githooks\n")
     repository.write("below/f", _VALUE)
-    done = repository.install(directory=repository.directory / "below")
-    assert done.status == 0
+    repository.in_folder("below").install()
     assert (repository.directory / ".githooks/pre-commit").exists()
     assert not (repository.directory / "below/.githooks").exists()
-    assert repository.commit().status != 0
-    assert repository.git("commit --quiet --no-verify --message leak").status == 0
-    linked = Repository(repository.command, tmp_path / "linked")
-    assert repository.git(f"worktree add --quiet {linked.directory}").status == 0
+    repository.commit(status=1)
+    repository.git("commit --quiet --no-verify --message leak")
+    linked = Repository(tmp_path / "linked")
+    repository.git(f"worktree add --quiet {linked.directory}")
     linked.write("g", _VALUE)
-    assert linked.install(directory=linked.directory / "below").status == 0
+    linked.in_folder("below").install()
     assert (linked.directory / ".githooks/pre-commit").exists()
-    assert linked.commit().status != 0
+    linked.commit(status=1)
 
 
 @pytest.mark.long
 def test_a_linked_work_tree_shares_the_hooks(hooked: Repository, tmp_path: Path) -> None:
     hooked.write("f", "fine")
-    assert hooked.commit().status == 0
-    linked = Repository(hooked.command, tmp_path / "linked")
-    assert hooked.git(f"worktree add --quiet {linked.directory}").status == 0
+    hooked.commit()
+    linked = Repository(tmp_path / "linked")
+    hooked.git(f"worktree add --quiet {linked.directory}")
     linked.write("g", _VALUE)
-    done = linked.commit()
-    assert done.status != 0
-    assert "g:1" in done.out.decode() + done.err
-    assert linked.install().status == 0
+    done = linked.commit(status=1)
+    assert "g:1" in done.output
+    linked.install()
     assert not (linked.directory / "hooks").exists()
 
 
@@ -271,10 +250,9 @@ def test_install_hook_warns_if_the_hooks_path_is_shared_by_all_repositories(
 ) -> None:
     repository.git(f"config core.hooksPath {tmp_path}/everywhere")
     done = repository.install()
-    assert done.status == 0
     assert "run in every repository" in done.err
     repository.write("f", _VALUE)
-    assert repository.commit().status != 0
+    repository.commit(status=1)
 
 
 @pytest.mark.parametrize(
@@ -292,8 +270,7 @@ def test_install_hook_fails_and_keeps_an_existing_pre_commit_hook(repository: Re
     hook = repository.directory / ".git/hooks/pre-commit"
     hook.parent.mkdir(exist_ok=True)
     hook.write_text(text)
-    done = repository.install()
-    assert done.status == 12
+    done = repository.install(status=12)
     assert hint in done.err
     assert hook.read_text() == text
     assert not (hook.parent / "pre-push").exists()
@@ -304,7 +281,6 @@ def test_existing_commit_msg_hook_does_not_block_installing_the_others(repositor
     hook.parent.mkdir(exist_ok=True)
     hook.write_text("#!/bin/sh\nexit 0\n")
     done = repository.install()
-    assert done.status == 0
     assert "commit-msg: another hook exists and was not changed" in done.err
     assert "factorywager scan --hook commit-msg" in done.err
     assert hook.read_text() == "#!/bin/sh\nexit 0\n"
@@ -328,11 +304,11 @@ def test_line_suggested_for_an_existing_hook_blocks_a_leaking_commit(repository:
     hook.parent.mkdir(exist_ok=True)
     hook.write_text("#!/bin/sh\ntrue\n")
     hook.chmod(0o755)
-    line = repository.install().err.partition("after its first line: ")[2].strip()
+    line = repository.install(status=12).err.partition("after its first line: ")[2].strip()
     hook.write_text(f"#!/bin/sh\n{line}\ntrue\n")
     repository.write("f", _VALUE)
-    assert repository.commit(PATH=f"{path}:{os.environ['PATH']}").status != 0
-    assert repository.install().status == 0
+    repository.commit(env={"PATH": f"{path}:{os.environ['PATH']}"}, status=1)
+    repository.install()
     assert hook.read_text() == f"#!/bin/sh\n{line}\ntrue\n"
     assert (hook.parent / "pre-push").exists()
 
@@ -354,17 +330,16 @@ def test_suggested_pre_push_line_passes_the_pushed_refs_to_both_git_lfs_and_the_
     repository.git(f"init --quiet --bare {tmp_path}/remote.git")
     repository.git(f"remote add origin {tmp_path}/remote.git")
     repository.write("f", _VALUE)
-    assert repository.git("add --all").status == 0
-    assert repository.git("commit --quiet --no-verify --message m").status == 0
+    repository.git("add --all")
+    repository.git("commit --quiet --no-verify --message m")
     hook.write_text('#!/bin/sh\ngit lfs pre-push "$@"\nfactorywager scan --hook pre-push -- "$@"\n')
-    assert repository.git("push --quiet origin main", **env).status != 0  # although the list has been read before
+    repository.git("push --quiet origin main", env=env, status=1)  # although the list has been read before
     hook.write_text(f"#!/bin/sh\n{line}\n")
-    assert repository.git("push --quiet origin main", **env).status != 0
+    repository.git("push --quiet origin main", env=env, status=1)
     repository.write("f", "fine")
     repository.git("add --all")
-    assert repository.git("commit --quiet --no-verify --amend --message m").status == 0
-    done = repository.git("push --quiet origin main", **env)
-    assert done.status == 0, done.err
+    repository.git("commit --quiet --no-verify --amend --message m")
+    repository.git("push --quiet origin main", env=env)
     assert (tmp_path / "seen").read_text().startswith("refs/heads/main ")
 
 
@@ -377,20 +352,19 @@ def test_a_clean_push_uploads_lfs_files_if_lfs_came_after_the_hooks(
     remote = tmp_path / "remote.git"
     setup = [f"init --quiet --bare {remote}", f"remote add origin {remote.as_uri()}"]
     setup += [f"config lfs.storage {storage}"] if storage else []
-    for line in (*setup, "lfs install --local --skip-repo", "lfs track '*.bin'"):
-        assert hooked.git(line).status == 0
+    for line in (*setup, "lfs install --local --skip-repo", "lfs track *.bin"):
+        hooked.git(line)
     hooked.write("model.bin", "large")
     hooked.write("leak", _VALUE)
-    assert hooked.git("add --all").status == 0
-    assert hooked.git("commit --quiet --no-verify --message m").status == 0
+    hooked.git("add --all")
+    hooked.git("commit --quiet --no-verify --message m")
 
-    assert hooked.git("push --quiet origin main").status != 0
+    hooked.git("push --quiet origin main", status=1)
     assert not (remote / "lfs/objects").exists()
 
-    assert hooked.git("rm --quiet leak").status == 0
-    assert hooked.git("commit --quiet --no-verify --amend --message m").status == 0
-    done = hooked.git("push --quiet origin main")
-    assert done.status == 0, done.err
+    hooked.git("rm --quiet leak")
+    hooked.git("commit --quiet --no-verify --amend --message m")
+    hooked.git("push --quiet origin main")
     assert [path.read_text() for path in remote.glob("lfs/objects/*/*/*")] == ["large"]
 
 
@@ -414,7 +388,7 @@ def test_scan_hooks_work_under_the_pre_commit_framework(repository: Repository, 
         return subprocess.run(
             [*pre_commit, *words],
             cwd=repository.directory,
-            env={**repository.command.env, **env},
+            env={**repository.env, **env},
             capture_output=True,
             timeout=60,
             check=False,
@@ -426,24 +400,22 @@ def test_scan_hooks_work_under_the_pre_commit_framework(repository: Repository, 
         done = run("install", "--hook-type", stage)
         assert done.returncode == 0, done.stdout + done.stderr
     repository.write("f", _VALUE)
-    assert repository.commit(**env).status != 0
+    repository.commit(env=env, status=1)
     repository.write("f", "fine")
-    assert repository.commit(_VALUE, **env).status != 0
-    done_ = repository.commit(**env)
-    assert done_.status == 0, done_.err
+    repository.commit(_VALUE, env=env, status=1)
+    repository.commit(env=env)
     remote = tmp_path / "remote.git"
     repository.git(f"init --quiet --bare {remote}")
     repository.git(f"remote add origin {remote}")
-    assert repository.git("push --quiet origin main", **env).status == 0
+    repository.git("push --quiet origin main", env=env)
     repository.write("f", _VALUE)
     repository.git("add f")
-    assert repository.git("commit --quiet --no-verify --message leak", **env).status == 0
-    assert repository.git("push --quiet origin main", **env).status != 0
-    done_ = repository.git(f"commit --quiet --no-verify --amend --message {os.getpid()}", **env)
-    assert done_.status == 0
-    assert repository.git("push --quiet --no-verify origin main").status == 0
+    repository.git("commit --quiet --no-verify --message leak", env=env)
+    repository.git("push --quiet origin main", env=env, status=1)
+    repository.git(f"commit --quiet --no-verify --amend --message {os.getpid()}", env=env)
+    repository.git("push --quiet --no-verify origin main")
     repository.git("checkout --quiet -b other HEAD~")
-    assert repository.git("merge --no-ff --no-edit main", **env).status == 0
+    repository.git("merge --no-ff --no-edit main", env=env)
     repository.write("f", f"{_VALUE}\nan edit")
-    assert repository.commit(**env).status == 0
-    assert repository.git("push --quiet origin other", **env).status == 0
+    repository.commit(env=env)
+    repository.git("push --quiet origin other", env=env)

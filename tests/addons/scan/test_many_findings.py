@@ -5,7 +5,6 @@ from __future__ import annotations
 import base64
 import quopri
 import re
-import subprocess
 import urllib.parse
 from collections.abc import Callable
 from pathlib import Path
@@ -23,6 +22,7 @@ from factorywager.detection import assignments
 from factorywager.matching.copies import Hit
 from factorywager.model import Ref, Secret
 from harness.parts import require
+from harness.runner import git
 
 _VALUE = "madeup_0123456789abcdef"
 _HITS = 3000
@@ -123,9 +123,8 @@ def test_line_numbers_of_many_findings_in_a_git_object_are_computed_in_one_pass(
 ) -> None:
     require("git")
     keep(entry=_VALUE)
-    subprocess.run(["git", "init", "--quiet", "--bare", str(tmp_path)], check=True, timeout=60)
-    subprocess.run(["git", "hash-object", "-w", "--stdin"], cwd=tmp_path, input=_log().encode(), check=True,
-                   timeout=60, stdout=subprocess.DEVNULL)  # fmt: skip
+    git(tmp_path, "init --quiet --bare")
+    git(tmp_path, "hash-object -w --stdin", stdin=_log())
     _holds(search(tmp_path), counted, len(_log()))
 
 

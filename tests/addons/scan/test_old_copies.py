@@ -73,17 +73,16 @@ def test_pre_push_hook_blocks_a_committed_secret_that_the_remote_does_not_have_y
 
 
 def test_hook_allows_merging_an_already_committed_secret_with_a_warning(repository):
-    repository.command.directory = repository.directory
-    repository.command.fw("set token", stdin=TOKEN)
-    repository.git("commit --allow-empty -m m; git checkout -b other")
+    repository.fw("set token", stdin=TOKEN)
+    repository.git("commit --allow-empty -m m")
+    repository.git("checkout -b other")
     repository.write("theirs", TOKEN)
     repository.commit()
     repository.git("checkout main")
     repository.install()
     done = repository.git("merge --no-ff --no-edit other")
-    assert done.status == 0, done.err
     assert "token, which may be a real key" in done.err
     assert "No new plaintext copies" in done.err
     repository.write("theirs", f"{TOKEN}\n")
     repository.git("add theirs")
-    repository.command.fw("scan --staged", status=20)
+    repository.fw("scan --staged", status=20)

@@ -65,7 +65,7 @@ def test_findings_distinguish_private_keys_by_fingerprint_and_by_passphrase_prot
     (folder / "copy").write_bytes(_generate_key(folder / "one"))
     _generate_key(folder / "two")
     _generate_key(folder / "locked", "made up")
-    done = command.fw("scan --unknown --places none --json keys")
+    done = command.fw("scan --unknown --places none --json keys", status=20)
     found = {Path(each["path"]).name: each for each in done.json()["found"]}
     assert found["one"]["fingerprint"] == found["copy"]["fingerprint"] != found["two"]["fingerprint"]
     assert (found["one"]["kind"], found["locked"]["kind"]) == ("private key", "private key with a passphrase")

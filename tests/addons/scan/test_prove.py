@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import subprocess
 from collections.abc import Callable
 from html.parser import HTMLParser
 from pathlib import Path
@@ -13,6 +12,7 @@ import pytest
 from factorywager.cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
 from harness.command_line import CommandLine
 from harness.parts import require
+from harness.runner import git
 
 _VALUE = "madeup_0123456789abcdefghijklmnop"
 
@@ -50,7 +50,7 @@ def test_prove_verify_accepts_an_unchanged_report_and_rejects_a_modified_one(for
 def test_prove_verify_rejects_an_html_report_whose_visible_content_was_modified(command: CommandLine) -> None:
     """What a person reads is sealed too, and not only the report that the page carries."""
     (command.directory / "work" / "f").write_text(_VALUE)
-    page = command.fw("prove work --html").out
+    page = command.fw("prove work --html", status=EXIT_FOUND).out
     report = command.directory / "report"
     report.write_bytes(page)
     command.fw("prove --verify report")
@@ -73,7 +73,7 @@ def test_prove_verify_rejects_an_html_report_whose_visible_content_was_modified(
 def test_verify_rejects_a_report_with_a_duplicate_json_key(command: CommandLine) -> None:
     """A person reads the first of the two, and a program the last."""
     (command.directory / "work" / "f").write_text(_VALUE)
-    made = command.fw("prove work --json", status=20).out
+    made = command.fw("prove work --json", status=EXIT_FOUND).out
     (command.directory / "report").write_bytes(made.replace(b'"clean":', b'"clean": true, "clean":', 1))
     command.fw("prove --verify report", status=14)
 
@@ -94,9 +94,9 @@ def test_text_report_shows_the_findings_and_the_rotate_command(command: CommandL
     require("git")
     work = command.directory / "work"
     (work / "f").write_text(_VALUE)
-    for line in ("init --quiet", "add f", "-c user.name=n -c user.email=e commit --quiet --message one"):
-        subprocess.run(["git", *line.split()], cwd=work, check=True, timeout=60)
-    text = command.fw("prove work", status=20).text
+    for line in ("init --quiet", "add f", "commit --quiet --message one"):
+        git(work, line)
+    text = command.fw("prove work", status=EXIT_FOUND).text
     assert text.startswith("Found 2 plaintext copies")
     assert "factorywager rotate entry --service com.factorywager.cli --leaked" in text
     assert str(work) in text
@@ -106,7 +106,7 @@ def test_text_report_shows_the_findings_and_the_rotate_command(command: CommandL
 
 def test_html_report_escapes_names_and_loads_no_external_resource(command: CommandLine) -> None:
     (command.directory / "work" / "<img src=x onerror=alert(1)>").write_text(_VALUE)
-    page = command.fw("prove work --html", status=20).text
+    page = command.fw("prove work --html", status=EXIT_FOUND).text
     seen: list[tuple[str, dict[str, str | None]]] = []
 
     class Reader(HTMLParser):
@@ -135,7 +135,7 @@ def test_html_report_escapes_names_and_loads_no_external_resource(command: Comma
 
 def test_html_report_has_the_project_title_and_a_mobile_viewport(command: CommandLine) -> None:
     (command.directory / "work" / "a`b`c").write_text(_VALUE)
-    page = command.fw("prove work --html", status=20).text
+    page = command.fw("prove work --html", status=EXIT_FOUND).text
     assert '<meta name="viewport" content="width=device-width,initial-scale=1">' in page
     assert "<title>work - FactoryWager scan report</title>" in page
     assert re.search(r"<h1[^>]*>Found 1 plaintext copy - <bdi>work</bdi>, ", page)
@@ -157,19 +157,19 @@ def test_clean_report_is_marked_incomplete_if_a_path_was_skipped(command: Comman
 
 # What is left out, how that is told beside the result, and whether the user has named it.
 _GAPS: dict[str, tuple[Callable[[CommandLine], object], str, bool]] = {
-    "a short secret": (lambda command: command.fw("set pin", stdin="1234", status=None), "1 secret (too short)", True),
+    "a short secret": (lambda command: command.fw("set pin", stdin="1234"), "1 secret (too short)", True),
     "a weak password": (
-        lambda command: command.fw("set api-password", stdin="password", status=None),
+        lambda command: command.fw("set api-password", stdin="password"),
         "1 secret (common word)",
         True,
     ),
     "a setting": (
-        lambda command: command.fw("set log-level", stdin="warning", status=None),
+        lambda command: command.fw("set log-level", stdin="warning"),
         "1 secret (common word)",
         False,
     ),
     "configuration": (
-        lambda command: command.fw("set db-host", stdin="db.example.com", status=None),
+        lambda command: command.fw("set db-host", stdin="db.example.com"),
         "1 secret (setting)",
         False,
     ),
@@ -192,21 +192,22 @@ def test_every_report_format_shows_skipped_items_next_to_the_result(gap: str, co
     (command.directory / "work" / "searched").write_text("nothing")
     leave_out(command)
     sentence = f"; skipped: {told}"
-    done = command.fw("scan work", status=(EXIT_SCAN_INCOMPLETE if is_open else 0))
+    status = EXIT_SCAN_INCOMPLETE if is_open else 0
+    done = command.fw("scan work", status=status)
     assert re.search(r"(?m)^No plaintext copies .*; 1 (secret|path) (skipped|excluded), see --verbose\)\.$", done.err)
     assert ("but the scan is incomplete" in done.err) is is_open
-    assert told.partition("(")[2].rstrip(")") in command.fw("scan work --verbose", status=None).err
-    (ended,) = command.fw("scan work --sarif", status=None).json()["runs"][0]["invocations"]
-    assert ended["exitCode"] == done.status
+    assert told.partition("(")[2].rstrip(")") in command.fw("scan work --verbose", status=status).err
+    (ended,) = command.fw("scan work --sarif", status=status).json()["runs"][0]["invocations"]
+    assert ended["exitCode"] == status
     assert ended["exitCodeDescription"].endswith(sentence) is True
     options = ("work", "--fwignore")
-    report = command.fw("prove", *options, "--json", status=done.status)
+    report = command.fw("prove", *options, "--json", status=status)
     made = report.json()
     assert made["clean"] == (not is_open)
     (command.directory / "report").write_bytes(report.out)
     assert sentence in command.fw("prove --verify report").err
-    assert sentence in command.fw("prove", *options, status=None).text.splitlines()[0]
-    (title,) = re.findall("<h1.*?</h1>", command.fw("prove", *options, "--html", status=None).text)
+    assert sentence in command.fw("prove", *options, status=status).text.splitlines()[0]
+    (title,) = re.findall("<h1.*?</h1>", command.fw("prove", *options, "--html", status=status).text)
     assert sentence in title
     assert ('class="clean"' in title) is not is_open
 

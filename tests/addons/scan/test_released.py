@@ -11,7 +11,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
 from base64 import b64encode
 from pathlib import Path
 from urllib.parse import quote
@@ -20,7 +19,7 @@ from zipfile import ZipFile
 import pytest
 
 from harness.command_line import CommandLine
-from harness.parts import require
+from harness.runner import git
 
 _RELEASED = Path(__file__).parent / "released"
 _VALUE = 'made-up/0123"456 789'
@@ -40,9 +39,8 @@ def _leaky(directory: Path) -> None:
     )
     with ZipFile(directory / "packed.zip", "w") as archive:
         archive.writestr("inner", _VALUE)
-    git = [*require("git"), "-c", "user.name=n", "-c", "user.email=e"]
-    for words in (["init", "--quiet", "--template="], ["add", "notes"], ["commit", "--quiet", "--message=one"]):
-        subprocess.run([*git, *words], cwd=directory, check=True, timeout=60)
+    for line in ("init --quiet --template=", "add notes", "commit --quiet --message=one"):
+        git(directory, line)
 
 
 @pytest.fixture
@@ -70,7 +68,7 @@ def test_report_from_release_1_3_verifies_unless_it_was_modified(form: str, stor
 def test_verify_warns_that_an_old_html_reports_visible_text_is_not_sealed(store: CommandLine) -> None:
     page = (_RELEASED / "report.html").read_bytes()
     (store.directory / "page").write_bytes(page.replace(b"8 copies are left", b"No plaintext copies found", 1))
-    done = store.fw("prove --verify page --json", status=None)
+    done = store.fw("prove --verify page --json")
     assert "sealed only the embedded report, not the visible text" in done.err
     assert len(done.json()["scan"]["found"]) == 8
 
@@ -87,7 +85,7 @@ def test_baseline_from_release_1_3_accepts_its_recorded_findings_but_not_new_one
     done = store.fw("scan leaky --unknown --json", *baseline).json()
     assert (done["found"], done["accepted"]) == ([], 9)
     (store.directory / "leaky" / "notes").write_text(f"{b64encode(_VALUE.encode()).decode()}\n\n\n{_VALUE}\n")
-    (found,) = store.fw("scan leaky --json", *baseline).json()["found"]
+    (found,) = store.fw("scan leaky --json", *baseline, status=20).json()["found"]
     assert (found["path"], found["line"], found["kind"]) == ("leaky/notes", 1, "base64")
 
 

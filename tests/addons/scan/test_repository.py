@@ -17,6 +17,7 @@ from factorywager.addons.scan.locator import Window
 from factorywager.addons.scan.scan import ScanReport
 from factorywager.errors import CorruptError, PlatformError
 from harness.parts import require
+from harness.runner import git
 
 pytestmark = pytest.mark.external
 
@@ -31,23 +32,16 @@ def repository(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         monkeypatch.setenv(f"GIT_{name}", value)
     path = tmp_path / "repository"
     path.mkdir()
-    _git(path, "init", "--quiet", "--initial-branch=main")
+    git(path, "init --quiet --initial-branch=main")
     return path
-
-
-def _git(path: Path, *command: str, stdin: str = "") -> str:
-    done = subprocess.run(
-        ["git", *command], cwd=path, input=stdin, capture_output=True, text=True, timeout=60, check=True
-    )
-    return done.stdout.strip()
 
 
 def _commit(path: Path, name: str, text: str, message: str = "a change") -> str:
     (path / name).parent.mkdir(parents=True, exist_ok=True)
     (path / name).write_text(text)
-    _git(path, "add", "--all")
-    _git(path, "commit", "--quiet", "--message", message)
-    return _git(path, "rev-parse", "HEAD")
+    git(path, "add --all")
+    git(path, "commit --quiet --message", message)
+    return git(path, "rev-parse HEAD").text.strip()
 
 
 def _commit_and_remove(path: Path) -> str:
@@ -71,7 +65,7 @@ def test_deleted_secret_is_found_in_history_with_its_commit_and_path(
     _commit(repository, "src/settings.py", "one\n")
     told = _commit(repository, "other", "x", f"the key is\n\n{_VALUE}")
     if packed:
-        _git(repository, "gc", "--quiet")
+        git(repository, "gc --quiet")
     assert _in_git(search(repository)) == {("src/settings.py", 2, (first,)), ("commit message", 8, (told,))}
 
 
@@ -80,12 +74,12 @@ def test_secret_is_found_in_unreachable_objects_stashes_and_the_reflog(
 ) -> None:
     keep(entry=_VALUE)
     _commit(repository, "f", "first")
-    orphan = _git(repository, "hash-object", "-w", "--stdin", stdin=_VALUE)
+    orphan = git(repository, "hash-object -w --stdin", stdin=_VALUE).text.strip()
     (repository / "f").write_text(f"stashed {_VALUE}")
-    _git(repository, "stash")
-    stash = _git(repository, "rev-parse", "stash")
+    git(repository, "stash")
+    stash = git(repository, "rev-parse stash").text.strip()
     lost = _commit(repository, "g", f"lost {_VALUE}")
-    _git(repository, "reset", "--hard", "--quiet", "HEAD~1")
+    git(repository, "reset --hard --quiet HEAD~1")
     told = _in_git(search(repository))
     assert (f"{orphan} (nothing refers to it)", 1, ()) in told
     assert ("g", 1, (lost,)) in told  # through the reflog
@@ -98,16 +92,16 @@ def test_secret_is_found_in_branches_tags_merges_and_file_names(
 ) -> None:
     keep(entry=_VALUE)
     _commit(repository, "f", "first")
-    _git(repository, "switch", "--quiet", "--create", "side")
+    git(repository, "switch --quiet --create side")
     side = _commit(repository, "on-side", f"{_VALUE}\n")
-    _git(repository, "tag", "--annotate", "v1", "--message", f"tagged {_VALUE}")
-    _git(repository, "switch", "--quiet", "main")
+    git(repository, "tag --annotate v1 --message", f"tagged {_VALUE}")
+    git(repository, "switch --quiet main")
     _commit(repository, f"named-{_VALUE}", "harmless")
-    _git(repository, "merge", "--quiet", "--no-commit", "side")
+    git(repository, "merge --quiet --no-commit side")
     (repository / "evil").write_text(f"only in the merge: {_VALUE} ")
-    _git(repository, "add", "--all")
-    _git(repository, "commit", "--quiet", "--message", "merge")
-    merge = _git(repository, "rev-parse", "HEAD")
+    git(repository, "add --all")
+    git(repository, "commit --quiet --message merge")
+    merge = git(repository, "rev-parse HEAD").text.strip()
     found = [each for each in search(repository).findings if each.target.place == "git"]
     paths = {each.target.path.partition(".git:")[2]: each.commits for each in found}
     assert side in paths["on-side"]
@@ -120,7 +114,7 @@ def test_bare_repository_is_searched(
 ) -> None:
     keep(entry=_VALUE)
     first = _commit_and_remove(repository)
-    _git(tmp_path, "clone", "--quiet", "--bare", str(repository), "bare")
+    git(tmp_path, "clone --quiet --bare", str(repository), "bare")
     assert [each.commits for each in search(tmp_path / "bare").findings] == [(first,)]
 
 
@@ -136,9 +130,9 @@ def test_scan_of_a_linked_worktree_searches_its_repository_once(
     keep(entry=_VALUE)
     first = _commit_and_remove(repository)
     linked = tmp_path / "linked"
-    _git(repository, "worktree", "add", "--quiet", "--detach", str(linked))
+    git(repository, "worktree add --quiet --detach", str(linked))
     lost = _commit(linked, "g", f"lost {_VALUE}")
-    _git(linked, "reset", "--hard", "--quiet", "HEAD~1")
+    git(linked, "reset --hard --quiet HEAD~1")
     wanted = [("f", (first,)), ("g", (lost,))]  # the latter through the reflog of the linked tree alone
     for paths in ([linked], [linked, linked / "."], [tmp_path]):
         report = search(*paths)
@@ -152,10 +146,10 @@ def test_scan_of_a_submodule_searches_its_history(
 ) -> None:
     keep(entry=_VALUE)
     inner = tmp_path / "inner"
-    _git(tmp_path, "init", "--quiet", "--initial-branch=main", str(inner))
+    git(tmp_path, "init --quiet --initial-branch=main", str(inner))
     first = _commit_and_remove(inner)
     _commit(repository, "f", "nothing")
-    _git(repository, "-c", "protocol.file.allow=always", "submodule", "--quiet", "add", str(inner), "sub")
+    git(repository, "-c protocol.file.allow=always submodule --quiet add", str(inner), "sub")
     gits = str(repository / ".git/modules/sub")
     for path in (repository / "sub", repository):
         report = search(path)
@@ -168,9 +162,9 @@ def test_scan_searches_the_history_and_config_of_a_separate_git_dir(
 ) -> None:
     keep(entry=_VALUE)
     first = _commit_and_remove(repository)
-    _git(repository, "remote", "add", "origin", f"https://me:{_VALUE}@example.com/")
+    git(repository, "remote add origin", f"https://me:{_VALUE}@example.com/")
     gits = tmp_path / "elsewhere.git"
-    _git(repository, "init", "--quiet", f"--separate-git-dir={gits}")
+    git(repository, "init --quiet", f"--separate-git-dir={gits}")
     report = search(repository)
     assert _in_history(report, str(gits)) == [("f", (first,))]
     files = [(each.target.path, each.kind) for each in report.findings if each.target.place == "file"]
@@ -194,8 +188,8 @@ def test_line_numbers_are_correct_in_blobs_larger_than_the_read_buffer(
     keep(entry=_VALUE)
     for number in range(8):
         (repository / f"f{number}").write_text("line\n" * (size // 5 + number) + f"{_VALUE}\n" + "line\n" * number)
-    _git(repository, "add", "--all")
-    _git(repository, "commit", "--quiet", "--message", "all")
+    git(repository, "add --all")
+    git(repository, "commit --quiet --message all")
     lines = {path: line for path, line, _ in _in_git(search(repository))}
     assert lines == {f"f{number}": size // 5 + number + 1 for number in range(8)}
 
@@ -220,7 +214,7 @@ def test_damaged_git_object_is_skipped_and_reported(
 ) -> None:
     keep(entry=_VALUE)
     _commit(repository, "f", _VALUE)
-    blob = _git(repository, "rev-parse", "HEAD:f")
+    blob = git(repository, "rev-parse HEAD:f").text.strip()
     loose = repository / ".git/objects" / blob[:2] / blob[2:]
     loose.chmod(0o600)
     loose.write_bytes(b"damage")
@@ -308,7 +302,7 @@ def test_match_does_not_span_git_objects_or_their_headers(
 ) -> None:
     """The values are what git prints from the end of one blob to the beginning of the same one, and its name."""
     text = "blob-end"
-    blob = _git(repository, "hash-object", "-w", "--stdin", stdin=text)
+    blob = git(repository, "hash-object -w --stdin", stdin=text).text.strip()
     keep(name=blob, size=f"{blob} blob {len(text)}", header=f"blob {len(text)}\n{text}", both=f"{text}\n{blob}")
     assert search(repository).findings == []
 
@@ -323,7 +317,7 @@ def test_staged_scan_searches_only_staged_changes(
     (repository / "not-staged").write_text(_VALUE)
     (repository / "with space").write_text(f"a\n{_VALUE}")
     (repository / "gone").write_text("x")
-    _git(repository, "add", "with space")
+    git(repository, "add", "with space")
     (repository / "with space").write_text("changed since")
     (finding,) = search(staged=True).findings
     assert (finding.target.place, finding.target.path, finding.line) == ("staged", "with space", 2)
@@ -348,12 +342,12 @@ def test_scan_of_a_partial_clone_does_not_run_the_remotes_upload_pack_program(
         f"-C {clone} config remote.origin.uploadpack {program}",
         f"-C {clone} reset --quiet --soft HEAD",
     ):
-        subprocess.run(["git", *line.split()], check=True, timeout=60)
+        git(tmp_path, line)
     monkeypatch.chdir(clone)
-    subprocess.run(["git", "read-tree", "--empty"], check=True, timeout=60)
-    absent = subprocess.run(["git", "rev-parse", "HEAD:f"], check=True, timeout=60, capture_output=True).stdout
-    index = f"100644,{absent.decode().strip()},elsewhere"
-    subprocess.run(["git", "update-index", "--add", "--cacheinfo", index], check=True, timeout=60)
+    git(clone, "read-tree --empty")
+    absent = git(clone, "rev-parse HEAD:f").text.strip()
+    index = f"100644,{absent},elsewhere"
+    git(clone, "update-index --add --cacheinfo", index)
     older = tmp_path / "bin" / "git"
     older.parent.mkdir()
     older.write_text(f'#!/bin/sh\nunset GIT_NO_LAZY_FETCH\nexec {shutil.which("git")} "$@"\n')
@@ -378,13 +372,13 @@ def test_archives_in_the_history_are_unpacked(keep: Callable[..., None], search:
         (repository / name).parent.mkdir(exist_ok=True)
         _tar(repository, name)
         first = _commit(repository, "beside", name)
-        _git(repository, "rm", "--quiet", name)
-        _git(repository, "commit", "--quiet", "--message", "removed")
+        git(repository, "rm --quiet", name)
+        git(repository, "commit --quiet --message removed")
         (finding,) = search(repository).findings
         assert finding.target.path == f"{repository}/.git:{name}!!inner"
         assert (finding.line, finding.commits) == (2, (first,))
         shutil.rmtree(repository / ".git")
-        _git(repository, "init", "--quiet", "--initial-branch=main")
+        git(repository, "init --quiet --initial-branch=main")
 
 
 def test_a_staged_archive_is_unpacked(
@@ -392,7 +386,7 @@ def test_a_staged_archive_is_unpacked(
 ) -> None:
     keep(entry=_VALUE)
     _tar(repository, "packed")
-    _git(repository, "add", "packed")
+    git(repository, "add packed")
     monkeypatch.chdir(repository)
     (finding,) = search(staged=True).findings
     assert (finding.target.place, finding.target.path, finding.line) == ("staged", "packed!!inner", 2)
@@ -417,7 +411,7 @@ def test_git_object_of_unknown_type_is_skipped_and_all_other_objects_are_searche
 ) -> None:
     keep(entry=_VALUE)
     for number in range(40):
-        _git(repository, "hash-object", "-w", "--stdin", stdin=f"{number} {_VALUE}\n")
+        git(repository, "hash-object -w --stdin", stdin=f"{number} {_VALUE}\n")
     for first in ("00", "80", "ff"):
         path = repository / ".git/objects" / first / ("0" * 38)
         path.parent.mkdir(exist_ok=True)
@@ -440,14 +434,14 @@ def test_shallow_or_partial_clone_is_reported_with_the_fetch_command(
     """Nothing is found in such a clone, although the value is in the history."""
     keep(entry=_VALUE)
     _commit_and_remove(repository)
-    _git(repository, "config", "uploadpack.allowFilter", "true")
-    _git(tmp_path, "clone", "--quiet", options, f"file://{repository}", "clone")
+    git(repository, "config uploadpack.allowFilter true")
+    git(tmp_path, "clone --quiet", options, f"file://{repository}", "clone")
     report = search(tmp_path / "clone")
     assert report.findings == []
     assert [each.why.partition(":")[0] for each in report.skipped] == [why]
     assert f"`git {mend}`" in report.skipped[0].why
     assert report.is_clean  # CI systems make such clones
-    _git(tmp_path / "clone", *mend.split(), "--quiet")
+    git(tmp_path / "clone", *mend.split(), "--quiet")
     report = search(tmp_path / "clone")
     assert (len(report.findings), report.skipped) == (1, [])
 

@@ -73,7 +73,7 @@ def test_report_lists_files_excluded_by_options(
     assert made["complete"] is False
     assert made["scan"]["excluded"][0]["by"].startswith(by)
     assert made["scan"]["excluded"][0]["files"] == files
-    done = command.fw("scan", str(tree), *options, "--verbose", status=None)
+    done = command.fw("scan", str(tree), *options, "--verbose")
     assert f"Excluded by {by}" in done.err
 
 

@@ -19,7 +19,7 @@ def test_skipped_paths_are_counted_and_verbose_lists_them(command: CommandLine) 
     (command.directory / "work" / "link").symlink_to("clean")
     done = command.fw("scan work")
     assert done.err == "No plaintext copies of 1 secret found (searched 1 file; 1 path skipped, see --verbose).\n"
-    assert "Skipped work/link: symbolic link" in command.fw("scan work --verbose", status=None).err.splitlines()
+    assert "Skipped work/link: symbolic link" in command.fw("scan work --verbose").err.splitlines()
 
 
 def test_a_path_that_makes_the_scan_incomplete_is_listed_without_verbose(command: CommandLine) -> None:
@@ -42,6 +42,6 @@ def test_finding_for_a_project_secret_is_shown_with_its_variable_name(command: C
 
 def test_scan_suggests_a_correction_for_a_mistyped_secret_name_or_places_value(command: CommandLine) -> None:
     _prepare(command)
-    assert "did you mean api-token?" in command.fw("scan work --only api-tokn", status=None).err
-    assert "did you mean api-token?" in command.fw("scan work --except api-tokn", status=None).err
-    assert "did you mean git?" in command.fw("scan work --places gti", status=None).err
+    assert "did you mean api-token?" in command.fw("scan work --only api-tokn", status=3).err
+    assert "did you mean api-token?" in command.fw("scan work --except api-tokn", status=3).err
+    assert "did you mean git?" in command.fw("scan work --places gti", status=2).err

@@ -79,8 +79,8 @@ def test_scan_and_prove_exit_as_incomplete_if_a_given_path_cannot_be_searched(
         assert [each["path"] for each in report["scan"]["unsearched"]] == [path]
         (command.directory / "report").write_bytes(done.out)
         command.fw("prove --verify report")
-        assert "No plaintext copies found" not in command.fw("prove", *paths).text
-        assert "No plaintext copies found" not in command.fw("prove --html", *paths).text
+        assert "No plaintext copies found" not in command.fw("prove", *paths, status=EXIT_SCAN_INCOMPLETE).text
+        assert "No plaintext copies found" not in command.fw("prove --html", *paths, status=EXIT_SCAN_INCOMPLETE).text
 
 
 @pytest.mark.parametrize("kind", ["a file", "a directory"])
@@ -113,7 +113,7 @@ def test_given_path_without_read_permission_is_reported_as_unsearched(kind: str,
 
 def test_nonexistent_path_is_reported_as_missing_not_as_deleted_during_the_scan(command: CommandLine) -> None:
     (command.directory / "link").symlink_to("nowhere")
-    done = command.fw("scan nowhere clean/f/x link", status=None)
+    done = command.fw("scan nowhere clean/f/x link", status=EXIT_SCAN_INCOMPLETE)
     for path in ("nowhere", "clean/f/x"):
         assert f"cannot search {path}: no such file or directory" in done.err
     assert "link: broken symbolic link" in done.err
