@@ -50,15 +50,11 @@ class Helpers:
         return done.text if done.status == 0 else None
 
     def names(self) -> list[str]:
-        done = self.command.fw("list --service", SERVICE, "--json")
-
-        return [each["name"] for each in done.json()]
+        return [each["name"] for each in self.command.fw("list --service", SERVICE, "--json").json()]
 
     def versions(self, name: str) -> int:
         """How often an entry was written."""
-
-        done = self.command.fw("history --service", SERVICE, "--json", "--", name)
-        return len(done.json())
+        return len(self.command.fw("history --service", SERVICE, "--json", "--", name).json())
 
     def lock(self) -> Path:
         """Give the vault a passphrase that nobody is there to type; returns the file that has it."""

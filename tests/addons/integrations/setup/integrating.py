@@ -3,14 +3,7 @@
 from __future__ import annotations
 
 import os
-from contextlib import redirect_stderr
-from io import StringIO
 from pathlib import Path
-from tempfile import TemporaryFile
-from unittest.mock import patch
-
-from factorywager.cli.main import main
-from harness.runner import Result
 
 from .conftest import Helpers
 from .programs import Place
@@ -67,27 +60,6 @@ def prepared(helpers: Helpers, tmp_path: Path) -> Place:
     }.items():
         helpers.env[name] = str(home / path)
     return Place(helpers, home)
-
-
-def integrate(place: Place, *words: str) -> Result:
-    """Run the command in this process: a child would take 0.3 s more."""
-    standard = os.dup(1)
-    with TemporaryFile() as out, patch.dict(os.environ, place.helpers.env, clear=True):
-        os.dup2(out.fileno(), 1)
-        try:
-            with redirect_stderr(StringIO()) as said:
-                status = main(["integrate", *words])
-        finally:
-            os.dup2(standard, 1)
-            os.close(standard)
-        out.seek(0)
-        return Result(status, out.read(), said.getvalue())
-
-
-def done_by(place: Place, *words: str) -> str:
-    done = integrate(place, *words)
-    assert done.status == 0, done.err
-    return done.out.decode() + done.err
 
 
 def texts_of(place: Place) -> dict[Path, bytes]:

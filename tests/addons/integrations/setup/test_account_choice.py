@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import re
 import shlex
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -15,7 +14,7 @@ from factorywager.model.credential_request import CredentialRequest
 from harness.parts import require
 
 from .conftest import Helpers
-from .integrating import done_by, prepared
+from .integrating import prepared
 from .programs import Place
 
 _STORE = "[credential]\n\thelper = store\n"
@@ -29,16 +28,9 @@ def place(helpers: Helpers, tmp_path: Path) -> Place:
 
 
 def _fill(place: Place, path: str, *options: str) -> list[str]:
-    done = subprocess.run(
-        ["git", *options, "credential", "fill"],
-        input=f"url=https://a.example/{path}\n\n",
-        env={**place.helpers.env, "GIT_TERMINAL_PROMPT": "0"},
-        cwd=place.home,
-        capture_output=True,
-        text=True,
-        check=True,
-    )
-    return re.findall(r"(?m)^(?:username|password)=(.*)", done.stdout)
+    request = f"url=https://a.example/{path}\n\n"
+    done = place.git("", *options, "credential", "fill", stdin=request, env={"GIT_TERMINAL_PROMPT": "0"})
+    return re.findall(r"(?m)^(?:username|password)=(.*)", done.text)
 
 
 @pytest.mark.external
@@ -51,18 +43,18 @@ def _fill(place: Place, path: str, *options: str) -> list[str]:
     ],
 )
 def test_each_repository_keeps_its_account_if_git_asks_by_path(place: Place, setting: str) -> None:
-    subprocess.run(["git", "init", "-q", place.home], check=True)
+    place.git("init -q")
     place.write("included", "[credential]\n\tuseHttpPath = true\n")
     config = place.write("gitconfig", _STORE + setting)
     logins = place.write(f"{place.helpers.env['HOME']}/.git-credentials", _LOGINS)
     assert _fill(place, "org/b.git") == ["work", "of-work"]
 
-    done_by(place, "git")
+    place.fw("integrate git")
     assert _fill(place, "a.git") == ["ada", "of-ada"]
     assert _fill(place, "org/b.git") == ["work", "of-work"]
 
     logins.write_text("\n")  # so that the undo cannot just rebuild the file
-    done_by(place, "git", "--undo")
+    place.fw("integrate git --undo")
     assert _fill(place, "a.git") == ["ada", "of-ada"]
     assert _fill(place, "org/b.git") == ["work", "of-work"]
     assert config.read_text() == _STORE + setting
@@ -76,7 +68,7 @@ def test_git_command_suggested_by_integrate_gets_the_login_from_the_previous_hel
     old.chmod(0o755)
     place.write("gitconfig", "[credential]\n\thelper = old\n")
     place.write(f"{place.helpers.env['HOME']}/.git-credentials", "https://ada:revoked@a.example\n")
-    (options,) = re.findall(r"`git (-c [^`]*) push`", done_by(place, "git"))
+    (options,) = re.findall(r"`git (-c [^`]*) push`", place.fw("integrate git").output)
     assert _fill(place, "a.git", *shlex.split(options)) == ["ada", "working"]
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 import pytest
@@ -11,7 +10,7 @@ from factorywager.addons.integrations.setup.agents import AgentIntegration
 from factorywager.errors import ConflictError
 
 from .conftest import Helpers
-from .integrating import done_by, installed, integrate, texts_of
+from .integrating import installed, texts_of
 from .programs import Place
 
 
@@ -36,8 +35,7 @@ def _remove_package(place: Place, package: str) -> None:
 def test_integrate_fails_with_an_install_hint_if_the_agents_extra_is_missing(place: Place, words: list[str]) -> None:
     _remove_package(place, "h11")
     before = texts_of(place)
-    done = integrate(place, *words)
-    assert done.status == 10
+    done = place.fw("integrate", *words, status=10)
     assert (
         f"the MCP server does not start: {place.helpers.path}/factorywager was installed without the `agents` extra"
         in done.err
@@ -48,14 +46,14 @@ def test_integrate_fails_with_an_install_hint_if_the_agents_extra_is_missing(pla
 
 @pytest.mark.long
 def test_integrate_list_reports_an_mcp_server_that_no_longer_starts_and_undo_still_works(place: Place) -> None:
-    done_by(place, "claude")
+    place.fw("integrate claude")
     _remove_package(place, "h11")
-    assert integrate(place, "claude").status == 10
-    listed = {each["tool"]: each["startable"] for each in json.loads(integrate(place, "--list", "--json").out)}
+    place.fw("integrate claude", status=10)
+    listed = {each["tool"]: each["startable"] for each in place.fw("integrate --list --json").json()}
     assert listed["claude"] is False
     assert listed["git"] is True
-    assert "yes, but the MCP server does not start" in done_by(place, "--list")
-    done_by(place, "claude", "--undo")
+    assert "yes, but the MCP server does not start" in place.fw("integrate --list").output
+    place.fw("integrate claude --undo")
     assert not (place.home / ".mcp.json").exists()
 
 
@@ -77,8 +75,7 @@ def test_integrate_fails_if_the_factorywager_executable_is_missing_or_broken(
         program.unlink()
     else:
         program.write_text(script)
-    done = integrate(place, "claude")
-    assert done.status == 17
+    done = place.fw("integrate claude", status=17)
     assert said in done.err
     assert not (place.home / ".mcp.json").exists()
 

@@ -16,7 +16,7 @@ from factorywager.model.agent_variables import FORWARDED_VARIABLES
 from factorywager.model.settings import SETTINGS
 
 from .conftest import Helpers
-from .integrating import done_by, installed, integrate
+from .integrating import installed
 from .programs import Place
 
 _OURS = {"command": "factorywager", "args": ["mcp"]}
@@ -147,24 +147,27 @@ def test_integrate_claude_and_its_undo_change_only_the_current_projects_config(
     installed(helpers)
     place = Place(helpers, tmp_path)
     monkeypatch.chdir(tmp_path)
-    assert "factorywager.toml" in integrate(place, "claude").err  # there is no project
+    assert "factorywager.toml" in place.fw("integrate claude", status=3).err  # there is no project
     files = [tmp_path / name / ".mcp.json" for name in ("one", "two")]
     for file in files:
         file.parent.mkdir()
         (file.parent / "factorywager.toml").write_text('[project]\nname = "p"\n')
         file.write_text(_BEFORE)
         monkeypatch.chdir(file.parent)
-        shown = done_by(place, "claude", "--dry-run")
+        shown = place.fw("integrate claude --dry-run").output
         assert '"factorywager": {' in shown
         assert shown.count("{") == shown.count("}")
         assert file.read_text() == _BEFORE
-        assert "Added the FactoryWager MCP server to this project's claude configuration" in done_by(place, "claude")
-        assert "claude is already set up" in done_by(place, "claude")
-    listed = {each["tool"]: each["integrated"] for each in json.loads(integrate(place, "--list", "--json").out)}
+        assert (
+            "Added the FactoryWager MCP server to this project's claude configuration"
+            in place.fw("integrate claude").output
+        )
+        assert "claude is already set up" in place.fw("integrate claude").output
+    listed = {each["tool"]: each["integrated"] for each in place.fw("integrate --list --json").json()}
     assert listed["claude"] is True
     assert listed["codex"] is False
     files[1].write_text(files[1].read_text() + "\n\n")
-    done_by(place, "claude", "--undo")
+    place.fw("integrate claude --undo")
     assert files[1].read_text() == f"{_BEFORE}\n\n"
     assert json.loads(files[0].read_text())["mcpServers"] == {"a": {}, "factorywager": _OURS}
-    assert integrate(place, "claude", "--undo").status == 3
+    place.fw("integrate claude --undo", status=3)

@@ -65,7 +65,7 @@ def test_ansible_vault_shows_the_reason_if_the_password_is_locked_missing_or_mul
     if column == "store_locked":
         ansible.helpers.lock()
     elif column == "secret_missing":
-        assert ansible.helpers.command("delete", "--service", "com.factorywager.helpers", "ansible:dev").status == 0
+        ansible.helpers.command.fw("delete --service com.factorywager.helpers ansible:dev")
     else:
         ansible.helpers.set("ansible:dev", "made-up\nmore")
     answer = ansible()

@@ -120,7 +120,7 @@ def test_git_stops_if_the_store_is_locked(git: Git, server: GitServer, matrix: M
     assert "the vault is locked" in done.stderr
     assert "told us to quit" in done.stderr
     matrix.saw("git", git.version, store_locked="git stops: `credential helper 'factorywager' told us to quit`")
-    doctor = git.helpers.command("doctor").out.decode()
+    doctor = git.helpers.command.fw("doctor").text
     assert f"http://{server.host}/team/r.git" not in doctor
     assert f"git http://{server.host}" in " ".join(doctor.split())
 
@@ -194,9 +194,9 @@ def test_the_helper_round_trips_the_expiry_and_refresh_token(git: Git) -> None:
 def test_a_bearer_token_requires_git_s_authtype_capability(git: Git, helpers: Helpers) -> None:
     helpers.set("git:https://example.com", "tok\nauthtype=Bearer")
     asked = b"protocol=https\nhost=example.com\n"
-    done = helpers.command("helper", "git", "get", stdin=b"capability[]=authtype\n" + asked)
+    done = helpers.command.fw("helper git get", stdin=b"capability[]=authtype\n" + asked)
     assert done.out == b"capability[]=authtype\nauthtype=Bearer\ncredential=tok\n"
-    done = helpers.command("helper", "git", "get", stdin=asked)
+    done = helpers.command.fw("helper git get", stdin=asked)
     assert done.out == b"quit=1\n"
     assert "git 2.46" in done.err
 
@@ -261,14 +261,14 @@ TOKEN = f"ghp_{'16C7e42F292c6912E771' * 2}"[:40]  # made up
 @pytest.mark.parametrize("filler", ["", pytest.param("x-oauth-basic", marks=pytest.mark.smoke), TOKEN])
 def test_a_token_used_as_the_username_is_kept_out_of_the_entry_name(git: Git, filler: str) -> None:
     """``git clone https://TOKEN@github.com/…`` is what many pages say."""
-    assert git.helpers.command("audit", "on").status == 0
+    git.helpers.command.fw("audit on")
     url = f"url=https://{TOKEN}@github.com/team/r.git\n"
     assert "could not read Password" in git("credential", "fill", stdin=url).stderr
     assert git("credential", "approve", stdin=f"{url}password={filler}\n").returncode == 0
     assert git.helpers.names() == ["git:https://github.com"]
     assert f"password={TOKEN}\n" in git("credential", "fill", stdin=url).stdout
     assert f"password={TOKEN}\n" in git("credential", "fill", stdin="url=https://github.com/team/r.git\n").stdout
-    assert TOKEN not in git.helpers.command("audit", "show").out.decode()
+    assert TOKEN not in git.helpers.command.fw("audit show").text
     assert git("credential", "reject", stdin=f"{url}password={filler}\n").returncode == 0
     assert git.helpers.names() == []
 
@@ -285,7 +285,5 @@ def test_a_legacy_entry_with_a_token_in_its_name_is_still_found(git: Git) -> Non
 
 def test_helper_returns_a_client_certificates_passphrase_without_a_username(git: Git, tmp_path: Path) -> None:
     git.helpers.set("git:cert:///home/me/client.pem", "phrase")
-    done = git.helpers.command(
-        "helper", "git", "get", stdin=b"protocol=cert\nhost=\npath=/home/me/client.pem\nusername=\n"
-    )
+    done = git.helpers.command.fw("helper git get", stdin="protocol=cert\nhost=\npath=/home/me/client.pem\nusername=\n")
     assert (done.out, done.err) == (b"password=phrase\n", "")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 import pytest
@@ -12,7 +11,7 @@ from factorywager.errors import PlatformError
 from harness.servers.gnome_keyring import GnomeKeyring
 
 from .conftest import Helpers
-from .integrating import done_by, integrate, prepared
+from .integrating import prepared
 from .programs import Place
 
 pytestmark = pytest.mark.external
@@ -56,7 +55,7 @@ def test_integrate_keeps_and_reports_a_url_password_that_pip_or_uv_would_not_get
     place: Place, tool: str, text: str
 ) -> None:
     file = place.write("pip.conf" if tool == "pip" else "uv.toml", text)
-    said = done_by(place, tool)
+    said = place.fw("integrate", tool).output
     assert text.removeprefix("[global]\n") in file.read_text()
     assert f"{file}:{file.read_text().count(chr(10))}: this password stays in plaintext" in said
     assert "made-up" not in said
@@ -65,9 +64,9 @@ def test_integrate_keeps_and_reports_a_url_password_that_pip_or_uv_would_not_get
 
 def test_integrate_pip_moves_the_whole_url_password_if_it_contains_an_at_sign(place: Place) -> None:
     file = _write_urls(place, _A.format(":head@tail"))
-    assert "tail" not in done_by(place, "pip")
+    assert "tail" not in place.fw("integrate pip").output
     assert _ask_as_pip(place, _A) == "head@tail"
-    done_by(place, "pip", "--undo")
+    place.fw("integrate pip --undo")
     assert _A.format(":head@tail") in file.read_text()
 
 
@@ -75,26 +74,26 @@ def test_integrate_undo_silently_rejoins_a_password_that_release_1_8_2_split_at_
     file = _write_urls(place, _A.format("@tail"))
     file.write_text(file.read_text() + "# factorywager answers as `keyring`\nkeyring-provider = subprocess\n")
     place.helpers.command.fw("set --service tail@a.example ada", stdin="head")
-    assert "tail" not in done_by(place, "pip", "--undo")
+    assert "tail" not in place.fw("integrate pip --undo").output
     assert _A.format(":head@tail") in file.read_text()
 
 
 def test_integrate_pip_keeps_separate_passwords_for_two_indexes_on_one_host(place: Place) -> None:
     file = _write_urls(place, _A.format(":one"))
-    done_by(place, "pip")
+    place.fw("integrate pip")
     file.write_text(f"{file.read_text()}    {_B.format(':two')}\n")
-    done_by(place, "pip")
+    place.fw("integrate pip")
     assert _ask_as_pip(place, _A) == "one"
     assert _ask_as_pip(place, _B) == "two"
-    done_by(place, "pip", "--undo")
+    place.fw("integrate pip --undo")
     assert file.read_text().split()[-2:] == [_A.format(":one"), _B.format(":two")]
 
 
 def test_rerunning_integrate_pip_replaces_only_the_stored_password_of_the_edited_url(place: Place) -> None:
     file = _write_urls(place, _A.format(":one"), _B.format(":two"))
-    done_by(place, "pip")
+    place.fw("integrate pip")
     file.write_text(file.read_text().replace(_A.format(""), _A.format(":three")))
-    done_by(place, "pip")
+    place.fw("integrate pip")
     assert _ask_as_pip(place, _A) == "three"
     assert _ask_as_pip(place, _B) == "two"
 
@@ -102,26 +101,26 @@ def test_rerunning_integrate_pip_replaces_only_the_stored_password_of_the_edited
 @pytest.mark.parametrize("login", ["made-up", "ada@corp.example:made-up"])
 def test_integrate_undo_does_not_print_a_secret_that_was_left_in_an_index_url(place: Place, login: str) -> None:
     _write_urls(place, f"https://{login}@a.example/")
-    done_by(place, "pip")
-    assert "made-up" not in done_by(place, "pip", "--undo")
+    place.fw("integrate pip")
+    assert "made-up" not in place.fw("integrate pip --undo").output
 
 
 def test_integrate_undo_lists_a_stored_password_as_omitted_if_the_url_never_had_it(place: Place) -> None:
     _write_urls(place, _A.format(""))
-    done_by(place, "pip")
+    place.fw("integrate pip")
     place.helpers.command.fw("set --service a.example ada", stdin="made-up")
-    assert json.loads(integrate(place, "pip", "--undo", "--json").out)["omitted"] == ["ada of a.example"]
+    assert place.fw("integrate pip --undo --json").json()["omitted"] == ["ada of a.example"]
 
 
 def test_integrate_output_hides_the_token_of_a_second_url_on_the_edited_config_line(place: Place) -> None:
     _write_urls(place, f"{_A.format(':one')} https://ghp_{'madeUp7Qb' * 4}@b.example/")
-    assert "madeUp" not in done_by(place, "pip")
-    assert "madeUp" not in done_by(place, "pip", "--undo")
+    assert "madeUp" not in place.fw("integrate pip").output
+    assert "madeUp" not in place.fw("integrate pip --undo").output
 
 
 def test_integrate_pip_notes_that_pip_asks_for_the_password_only_after_a_401_response(place: Place) -> None:
     _write_urls(place, _A.format(":one"))
-    assert "only after a 401" in done_by(place, "pip")
+    assert "only after a 401" in place.fw("integrate pip").output
 
 
 @pytest.mark.parametrize(
@@ -139,7 +138,7 @@ def test_integrate_warns_if_pip_or_uv_would_prefer_a_different_login_from_netrc(
     place.helpers.env["NETRC"] = str(place.write("netrc", f"machine a.example login {login}\n"))
     _write_urls(place, _A.format(":one"))
     place.write("uv.toml", f'index-url = "{_A.format(":one")}"\n')
-    assert ("has another login for a.example" in done_by(place, tool)) == is_preferred
+    assert ("has another login for a.example" in place.fw("integrate", tool).output) == is_preferred
 
 
 @pytest.mark.parametrize("fails", [False, True])
@@ -159,8 +158,7 @@ def test_integrate_pip_does_not_overwrite_a_password_stored_by_python_keyring(
     if fails:
         monkeypatch.setattr(LoginVerifier, "verify", fail)
 
-    done = integrate(place, "pip")
-    assert (done.status != 0) == fails
+    done = place.fw("integrate pip", status=PlatformError.exit_status if fails else 0)
     assert "history" not in done.err
     assert theirs.get_password("a.example", "ada") == "of-twine"
     assert _ask_as_pip(place, _A) == ("of-twine" if fails else "of-pip")

@@ -17,7 +17,7 @@ from factorywager.errors import AccessDeniedError
 from factorywager.running.npm_files import list_missing_variables
 
 from .conftest import Helpers
-from .integrating import done_by, integrate, prepared, texts_of
+from .integrating import prepared, texts_of
 from .programs import Place
 
 
@@ -62,12 +62,12 @@ def test_integrate_rejects_a_conflicting_configuration_without_changes(
     place: Place, tool: str, file: str, text: str, said: str
 ) -> None:
     path = place.write(file, text)
-    done = integrate(
-        place,
+    done = place.fw(
+        "integrate",
         tool,
         *{"docker": ["ghcr.io"], "aws": ["work"], "kubectl": ["work"], "npm": ["example.com"]}.get(tool, []),
+        status=12,
     )
-    assert done.status != 0
     assert said in done.err
     assert path.read_text() == text
 
@@ -78,9 +78,9 @@ def test_the_diff_of_a_one_line_docker_config_shows_no_credentials(place: Place)
     moved, stays = (b64encode(f"me:made-up-{number}".encode()).decode() for number in (1, 2))
     logins = {"ghcr.io": {"auth": moved}, "example.com": {"auth": stays, "identitytoken": "made-up-3"}}
     place.write("docker/config.json", json.dumps({"auths": logins}))
-    for done in (integrate(place, "docker", "ghcr.io"), integrate(place, "docker", "--undo")):
+    for done in (place.fw("integrate docker ghcr.io"), place.fw("integrate docker --undo")):
         assert b'"ghcr.io": "factorywager"' in done.out
-        assert not [each for each in (moved, stays, "made-up") if each in done.out.decode()]
+        assert not [each for each in (moved, stays, "made-up") if each in done.text]
 
 
 def test_format_diff_hides_the_value_of_a_config_line_that_only_moved() -> None:
@@ -88,65 +88,63 @@ def test_format_diff_hides_the_value_of_a_config_line_that_only_moved() -> None:
 
 
 def test_a_missing_kubeconfig_is_reported_as_file_not_found(place: Place) -> None:
-    done = integrate(place, "kubectl")
-    assert done.status == 3
+    done = place.fw("integrate kubectl", status=3)
     assert "file not found" in done.err
 
 
 def test_a_mistyped_tool_gets_a_suggestion_and_is_not_echoed(place: Place) -> None:
-    done = integrate(place, "dokcer")
-    assert done.status == 2
+    done = place.fw("integrate dokcer", status=2)
     assert done.err == "error: unknown tool\nhint: did you mean `fw integrate docker`?\n"
-    assert "hint: use one of: git, docker, " in integrate(place, "0123456789").err
+    assert "hint: use one of: git, docker, " in place.fw("integrate 0123456789", status=2).err
 
 
 def test_integrate_ansible_appends_each_new_label_to_vault_identity_list(place: Place) -> None:
     before = "[defaults]\nvault_identity_list = a@~/one,a@~/two\n# mine\n"
     file = place.write("ansible.cfg", before)
     for label in ("dev", "prod", "prod"):
-        done_by(place, "ansible", label)
+        place.fw("integrate ansible", label)
     program = shutil.which("factorywager-client", path=place.helpers.env["PATH"])
     line = f"vault_identity_list = a@~/one, a@~/two, dev@{program}, prod@{program}"
     assert file.read_text() == f"[defaults]\n{line}\n# mine\n"
-    assert "another source of Ansible Vault passwords" in integrate(place, "ansible", "a").err
-    done_by(place, "ansible", "--undo")
+    assert "another source of Ansible Vault passwords" in place.fw("integrate ansible a", status=12).err
+    place.fw("integrate ansible --undo")
     assert file.read_text() == before
 
 
 def test_integrate_rejects_the_service_option(place: Place) -> None:
     before = texts_of(place)
-    assert integrate(place, "git", "--service", "com.example").status == 2
+    place.fw("integrate git --service com.example", status=2)
     assert texts_of(place) == before
 
 
 @pytest.mark.external
 def test_integrate_warns_if_the_tool_would_use_another_store(place: Place) -> None:
-    assert "FACTORYWAGER_STORE" not in done_by(place, "git", "--store", "vault")  # it is the one in use
+    assert "FACTORYWAGER_STORE" not in place.fw("integrate git --store vault").output  # it is the one in use
     place.helpers.env["FACTORYWAGER_STORE"] = "memory"
-    assert "set FACTORYWAGER_STORE=vault in its environment" in done_by(place, "ansible", "--store", "vault")
+    assert "set FACTORYWAGER_STORE=vault in its environment" in place.fw("integrate ansible --store vault").output
 
 
 @pytest.mark.external
 def test_a_dry_run_changes_nothing(place: Place) -> None:
     place.write("gitconfig", "[user]\n")
     before = texts_of(place)
-    assert "+ [credential]" in done_by(place, "git", "--dry-run")
+    assert "+ [credential]" in place.fw("integrate git --dry-run").output
     assert texts_of(place) == before
-    assert integrate(place, "git", "--undo").status == 3
+    place.fw("integrate git --undo", status=3)
 
 
 @pytest.mark.external
 def test_undo_keeps_later_changes_to_the_file(place: Place) -> None:
     file = place.write("gitconfig", "[user]\n\tname = a\n")
-    done_by(place, "git")
+    place.fw("integrate git")
     file.write_text(file.read_text().replace("name = a", "name = b") + "[core]\n\tbare = true\n")
-    done_by(place, "git", "--undo")
+    place.fw("integrate git --undo")
     assert file.read_text() == "[user]\n\tname = b\n[core]\n\tbare = true\n"
 
 
 @pytest.mark.external
 def test_undo_can_be_repeated_after_it_failed_to_remove_a_file(place: Place, monkeypatch: pytest.MonkeyPatch) -> None:
-    done_by(place, "git")
+    place.fw("integrate git")
     file, unlink = place.home / "gitconfig", os.unlink
 
     def refuse(path: str) -> None:
@@ -156,20 +154,18 @@ def test_undo_can_be_repeated_after_it_failed_to_remove_a_file(place: Place, mon
 
     with monkeypatch.context() as disk:
         disk.setattr(os, "unlink", refuse)
-        done = integrate(place, "git", "--undo")
-    assert done.status == AccessDeniedError.exit_status
+        done = place.fw("integrate git --undo", status=AccessDeniedError.exit_status)
     assert "read-only file system" in done.err
-    done_by(place, "git", "--undo")
+    place.fw("integrate git --undo")
     assert not file.exists()
 
 
 @pytest.mark.external
 def test_integrate_undo_fails_if_the_user_edited_the_config_lines_that_fw_added(place: Place) -> None:
     file = place.write("gitconfig", "")
-    done_by(place, "git")
+    place.fw("integrate git")
     file.write_text("[credential]\n\thelper = factorywager --timeout 5\n")
-    done = integrate(place, "git", "--undo")
-    assert done.status != 0
+    done = place.fw("integrate git --undo", status=12)
     assert "has been edited since" in done.err
     assert "--timeout 5" in file.read_text()
 
@@ -177,8 +173,8 @@ def test_integrate_undo_fails_if_the_user_edited_the_config_lines_that_fw_added(
 @pytest.mark.long
 def test_doctor_reports_helpers_and_plaintext_added_after_integrate(place: Place) -> None:
     config = place.write("gitconfig", "")
-    done_by(place, "git")
-    done_by(place, "docker", "ghcr.io")
+    place.fw("integrate git")
+    place.fw("integrate docker ghcr.io")
     assert len(said := _doctor(place)) == 2, said
     config.write_text(config.read_text() + "\thelper = store\n")
     login = {"example.com": {"auth": "YWxpY2U6bWFkZS11cA=="}}
@@ -192,7 +188,7 @@ def test_doctor_reports_helpers_and_plaintext_added_after_integrate(place: Place
 @pytest.mark.external
 def test_doctor_reports_a_helper_program_that_no_longer_exists(place: Place) -> None:
     file = place.write("gitconfig", "")
-    done_by(place, "git")
+    place.fw("integrate git")
     file.write_text(file.read_text().replace("/git-credential", "/old/git-credential"))
     assert "old/git-credential-factorywager, which no longer exists" in _doctor(place)[0]
 
@@ -206,10 +202,10 @@ def _doctor(place: Place) -> list[str]:
 
 def test_integrate_reports_a_helper_that_is_not_in_path(place: Place) -> None:
     (place.helpers.path / "git-credential-factorywager").unlink()
-    done = integrate(place, "git")
+    done = place.fw("integrate git")
     assert "git-credential-factorywager is not in PATH" in done.err
     place.write("gitconfig", "[credential]\n\thelper = factorywager\n")
-    assert "yes, but it does not work; run `fw doctor`" in done_by(place, "--list")
+    assert "yes, but it does not work; run `fw doctor`" in place.fw("integrate --list").output
 
 
 def test_an_npmrc_from_an_earlier_version_works_and_is_updated() -> None:
@@ -236,17 +232,17 @@ def test_integrate_updates_a_kubectl_plugin_entry_from_an_earlier_version(place:
     """kubectl before 1.22, such as Debian 12's, does not know `v1`."""
     place.helpers.set("kubectl:work", "made-up")
     file = place.write("kubeconfig", "users:\n- name: work\n  user: {}\n")
-    done_by(place, "kubectl", "work")
+    place.fw("integrate kubectl work")
     now = file.read_text()
     file.write_text(now.replace("k8s.io/v1beta1", "k8s.io/v1"))
-    done_by(place, "kubectl")
+    place.fw("integrate kubectl")
     assert file.read_text() == now
 
 
 @pytest.mark.external
 def test_the_keyring_script_works_after_fw_is_reinstalled_elsewhere(place: Place) -> None:
     """As with another version of Python, or by pipx in place of pip."""
-    done_by(place, "pip")
+    place.fw("integrate pip")
     (script,) = place.helpers.path.glob("keyring")
     now = script.read_text()
     script.write_text(now.replace(str(place.helpers.path), "/gone"))
@@ -254,7 +250,7 @@ def test_the_keyring_script_works_after_fw_is_reinstalled_elsewhere(place: Place
     script.write_text('#!/bin/sh\n# made by `factorywager integrate`\nexec /gone/factorywager-keyring "$@"\n')
     done = place.helpers.command.fw("doctor --json", env=place.helpers.env)
     assert "runs /gone/factorywager-keyring, which no longer exists" in done.text
-    done_by(place, "pip")
+    place.fw("integrate pip")
     assert script.read_text() == now
 
 

@@ -18,7 +18,7 @@ from harness.parts import require
 from harness.servers.guarded_server import GuardedServer
 
 from .conftest import Helpers
-from .integrating import done_by, prepared, texts_of
+from .integrating import prepared, texts_of
 from .programs import PROGRAMS, Place, run_cargo, run_google
 
 pytestmark = pytest.mark.external
@@ -29,19 +29,6 @@ def place(helpers: Helpers, tmp_path: Path) -> Place:
     return prepared(helpers, tmp_path)
 
 
-def _git(place: Place, request: str) -> str:
-    done = subprocess.run(
-        ["git", "credential", "fill"],
-        input=request,
-        env={**place.helpers.env, "GIT_TERMINAL_PROMPT": "0", "GIT_CONFIG_NOSYSTEM": "1"},
-        capture_output=True,
-        text=True,
-        timeout=60,
-        check=False,
-    )
-    return done.stdout
-
-
 @pytest.mark.parametrize("folder", ["programs", "my programs"])
 def test_git_finds_the_fw_credential_helper_even_if_its_folder_is_not_in_path(place: Place, folder: str) -> None:
     """As in cron, and in an editor that the desktop has started."""
@@ -49,9 +36,10 @@ def test_git_finds_the_fw_credential_helper_even_if_its_folder_is_not_in_path(pl
     ours = place.helpers.path.rename(place.home / folder)
     place.helpers.env["PATH"] = place.helpers.env["PATH"].replace(str(place.helpers.path), str(ours))
     place.helpers.set("git:https://alice@example.com", "made-up")
-    done_by(place, "git")
+    place.fw("integrate git")
     place.helpers.env["PATH"] = place.helpers.env["PATH"].replace(f"{ours}:", "")
-    assert "password=made-up" in _git(place, "protocol=https\nhost=example.com\n")
+    env = {"GIT_TERMINAL_PROMPT": "0", "GIT_CONFIG_NOSYSTEM": "1"}
+    assert "password=made-up" in place.git("credential fill", stdin="protocol=https\nhost=example.com\n", env=env).text
 
 
 def test_cargo_asks_the_store_for_every_registry(place: Place) -> None:
@@ -64,11 +52,11 @@ def test_cargo_asks_the_store_for_every_registry(place: Place) -> None:
             "cargo/config.toml", f'[registries]\nprivate.index = "{index}"\n[registry] # mine\nprotocol = "x"\n'
         )
         before = texts_of(place)
-        done_by(place, "cargo")
+        place.fw("integrate cargo")
         place.helpers.env["PATH"] = place.helpers.env["PATH"].replace(f"{place.helpers.path}:", "")  # as in an editor
         said = run_cargo(place, "owner", "--list", "--registry", "private", "made-up")
         assert "made-up" in server.said, said
-        done_by(place, "cargo", "--undo")
+        place.fw("integrate cargo --undo")
         assert (place.home / "cargo/config.toml").read_bytes() == before[place.home / "cargo/config.toml"]
     finally:
         server.stop()
@@ -80,14 +68,14 @@ def test_ansible_vault_uses_the_stored_password_of_an_integrated_label(place: Pl
     place.helpers.set("ansible:dev", "made-up")
     place.write("ansible.cfg", "[defaults]\n# mine\nnocows = true\n")
     before = texts_of(place)
-    done_by(place, "ansible", "dev")
+    place.fw("integrate ansible dev")
     file = place.write("vars.yml", "hello: world\n")
     program = str(Path(sys.executable).with_name("ansible-vault"))
     place.run([program, "encrypt", str(file)])
     assert "world" not in file.read_text()
     assert "hello: world" in place.run([program, "view", str(file)])
     file.unlink()
-    done_by(place, "ansible", "--undo")
+    place.fw("integrate ansible --undo")
     assert texts_of(place) == before
 
 
@@ -110,21 +98,19 @@ def test_pip_and_uv_take_the_password_that_was_in_their_files(place: Place, matr
         place.write("pip.conf", f"[install]\nuser = no\n[global] \ntimeout = 9\nindex-url = {url}\n")
         place.write("uv.toml", f'[[index]]\nname = "own"\nurl = "{url}"\ndefault = true\n')
         before = texts_of(place)
-        said = "".join(done_by(place, tool) for tool in _INSTALLS)
+        said = "".join(place.fw("integrate", tool).output for tool in _INSTALLS)
         assert f"alice of {index.host}" in said
         assert "made%3Aup" not in said + "".join(map(str, texts_of(place).values()))
         for tool in _INSTALLS:
             said = install(tool)
             assert any((place.home / "got").iterdir()), said
             shutil.rmtree(place.home / "got")
-        removed = place.helpers.command("delete", "--yes", "--service", index.host, "alice")
-        assert removed.status == 0, removed.err
+        place.helpers.command.fw("delete --yes --service", index.host, "alice")
         for tool, refused in _REFUSED.items():
             said = install(tool)
             assert refused in said
             assert "vault" not in said
-        stored = place.helpers.command("set", "--service", index.host, "alice", stdin=b"first-line\nsecond")
-        assert stored.status == 0, stored.err
+        place.helpers.command.fw("set --service", index.host, "alice", stdin="first-line\nsecond")
         lines = "the password or user name contains a newline"
         for tool in _REFUSED:
             said = install(tool)
@@ -140,9 +126,9 @@ def test_pip_and_uv_take_the_password_that_was_in_their_files(place: Place, matr
             }
             matrix.saw(tool, version(tool), **cells)
         place.helpers.env["FACTORYWAGER_VAULT_PASSPHRASE_FILE"] = str(phrase)
-        place.helpers.command("set", "--service", index.host, "alice", stdin=b"made:up", env=place.helpers.env)
+        place.helpers.command.fw("set --service", index.host, "alice", stdin="made:up", env=place.helpers.env)
         for tool in _INSTALLS:
-            done_by(place, tool, "--undo")
+            place.fw("integrate", tool, "--undo")
         shutil.rmtree(place.home / "got", ignore_errors=True)
         assert texts_of(place) == before
         assert not (place.helpers.path / "keyring").exists()
@@ -157,7 +143,7 @@ def test_run_gives_npm_the_token_that_was_in_its_file(place: Place, matrix: Matr
         place.write("npmrc", f"registry={server.url}/\n//127.0.0.1:{server.port}/:_authToken=made-up-token\n")
         before = texts_of(place)
         npm = [str(Path(sys.executable).with_name("npm")), "whoami"]
-        assert "fw run npm" in done_by(place, "npm")
+        assert "fw run npm" in place.fw("integrate npm").output
         assert "made-up-token" not in (place.home / "npmrc").read_text()
         place.run(npm, npm_config_cache=str(place.home / "cache"))
         assert "Bearer made-up-token" not in server.said
@@ -171,10 +157,10 @@ def test_run_gives_npm_the_token_that_was_in_its_file(place: Place, matrix: Matr
         assert "second" not in said + "".join(server.said)
         shutil.rmtree(place.home / "cache")
         place.helpers.set(f"npm:127.0.0.1:{server.port}", "made-up-token")
-        done_by(place, "npm", "--undo")
+        place.fw("integrate npm --undo")
         assert texts_of(place) == before
         place.write("npmrc", "")
-        done_by(place, "npm", "example.com")
+        place.fw("integrate npm example.com")
         missing = "secret not found"
         assert missing in place.run(["factorywager", "run", "--", *npm])
         place.helpers.lock()
@@ -198,7 +184,7 @@ def test_fw_run_gives_npm_its_token_in_nested_scripts_and_npm_config_set_still_w
         (place.helpers.path / "node").symlink_to(node / "node")
         (place.helpers.path / "npm").write_text(f'#!/bin/sh\n{node}/npm "$@"\n')
         (place.helpers.path / "npm").chmod(0o755)
-        done_by(place, "npm")
+        place.fw("integrate npm")
         env = {"npm_config_cache": str(place.home / "cache"), "npm_config_prefix": str(place.home)}
 
         def run(*words: str, options: Sequence[str] = ()) -> str:
@@ -225,7 +211,7 @@ def test_integrate_ssh_makes_ssh_load_the_key_into_the_agent_before_connecting(p
     place.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "made up", "-f", str(key)])
     (directory / "config").write_text("Host example.com\n  User bob\n")
     before = {path: path.read_bytes() for path in directory.iterdir()}
-    assert f"ssh-key:{key}" in done_by(place, "ssh")  # what has to be stored yet
+    assert f"ssh-key:{key}" in place.fw("integrate ssh").output  # what has to be stored yet
     missing = "secret not found"
     assert missing in place.run(["ssh-agent", "ssh", "-F", str(directory / "config"), "-G", "example.com"])
     place.helpers.set(f"ssh-key:{key}", "made up")
@@ -245,7 +231,7 @@ def test_integrate_ssh_makes_ssh_load_the_key_into_the_agent_before_connecting(p
     without = place.run(["ssh", "-F", str(directory / "config"), "-G", "example.com"], SSH_AUTH_SOCK="")
     assert "user bob\n" in without
     assert "error" not in without
-    done_by(place, "ssh", "--undo")
+    place.fw("integrate ssh --undo")
     assert {path: path.read_bytes() for path in directory.iterdir()} == before
     release = place.run(["ssh", "-V"]).partition("_")[2].split()[0]
     cells = {"store_locked": "`the vault is locked`", "secret_missing": f"`{missing}`", "multiline_value": f"`{lines}`"}
@@ -265,11 +251,11 @@ def test_google_auth_takes_the_token_from_the_store(place: Place) -> None:
         }
         file = place.write("google.json", json.dumps(account, indent=2))
         before = texts_of(place)
-        assert "google:work" in done_by(place, "google", "work")
+        assert "google:work" in place.fw("integrate google work").output
         place.helpers.set("google:work", "made-up")
         said = run_google(place, file)
         assert b"subject_token=made-up" in server.requests[-1], said
-        done_by(place, "google", "--undo")
+        place.fw("integrate google --undo")
         assert texts_of(place) == before
     finally:
         server.stop()
@@ -279,7 +265,7 @@ def test_google_auth_takes_the_token_from_the_store(place: Place) -> None:
 def test_the_bazel_helper_responds_like_uv_s_bazel_helper(place: Place) -> None:
     """Bazel itself is in no registry; uv's helper speaks the same protocol."""
     file = Path(place.helpers.env["HOME"]) / ".bazelrc"
-    done_by(place, "bazel", "example.com")
+    place.fw("integrate bazel example.com")
     program = file.read_text().strip().removeprefix("common --credential_helper=example.com=")
     place.helpers.set("bazel:https://alice@example.com", "made-up")
     place.write("uv.toml", "")
@@ -297,7 +283,7 @@ def test_the_bazel_helper_responds_like_uv_s_bazel_helper(place: Place) -> None:
             answers.append(json.loads(done.stdout))
     assert answers[:2] == answers[2:]
     assert answers[0]["headers"]["Authorization"] == ["Basic YWxpY2U6bWFkZS11cA=="]
-    done_by(place, "bazel", "--undo")
+    place.fw("integrate bazel --undo")
     assert not file.exists()
 
 
@@ -305,9 +291,9 @@ def test_integrate_terraform_edits_tofurc_if_it_exists(place: Place) -> None:
     del place.helpers.env["TF_CLI_CONFIG_FILE"]
     own = Path(place.helpers.env["HOME"]) / ".tofurc"
     own.write_text('plugin_cache_dir = "/cache"\n')
-    done_by(place, "terraform")
+    place.fw("integrate terraform")
     assert own.read_text().endswith('credentials_helper "factorywager" {}\n')
-    done_by(place, "terraform", "--undo")
+    place.fw("integrate terraform --undo")
     assert own.read_text() == 'plugin_cache_dir = "/cache"\n'
 
 
@@ -318,5 +304,5 @@ def test_integrate_expands_a_tilde_in_the_variable_that_names_the_tools_config_f
     tool: str, variable: str, file: str, place: Place
 ) -> None:
     place.helpers.env[variable] = f"~/{file}"
-    done_by(place, tool)
+    place.fw("integrate", tool)
     assert (Path(place.helpers.env["HOME"]) / file).exists()

@@ -14,7 +14,7 @@ from harness.servers.guarded_server import GuardedServer
 from harness.servers.web_server import Authority
 
 from .conftest import Helpers
-from .integrating import done_by, prepared
+from .integrating import prepared
 from .programs import PROGRAMS, Place, kubectl, kubectl_path
 
 
@@ -66,22 +66,21 @@ def test_integrate_moves_both_the_token_and_the_client_key_of_one_kubectl_user(
             f"    client-key-data: {key}\n    token: 0made0up\n"
         )
         file = place.write("kubeconfig", text)
-        done_by(place, "kubectl")
+        place.fw("integrate kubectl")
         assert key not in file.read_text()
         assert "0made0up" not in file.read_text()
         place.run([kubectl_path(), "get", "--raw", "/version"])
         assert "Bearer 0made0up" in repr(server.said)  # after a handshake that needs the certificate
     finally:
         server.stop()
-    done_by(place, "kubectl", "--undo")
+    place.fw("integrate kubectl --undo")
     assert file.read_text() == text
 
 
 def test_a_certificate_without_its_key_is_refused(helpers: Helpers) -> None:
     helpers.set("kubectl:https://example.com", "-----BEGIN CERTIFICATE-----\nMADEUP\n-----END CERTIFICATE-----\n")
     info = {"apiVersion": "client.authentication.k8s.io/v1", "spec": {"cluster": {"server": "https://example.com"}}}
-    done = helpers.command("helper", "kubectl", env={"KUBERNETES_EXEC_INFO": json.dumps(info) + "\n"})
-    assert done.status == 14
+    done = helpers.command.fw("helper kubectl", env={"KUBERNETES_EXEC_INFO": json.dumps(info) + "\n"}, status=14)
     assert done.out == b""
     assert "both a certificate and its private key" in done.err
     assert "MADEUP" not in done.err

@@ -58,8 +58,8 @@ def test_docker_logs_in_and_out(place: Place, registry: GuardedServer) -> None:
     assert place.helpers.names() == [f"docker:bob@{host}"]  # a registry has one login
     docker("login", "-u", "bob", "--password-stdin", host, stdin="two\n")
     assert place.helpers.versions(f"docker:bob@{host}") == 1
-    done = place.helpers.command("helper", "docker", "list")
-    assert done.out.decode() == f'{{"{host}": "bob"}}\n'
+    done = place.helpers.command.fw("helper docker list")
+    assert done.text == f'{{"{host}": "bob"}}\n'
     docker("logout", host)
     assert place.helpers.names() == []
 

@@ -16,7 +16,7 @@ from factorywager.addons.integrations.setup.verification import LoginVerifier
 from factorywager.errors import PlatformError
 
 from .conftest import SERVICE, Helpers
-from .integrating import done_by, integrate, prepared
+from .integrating import prepared
 from .programs import Place
 
 pytestmark = pytest.mark.external
@@ -80,7 +80,7 @@ def test_integrate_keeps_a_shadowed_duplicate_credential_as_a_previous_version(
     place: Place, tool: str, name: str, texts: list
 ) -> None:
     _write(place, tool, texts)
-    said = done_by(place, tool)
+    said = place.fw("integrate", tool).output
     assert OTHER.encode() in place.helpers.command.fw("get --service", SERVICE, "--version", "1", name).out
     assert USED in place.helpers.get(name)
     assert f"several values for {name}" in said
@@ -96,12 +96,11 @@ def test_two_values_for_one_entry_are_rejected_without_version_history(
 
     monkeypatch.setattr(LoginWriter, "_keeps_history", keeps_history)
     files = _write(place, "npm", _TWO_NPM_TOKENS)
-    done = integrate(place, "npm")
-    assert done.status == 12
+    done = place.fw("integrate npm", status=12)
     assert _read(files) == files
     assert "several values" in done.err
     _write(place, "npm", [None, _NPM.format(USED) * 2])
-    done_by(place, "npm")
+    place.fw("integrate npm")
 
 
 def test_integrate_keeps_a_shadowed_duplicate_npm_token_in_the_keyrings_version_history(place: Place, keyring) -> None:
@@ -109,29 +108,29 @@ def test_integrate_keeps_a_shadowed_duplicate_npm_token_in_the_keyrings_version_
     for environment in (place.helpers.env, place.helpers.command.env):
         environment.update(FACTORYWAGER_STORE="secret-service", DBUS_SESSION_BUS_ADDRESS=address)
     _write(place, "npm", _TWO_NPM_TOKENS)
-    done_by(place, "npm")
+    place.fw("integrate npm")
     older = place.helpers.command.fw("--store secret-service get --service", SERVICE, "--version", "1", "npm:a.test")
     assert OTHER.encode() in older.out
 
 
 def test_integrate_fails_if_npmrc_has_more_duplicate_tokens_than_the_version_history_holds(place: Place) -> None:
     files = _write(place, "npm", [None, "".join(_NPM.format(f"made-up-{number}") for number in range(11))])
-    assert integrate(place, "npm").status == 12
+    place.fw("integrate npm", status=12)
     assert _read(files) == files
 
 
 def test_a_terraform_login_without_a_token_does_not_block_the_undo(place: Place) -> None:
     logins = _terraform({"a.test": {}, "b.test": {"token": OTHER}})
     files = _write(place, "terraform", [_TERRAFORM.format(USED), None, logins])
-    done_by(place, "terraform")
-    done_by(place, "terraform", "--undo")
+    place.fw("integrate terraform")
+    place.fw("integrate terraform --undo")
     assert USED in str(_read(files))
 
 
 def test_integrate_undo_writes_back_only_the_effective_one_of_two_duplicate_npm_tokens(place: Place) -> None:
     files = _write(place, "npm", _TWO_NPM_TOKENS)
-    done_by(place, "npm")
-    done_by(place, "npm", "--undo")
+    place.fw("integrate npm")
+    place.fw("integrate npm --undo")
     assert list(_read(files).values()) == [_NPM.format(USED)]
 
 
@@ -143,8 +142,8 @@ def test_dry_run_or_failed_integrate_stores_neither_of_two_duplicate_npm_tokens(
 
     monkeypatch.setattr(LoginVerifier, "verify", fail)
     files = _write(place, "npm", _TWO_NPM_TOKENS)
-    done_by(place, "npm", "--dry-run")
-    assert "no login" in integrate(place, "npm").err
+    place.fw("integrate npm --dry-run")
+    assert "no login" in place.fw("integrate npm").err
     assert (place.helpers.names(), _read(files)) == ([], files)
 
 
@@ -159,9 +158,9 @@ def test_dry_run_or_failed_integrate_stores_neither_of_two_duplicate_npm_tokens(
 )
 def test_integrate_undo_restores_every_field_of_a_moved_credential(place: Place, tool: str, texts: list) -> None:
     files = _write(place, tool, texts)
-    done_by(place, tool)
+    place.fw("integrate", tool)
     assert USED not in str(_read(files))
-    done_by(place, tool, "--undo")
+    place.fw("integrate", tool, "--undo")
     assert _read(files) == files
 
 
@@ -182,16 +181,16 @@ def test_integrate_fails_if_two_different_active_credentials_would_share_a_store
     place: Place, tool: str, texts: list
 ) -> None:
     files = _write(place, tool, texts)
-    assert integrate(place, tool).status == 12
+    place.fw("integrate", tool, status=12)
     assert _read(files) == files
     _write(place, tool, [text.replace(OTHER, USED) for text in texts])
-    done_by(place, tool)
+    place.fw("integrate", tool)
 
 
 def test_integrate_fails_if_it_would_push_the_stored_value_out_of_the_version_history(place: Place) -> None:
     place.helpers.set("npm:a.test", OTHER)
     files = _write(place, "npm", [None, "".join(_NPM.format(f"made-up-{number}") for number in range(10))])
-    assert integrate(place, "npm").status == 12
+    place.fw("integrate npm", status=12)
     assert _read(files) == files
     assert place.helpers.get("npm:a.test") == OTHER
 
@@ -211,8 +210,7 @@ def test_integrate_fails_if_it_would_remove_a_value_that_undo_cannot_restore(
     place: Place, tool: str, texts: list, line: int, options: tuple[str, ...]
 ) -> None:
     files = _write(place, tool, texts)
-    done = integrate(place, tool, *options)
-    assert done.status == 12
+    done = place.fw("integrate", tool, *options, status=12)
     assert f":{line}: the setup would remove a value" in done.err
     assert "made" not in done.err
     assert _read(files) == files
@@ -224,7 +222,7 @@ def test_a_setup_fails_if_the_tool_s_parser_drops_a_part_of_a_value(
 ) -> None:
     monkeypatch.setattr("factorywager.formats.tool_files.npmrc.parse_npmrc_value", lambda text: text[:-1])
     files = _write(place, "npm", [None, _NPM.format(USED)])
-    assert integrate(place, "npm").status == 12
+    place.fw("integrate npm", status=12)
     assert _read(files) == files
 
 
@@ -243,46 +241,46 @@ def test_integrate_succeeds_if_a_credential_has_a_comment_or_an_alternative_synt
     place: Place, tool: str, texts: list
 ) -> None:
     _write(place, tool, texts)
-    done_by(place, tool)
+    place.fw("integrate", tool)
 
 
 def test_a_commented_kubectl_token_stays_in_the_file(place: Place) -> None:
     files = _write(place, "kubectl", [f"users:\n- name: a\n  user:\n    # {OTHER}\n    token: {USED}\n"])
-    assert "made-up" not in done_by(place, "kubectl")
+    assert "made-up" not in place.fw("integrate kubectl").output
     assert OTHER in str(_read(files))
-    done_by(place, "kubectl", "--undo")
+    place.fw("integrate kubectl --undo")
     assert _read(files) == files
 
 
 def test_a_kubectl_token_that_is_a_yaml_alias_stays_in_the_file(place: Place) -> None:
     users = f"- name: a\n  user:\n    token: &shared {USED}\n- name: b\n  user:\n    token: *shared\n"
     files = _write(place, "kubectl", [f"users:\n{users}"])
-    assert integrate(place, "kubectl").status == 12
+    place.fw("integrate kubectl", status=12)
     assert _read(files) == files
 
 
 @pytest.mark.parametrize("key", ["head,tail", "head;", "it's"])
 def test_aws_secret_key_with_punctuation_survives_integrate_and_undo(place: Place, key: str) -> None:
     files = _write(place, "aws", [None, _AWS.format(key)])
-    done_by(place, "aws")
+    place.fw("integrate aws")
     assert place.helpers.command.fw("helper aws default").json()["SecretAccessKey"] == key
-    done_by(place, "aws", "--undo")
+    place.fw("integrate aws --undo")
     assert _read(files) == files
 
 
 def test_an_undo_restores_aws_keys_beside_a_new_session_token(place: Place) -> None:
     (file,) = _write(place, "aws", [None, _AWS.format(USED) + f"aws_session_token = {OTHER}\n"])
-    done_by(place, "aws")
+    place.fw("integrate aws")
     file.write_text("[default]\naws_session_token = \n")
-    done_by(place, "aws", "--undo")
+    place.fw("integrate aws --undo")
     assert file.read_text() == _AWS.format(USED) + "aws_session_token = \n"
 
 
 def test_integrate_undo_writes_the_stored_aws_key_id_beside_a_newer_secret_key(place: Place) -> None:
     (file,) = _write(place, "aws", [None, _AWS.format(OTHER)])
-    done_by(place, "aws")
+    place.fw("integrate aws")
     file.write_text(f"[default]\naws_secret_access_key = {USED}\n")
-    done_by(place, "aws", "--undo")
+    place.fw("integrate aws --undo")
     assert file.read_text() == _AWS.format(USED)
 
 
@@ -298,7 +296,7 @@ def test_integrate_undo_writes_the_stored_aws_key_id_beside_a_newer_secret_key(p
 )
 def test_a_setup_warns_of_a_token_that_stays_in_plaintext(place: Place, tool: str, text: str) -> None:
     files = _write(place, tool, [text])
-    assert re.search(r"warning: .* stays? in plaintext", done_by(place, tool))
+    assert re.search(r"warning: .* stays? in plaintext", place.fw("integrate", tool).output)
     assert OTHER in str(_read(files))
 
 
@@ -314,10 +312,10 @@ def test_integrate_undo_lists_a_credential_that_it_does_not_write_back(
     place: Place, tool: str, texts: list, edit: str, name: str
 ) -> None:
     (file,) = _write(place, tool, texts)
-    done_by(place, tool)
-    assert "Not written back" not in done_by(place, tool, "--undo", "--dry-run")
+    place.fw("integrate", tool)
+    assert "Not written back" not in place.fw("integrate", tool, "--undo", "--dry-run").output
     file.write_text(file.read_text() + edit)
-    assert f"Not written back: {name}." in done_by(place, tool, "--undo")
+    assert f"Not written back: {name}." in place.fw("integrate", tool, "--undo").output
 
 
 @pytest.mark.parametrize("tokens", [(USED, "${TOKEN}"), ("${TOKEN}", USED)])
@@ -325,8 +323,7 @@ def test_integrate_npm_fails_if_a_registry_has_both_a_token_and_a_variable_in_np
     place: Place, tokens: tuple[str, str]
 ) -> None:
     files = _write(place, "npm", [None, "".join(map(_NPM.format, tokens))])
-    done = integrate(place, "npm")
-    assert done.status == 12
+    done = place.fw("integrate npm", status=12)
     assert "environment variable" in done.err
     assert _read(files) == files
 
@@ -334,12 +331,12 @@ def test_integrate_npm_fails_if_a_registry_has_both_a_token_and_a_variable_in_np
 def test_integrate_npm_fails_if_a_variable_in_npmrc_would_override_the_stored_token(place: Place) -> None:
     place.helpers.set(f"npm:{npm.DEFAULT_REGISTRY}", USED)
     _write(place, "npm", [None, f"//{npm.DEFAULT_REGISTRY}/:_authToken=${{TOKEN}}\n"])
-    assert integrate(place, "npm").status == 12
+    place.fw("integrate npm", status=12)
 
 
 def test_pnpm_gets_no_helper_for_a_registry_whose_token_is_a_variable(place: Place) -> None:
     _write(place, "pnpm", [None, None, _NPM.format(USED) + "//b.test/:_authToken=${TOKEN}\n"])
-    assert "b.test/:tokenHelper" not in done_by(place, "pnpm")
+    assert "b.test/:tokenHelper" not in place.fw("integrate pnpm").output
 
 
 _HUB = "https://index.docker.io/v1/"
@@ -348,11 +345,11 @@ _SESSION = {f"{_HUB}access-token": _login(OTHER), f"{_HUB}refresh-token": _login
 
 def test_each_token_of_a_docker_hub_session_has_its_own_entry(place: Place) -> None:
     files = _write(place, "docker", _docker({_HUB: _login("made-up-password"), **_SESSION}))
-    assert "warning" not in done_by(place, "docker")
+    assert "warning" not in place.fw("integrate docker").output
     for key, value in zip(_SESSION, (OTHER, USED), strict=True):
         answer = place.helpers.command.fw("helper docker get", stdin=key)
         assert answer.json()["Secret"] == value
-    done_by(place, "docker", "--undo")
+    place.fw("integrate docker --undo")
     assert _read(files) == files
 
 
@@ -360,5 +357,5 @@ def test_integrate_undo_restores_a_docker_hub_refresh_token_misfiled_by_release_
     place.helpers.set("docker:ada@index.docker.io", USED)
     config = {"auths": {key: {} for key in _SESSION}, "credHelpers": {"index.docker.io": "factorywager"}}
     (file,) = _write(place, "docker", [json.dumps(config)])
-    done_by(place, "docker", "--undo")
+    place.fw("integrate docker --undo")
     assert json.loads(file.read_text()) == {"auths": _SESSION | {f"{_HUB}access-token": {}}}

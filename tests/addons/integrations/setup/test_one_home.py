@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 import pytest
@@ -11,7 +10,7 @@ from factorywager.model.credential_request import INTEGRATION_TOOLS
 
 from .conftest import Helpers
 from .home import Home
-from .integrating import done_by, installed, integrate, texts_of
+from .integrating import installed, texts_of
 from .programs import Place
 
 
@@ -25,26 +24,23 @@ def test_all_integrated_tools_log_in_from_one_store_and_undo_restores_their_file
     try:
         before = texts_of(place)
         files = [str(path) for path in home.files]
-        migrated = helpers.command("migrate", "--replace", "--secrets", "--json", *files)
-        assert migrated.status == 0, migrated.err
+        helpers.command.fw("migrate --replace --secrets --json", *files)
         for name, value in home.typed.items():
             helpers.set(name, value)
         for tool in INTEGRATION_TOOLS:
-            done_by(place, tool)
-        listed = json.loads(integrate(place, "--list", "--json").out)
+            place.fw("integrate", tool)
+        listed = place.fw("integrate --list --json").json()
         assert {each["tool"] for each in listed if each["integrated"] and each["startable"]} == {*INTEGRATION_TOOLS}
         assert len(home.uses) >= 15
         for tool, use in home.uses.items():
             said = use.call()
             assert use.shows in said, f"{tool}: {said}"
-        found = helpers.command("scan", str(place.home), "--json")
-        assert found.status == 0, found.out
+        helpers.command.fw("scan", str(place.home), "--json")
         for tool in INTEGRATION_TOOLS:
-            done_by(place, tool, "--undo")
+            place.fw("integrate", tool, "--undo")
         # the store still has them, and so it is seen that a scan finds each
-        assert helpers.command("scan", str(place.home)).status == 20
-        undone = helpers.command("migrate", "--undo", *files)
-        assert undone.status == 0, undone.err
+        helpers.command.fw("scan", str(place.home), status=20)
+        helpers.command.fw("migrate --undo", *files)
         assert {path: path.read_bytes() for path in before} == before
     finally:
         home.close()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
 import sys
 import tomllib
 from base64 import b64encode
@@ -19,10 +18,9 @@ from factorywager.addons.integrations.setup import aws, cargo, docker, kubectl, 
 from factorywager.errors import ConflictError, CorruptError
 from factorywager.model.embedded_references import find_references
 from factorywager.model.reference import parse
-from harness.parts import require
 
 from .conftest import Helpers
-from .integrating import done_by, integrate, prepared
+from .integrating import prepared
 from .programs import Place
 
 
@@ -31,11 +29,9 @@ def place(helpers: Helpers, tmp_path: Path) -> Place:
     return prepared(helpers, tmp_path)
 
 
-def _git(place: Place, host: str) -> str:
-    env = {**place.helpers.env, "GIT_TERMINAL_PROMPT": "0"}
-    command = [*require("git"), "credential", "fill"]
+def _ask_git(place: Place, host: str) -> str:
     request = f"protocol=https\nhost={host}\n\n"
-    return subprocess.run(command, input=request, env=env, capture_output=True, text=True, timeout=60).stdout
+    return place.git("credential fill", stdin=request, env={"GIT_TERMINAL_PROMPT": "0"}).text
 
 
 def _kept_by_git(place: Place, text: str) -> Path:
@@ -51,11 +47,11 @@ def _kept_by_git(place: Place, text: str) -> Path:
 def test_git_picks_the_same_account_after_integrate_if_a_host_has_two_accounts(place: Place) -> None:
     place.write("gitconfig", "[credential]\n\thelper = store\n")
     _kept_by_git(place, "https://alice%40work:made-up-1@example.com\nhttps://bob:made-up-2@example.com\n")
-    before = _git(place, "example.com")
+    before = _ask_git(place, "example.com")
     assert "made-up-1" in before
-    done_by(place, "git")
-    assert _git(place, "example.com") == before
-    assert "git is already set up" in done_by(place, "git")
+    place.fw("integrate git")
+    assert _ask_git(place, "example.com") == before
+    assert "git is already set up" in place.fw("integrate git").output
 
 
 @pytest.mark.external
@@ -64,11 +60,11 @@ def test_a_git_token_used_as_the_username_is_not_printed_or_put_in_a_name(place:
     place.write("gitconfig", "[credential]\n\thelper = store\n")
     lines = f"https://{first}:x-oauth-basic@github.com\nhttps://bob:made-up@github.com\n"
     kept = _kept_by_git(place, f"{lines}https://{second}:@github.com\nhttps://carol:@github.com\n")
-    said = done_by(place, "git")
+    said = place.fw("integrate git").output
     assert first not in said
     assert second not in said
     assert sorted(place.helpers.names()) == ["git:https://bob@github.com", "git:https://github.com"]
-    assert f"password={first}" in _git(place, "github.com")
+    assert f"password={first}" in _ask_git(place, "github.com")
     assert kept.read_text() == f"https://{second}:@github.com\nhttps://carol:@github.com\n"  # git used the first one
 
 
@@ -85,11 +81,11 @@ def test_a_per_host_helper_is_kept_and_a_disabled_general_one_is_reported(place:
     )
     text = config.read_text()
     kept = _kept_by_git(place, "https://old:x@github.com\nhttps://alice:made-up@example.com\n")
-    assert "git no longer uses libsecret" in done_by(place, "git")
-    assert "password=of-gh" in _git(place, "github.com")
-    assert "password=made-up" in _git(place, "example.com")
+    assert "git no longer uses libsecret" in place.fw("integrate git").output
+    assert "password=of-gh" in _ask_git(place, "github.com")
+    assert "password=made-up" in _ask_git(place, "example.com")
     assert kept.read_text() == "https://old:x@github.com\n"
-    done_by(place, "git", "--undo")
+    place.fw("integrate git --undo")
     assert config.read_text() == text
 
 
@@ -107,8 +103,7 @@ def test_integrate_fails_if_credentials_are_kept_where_it_cannot_move_them(
     place: Place, tool: str, file: str, text: str, said: str
 ) -> None:
     path = place.write(file, text)
-    done = integrate(place, tool)
-    assert done.status == ConflictError.exit_status
+    done = place.fw("integrate", tool, status=ConflictError.exit_status)
     assert path.read_text() == text
     assert said in done.err
 
@@ -135,10 +130,10 @@ def test_integrate_aws_moves_the_keys_of_every_aws_profile(place: Place) -> None
     keys = "aws_access_key_id = AKIAMADEUP\naws_secret_access_key = made-up\n"
     credentials = place.write("aws/credentials", f"[work]\n{keys}[Company/Dev]\n{keys}")
     place.write("aws/config", "[profile other]\nregion = x\n")
-    done_by(place, "aws")
+    place.fw("integrate aws")
     assert credentials.read_text() == "[work]\n[Company/Dev]\n"
     assert place.helpers.names() == ["aws:Company/Dev", "aws:work"]
-    assert "aws is already set up" in done_by(place, "aws")
+    assert "aws is already set up" in place.fw("integrate aws").output
 
 
 @pytest.mark.long
@@ -155,7 +150,7 @@ def test_pip_and_uv_still_log_in_after_integrate_if_a_user_has_two_passwords_on_
         )
         second = f'[[index]]\nname = "b"\nurl = "{other}"\nexplicit = true\n'
         place.write("uv.toml", f'[[index]]\nname = "a"\nurl = "{right}"\ndefault = true\n{second}')
-        done_by(place, tool)
+        place.fw("integrate", tool)
         ways = {
             "pip": f"pip download --no-deps --no-input --disable-pip-version-check -d got {PACKAGE}",
             "uv": f"uv pip install --no-cache --python {sys.executable} --target got {PACKAGE}",
@@ -176,7 +171,7 @@ def test_a_comment_after_a_section_header_does_not_duplicate_the_section(
     place: Place, tool: str, file: str, section: str
 ) -> None:
     path = place.write(file, f"[{section}] ; mine\ntimeout = 9\n")
-    done_by(place, tool)
+    place.fw("integrate", tool)
     parser = ConfigParser(inline_comment_prefixes=(";",), interpolation=None)  # as ansible; it refuses a second one
     parser.read(path)
     assert len(parser[section]) == 2
@@ -219,9 +214,9 @@ def test_integrate_resolves_the_fw_references_that_migrate_left_in_a_tools_file(
     for form, file in files.items():
         done = place.helpers.command.fw("migrate --secrets --replace --format", form, str(file))
         assert "made-up" not in file.read_text(), done.err
-    done_by(place, "git")
-    assert "password=made-up-1" in _git(place, "example.com")
-    done_by(place, "aws")
+    place.fw("integrate git")
+    assert "password=made-up-1" in _ask_git(place, "example.com")
+    place.fw("integrate aws")
     assert "made-up-2" in place.run(["factorywager", "helper", "aws", "default"])
 
 
@@ -236,12 +231,10 @@ def test_a_reference_used_as_a_kubectl_key_is_still_parsed_after_the_move() -> N
 def test_git_helper_resolves_a_stored_fw_reference_and_does_not_overwrite_it(place: Place) -> None:
     place.helpers.command.fw("set --service com.example.shared token", stdin="made-up")
     place.helpers.set("git:https://alice@example.com", "fw://com.example.shared/token")
-    done_by(place, "git")
-    login = _git(place, "example.com")
+    place.fw("integrate git")
+    login = _ask_git(place, "example.com")
     assert "password=made-up\n" in login
-    subprocess.run(
-        [*require("git"), "credential", "approve"], input=login.encode(), env=place.helpers.env, check=True, timeout=60
-    )
+    place.git("credential approve", stdin=login)
     assert place.helpers.versions("git:https://alice@example.com") == 1
 
 
@@ -251,10 +244,10 @@ def test_integrate_terraform_moves_tokens_from_credentials_blocks_in_terraformrc
         "terraformrc", 'credentials "app.terraform.io" {\n  token = "made-up"\n}\ndisable_checkpoint = true\n'
     )
     text = file.read_text()
-    done_by(place, "terraform")
+    place.fw("integrate terraform")
     assert file.read_text() == 'disable_checkpoint = true\ncredentials_helper "factorywager" {}\n'
     assert place.helpers.get("terraform:app.terraform.io") == "made-up"
-    done_by(place, "terraform", "--undo")
+    place.fw("integrate terraform --undo")
     assert file.read_text() == text
 
 

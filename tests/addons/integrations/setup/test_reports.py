@@ -13,7 +13,7 @@ from factorywager.addons.integrations.setup.files import tool_paths
 from factorywager.blocking import Secrets
 
 from .conftest import SERVICE, Helpers
-from .integrating import done_by, integrate, prepared
+from .integrating import prepared
 from .programs import Place
 
 pytestmark = pytest.mark.external
@@ -51,12 +51,12 @@ def _write_two_kubeconfigs(place: Place, first: str | bytes) -> Path:
 def test_git_setup_prints_no_token_that_is_the_username(place: Place, token: str, filler: str) -> None:
     _, logins, _ = _write_files(place, "git", _STORE_HELPER, f"https://{token}:{filler}@a.test\n")
 
-    output = done_by(place, "git")
+    output = place.fw("integrate git").output
     assert token not in output
     assert "Moved git:https://a.test " in output
     assert "as the password, not as the username" in output
 
-    assert token not in done_by(place, "git", "--undo")
+    assert token not in place.fw("integrate git --undo").output
     assert logins.read_text() == f"https://{token}:x-oauth-basic@a.test\n"
 
 
@@ -91,9 +91,8 @@ def test_integrate_pip_or_docker_neither_moves_nor_prints_a_token_used_as_the_us
     }
     file = _write_files(place, tool, texts[tool])[0]
 
-    done = integrate(place, tool)
-    assert done.status == {"pip": 0, "docker": 12}[tool]
-    assert PLAIN_TOKEN not in done.out.decode() + done.err
+    done = place.fw("integrate", tool, status={"pip": 0, "docker": 12}[tool])
+    assert PLAIN_TOKEN not in done.output
     assert written in file.read_text()
 
 
@@ -101,11 +100,11 @@ def test_kubectl_setup_moves_a_token_from_a_file_with_crlf_and_a_bom(place: Plac
     original = ("\ufeff" + _KUBE_USER.format("a").replace("\n", "\r\n")).encode()
     file = _write_two_kubeconfigs(place, original)
 
-    assert "Moved kubectl:a " in done_by(place, "kubectl")
+    assert "Moved kubectl:a " in place.fw("integrate kubectl").output
     assert b"made-up" not in file.read_bytes()
     assert b"\n" not in file.read_bytes().replace(b"\r\n", b"")
 
-    done_by(place, "kubectl", "--undo")
+    place.fw("integrate kubectl --undo")
     assert file.read_bytes() == original
 
 
@@ -122,7 +121,7 @@ def test_kubectl_setup_moves_a_token_from_a_file_with_crlf_and_a_bom(place: Plac
 )
 def test_kubectl_setup_names_a_user_that_it_skips(place: Place, text: str | bytes, cause: str) -> None:
     _write_two_kubeconfigs(place, text)
-    output = done_by(place, "kubectl")
+    output = place.fw("integrate kubectl").output
     assert "stay in plaintext" in output
     assert cause in output
     assert "made-up" not in output
@@ -151,7 +150,7 @@ def test_integrate_warns_of_a_credential_that_stays_in_plaintext_without_printin
     place: Place, tool: str, texts: list, warning: str
 ) -> None:
     _write_files(place, tool, *texts)
-    output = done_by(place, tool)
+    output = place.fw("integrate", tool).output
     assert warning in output
     assert "made-up" not in output
 
@@ -159,12 +158,11 @@ def test_integrate_warns_of_a_credential_that_stays_in_plaintext_without_printin
 def test_uv_setup_succeeds_after_following_the_hint_about_another_keyring(place: Place) -> None:
     other = place.helpers.path / "keyring"
     other.write_text("#!/bin/sh\n")
-    done = integrate(place, "uv")
-    assert done.status == 12
+    done = place.fw("integrate uv", status=12)
     assert "rename that file" in done.err
 
     other.rename(other.with_name("python-keyring"))
-    done_by(place, "uv")
+    place.fw("integrate uv")
 
 
 @pytest.mark.parametrize(
@@ -177,10 +175,10 @@ def test_integrate_prints_no_warning_about_the_store_entries_that_it_creates(
     _write_files(place, tool, *texts)
     with warnings.catch_warnings():
         warnings.simplefilter("always")
-        assert "warning:" not in done_by(place, tool)
+        assert "warning:" not in place.fw("integrate", tool).output
 
 
 def test_docker_undo_does_not_warn_of_a_registry_that_had_no_login(place: Place) -> None:
     _write_files(place, "docker", json.dumps({"auths": {"a.test": _DOCKER_LOGIN, "empty.test": {}}}))
-    done_by(place, "docker")
-    assert "cannot write" not in done_by(place, "docker", "--undo")
+    place.fw("integrate docker")
+    assert "cannot write" not in place.fw("integrate docker --undo").output

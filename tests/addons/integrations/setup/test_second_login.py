@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
 import sys
 from base64 import b64encode
 from collections.abc import Iterator
@@ -18,7 +17,7 @@ from harness.parts import require
 from harness.servers.guarded_server import GuardedServer
 
 from .conftest import Helpers
-from .integrating import done_by, integrate, prepared, texts_of
+from .integrating import prepared, texts_of
 from .programs import PROGRAMS, Place, kubectl_path
 
 pytestmark = pytest.mark.external
@@ -77,8 +76,7 @@ def configure(place: Place, tool: str, folder: str, token: str, user: str = "ali
 
 def assert_refused(place: Place, *words: str) -> str:
     before = texts_of(place)
-    done = integrate(place, *words)
-    assert done.status == 12, done.err
+    done = place.fw("integrate", *words, status=12)
     assert texts_of(place) == before, done.err
     assert "already uses" in done.err
     assert "made-up" not in done.err
@@ -95,13 +93,13 @@ def test_integrate_rejects_a_second_config_file_with_another_login_until_the_fir
 ) -> None:
     lab = configure(place, tool, "lab", LAB)
     plaintext = lab.read_text()
-    done_by(place, tool)
+    place.fw("integrate", tool)
     configure(place, tool, "prod", PROD)
     assert_refused(place, tool, "--dry-run")
     assert_refused(place, tool)
 
-    done_by(place, tool, "--undo")
-    assert "Moved" in done_by(place, tool)
+    place.fw("integrate", tool, "--undo")
+    assert "Moved" in place.fw("integrate", tool).output
     assert lab.read_text() == plaintext
 
 
@@ -112,22 +110,22 @@ def test_integrate_accepts_a_renewed_token_a_copied_config_and_a_deleted_configs
     files = set()
     for folder, token in (("lab", LAB), ("lab", NEW), ("copy", NEW)):
         files.add(configure(place, tool, folder, token))
-        done_by(place, tool)
+        place.fw("integrate", tool)
     for file in files:
         file.unlink()
     configure(place, tool, "prod", PROD)
-    done_by(place, tool)
+    place.fw("integrate", tool)
 
 
 def test_integrate_aws_replaces_shared_keys_only_once_every_config_folder_has_the_new_ones(place: Place) -> None:
     for folder in ("a", "b", "c"):
         configure(place, "aws", folder, LAB)
-        done_by(place, "aws")
+        place.fw("integrate aws")
     for folder, token in (("a", NEW), ("b", NEW), ("c", PROD)):
         configure(place, "aws", folder, token)
         assert_refused(place, "aws")
     configure(place, "aws", "c", NEW)
-    done_by(place, "aws")
+    place.fw("integrate aws")
     assert ask_botocore(place)[1] == NEW
 
 
@@ -136,7 +134,7 @@ def test_integrate_docker_replaces_a_shared_identity_token_only_once_both_config
         file = configure(place, "docker", folder, token)
         login = {"auths": {"a.test": {"identitytoken": token}}, "credHelpers": {"a.test": "factorywager"}}
         file.write_text(json.dumps(login))
-        assert integrate(place, "docker").status == status
+        place.fw("integrate docker", status=status)
 
 
 @pytest.mark.parametrize("field", ["certificate-authority: ca.crt", "proxy-url: http://{}.test", "tls-server-name: {}"])
@@ -148,7 +146,7 @@ def test_clusters_at_one_address_count_as_different_if_ca_proxy_or_tls_name_diff
 def test_integrate_docker_replaces_a_login_shared_by_two_configs_only_for_the_same_user(place: Place) -> None:
     for folder, token in (("a", LAB), ("b", LAB), ("b", NEW), ("a", NEW), ("a", LAB)):
         configure(place, "docker", folder, token)
-        done_by(place, "docker")
+        place.fw("integrate docker")
     configure(place, "docker", "a", PROD, user="bob")
     assert_refused(place, "docker")
 
@@ -159,16 +157,16 @@ def test_integrate_docker_replaces_a_login_shared_by_two_configs_only_for_the_sa
 def test_integrate_kubectl_replaces_a_token_shared_by_two_configs_only_for_the_same_cluster(
     place: Place, host: str, authority: str, status: int
 ) -> None:
-    def log_in(folder: str, token: str, host: str, authority: str) -> int:
+    def log_in(folder: str, token: str, host: str, authority: str, status: int = 0) -> None:
         file = configure(place, "kubectl", folder, token)
         fields = f"    server: https://{host}.test\n    certificate-authority-data: {authority}\n"
         file.write_text(f"clusters:\n- name: k\n  cluster:\n{fields}{file.read_text()}")
-        return integrate(place, "kubectl").status
+        place.fw("integrate kubectl", status=status)
 
-    assert log_in("a", LAB, "lab", "QQ==") == 0
-    assert log_in("b", NEW, host, authority) == 12
-    assert log_in("b", LAB, host, authority) == 0
-    assert log_in("b", NEW, host, authority) == status
+    log_in("a", LAB, "lab", "QQ==")
+    log_in("b", NEW, host, authority, status=12)
+    log_in("b", LAB, host, authority)
+    log_in("b", NEW, host, authority, status=status)
 
 
 def test_integrate_kubectl_keeps_two_kubeconfigs_tokens_apart_by_requiring_distinct_user_names(
@@ -180,16 +178,16 @@ def test_integrate_kubectl_keeps_two_kubeconfigs_tokens_apart_by_requiring_disti
     )
     lab = configure(place, "kubectl", "lab", LAB)
     lab.write_text(context + lab.read_text())
-    done_by(place, "kubectl")
+    place.fw("integrate kubectl")
     prod = configure(place, "kubectl", "prod", PROD)
     assert "rename the user" in assert_refused(place, "kubectl")
     place.helpers.env["KUBECONFIG"] = f"{prod}:{lab}"
     assert_refused(place, "kubectl")
 
     prod.write_text((context + prod.read_text()).replace("default", "prod"))
-    done_by(place, "kubectl")
+    place.fw("integrate kubectl")
     place.run([kubectl_path(), "--kubeconfig", str(prod), "config", "set-credentials", "prod", f"--token={NEW}"])
-    done_by(place, "kubectl")
+    place.fw("integrate kubectl")
     for file, token in ((lab, LAB), (prod, NEW)):
         cluster.requests.clear()
         place.run([kubectl_path(), "--kubeconfig", str(file), "get", "--raw", "/version"])
@@ -199,29 +197,29 @@ def test_integrate_kubectl_keeps_two_kubeconfigs_tokens_apart_by_requiring_disti
 
 def test_integrate_aws_rejects_a_second_account_with_the_same_profile_name_until_renamed(place: Place) -> None:
     configure(place, "aws", "lab", LAB)
-    done_by(place, "aws")
+    place.fw("integrate aws")
     lab_environment = dict(place.helpers.env)
     prod = configure(place, "aws", "prod", PROD)
     place.helpers.env["AWS_CONFIG_FILE"] = str(prod.with_name("config"))
     assert "rename the profile" in assert_refused(place, "aws")
 
     prod.write_text(prod.read_text().replace("default", "prod"))
-    done_by(place, "aws")
+    place.fw("integrate aws")
     assert ask_botocore(place, "prod")[1] == PROD
     place.helpers.env = lab_environment
     assert ask_botocore(place)[1] == LAB
 
 
 def test_integrate_docker_refuses_to_replace_another_users_login_saved_by_docker_login(place: Place) -> None:
-    done_by(place, "docker", "example.com")
+    place.fw("integrate docker example.com")
     login = {"ServerURL": "example.com", "Username": "alice", "Secret": LAB}
-    assert place.helpers.command("helper", "docker", "store", stdin=json.dumps(login).encode()).status == 0
+    place.helpers.command.fw("helper docker store", stdin=json.dumps(login))
     configure(place, "docker", "prod", PROD, user="bob")
     assert_refused(place, "docker")
 
 
 def test_integrate_cargo_refuses_to_replace_a_token_that_was_stored_directly(place: Place) -> None:
-    done_by(place, "cargo")
+    place.fw("integrate cargo")
     place.helpers.set("cargo:crates.io", LAB)
     configure(place, "cargo", "prod", PROD)
     assert_refused(place, "cargo")
@@ -229,21 +227,21 @@ def test_integrate_cargo_refuses_to_replace_a_token_that_was_stored_directly(pla
 
 def test_integrate_uv_rejects_a_password_that_conflicts_with_pips_but_can_renew_a_shared_one(place: Place) -> None:
     configure(place, "pip", "lab", LAB)
-    done_by(place, "pip")
+    place.fw("integrate pip")
     configure(place, "uv", "lab", PROD)
     assert "fw integrate pip --undo" in assert_refused(place, "uv")
     for token in (LAB, NEW):
         configure(place, "uv", "lab", token)
-        done_by(place, "uv")
+        place.fw("integrate uv")
 
 
 def test_integrate_aws_keeps_the_region_set_in_a_profile_default_section(place: Place) -> None:
     place.write("aws/config", "[profile default]\nregion = eu-west-1\n")
     configure(place, "aws", "aws", LAB)
     plaintext = texts_of(place)
-    done_by(place, "aws")
+    place.fw("integrate aws")
     assert ask_botocore(place) == ["eu-west-1", LAB]
-    done_by(place, "aws", "--undo")
+    place.fw("integrate aws --undo")
     assert texts_of(place) == plaintext
 
 
@@ -262,7 +260,7 @@ def test_integrate_aws_edits_the_default_section_that_botocore_reads_if_there_ar
 def configure_work_account(place: Place, helper: str) -> Path:
     """Give git a personal login, and another helper below ``job/``. Returns the file of that login."""
     require("git")
-    place.run(["git", "init", "-q", "job"])
+    place.git("init -q job")
     place.write("gitconfig", f'[credential]\nhelper = store\n[includeIf "gitdir:{place.home}/job/"]\npath = included\n')
     place.write("included", f"[credential]\nhelper =\nhelper = {helper}\n")
     personal = Path(place.helpers.env["HOME"], ".git-credentials")
@@ -271,36 +269,36 @@ def configure_work_account(place: Place, helper: str) -> Path:
 
 
 def ask_git(place: Place, folder: str) -> str:
-    argv = ["git", "-C", folder, "credential", "fill"]
-    environment = place.helpers.env | {"GIT_TERMINAL_PROMPT": "0"}
-    output = subprocess.check_output(argv, input="url=https://example.com\n", env=environment, text=True)
-    return output.partition("password=")[2].strip()
+    done = place.git(
+        "-C", folder, "credential", "fill", stdin="url=https://example.com\n", env={"GIT_TERMINAL_PROMPT": "0"}
+    )
+    return done.text.partition("password=")[2].strip()
 
 
 def test_integrate_git_warns_that_work_repos_would_use_the_personal_login_and_its_fix_works(place: Place) -> None:
     work = place.write("work-logins", f"https://worker:{PROD}@example.com\n")
     personal = configure_work_account(place, f"store --file {work}")
     assert (ask_git(place, "."), ask_git(place, "job")) == (LAB, PROD)
-    output = done_by(place, "git")
+    output = place.fw("integrate git").output
     assert "git logs in with that one" in output
     assert "git -c" not in output
     assert ask_git(place, "job") == LAB
 
-    done_by(place, "git", "--undo")
+    place.fw("integrate git --undo")
     personal.write_text(personal.read_text() + work.read_text())
     place.write("included", "[credential]\nusername = worker\n")
     assert '[credential "https://HOST"]' in output
     config = Path(place.home, "gitconfig")
     config.write_text('[credential "https://example.com"]\n\tusername = alice\n' + config.read_text())
-    assert "no longer uses" not in done_by(place, "git")
+    assert "no longer uses" not in place.fw("integrate git").output
     assert (ask_git(place, "."), ask_git(place, "job")) == (LAB, PROD)
 
-    done_by(place, "git", "--undo")
+    place.fw("integrate git --undo")
     assert "username = alice" in config.read_text()
 
 
 def test_integrate_git_suggests_no_command_that_would_save_a_personal_token_as_the_work_login(place: Place) -> None:
     configure_work_account(place, "manager")
-    output = done_by(place, "git")
+    output = place.fw("integrate git").output
     assert "git logs in with that one" in output
     assert "git -c" not in output

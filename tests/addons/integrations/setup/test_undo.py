@@ -29,7 +29,7 @@ from factorywager.stores.vault.store import VaultStore
 from factorywager.testing import FakeSecretService
 
 from .conftest import SERVICE, Helpers
-from .integrating import done_by, integrate, prepared, texts_of
+from .integrating import prepared, texts_of
 from .programs import Place
 
 pytestmark = [pytest.mark.external, pytest.mark.usefixtures("unasked")]
@@ -74,7 +74,7 @@ def _forget_journals() -> None:
 
 
 def _list_set_up(place: Place) -> list[str]:
-    return [each["tool"] for each in json.loads(integrate(place, "--list", "--json").out) if each["integrated"]]
+    return [each["tool"] for each in place.fw("integrate --list --json").json() if each["integrated"]]
 
 
 @pytest.mark.parametrize("newline", ["\n", "\r\n"])
@@ -84,23 +84,23 @@ def test_integrate_undo_restores_the_tools_files_even_if_the_undo_journal_is_los
 ) -> None:
     file = _write(place, tool)
     before = {**texts_of(place), file: _FILES[tool][1].replace("\n", newline).encode()}
-    done_by(place, tool)
+    place.fw("integrate", tool)
     assert tool in _list_set_up(place)
     assert b"made-up" not in file.read_bytes()
     _forget_journals()
     file.write_bytes(file.read_bytes().replace(b"\n", newline.encode()))  # by an editor
-    assert "made-up" not in done_by(place, tool, "--undo")
+    assert "made-up" not in place.fw("integrate", tool, "--undo").output
     assert file.read_bytes().split() == before[file].split()
     assert file.read_bytes() == before[file] or tool == "git"  # its file was empty, and had no newline to change
     assert {*texts_of(place), file} == {*before}
     assert _list_set_up(place) == []
-    assert integrate(place, tool, "--undo").status == 3
+    place.fw("integrate", tool, "--undo", status=3)
 
 
 @pytest.mark.parametrize("tool", _WITH_CREDENTIAL)
 def test_new_plaintext_credential_is_detected_moved_by_integrate_and_restored_by_undo(place: Place, tool: str) -> None:
     file = _write(place, tool)
-    done_by(place, tool)
+    place.fw("integrate", tool)
     newer = _FILES[tool][1].replace("made-up-1", "made-up-2").replace(_AUTH, b64encode(b"ada:made-up-2").decode())
     edits = {
         "docker": ('"a.example": {}', f'"a.example": {{"auth": "{b64encode(b"ada:made-up-2").decode()}"}}'),
@@ -111,9 +111,9 @@ def test_new_plaintext_credential_is_detected_moved_by_integrate_and_restored_by
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(os, "environ", place.helpers.env)
         assert "1 plaintext secret" in str(run(find_integration_problems(tool, place.helpers.env)))
-    assert "had another value" in done_by(place, tool)
+    assert "had another value" in place.fw("integrate", tool).output
     assert "made-up" not in file.read_text()
-    done_by(place, tool, "--undo")
+    place.fw("integrate", tool, "--undo")
     assert file.read_text() == newer
     assert _list_set_up(place) == []
 
@@ -123,7 +123,7 @@ def test_failed_integrate_restores_the_stored_credential_that_it_had_replaced(pl
     file = _write(place, "docker")
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("factorywager.addons.integrations.setup.verification.LoginVerifier.verify", _interrupt)
-        assert integrate(place, "docker").status != 0
+        place.fw("integrate docker", status=130)
     assert (place.helpers.get("docker:ada@a.example"), file.read_text()) == ("made-up-0", _FILES["docker"][1])
 
 
@@ -132,10 +132,10 @@ def test_integrate_replaces_a_keyring_credential_only_if_version_history_is_enab
     with FakeSecretService() as keyring:
         place.helpers.env |= {"DBUS_SESSION_BUS_ADDRESS": keyring.address, "FACTORYWAGER_STORE": "secret-service"}
         _write(place, "npm")
-        done_by(place, "npm")
+        place.fw("integrate npm")
         file = _write(place, "npm", "//a.example/:_authToken=made-up-2\n")
         place.helpers.env["FACTORYWAGER_HISTORY"] = history
-        done = integrate(place, "npm")
+        done = place.fw("integrate npm")
     assert ("has no history" in done.err) == (history == "0")
     assert ("made-up-2" in file.read_text()) == (history == "0")
 
@@ -149,7 +149,7 @@ def test_undo_journal_lists_the_moved_store_entries_but_holds_no_config_file_tex
     file = _write(
         place, "docker", before := json.dumps({"auths": {"a.example": {"auth": _AUTH}, "b": {"auth": other}}})
     )
-    done_by(place, "docker", "a.example")
+    place.fw("integrate docker a.example")
     records = JournalReader.from_operations(
         Operations(VaultStore(os.environ["FACTORYWAGER_HOME"]), timeout=60), INTEGRATIONS
     )
@@ -160,17 +160,17 @@ def test_undo_journal_lists_the_moved_store_entries_but_holds_no_config_file_tex
         each.reveal() for each in run(records.read_saved_many(journal, ["run", "0/before", "0/after"])).values()
     )
     assert not [each for each in ("made-up", _AUTH, other, "auths") if each in kept]
-    done_by(place, "docker", "--undo")
+    place.fw("integrate docker --undo")
     assert (file.read_text(), run(records.journals())) == (before, [])
     records.close()
 
 
 def test_integrate_list_and_undo_find_a_kubeconfig_after_the_kubeconfig_variable_is_unset(place: Place) -> None:
     file = _write(place, "kubectl")
-    done_by(place, "kubectl")
+    place.fw("integrate kubectl")
     del place.helpers.env["KUBECONFIG"]
     assert _list_set_up(place) == ["kubectl"]
-    done_by(place, "kubectl", "--undo")
+    place.fw("integrate kubectl --undo")
     assert file.read_text() == _FILES["kubectl"][1]
 
 
@@ -178,32 +178,32 @@ def test_each_npm_token_returns_to_the_file_that_it_came_from(place: Place) -> N
     texts = {name: f"//{name}.example/:_authToken=made-up-{name}\n" for name in ("project", "user")}
     for name, text in texts.items():
         place.helpers.env["NPM_CONFIG_USERCONFIG"] = str(place.write(name, text))
-        done_by(place, "npm")
-    done_by(place, "npm", "--undo")
+        place.fw("integrate npm")
+    place.fw("integrate npm --undo")
     assert {name: (place.home / name).read_text() for name in texts} == texts
 
 
 def test_integrate_undo_creates_no_git_credentials_file_if_git_would_not_read_it(place: Place) -> None:
-    done_by(place, "git")
+    place.fw("integrate git")
     place.helpers.set("git:https://ada@a.example", "made-up")
-    assert "cannot write git:https://ada@a.example back" in done_by(place, "git", "--undo")
+    assert "cannot write git:https://ada@a.example back" in place.fw("integrate git --undo").output
     assert not Path(place.helpers.env["HOME"], ".git-credentials").exists()
 
 
 def test_integrate_undo_also_writes_back_a_git_login_stored_after_the_setup(place: Place) -> None:
     place.write("gitconfig", "[credential]\n\thelper = store\n")
     file = _write(place, "git")
-    done_by(place, "git")
+    place.fw("integrate git")
     place.helpers.set("git:https://bob@a.example", "made-up-2")
-    done_by(place, "git", "--undo")
+    place.fw("integrate git --undo")
     assert sorted(file.read_text().split()) == ["https://ada:made-up-1@a.example", "https://bob:made-up-2@a.example"]
 
 
 def test_integrate_ssh_undo_keeps_options_added_later_out_of_the_preceding_host_block(place: Place) -> None:
     file = _write(place, "ssh")
-    done_by(place, "ssh")
+    place.fw("integrate ssh")
     file.write_text(f"{file.read_text()}Compression yes\n")
-    done_by(place, "ssh", "--undo")
+    place.fw("integrate ssh --undo")
     assert file.read_text() == "Host a\n  User ada\nMatch all\nCompression yes\n"
 
 
@@ -214,7 +214,7 @@ def test_integrate_list_and_undo_work_for_a_coding_agent_without_journal_or_mani
     monkeypatch.setattr(agents, "check_server", lambda _: (yield from ()))
     manifest = place.write("shop/factorywager.toml", '[project]\nname = "shop"\n')
     monkeypatch.chdir(manifest.parent)
-    file = Path(json.loads(integrate(place, agent, "--json").out)["files"][0]["path"])
+    file = Path(place.fw("integrate", agent, "--json").json()["files"][0]["path"])
     monkeypatch.chdir(place.home)
     assert _list_set_up(place) == [agent]
     monkeypatch.chdir(manifest.parent)
@@ -223,7 +223,7 @@ def test_integrate_list_and_undo_work_for_a_coding_agent_without_journal_or_mani
     assert _list_set_up(place) == [agent]
     if agent == "codex":
         file.write_text(f'{file.read_text()}\n# mine\n[mcp_servers.other]\ncommand = "x"\n')
-    done_by(place, agent, "--undo")
+    place.fw("integrate", agent, "--undo")
     assert (
         file.read_text() == '\n# mine\n[mcp_servers.other]\ncommand = "x"\n' if agent == "codex" else not file.exists()
     )
@@ -233,10 +233,10 @@ def test_integrate_list_and_undo_work_for_a_coding_agent_without_journal_or_mani
 def test_integrate_undo_makes_only_the_file_that_gets_a_credential_owner_only(place: Place, tool: str) -> None:
     place.write("gitconfig", "[credential]\n\thelper = store\n")
     file = _write(place, tool)
-    done_by(place, tool)
+    place.fw("integrate", tool)
     for path in {file, *texts_of(place)}:
         path.chmod(0o644)
-    done_by(place, tool, "--undo")
+    place.fw("integrate", tool, "--undo")
     assert {path for path in {file, *texts_of(place)} if path.stat().st_mode & 0o077 == 0} == {file}
 
 
@@ -245,12 +245,12 @@ def test_integrate_undo_writes_through_a_new_symlink_and_warns_that_git_tracks_t
     place: Place, tool: str, tmp_path: Path
 ) -> None:
     file = _write(place, tool)
-    done_by(place, tool)
+    place.fw("integrate", tool)
     dotfiles = tmp_path / "dotfiles"
     dotfiles.mkdir()
     file.symlink_to(file.rename(dotfiles / file.name))
     subprocess.run("git init -q && git add -A", shell=True, cwd=dotfiles, check=True)
-    assert re.search(rf"git tracks \S*dotfiles/{file.name}", done_by(place, tool, "--undo"))
+    assert re.search(rf"git tracks \S*dotfiles/{file.name}", place.fw("integrate", tool, "--undo").output)
     assert file.is_symlink() is True
     assert file.read_text() == _FILES[tool][1]
 
@@ -258,18 +258,18 @@ def test_integrate_undo_writes_through_a_new_symlink_and_warns_that_git_tracks_t
 def test_integrate_undo_rejects_a_host_argument_and_keeps_files_that_it_did_not_create(place: Place) -> None:
     docker, _ = _write(place, "docker", json.dumps({"auths": {"a.example": {"auth": _AUTH}}})), _write(place, "uv")
     before, keyring = docker.read_text(), place.helpers.install("keyring", "keyring")
-    done_by(place, "docker")
-    done_by(place, "uv")
-    assert integrate(place, "docker", "a.example", "--undo").status == 2
-    done_by(place, "uv", "--undo")
-    done_by(place, "docker", "--undo")
+    place.fw("integrate docker")
+    place.fw("integrate uv")
+    place.fw("integrate docker a.example --undo", status=2)
+    place.fw("integrate uv --undo")
+    place.fw("integrate docker --undo")
     assert docker.read_text() == before
     assert keyring.exists() is True
 
 
 def test_integrate_does_not_move_credentials_to_the_memory_store(place: Place) -> None:
     file = _write(place, "cargo")
-    assert "lost when this process exits" in integrate(place, "cargo", "--store", "memory").err
+    assert "lost when this process exits" in place.fw("integrate cargo --store memory").err
     assert "made-up-1" in file.read_text()
 
 
@@ -280,11 +280,10 @@ def test_undo_of_a_release_1_4_setup_fails_if_the_kubeconfig_variable_is_unset(p
         return (yield from read_run(*arguments))._replace(entries=(), layouts=None)
 
     file = _write(place, "kubectl")
-    done_by(place, "kubectl")
+    place.fw("integrate kubectl")
     del place.helpers.env["KUBECONFIG"]
     with patch("factorywager.addons.integrations.setup.integrations.read_run", read_old_run):
-        done = integrate(place, "kubectl", "--undo")
-    assert done.status != 0
+        done = place.fw("integrate kubectl --undo", status=12)
     assert "does not read in this environment" in done.err
-    done_by(place, "kubectl", "--undo")
+    place.fw("integrate kubectl --undo")
     assert file.read_text() == _FILES["kubectl"][1]

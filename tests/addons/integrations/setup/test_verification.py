@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import sys
 from base64 import b64encode
@@ -26,7 +25,7 @@ from factorywager.stores.vault.store import VaultStore
 from harness.parts import require
 
 from .conftest import Helpers
-from .integrating import done_by, integrate, prepared, texts_of
+from .integrating import prepared, texts_of
 from .programs import Place
 
 pytestmark = pytest.mark.external
@@ -103,9 +102,8 @@ def _everything(place: Place) -> dict[Path, bytes]:
 
 
 def _asked(place: Place, *words: str) -> list[dict[str, object]]:
-    done = integrate(place, *words, "--json")
-    assert done.status == 0, done.err
-    found: list[dict[str, object]] = json.loads(done.out)["asked"]
+    done = place.fw("integrate", *words, "--json")
+    found: list[dict[str, object]] = done.json()["asked"]
     return found
 
 
@@ -138,13 +136,12 @@ def test_integrate_fails_and_changes_nothing_if_the_tool_cannot_get_the_login_fr
     before, names = _everything(place), place.helpers.names()
     for program in place.helpers.path.iterdir():
         program.write_text("#!/bin/sh\necho 'error: made up for the test' >&2; exit 1\n")
-    done = integrate(place, *words)
-    assert done.status == PlatformError.exit_status
+    done = place.fw("integrate", *words, status=PlatformError.exit_status)
     assert f"{tool} could not get" in done.err
     assert "made up for the test" in done.err
     assert _everything(place) == before
     assert place.helpers.names() == names
-    assert integrate(place, tool, "--undo").status == 3  # nothing is written down
+    place.fw("integrate", tool, "--undo", status=3)  # nothing is written down
 
 
 def _answering(place: Place, script: str, *options: str) -> str:
@@ -152,8 +149,7 @@ def _answering(place: Place, script: str, *options: str) -> str:
     _with_login(place, "git")
     before = _everything(place)
     (place.helpers.path / "git-credential-factorywager").write_text(f"#!/bin/sh\n{script}\n")
-    done = integrate(place, "git", *options)
-    assert done.status == PlatformError.exit_status
+    done = place.fw("integrate git", *options, status=PlatformError.exit_status)
     assert _everything(place) == before
     assert place.helpers.names() == []
     return done.err
@@ -174,7 +170,7 @@ def test_git_gets_a_login_with_a_path_whether_it_asks_by_path_or_not(place: Plac
     require("git")
     kept = Path(place.helpers.env["HOME"]) / ".git-credentials"
     kept.write_text("https://bob:made-up@example.com/team/shop.git\n")
-    done_by(place, "git")
+    place.fw("integrate git")
     assert sorted(place.helpers.names()) == [
         "git:https://bob@example.com",
         "git:https://bob@example.com/team/shop.git",
@@ -184,7 +180,7 @@ def test_git_gets_a_login_with_a_path_whether_it_asks_by_path_or_not(place: Plac
 def test_verification_uses_the_store_given_with_the_store_option(place: Place) -> None:
     _with_login(place, "docker")
     place.helpers.env["FACTORYWAGER_STORE"] = "memory"
-    said = done_by(place, "docker", "--store", "vault")
+    said = place.fw("integrate docker --store vault").output
     assert "gets docker:bob@ghcr.io from the store" in said
     assert "set FACTORYWAGER_STORE=vault in its environment" in said
 
@@ -194,7 +190,7 @@ def test_verification_falls_back_to_the_helper_for_an_older_aws_cli(place: Place
     (place.helpers.path / "aws").write_text("#!/bin/sh\necho 'aws: error: Invalid choice' >&2; exit 2\n")
     (place.helpers.path / "aws").chmod(0o755)
     words = _with_login(place, "aws")
-    assert "`factorywager helper aws a b` gets aws:a b from the store" in done_by(place, *words)
+    assert "`factorywager helper aws a b` gets aws:a b from the store" in place.fw("integrate", *words).output
 
 
 # --- what is left behind ------------------------------------------------------------------------
@@ -203,11 +199,11 @@ def test_verification_falls_back_to_the_helper_for_an_older_aws_cli(place: Place
 def test_verification_is_audited_with_its_reason_and_records_no_failure(
     place: Place, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    assert place.helpers.command("audit", "on").status == 0
+    place.helpers.command.fw("audit on")
     _with_login(place, "docker")
-    integrate(place, "docker")
-    shown = place.helpers.command("audit", "show", "--json")
-    asked = [each for each in json.loads(shown.out) if each.get("purpose", each.get("for")) == "docker"]
+    place.fw("integrate docker")
+    shown = place.helpers.command.fw("audit show --json")
+    asked = [each for each in shown.json() if each.get("purpose", each.get("for")) == "docker"]
     assert {each["reason"] for each in asked} == {VERIFICATION_REASON}
     monkeypatch.setenv(REASON.variable, VERIFICATION_REASON)
     monkeypatch.setenv("XDG_STATE_HOME", str(place.home))
@@ -228,7 +224,7 @@ def _killed(place: Place, tool: str) -> None:
         raise Killed
 
     with patch.object(LoginVerifier, "verify", die), pytest.raises(Killed):
-        integrate(place, tool)
+        place.fw("integrate", tool)
 
 
 def test_the_next_integrate_rolls_back_a_killed_one(place: Place) -> None:
@@ -236,8 +232,8 @@ def test_the_next_integrate_rolls_back_a_killed_one(place: Place) -> None:
     before = _everything(place)
     _killed(place, "docker")
     assert _everything(place) != before
-    assert "`docker-credential-factorywager get` gets docker:bob@ghcr.io" in done_by(place, "docker")
-    done_by(place, "docker", "--undo")
+    assert "`docker-credential-factorywager get` gets docker:bob@ghcr.io" in place.fw("integrate docker").output
+    place.fw("integrate docker --undo")
     assert _everything(place) == before
 
 
@@ -245,8 +241,8 @@ def test_rolling_back_a_killed_integrate_keeps_a_script_that_another_tool_needs(
     _with_login(place, "pip")
     before = (place.home / "pip.conf").read_text()
     _killed(place, "pip")
-    done_by(place, "uv")  # starts the same `keyring`
-    assert integrate(place, "pip", "no-such-place").status == 2
+    place.fw("integrate uv")  # starts the same `keyring`
+    place.fw("integrate pip no-such-place", status=2)
     assert (place.home / "pip.conf").read_text() == before
     assert (place.helpers.path / "keyring").exists()
 
@@ -260,7 +256,7 @@ def test_interrupting_the_verification_restores_the_tool_s_files(place: Place, m
 
     monkeypatch.setattr(LoginVerifier, "verify", interrupt)
     with suppress(KeyboardInterrupt):
-        assert integrate(place, "docker").status != 0
+        place.fw("integrate docker", status=130)
     assert _everything(place) == before
     assert place.helpers.names() == []
 
@@ -328,7 +324,7 @@ def test_integrate_pip_in_fws_own_virtualenv_works_only_if_local_bin_is_in_path(
         local.mkdir(parents=True, exist_ok=True)
         place.helpers.env["PATH"] = ":".join([str(own), *([str(local)] if elsewhere else []), "/usr/bin:/bin"])
         file = place.write("pip.conf", f"[global]\nindex-url = {index.url.replace('//', '//bob:made-up@')}\n")
-        done = integrate(place, "pip")
+        done = place.fw("integrate pip")
         assert ("made-up" in file.read_text()) != elsewhere, done.err
         if not elsewhere:
             assert "pip finds no command `keyring` outside of its own environment" in done.err

@@ -45,13 +45,13 @@ def test_integrate_node_and_its_undo_take_effect_in_an_already_open_shell(user):
 def test_dry_run_and_needless_undo_write_nothing(user):
     document = user.fw("integrate node --dry-run --json").json()
     assert [file["path"] for file in document["files"]] == [str(user.hook)]
-    assert "not installed" in user.fw("integrate node --undo", status=None).err
+    assert "not installed" in user.fw("integrate node --undo").err
     user.fw("integrate node shop", status=2)
     assert not user.hook.parent.exists()
     assert read_state(user) == (False, True)
     user.directory = user.home  # in a project, its trial would create the key too
     user.fw("integrate node")
-    assert "Would turn off" in user.fw("integrate node --undo --dry-run", status=None).err
+    assert "Would turn off" in user.fw("integrate node --undo --dry-run").err
     assert read_state(user) == (True, True)
 
 
@@ -61,7 +61,7 @@ def test_dry_run_and_needless_undo_write_nothing(user):
     [("/bin/bash", 'eval "$(fw hook bash)"'), ("/usr/bin/fish", "fw hook fish | source"), ("/bin/nu", "fw help hook")],
 )
 def test_integrate_node_prints_the_shell_hook_line_if_the_hook_is_missing(user, shell, line):
-    done = user.fw("integrate node", env={"SHELL": shell}, status=None)
+    done = user.fw("integrate node", env={"SHELL": shell})
     assert f"`{line}`" in done.err
     assert _SUCCESS not in done.err
 
@@ -85,8 +85,7 @@ def test_integrate_node_reports_a_missing_setup_or_secret_instead_of_success(use
 
 def test_integrate_node_fails_and_empties_the_hook_if_node_cannot_start_with_it(user):
     write_files(user.home, {"bin/node": '#!/bin/sh\n[ -z "$NODE_OPTIONS" ] || { echo SyntaxError >&2; exit 1; }\n'})
-    done = user.fw("integrate node", env={"PATH": f"{user.home}/bin:{user.env['PATH']}"}, status=None)
-    assert done.status != 0
+    done = user.fw("integrate node", env={"PATH": f"{user.home}/bin:{user.env['PATH']}"}, status=17)
     assert "it was not installed: SyntaxError" in done.err
     assert user.hook.read_text() == ""
 

@@ -59,14 +59,14 @@ def test_dry_run_install_and_undo_change_only_the_environment(project):
     assert read_files(project.root, project.home / HOOKS) == before
     assert list_states(project) == [(False, True)]
     assert project.fw("integrate python --json").json() == planned | {"dry_run": False}
-    assert "already set up" in project.fw("integrate python", status=None).err
+    assert "already set up" in project.fw("integrate python").err
     assert list_states(project) == [(True, True)]
-    assert "Would turn off" in project.fw("integrate python --undo --dry-run", status=None).err
+    assert "Would turn off" in project.fw("integrate python --undo --dry-run").err
     assert project.expect_secrets("python app.py") == ""
     project.fw("integrate python --undo")
     assert read_files(project.root, project.home / HOOKS) == before
     assert project.expect_no_secrets("python app.py") == ""
-    assert "is not set up" in project.fw("integrate python --undo", status=None).err
+    assert "is not set up" in project.fw("integrate python --undo").err
 
 
 @pytest.mark.parametrize(("field", "flag"), [("st_flags", stat.UF_HIDDEN), ("st_file_attributes", 2)])
@@ -108,8 +108,7 @@ def test_the_hook_works_on_the_oldest_and_newest_python(tmp_path, version):
     ids=["system", "own", "two"],
 )
 def test_integrate_python_rejects_the_system_python_fws_own_venv_and_multiple_venvs(project, place, message):
-    done = project.fw(f"integrate python --dry-run {place}", status=None)
-    assert done.status != 0
+    done = project.fw(f"integrate python --dry-run {place}", status=2)
     assert message in done.err
 
 
@@ -119,7 +118,7 @@ def test_the_active_environment_is_used_only_if_the_project_has_no_venv(project)
     active = {"VIRTUAL_ENV": str(project.home / "other")}
     assert str(project.site_packages) in project.fw("integrate python --dry-run", env=active).text
     shutil.rmtree(project.root / ".venv")
-    assert "no virtual environment" in project.fw("integrate python", status=None).err
+    assert "no virtual environment" in project.fw("integrate python", status=2).err
     assert str(site_packages) in project.fw("integrate python", env=active).text
     project.fw("integrate python --undo")
     assert not list(site_packages.rglob("factorywager*"))
@@ -135,12 +134,12 @@ def test_a_conda_environment_is_accepted_but_not_base(project):
     (conda / "bin/python").symlink_to(Path(sys.executable).resolve())
     assert (
         "keeps its packages elsewhere"
-        in project.fw("integrate python --dry-run", env={"CONDA_PREFIX": str(conda)}, status=None).err
+        in project.fw("integrate python --dry-run", env={"CONDA_PREFIX": str(conda)}, status=17).err
     )
     (conda / "condabin").mkdir()
     assert (
         "no virtual environment"
-        in project.fw("integrate python --dry-run", env={"CONDA_PREFIX": str(conda)}, status=None).err
+        in project.fw("integrate python --dry-run", env={"CONDA_PREFIX": str(conda)}, status=2).err
     )
     real = install_programs("python310").parent
     assert str(real) in project.fw("integrate python --dry-run", env={"CONDA_PREFIX": str(real)}).text
@@ -158,8 +157,7 @@ def test_integrate_python_fails_if_the_interpreter_does_not_run_the_pth_file(pro
     )
     (project.root / ".venv/bin/python3").unlink()
     (project.root / ".venv/bin/python3").symlink_to(Path(sys.executable).resolve())
-    done = project.fw("integrate python", status=None)
-    assert done.status != 0
+    done = project.fw("integrate python", status=17)
     assert "does not run factorywager_start.pth" in done.err
     assert list_states(project) == [(was_on, not was_on)]
 
@@ -231,16 +229,13 @@ def test_the_hook_works_from_a_subfolder_with_the_manifest_in_pyproject(project)
 @pytest.mark.smoke
 def test_dry_run_or_failed_integrate_python_does_not_authorize_a_new_clone(hooked):
     hooked.directory = clone(hooked, "other")
-    assert (
-        hooked.fw("integrate python --dry-run ../shop/.venv", env={"FACTORYWAGER_BROKER_ENV": "1"}, status=None).status
-        != 0
-    )
+    hooked.fw("integrate python --dry-run ../shop/.venv", env={"FACTORYWAGER_BROKER_ENV": "1"}, status=4)
     hooked.fw("integrate python --dry-run ../shop/.venv")
     manifest = hooked.directory / "factorywager.toml"
     before = manifest.read_text()
     manifest.write_text(before.replace("[project]", '[project]\nmembers = ["app"]'))
     hooked.write("../other/app/factorywager.toml", '[project]\nname = "app"\nservice = "com.example.other"\n')
-    assert hooked.fw("integrate python ../shop/.venv", status=None).status != 0
+    hooked.fw("integrate python ../shop/.venv", status=4)
     manifest.write_text(before)
     hooked.fw("run --changes -- python app.py", status=1)
     hooked.fw("integrate python ../shop/.venv")
@@ -262,15 +257,14 @@ def test_integrate_python_undo_for_one_venv_keeps_the_hook_in_another_venv(hooke
 def test_python_before_3_10_is_rejected(project):
     project.python.unlink()
     project.write(".venv/bin/python", f"#!/bin/sh\necho '{json.dumps([[3, 9], str(project.site_packages)])}'\n")
-    assert project.fw("integrate python", status=None).status != 0
+    project.fw("integrate python", status=17)
     assert not list(project.site_packages.glob("factorywager*"))
 
 
 def test_integrate_python_fails_if_the_manifests_service_has_changed(project):
     manifest = project.root / "factorywager.toml"
     manifest.write_text(re.sub(r'(?m)^service = ".*"', 'service = "com.example.other"', manifest.read_text()))
-    done = project.fw("integrate python", status=None)
-    assert done.status != 0
+    done = project.fw("integrate python", status=4)
     assert "com.example.other" in done.err
     assert not list(project.site_packages.glob("factorywager*"))
 

@@ -18,7 +18,6 @@ from typing import NamedTuple
 import pytest
 
 from addons.integrations.setup.conftest import Helpers, matrix  # noqa: F401 - a fixture
-from addons.integrations.setup.integrating import integrate as integrated
 from addons.integrations.setup.integrating import prepared
 from addons.integrations.setup.programs import Place, kubectl_path
 from harness.command_line import CommandLine
@@ -215,7 +214,7 @@ def test_each_version_gets_its_login_from_the_store(
             said = ask(False)
             assert SECRET in said, f"{copy.version} does not read its own file: {said}"
             if integrate:
-                done = integrated(trial.place, *integrate.split())
+                done = trial.place.fw(f"integrate {integrate}", status=None)  # the table records the versions that fail
                 if done.status != 0:
                     assert "nothing was changed" in done.err
                     assert SECRET in ask(False), "it does not read its own file any more"
@@ -245,8 +244,7 @@ def _faults(trial: Trial, ask: Ask, says: Sequence[str]) -> Iterator[tuple[str, 
         assert value in said or b64encode(f"alice:{value}".encode()).decode() in said, said
     yield "multiline_value", f"`{lines}`" if lines else "both lines are sent"
     service, name = trial.entry
-    done = trial.place.helpers.command("delete", "--yes", "--service", service, "--", name)
-    assert done.status == 0, done.err
+    trial.place.helpers.command.fw("delete --yes --service", service, "--", name)
     said = " ".join(ask(True).split())
     assert missing in said, said
     yield "secret_missing", f"`{missing}`"

@@ -65,8 +65,7 @@ class Trial:
 
     def store(self, service: str, name: str, value: str = SECRET) -> None:
         self.entry = (service, name)
-        done = self.place.helpers.command("set", "--yes", "--service", service, "--", name, stdin=value.encode())
-        assert done.status == 0, done.err
+        self.place.helpers.command.fw("set --yes --service", service, "--", name, stdin=value)
 
     def run(self, *words: str, by_run: bool = False, **env: str) -> str:
         """What the program says, and every credential that its server gets."""
