@@ -5,11 +5,13 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import pytest
 
 import factorywager
+from harness.runner import Result, Runner
 from harness.stores import enter_bus
 
 pytestmark = [pytest.mark.external, pytest.mark.long, pytest.mark.smoke, pytest.mark.unmeasured]
@@ -19,29 +21,29 @@ DOTENV = f"PORT=3000\nAUTH_SECRET={VALUE}\n"
 PACKAGE = '{"name": "shop", "scripts": {"start": "node -r dotenv/config app.js"}, "dependencies": {"dotenv": "^16"}}'
 
 
-class Core:
+class Core(Runner):
     """Runs Python with every part of the package except the add-ons, in a project's folder."""
 
     def __init__(self, project: Path, environment: dict[str, str]) -> None:
-        self.project = project
-        self._environment = environment
+        self.directory = project
+        self.env = environment
 
-    def python(self, *arguments: str, typed: str = "") -> subprocess.CompletedProcess[str]:
-        return subprocess.run(
+    def python(self, *arguments: str, stdin: bytes = b"", env: Mapping[str, str] | None = None) -> Result:
+        done = subprocess.run(
             [sys.executable, *arguments],
-            cwd=self.project,
-            env=self._environment,
-            input=typed,
+            cwd=self.directory,
+            env={**self.env, **(env or {})},
+            input=stdin,
             capture_output=True,
-            text=True,
             timeout=120,
         )
+        return Result(done.returncode, done.stdout, done.stderr.decode())
 
-    def fw(self, *arguments: str, typed: str = "") -> str:
-        done = self.python("-m", "factorywager", *arguments, typed=typed)
-        assert done.returncode == 0, done.stderr
-        assert "addons" not in done.stderr
-        return done.stdout
+    def check_output(self, arguments: Sequence[str], result: Result) -> None:
+        assert "addons" not in result.err
+
+    def _execute(self, arguments: Sequence[str], stdin: bytes, env: Mapping[str, str]) -> Result:
+        return self.python("-m", "factorywager", *arguments, stdin=stdin, env=env)
 
 
 @pytest.fixture(params=["vault", "secret-service"])
@@ -62,32 +64,32 @@ def core(request: pytest.FixtureRequest, tmp_path: Path) -> Core:
     if request.param == "secret-service":
         environment["DBUS_SESSION_BUS_ADDRESS"] = enter_bus(request.getfixturevalue).bus.address
     core = Core(project, environment)
-    assert "No module named 'factorywager.addons'" in core.python("-c", "import factorywager.addons").stderr
+    assert "No module named 'factorywager.addons'" in core.python("-c", "import factorywager.addons").err
     return core
 
 
 def test_secret_commands_work_without_add_ons(core: Core) -> None:
     service = ("--service", "com.example.optional")
-    core.fw("set", *service, "token", typed=VALUE)
-    assert core.fw("get", *service, "token").strip() == VALUE
-    assert "token" in core.fw("list", *service)
+    core.fw("set", *service, "token", stdin=VALUE)
+    assert core.fw("get", *service, "token").text.strip() == VALUE
+    assert "token" in core.fw("list", *service).text
     core.fw("rename", *service, "token", "key")
     core.fw("copy", *service, "key", "spare")
     core.fw("delete", *service, "key")
     core.fw("purge", *service, "spare", "--yes")
-    assert core.fw("list", *service, "--names") == ""
+    assert core.fw("list", *service, "--names").text == ""
 
 
 def test_project_commands_work_without_add_ons(core: Core) -> None:
-    dotenv = core.project / ".env"
+    dotenv = core.directory / ".env"
     dotenv.write_text(DOTENV)
-    (core.project / "package.json").write_text(PACKAGE)
-    core.fw("import", "--yes")
+    (core.directory / "package.json").write_text(PACKAGE)
+    core.fw("import --yes")
     assert VALUE not in dotenv.read_text()
-    core.fw("check", "--code")
-    assert "auth-secret" in core.fw("list")
-    assert core.fw("run", "--", "printenv", "AUTH_SECRET") == f"{VALUE}\n"
-    assert core.fw("run", "--mask", "--", "printenv", "AUTH_SECRET") == "[masked:AUTH_SECRET]\n"
-    assert VALUE in core.fw("export", "--secrets")
-    core.fw("import", "--undo")
+    core.fw("check --code")
+    assert "auth-secret" in core.fw("list").text
+    assert core.fw("run -- printenv AUTH_SECRET").text == f"{VALUE}\n"
+    assert core.fw("run --mask -- printenv AUTH_SECRET").text == "[masked:AUTH_SECRET]\n"
+    assert VALUE in core.fw("export --secrets").text
+    core.fw("import --undo")
     assert dotenv.read_text() == DOTENV

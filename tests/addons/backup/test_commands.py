@@ -50,9 +50,7 @@ def test_passphrase_backup_restores_values_and_history(command: CommandLine, new
     assert (file.stat().st_mode & 0o777, document["size"]) == (0o600, file.stat().st_size)
     wrong = new.fw("vault restore file", stdin="something else", status=7)
     assert wrong.err.splitlines()[0] == "error: cannot decrypt file with this passphrase"
-    assert new.fw("vault restore file --dry-run", stdin=_PHRASE, status=None).err.startswith(
-        "Would restore 1 of 1 secret to"
-    )
+    assert new.fw("vault restore file --dry-run", stdin=_PHRASE).err.startswith("Would restore 1 of 1 secret to")
     new.fw("get token", status=3)
     new.fw("vault restore file", stdin=_PHRASE)
     assert new.fw("get token").out == b"two\n"
@@ -229,7 +227,8 @@ def test_backup_with_only_a_team_key_restores_that_key(command: CommandLine, new
 
 
 def test_restore_keeps_and_lists_a_newer_team_key(command: CommandLine, new: CommandLine, key: str) -> None:
-    assert command.fw("team key").status == command.fw("vault backup file --to", key).status == 0
+    command.fw("team key")
+    command.fw("vault backup file --to", key)
     other = new.fw("team key").out
     done = new.fw("vault restore file --key key")
     assert b"newer here  com.factorywager.team/identity" in done.out
@@ -282,9 +281,9 @@ def test_a_recovery_sheet_opens_every_backup_that_is_made_for_it(command: Comman
     (command.directory / "words").write_text(" ".join(word for word in numbered if not word.isdecimal()))
     for name in ("second", "third"):
         new.fw("vault restore", name, "--key", "words")
-    for number in (1, 2):
+    for number, status in ((1, 7), (2, 0)):
         (command.directory / "words").write_text("\n".join(" ".join(words) for words in made["sheets"][:number]))
-        new.fw("vault restore first --key words", status=(7, 0)[number - 1])
+        new.fw("vault restore first --key words", status=status)
     assert new.fw("get token").out == b"one\n"
 
 
@@ -382,8 +381,8 @@ def test_install_timer_warns_if_the_vault_needs_a_passphrase(command: CommandLin
     (command.directory / "folder").mkdir()
     words = ("vault", "backup", "folder", "--to", key, "--install-timer", "cron")
     bus = {"XDG_RUNTIME_DIR": "/run/user/1000"}
-    assert "a timer cannot enter the vault's passphrase" in command.fw(*words, env=bus, status=None).err
-    done = command.fw(*words, env=file | bus, status=None)
+    assert "a timer cannot enter the vault's passphrase" in command.fw(*words, env=bus).err
+    done = command.fw(*words, env=file | bus)
     assert "a timer cannot enter the vault's passphrase" not in done.err
     assert "&& XDG_RUNTIME_DIR=/run/user/1000 FACTORYWAGER_" in done.text
 
@@ -391,7 +390,7 @@ def test_install_timer_warns_if_the_vault_needs_a_passphrase(command: CommandLin
 @pytest.mark.long
 def test_status_reminds_of_a_backup(command: CommandLine, key: str) -> None:
     def said() -> str:
-        return next((line for line in command.fw("status", status=None).err.splitlines() if "store backup" in line), "")
+        return next((line for line in command.fw("status").err.splitlines() if "store backup" in line), "")
 
     assert said() == ""
     command.fw("set token", stdin="one")
@@ -423,5 +422,5 @@ def test_a_trailing_slash_creates_the_directory(command: CommandLine, key: str) 
 
 def test_backup_advises_printing_the_sheet_if_output_is_redirected(command: CommandLine) -> None:
     command.fw("set token", stdin="example")
-    assert "Print each recovery sheet and keep it away" in command.fw("store backup one --sheet", status=None).err
-    assert "Print each recovery sheet and keep it away" in command.fw("store backup two --split 2/3", status=None).err
+    assert "Print each recovery sheet and keep it away" in command.fw("store backup one --sheet").err
+    assert "Print each recovery sheet and keep it away" in command.fw("store backup two --split 2/3").err

@@ -26,7 +26,7 @@ from factorywager.stores.full_entry import FullEntry
 from factorywager.stores.memory import MemoryStore
 from harness import protection
 from harness.backups import KEY, PUBLIC
-from harness.in_process import run_in_process
+from harness.in_process import fw
 
 from .workshop import SERVICE, Computer
 
@@ -42,10 +42,6 @@ def computer(tmp_path, monkeypatch):
     Path("key").write_text(f"{KEY}\n")
     yield computer
     computer.operations.close()
-
-
-def fw_store(line):
-    return run_in_process(["store", *line.split(), "--store", "vault"])
 
 
 def make_entry(ref, value, year=2020):
@@ -87,20 +83,23 @@ def test_decode_backup_rejects_missing_or_damaged_lines_and_a_newer_format_versi
 
 @pytest.mark.parametrize("snapshot", [errors.CorruptError("example"), lambda: as_flow([FullEntry(REF, None)])])
 def test_an_incomplete_backup_fails_and_removes_no_older_one(computer, snapshot):
-    line = f"backup folder/ --to {PUBLIC} --keep"
-    assert [fw_store(f"{line} {rest}").status for rest in ("1", "1 --dry-run", "0")] == [0, 0, 2]
+    line = f"store backup folder/ --to {PUBLIC} --store vault --keep"
+    fw(line, "1")
+    fw(line, "1", "--dry-run")
+    fw(line, "0", status=2)
     record = computer.home / "backups/vault"
     record.unlink()
     with patch.object(RecordStore, "snapshot", side_effect=snapshot):
-        assert fw_store(f"{line} 1").status == errors.CorruptError.exit_status
-    fw_store(f"{line} 1 --dry-run")
+        fw(line, "1", status=errors.CorruptError.exit_status)
+    fw(line, "1", "--dry-run")
     assert len(os.listdir("folder")) == 2
     assert record.exists() is False
 
 
 def test_backup_prints_no_recovery_sheet_in_a_dry_run_or_if_it_fails(computer):
-    for line in ("new --sheet --dry-run", "key --sheet", "new --sheet --keep 1", "new --split 1/2"):
-        assert fw_store(f"backup {line}").out == b""
+    statuses = {"new --sheet --dry-run": 0, "key --sheet": 12, "new --sheet --keep 1": 3, "new --split 1/2": 2}
+    for line, status in statuses.items():
+        assert fw(f"store backup {line} --store vault", status=status).out == b""
 
 
 def test_backup_excludes_unprotected_versions_of_protected_secrets_and_old_key_versions(computer):
@@ -146,7 +145,7 @@ def test_merge_record_takes_the_backed_up_record_only_if_it_is_newer():
 def test_restore_writes_every_batch_and_exits_22_on_a_conflict(computer, monkeypatch):
     monkeypatch.setattr("factorywager.addons.backup.restorer._MAX_BATCH_ENTRIES", 2)
     save(*(lines.BackupEntry(make_entry(Ref(SERVICE, name), "misdated", 2999)) for name in ("a", "b", "token")))
-    assert fw_store("restore saved --key key").status == 22
+    fw("store restore saved --key key --store vault", status=22)
     assert len(computer.histories()) == 3
 
 

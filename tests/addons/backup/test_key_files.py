@@ -9,7 +9,7 @@ import pytest
 
 from harness.age_keys import PASSPHRASE, create_age_key, create_ssh_key, format_rsa_key, protect_file, run_age
 from harness.command_line import CommandLine
-from harness.runner import Result
+from harness.runner import Result, Status
 from harness.terminal import at_terminal
 
 pytestmark = pytest.mark.external
@@ -22,12 +22,12 @@ def secret(command: CommandLine) -> None:
     command.fw("set token", stdin="one")
 
 
-def back_up(command: CommandLine, to: str) -> Result:
-    return command.fw("vault backup file --force --to", to, status=None)
+def back_up(command: CommandLine, to: str, status: Status = 0) -> Result:
+    return command.fw("vault backup file --force --to", to, status=status)
 
 
-def restore(command: CommandLine, key: str = "key", *, stdin: bytes = b"") -> Result:
-    done = command.fw("vault restore file --key", key, stdin=stdin, status=None)
+def restore(command: CommandLine, key: str = "key", *, stdin: bytes = b"", status: Status = 0) -> Result:
+    done = command.fw("vault restore file --key", key, stdin=stdin, status=status)
     assert (done.status == 0) == ("1 already matched the backup" in done.err), done.err
     return done
 
@@ -43,7 +43,7 @@ def mistype(key: str) -> str:
 @pytest.mark.long
 def test_restore_accepts_the_identity_files_that_age_accepts(command: CommandLine) -> None:
     (other, _), (text, public) = create_age_key(), create_age_key()
-    assert back_up(command, public).status == 0
+    back_up(command, public)
     for contents in (
         other + text,
         text + other,
@@ -52,8 +52,8 @@ def test_restore_accepts_the_identity_files_that_age_accepts(command: CommandLin
     ):
         (command.directory / "key").write_bytes(contents.encode())
         assert age_opens(command)
-        assert restore(command).status == 0
-    assert restore(command, "-", stdin=(other + text).encode("utf-16")).status == 0
+        restore(command)
+    restore(command, "-", stdin=(other + text).encode("utf-16"))
 
 
 @pytest.mark.long
@@ -64,7 +64,7 @@ def test_restore_rejects_the_identity_files_that_age_rejects(command: CommandLin
     create_ssh_key(command.directory / "pem", "-t", "ecdsa", "-m", "PEM")
     create_ssh_key(command.directory / "pkcs8", "-t", "ecdsa", "-m", "PKCS8")
     private = (command.directory / "id").read_text().splitlines()
-    assert back_up(command, public).status == 0
+    back_up(command, public)
     for contents, status, message in (
         ("", 2, "key: no private key or recovery sheet found"),
         ("# nothing\n", 2, "key: no private key or recovery sheet found"),
@@ -84,8 +84,7 @@ def test_restore_rejects_the_identity_files_that_age_rejects(command: CommandLin
     ):
         (command.directory / "key").write_text(contents)
         assert not age_opens(command)
-        done = restore(command)
-        assert done.status == status, done.err
+        done = restore(command, status=status)
         assert message in done.err, done.err
         assert not [each for each in (line[20:40], "hunter2", private[2]) if each in done.err]
 
@@ -93,9 +92,12 @@ def test_restore_rejects_the_identity_files_that_age_rejects(command: CommandLin
 def test_a_key_given_in_place_of_a_file_is_not_shown(command: CommandLine) -> None:
     text, public = create_age_key()
     line = text.split()[-1]
-    assert back_up(command, public).status == 0
-    for done in (restore(command, line), restore(command, "academic acid acne " * 7), back_up(command, line)):
-        assert done.status == 2
+    back_up(command, public)
+    for done in (
+        restore(command, line, status=2),
+        restore(command, "academic acid acne " * 7, status=2),
+        back_up(command, line, status=2),
+    ):
         assert line[20:40] not in done.err
         assert "acne" not in done.err
 
@@ -105,12 +107,12 @@ def test_a_key_given_in_place_of_a_file_is_not_shown(command: CommandLine) -> No
 def test_restore_accepts_ssh_keys_in_each_format(command: CommandLine, options: tuple[str, ...]) -> None:
     key = command.directory / "key"
     create_ssh_key(key, *options)
-    assert back_up(command, "key.pub").status == 0
-    assert "encrypted to an SSH key" in command.fw("vault restore file", status=None).err
+    back_up(command, "key.pub")
+    assert "encrypted to an SSH key" in command.fw("vault restore file", status=7).err
     for contents in (key.read_bytes(), key.read_bytes().replace(b"\n", b"\r\n"), key.read_bytes() + b"my laptop\n"):
         key.write_bytes(contents)
         assert age_opens(command)
-        assert restore(command).status == 0
+        restore(command)
 
 
 @pytest.mark.long
@@ -135,24 +137,23 @@ def test_restore_asks_for_the_passphrase_of_an_encrypted_key(command: CommandLin
         protect_file(key, *kind[1:])
     else:
         public = create_ssh_key(key, *kind, passphrase=PASSPHRASE)
-    assert back_up(command, public).status == 0
+    back_up(command, public)
     terminal = at_terminal(command, "vault", "restore", "file", "--key", "key")
     terminal.expect("Passphrase for key: ")
     terminal.type(f"{PASSPHRASE}\n")
     assert terminal.end() == 0, terminal.screen
     assert PASSPHRASE not in terminal.screen
-    assert restore(command, stdin=f"{PASSPHRASE}\n".encode()).status == 0
+    restore(command, stdin=f"{PASSPHRASE}\n".encode())
     for stdin, message in ((b"", "key is protected by a passphrase, but"), (b"other", "incorrect passphrase for key")):
-        done = restore(command, stdin=stdin)
-        assert done.status == 7, done.err
+        done = restore(command, stdin=stdin, status=7)
         assert message in done.err, done.err
 
 
 def test_the_passphrase_of_the_wrong_ssh_key_is_not_asked_for(command: CommandLine) -> None:
     create_ssh_key(command.directory / "key", "-a", "1", passphrase=PASSPHRASE)
-    assert back_up(command, create_ssh_key(command.directory / "other")).status == 0
+    back_up(command, create_ssh_key(command.directory / "other"))
     assert b"no identity matched" in run_age("-d", "-i", command.directory / "key", command.directory / "file").stderr
-    assert "cannot decrypt file with this key" in restore(command).err
+    assert "cannot decrypt file with this key" in restore(command, status=7).err
 
 
 def test_a_recipient_list_skips_the_keys_that_age_skips(command: CommandLine) -> None:
@@ -163,7 +164,6 @@ def test_a_recipient_list_skips_the_keys_that_age_skips(command: CommandLine) ->
     (command.directory / "ssh-keys.txt").write_bytes("\r\n".join(lines).encode())
     theirs, done = run_age("-R", command.directory / "ssh-keys.txt"), back_up(command, "ssh-keys.txt")
     assert theirs.returncode == 0, done.err
-    assert done.status == 0, done.err
     for number in range(1, len(lines) + 1):
         assert (f"at line {number}".encode() in theirs.stderr) == (f"line {number}: skipped a key" in done.err)
     assert "line 2: skipped a key: age does not support ecdsa-sha2-nistp256 keys" in done.err
@@ -195,8 +195,7 @@ def test_backup_rejects_the_recipients_that_age_rejects(command: CommandLine) ->
     ):
         (command.directory / "list").write_text(contents)
         assert run_age("-R", command.directory / "list").returncode != 0, contents
-        for done in (back_up(command, "list"), command.fw("vault backup file", f"--to={contents}", status=None)):
-            assert done.status == 2, done.err
+        for done in (back_up(command, "list", status=2), command.fw("vault backup file", f"--to={contents}", status=2)):
             assert message in done.err, done.err
             assert "hunter2" not in done.err
             assert text.split()[-1] not in done.err
@@ -209,8 +208,8 @@ def test_a_backup_for_hundreds_of_recipients_can_be_restored(command: CommandLin
     (command.directory / "key").write_text(text)
     keys = [format_rsa_key(bits) for bits in range(2048, 2248)]
     (command.directory / "list").write_text("\n".join([*keys, public]))
-    assert back_up(command, "list").status == 0
-    assert restore(command).status == 0
+    back_up(command, "list")
+    restore(command)
 
 
 @pytest.fixture
@@ -218,9 +217,8 @@ def armored(command: CommandLine) -> str:
     """A backup of several chunks that `age --armor` has encrypted to the file ``key``."""
     text, public = create_age_key()
     (command.directory / "key").write_text(text)
-    assert (
-        command.fw("set token", stdin=b"made-up " * 20_000, status=None).status == back_up(command, public).status == 0
-    )
+    command.fw("set token", stdin=b"made-up " * 20_000)
+    back_up(command, public)
     plain = run_age("-d", "-i", command.directory / "key", command.directory / "file").stdout
     return run_age("--armor", "-r", public, stdin=plain).stdout.decode()
 
@@ -231,10 +229,10 @@ def test_an_armored_backup_is_restored(command: CommandLine, armored: str) -> No
     for contents in (armored, armored.replace("\n", "\r\n"), armored.rstrip(), f"{armored}\n \n"):
         file.write_bytes(contents.encode())
         assert age_opens(command)
-        assert restore(command).status == 0
+        restore(command)
     for raw in (f"\n{armored}".encode(), armored.encode("utf-16")):  # as age 1.2 allows; as PowerShell 5 saves it
         file.write_bytes(raw)
-        assert restore(command).status == 0
+        restore(command)
 
 
 @pytest.mark.long
@@ -250,6 +248,5 @@ def test_restore_rejects_the_armor_that_age_rejects(command: CommandLine, armore
     ):
         (command.directory / "file").write_text("\n".join([*lines, ""]))
         assert not age_opens(command)
-        done = restore(command)
-        assert done.status == 14, done.err
+        done = restore(command, status=14)
         assert "invalid ASCII armor" in done.err, done.err

@@ -55,15 +55,15 @@ def test_keep_option_retains_the_last_backup_made_before_the_vault_was_lost(
     _back_up(command)
     latest = _back_up(command)
     assert _list(command) == {good, latest}
-    assert good in command.fw("vault backup backups --to", str(KEY.public), "--keep", "1", status=None).err
-    status = command.fw("status", status=None)
+    assert good in command.fw("vault backup backups --to", str(KEY.public), "--keep", "1").err
+    status = command.fw("status")
     assert good in status.output
     (command.directory / "key").write_text(f"{KEY}\n")
     command.fw("vault restore", good, "--key", "key")
     if anew != _NAMES:
         latest = _back_up(command)
         assert _list(command) == {latest}
-        status = command.fw("status", status=None)
+        status = command.fw("status")
         assert "backups" not in status.output
 
 

@@ -30,7 +30,7 @@ from factorywager.stores.vault.store import VaultStore
 from factorywager.stores.vault.wire import Mode
 from factorywager.system.files import exchange
 from harness.backups import KEY
-from harness.in_process import run_in_process
+from harness.in_process import fw
 from harness.servers.bus import Bus
 from harness.servers.daemon import Daemon
 from harness.servers.gnome_keyring import GnomeKeyring
@@ -188,9 +188,8 @@ def test_restore_mentions_no_history_if_the_store_cannot_import_it(
     monkeypatch.setattr(restore, "BackupRestorer", lambda _: BackupRestorer(new.operations))
     monkeypatch.setattr(restore, "load_identities", lambda *_: [KEY])
 
-    done = run_in_process(["store", "restore", str(tmp_path / "file"), "--store", "vault"])
+    done = fw("store restore", tmp_path / "file", "--store", "vault")
 
-    assert done.status == 0
     assert new.histories() == {Ref(SERVICE, "token"): ["later"]}
     assert done.out.rstrip().endswith(b"kept the current value")
 

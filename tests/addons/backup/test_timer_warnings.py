@@ -82,10 +82,10 @@ def test_status_checks_only_the_timers_own_backup_folder(command: CommandLine) -
     _age_records(command)
     command.fw("vault backup .", f"--to={KEY}")
     folder.rmdir()
-    assert "that folder is missing" in command.fw("status", status=None).err
+    assert "that folder is missing" in command.fw("status").err
     (agent,) = Path(command.env["HOME"], "Library/LaunchAgents").iterdir()
     agent.write_text("<plist")
-    assert f"cannot read the backup timer {agent}" in command.fw("status", status=None).err
+    assert f"cannot read the backup timer {agent}" in command.fw("status").err
     agent.unlink()
     assert _list_warnings(command) == []
 

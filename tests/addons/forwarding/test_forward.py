@@ -60,9 +60,8 @@ def test_a_container_reads_through_the_mounted_directory(machines: Machines, pat
     container += ["--tmpfs", machines.here.env["HOME"], "--tmpfs", "/run", "--ro-bind", str(path.parent), "/run/fw"]
     container += ["--chdir", str(machines.checkout), "--setenv", "FACTORYWAGER_SOCKET", "/run/fw/socket"]
     inside = [sys.executable, "-m", "factorywager", "run", "sh", "-c", "echo $API_TOKEN; exit 9"]
-    done = machines.here("forward", str(path.parent), *container, *inside)
-    assert done.status == 9, done.err
-    assert done.out.decode() == f"{TOKEN}\n", done.err
+    done = machines.here.fw("forward", str(path.parent), *container, *inside, status=9)
+    assert done.text == f"{TOKEN}\n", done.err
     assert list(path.parent.iterdir()) == []
 
 
@@ -72,8 +71,8 @@ def test_forward_without_a_command_runs_until_ctrl_c(machines: Machines, path: P
         stale.bind(str(path))
     process = machines.start("forward", str(path.parent))
     eventually(lambda: "Ctrl-C" in "".join(process.errors), "it serves", within=60)
-    assert machines.here("forward", str(path.parent), "true").status == 12
-    assert machines.here("get", "API_TOKEN", env={"FACTORYWAGER_SOCKET": str(path)}).out == f"{TOKEN}\n".encode()
+    machines.here.fw("forward", str(path.parent), "true", status=12)
+    assert machines.here.fw("get API_TOKEN", env={"FACTORYWAGER_SOCKET": str(path)}).out == f"{TOKEN}\n".encode()
     process.send(signal.SIGINT)
     assert process.wait() == 0
     assert path.exists() is False
@@ -81,10 +80,10 @@ def test_forward_without_a_command_runs_until_ctrl_c(machines: Machines, path: P
 
 def test_forward_reports_invalid_arguments_before_running_the_command(machines: Machines, path: Path) -> None:
     for options, status in ((("--only", "NOPE"), 2), (("--secret", "nope"), 3), (("--json",), 2)):
-        assert machines.here("forward", *options, str(path.parent), "echo", "ran").status == status
-    assert machines.here("forward", str(path.parent), "no-such-command").status == 127
+        machines.here.fw("forward", *options, str(path.parent), "echo", "ran", status=status)
+    machines.here.fw("forward", str(path.parent), "no-such-command", status=127)
     path.parent.chmod(0o755)
-    assert machines.here("forward", str(path.parent), "true").status == 4
+    machines.here.fw("forward", str(path.parent), "true", status=4)
 
 
 @pytest.mark.long
@@ -92,14 +91,13 @@ def test_forward_reports_invalid_arguments_before_running_the_command(machines: 
 def test_only_the_selected_secrets_are_forwarded(machines: Machines, serve: Serve) -> None:
     machines.store("com.factorywager.cli", {"shared": LOGIN, "private": PASSWORD})
     there = serve("--only", "API_TOKEN", "--secret", "shared")
-    assert there("run", "--only", "API_TOKEN", "printenv", "API_TOKEN").out.decode() == f"{TOKEN}\n"
-    assert there("get", "shared").out.decode() == f"{LOGIN}\n"
+    assert there.fw("run --only API_TOKEN printenv API_TOKEN").text == f"{TOKEN}\n"
+    assert there.fw("get shared").text == f"{LOGIN}\n"
     for words in (("run", "true"), ("get", "DB_PASSWORD"), ("get", "private"), ("get", "fw://com.example.other/x")):
-        done = there(*words)
-        assert done.status == 4, done.err
+        done = there.fw(*words, status=4)
         assert done.out == b"", done.err
         assert "not forwarded" in done.err, done.err
-    listed = there("list", "--all", "--show").out.decode()
+    listed = there.fw("list --all --show").text
     assert TOKEN in listed
     assert LOGIN in listed
     assert PASSWORD not in listed
@@ -119,11 +117,10 @@ def test_write_commands_on_the_remote_machine_fail_as_read_only_and_save_no_secr
         ("import", "more.env", "--yes"),
         ("purge", "API_TOKEN", "--yes"),
     ):
-        done = there(*words, stdin=b"made-up-value")
-        assert done.status == 4, (words, done.err)
+        done = there.fw(*words, stdin="made-up-value", status=4)
         assert "read-only" in done.err, (words, done.err)
-    assert there("run", "true").status == 0
-    assert there("doctor").status == 0
+    there.fw("run true")
+    there.fw("doctor")
     assert machines.list_leaks() == []
 
 
@@ -147,13 +144,13 @@ def test_values_from_every_kind_of_source_are_forwarded(machines: Machines, serv
     machines.store("com.factorywager.cli", {"shared": LOGIN})
     link, document = "fw://com.factorywager.cli/shared", '{"a": "part", "b": "rest"}'
     machines.store("com.example.shop", {"linked": link, "document": document, "inner": "inner"})
-    allowed = machines.here("allow")
-    assert allowed.status == 0, allowed.err
+    machines.here.fw("allow")
     there = serve()
-    done = there("run", "printenv", "SHARED", "LINKED", "PART", "URL", "FETCHED")
-    assert done.out.decode().split() == [LOGIN, LOGIN, "part", "db://inner@host", "fetched"], done.err
-    assert there("get", "LINKED").out.decode() == f"{LOGIN}\n"
-    assert [there("get", f"fw://com.example.shop/{name}").status for name in ("inner", "document")] == [4, 4]
+    done = there.fw("run printenv SHARED LINKED PART URL FETCHED")
+    assert done.text.split() == [LOGIN, LOGIN, "part", "db://inner@host", "fetched"], done.err
+    assert there.fw("get LINKED").text == f"{LOGIN}\n"
+    for name in ("inner", "document"):
+        there.fw("get", f"fw://com.example.shop/{name}", status=4)
 
 
 @pytest.mark.long
@@ -161,23 +158,23 @@ def test_imported_project_works_in_a_remote_folder_with_another_name(machines: M
     here = machines.here.directory
     (here / "factorywager.toml").unlink()
     (here / ".env").write_text(f"PORT=3000\nSTRIPE_SECRET_KEY={TOKEN}\n")
-    assert machines.here("import", "--no-input").status == 0
+    machines.here.fw("import --no-input")
     shutil.copy(here / "factorywager.toml", machines.checkout)
     there = serve()
-    assert there("run", "printenv", "STRIPE_SECRET_KEY").out.decode() == f"{TOKEN}\n"
+    assert there.fw("run printenv STRIPE_SECRET_KEY").text == f"{TOKEN}\n"
     shutil.copy(here / ".env", machines.checkout)
-    assert there("run", "printenv", "STRIPE_SECRET_KEY", "PORT").out.decode() == f"{TOKEN}\n3000\n"
-    assert there("get", "STRIPE_SECRET_KEY").out.decode() == f"{TOKEN}\n"
+    assert there.fw("run printenv STRIPE_SECRET_KEY PORT").text == f"{TOKEN}\n3000\n"
+    assert there.fw("get STRIPE_SECRET_KEY").text == f"{TOKEN}\n"
 
 
 @pytest.mark.long
 def test_remote_machine_reads_a_forwarded_team_secret_without_a_team_key(machines: Machines, serve: Serve) -> None:
     machines.write_manifest(MANIFEST + 'OURS = { chain = ["team"] }\n[sources.team]\nkind = "team"\n')
     team.begin(machines.here)
-    assert machines.here("set", "--store", "team", "OURS", stdin=LOGIN.encode()).status == 0
+    machines.here.fw("set --store team OURS", stdin=LOGIN)
     shutil.copy(machines.here.directory / "factorywager.team", machines.checkout)
     there = serve()
-    assert [there(*words, "OURS").out.decode() for words in (("get",), ("run", "printenv"))] == [f"{LOGIN}\n"] * 2
+    assert [there.fw(*words, "OURS").text for words in (("get",), ("run", "printenv"))] == [f"{LOGIN}\n"] * 2
     assert machines.list_leaks() == []
 
 
@@ -186,18 +183,17 @@ def test_fw_setup_prepares_a_fresh_remote_clone_from_forwarded_secrets(machines:
     here = machines.here.directory
     (here / "factorywager.toml").unlink()
     (here / ".env").write_text(f"STRIPE_KEY={TOKEN}\nPORT=80\n")
-    assert machines.here("import").status == 0
+    machines.here.fw("import")
     shutil.copy(here / "factorywager.toml", machines.checkout)
     (machines.checkout / ".env.example").write_text("STRIPE_KEY=changeme\nPORT=80\n")
     there = serve()
-    done = there("setup")
-    assert done.status == 0, done.err
-    assert there("run", "printenv", "STRIPE_KEY", "PORT").out.decode().split() == [TOKEN, "80"]
+    there.fw("setup")
+    assert there.fw("run printenv STRIPE_KEY PORT").text.split() == [TOKEN, "80"]
     with (machines.checkout / "factorywager.toml").open("a") as manifest:
         manifest.write("\n[secrets.MAIL_TOKEN]\n")
-    assert "on the machine that forwards them" in there("setup").err
+    assert "on the machine that forwards them" in there.fw("setup", status=3).err
     assert "MAIL_TOKEN" not in (machines.checkout / ".env").read_text()  # an empty line would hide the value later
-    assert there("setup", "MAIL_TOKEN", stdin=LOGIN.encode()).status != 0
+    there.fw("setup MAIL_TOKEN", stdin=LOGIN, status=4)
     assert machines.list_leaks() == []
 
 
@@ -207,29 +203,26 @@ def import_mode_files(machines: Machines) -> None:
     (here / "package.json").write_text('{"dependencies": {"next": "15"}}')
     (here / ".env.local").write_text(f"STRIPE_KEY={TOKEN}\n")
     (here / ".env.production").write_text(f"STRIPE_KEY={LOGIN}\n")
-    assert machines.here("import", "--no-input", ".env.local", ".env.production").status == 0
+    machines.here.fw("import --no-input .env.local .env.production")
     shutil.copy(here / "factorywager.toml", machines.checkout)
 
 
 @pytest.mark.long
 def test_only_the_selected_profile_is_forwarded(machines: Machines, serve: Serve, path: Path) -> None:
     import_mode_files(machines)
-    said = machines.here("forward", str(path.parent), "true").err
+    said = machines.here.fw("forward", str(path.parent), "true").err
     assert said.splitlines() == ["Forwarding STRIPE_KEY.", "Not forwarded: STRIPE_KEY (profile production)."]
     there = serve()
-    done = there("get", "STRIPE_KEY", env={"FACTORYWAGER_PROFILE": "production"})
-    assert done.status != 0, done.err
+    done = there.fw("get STRIPE_KEY", env={"FACTORYWAGER_PROFILE": "production"}, status=4)
     assert done.out == b"", done.err
-    assert LOGIN not in there("list", "--all", "--show").out.decode()
-    assert there("run", "printenv", "STRIPE_KEY").out.decode() == f"{TOKEN}\n"
+    assert LOGIN not in there.fw("list --all --show").text
+    assert there.fw("run printenv STRIPE_KEY").text == f"{TOKEN}\n"
     shutil.copytree(machines.here.directory, machines.checkout, dirs_exist_ok=True)  # as in a bind mount
-    done = there("run", "env")
-    assert done.status == 0, done.err
+    done = there.fw("run env")
     assert TOKEN.encode() in done.out, done.err
     assert LOGIN.encode() not in done.out, done.err
     assert "fw setup" not in done.err
-    done = there("run", "--profile", "production", "true")
-    assert done.status == 4, done.err
+    done = there.fw("run --profile production true", status=4)
     assert "not forwarded" in done.err, done.err
 
 
@@ -239,7 +232,7 @@ def test_forward_with_profile_option_serves_secrets_imported_from_dotenv_product
 ) -> None:
     import_mode_files(machines)
     there = serve("--profile", "production")
-    assert there("run", "--profile", "production", "printenv", "STRIPE_KEY").out.decode() == f"{LOGIN}\n"
+    assert there.fw("run --profile production printenv STRIPE_KEY").text == f"{LOGIN}\n"
 
 
 @pytest.mark.long
@@ -254,19 +247,19 @@ def test_the_members_of_a_monorepo_are_forwarded(machines: Machines, serve: Serv
     assert machines.here.shell("git init -q && fw import --no-input apps/*/.env").status == 0
     shutil.copytree(here, machines.checkout, dirs_exist_ok=True)
     there = serve()
-    done = there("run", "env")
+    done = there.fw("run env")
     assert TOKEN.encode() in done.out, done.err
     assert LOGIN.encode() in done.out, done.err
     there.directory /= "apps/api"
-    assert there("get", "API_TOKEN").out.decode() == f"{LOGIN}\n"
+    assert there.fw("get API_TOKEN").text == f"{LOGIN}\n"
 
 
 @pytest.mark.long
 def test_get_works_through_two_hops(serve: Serve, path: Path) -> None:
     second = path.parent.with_name("second")
     inner = f"FACTORYWAGER_SOCKET={second}/socket; fw get API_TOKEN; fw get fw://com.example.shop/db-password"
-    done = serve()("forward", str(second), "sh", "-c", inner)
-    assert done.out.decode().split() == [TOKEN, PASSWORD], done.err
+    done = serve().fw("forward", str(second), "sh", "-c", inner)
+    assert done.text.split() == [TOKEN, PASSWORD], done.err
 
 
 @pytest.mark.long
@@ -275,15 +268,14 @@ def test_scan_list_and_status_work_remotely_and_the_git_hook_blocks_a_forwarded_
 ) -> None:
     machines.write_manifest(MANIFEST + 'OURS = { chain = ["team"] }\n[sources.team]\nkind = "team"\n')
     team.begin(machines.here)
-    assert machines.here("set", "--store", "team", "OURS", stdin=LOGIN.encode()).status == 0
+    machines.here.fw("set --store team OURS", stdin=LOGIN)
     shutil.copy(machines.here.directory / "factorywager.team", machines.checkout)
     there = serve()
     commit = "git add -A && git -c user.name=n -c user.email=e commit -qm message"
     done = there.shell(f"git init -q && fw scan --install-hook && {commit}")
     assert done.status == 0, done.err
     for words in (("scan", "."), ("prove", "."), ("list",), ("status",)):
-        done = there(*words)
-        assert done.status == 0, (words, done.err)
+        there.fw(*words)
     assert machines.list_leaks() == []
     for name in ("API_TOKEN", "OURS"):
         done = there.shell(f"fw get {name} > leak.txt; {commit}")
@@ -312,7 +304,7 @@ def test_remote_machine_can_store_its_own_git_logins_and_audit_keys_while_forwar
     """
     done = there.shell(script)
     assert done.status == 0, done
-    assert done.out.decode().split() == ["password=madeUpServerLogin7", f"password={LOGIN}"], done
+    assert done.text.split() == ["password=madeUpServerLogin7", f"password={LOGIN}"], done
     assert "read-only" not in done.err
     assert len(json.loads((machines.home / "baseline.json").read_text())["found"]) == 2
 
@@ -330,13 +322,13 @@ def test_export_fetches_all_forwarded_secrets_over_one_connection(
 
 def test_reads_and_refusals_are_audited_locally(machines: Machines, serve: Serve) -> None:
     def read_log() -> list[str]:
-        return [line for line in machines.here("audit", "export", "ecs").out.decode().splitlines() if "forward" in line]
+        return [line for line in machines.here.fw("audit export ecs").text.splitlines() if "forward" in line]
 
-    assert machines.here("audit", "on").status == 0
+    machines.here.fw("audit on")
     there = serve()
     before = len(read_log())
-    there("run", "true")
-    there("get", "fw://com.example.other/x")
+    there.fw("run true")
+    there.fw("get fw://com.example.other/x", status=4)
     read, refused = read_log()[before:]
     assert "api-token" in read
     assert "com.example.other" in refused
@@ -362,7 +354,7 @@ def test_bad_clients_neither_crash_nor_block_the_server(serve: Serve, path: Path
             connection.sendall(request + b"\n" * (len(request) < MAX_REQUEST))
             assert "error" in json.loads(connection.recv(4096)), request[:50]
         connect().sendall(get % (b'"\\ud800"', b'["", "\\u0000"]') + b"\n")
-        assert there("get", "API_TOKEN").out.decode() == f"{TOKEN}\n"
+        assert there.fw("get API_TOKEN").text == f"{TOKEN}\n"
 
 
 def test_library_distinguishes_missing_secrets_from_ones_not_forwarded(
@@ -418,7 +410,6 @@ def test_get_raises_on_an_invalid_socket_response(
 def test_nothing_is_forwarded_from_an_untrusted_project(machines: Machines, path: Path) -> None:
     machines.write_manifest(MANIFEST + 'SHARED = { from = "fw://com.example.other/shared" }\n')
     machines.store("com.example.other", {"shared": LOGIN})
-    done = machines.here("forward", str(path.parent), "echo", "started")
-    assert done.status == AccessDeniedError.exit_status, done.err
+    done = machines.here.fw("forward", str(path.parent), "echo", "started", status=AccessDeniedError.exit_status)
     assert done.out == b"", done.err
     assert path.exists() is False, done.err

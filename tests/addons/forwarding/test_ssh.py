@@ -20,7 +20,7 @@ from harness.pages.transcript import check_transcripts
 from harness.parts import require
 from harness.process import Process, eventually
 from harness.protection import PASSPHRASE, protect
-from harness.runner import Result
+from harness.runner import Result, Status
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("sshd")]
 
@@ -59,8 +59,8 @@ class Box:
     def configure(self, lines: str) -> None:
         self.config.write_text(f"{self.config.read_text()}Host box\n{lines}\n")
 
-    def __call__(self, *words: str, stdin: bytes = b"") -> Result:
-        return self.machines.here("ssh", "-F", str(self.config), *words, stdin=stdin)
+    def ssh(self, *words: str, stdin: str = "", status: Status = 0) -> Result:
+        return self.machines.here.fw("ssh -F", self.config, *words, stdin=stdin, status=status)
 
     def connect(self) -> tuple[Process, Path, Path]:
         """Start a session that lasts until its input ends; return it with the remote socket and the local directory."""
@@ -99,10 +99,9 @@ def test_run_get_git_and_the_library_work_and_store_nothing(box: Box, machines: 
         ask reject git.example "$login"; ask approve new.example 'username=u\\npassword=new\\n'
         ask fill git.example | grep password; ask fill other.example; exit 7
     """
-    done = box("--secret", "git:https://git.example", "box", script)
+    done = box.ssh("--secret", "git:https://git.example", "box", script, status=7)
     wanted = [TOKEN, PASSWORD, TOKEN, f"password={LOGIN}", "approved 0", f"password={LOGIN}"]
-    assert done.status == 7, done.err
-    assert done.out.decode().splitlines() == wanted, done.err
+    assert done.text.splitlines() == wanted, done.err
     assert done.err.count("read-only") == 2
     assert machines.list_leaks() == []
 
@@ -110,57 +109,51 @@ def test_run_get_git_and_the_library_work_and_store_nothing(box: Box, machines: 
 @pytest.mark.parametrize("shell", ["sh", "bash", "zsh", "fish"])
 def test_any_login_shell_gets_the_socket_and_the_exact_command(shell: str, box: Box) -> None:
     box.authorize(shell)
-    done = box(
-        "box", "printf", "'%s\\n'", '"it\'s"', "a\\\\b!", "é;", "stat -c %a $FACTORYWAGER_SOCKET;", "cat", stdin=b"in"
+    done = box.ssh(
+        "box", "printf", "'%s\\n'", '"it\'s"', "a\\\\b!", "é;", "stat -c %a $FACTORYWAGER_SOCKET;", "cat", stdin="in"
     )
-    assert done.status == 0, done.err
-    assert done.out.decode() == "it's\na\\b!\né\n600\nin", done.err
+    assert done.text == "it's\na\\b!\né\n600\nin", done.err
 
 
 def test_a_login_shell_has_a_terminal_and_the_secrets(box: Box, machines: Machines) -> None:
     typed = f"tty; {machines.variables['PATH'].partition(':')[0]}/fw get API_TOKEN; exit 3\n"
-    done = box("-tt", "box", stdin=typed.encode())
-    assert done.status == 3, done
+    done = box.ssh("-tt", "box", stdin=typed, status=3)
     assert b"/dev/pts/" in done.out, done
     assert TOKEN.encode() in done.out, done
 
 
 def test_jump_hosts_and_remote_commands_work(box: Box) -> None:
     box.configure("RemoteCommand echo %n 100%%; fw get API_TOKEN")
-    done = box("box", "-J", "jump", "--only", "API_TOKEN")
-    assert done.status == 0, done.err
-    assert done.out.decode() == f"box 100%\n{TOKEN}\n", done.err
-    assert box("box", "true").status == 255  # as ssh, which rejects having both
+    done = box.ssh("box", "-J", "jump", "--only", "API_TOKEN")
+    assert done.text == f"box 100%\n{TOKEN}\n", done.err
+    box.ssh("box", "true", status=255)  # as ssh, which rejects having both
 
 
 def test_no_control_master_outlives_the_session(box: Box, machines: Machines) -> None:
     box.configure("ControlMaster auto\nControlPersist 20\nControlPath master")
-    done = box("-M", "-S", "master", "box", "echo $FACTORYWAGER_SOCKET")
-    assert done.status == 0, done.err
+    done = box.ssh("-M", "-S", "master", "box", "echo $FACTORYWAGER_SOCKET")
     assert not (machines.here.directory / "master").exists()
-    assert not Path(done.out.decode().strip()).exists()
+    assert not Path(done.text.strip()).exists()
 
 
 def test_a_refused_forwarding_is_an_error(box: Box) -> None:
     box.authorize(options="no-port-forwarding,")
-    done = box("box", "echo ran")
-    assert done.status == 255
+    done = box.ssh("box", "echo ran", status=255)
     assert done.out == b""
     assert "forward" in done.err
 
 
 def test_a_port_forwarding_that_fails_is_only_a_warning(box: Box, server: Server) -> None:
     box.configure(f"LocalForward 127.0.0.1:{server.port} 127.0.0.1:{server.port}")  # the port is in use
-    done = box("box", "fw get API_TOKEN")
-    assert done.status == 0, done.err
-    assert done.out.decode() == f"{TOKEN}\n", done.err
+    done = box.ssh("box", "fw get API_TOKEN")
+    assert done.text == f"{TOKEN}\n", done.err
     assert "Address already in use" in done.err, done.err
-    assert box("-o", "ExitOnForwardFailure=yes", "box", "true").status == 255
+    box.ssh("-o", "ExitOnForwardFailure=yes", "box", "true", status=255)
 
 
 @pytest.mark.parametrize("words", [["-N"], ["-vf"], ["-o", "SessionType=none"], ["-oClearAllForwardings=yes"]])
 def test_project_ssh_rejects_ssh_options_that_disable_the_session_or_forwarding(words: list[str], box: Box) -> None:
-    assert box(*words, "box").status == 2
+    box.ssh(*words, "box", status=2)
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGKILL])
@@ -170,8 +163,7 @@ def test_remote_access_ends_when_fw_is_killed(number: signal.Signals, box: Box, 
     process.send(number)
     assert process.wait() != 0
     eventually(lambda: not local.exists() and not remote.exists(), "both sockets are removed")
-    stale = machines.here("run", "true", env={"FACTORYWAGER_SOCKET": str(remote)})
-    assert stale.status == 10, stale.err
+    stale = machines.here.fw("run true", env={"FACTORYWAGER_SOCKET": str(remote)}, status=10)
     assert "has ended" in stale.err, stale.err
 
 
@@ -183,7 +175,7 @@ def test_a_dropped_connection_ends_access(box: Box, machines: Machines) -> None:
     os.kill(int(ssh), signal.SIGKILL)
     assert process.wait() == 128 + signal.SIGKILL
     assert not local.exists()
-    assert machines.here("get", "API_TOKEN", env={"FACTORYWAGER_SOCKET": str(remote)}).status == 10
+    machines.here.fw("get API_TOKEN", env={"FACTORYWAGER_SOCKET": str(remote)}, status=10)
 
 
 def test_project_ssh_selects_and_forwards_only_the_given_profile_on_the_remote_machine(
@@ -191,9 +183,8 @@ def test_project_ssh_selects_and_forwards_only_the_given_profile_on_the_remote_m
 ) -> None:
     machines.write_manifest((machines.checkout / "factorywager.toml").read_text() + "\n[profiles.staging]\n")
     machines.store("com.example.shop/staging", {"api-token": LOGIN, "db-password": PASSWORD})
-    done = box("--profile", "staging", "box", "fw get API_TOKEN; FACTORYWAGER_PROFILE= fw get API_TOKEN")
-    assert done.status == 4, done.err
-    assert done.out.decode() == f"{LOGIN}\n", done.err
+    done = box.ssh("--profile", "staging", "box", "fw get API_TOKEN; FACTORYWAGER_PROFILE= fw get API_TOKEN", status=4)
+    assert done.text == f"{LOGIN}\n", done.err
 
 
 def test_protected_values_need_only_one_passphrase_prompt(box: Box, machines: Machines) -> None:
@@ -201,7 +192,7 @@ def test_protected_values_need_only_one_passphrase_prompt(box: Box, machines: Ma
     protect(vault, "com.example.shop", "api-token", TOKEN)
     protect(vault, HELPERS_SERVICE, "git:https://git.example", LOGIN)
     vault.close()
-    assert box("box", "echo ran")[:2] == (5, b"")
+    assert box.ssh("box", "echo ran", status=5).out == b""
     words = ["ssh", "-F", str(box.config), "--secret", "git:https://git.example", "box", "fw get API_TOKEN"]
     with subprocess.Popen(
         [*require("script"), "-qec", shlex.join([sys.executable, "-m", "factorywager", *words]), "/dev/null"],
@@ -225,6 +216,5 @@ def test_protected_values_need_only_one_passphrase_prompt(box: Box, machines: Ma
 
 @pytest.mark.parametrize("words", [("ssh", "box"), ("forward", "sockets")])
 def test_forwarding_is_disabled_behind_the_broker(words: tuple[str, ...], machines: Machines) -> None:
-    done = machines.here(*words, env={"FACTORYWAGER_BROKER": "http://127.0.0.1:1"})
-    assert done.status == 4
+    done = machines.here.fw(*words, env={"FACTORYWAGER_BROKER": "http://127.0.0.1:1"}, status=4)
     assert "disabled under" in done.err

@@ -65,7 +65,7 @@ def test_checkup_advice_clears_a_dotenv_file_whose_secret_is_already_stored_as_p
     vault = VaultStore(command.env["FACTORYWAGER_HOME"])
     protect(vault, "a", "api-token", VALUE)
     vault.close()
-    [finding] = command.fw("checkup --json").json()["findings"]
+    [finding] = command.fw("checkup --json", status=20).json()["findings"]
     assert finding["command"] is None  # it might overwrite a newer value
     [advice] = re.findall("`(cd .*?)`", " ".join(finding["steps"]))
     script = f'fw() {{ {shlex.quote(sys.executable)} -m factorywager "$@"; }}; {advice}'
@@ -91,8 +91,8 @@ def test_fix_command_printed_by_checkup_quotes_paths_with_special_characters(
 ) -> None:
     (laptop / name).mkdir()
     (laptop / name / ".env").write_text(f"API_TOKEN={VALUE}\n")
-    fix = command.fw("checkup --json").json()["findings"][0]["command"]
-    assert fix in command.fw("checkup").text
+    fix = command.fw("checkup --json", status=20).json()["findings"][0]["command"]
+    assert fix in command.fw("checkup", status=20).text
     script = f'fw() {{ printf %s "$PWD"; }}; {fix}'
     assert subprocess.check_output(["bash", "-c", script], env=command.env, text=True) == str(laptop / name)
 
@@ -103,4 +103,4 @@ def test_a_missing_path_is_an_error(command: CommandLine) -> None:
 
 
 def test_status_all_suggests_checkup(command: CommandLine) -> None:
-    assert "fw checkup" in command.fw("status --all", status=None).err
+    assert "fw checkup" in command.fw("status --all").err

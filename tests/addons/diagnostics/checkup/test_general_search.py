@@ -6,7 +6,6 @@ import os
 import random
 import re
 import string
-import subprocess
 from base64 import b64encode
 from collections.abc import Mapping
 from pathlib import Path
@@ -19,6 +18,7 @@ from factorywager.addons.diagnostics.checkup import reading
 from factorywager.addons.diagnostics.checkup.findings import Exposure
 from factorywager.addons.diagnostics.checkup.search import search_files
 from factorywager.flow.progress import ignore_progress
+from harness.runner import git
 
 
 def _make_key(encryption: serialization.KeySerializationEncryption) -> str:
@@ -204,8 +204,8 @@ def test_checkup_ignores_secrets_that_other_authors_committed_to_a_cloned_reposi
     for name, author in (("theirs", "Bob <bob@shop.test>"), ("mine", "A. L. <Ada@shop.test>")):
         write_files(laptop / name, committed)
         for line in ("init -q", "add .", "remote add origin https://git.test/shop"):
-            subprocess.run(["git", *line.split()], cwd=laptop / name, check=True)
-        subprocess.run(["git", "commit", "-qm", "first", "--author", author], cwd=laptop / name, check=True)
+            git(laptop / name, line)
+        git(laptop / name, "commit -qm first --author", author)
     write_files(laptop / "theirs", {".env.local": "API_TOKEN=«a32»", "app.yml": "api_token: «a32»"})
     (laptop / "theirs/deploy/key.pem").write_bytes(f"{KEY}\n".replace("\n", "\r\n").encode())  # as on Windows
     assert {name: each.is_committed for name, each in find_rows(laptop).items()} == {

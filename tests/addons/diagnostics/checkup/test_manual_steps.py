@@ -33,7 +33,7 @@ def write_file(path: Path, text: str) -> None:
 
 def list_commands(command: CommandLine) -> list[str]:
     """The commands in the steps of the first row."""
-    return re.findall("`(.*?)`", " ".join(command.fw("checkup --json").json()["findings"][0]["steps"]))
+    return re.findall("`(.*?)`", " ".join(command.fw("checkup --json", status=(0, 20)).json()["findings"][0]["steps"]))
 
 
 def run_line(command: CommandLine, line: str, given: str = "") -> subprocess.CompletedProcess[str]:
@@ -86,7 +86,7 @@ def test_checkup_table_fits_80_columns_and_prints_each_note_once(command: Comman
     for name in (".config/doctl/config.yaml", ".config/hcloud/cli.toml", f".config/{'long' * 12}/config", ".zshrc"):
         write_file(laptop / name, f'api_token="{VALUE}"')
     write_file(laptop / ".config/gh/hosts.yml", f"github.com:\n  oauth_token: {VALUE}")
-    table = command.fw("checkup").text
+    table = command.fw("checkup", status=20).text
     assert max(map(len, table.splitlines())) <= 80
     assert (table.count("fw set "), table.count("gh auth login")) == (1, 1)
 
@@ -116,7 +116,7 @@ def test_a_tool_s_own_dotenv_file_is_not_taken_for_a_project(command: CommandLin
     write_file(laptop / ".gemini/.env", f"GEMINI_API_KEY={VALUE}")
     write_file(laptop / ".work/shop/.env", f"API_KEY={VALUE[::-1]}")
     run_line(command, "git init -q .work/shop")
-    tool, checkout = (row["command"] for row in command.fw("checkup --json").json()["findings"])
+    tool, checkout = (row["command"] for row in command.fw("checkup --json", status=20).json()["findings"])
     assert checkout.endswith("fw import")
     run_line(command, tool)
     assert run_line(command, "fw run --env-file ~/.gemini/.env -- printenv GEMINI_API_KEY").stdout == f"{VALUE}\n"

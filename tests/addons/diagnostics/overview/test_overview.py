@@ -16,7 +16,6 @@ from factorywager.addons.diagnostics.attention import AttentionReason
 from factorywager.addons.diagnostics.overview.builder import OverviewBuilder, OverviewScope
 from factorywager.addons.diagnostics.overview.overview import Overview
 from factorywager.addons.diagnostics.overview.summary import list_unchecked
-from factorywager.cli.main import main
 from factorywager.errors import ArgumentValueError, FactoryWagerError
 from factorywager.flow.blocking import run
 from factorywager.model import Ref
@@ -26,6 +25,7 @@ from factorywager.project.project import load_project
 from factorywager.project.resolver import Resolver
 from factorywager.stores.vault.store import VaultStore
 from harness.command_line import CommandLine
+from harness.in_process import fw
 
 SERVICE = "com.example.shop"
 _PROJECT = f"""[project]
@@ -46,8 +46,8 @@ def shop(command: CommandLine, monkeypatch: pytest.MonkeyPatch) -> CommandLine:
     monkeypatch.chdir(command.directory)
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
     (command.directory / "factorywager.toml").write_text(_PROJECT)
-    assert main(["set", "api-token", "made-up-9Xc4bY81", "--service", SERVICE, "--quiet"]) == 0
-    assert main(["set", "other", "made-up-7Qb2aZ93", "--service", "com.example.other", "--quiet"]) == 0
+    fw(f"set api-token made-up-9Xc4bY81 --service {SERVICE} --quiet")
+    fw("set other made-up-7Qb2aZ93 --service com.example.other --quiet")
     return command
 
 
@@ -82,7 +82,7 @@ def test_overview_lists_the_projects_entries_and_missing_secrets(shop: CommandLi
 
 
 def test_status_all_reads_no_secret_value(shop: CommandLine) -> None:
-    assert main(["audit", "on", "--quiet"]) == 0
+    fw("audit on --quiet")
     token = Ref(SERVICE, "api-token")
     with closing(Operations(VaultStore())) as operations:
         run(leaks.record_leaks(operations, {token: "a public page"}, int(time.time())))
@@ -102,7 +102,7 @@ def test_leak_advice_changes_from_rotate_to_revoke_once_the_value_is_replaced(sh
     (needy,) = _overview().needing_attention
     assert (needy.why, needy.ref) == (AttentionReason.LEAKED, token)
     assert "`fw rotate API_TOKEN --leaked`" in needy.detail
-    assert main(["set", "api-token", "made-up-5Tr8wQ27", "--quiet"]) == 0
+    fw("set api-token made-up-5Tr8wQ27 --quiet")
     (needy,) = _overview().needing_attention
     assert "`fw secret revoke API_TOKEN`" in needy.detail
 
@@ -120,8 +120,9 @@ def test_blocked_request_is_listed_with_the_rule_that_would_allow_it(shop: Comma
 
 
 def test_overview_counts_an_entrys_reads_by_day_and_program(shop: CommandLine) -> None:
-    assert main(["audit", "on", "--quiet"]) == 0
-    assert shop.fw("get api-token", status=None).status == shop.fw("get api-token", status=None).status == 0
+    fw("audit on --quiet")
+    shop.fw("get api-token")
+    shop.fw("get api-token")
     shop.fw("list")
     usage = _overview().usage[Ref(SERVICE, "api-token")]
     assert dict(usage.days) == {0: 2}
@@ -150,23 +151,23 @@ def test_failing_overview_step_does_not_stop_the_others(shop: CommandLine) -> No
 
 
 def test_status_outside_a_project_reports_the_default_service(command: CommandLine, tmp_path: Path) -> None:
-    assert command.fw("status", status=None).err.splitlines() == [
+    assert command.fw("status").err.splitlines() == [
         "com.factorywager.cli: 0 secrets, no problems found.",
         "Not checked: plaintext copies, unused secrets (see --verbose).",
     ]
 
 
 def test_status_prints_the_summary_of_secret_counts_first(shop: CommandLine) -> None:
-    assert shop.fw("status", status=None).err.splitlines() == [
+    assert shop.fw("status").err.splitlines() == [
         "shop: 1 secret, 1 missing.",
         "Missing: MISSING. Run `fw setup` to enter the values.",
         "2 secrets not backed up. Run `fw store backup FILE` to create a backup.",
         "Not checked: plaintext copies, unused secrets, the rest of the store (see --verbose).",
     ]
-    verbose = shop.fw("status --verbose", status=None).err
+    verbose = shop.fw("status --verbose").err
     assert all(text in verbose for text in ("`fw status .`", "`fw audit on`", "com.example.other (1)"))
     RuleUsageLog(os.path.realpath(shop.directory)).record("refused", "API_TOKEN", "POST api.example.com/orders")
-    done = shop.fw("status", status=None)
+    done = shop.fw("status")
     assert done.err.startswith("shop: 1 secret, 1 needs attention, 1 missing.\n")
     assert done.out.splitlines()[-1].split()[:2] == [b"API_TOKEN", b"blocked"]
     assert b"if you did not expect that, find out what made the agent send it" in done.out
@@ -174,8 +175,8 @@ def test_status_prints_the_summary_of_secret_counts_first(shop: CommandLine) -> 
 
 def test_status_reports_missing_secrets_only_for_the_projects_own_service(shop: CommandLine) -> None:
     service = shop.fw("list --json").json()[0]["service"]
-    assert "1 secret, 1 missing." in shop.fw("status --service", service, status=None).err
-    assert "missing" not in shop.fw("status --service com.example.other", status=None).err
+    assert "1 secret, 1 missing." in shop.fw("status --service", service).err
+    assert "missing" not in shop.fw("status --service com.example.other").err
 
 
 def test_doctor_suggests_the_setting_that_was_meant(command: CommandLine) -> None:

@@ -14,6 +14,7 @@ from harness.command_line import CommandLine
 from harness.made_up import NOW, SHOP, overview
 
 _VALUE = "made-up-9Xc4bY81"
+_UNWRITABLE = {"no/such/page.html": 3, "-": 2, ".": 2}  # with the exit status
 
 
 class _Tags(HTMLParser):
@@ -64,10 +65,7 @@ def test_status_html_writes_a_page_without_secret_values(command: CommandLine) -
     assert _VALUE not in page
 
 
-@pytest.mark.parametrize("path", ["no/such/page.html", "-", "."])
+@pytest.mark.parametrize("path", _UNWRITABLE)
 def test_status_html_fails_on_an_unwritable_path_even_in_a_dry_run(command: CommandLine, path: str) -> None:
-    dry, real = (
-        command.fw("status --html", path, "--dry-run", status=None),
-        command.fw("status --html", path, status=None),
-    )
-    assert dry.status == real.status != 0
+    command.fw("status --html", path, "--dry-run", status=_UNWRITABLE[path])
+    command.fw("status --html", path, status=_UNWRITABLE[path])

@@ -29,9 +29,8 @@ def _report(command: CommandLine, **env: str) -> dict[str, Any]:
 def shared(command: CommandLine) -> CommandLine:
     """Only the team file has the value."""
     (command.directory / ".env").write_text(f"API_TOKEN={TOKEN}\n")
-    assert (
-        command.fw("team init alice", status=None).status == command.fw("import --store team", status=None).status == 0
-    )
+    command.fw("team init alice")
+    command.fw("import --store team")
     return command
 
 
@@ -61,9 +60,9 @@ def test_status_fails_if_it_cannot_read_the_team_file(shared: CommandLine) -> No
 )
 def test_status_and_check_agree_on_missing_secrets(command: CommandLine, declared: str, missing: list[str]) -> None:
     (command.directory / "factorywager.toml").write_text(f"{PROJECT}{declared}\n")
-    command.fw("check", env={"GIVEN": TOKEN}, status=(3 if missing else 0))
+    command.fw("check", env={"GIVEN": TOKEN}, status=3 if missing else 0)
     assert _report(command, GIVEN=TOKEN)["missing"] == missing
-    assert ("no problems found" in command.fw("status", env={"GIVEN": TOKEN}, status=None).err) is not bool(missing)
+    assert ("no problems found" in command.fw("status", env={"GIVEN": TOKEN}).err) is not bool(missing)
 
 
 def test_status_reports_an_expiring_secret_of_a_profile_that_is_not_selected(command: CommandLine) -> None:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-
 import pytest
 
 from factorywager.addons.sandbox.git.config import GitRunner
@@ -11,13 +9,14 @@ from factorywager.addons.sandbox.git.user_config import read_settings
 from factorywager.addons.sandbox.mounts import Mounts
 from factorywager.addons.sandbox.project import Workspace
 from harness.parts import require
+from harness.runner import git
 
 pytestmark = [pytest.mark.external, pytest.mark.linux("the sandbox")]
 
 
 @pytest.fixture
 def top(tmp_path):
-    subprocess.run([*require("git"), "init", "-q", tmp_path / "shop"], check=True, timeout=60)
+    git(tmp_path, "init -q shop")
     return tmp_path / "shop"
 
 
