@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.cli.statuses import EXIT_FOUND
+from factorywager.cli.statuses import EXIT_FOUND, EXIT_SCAN_INCOMPLETE
 from factorywager.detection.tokens import TOKENS
 from harness.command_line import CommandLine
 from harness.pages.reference import problems
@@ -204,7 +204,7 @@ def test_journal_findings_are_reported_with_their_cursor(command: CommandLine) -
     done = command.fw("scan --places journal --json --exclude bin .", env={"PATH": path}, status=EXIT_FOUND)
     assert [(each["place"], each["path"]) for each in done.json()["found"]] == [("journal", "journal:s=1;i=8")]
     double.write_text("#!/bin/sh\nexit 1\n")
-    done = command.fw("scan --places journal --json .", env={"PATH": path}, status=EXIT_FOUND)
+    done = command.fw("scan --places journal --json .", env={"PATH": path}, status=EXIT_SCAN_INCOMPLETE)
     assert "journal" in [each["path"] for each in done.json()["passed_over"]]
 
 

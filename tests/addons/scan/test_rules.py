@@ -68,12 +68,12 @@ def test_report_lists_files_excluded_by_options(
     if by.startswith("--since"):
         (tree / "more").write_text("")
         os.utime(tree / "more", (0, 0))
-    made = command.fw("prove --json", str(tree), *options).json()
+    made = command.fw("prove --json", str(tree), *options, status=EXIT_SCAN_INCOMPLETE).json()
     assert made["clean"] is True
     assert made["complete"] is False
     assert made["scan"]["excluded"][0]["by"].startswith(by)
     assert made["scan"]["excluded"][0]["files"] == files
-    done = command.fw("scan", str(tree), *options, "--verbose")
+    done = command.fw("scan", str(tree), *options, "--verbose", status=EXIT_SCAN_INCOMPLETE)
     assert f"Excluded by {by}" in done.err
 
 

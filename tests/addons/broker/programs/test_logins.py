@@ -142,7 +142,7 @@ said "$mark" | {_HELPER} git erase; said "$mark" | {_HELPER} git store
 printf '{{"ServerURL":"{OTHER}","Username":"bob","Secret":"%s"}}' "$mark" | {_HELPER} docker store
 echo "$mark" | factorywager-keyring set {OTHER} ada
 """
-    done = shop.behind("sh", "-c", script, status=1)
+    done = shop.behind("sh", "-c", script, status=4)
     assert done.text.splitlines() == [
         "same",
         "credentials cannot be stored or deleted under `fw agent run`",
@@ -170,7 +170,7 @@ docker --config "$HOME" manifest inspect {OTHER}/made/up:1
 {ask.format(f"https {OTHER}", "HTTPS_PROXY=")}
 factorywager-keyring get my-app ada
 """
-    done = shop.behind("sh", "-c", script, status=1)
+    done = shop.behind("sh", "-c", script, status=4)
     assert done.out == b""
     assert [*dict.fromkeys(line for line in done.err.splitlines() if line.startswith("error: "))] == [
         "error: kubectl needs the real credentials, which are not available under the broker",

@@ -120,7 +120,7 @@ def test_git_stops_if_the_store_is_locked(git: Git, server: GitServer, matrix: M
     assert "the vault is locked" in done.stderr
     assert "told us to quit" in done.stderr
     matrix.saw("git", git.version, store_locked="git stops: `credential helper 'factorywager' told us to quit`")
-    doctor = git.helpers.command.fw("doctor").text
+    doctor = git.helpers.command.fw("doctor", status=5).text
     assert f"http://{server.host}/team/r.git" not in doctor
     assert f"git http://{server.host}" in " ".join(doctor.split())
 
@@ -196,7 +196,7 @@ def test_a_bearer_token_requires_git_s_authtype_capability(git: Git, helpers: He
     asked = b"protocol=https\nhost=example.com\n"
     done = helpers.command.fw("helper git get", stdin=b"capability[]=authtype\n" + asked)
     assert done.out == b"capability[]=authtype\nauthtype=Bearer\ncredential=tok\n"
-    done = helpers.command.fw("helper git get", stdin=asked)
+    done = helpers.command.fw("helper git get", stdin=asked, status=14)
     assert done.out == b"quit=1\n"
     assert "git 2.46" in done.err
 

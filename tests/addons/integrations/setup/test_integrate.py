@@ -62,12 +62,8 @@ def test_integrate_rejects_a_conflicting_configuration_without_changes(
     place: Place, tool: str, file: str, text: str, said: str
 ) -> None:
     path = place.write(file, text)
-    done = place.fw(
-        "integrate",
-        tool,
-        *{"docker": ["ghcr.io"], "aws": ["work"], "kubectl": ["work"], "npm": ["example.com"]}.get(tool, []),
-        status=12,
-    )
+    targets = {"docker": ["ghcr.io"], "aws": ["work"], "kubectl": ["work"], "npm": ["example.com"]}.get(tool, [])
+    done = place.fw("integrate", tool, *targets, status=14 if "valid JSON" in said else 12)
     assert said in done.err
     assert path.read_text() == text
 
@@ -202,7 +198,7 @@ def _doctor(place: Place) -> list[str]:
 
 def test_integrate_reports_a_helper_that_is_not_in_path(place: Place) -> None:
     (place.helpers.path / "git-credential-factorywager").unlink()
-    done = place.fw("integrate git")
+    done = place.fw("integrate git", status=17)
     assert "git-credential-factorywager is not in PATH" in done.err
     place.write("gitconfig", "[credential]\n\thelper = factorywager\n")
     assert "yes, but it does not work; run `fw doctor`" in place.fw("integrate --list").output

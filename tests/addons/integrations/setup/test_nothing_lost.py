@@ -143,7 +143,7 @@ def test_dry_run_or_failed_integrate_stores_neither_of_two_duplicate_npm_tokens(
     monkeypatch.setattr(LoginVerifier, "verify", fail)
     files = _write(place, "npm", _TWO_NPM_TOKENS)
     place.fw("integrate npm --dry-run")
-    assert "no login" in place.fw("integrate npm").err
+    assert "no login" in place.fw("integrate npm", status=PlatformError.exit_status).err
     assert (place.helpers.names(), _read(files)) == ([], files)
 
 

@@ -68,7 +68,7 @@ def test_a_tool_reports_a_locked_store_and_sends_no_credentials(asking: Asking, 
     said = asking.call()
     assert asking.program.locked in said
     assert "made-up" not in asking.sent()
-    doctor = " ".join(asking.place.helpers.command.fw("doctor").text.split())
+    doctor = " ".join(asking.place.helpers.command.fw("doctor", status=5).text.split())
     place = asking.entry.partition(":")[2].replace("bob@", "")
     assert f"{asking.program.tool} {place}" in doctor
     asking.saw(matrix, store_locked=f"`{asking.program.locked}`")

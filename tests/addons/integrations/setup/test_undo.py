@@ -135,7 +135,7 @@ def test_integrate_replaces_a_keyring_credential_only_if_version_history_is_enab
         place.fw("integrate npm")
         file = _write(place, "npm", "//a.example/:_authToken=made-up-2\n")
         place.helpers.env["FACTORYWAGER_HISTORY"] = history
-        done = place.fw("integrate npm")
+        done = place.fw("integrate npm", status=12 if history == "0" else 0)
     assert ("has no history" in done.err) == (history == "0")
     assert ("made-up-2" in file.read_text()) == (history == "0")
 
@@ -269,7 +269,7 @@ def test_integrate_undo_rejects_a_host_argument_and_keeps_files_that_it_did_not_
 
 def test_integrate_does_not_move_credentials_to_the_memory_store(place: Place) -> None:
     file = _write(place, "cargo")
-    assert "lost when this process exits" in place.fw("integrate cargo --store memory").err
+    assert "lost when this process exits" in place.fw("integrate cargo --store memory", status=2).err
     assert "made-up-1" in file.read_text()
 
 

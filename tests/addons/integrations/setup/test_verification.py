@@ -324,7 +324,7 @@ def test_integrate_pip_in_fws_own_virtualenv_works_only_if_local_bin_is_in_path(
         local.mkdir(parents=True, exist_ok=True)
         place.helpers.env["PATH"] = ":".join([str(own), *([str(local)] if elsewhere else []), "/usr/bin:/bin"])
         file = place.write("pip.conf", f"[global]\nindex-url = {index.url.replace('//', '//bob:made-up@')}\n")
-        done = place.fw("integrate pip")
+        done = place.fw("integrate pip", status=0 if elsewhere else PlatformError.exit_status)
         assert ("made-up" in file.read_text()) != elsewhere, done.err
         if not elsewhere:
             assert "pip finds no command `keyring` outside of its own environment" in done.err
