@@ -30,7 +30,7 @@ from harness.colleagues import DEVELOPMENT, LIVE
 from harness.default_store import remember_vault
 from harness.homes import build_home_variables
 from harness.in_process import capture_main
-from harness.runner import Result, Runner
+from harness.runner import Result, Runner, Status
 from harness.team import SOMEBODY
 
 NEW = "next3Bv7Xc1Zq9Wd"
@@ -135,9 +135,9 @@ class Member(Runner):
         self.fw(f"set {name} {options}", stdin=value)
         self.fw(f"team push {name} {options} --force")
 
-    def push(self, options: str = PRODUCTION, host: str = "host", **env: str) -> Result:
+    def push(self, options: str = PRODUCTION, host: str = "host", status: Status = 0, **env: str) -> Result:
         """Push to a folder. That fails while the folder is missing."""
-        return self.fw(f"push command {options} --yes -- tee {self._team.root / host}/{{name}}", env=env, status=None)
+        return self.fw(f"push command {options} --yes -- tee {self._team.root / host}/{{name}}", env=env, status=status)
 
     def protect(self) -> None:
         """Protect the copy of the production value. It unlocks without a question."""
@@ -285,4 +285,4 @@ def _create_team(team: LocalTeam) -> None:
     team.alice.share(DEVELOPMENT, "")
     team.alice.share(LIVE)
     team.alice.fw(f"allow {PRODUCTION}")
-    assert team.alice.push().status == 0
+    team.alice.push()

@@ -140,7 +140,7 @@ def test_run_warns_that_an_unshared_profile_may_inherit_secrets(ada, tmp_path):
 def test_the_advice_for_a_line_that_loaders_parse_differently_works(ada, file, profile, start, why):
     seed = f"require('dotenv').config({{ path: '{file}' }})\n"
     write(ada, {**FILES, **NEXT, "seed.js": seed, file: f"API_TOKEN={TOKEN}\nDB_PASSWORD={start}{OTHER}\n"})
-    assert why in ada.fw(f"import {file} --json").text
+    assert why in ada.fw(f"import {file} --json", status=20).text
     advice = ada.fw(f"import {file}", status=20).err
     assert "remove it from this line" in advice
     ada.shell(f"sed -i 's/^DB_PASSWORD=.*/DB_PASSWORD=/' {file}")

@@ -123,7 +123,7 @@ def test_export_advises_storing_a_built_url_as_a_whole(tmp_path):
     advice = f"`fw set NAME {PRODUCTION}`"
     assert advice in ada.fw(EXPORT).err
     ada.fw(f"set DB_PASSWORD {PRODUCTION}", stdin=f"a${LIVE}")
-    assert advice in ada.fw(EXPORT).err
+    assert advice in ada.fw(EXPORT, status=3).err
     ada.fw(f"set DB_URL {PRODUCTION}", stdin=f"postgres://app:a${LIVE}@live/shop")
     done = ada.fw(EXPORT)
     assert f"app:a${LIVE}@live" in done.text

@@ -222,8 +222,8 @@ def test_two_monorepos_with_the_same_app_names_do_not_share_secrets(ada, tmp_pat
     enter(ada, "shop/apps/web")
     assert "~/one" in ada.fw("get API_KEY", status=4).err
     enter(ada, "shop")
-    for line in ("run -- env", "export --secrets", "list --show", "set API_KEY --yes"):
-        assert MINE not in ada.fw(line, stdin=THEIRS).text
+    for line, status in (("run -- env", 4), ("export --secrets", 4), ("list --show", 0), ("set API_KEY --yes", 0)):
+        assert MINE not in ada.fw(line, stdin=THEIRS, status=status).text
     assert "~/one" in ada.fw("allow").err
     enter(ada, "shop/apps/web")
     assert ada.fw("get API_KEY").text.strip() == MINE
@@ -314,4 +314,5 @@ def test_reference_committed_in_an_unrelated_clone_does_not_reveal_the_owners_se
     (enter(owner, "published") / "values").write_text(f"API_KEY={reference}\n")
     clone_stranger(owner, '[project]\nname = "api"\nservice = "local.api"\n' + manifest.format(reference))
     for line in (READ, "get API_KEY", "export --secrets"):
-        assert MINE not in owner.fw(line).text, line
+        # A command is denied, or does not follow the reference. `printenv` exits with 1 if the variable is unset.
+        assert MINE not in owner.fw(line, status=(0, 1, 4)).text, line

@@ -133,7 +133,7 @@ def test_a_copy_from_a_branch_is_neither_used_nor_pushed_on_main(load):
     team.alice.git("commit -qam change")
     team.alice.git("switch -q main")
     assert team.alice.fw(GET).text.strip() == LIVE
-    assert team.alice.push().status == NEEDS_ATTENTION
+    team.alice.push(status=NEEDS_ATTENTION)
     assert team.deployed == LIVE
     for line in ("team trust --yes", f"team pull API_KEY {PRODUCTION}"):
         team.alice.fw(line)
@@ -146,7 +146,7 @@ def test_push_on_main_does_not_overwrite_a_value_deployed_from_a_branch(load, op
     team.alice.git("commit -qam change")
     team.alice.push(f"{PRODUCTION} {option}")
     team.alice.git("switch -q main")
-    assert team.alice.push().status == status
+    team.alice.push(status=status)
     assert team.deployed == deployed
 
 
@@ -267,5 +267,5 @@ def test_reports_list_a_member_who_was_added_on_another_branch(load):
     team = load()
     with team.on_branch():
         team.alice.fw(f"team add dave {type(team.alice)(team, 'dave').fw('team key').text.strip()}")
-    for line in ("status", "team list", "rotate --exposed"):
-        assert "dave" in team.alice.fw(line).err
+    for line, status in (("status", 0), ("team list", 0), ("rotate --exposed", NEEDS_ATTENTION)):
+        assert "dave" in team.alice.fw(line, status=status).err

@@ -18,7 +18,7 @@ from factorywager.project.project import load_project
 from factorywager.project.sources.team_precedence import ProfileEntries
 from harness.colleagues import DEVELOPMENT, LIVE
 
-from .local_team import CONFLICT, IN_TEAM, NEW, OTHER, PRODUCTION, load_team
+from .local_team import CONFLICT, IN_TEAM, NEEDS_ATTENTION, NEW, OTHER, PRODUCTION, load_team
 
 pytestmark = pytest.mark.external
 
@@ -75,7 +75,7 @@ def load(tmp_path_factory):
 def test_push_deploys_a_personal_copy_unless_the_team_has_replaced_that_value(load, value, deployed):
     team = load(deploy_new_value)
     team.alice.fw(f"set API_KEY {PRODUCTION}", stdin=value)
-    team.alice.push()
+    team.alice.push(status=0 if deployed == value else NEEDS_ATTENTION)
     assert team.deployed == deployed
 
 
@@ -83,7 +83,7 @@ def test_push_deploys_a_personal_copy_unless_the_team_has_replaced_that_value(lo
 def test_push_from_an_older_branch_keeps_the_newer_value_on_the_host(load, options):
     team = load(deploy_on_branch)
     team.alice.fw(f"delete API_KEY {PRODUCTION}")
-    team.alice.push(options)
+    team.alice.push(options, status=NEEDS_ATTENTION)
     assert team.deployed == NEW
 
 
@@ -95,7 +95,7 @@ def test_a_branch_from_before_the_team_deploys_no_replaced_value(load):
         team.alice.git(line)
     team.alice.git("switch -q early")
     team.manifest.write_text(f"{manifest}[secrets.API_KEY]\n")
-    team.alice.push()
+    team.alice.push(status=NEEDS_ATTENTION)
     assert team.deployed == NEW
 
 
@@ -103,7 +103,7 @@ def test_a_value_that_is_built_from_a_replaced_one_is_not_pushed(load):
     team = load(deploy_new_value)
     team.declare('[secrets.API_URL]\ncompose = "https://app:${API_KEY}@example.test"')
     team.alice.fw(f"set API_KEY {PRODUCTION}", stdin=LIVE)
-    team.alice.push()
+    team.alice.push(status=NEEDS_ATTENTION)
     assert not (team.root / "host/API_URL").exists()
 
 
@@ -113,8 +113,9 @@ def test_a_locked_copy_of_a_replaced_value_is_not_pushed(load):
     with team.on_branch():
         team.alice.fw(f"set API_KEY {IN_TEAM}", stdin=NEW)
     (team.root / "second").mkdir()
-    assert b"older" in team.alice.push(f"{PRODUCTION} --dry-run", "second").out  # this does not unlock it
-    team.alice.push(host="second")
+    done = team.alice.push(f"{PRODUCTION} --dry-run", "second", status=NEEDS_ATTENTION)  # this does not unlock it
+    assert b"older" in done.out
+    team.alice.push(host="second", status=NEEDS_ATTENTION)
     assert not (team.root / "second/API_KEY").exists()
 
 
@@ -123,7 +124,7 @@ def test_push_deploys_a_shell_variables_value_unless_the_team_has_replaced_it(lo
     team = load(deploy_new_value, read_shell_first)
     for line in (f"delete API_KEY {options}" for options in (PRODUCTION, IN_TEAM)):
         team.alice.fw(line)
-    team.alice.push(f"{PRODUCTION} --only API_KEY", API_KEY=value)
+    team.alice.push(f"{PRODUCTION} --only API_KEY", API_KEY=value, status=0 if deployed == value else NEEDS_ATTENTION)
     assert team.deployed == deployed
 
 
@@ -136,7 +137,7 @@ def test_push_from_an_older_branch_does_not_overwrite_a_value_deployed_from_a_ne
     with team.on_branch():
         team.alice.fw(f"set PAY_TOKEN {IN_TEAM}", stdin=NEW)
         team.alice.push()
-    done = team.alice.push(f"{PRODUCTION} --only PAY_TOKEN")
+    done = team.alice.push(f"{PRODUCTION} --only PAY_TOKEN", status=NEEDS_ATTENTION)
     assert (team.root / "host/PAY_TOKEN").read_text() == NEW
     assert "older" in done.output
 
@@ -149,7 +150,7 @@ def test_push_with_only_option_skips_an_inherited_value_that_the_team_has_replac
     team.alice.share(OTHER, "", "PAY_TOKEN")
     team.alice.share(NEW, "", "PAY_TOKEN")
     team.alice.fw("set PAY_TOKEN", stdin=OTHER)
-    team.alice.push(f"{PRODUCTION} --only PAY_TOKEN")
+    team.alice.push(f"{PRODUCTION} --only PAY_TOKEN", status=NEEDS_ATTENTION)
     assert not (team.root / "host/PAY_TOKEN").exists()
 
 
@@ -160,7 +161,7 @@ def test_push_with_only_option_skips_an_inherited_value_that_the_team_has_replac
 def test_an_older_checkout_s_value_is_not_synced(load, store):
     team = load(deploy_on_branch)
     team.declare(f'[sync.company]\nstore = "{"team" if store == "vault" else "vault"}"')
-    team.alice.fw(f"sync apply {PRODUCTION} --store {store}", status=22)
+    team.alice.fw(f"sync apply {PRODUCTION} --store {store}", status=NEEDS_ATTENTION)
     assert team.alice.read_own() == NEW
 
 
@@ -169,7 +170,8 @@ def test_a_sync_in_an_older_checkout_deletes_no_copy(load):
     team.declare('[sync.company]\nstore = "team"')
     with team.on_branch():
         team.alice.share(NEW, "", "pay-token")
-    team.alice.fw("sync apply --prune", status=4)
+    team.alice.fw("allow")
+    team.alice.fw("sync apply --prune", status=NEEDS_ATTENTION)
     assert team.alice.read_own("", "pay-token") == NEW
 
 
@@ -225,7 +227,7 @@ def test_find_older_changes_detects_a_newer_entry_or_manifest_elsewhere(
 @pytest.mark.parametrize("lose_access", [remove_carol, exclude_carol, damage_file, replace_file])
 def test_a_development_copy_does_not_replace_an_unreadable_value(load, lose_access):
     carol = load(give_carol_a_copy, lose_access).carol
-    status = {remove_carol: 4, exclude_carol: 4, damage_file: 14, replace_file: CONFLICT}[lose_access]
+    status = {remove_carol: 4, exclude_carol: 4, damage_file: 14, replace_file: 7}[lose_access]
     done = carol.fw(f"get API_KEY {PRODUCTION}", status=status)
     assert done.out == b""
     assert carol.read("") == DEVELOPMENT

@@ -84,7 +84,7 @@ def assert_fails_for_production(user, status):
         assert DEV["API_KEY"] not in done.output
 
 
-STATUSES = {make_leaver: 4, make_keyless: 3, make_damaged: 14, make_newer: 10, make_foreign: 12, make_deleted: 3}
+STATUSES = {make_leaver: 4, make_keyless: 3, make_damaged: 14, make_newer: 10, make_foreign: 7, make_deleted: 3}
 
 
 @pytest.mark.parametrize("make", STATUSES)

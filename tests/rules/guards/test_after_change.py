@@ -524,7 +524,7 @@ def test_set_edit_and_import_offer_to_create_an_unknown_profile(ada, shop, line)
     shop.add(COMMENT)
     shop.write({"new.env": f"KEY={NEW}"})
     ada.sit_at_terminal("yes")
-    ada.fw(f"{line} --profile qa", stdin=NEW, env={"EDITOR": "false"})
+    ada.fw(f"{line} --profile qa", stdin=NEW, env={"EDITOR": "false"}, status=17 if "edit" in line else 0)
     assert "qa" in shop.open().project.profiles
     assert ada.fw("get KEY").text.strip() == "dev"
 

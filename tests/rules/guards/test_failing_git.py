@@ -88,7 +88,7 @@ def test_a_push_that_finds_a_removed_variable_warns_without_a_team(team):
     team.manifest.write_text(team.manifest.read_text().partition("[sources.team]")[0] + "[secrets.OTHER]\n")
     team.alice.fw(f"set OTHER {PRODUCTION}", stdin=NEW)
     change_owner(team)
-    done = team.alice.push()
+    done = team.alice.push(status=22)
     assert b"removed here" in done.out
     assert done.err.count(WARNING) == 1
 

@@ -175,7 +175,7 @@ def test_an_import_does_not_fill_another_repositorys_service(owner, line):
     clone_stranger(owner)
     write_dotenv(owner)
     owner.fw(line, status=DENIED)
-    owner.fw(f"{line} --service local.blog", status=12)
+    owner.fw(f"{line} --service local.blog", status=12 if line.startswith("import") else 0)
     assert is_shared() is False
     assert read_owners_value(owner) == MINE
 

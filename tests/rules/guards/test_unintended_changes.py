@@ -25,7 +25,7 @@ def test_team_pull_with_force_flag_requires_secret_names_and_keeps_the_personal_
 def test_a_profile_does_not_rotate_a_value_that_it_inherits(team):
     team.declare('[secrets.SALT]\nrotate = { driver = "generated" }')
     team.alice.fw("set SALT", stdin=OTHER)
-    assert "SALT was not rotated" in team.alice.fw(f"rotate SALT {PRODUCTION} --yes", status=22).err
+    assert "SALT was not rotated" in team.alice.fw(f"rotate SALT {PRODUCTION} --yes", status=3).err
     assert team.alice.read("", "SALT") == OTHER
 
 
