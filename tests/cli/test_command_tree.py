@@ -76,7 +76,7 @@ def test_store_sync_flags_are_equivalent_to_the_sync_status_plan_and_undo_comman
     pair(command)
     command.fw("allow")
     command.fw("set x --service p", stdin="example")
-    status = {"sync status": 0, "sync plan --check": 22, "sync undo": 3}[old]
+    status = {"sync status": 0, "sync plan --check": 20, "sync undo": 3}[old]
     first, second = (command.fw(line, "--json", status=status) for line in (old, new))
     assert _SEAL.sub(b"", first.out) == _SEAL.sub(b"", second.out)
     assert [each["name"] for each in command.fw("store sync --json").json()["changes"]] == ["x"]

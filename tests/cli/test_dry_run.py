@@ -95,7 +95,7 @@ LINES: dict[str, tuple[str, ...]] = {
 
 # The exit status of each of those that does not succeed here.
 _STATUSES = {
-    "adopt": 2,
+    "adopt": 3,
     "env-file": 12,
     "sync watch": 3,
     "rule add": 8,

@@ -94,7 +94,7 @@ def test_checkup_breaks_a_command_so_that_it_can_be_pasted(command: CommandLine)
     folder = command.directory / "payment gateway"
     folder.mkdir()
     (folder / ".env.production.local").write_text(f"API_TOKEN={_VALUE}\n")
-    (finding,) = command.fw("checkup . --json").json()["findings"]
+    (finding,) = command.fw("checkup . --json", status=20).json()["findings"]
     terminal = at_terminal(command, "checkup", ".", NO_COLOR="1", COLUMNS="40")
     assert terminal.end() == 20
     shown = re.search(r"^ +(cd (?:.*\\\n)+.*)", terminal.screen, re.M)

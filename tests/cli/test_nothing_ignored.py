@@ -95,7 +95,7 @@ def test_scan_prove_migrate_and_adopt_exit_with_2_for_an_empty_string_argument(v
 @pytest.mark.parametrize("line", ["vault status", "vault init", "vault rekey", "vault lock"])
 def test_vault_commands_warn_that_the_store_option_has_no_effect(line: str, command: CommandLine) -> None:
     command.fw("set x", stdin="made-up")
-    status = {"vault init": 12, "vault lock": 2}.get(line, 0)
+    status = 12 if line in ("vault init", "vault lock") else 0  # the vault exists, and has no passphrase
     done = command.fw(line, "--store", "memory", status=status)
     command.fw(line, status=status)
     assert "warning: --store has no effect: this command always uses the vault" in done.err

@@ -26,9 +26,7 @@ def test_oversized_team_file_or_stores_toml_is_rejected_with_its_size_limit(
     path.parent.mkdir(exist_ok=True)
     with path.open("wb") as file:
         file.truncate(limit + 1)
-    done = command.fw(
-        "get token --store", store, env={"XDG_CONFIG_HOME": str(command.directory)}, status=14 if store == "team" else 2
-    )
+    done = command.fw("get token --store", store, env={"XDG_CONFIG_HOME": str(command.directory)}, status=15)
     assert "is too large" in done.err, done.err
     assert f"{limit:,} bytes" in done.err, done.err
 
@@ -39,7 +37,7 @@ def test_cd_command_printed_by_checkup_works_in_every_shell(command: CommandLine
     folder = command.directory / name
     folder.mkdir()
     (folder / ".env").write_text("API_TOKEN=k3Jd8sLq0Zx7Vb2Nm5Tg\n")
-    findings = command.fw("checkup", str(command.directory), "--json").json()["findings"]
+    findings = command.fw("checkup", command.directory, "--json", status=20).json()["findings"]
     (fix,) = [each["command"] for each in findings if (each["command"] or "").startswith("cd ")]
     for shell in require("fish", "zsh", "bash", "dash"):
         script = fix.replace("fw import", "pwd")

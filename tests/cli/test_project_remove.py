@@ -53,8 +53,8 @@ def test_project_remove_rejects_an_undeclared_variable_or_one_that_another_varia
     with (project.directory / "factorywager.toml").open("a") as file:
         file.write('\n[secrets.HEADER]\ncompose = "Bearer ${API_TOKEN}"\n')
     before = _read_manifest(project)
-    for name, message in (("API_TOKEM", "API_TOKEN"), ("API_TOKEN", "also used elsewhere")):
-        done = project.fw("project remove", name, status=2)
+    for name, status, message in (("API_TOKEM", 2, "API_TOKEN"), ("API_TOKEN", 12, "also used elsewhere")):
+        done = project.fw("project remove", name, status=status)
         assert _read_manifest(project) == before
         assert message in done.err
 

@@ -34,7 +34,7 @@ def test_dry_run_fails_like_the_real_run_if_the_journal_folder_is_unusable(
     Secrets().set("com.factorywager.cli", "token", "made-up")
     for room in ("migrations", "rotations", "integrations"):
         (Path(os.environ["FACTORYWAGER_HOME"]) / room).touch()
-    dry, real = fw(*line, "--dry-run", status=4), fw(*line, status=4)
+    dry, real = fw(*line, "--dry-run", status=17), fw(*line, status=17)
     errors = [each for each in (dry.err + real.err).splitlines() if each.startswith("error:")]
     assert len(errors) == 2
     assert all("/factorywager/" in each for each in errors)

@@ -180,7 +180,7 @@ def test_run_delivers_a_file_secret_with_mode_400_and_deletes_it_afterwards(with
 
 def test_a_memory_file_cannot_be_modified(with_key: CommandLine) -> None:
     code = "import os; os.chmod(os.environ['TLS_KEY'], 0o600); os.open(os.environ['TLS_KEY'], os.O_RDWR)"
-    done = with_key.fw("run --files=memory", sys.executable, "-c", code, status=(0, 1))  # not every user can open it
+    done = with_key.fw("run --files=memory", sys.executable, "-c", code, status=(0, 1))  # opening alone may succeed
     reading = with_key.fw(
         "run --files=memory", sys.executable, "-c", "import os; os.truncate(os.environ['TLS_KEY'], 0)", status=1
     )

@@ -58,12 +58,12 @@ def test_run_rejects_two_secrets_with_the_same_file_name(command: CommandLine) -
     _declare(command, '[secrets]\nONE = { as = { file = "key" } }\nTWO = { as = { file = "key" } }')
     _store(command, "ONE", "made-up-1")
     _store(command, "TWO", "made-up-2")
-    _assert_rejected(command.fw("run --files folder -- echo started", status=2), "would both be written")
+    _assert_rejected(command.fw("run --files folder -- echo started", status=12), "would both be written")
 
 
 def test_run_rejects_a_multiline_npm_token(command: CommandLine) -> None:
     _store(command, _REFERENCE, "made-up\nkey")
-    done = command.fw("run -- echo started", env={"npm_config_//npm.example/:_authToken": _REFERENCE}, status=2)
+    done = command.fw("run -- echo started", env={"npm_config_//npm.example/:_authToken": _REFERENCE}, status=14)
     _assert_rejected(done, "multiple lines")
 
 

@@ -161,7 +161,7 @@ def test_rename_changes_the_name_in_the_team_file_only_if_the_user_confirms(stor
         fw(line)
 
     answer_at_terminal(monkeypatch, agrees=agrees)
-    fw("rename PLAIN NEW")
+    fw("rename PLAIN NEW", status=0 if agrees else CanceledError.exit_status)
     assert fw("list --store team --service shop --names").out.strip() == team_name
 
 

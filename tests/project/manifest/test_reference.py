@@ -126,7 +126,7 @@ def test_the_example_runs_as_documented(shop: CommandLine) -> None:
 
 def test_the_example_s_prod_profile_requires_a_reason_and_composes_the_url(shop: CommandLine) -> None:
     shop.fw("check --profile prod", status=2)  # nobody says why
-    found = _statuses(shop, "--profile", "prod", "--reason", "a test", status=2)
+    found = _statuses(shop, "--profile", "prod", "--reason", "a test", status=4)
     assert found["DB_PASSWORD"] == "failed"  # no package brings `openbao`, which may have it
     shop.env |= {"DB_HOST": "db.internal", "DB_PASSWORD": "made-up-and-long-enough"}
     line = ("run", "--profile", "prod", "--reason", "a test", "--only", "DATABASE_URL", "printenv", "DATABASE_URL")

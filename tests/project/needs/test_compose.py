@@ -210,7 +210,7 @@ def test_reported_columns_count_characters_not_bytes() -> None:
 def test_init_and_check_report_an_invalid_compose_file_without_quoting_its_values(command: CommandLine) -> None:
     (command.directory / "compose.yaml").write_text(_WEB + "   environment: [made-up-Token-123]\n")
     (command.directory / "app.py").write_text("import os\nos.environ['ONE']\n")
-    named = command.fw("init --from compose.yaml", status=2)
+    named = command.fw("init --from compose.yaml", status=14)
     made, checked = command.fw("init"), command.fw("check --code --offline")
     assert "[secrets.ONE]" in (command.directory / "factorywager.toml").read_text()
     assert "1 variable, 1 warning" in checked.err
