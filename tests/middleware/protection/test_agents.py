@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import closing
 
+from factorywager.errors import LockedError
 from factorywager.model.ref import HELPERS_SERVICE
 from factorywager.model.settings import BROKER_ENV
 from factorywager.stores.vault.store import VaultStore
@@ -30,7 +31,7 @@ def test_a_command_behind_the_broker_does_not_prompt(command: CommandLine) -> No
     command.env |= {"FACTORYWAGER_STORE": "vault", "DISPLAY": ":made-up"}
     request = b"protocol=https\nhost=example.test\n"
 
-    done = command.fw("helper git get", stdin=request, env={BROKER_ENV: ""})
+    done = command.fw("helper git get", stdin=request, env={BROKER_ENV: ""}, status=LockedError.exit_status)
     assert "protected" in done.err
     assert _VALUE not in done.text
     assert not pinentry.with_suffix(".started").exists()

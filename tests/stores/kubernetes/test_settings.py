@@ -150,7 +150,7 @@ def test_store_works_if_the_cluster_url_has_a_path_prefix(
 def test_get_reports_api_not_found_if_the_cluster_url_has_a_wrong_path(shell: CommandLine, gateway: Gateway) -> None:
     gateway.prefix = "/moved"
     assert shell.shell("kubectl get secret").status != 0
-    assert "the Kubernetes API was not found" in shell.fw("get TOKEN", *_STORE, status=10).err
+    assert "the Kubernetes API was not found" in shell.fw("get TOKEN", *_STORE, status=17).err
 
 
 def test_open_store_ignores_a_change_of_the_current_kubeconfig_context_until_closed(cluster: Namespace) -> None:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.errors import UnavailableError
+from factorywager.errors import PlatformError
 from factorywager.flow import Pause
 from factorywager.stores.secret_service import kwallet
 from harness.in_process import fw
@@ -35,7 +35,7 @@ def run_with_a_kill(wallet, monkeypatch):
             patch.setattr(kwallet, "_PATHS", ("/nowhere",))
             patch.setattr(kwallet, "_AUTOSAVE_DELAY", 1)
             patch.setattr(kwallet, "Pause", lambda seconds: wallet.restart() or Pause(0))
-            done = fw(line, status=UnavailableError.exit_status)
+            done = fw(line, status=PlatformError.exit_status)
         assert "KWallet stopped" in done.err, done.err
 
     return run

@@ -61,8 +61,8 @@ def test_fw_run_gets_team_secrets_once_a_new_member_is_added_and_pulls(command: 
     nina = Person(command.directory, "nina")
     command.git("clone -q", alice.directory, nina.directory)
     run = "run printenv API_TOKEN"
-    for line, status in (("check", 3), ("setup", 8), (run, 3)):
-        said = nina.fw(line, status=status).output
+    for line in ("check", "setup", run):
+        said = nina.fw(line, status=3).output
         assert "you do not have a team key yet" in said
         assert "run `fw team key` to create one, then ask a member to add you with `fw team add`" in said
     # a job that is no member has the value in its environment; an optional one may be missing

@@ -123,5 +123,5 @@ def test_no_backup_is_written_if_its_plugin_fails(command: CommandLine, plugin: 
     assert "age-plugin-mock exited unexpectedly" in done.err, done.err
     done = command.fw("vault backup file --dry-run --to", encode_bech32("age1made-up", bytes(33)), status=10)
     assert "age-plugin-made-up is not installed" in done.err, done.err
-    command.fw("vault backup file", f"--to={encode_bech32('age1../mock', bytes(33))}", status=2)
+    command.fw("vault backup file", f"--to={encode_bech32('age1../mock', bytes(33))}", status=3)  # read as a path
     assert not (command.directory / "file").exists()
