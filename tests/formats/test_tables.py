@@ -175,9 +175,9 @@ def test_invalid_csv_error_states_the_cause_and_has_a_hint(text: str, what: str)
 def test_migrate_column_option_selects_the_password_column(command: CommandLine) -> None:
     file = command.directory / "list.csv"
     file.write_text("Sitio,Llave\nGitHub,hunter-21\n")
-    refused = command.fw("migrate --secrets list.csv", status=2)
+    refused = command.fw("migrate --secrets list.csv", status=14)
     assert "--column NAME" in refused.err
-    wrong = command.fw("migrate --secrets list.csv --column Clave", status=2)
+    wrong = command.fw("migrate --secrets list.csv --column Clave", status=14)
     assert "column not found: clave" in wrong.err
     done = command.fw("migrate --secrets --replace list.csv --column Llave --json")
     document = done.json()

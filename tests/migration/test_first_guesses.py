@@ -50,7 +50,7 @@ def test_set_fails_and_stores_nothing_if_the_profile_option_does_not_apply(
     command: CommandLine, manifest: str, options: str
 ) -> None:
     write(command, {"factorywager.toml": manifest} if manifest else {})
-    command.fw(f"set key --profile {options}", stdin="made-up", status=2)
+    command.fw(f"set key --profile {options}", stdin="made-up", status=2 if manifest else 3)
     assert command.fw("list --all --names").out == b""
 
 

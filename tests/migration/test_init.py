@@ -556,7 +556,6 @@ def test_two_variables_never_share_an_entry_by_accident(command: CommandLine) ->
             assert command.fw("get", name).out == stored
         command.fw("import --undo")
         assert (command.directory / ".env").read_text() == text
-    command.fw("init")
     command.fw("set TF_VAR_db_password", stdin="one")
     command.fw("set TF_VAR_DB_PASSWORD", stdin="two")
     assert command.fw("run -- printenv TF_VAR_db_password").out == b"one\n"

@@ -88,8 +88,8 @@ def test_second_migrate_reports_that_every_secret_is_already_a_reference(command
 
 def test_a_second_migrate_reports_a_remaining_duplicate_line_again(command: CommandLine) -> None:
     (command.directory / ".env").write_text("A_TOKEN=made-up-1\nA_TOKEN=made-up-2\n")
-    command.fw("migrate --replace")
-    done = command.fw("migrate")
+    command.fw("migrate --replace", status=EXIT_FOUND)
+    done = command.fw("migrate", status=EXIT_FOUND)
     assert "Skipped A_TOKEN: duplicate lines with different values" in done.err
 
 

@@ -23,6 +23,6 @@ def test_migrate_and_import_overwrite_a_keyring_entry_that_lost_its_value(
     (tmp_path / ".env").write_text("API_TOKEN=k3Jd8sLq0Zx7Vb2Nm5Tg\n")
     with keyring.raw() as raw:
         raw.create(bun_attributes("local.shop", "api-token"), b"")
-    assert "the value was lost" in command.fw("get api-token --service local.shop").err
+    assert "the value was lost" in command.fw("get api-token --service local.shop", status=14).err
     command.fw(*words, "--service", "local.shop")
     assert command.fw("get api-token --service local.shop").out == b"k3Jd8sLq0Zx7Vb2Nm5Tg\n"

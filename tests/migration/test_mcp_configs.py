@@ -229,7 +229,7 @@ def test_reimport_reuses_the_fw_run_wrapper_and_needs_force_flag_for_a_changed_t
     project.fw("import .mcp.json")
     assert (observe_servers(project, file), file.read_text().count('"run"')) == (before, 1)
     file.write_text(file.read_text().replace("fw://local.project.mcp/claude.a.token", OTHER))
-    assert "a different value is already stored" in project.fw("import .mcp.json").err
+    assert "a different value is already stored" in project.fw("import .mcp.json", status=12).err
     project.fw("import .mcp.json --force")
     assert observe_servers(project, file)["a"][1]["TOKEN"] == OTHER
 
@@ -287,7 +287,7 @@ def test_undo_does_not_drop_the_token_of_a_deleted_server(project: CommandLine) 
     file = write_config(project.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
     project.fw("import .mcp.json")
     write_config(file)
-    assert "no longer refers to every imported secret" in project.fw("import --undo").err
+    assert "no longer refers to every imported secret" in project.fw("import --undo", status=12).err
     assert project.fw("get fw://local.project.mcp/claude.a.token").out.strip() == TOKEN.encode()
 
 
@@ -331,14 +331,14 @@ def test_imported_server_masks_its_token_under_the_broker_and_reports_a_deleted_
 @long
 def test_import_without_arguments_and_scan_suggest_importing_the_mcp_config(project: CommandLine) -> None:
     write_config(project.directory / ".cursor/mcp.json", a=make_server(TOKEN=TOKEN))
-    assert "`fw import .cursor/mcp.json`" in project.fw("import").err
-    assert "`fw import .cursor/mcp.json`" in project.fw("scan .").err
+    assert "`fw import .cursor/mcp.json`" in project.fw("import", status=3).err
+    assert "`fw import .cursor/mcp.json`" in project.fw("scan .", status=20).err
 
 
 @long
 def test_import_keeps_the_token_in_the_file_if_fw_is_not_in_path(project: CommandLine) -> None:
     file = write_config(project.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
-    assert "fw is not in PATH" in project.fw("import .mcp.json", env={"PATH": str(project.directory)}).err
+    assert "fw is not in PATH" in project.fw("import .mcp.json", env={"PATH": str(project.directory)}, status=10).err
     assert TOKEN in file.read_text()
 
 

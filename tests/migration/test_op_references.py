@@ -220,7 +220,7 @@ def test_fw_run_warns_once_of_a_1password_reference_in_a_shell_variable(
 @pytest.mark.parametrize("value", ["op://dev/shop/token", "postgres://a:op://dev/shop/token@db"])
 def test_migrate_does_not_store_a_reference(command: CommandLine, value: str) -> None:
     _write(command, f"TOKEN={value}\n")
-    assert "1Password" in command.fw("migrate --all").err
+    assert "1Password" in command.fw("migrate --all", status=0 if value.startswith("op:") else 20).err
     command.fw("get token", status=3)
 
 

@@ -62,7 +62,7 @@ def test_import_stores_env_production_in_the_production_profile_in_either_order(
     (command.directory / ".env").write_text(_KEY)
     production = command.directory / ".env.production"
     production.write_text("API_KEY=made-up-production-1\n")
-    refused = command.fw("migrate --replace --declare", *files)
+    refused = command.fw("migrate --replace --declare", *files, status=12)
     assert refused.err.endswith("hint: migrate the files one at a time\n")
     for file in files:
         command.fw("import", file)
@@ -105,7 +105,7 @@ def test_fw_run_passes_the_values_that_migrate_left_in_the_dotenv_file(command: 
     (command.directory / ".env").write_text(
         f"{_KEY}B_TOKEN=made-up-b\nC_URL=redis://:${{C_PASSWORD:-made-up-c}}@localhost\n"
     )
-    done = command.fw("migrate --replace --declare --except B_TOKEN")
+    done = command.fw("migrate --replace --declare --except B_TOKEN", status=20)
     assert "Skipped C_URL: " in done.err
     assert "Teammates will be asked" not in done.err  # they have to type every secret
     line = 'echo "$API_KEY $B_TOKEN $C_URL"'

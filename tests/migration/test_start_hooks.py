@@ -289,7 +289,7 @@ def test_setup_run_by_an_agent_does_not_make_start_hooks_trust_the_worktree(user
     user.fw("agent run -- fw setup")
     create_environment(user)
     user.fw("agent run -- fw integrate python", status=4)
-    assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py").err
+    assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py", status=1).err
 
 
 @pytest.mark.long
@@ -398,7 +398,7 @@ def test_import_run_by_an_agent_does_not_make_start_hooks_trust_the_checkout(use
     create_environment(user)
     user.fw("integrate node")
     run_as_agent(user, "fw import --yes")
-    assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py").err
+    assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py", status=1).err
     user.fw(step)
     assert SECRET in user.fw("run --changes -- python main.py").text
 
@@ -415,7 +415,7 @@ def test_migrate_run_by_an_agent_stores_the_secret_but_start_hooks_distrust_the_
     write(
         user, {"factorywager.toml": f'[project]\nname = "shop"\nservice = "{service}"\n[secrets]\nAPI_TOKEN = {{}}\n'}
     )
-    assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py").err
+    assert "you have not imported or set up this checkout" in user.fw("run --changes -- python main.py", status=1).err
 
 
 @pytest.mark.long

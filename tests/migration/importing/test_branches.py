@@ -81,7 +81,7 @@ def test_command_that_fw_run_suggests_in_a_new_worktree_makes_the_secrets_availa
     secrets = read_secrets(user)
     user.shell(f"git worktree add -q --detach '../a feature' {branch}")
     user.directory = tmp_path / "a feature"
-    user.shell(user.fw("run -- true").err.split("`")[1])
+    user.shell(user.fw("run -- true", status=3).err.split("`")[1])
     assert read_secrets(user) == secrets
 
 

@@ -232,7 +232,7 @@ def test_import_warns_if_tests_load_env_test_instead_of_env(command: CommandLine
 def test_fw_run_omits_a_secret_and_suggests_import_if_dotenv_has_it_in_plaintext_again(command: CommandLine) -> None:
     import_files(command, {**NEXT, ".env": f"API_KEY={SECRET}\n"})
     write(command, {".env": f"API_KEY={OTHER}\n"})
-    done = command.fw("run -- printenv API_KEY")
+    done = command.fw("run -- printenv API_KEY", status=1)  # from printenv
     assert done.out == b""
     assert "`fw import .env`" in done.err
     assert OTHER not in done.err
@@ -276,7 +276,7 @@ def test_setup_starts_from_the_example_and_asks_only_for_secrets(clone: CommandL
 
 def test_sample_values_need_no_entry_and_cause_no_warning(clone: CommandLine) -> None:
     write(clone, {".env": "API_KEY=sample\n"})
-    done = clone.fw("run -- printenv API_KEY", env={"DATABASE_URL": "of-ci"})
+    done = clone.fw("run -- printenv API_KEY", env={"DATABASE_URL": "of-ci"}, status=1)  # from printenv
     assert (done.out, done.err) == (b"", "")
     clone.fw("set API_KEY", stdin=SECRET)
     done = clone.fw("run -- printenv API_KEY", env={"DATABASE_URL": "of-ci"})

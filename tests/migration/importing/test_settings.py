@@ -108,7 +108,7 @@ def test_export_writes_a_private_file(shop: CommandLine, form: str) -> None:
     assert SECRET in read(shop, "out"), done.err
     assert os.stat(shop.directory / "out").st_mode & 0o777 == 0o600
     assert form == "github" or done.out == b""
-    assert "already exists" in shop.fw(*words).err
+    assert "already exists" in shop.fw(*words, status=12).err
     shop.fw(*words, "--force")
 
 

@@ -88,7 +88,7 @@ def test_commands_agree_with_the_loader(loader: str, command: CommandLine, monke
     for name, value in command.env.items():
         monkeypatch.setenv(name, value)
     for name in random.sample(sorted(lines), 25):
-        done = fw("get", name)
+        done = fw("get", name, status=(0, 3))  # some of the random lines set nothing
         assert _compare({name: done.text.removesuffix("\n")}, {name: expected[name]}, done.err, lines) == []
 
     dotenv.write_text(imported)
@@ -180,13 +180,13 @@ def test_a_worktree_follows_a_link_to_the_main_dotenv_and_warns_of_other_links(c
     command.directory = worktree
     show = "import json, os; print(json.dumps(dict(os.environ)))"
 
-    def read_all() -> list[tuple[Values, str]]:
+    def read_all(export_status: int = 0) -> list[tuple[Values, str]]:
         words = [sys.executable, "-c", f"import factorywager; factorywager.load(); {show}"]
         loaded = subprocess.run(words, cwd=worktree, env=command.env, capture_output=True, check=True, timeout=120)
         results = [
             Result(0, loaded.stdout, loaded.stderr.decode()),
             command.fw("run --", sys.executable, "-c", show),
-            command.fw("export --secrets --format json"),
+            command.fw("export --secrets --format json", status=export_status),
         ]
         return [({name: json.loads(done.out or "{}").get(name) for name in expected}, done.err) for done in results]
 
@@ -195,4 +195,5 @@ def test_a_worktree_follows_a_link_to_the_main_dotenv_and_warns_of_other_links(c
 
     (worktree / ".env").unlink()
     (worktree / ".env").symlink_to((project.root / ".env").rename(project.root / "other.env"))
-    assert [(values["PORT"], "links out" in messages) for values, messages in read_all()] == [(None, True)] * 3
+    results = read_all(export_status=3)
+    assert [(values["PORT"], "links out" in messages) for values, messages in results] == [(None, True)] * 3
