@@ -292,7 +292,7 @@ def test_setup_skips_a_variable_with_an_empty_answer(start: Start, project: Comm
     terminal.expect("Value for MAYBE: ")
     terminal.type("typed\n")
     assert terminal.end() == 3
-    assert _statuses(project)["MAYBE"] == "resolved"
+    assert _statuses(project, status=3)["MAYBE"] == "resolved"
     assert _statuses(project, status=3)["PORT"] == "missing_required"
 
 

@@ -332,13 +332,13 @@ def test_imported_server_masks_its_token_under_the_broker_and_reports_a_deleted_
 def test_import_without_arguments_and_scan_suggest_importing_the_mcp_config(project: CommandLine) -> None:
     write_config(project.directory / ".cursor/mcp.json", a=make_server(TOKEN=TOKEN))
     assert "`fw import .cursor/mcp.json`" in project.fw("import", status=3).err
-    assert "`fw import .cursor/mcp.json`" in project.fw("scan .", status=20).err
+    assert "`fw import .cursor/mcp.json`" in project.fw("scan .", status=21).err  # no secret to search for
 
 
 @long
 def test_import_keeps_the_token_in_the_file_if_fw_is_not_in_path(project: CommandLine) -> None:
     file = write_config(project.directory / ".mcp.json", a=make_server(TOKEN=TOKEN))
-    assert "fw is not in PATH" in project.fw("import .mcp.json", env={"PATH": str(project.directory)}, status=10).err
+    assert "fw is not in PATH" in project.fw("import .mcp.json", env={"PATH": str(project.directory)}, status=17).err
     assert TOKEN in file.read_text()
 
 

@@ -81,7 +81,7 @@ def test_command_that_fw_run_suggests_in_a_new_worktree_makes_the_secrets_availa
     secrets = read_secrets(user)
     user.shell(f"git worktree add -q --detach '../a feature' {branch}")
     user.directory = tmp_path / "a feature"
-    user.shell(user.fw("run -- true", status=3).err.split("`")[1])
+    user.shell(user.fw("run -- true").err.split("`")[1])
     assert read_secrets(user) == secrets
 
 
@@ -128,7 +128,7 @@ def test_branch_without_a_manifest_reads_but_cannot_write_the_main_branchs_team_
     share = "fw team init ada; fw secret copy API_TOKEN --to-store team; fw delete API_TOKEN --yes"
     user = import_on_main(tmp_path, COMMENTS | DOTENV | {"src/app.py": ""}, then=share)
     assert read_secrets(user) == {"API_TOKEN": SECRET}
-    user.fw("set API_TOKEN --store team", stdin=OTHER, status=4)
+    user.fw("set API_TOKEN --store team", stdin=OTHER, status=3)
     assert user.shell("git status --porcelain") == ""
     user.directory /= "src"
     assert read_secrets(user) == {"API_TOKEN": SECRET}

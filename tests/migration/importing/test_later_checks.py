@@ -120,8 +120,8 @@ def test_a_value_that_is_built_from_a_secret_is_not_missing(tmp_path):
 def test_check_fails_where_run_cannot_deliver_a_value(tmp_path):
     user = import_project(tmp_path, PYTHON | COMPOSE | {"Makefile": "include .env\nexport\n", ".env": DOTENV})
     user.fw("set API_TOKEN", stdin="a$b${c}'\"#")
-    user.fw("run -- true", status=14)
-    assert "API_TOKEN" in user.fw("check", status=14).output
+    user.fw("run -- true", status=12)
+    assert "API_TOKEN" in user.fw("check", status=12).output
 
 
 @pytest.mark.long
@@ -212,5 +212,5 @@ def test_setup_keeps_a_comment_that_is_not_utf_8(tmp_path):
 def test_setup_does_not_edit_a_file_in_utf_16(tmp_path):
     user = import_project(tmp_path, PYTHON | {".env": DOTENV})
     (user.directory / ".env").write_bytes(raw := "API_TOKEN=\r\n".encode("utf-16"))
-    assert "save it as UTF-8" in user.fw("setup API_TOKEN").err
+    assert "save it as UTF-8" in user.fw("setup API_TOKEN", status=2).err
     assert (user.directory / ".env").read_bytes() == raw

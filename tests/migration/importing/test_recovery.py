@@ -147,6 +147,6 @@ def test_killed_import_is_not_resumed_by_a_dry_run_or_by_an_agent(command: Comma
     _write_files(command)
     _kill_after_swap(command, ".env")
     before = {path.name: path.read_text() for path in command.directory.iterdir()}
-    assert "without --dry-run" in command.fw("import --dry-run").err
-    command.fw("import --except API_TOKEN", env={BROKER_ENV: "1"}, status=4)
+    assert "without --dry-run" in command.fw("import --dry-run", status=12).err
+    command.fw("import --except API_TOKEN", env={BROKER_ENV: "1"}, status=12)
     assert {path.name: path.read_text() for path in command.directory.iterdir()} == before
