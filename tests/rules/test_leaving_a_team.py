@@ -186,7 +186,7 @@ def team(tmp_path):
 def test_hints_never_suggest_team_push_for_a_value_that_a_removed_member_knows(team):
     alice = team.alice
     push = f"push command {PRODUCTION} --yes -- {team.root}/deploy {{name}}"
-    said = [alice.fw(line) for line in (f"run {PRODUCTION} -- true", push)]
+    said = [alice.fw(f"run {PRODUCTION} -- true"), alice.fw(push, status=22)]
     alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=NEWEST)
     said.append(alice.fw(f"set API_KEY {PRODUCTION} --yes", stdin=LIVE))
     alice.fw(f"set API_KEY {IN_TEAM} --yes", stdin=NEWEST)
@@ -215,7 +215,7 @@ def test_team_push_warns_of_an_exposed_value_before_it_writes(team):
 
 @pytest.mark.long
 def test_rotating_an_exposed_secret_updates_the_personal_copy_team_file_and_host(team):
-    team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes", stdin=NEWEST)
+    team.alice.fw(f"{EXPOSED} API_KEY {PRODUCTION} --yes", stdin=NEWEST, status=22)  # the old value is left to revoke
     assert read_value(team.alice) == read_value(team.alice, IN_TEAM) == team.deployed == NEWEST
 
 

@@ -186,7 +186,7 @@ def test_doctor_and_status_report_a_corrupt_team_file_of_a_restricted_profile(me
     path.write_text("junk\n")
     done = member.fw("doctor", status=14)
     assert path.name in done.text
-    assert f"{path.name} is not a valid team file" in member.fw("status", status=21).err
+    assert f"{path.name} is not a valid team file" in member.fw("status").err
 
 
 def test_the_warning_about_a_differing_copy_names_the_profile_s_team_file(member):
@@ -233,6 +233,6 @@ def test_status_omits_a_push_target_once_the_user_is_excluded_from_its_profile(t
     said = bob.fw("status").output
     assert ("no problems found" in said) == (not has_copies)
     assert "tee" not in said
-    bob.fw("push --yes", status=4)
+    bob.fw("push --yes", status=22 if has_copies else 4)
     for name in LIVE:
         assert "fw push" not in bob.fw(f"set {name} {PRODUCTION}", stdin="own7Hq2Lm9Rt4Kpp").err

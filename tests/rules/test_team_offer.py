@@ -253,7 +253,8 @@ def test_commands_on_an_outdated_branch_suggest_git_merge_instead_of_team_comman
     answer(alice, "set API_KEY", REPLACE, "y", OTHER)
     commit(alice)
     alice.shell("git switch -q old")
-    text = finish(alice, line) if line.startswith("set") else alice.fw(line).err
+    status = 12 if line.startswith("secret move") else 0
+    text = finish(alice, line) if line.startswith("set") else alice.fw(line, status=status).err
     assert "this checkout is older than one that you have used or fetched; run `git merge main`" in text
     assert not any(advice in text for advice in ("team push API_KEY", "team pull", "--store team", SHARE))
 

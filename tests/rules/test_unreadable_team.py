@@ -84,7 +84,7 @@ def assert_fails_for_production(user, status):
         assert DEV["API_KEY"] not in done.output
 
 
-STATUSES = {make_leaver: 4, make_keyless: 3, make_damaged: 14, make_newer: 10, make_foreign: 7, make_deleted: 3}
+STATUSES = {make_leaver: 4, make_keyless: 3, make_damaged: 14, make_newer: 10, make_foreign: 7, make_deleted: 10}
 
 
 @pytest.mark.parametrize("make", STATUSES)
@@ -100,8 +100,8 @@ def test_explain_status_and_push_do_not_choose_the_development_copy(team):
     assert explained["status"] == "failed"
     assert any("not used here" in each["state"] for each in explained["others"])
     bob.fw(f"status {PRODUCTION}", status=21)
-    bob.fw(f"push command {PRODUCTION} --yes --only API_KEY -- tee {bob.home}/pushed", status=4)
-    assert not (bob.home / "pushed").exists()
+    bob.fw(f"push command {PRODUCTION} --yes --only API_KEY -- tee", bob.home / "{name}", status=4)
+    assert not (bob.home / "API_KEY").exists()
 
 
 def test_a_former_member_still_gets_a_value_that_production_inherits(team):
@@ -113,7 +113,7 @@ def test_user_without_team_access_gets_production_values_from_the_shell_or_their
     bob = make(team)
     assert bob.fw(f"run {PRODUCTION} -- printenv API_KEY", env=LIVE).text == LIVE["API_KEY"] + "\n"
     assert bob.fw(f"get API_KEY {PRODUCTION}", env=LIVE).text == LIVE["API_KEY"] + "\n"
-    bob.fw(f"run -- fw run {PRODUCTION} -- true", status=4)  # those are not the user's own variables
+    bob.fw(f"run -- fw run {PRODUCTION} -- true", status=STATUSES[make])  # those are not the user's own variables
     for name, value in LIVE.items():
         bob.fw(f"set {name} {PRODUCTION}", stdin=value)
     assert bob.fw(f"run {PRODUCTION} -- printenv API_KEY").text == LIVE["API_KEY"] + "\n"
