@@ -13,23 +13,18 @@ from factorywager.testing.waiting import WAIT_TIMEOUT, eventually
 __all__ = ["WAIT_TIMEOUT", "Process", "eventually"]
 
 
-def interruptible() -> None:
-    """For a child before its program: Ctrl-C ends it, even if whoever runs the tests ignores it (nohup, a job)."""
-    signal.signal(signal.SIGINT, signal.SIG_DFL)
-
-
 class Process:
     """A running program whose stdout is read line by line on a thread of its own."""
 
     def __init__(self, argv: Sequence[str], *, env: Mapping[str, str], stdin: bytes | None = None) -> None:
         self.argv = list(argv)
+        # No `preexec_fn`: it would make Popen copy pytest's whole process, instead of using vfork.
         self._popen = subprocess.Popen(
             self.argv,
             env=dict(env),
             stdin=subprocess.DEVNULL if stdin is None else subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
-            preexec_fn=interruptible,
         )
         self.pid = self._popen.pid
         self.lines: list[str] = []

@@ -13,7 +13,7 @@ import pytest
 
 from harness.behaviours import line, lives
 from harness.command_line import CommandLine
-from harness.process import WAIT_TIMEOUT, eventually, interruptible
+from harness.process import WAIT_TIMEOUT, eventually
 
 pytestmark = [pytest.mark.external, pytest.mark.linux("/proc")]
 
@@ -57,7 +57,6 @@ def start(command: CommandLine) -> Iterator[Start]:
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             start_new_session=True,
-            preexec_fn=interruptible,
         )
         started.append(process)
         return process

@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from harness.process import WAIT_TIMEOUT, interruptible
+from harness.process import WAIT_TIMEOUT
 
 pytestmark = [pytest.mark.external, pytest.mark.skipif(sys.platform != "linux", reason="the test reads /proc")]
 
@@ -60,7 +60,6 @@ def test_run_mask_dies_of_the_command_s_signal_even_if_a_second_thread_receives_
         capture_output=True,
         timeout=WAIT_TIMEOUT,
         start_new_session=True,
-        preexec_fn=interruptible,
         check=False,
     )
     assert done.returncode == -signal.Signals[number]

@@ -13,7 +13,7 @@ import pytest
 
 from harness.behaviours import line, lives
 from harness.command_line import CommandLine
-from harness.process import WAIT_TIMEOUT, eventually, interruptible
+from harness.process import WAIT_TIMEOUT, eventually
 
 pytestmark = pytest.mark.external
 
@@ -67,7 +67,6 @@ def start(project: CommandLine) -> Iterator[Start]:
         process = subprocess.Popen(
             [sys.executable, "-m", "factorywager", "run", *words], env=project.env, cwd=project.directory,
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, stdin=subprocess.DEVNULL, start_new_session=True,
-            preexec_fn=interruptible,
         )  # fmt: skip
         started.append(process)
         return process

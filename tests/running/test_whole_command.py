@@ -15,7 +15,7 @@ import pytest
 from harness.behaviours import line, lives
 from harness.command_line import ON_A_MAC, CommandLine
 from harness.parts import require
-from harness.process import WAIT_TIMEOUT, interruptible
+from harness.process import WAIT_TIMEOUT
 from harness.servers.ports import free_ports
 from harness.terminal import Terminal
 
@@ -46,7 +46,7 @@ def start(shop: CommandLine) -> Iterator[Start]:
     def start_process(*argv: str) -> subprocess.Popen[bytes]:
         process = subprocess.Popen(
             argv, env=shop.env, cwd=shop.directory, stdout=subprocess.PIPE, stdin=subprocess.DEVNULL, bufsize=0,
-            start_new_session=True, preexec_fn=interruptible,
+            start_new_session=True,
         )  # fmt: skip
         started.append(process)
         return process

@@ -16,7 +16,7 @@ import pytest
 from factorywager.errors import PlatformError
 from harness.command_line import CommandLine
 from harness.parts import node_home, require, require_package
-from harness.process import WAIT_TIMEOUT, eventually, interruptible
+from harness.process import WAIT_TIMEOUT, eventually
 
 pytestmark = pytest.mark.external
 
@@ -55,7 +55,7 @@ def served(project: CommandLine, request: pytest.FixtureRequest) -> Iterator[sub
     process = subprocess.Popen(
         [sys.executable, "-m", "factorywager", "env-file", ".env", *getattr(request, "param", ())],
         env=project.env, cwd=project.directory,
-        stderr=subprocess.PIPE, text=True, start_new_session=True, preexec_fn=interruptible,
+        stderr=subprocess.PIPE, text=True, start_new_session=True,
     )  # fmt: skip
     try:
         assert process.stderr is not None
