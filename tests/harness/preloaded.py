@@ -180,11 +180,21 @@ def _import_package(name: str) -> None:
         importlib.import_module(module.name)
 
 
+def _initialize_openssl() -> None:
+    """OpenSSL builds its tables of algorithms on first use, which every fork would repeat."""
+    from cryptography.hazmat.primitives import hashes
+    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
+    hashes.Hash(hashes.SHA256()).finalize()
+    AESGCM(bytes(32)).encrypt(bytes(12), b"", None)
+
+
 def _serve(requests: socket.socket) -> None:
     for package in _PACKAGES.split():
         _import_package(f"factorywager.{package}")
     for module in _MODULES.split():
         importlib.import_module(module)
+    _initialize_openssl()
     keys.VaultHeader = cheap_header
     gc.freeze()
     waiting = selectors.DefaultSelector()
