@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -37,6 +39,18 @@ import pytest
 def test_table(number):
     with open("cases", "a") as file:
         file.write(f"{number}\\n")
+"""
+
+SAMPLED = """
+import pytest
+@pytest.mark.parametrize("number", range(40))
+def test_guard(number): pass
+@pytest.mark.sampled
+@pytest.mark.parametrize("number", [*range(40), *(pytest.param(n, marks=pytest.mark.long) for n in range(40, 80))])
+def test_table(number): pass
+@pytest.mark.sampled(2)
+@pytest.mark.parametrize("number", range(5))
+def test_costly(number): pass
 """
 
 INHERITING = """
@@ -118,6 +132,20 @@ def test_all_parameter_sets_run_unless_the_sets_option_is_given(tmp_path: Path) 
 
     assert list_cases() == list(range(40))
     assert list_cases("--sets", "4", ".") == [0, 10, 20, 30]
+
+
+@pytest.mark.long
+def test_sample_option_draws_cases_by_the_seed_from_marked_tables_only(tmp_path: Path) -> None:
+    def list_cases(*options: str) -> list[str]:
+        printed = _run(tmp_path, "--collect-only", "-q", "-m", "not long", *options, module=SAMPLED)
+        return re.findall(r"::(test_.*)", printed)
+
+    sample = list_cases("--sample", "--seed=1")
+    sizes = Counter(case.partition("[")[0] for case in sample)
+    assert sizes == {"test_guard": 40, "test_table": 10, "test_costly": 2}
+    assert list_cases("--sample", "--seed=1") == sample
+    assert list_cases("--sample", "--seed=2") != sample
+    assert len(list_cases("--seed=1")) == 85
 
 
 @pytest.mark.long

@@ -34,6 +34,7 @@ def test_global_options_are_accepted_between_the_words_of_a_subcommand() -> None
     )
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(("old", "new"), DISPLAY_NAMES.items())
 def test_old_and_new_command_names_show_the_same_help(old: str, new: str, command: CommandLine) -> None:
     first, second = (command.fw(name, "--help") for name in (old, new))

@@ -57,7 +57,8 @@ def test_every_test_cited_in_security_tests_md_exists() -> None:
 def test_ci_always_runs_a_test_of_each_claim() -> None:
     """Marks also come from fixtures, parameters and conftest.py files, so only pytest can tell."""
     files = sorted({test.partition("::")[0] for shown in TABLE.values() for test in _tests(shown)})
-    argv = [sys.executable, "-m", "pytest", "--collect-only", "-n0", "-m", "not long or smoke", *files]
+    marks = "(not long or smoke) and not sampled"
+    argv = [sys.executable, "-m", "pytest", "--collect-only", "-n0", "-m", marks, *files]
     listed = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True, timeout=280, check=True).stdout
     always_run = {line.partition("[")[0] for line in listed.splitlines()}
     assert [claim for claim, shown in TABLE.items() if shown != NOTHING and always_run.isdisjoint(_tests(shown))] == []

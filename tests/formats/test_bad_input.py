@@ -40,6 +40,7 @@ def read_damaged(form: str, times: int) -> None:
     assert 0 < good < times
 
 
+@pytest.mark.sampled(50)
 @pytest.mark.parametrize("form", NAMES)
 @pytest.mark.parametrize("other", [tool.format for tool in TOOLS])
 def test_file_of_another_format_is_parsed_or_rejected_cleanly(form: str, other: str) -> None:

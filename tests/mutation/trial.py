@@ -16,7 +16,7 @@ from .areas import ROOT
 
 LOG = ROOT / "mutation.log"
 _SELECTION = ROOT / "mutation-selection.log"
-_ALWAYS_RUN = "not long or smoke"
+_AS_IN_CI = ("-m", "not long or smoke", "--sample", "--seed=1")
 # A test that takes this much longer with a mutation is taken to hang, and fails.
 _SLOWDOWN = 10
 _LEAST_TIMEOUT = 20  # seconds
@@ -38,7 +38,7 @@ def run_pytest(*arguments: str) -> str:
     LOG.write_text("")
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
-        options = ["-n0", "-m", _ALWAYS_RUN, "-p", __name__, "--seed=1", "--tb=line", f"--basetemp={directory}/t"]
+        options = ["-n0", *_AS_IN_CI, "-p", __name__, "--tb=line", f"--basetemp={directory}/t"]
         done = subprocess.run(
             [sys.executable, "-m", "pytest", *options, *arguments],
             cwd=ROOT,

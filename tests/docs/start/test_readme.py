@@ -42,6 +42,7 @@ def _find_env_file(when: str) -> str:
     return find_block("ini", caption).removeprefix(caption)
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.smoke
 def test_readme_import_run_and_undo_commands_work_on_a_project(machine: Machine, tmp_path: Path) -> None:
     check_import_run_and_undo(machine, tmp_path)

@@ -2,7 +2,7 @@
 
 ``--share 100`` runs the full counts; the default is a twentieth of them, so that CI ends in time, and one facade
 where a test can use either.  ``--seed N`` repeats what an earlier run drew: every run prints its seed.  ``--sets N``
-takes N of each test's sets of parameters.
+takes N of each test's sets of parameters.  ``--sample`` draws a few cases of each table that has the `sampled` mark.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ _ROOT: Final = Path(__file__).parents[3]
 
 DEFAULT_SHARE: Final = 5  # percent
 _LEAST: Final = 20  # repetitions; fewer would prove nothing
+_SAMPLE_SIZE: Final = 10  # cases of a table, unless its mark has another number
 
 # Of the suites that are shipped, and so bear no marks of ours.
 _LONG: Final = frozenset({"test_eight_threads_share_one_store", "test_fifty_chains_at_once_do_not_disturb_each_other"})
@@ -38,6 +39,11 @@ def add_options(parser: pytest.Parser) -> None:
         type=int,
         metavar="N",
         help="run each test with at most N of its sets of parameters: most of what it covers",
+    )
+    parser.addoption(
+        "--sample",
+        action="store_true",
+        help="run only some cases of each test that is marked `sampled`, drawn by the seed",
     )
     parser.addoption("--seed", type=int, metavar="N", help="repeat what the run with this seed drew")
 
@@ -72,6 +78,23 @@ def thin_out(items: list[pytest.Item], most: int) -> None:
         tests.setdefault(item.nodeid.partition("[")[0], []).append(item)
     kept = {id(sets[len(sets) * at // most]) for sets in tests.values() for at in range(most)}
     items[:] = [item for item in items if id(item) in kept]
+
+
+def sample_tables(items: list[pytest.Item], run_seed: int) -> None:
+    """Keep a sample of each `sampled` table. Every process with this seed draws the same, as xdist requires."""
+    tables: dict[str, list[pytest.Item]] = {}
+    for item in items:
+        # CI does not run these, so they would use up places in the sample.
+        is_left_to_full = item.get_closest_marker("long") and not item.get_closest_marker("smoke")
+        if item.get_closest_marker("sampled") and not is_left_to_full:
+            tables.setdefault(item.nodeid.partition("[")[0], []).append(item)
+
+    dropped = set()
+    for name, cases in tables.items():
+        (size,) = cases[0].get_closest_marker("sampled").args or (_SAMPLE_SIZE,)
+        random.Random(f"{run_seed} {name}").shuffle(cases)
+        dropped.update(cases[size:])
+    items[:] = [item for item in items if item not in dropped]
 
 
 def take_one_facade(items: list[pytest.Item]) -> None:

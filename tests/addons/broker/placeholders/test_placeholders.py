@@ -18,6 +18,7 @@ pytestmark = pytest.mark.external
 _SLACK = "xoxb-123456789012-1234567890123-MadeUpMadeUpMadeUp7Qb2aZ"
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     "issuer", sorted({parse_issuer(token.name) for token in TOKENS if token not in GENERIC_TOKENS})
 )
