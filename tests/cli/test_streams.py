@@ -125,10 +125,10 @@ def test_scan_baseline_and_prove_verify_options_read_stdin_for_a_dash(command: C
     command.fw("scan --write-baseline base text")
     baseline = (command.directory / "base").read_bytes()
     command.fw("scan --baseline - text", stdin=baseline)
-    assert "standard input: " in command.fw("scan --baseline - text", stdin="no baseline", status=2).err
+    assert "standard input: " in command.fw("scan --baseline - text", stdin="no baseline", status=14).err
     report = command.fw("prove --json text", status=20).out
     command.fw("prove --verify -", stdin=report)
-    command.fw("prove --verify -", stdin=report.replace(b"text", b"txet"), status=14)
+    command.fw("prove --verify -", stdin=report.replace(b"text", b"txet"), status=7)
 
 
 @pytest.mark.parametrize(("line", "status"), [("list", 0), ("init", 3), ("team list", 3)])

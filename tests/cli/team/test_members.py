@@ -141,7 +141,7 @@ def test_team_repair_restores_a_damaged_or_deleted_team_file_of_a_restricted_pro
         file.write_text(whole.replace('"api-key","by":"alice"', '"api-key","by":"bob"') if damage == "line" else "")
         if damage == "deleted":
             file.unlink()
-    assert bob.fw(GET, status=14).out == b""
+    assert bob.fw(GET, status=10 if damage == "deleted" else 14).out == b""
     assert "fw team repair" in bob.fw("team list").text
     before = bob.read_files()
     bob.fw("team repair --dry-run")
@@ -155,7 +155,7 @@ def test_team_repair_restores_a_profiles_team_file_that_a_git_commit_deleted(res
     alice, _, _ = restricted
     alice.git(f"rm -q {PROFILE_FILE}")
     alice.git("commit -qm mistake")
-    done = alice.fw("team remove bob", status=14)
+    done = alice.fw("team remove bob", status=10)
     alice.fw(find_command(done.err, "team repair"))
     alice.fw("team remove bob")
     assert alice.fw(f"{GET} --store team").text == f"{LIVE}\n"
@@ -167,7 +167,7 @@ def test_team_repair_reports_a_profile_file_that_was_never_committed(team):
     alice.git("commit -qam incomplete")
     alice.git("push -q")
     bob.git("pull -q")
-    done = bob.fw("team repair", status=3)
+    done = bob.fw("team repair", status=10)
     assert f"{PROFILE_FILE} was never committed" in done.err
     done = bob.fw("team remove carol", status=22)
     assert "The removal is not finished" in done.err
@@ -179,7 +179,7 @@ def test_last_member_of_a_restricted_profile_can_be_readded_to_the_team_to_grant
     assert "did you mean" not in alice.fw("team remove bob --profile production", status=3).err
     alice.share()
     carol.git("pull -q")
-    assert "add alice again" in carol.fw("team remove alice").err
+    assert "add alice again" in carol.fw("team remove alice", status=22).err
     carol.fw(f"team add alice {alice.fw('team key').text}")
     carol.share()
     alice.git("pull -q")
@@ -210,7 +210,7 @@ def test_team_file_older_than_another_branchs_blocks_team_push_until_team_trust(
     for line, status in (("team trust --dry-run", 0), ("team trust", 2)):
         done = alice.fw(line, status=status)
         assert "bob" in done.output
-        alice.fw("team push API_KEY", status=12)
+        alice.fw("team push API_KEY", status=22)
     alice.fw("team trust --yes")
     alice.fw("team push API_KEY")
     alice.push_value(NEW)
@@ -223,7 +223,7 @@ def test_team_file_replaced_by_an_unrelated_one_is_rejected_until_team_trust(tea
     stranger.fw("team init mallory")
     stranger.fw(f"team add alice {alice.fw('team key').text}")
     (alice.directory / "factorywager.team").write_bytes((stranger.directory / "factorywager.team").read_bytes())
-    assert "`fw team trust`" in alice.fw("team list", status=4).err
+    assert "`fw team trust`" in alice.fw("team list", status=7).err
     done = alice.fw("team trust --yes")
     assert "mallory" in done.output
     assert alice.read_team()["me"] == "alice"

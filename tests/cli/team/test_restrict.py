@@ -110,7 +110,7 @@ def test_repeated_restrict_does_not_change_the_members(restricted):
     alice, _, carol = restricted
     before = alice.read_files()
     alice.fw("team restrict production bob")
-    for person, words, status in ((alice, "carol", 12), (alice, "", 12), (carol, "carol", 12), (carol, "alice bob", 4)):
+    for person, words, status in ((alice, "carol", 12), (alice, "", 12), (carol, "carol", 4), (carol, "alice bob", 4)):
         person.fw(f"team restrict production {words}", status=status)
         assert person.read_files().items() <= before.items()
 
@@ -140,7 +140,7 @@ def test_team_commands_at_a_monorepo_root_manage_a_profile_declared_only_by_an_a
     alice.directory = alice.directory.parent
     for line in ("team remove bob --profile production", "team remove bob"):
         command = re.search(r"`fw (rotate .*?)`", alice.fw(line).err)[1]
-        assert b"to replace" in alice.fw(command).out
+        assert b"to replace" in alice.fw(command, status=22).out
 
 
 def test_restrict_sets_the_required_version_in_every_project_of_the_team(tmp_path):

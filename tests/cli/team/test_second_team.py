@@ -80,7 +80,7 @@ def test_git_merge_of_two_unrelated_team_files_is_reported_and_team_repair_fixes
     alice.git("push -q origin HEAD:main")
     assert alice.read_team()["damaged"] == []
     bob.git("pull -q")
-    assert "`fw team trust`" in bob.fw("team list", status=4).err
+    assert "`fw team trust`" in bob.fw("team list", status=7).err
     bob.fw("team trust --yes")
     assert bob.fw("get API_KEY --store team").text == f"{DEVELOPMENT}\n"
 

@@ -107,7 +107,7 @@ def test_the_example_runs_as_documented(shop: CommandLine) -> None:
         "GITHUB_APP_KEY": "missing_optional",
     }
     assert _statuses(shop, "--profile", "dev", status=3) == missing
-    assert _statuses(shop, status=3)["DB_PASSWORD"] == "missing_required"
+    assert _statuses(shop, status=4)["DB_PASSWORD"] == "missing_required"
     shop.fw("setup DB_PASSWORD --profile dev")
     _set(shop, "stripe-key", "sk_live_" + "a1B2" * 6)
     _set(shop, "tls/private-key", _PEM)
