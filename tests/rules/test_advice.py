@@ -93,7 +93,7 @@ IN_APP = {"WEB_SECRET apps/web": NEW}
 MATE_SETS = f"mate {set_value('API_TOKEN --store team', MATES)}"
 MATE_SETS_PRODUCTION = f"mate {set_value('API_TOKEN --store team --profile production', MATES)}"
 
-# The cases of the first table of each pair run in every CI run; the others are `long`.
+# CI draws its cases from the first table of each pair; the others are `long`.
 ALONE = {
     "missing": Case(["fw delete API_TOKEN"], "fw run -- true", "is missing", {"API_TOKEN": NEW}),
     "missing in a profile": Case(
@@ -485,16 +485,18 @@ def follow_advice(shell, case):
         assert delivered not in (None, TOKEN, LIVE, WEB) if expected == ROTATED else delivered == expected, place
 
 
-def list_cases(always, sampled):
-    marked = [(always, [pytest.mark.long, pytest.mark.smoke]), (sampled, [pytest.mark.long])]
+def list_cases(in_ci, in_full):
+    marked = [(in_ci, [pytest.mark.long, pytest.mark.smoke]), (in_full, [pytest.mark.long])]
     return [pytest.param(case, id=name, marks=mark) for table, mark in marked for name, case in table.items()]
 
 
+@pytest.mark.sampled(6)
 @pytest.mark.parametrize("case", list_cases(ALONE, MORE_ALONE))
 def test_following_a_commands_printed_hint_fixes_the_reported_problem(snapshots, case):
     follow_advice(open_shell(snapshots, "alone"), case)
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("case", list_cases(IN_TEAM, MORE_IN_TEAM))
 def test_following_a_commands_printed_hint_fixes_the_reported_problem_in_a_team(snapshots, case):
     follow_advice(open_shell(snapshots, "team"), case)
