@@ -8,6 +8,7 @@ import shlex
 import pytest
 
 from factorywager.cli.command_tree import DESCRIPTIONS, SECTIONS, TOP_LEVEL, UTILITIES, VISIBLE, format_example
+from factorywager.cli.main import main
 from factorywager.cli.output import adapt_program_name
 from factorywager.cli.reader import parse_options, split_command_line
 from factorywager.cli.registry import GROUPS, SPELLINGS, load
@@ -18,10 +19,11 @@ COMMANDS = [name for name in DESCRIPTIONS if name not in GROUPS]
 
 
 @pytest.mark.parametrize("columns", [40, 47, 60, 80, 120, 200])
-def test_help_of_every_command_fits_the_terminal_width(columns: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_help_of_every_command_fits_the_terminal_width(columns: int, monkeypatch: pytest.MonkeyPatch, capfd) -> None:
     monkeypatch.setenv("COLUMNS", str(columns))
-    shown = "".join(fw(f"help {name}").text + fw(name, "--help").text for name in ("", "--all", *DESCRIPTIONS))
-    lines = [line.strip() for line in shown.splitlines() if len(line) > columns]
+    for name in ("", "--all", *DESCRIPTIONS):  # with `main`, because the in-process `fw` rejects `run --help`
+        assert main(["help", *name.split()]) == main([*name.split(), "--help"]) == 0
+    lines = [line.strip() for line in capfd.readouterr().out.splitlines() if len(line) > columns]
     commands = {adapt_program_name(command) for name in COMMANDS for command in _list_shown_commands(name)}
     # A word or a command is left to the terminal, to be copied whole.
     assert [line for line in lines if " " in line and line not in commands] == []
