@@ -25,6 +25,7 @@ from factorywager.model.home import default_vault_directory, shorten_path, vault
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.settings import Settings
 
+from .choice import get_isolated_store
 from .provider import find_keyring_name, is_system_keyring
 from .store import Store, Terms
 
@@ -111,6 +112,9 @@ class DefaultStore:
         return self._opened.get(vault) or self._opened.setdefault(vault, self._openers[vault]())
 
     def _decide(self, terms: Terms) -> Flow[_Decision]:
+        if (isolated := get_isolated_store()) is not None:
+            return _Decision(isolated, "a test has isolated this process")
+
         record = _read_record(self._settings)
         if record == VAULT:
             return _Decision(self._open(vault=True), f"remembered in {locate_default_store_file(self._settings)}")
