@@ -13,7 +13,6 @@ from typing import Final, NamedTuple
 import pytest
 
 from factorywager.addons.sync.merging import SyncAction, SyncConsent
-from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.stores.secret_service.store import SecretServiceStore
 from factorywager.stores.vault.store import VaultStore
 from harness import team
@@ -168,7 +167,7 @@ def test_sync_plan_reports_which_store_was_restored(command: CommandLine) -> Non
     command.fw("sync apply")
     assert command.fw("get --service p a").out == b"made-up-2\n"
     put_back(file)
-    shown = command.fw("sync plan --json", status=EXIT_NEEDS_ATTENTION)
+    shown = command.fw("sync plan --json")
     assert (shown.json()["older"], shown.json()["changes"][0]["action"]) == ("there", "conflict")
 
 

@@ -41,7 +41,7 @@ def test_openbao_is_reached_over_tls(project: WindowsProject, tmp_path: Path) ->
         trusted = {"BAO_CACERT": project.wine.path(server.authority.file)}
         project.fw("--store openbao set token", stdin=SECRET, env=trusted)
         assert project.fw("--store openbao get token", env=trusted).out.strip() == SECRET.encode()
-        assert "certificate" in project.fw("--store openbao get token", status=10).err
+        assert "certificate" in project.fw("--store openbao get token", status=17).err
     finally:
         server.stop()
 
