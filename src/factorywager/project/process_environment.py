@@ -30,7 +30,7 @@ def set_variables(
     imported: Collection[str] = ()
     warnings: list[str] = []
     if resolver.manifest.dotenvs:
-        from .dotenv.delivery.loading import begin_delivery, is_set_by_caller, load_variables, show_warnings
+        from .dotenv.delivery.loading import begin_delivery, is_in_caller_environment, load_variables, show_warnings
         from .dotenv.delivery.unread_lines import describe_unread_lines
 
         delivery = begin_delivery(resolver, caller_environment, warnings.append, override=override)
@@ -54,7 +54,7 @@ def set_variables(
             unread_lines = [
                 line
                 for line in describe_unread_lines(resolver, delivery.router, variables)
-                if override or not is_set_by_caller(delivery, caller_environment, line.variable)
+                if override or not is_in_caller_environment(delivery, caller_environment, line.variable)
             ]
             show_warnings(warnings, unread_lines)
         for name, outcome in files.items():
