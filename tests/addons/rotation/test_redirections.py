@@ -1,10 +1,10 @@
-"""A rotation logs in nowhere if the app's client may be sent to another server than its URL names."""
+"""A rotation changes nothing if the app's client may be using another server than its URL names."""
 
 from __future__ import annotations
 
 import os
 from pathlib import Path
-from unittest.mock import Mock
+from unittest.mock import MagicMock, Mock
 
 import pytest
 
@@ -12,7 +12,13 @@ from addons.rotation.campaign import rotations, store
 from factorywager.addons.rotation.drivers.mariadb import MariaDbDriver
 from factorywager.addons.rotation.drivers.postgresql import PostgresDriver
 from factorywager.addons.rotation.rotations import RotationTask
-from factorywager.errors import ArgumentValueError, UnavailableError
+from factorywager.errors import (
+    ArgumentValueError,
+    AuthenticationError,
+    BestPracticeWarning,
+    PlatformError,
+    UnavailableError,
+)
 from factorywager.flow.blocking import run
 from harness.in_process import fw
 
@@ -29,6 +35,10 @@ def connect(monkeypatch: pytest.MonkeyPatch) -> Mock:
     return connect
 
 
+def _list_ports(connect: Mock) -> list[int | None]:
+    return [call.args[0].port for call in connect.call_args_list]
+
+
 def _rotate(value: str, **options: str) -> None:
     driver = "mariadb" if value.startswith("mysql") else "postgresql"
     run(rotations().rotate(RotationTask(store("login", value), driver, options)))
@@ -37,11 +47,10 @@ def _rotate(value: str, **options: str) -> None:
 @pytest.mark.parametrize(
     ("value", "variables", "cause"),
     [
-        (f"{_POSTGRES}/shop", {"PGPORT": "5433"}, "PGPORT"),
+        (f"{_POSTGRES}/shop", {"PGPORT": "none"}, "PGPORT"),
         (f"{_POSTGRES}:5433/shop", {"PGHOSTADDR": "127.0.0.2"}, "PGHOSTADDR"),
         (f"{_POSTGRES}:5433/shop?hostaddr=127.0.0.2", {}, "hostaddr"),
         ("host=127.0.0.1 hostaddr=127.0.0.2 user=app password=made-up-7Qx2", {}, "hostaddr"),
-        (f"{_MYSQL}/shop", {"MYSQL_TCP_PORT": "3307"}, "MYSQL_TCP_PORT"),
     ],
 )
 def test_rotate_fails_if_a_setting_names_another_server(connect, monkeypatch, value, variables, cause):
@@ -62,8 +71,9 @@ def test_rotate_fails_if_the_url_option_has_another_hostaddr():
     ("value", "file", "group"),
     [(f"{_POSTGRES}/shop?service=shop", ".pg_service.conf", "shop"), (f"{_MYSQL}/shop", ".my.cnf", "client")],
 )
-def test_rotate_fails_if_a_client_file_sets_another_port(value, file, group):
+def test_rotate_fails_if_a_client_file_sets_another_port(connect, value, file, group):
     Path(os.environ["HOME"], file).write_text(f"[{group}]\nport=7000\n")
+    connect.side_effect = [MagicMock()]
     with pytest.raises(ArgumentValueError, match=file):
         _rotate(value)
 
@@ -96,4 +106,36 @@ def test_rotate_fails_if_the_dotenv_file_sets_another_port(connect, monkeypatch,
     done = fw("rotate DATABASE_URL --driver postgresql --yes", status=2)
 
     assert "PGPORT" in done.err
-    connect.assert_not_called()
+    assert _list_ports(connect) == [5433]
+
+
+@pytest.mark.parametrize("answer", [MagicMock(), PlatformError("no such database")])
+@pytest.mark.parametrize(("url", "variable"), [(_POSTGRES, "PGPORT"), (_MYSQL, "MYSQL_TCP_PORT")])
+def test_rotate_fails_if_the_other_port_does_not_reject_the_login(connect, monkeypatch, url, variable, answer):
+    monkeypatch.setenv(variable, "7000")
+    connect.side_effect = [answer]
+    with pytest.raises(ArgumentValueError, match=variable):
+        _rotate(f"{url}/shop")
+    assert _list_ports(connect) == [7000]
+
+
+def test_rotate_goes_on_if_only_the_default_port_accepts_the_login(connect, monkeypatch):
+    monkeypatch.setenv("PGPORT", "7000")
+    connect.side_effect = [AuthenticationError("rejected"), MagicMock(), UnavailableError("went on")]
+    with pytest.raises(UnavailableError, match="went on"):
+        _rotate(f"{_POSTGRES}/shop")
+    assert _list_ports(connect) == [7000, None, None]
+
+
+def test_rotate_warns_and_goes_on_if_no_server_is_at_the_port_from_the_shell(connect, monkeypatch):
+    monkeypatch.setenv("PGPORT", "7000")
+    connect.side_effect = [UnavailableError("no server"), MagicMock(), UnavailableError("went on")]
+    with pytest.warns(BestPracticeWarning, match="port 7000"), pytest.raises(UnavailableError, match="went on"):
+        _rotate(f"{_POSTGRES}/shop")
+
+
+def test_rotate_fails_if_neither_port_accepts_the_login(connect, monkeypatch):
+    monkeypatch.setenv("PGPORT", "7000")
+    connect.side_effect = AuthenticationError("rejected")
+    with pytest.raises(ArgumentValueError, match="PGPORT"):
+        _rotate(f"{_POSTGRES}/shop")

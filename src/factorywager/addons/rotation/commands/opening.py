@@ -79,10 +79,12 @@ def _make_driver(session: Session, ask: _AskForValue | None, name: str, means: M
 
 def _read_address_settings(session: Session) -> Flow[dict[str, str]]:
     """Return ``PGPORT`` and the like from the project's dotenv files: the app gets them, and so must a timer."""
-    from factorywager.addons.rotation.drivers.redirections import ADDRESS_VARIABLES
+    from factorywager.addons.rotation.drivers.redirections import ADDRESS_VARIABLES, DOTENV_PREFIX
 
     outcomes = yield from current.resolver(session).read_settings(ADDRESS_VARIABLES, unlock=False)
-    return {name: outcome.value.reveal() for name, outcome in outcomes.items() if outcome.value is not None}
+    return {
+        DOTENV_PREFIX + name: outcome.value.reveal() for name, outcome in outcomes.items() if outcome.value is not None
+    }
 
 
 def _make_team_driver(session: Session, ask: _AskForValue | None, name: str, means: Means) -> Flow[Driver]:

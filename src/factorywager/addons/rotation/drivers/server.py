@@ -27,7 +27,7 @@ from factorywager.system.database_tls.policy import TlsPolicy
 
 from . import ENGINES
 from .generated import Generated
-from .redirections import reject_redirection
+from .redirections import find_other_port, reject_other_address
 
 OPTIONS: Final = {
     "url": "server and user, if the secret does not contain them: SCHEME://USER@HOST:PORT/…",
@@ -73,6 +73,7 @@ class ServerDriver(Generated):
         self._member = means.options.get("member")
         self._url = means.options.get("url")
         self._admin: str | None = None
+        self._checked_values: set[int] = set()  # hashes of those for which no other server is in question
 
         self.users: Sequence[str] = means.options.get(self.turns, ())
         if self.users:
@@ -146,6 +147,7 @@ class ServerDriver(Generated):
             ConflictError: see `examine`.
         """
         text = old.reveal()
+        yield from self.run_blocking(partial(self._require_one_server, text))
         yield from self._run_rejectable(partial(self.examine, text))
         ambiguous = find_logins(text) if self.access(text) is None else ()
         if ambiguous and not (yield from self.verify(old)):
@@ -155,6 +157,23 @@ class ServerDriver(Generated):
                 hint=f"if so, specify the user (options=url={self.schemes[0]}://USER@HOST/…); if it is an outdated "
                 f"password, replace it first with `fw set NAME --generate`",
             )
+
+    def _require_one_server(self, value: str) -> None:
+        """Raise if some clients use another port, unless only the default port's server accepts the login. Blocks."""
+        other_port = find_other_port(self.protocol, self.server_urls(value), self.port, self._means.environment)
+        # An outdated password fits neither server, but an admin could still change it on the wrong one.
+        if other_port is not None and not self.accepts(value):
+            raise other_port.make_error()
+
+    def _reject_redirection(self, urls: Sequence[SplitResult], value: str) -> None:
+        """Raise if the app may use this value on another server than that of its URLs. Blocks."""
+        reject_other_address(self.protocol, urls, self.read_options(value), self._means.environment)
+
+        # Once for each value, because the other server may count failed logins.
+        other_port = find_other_port(self.protocol, urls, self.port, self._means.environment)
+        if other_port is not None and hash(value) not in self._checked_values:
+            other_port.reject_if_usable(lambda url: self.connect(url, self.login(value)))
+            self._checked_values.add(hash(value))
 
     def _next_user(self, before: str) -> str | None:
         """The user of the next value; ``None`` if it stays."""
@@ -196,7 +215,7 @@ class ServerDriver(Generated):
             ArgumentValueError: the app may use another server.
         """
         urls = self.server_urls(value)
-        reject_redirection(self.protocol, urls, self.port, self.read_options(value), self._means.environment)
+        self._reject_redirection(urls, value)
 
         *others, last = urls
         for url in others:
