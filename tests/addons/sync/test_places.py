@@ -175,6 +175,51 @@ def test_undo_is_refused_in_another_account(laptop, development, production):
     assert development.read() == _DEVELOPMENT
 
 
+def test_the_first_sync_after_an_upgrade_continues_under_another_login_if_the_remote_is_unchanged(laptop, development):
+    development.log_in("work")
+    _sync_as_version_1_8_2(laptop)
+    laptop.fw("set API_KEY", stdin="ours")
+    development.log_in("renamed")
+    laptop.fw("store sync")
+    assert development.read() == {**_DEVELOPMENT, "API_KEY": "ours"}
+
+
+def test_another_account_gets_a_first_sync_after_an_upgrade_if_both_have_one_equal_secret(
+    laptop, development, production
+):
+    for account in (development, production):
+        account.write({"API_KEY": "equal"})
+    _sync_as_version_1_8_2(laptop)
+    laptop.fw("set API_KEY", stdin="experiment")
+    production.log_in()
+    laptop.fw("store sync", status=EXIT_NEEDS_ATTENTION)
+    assert production.read() == {"API_KEY": "equal"}
+
+
+def test_another_account_with_the_same_values_gets_a_first_sync(laptop, development, production):
+    production.write(_DEVELOPMENT)
+    laptop.fw("store sync")
+    laptop.fw("set API_KEY", stdin="experiment")
+    production.log_in()
+    laptop.fw("store sync", status=EXIT_NEEDS_ATTENTION)
+    assert production.read() == _DEVELOPMENT
+
+
+def test_a_doppler_config_is_known_at_a_new_address(laptop):
+    with ExitStack() as stack:
+        server = doppler.DopplerApi()
+        stack.callback(server.stop)
+        laptop.service = "/"
+        laptop.export({"DOPPLER_API_HOST": server.url, "DOPPLER_TOKEN": doppler.TOKEN})
+        laptop.declare("doppler")
+        server.secrets = {**_DEVELOPMENT}
+        laptop.fw("store sync")
+        laptop.fw("set API_KEY", stdin="ours")
+        laptop.export({"DOPPLER_API_HOST": server.url.replace("127.0.0.1", "localhost")})
+        laptop.fw("store sync")
+        assert server.secrets["API_KEY"] == "ours"
+
+
 def test_another_doppler_config_gets_a_first_sync_if_only_the_token_selects_it(laptop):
     with ExitStack() as stack:
         server = doppler.DopplerApi()
@@ -322,3 +367,13 @@ def test_sync_keeps_profiles_apart_on_a_remote_declared_without_a_service(laptop
         laptop.fw(f"store sync --profile {profile}")
     assert server.cli("kv", "get", "-field=value", "secret/shop/production/db-password") == "production"
     laptop.fw("get DB_PASSWORD", status=3)
+
+
+@pytest.mark.parametrize(("service", "status"), [("cloud-prod", 0), ("products", _REFUSED), ("dev-and-prod", _REFUSED)])
+def test_a_remote_named_after_a_profile_may_start_as_a_copy_of_another(laptop, service, status):
+    laptop.service = service
+    with Secrets("vault") as secrets:
+        secrets.set(service, "api-key", "copied")
+    laptop.declare("vault")
+    laptop.fw("set API_KEY", stdin="copied")
+    laptop.fw("store sync --profile production", status=status)

@@ -60,6 +60,9 @@ def is_same_remote(
     """Whether the remote is the one of the last sync, so that its differences from ``known`` are changes."""
     if has_synced_write(store, known, states):
         return True
+    # Up to 1.8.2, the record had only the settings, which change with a profile's name or a proxy's address.
+    if place.locations and not recorded.locations and _is_as_left(known, states):
+        return True
     if not place.matches(recorded):
         return False
     if place.is_certain_match(recorded):
@@ -71,6 +74,12 @@ def is_same_remote(
         for name, synced in known.items()
         if name in states
     )
+
+
+def _is_as_left(known: Mapping[str, SyncedState], states: Mapping[str, SideState]) -> bool:
+    """Whether the remote has exactly what the last sync left there. Two accounts may well share their only value."""
+    revisions = {name: state.revision for name, state in states.items()}
+    return len(known) > 1 and revisions == {name: synced.there for name, synced in known.items()}
 
 
 def has_synced_write(store: str, known: Mapping[str, SyncedState], states: Mapping[str, SideState]) -> bool:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from factorywager.errors import ConflictError
 from factorywager.model.ref import variable_to_entry_name
+from factorywager.project.dotenv.usage.modes import normalize_modes
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 
 from .places import SyncPlace, has_synced_write
@@ -56,6 +58,16 @@ def has_values_of(rival: SyncSide, own: Mapping[str, SideState], remote: Mapping
 
     # A remote with further values may be this profile's own, and a sync that only pulls exposes nothing.
     return common == remote_values.keys() or not own_values.keys() <= remote_values.keys()
+
+
+def is_named_after(remote: SyncRemote, profile: str) -> bool:
+    """Whether a remote's name or service has a profile's name, as ``[sync.prod]`` and ``shop-staging`` do."""
+    wanted = _split_words("development" if profile == DEFAULT_PROFILE else profile)
+    return wanted <= _split_words(f"{remote.name} {remote.there}")
+
+
+def _split_words(text: str) -> set[str]:
+    return normalize_modes(re.findall("[a-z0-9]+", text.lower()))
 
 
 def make_rival_error(remote: SyncRemote, profile: str) -> ConflictError:

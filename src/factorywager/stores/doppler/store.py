@@ -46,8 +46,8 @@ class DopplerStore(RestStore, BatchWriteMixin):
         """See `remote.Locates`. A service token selects the config, whose names Doppler adds to its secrets."""
         entries = yield from self._values(terms, {"secrets": ",".join(_CONFIG_NAMES)})
         names = [entries.get(secret, {}).get("computed") or "" for secret in _CONFIG_NAMES]
-        access = yield from self._identity.access(terms)
-        return [" ".join((access.url, *names))] if all(names) else []
+        # The host is left out: Doppler has a single API, so another address is a proxy for it.
+        return [" ".join(names)] if all(names) else []
 
     # --- one entry ----------------------------------------------------------------------------
 
