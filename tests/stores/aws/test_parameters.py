@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Iterator
 
 import pytest
@@ -113,6 +114,12 @@ def test_set_raises_and_keeps_the_old_value_if_aws_rejects_the_overwrite(
         with pytest.raises(StoreError):
             secrets.set("token", "made-up-new")
         assert secrets.get("token") == "made-up-old"
+
+
+def test_service_name_with_a_leading_slash_works_where_warnings_are_errors(store: ParameterStore) -> None:
+    with Secrets(store, service="/shop/strict", timeout=60) as secrets, warnings.catch_warnings(record=True):
+        warnings.filterwarnings("error", ".*is stored at", BestPracticeWarning)
+        assert secrets.get("DB_PASSWORD") is None
 
 
 def test_service_name_with_a_leading_slash_warns_and_suggests_the_name_without_it(store: ParameterStore) -> None:
