@@ -30,3 +30,13 @@ def test_run_leaves_a_setting_unset_if_the_command_may_load_it_from_prod_env(
 ) -> None:
     shop.add({".env": "PORT=3000", "prod.env": "PORT=80", **files})
     assert shop.deliver(command).variables == {}
+
+
+@pytest.mark.posix("a path in a command line")
+def test_run_leaves_a_setting_unset_if_a_script_outside_the_project_loads_prod_env(
+    shop: Checkout, tmp_path_factory: pytest.TempPathFactory
+) -> None:
+    script = tmp_path_factory.mktemp("ops") / "start.sh"
+    script.write_text("node --env-file=prod.env app.js\n")
+    shop.add({".env": "PORT=3000", "prod.env": "PORT=80"})
+    assert shop.deliver(f"sh {script}").variables == {}

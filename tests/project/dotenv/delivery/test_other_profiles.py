@@ -146,3 +146,40 @@ def test_agent_run_and_staging_export_to_a_file_omit_the_production_secret(comma
     for_this_shell = command.fw(*export)
     assert live in for_this_shell.text
     assert "API_TOKEN is also passed with production's value" in for_this_shell.err
+
+
+@pytest.mark.parametrize(
+    ("mode", "base", "is_passed"),
+    [
+        ("secrets", "PORT=1", True),
+        ("secrets", "KEY=dev # reference", True),
+        ("server", "PORT=1", True),
+        ("acme", "KEY=dev # reference", False),
+        ("prod-eu", "PORT=1", False),
+        ("qa", "PORT=1", False),
+    ],
+)
+def test_an_agent_gets_the_secret_of_a_file_that_is_not_for_a_deployment(
+    shop: Checkout, mode: str, base: str, is_passed: bool
+) -> None:
+    shop.add({".env": base, f".env.{mode}": "KEY=own # reference", "app.py": f"load_dotenv('.env.{mode}')"}, PYTHON)
+    delivered = shop.deliver("claude", is_for_agent=True)
+    assert ("own" in _list_values(delivered)) == is_passed
+
+
+def test_an_agent_gets_a_commented_secret_of_env_secrets_if_the_command_names_the_file(shop: Checkout) -> None:
+    shop.add({".env": "PORT=1", ".env.secrets": "KEY=own # comment"}, PYTHON)
+    assert shop.deliver("dotenv -f .env.secrets run claude", is_for_agent=True).variables["KEY"] == "own"
+
+
+@pytest.mark.posix("a shell script")
+@pytest.mark.parametrize("command", ["{}/data.sh build", "sh -e {}/data.sh build", "PATH={} data.sh build"])
+def test_a_script_outside_the_project_that_sources_production_s_file_gets_its_secret(
+    shop: Checkout, tmp_path_factory: pytest.TempPathFactory, command: str
+) -> None:
+    script = tmp_path_factory.mktemp("ops") / "data.sh"
+    script.write_text("#!/bin/sh\n. ./.env.production.local\n")
+    script.chmod(0o755)
+    shop.add(_FILES, NEXT)
+    delivered = shop.deliver(command.format(script.parent), profiles="staging")
+    assert delivered.variables[_PRODUCTION_LINE] == "live"

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 from typing import Final
 
+from factorywager.model.paths import identify_path
 from factorywager.project.location import is_within
 
 from .source_files import (
@@ -55,6 +56,22 @@ def collect_mentions(directory: str, top: str) -> str:
         if ".env" in text.replace("process.env", ""):
             texts.append(remove_comments(text))
     return "\n".join(texts)
+
+
+def read_started_scripts(argv: Sequence[str], environment: Mapping[str, str]) -> str:
+    """Return the code of a command's program if that is a script, and of the script in ``sh -e ../release.sh``."""
+    if not argv:
+        return ""
+    import shutil
+
+    program = shutil.which(argv[0], path=environment.get("PATH"))
+    text = read_source(identify_path(program)) if program else ""
+    texts = [text] if text.startswith("#!") else []
+
+    operand = next((word for word in argv[1:] if not word.startswith("-")), "")
+    if os.path.isfile(operand):
+        texts.append(read_source(identify_path(operand)))
+    return "\n".join(map(remove_comments, texts))
 
 
 def is_mentioned(mode: str, mentions: str) -> bool:
