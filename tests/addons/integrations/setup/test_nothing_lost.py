@@ -200,7 +200,7 @@ def test_integrate_fails_if_it_would_push_the_stored_value_out_of_the_version_hi
     ("tool", "texts", "line"),
     [
         ("aws", [None, _AWS.format(f"{USED} {OTHER}")], 3),
-        ("cargo", [None, f'[registry]\ntoken = "{USED}" # old token: {OTHER}\n'], 2),
+        ("cargo", [None, f'[registry]\ntoken = "{USED}" # old token: ghp_{"madeUp7Qb" * 4}\n'], 2),
         ("docker", ['{"auths": {"a.test": {"password": "made-up-other", "password": "made-up-used"}}}'], 1),
         ("kubectl", [f"users:\n- name: a\n  user:\n    token: {USED} # ghp_{'madeUp7Qb' * 4}\n"], 4),
         ("npm", [None, _NPM.format(f"{USED} ; ghp_{'madeUp7Qb' * 4}")], 1),
@@ -242,6 +242,23 @@ def test_integrate_succeeds_if_a_credential_has_a_comment_or_an_alternative_synt
 ) -> None:
     _write(place, tool, texts)
     place.fw("integrate", tool)
+
+
+@pytest.mark.parametrize("comment", ["# token: laptop, expires in March", f"# old token: {OTHER}"])
+@pytest.mark.parametrize("tool", ["cargo", "kubectl"])
+def test_integrate_keeps_a_comment_that_may_be_a_remark_or_a_spare_token(place: Place, tool: str, comment: str) -> None:
+    texts: dict[str, list] = {
+        "cargo": [None, f'[registry]\ntoken = "{USED}" {comment}\n'],
+        "kubectl": [f"users:\n- name: a\n  user:\n    token: {USED} {comment}\n"],
+    }
+    files = _write(place, tool, texts[tool])
+
+    assert "made-up" not in place.fw("integrate", tool).output
+    assert comment in str(_read(files))
+    assert USED not in str(_read(files))
+
+    place.fw("integrate", tool, "--undo")
+    assert _read(files) == files
 
 
 def test_a_commented_kubectl_token_stays_in_the_file(place: Place) -> None:

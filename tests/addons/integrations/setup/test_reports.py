@@ -57,7 +57,7 @@ def test_git_setup_prints_no_token_that_is_the_username(place: Place, token: str
     assert "as the password, not as the username" in output
 
     assert token not in place.fw("integrate git --undo").output
-    assert logins.read_text() == f"https://{token}:x-oauth-basic@a.test\n"
+    assert logins.read_text() == f"https://{token}:{filler}@a.test\n"
 
 
 def test_git_helper_stores_no_token_in_a_name(helpers: Helpers) -> None:
@@ -94,6 +94,19 @@ def test_integrate_pip_or_docker_neither_moves_nor_prints_a_token_used_as_the_us
     done = place.fw("integrate", tool, status={"pip": 0, "docker": 12}[tool])
     assert PLAIN_TOKEN not in done.output
     assert written in file.read_text()
+
+
+def test_docker_setup_moves_the_other_logins_and_names_the_one_whose_username_is_a_token(place: Place) -> None:
+    login = {"auth": b64encode(f"{PLAIN_TOKEN}:x-oauth-basic".encode()).decode()}
+    (file,) = _write_files(place, "docker", json.dumps({"auths": {"a.test": login, "b.test": _DOCKER_LOGIN}}))
+
+    done = place.fw("integrate docker")
+
+    assert "a.test stay in plaintext, because the username is a token" in done.unwrapped
+    assert PLAIN_TOKEN not in done.output
+    config = json.loads(file.read_text())
+    assert config["auths"]["a.test"] == login
+    assert config["credHelpers"] == {"b.test": "factorywager"}
 
 
 def test_kubectl_setup_moves_a_token_from_a_file_with_crlf_and_a_bom(place: Place) -> None:

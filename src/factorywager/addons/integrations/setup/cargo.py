@@ -29,6 +29,7 @@ from .change import (
 )
 from .files import read_text, tool_paths
 from .logins import StoredLogins
+from .round_trip import should_keep_comment
 
 PROGRAM: Final = "cargo-credential-factorywager"
 SETTING: Final = re.compile(rf"^[^#\n]*{PROGRAM}", re.MULTILINE)
@@ -37,6 +38,7 @@ _KEY: Final = "global-credential-providers"
 _PROVIDER: Final = "credential-provider"
 _DEFAULT: Final = re.compile(rf"""{_KEY}\s*=\s*\[\s*["']cargo:token["'],?\s*\]""")
 _OWN: Final = re.compile(rf"""(?:(,)|(?<=\[))\s*["'][^"'\n]*{PROGRAM}["'](\s*,)?""")  # an element of a list
+_TOKEN_COMMENT: Final = re.compile(r"""\s*token\s*=\s*(?:"[^"\\]*"|'[^']*')\s*(#.*)""", re.DOTALL)
 _PATH: Final = re.compile(rf"/[\w/.+@%:,-]*/{PROGRAM}")  # cargo takes what follows a space for an option
 
 
@@ -221,6 +223,8 @@ def _without_tokens(text: str | None, path: str, config: dict[str, Any]) -> tupl
             # An entry is named after the index, so two accounts there would end up with one token.
             if values.setdefault(format_credential_name("cargo", place), token) != token:
                 raise setting_conflict_error(path, "two registries with the same index have different tokens")
+            if (comment := _TOKEN_COMMENT.match(line)) and should_keep_comment(comment[1]):
+                left.append(comment[1])
         else:
             left.append(line)
     return ("".join(left) if values else text), values

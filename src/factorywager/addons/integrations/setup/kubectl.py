@@ -30,6 +30,7 @@ from .change import (
     strip_windows_marks,
 )
 from .logins import StoredLogins
+from .round_trip import should_keep_comment
 
 PROGRAM: Final = "factorywager"
 SETTING: Final = re.compile(r"^[^#\n]*\bcommand: .*factorywager", re.MULTILINE)
@@ -45,6 +46,7 @@ _USER: Final = re.compile(
 _CLUSTER_FIELD: Final = re.compile(r"\b(server|proxy-url|tls-server-name|certificate-authority(?:-data)?): +(\S+)")
 _COMMENT: Final = re.compile(r"(?:^|\s+)#.*")
 _COMMENT_LINE: Final = re.compile(r"^ *#.*", re.MULTILINE)
+_FIELD_COMMENT: Final = re.compile(r"""^( *)[\w-]+: +(?:"[^"\n]*"|'[^'\n]*'|[^\s"']\S*) +(#.*)""", re.MULTILINE)
 _NO_SCALAR: Final = re.compile(r"^ *[\w-]+: +[&*!|>]", re.MULTILINE)  # an anchor, an alias, a tag or a block
 _EMBEDDED_FIELDS: Final = ("token", "client-certificate-data", "client-key-data")
 _CREDENTIALS: Final = (*_EMBEDDED_FIELDS, "tokenFile", "client-certificate", "client-key", "username", "auth-provider")
@@ -311,6 +313,10 @@ def _replace_with_plugin(text: str, user: re.Match[str], name: str) -> str:
     head = user[0].removesuffix(block).rstrip("\n").removesuffix(" {}")
     # A comment may be the only copy of a spare token.
     comments = "".join(f"{line}\n" for line in _COMMENT_LINE.findall(block))
+    for field_indent, comment in _FIELD_COMMENT.findall(block):
+        if should_keep_comment(comment):
+            comments += f"{field_indent}{comment}\n"
+
     before, _, after = text.partition(user[0])
     return f"{before}{head}\n{comments}{plugin}{after}"
 

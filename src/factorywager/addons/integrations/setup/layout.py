@@ -13,6 +13,8 @@ from urllib.parse import unquote
 
 _SEPARATORS: Final = " \t\r\n\ufeff\"'{}[],:=/@"
 _TOKEN: Final = re.compile(rf"[^{re.escape(_SEPARATORS)}]+|.", re.DOTALL)
+# The store does not get the password of git's `https://TOKEN:x@host`. These come last, to keep recorded positions.
+_FILLERS: Final = ("x", "X")
 _ESCAPE: Final = re.compile(r"%[0-9A-F]{2}")
 
 
@@ -43,4 +45,4 @@ def _list_vocabulary(sources: Sequence[str | None]) -> list[str]:
     """The order is part of the journal's format.  In a URL, git writes ``%3a``, and people ``%3A`` or ``:``."""
     text = "\n".join(filter(None, sources))
     spellings = "\n".join((text, unquote(text), _ESCAPE.sub(lambda escape: escape[0].lower(), text)))
-    return list(dict.fromkeys([*_SEPARATORS, *text.splitlines(keepends=True), *_TOKEN.findall(spellings)]))
+    return list(dict.fromkeys([*_SEPARATORS, *text.splitlines(keepends=True), *_TOKEN.findall(spellings), *_FILLERS]))
