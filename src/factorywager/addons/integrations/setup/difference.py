@@ -43,6 +43,10 @@ def format_diff(before: str, after: str, signs: str = "-+", *, punctuate: bool =
             opens_bracket = number in closers
             if opens_bracket:
                 numbers_to_show.add(closers[number])
+            # A comment that is kept from a removed line may be a spare token.
+            if new[number].startswith("#") and any(line.endswith(new[number]) for line in old if line != new[number]):
+                lines.append(f"{signs[1]} # …")
+                continue
             # A line that has only moved is the user's, and may hold a credential.
             should_mask = new[number] in old and not opens_bracket
             added = _format_added_line(indented_lines[number], should_mask=should_mask, keeps_comma=bool(closers))
