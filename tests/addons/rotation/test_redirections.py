@@ -15,7 +15,6 @@ from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.errors import (
     ArgumentValueError,
     AuthenticationError,
-    BestPracticeWarning,
     PlatformError,
     UnavailableError,
 )
@@ -127,10 +126,10 @@ def test_rotate_goes_on_if_only_the_default_port_accepts_the_login(connect, monk
     assert _list_ports(connect) == [7000, None, None]
 
 
-def test_rotate_warns_and_goes_on_if_no_server_is_at_the_port_from_the_shell(connect, monkeypatch):
+def test_rotate_goes_on_if_no_server_is_at_the_port_from_the_shell(connect, monkeypatch):
     monkeypatch.setenv("PGPORT", "7000")
     connect.side_effect = [UnavailableError("no server"), MagicMock(), UnavailableError("went on")]
-    with pytest.warns(BestPracticeWarning, match="port 7000"), pytest.raises(UnavailableError, match="went on"):
+    with pytest.raises(UnavailableError, match="went on"):
         _rotate(f"{_POSTGRES}/shop")
 
 
