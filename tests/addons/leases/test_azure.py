@@ -100,7 +100,7 @@ def test_a_rejected_login_fails_with_a_hint(
     shop: CommandLine, server: Entra, login: tuple[int, dict[str, Any]], said: str, hint: str
 ) -> None:
     server.logins.append(login)
-    _is_refused(shop, said, hint, status=(2, 4, 7, 14, 17))
+    _is_refused(shop, said, hint, status=(2, 7))
 
 
 def test_an_unknown_resource_fails_with_a_hint(shop: CommandLine) -> None:
@@ -118,7 +118,7 @@ def test_an_unknown_resource_fails_with_a_hint(shop: CommandLine) -> None:
 )
 def test_an_az_login_error_fails_with_a_hint(shop: CommandLine, complaint: str, said: str, hint: str) -> None:
     _az(shop, f'echo "ERROR: {complaint}" >&2; exit 1')
-    _is_refused(shop, said, hint, status=(2, 4, 7, 14, 17))
+    _is_refused(shop, said, hint, status=(2, 7))
 
 
 def test_missing_credentials_fail_with_a_hint_to_run_az_login(shop: CommandLine) -> None:

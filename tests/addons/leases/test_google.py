@@ -103,7 +103,7 @@ def test_a_rejected_token_request_fails_with_a_hint(
     deploying: CommandLine, server: ServiceAccounts, fault: tuple[int, dict[str, Any]], said: str, hint: str
 ) -> None:
     server.faults.append(fault)
-    _is_refused(deploying, said, hint, status=(2, 4, 7, 14, 17))
+    _is_refused(deploying, said, hint, status=(2, 4, 10, 14, 17))
 
 
 def _is_refused(command: CommandLine, said: str, hint: str, *, status: Status) -> None:

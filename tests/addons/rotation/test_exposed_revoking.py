@@ -9,7 +9,7 @@ from unittest.mock import patch
 import pytest
 
 from factorywager.addons.rotation.commands import exposed_hosts, revoking
-from factorywager.errors import CanceledError, UnavailableError
+from factorywager.errors import CanceledError, CorruptError, UnavailableError
 from factorywager.operations import Operations, leaks
 from harness.colleagues import DEVELOPMENT, LIVE
 from harness.team import SOMEBODY
@@ -237,7 +237,7 @@ def test_rotate_exposed_does_not_push_to_a_host_that_lacks_the_exposed_secret(lo
     (team.root / "second").mkdir()
     team.alice.push("--profile default", "second")
     team.alice.share(OTHER, "")
-    team.alice.fw(FINISH)
+    team.alice.fw(FINISH, status=NEEDS_ATTENTION)
     assert team.deployed != LIVE
     assert (team.root / "second/API_KEY").read_text() != OTHER
 
@@ -384,7 +384,7 @@ def test_exposed_needs_attention_if_the_user_cannot_read_a_profile(tmp_path_fact
     team.carol.fw(FINISH, status=NEEDS_ATTENTION)
     team.carol.fw(f"{FINISH} {PRODUCTION}", status=NEEDS_ATTENTION)
     (team.directory / "factorywager.production.team").write_text("junk\n")
-    team.alice.fw(FINISH, status=NEEDS_ATTENTION)
+    team.alice.fw(FINISH, status=CorruptError.exit_status)
 
 
 def test_checklist_reports_a_profile_that_a_removed_member_can_still_read(tmp_path_factory):
@@ -427,4 +427,4 @@ def test_manual_revocation_is_recorded_in_the_team_store_and_the_personal_vault(
     with patch.object(leaks, "record_revocation", wraps=leaks.record_revocation) as record:
         alice.answer(f"{EXPOSED} {PRODUCTION}", "y", "y")
     assert {call.args[0].name for call in record.call_args_list} == {"team", "vault"}
-    assert "no previous" in alice.fw(f"secret revoke API_KEY {PRODUCTION} --store vault --dry-run", status=3).err
+    assert "no previous" in alice.fw(f"secret revoke API_KEY {PRODUCTION} --store vault --dry-run").err
