@@ -185,7 +185,7 @@ def test_rotate_undo_puts_the_secret_back_on_the_exposed_checklist(team: Offboar
 def test_rotate_exposed_can_finish_after_git_checkout_discards_its_team_file_change(team: Offboarding) -> None:
     team.alice.fw(f"{EXPOSED} --yes", status=22)
     team.alice.git("checkout factorywager.team")
-    done = team.alice.fw(FINISH, status=12)
+    done = team.alice.fw(FINISH, status=22)
     assert LIVE in team.valid, done
     assert "fw team trust" in done.err, done
     team.alice.fw("team trust --yes")
