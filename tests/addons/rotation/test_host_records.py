@@ -100,7 +100,7 @@ def test_rotation_waits_for_a_host_where_every_secret_was_skipped(shop: PushProj
     assert not list(Path(shop.env["FACTORYWAGER_HOME"]).glob("pushes/*/*.json"))
     shop.fw(f"push {VERCEL}", status=22)
     assert json.loads(shop.record.read_text())["targets"] == []  # all that 1.5.0 reads
-    assert "has not been pushed" in shop("push", "--check").err
+    assert "has not been pushed" in shop.fw("push --check", status=3).err
     said = rotate(shop)
     assert MAIL in list_valid(shop)
     follow(shop, said, way)
