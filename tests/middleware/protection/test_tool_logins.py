@@ -141,7 +141,7 @@ def test_credential_helper_logout_fails_and_keeps_a_protected_credential(
         shop.fw("set --service", HELPERS_SERVICE, name, stdin="fw://com.example.shop/token")
     else:
         protect_login(shop, name)
-    status = {"cargo": 0, "docker erase": 1}.get(words, ConflictError.exit_status)  # as their protocols require
+    status = {"cargo": 0, "docker erase": 1}.get(words, ConflictError.exit_status)
     done = shop.fw(f"helper {words}", stdin=text, status=status)
     assert "protected, so it was not deleted" in done.output
     assert done.status or b'"Err"' in done.out

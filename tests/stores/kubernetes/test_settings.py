@@ -258,7 +258,7 @@ def test_offline_copy_is_used_if_the_cluster_is_unreachable_but_not_for_other_er
     with cluster.server.unreachable(cluster.config):
         assert _get_cached(shell, cluster).out == b"made-up\n"
     cluster.config.write_text("{}")  # the user has removed the context
-    assert _get_cached(shell, cluster, status=10).out == b""
+    assert _get_cached(shell, cluster, status=17).out == b""
 
 
 def test_set_and_lease_report_an_exceeded_resource_quota(shell: CommandLine, cluster: Namespace) -> None:

@@ -27,7 +27,7 @@ pytestmark = pytest.mark.long
 SERVICE = "com.example.settings"
 VALUE = b"made-up-value"
 HOST = "vault.example.test"
-_FAILURES = (2, 4, 7, 10)
+_FAILURES = (2, 4, 7, 10)  # invalid setting, access denied, authentication failed, unavailable
 
 
 class Shell:
@@ -294,7 +294,7 @@ def test_get_and_list_detect_a_kv_version_1_mount_and_set_asks_for_an_explicit_v
     env = {"VAULT_ADDR": shell.server.address, "VAULT_TOKEN": token}
     store = ("--store", "openbao:///old")
     assert b"db" in shell.command.fw(*store, "list", "--service", SERVICE, env=env).out
-    done = shell.command.fw(*store, "set", "--service", SERVICE, "db", stdin="new", env=env, status=4)
+    done = shell.command.fw(*store, "set", "--service", SERVICE, "db", stdin="new", env=env, status=10)
     assert "?version=1" in done.err
     assert api("GET", f"old/{SERVICE}/db")[1]["data"] == {"value": VALUE.decode()}
 

@@ -197,7 +197,8 @@ def test_get_uses_the_offline_copy_but_diff_does_not(line: Line, monkeypatch: py
     assert "warning: cannot reach the openbao store" in said.err
     fw("diff --service", SERVICE, "db", status=UnavailableError.exit_status)
     line.instead = None
-    assert "1 cached, last updated 20" in fw("doctor --all").text
+    doctor = fw("doctor --all", status=4)  # the token may only read, so the read/write test fails
+    assert "1 cached, last updated 20" in doctor.text
 
 
 @pytest.mark.long

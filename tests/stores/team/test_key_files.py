@@ -72,7 +72,7 @@ def test_team_add_takes_each_usable_key_from_a_key_list_and_team_remove_revokes_
     command.fw("team remove carol")
     for key in keys:
         assert not age_opens(command, key)
-        assert "not a member" in read_token(command, key, status=7).err
+        assert "not a member" in read_token(command, key, status=4).err
     assert b"to rotate" in command.fw("team add carol", public).out  # the other key may have been lost
 
 

@@ -49,7 +49,7 @@ def test_a_member_with_a_plugin_key_reads_and_changes_the_team(command: CommandL
     public = write_key(command)
     carol = {"FACTORYWAGER_TEAM_IDENTITY_FILE": "key"}
     assert command.fw("team key", env=carol).text.strip() == public
-    assert "not a member" in command.fw(*GET, env=carol, status=7).err
+    assert "not a member" in command.fw(*GET, env=carol, status=4).err
     command.fw("team add carol", public)
     assert command.fw(*GET, env=carol).out.strip() == command.fw(*GET).out.strip() == b"made-up"
     (envelope,) = decode_team_file((command.directory / TEAM_FILE_NAME).read_bytes()).envelopes
