@@ -43,5 +43,5 @@ def test_finding_for_a_project_secret_is_shown_with_its_variable_name(command: C
 def test_scan_suggests_a_correction_for_a_mistyped_secret_name_or_places_value(command: CommandLine) -> None:
     _prepare(command)
     assert "did you mean api-token?" in command.fw("scan work --only api-tokn", status=3).err
-    assert "did you mean api-token?" in command.fw("scan work --except api-tokn", status=3).err
+    assert "did you mean api-token?" in command.fw("scan work --except api-tokn").err
     assert "did you mean git?" in command.fw("scan work --places gti", status=2).err
