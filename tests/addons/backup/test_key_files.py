@@ -108,7 +108,7 @@ def test_restore_accepts_ssh_keys_in_each_format(command: CommandLine, options: 
     key = command.directory / "key"
     create_ssh_key(key, *options)
     back_up(command, "key.pub")
-    assert "encrypted to an SSH key" in command.fw("vault restore file", status=7).err
+    assert "encrypted to an SSH key" in command.fw("vault restore file", status=2).err
     for contents in (key.read_bytes(), key.read_bytes().replace(b"\n", b"\r\n"), key.read_bytes() + b"my laptop\n"):
         key.write_bytes(contents)
         assert age_opens(command)

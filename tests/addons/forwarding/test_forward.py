@@ -191,9 +191,9 @@ def test_fw_setup_prepares_a_fresh_remote_clone_from_forwarded_secrets(machines:
     assert there.fw("run printenv STRIPE_KEY PORT").text.split() == [TOKEN, "80"]
     with (machines.checkout / "factorywager.toml").open("a") as manifest:
         manifest.write("\n[secrets.MAIL_TOKEN]\n")
-    assert "on the machine that forwards them" in there.fw("setup", status=3).err
+    assert "on the machine that forwards them" in there.fw("setup").err
     assert "MAIL_TOKEN" not in (machines.checkout / ".env").read_text()  # an empty line would hide the value later
-    there.fw("setup MAIL_TOKEN", stdin=LOGIN, status=4)
+    there.fw("setup MAIL_TOKEN", stdin=LOGIN, status=3)
     assert machines.list_leaks() == []
 
 

@@ -79,8 +79,8 @@ def test_rotate_and_revoke_commands_that_scan_suggests_for_a_team_secret_work_as
     shop.share_token()
     shop.write("leak.txt", TOKEN)
     shop.commit()
-    for verb, more in (("rotate", []), ("secret revoke", ["--done"])):
-        advice = re.search(rf"`fw ({verb} .*?)`", shop.in_folder(cwd).fw("scan", str(shop.directory), status=20).err)
+    for verb, more, status in (("rotate", [], 20), ("secret revoke", ["--done"], 21)):
+        advice = re.search(rf"`fw ({verb} .*?)`", shop.in_folder(cwd).fw("scan", shop.directory, status=status).err)
         assert advice is not None
         shop.in_folder(cwd).fw(*shlex.split(advice[1]), *more, stdin=LIVE)
     assert shop.fw("get API_TOKEN").text == f"{LIVE}\n"
