@@ -27,7 +27,7 @@ pytestmark = pytest.mark.long
 SERVICE = "com.example.settings"
 VALUE = b"made-up-value"
 HOST = "vault.example.test"
-_FAILURES = (2, 4, 7, 10)  # invalid setting, access denied, authentication failed, unavailable
+_FAILURES = (2, 4, 7, 10, 17)  # invalid setting, access denied, bad credentials, unavailable, TLS or proxy error
 
 
 class Shell:
