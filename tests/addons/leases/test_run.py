@@ -91,8 +91,8 @@ def test_lease_is_obtained_only_by_fw_run_and_only_in_a_trusted_project(shop: Co
     before = {*lending.users()}
     checked = shop.fw("check --verbose")
     assert "is only available to `fw run`" in checked.text
-    for line in ("export --secrets", "env-file --print"):
-        shop.fw(line, status=2)
+    for line in ("export --secrets", "env-file .env.secrets"):
+        assert "is only available to `fw run`" in shop.fw(line, status=3).err
     shop.fw("run --except DB_USER --except DB_PASSWORD true")
     shop.fw("deny")
     refused = shop.fw("run true", status=4)
