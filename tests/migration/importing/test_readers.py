@@ -9,6 +9,7 @@ import pytest
 
 from factorywager.migration.importing.detection import tree
 from factorywager.migration.importing.readers import RepositorySurvey, is_project_folder
+from harness.loader_apps import APPS
 
 from .dotenv_readers import CONFIG, DOTENV, find_loaders, find_readers, list_caveats, package, write_files
 
@@ -100,6 +101,13 @@ def test_find_readers_detects_the_loader_from_a_single_file(tmp_path: Path, name
     assert list_caveats(tmp_path) == []
 
 
+@pytest.mark.parametrize("name", APPS)
+def test_find_readers_detects_the_loader_of_each_example_app(tmp_path: Path, name: str) -> None:
+    app = APPS[name]
+    expected = {app.probe.row, "compose"} if name == "compose-env-file" else {app.probe.row}
+    assert set(find_loaders(tmp_path, app.files).split()) == expected
+
+
 def test_an_invalid_compose_file_is_reported_and_still_counts_as_a_reader(tmp_path: Path) -> None:
     readers = find_readers(tmp_path, {"compose.yaml": "services:\n  a:\n    image: {{name}}\n    env_file: .env"})
     assert sorted(reader.loader for reader in readers) == ["compose", "compose-env-file"]
@@ -185,6 +193,8 @@ def test_a_byte_order_mark_hides_no_loader(tmp_path: Path, name: str, text: str,
         ({"package.json": package("next"), "turbo.json": "{}"}, "next turbo"),
         ({"package.json": package("next"), "turbo.json": '{"envMode": "loose"}'}, "next"),
         ({"requirements.txt": "python-dotenv", "tox.ini": "[testenv]"}, "python-dotenv tox"),
+        ({"requirements.txt": "python-dotenv", "tox.toml": ""}, "python-dotenv tox"),
+        ({"requirements.txt": "python-dotenv", "pyproject.toml": "[tool.tox.env_run_base]"}, "python-dotenv tox"),
         ({"requirements.txt": "python-dotenv", "tox.ini": "[flake8]"}, "python-dotenv"),
         ({"turbo.json": "{}"}, ""),
         ({"a.ts": "Bun.env.PORT", "compose.yaml": "services: {}"}, "bun compose"),

@@ -105,3 +105,11 @@ def test_run_adds_the_secrets_to_pass_env_in_tox_override(shop: Checkout) -> Non
     overrides = shop.deliver("TOX_OVERRIDE=mine tox").variables["TOX_OVERRIDE"].split(";")
     assert {"mine", "testenv.pass_env+=KEY", "testenv:lint.pass_env+=KEY"} <= set(overrides)
     assert shop.deliver("tox", excluded=["KEY"]).variables == {}
+
+
+@pytest.mark.parametrize(("file", "table"), [("tox.toml", ""), ("pyproject.toml", "tool.tox.")])
+def test_run_extends_each_pass_env_of_a_tox_configuration_in_toml(shop: Checkout, file: str, table: str) -> None:
+    shop.add({**COMMENT, file: f"[{table}env.plain]\n[{table}env.own]\npass_env = ['HOME']"}, f"{PYTHON} tox")
+    overrides = shop.deliver("tox").variables["TOX_OVERRIDE"].split(";")
+    assert f"{table}env_run_base.pass_env+=KEY" in overrides
+    assert [each for each in overrides if each.startswith(f"{table}env.")] == [f"{table}env.own.pass_env+=KEY"]
