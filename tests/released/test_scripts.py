@@ -64,6 +64,15 @@ ALWAYS: Final = (
     "backup: rename a variable, and store a new value",
 )
 
+# CI runs one of these scripts of 1.5.0, since what they restore has cheaper tests. It runs all of the others.
+SAMPLED: Final = (
+    "export: later steps of a GitHub job",
+    "rotate: and then push",
+    "push: an old gh, two profiles, and forgetting both",
+    "team: a runner that keeps its home",
+    "team: a second one while a branch has the first",
+)
+
 
 def _drop_new_keys(value: Any, released: Any) -> Any:
     if isinstance(value, dict) and isinstance(released, dict):
@@ -125,7 +134,9 @@ def test_script_has_its_released_results(name: str, command: CommandLine) -> Non
 
 @pytest.mark.long
 @pytest.mark.smoke
-@pytest.mark.parametrize("name", RESTORED)
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=[pytest.mark.sampled(1)] * (name in SAMPLED)) for name in RESTORED]
+)
 def test_script_has_the_results_of_1_5_0(name: str, command: CommandLine) -> None:
     _check_results(_play(name, command), SECOND[name]["results"])
 
@@ -134,6 +145,7 @@ def test_every_script_is_recorded_as_it_is_written() -> None:
     for commit in COMMITS:
         assert {name: recorded["lines"] for name, recorded in read_recording(commit).items()} == list_scripts(commit)
     assert set(ALWAYS) <= SCRIPTS.keys()
+    assert set(SAMPLED) <= RESTORED.keys()
 
 
 def test_1_5_0_is_preferred_only_where_the_releases_differ() -> None:

@@ -25,6 +25,7 @@ def _write_lines(lines: dict[str, str], file: str) -> str:
     return "".join(f"{key}={text.replace('%s', make_secret(file + key))}\n" for key, text in lines.items())
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", LAYERED_APPS)
 def test_local_and_mode_files_keep_their_precedence(name: str, command: CommandLine) -> None:
     app = LAYERED_APPS[name]

@@ -51,6 +51,7 @@ MIXES = {
 }
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("name", MIXES)
 def test_two_loaders_of_one_dotenv_file_get_the_same_values_before_and_after_import(
     name: str, command: CommandLine

@@ -38,6 +38,7 @@ def _spell_secrets(syntax: str) -> dict[str, str]:
     }
 
 
+@pytest.mark.sampled(3)
 @pytest.mark.parametrize("name", APPS)
 def test_each_loader_gives_its_program_the_same_values_before_and_after_import(name: str, command: CommandLine) -> None:
     app = APPS[name]

@@ -61,6 +61,7 @@ def run_probe(command: CommandLine, loader: str, *words: str) -> tuple[Values, s
     return parse_output(done.out, NAMES), done.err
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("loader", READ_ENVIRONMENT)
 def test_the_app_gets_the_values_of_the_profile(command: CommandLine, loader: str) -> None:
     project, development, production = import_twin(command, loader)

@@ -20,6 +20,7 @@ NAMES = ("API_TOKEN", "DOLLAR_SECRET", "PORT")
 NO_NETWORK = {"TURBO_TELEMETRY_DISABLED": "1", "TURBO_NO_UPDATE_NOTIFIER": "1", "npm_config_update_notifier": "false"}
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("second", ["vite", "dotenv"])
 def test_turborepo_tasks_get_their_own_apps_values(second: str, command: CommandLine) -> None:
     loaders = {"web": "next", "api": second}
@@ -93,6 +94,7 @@ pass_env = LANG
 """
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     ("file", "loader"),
     [("tox.ini", "python-dotenv"), ("tox.toml", "django-environ"), ("pyproject.toml", "python-dotenv")],

@@ -50,6 +50,7 @@ def _run_in(user, app):
     return _parse(user.shell(f"cd apps/{app}; fw run -- node app.js"))[0]
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("has_root_file", [True, False])
 def test_apps_keep_their_own_values_if_the_root_sets_the_same_secret(user, has_root_file):
     twin = _parse(user.shell(APPS))

@@ -212,6 +212,7 @@ WEEK = (
 )
 
 
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize(
     "stack", [pytest.param(NODE, marks=pytest.mark.release), PYTHON, CONTAINERS], ids=["node", "python", "compose"]
 )

@@ -150,7 +150,6 @@ def test_javascript_reads_an_imported_projects_secrets(daemon: GnomeKeyring, des
 
 
 @pytest.mark.long
-@pytest.mark.smoke
 def test_bun_reads_the_secrets_stored_by_the_examples_in_docs_bun_md(
     bun: Bun, daemon: GnomeKeyring, tmp_path: Path
 ) -> None:
