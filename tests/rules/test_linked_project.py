@@ -39,8 +39,9 @@ def test_commands_agree_on_a_project_behind_a_link(user):
     user.fw("allow")
     user.fw("team push --yes")
     user.fw("--store", f"team://{shop}", "list", "--all")
-    for line in ("team pull --yes", "check", "status", ["scan", shop]):
+    for line in ("team pull --yes", "check", "status"):
         user.fw(line)
+    user.fw("scan", shop)
     assert user.fw("run -- printenv API_TOKEN").text == f"{NEW_TOKEN}\n"
     user.directory = user.home
     user.fw("import --undo", shop / ".env")

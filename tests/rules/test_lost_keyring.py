@@ -165,7 +165,7 @@ def test_a_team_key_that_was_created_too_early_can_be_replaced(ada, keyring):
     reset(keyring)
     ada.fw("team key")
     restore = "store restore ../saved --key ../sheet"
-    ada.fw(re.search(r"`fw (delete .*?)`", ada.fw(restore, status=22).err)[1])
+    ada.fw(re.search(r"`fw (delete .*?)`", ada.fw(restore).err)[1])
     ada.fw(restore)
     assert ada.fw("get API_TOKEN --store team").text.strip() == DEVELOPMENT["API_TOKEN"]
 

@@ -18,7 +18,8 @@ def test_the_library_warns_once_of_a_missing_profile_file(command, tmp_path, cal
     (tmp_path / ".env.production").write_text("API_TOKEN=live-9Sd4cX15kLm4\nREGION=live\n")
     command.fw("import .env .env.production")
     program = f'{sys.executable} -c "{CALLS[call]}"'
-    assert command.shell(f"FACTORYWAGER_PROFILE=production {program}") == (0, b"live\n", "")
+    done = command.shell(f"FACTORYWAGER_PROFILE=production {program}")
+    assert (done.status, done.text, done.err) == (0, "live\n", "")
     (tmp_path / ".env.production").unlink()
     for prefix in ("FACTORYWAGER_PROFILE=production", "factorywager run --profile production --"):
         assert command.shell(f"{prefix} {program}").err.count(".env.production not found") == 1
