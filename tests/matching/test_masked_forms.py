@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 from base64 import b64encode, encodebytes, urlsafe_b64encode
 from urllib.parse import quote
 
@@ -125,3 +126,12 @@ def test_pause_does_not_flush_the_first_four_hex_digits_of_a_hex_encoded_secret(
 def test_utf_16_is_masked_with_either_newline(codec: str, stored: str, printed: str) -> None:
     masked = _masker(f"made{stored}up-1\n".encode()).mask_text(f"made{printed}up-1".encode(codec))
     assert masked == _MASK
+
+
+@pytest.mark.posix("a mock of the code page of Windows' console")
+def test_masker_masks_a_value_in_the_consoles_code_page(request: pytest.FixtureRequest) -> None:
+    find_codec = {"oem": codecs.lookup("cp437")}.get
+    codecs.register(find_codec)
+    request.addfinalizer(lambda: codecs.unregister(find_codec))
+    value = "Grüße-für-2027Kq7x"
+    assert _masker(value.encode()).mask_text(value.encode("cp437")) == _MASK

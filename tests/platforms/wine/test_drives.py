@@ -79,7 +79,6 @@ def computer(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Ite
         link.unlink()
 
 
-@pytest.mark.smoke
 def test_commands_treat_linked_and_differently_cased_paths_as_the_same_project(computer: Computer) -> None:
     blog = computer.create_project("Blog")
     api = computer.create_project("Api")

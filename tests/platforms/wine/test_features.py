@@ -63,7 +63,6 @@ def test_push_calls_a_mock_of_the_host_s_cli(host: str, program: str, project: W
     assert json.loads(state.read_text())["secrets"]["API_TOKEN"]["value"] == SECRET
 
 
-@pytest.mark.smoke
 def test_a_scan_finds_a_value_in_the_console_s_code_page(project: WindowsProject) -> None:
     value = "Grüße-für-2027Kq7x"
     project.declare("[secrets.DB_PASSWORD]\n", DB_PASSWORD=value)

@@ -66,7 +66,6 @@ def project(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Bash
     return BashProject(wine, tmp_path, monkeypatch)
 
 
-@pytest.mark.smoke
 def test_app_started_by_a_bash_script_under_fw_run_gets_the_same_values_as_before_import(project: BashProject) -> None:
     twin = json.loads(project.run_bash(". ./start.sh"))
     assert twin == EXPECTED
@@ -133,7 +132,6 @@ def test_set_warns_if_git_bash_converted_the_value_argument_to_a_windows_path(pr
     assert "Git Bash" not in store(KEY[1:])
 
 
-@pytest.mark.smoke
 def test_shell_hook_unsets_or_restores_mixed_case_variables_on_leaving_the_project(project: BashProject) -> None:
     names = ("TF_VAR_db_password", "TF_VAR_api_token", "TF_VAR_mail_token")
     Path(".env").write_text("".join(f"{name}=prod-8Kq2Zx9Lm4{name[7]}\n" for name in names))
