@@ -34,7 +34,7 @@ def is_in_status(user) -> bool:
     return b"`fw rotate --exposed`" in user.fw("status").out
 
 
-@pytest.mark.parametrize("name", [pytest.param("alice", marks=pytest.mark.smoke), "carol"])
+@pytest.mark.parametrize("name", ["alice", "carol"])
 @pytest.mark.long
 def test_rotate_exposed_with_yes_flag_replaces_and_pushes_but_revokes_only_with_no_wait_flag(
     team: Offboarding, name: str

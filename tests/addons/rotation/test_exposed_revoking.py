@@ -420,6 +420,14 @@ def test_status_reports_a_rotation_that_waits_for_a_host(load, name):
     assert "--resume" in done.err
 
 
+def test_rotate_waits_for_a_host_that_was_pushed_to_from_the_team_store(load):
+    team = load()
+    (team.root / "second").mkdir()
+    team.carol.push(IN_TEAM, "second")
+    assert team.carol.answer(f"rotate API_KEY {PRODUCTION}", "n").status == NEEDS_ATTENTION
+    assert LIVE in team.valid
+
+
 @pytest.mark.long
 @pytest.mark.smoke
 def test_manual_revocation_is_recorded_in_the_team_store_and_the_personal_vault(tmp_path_factory):

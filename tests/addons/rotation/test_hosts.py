@@ -54,7 +54,6 @@ def read_records(user: Colleague) -> list[Path]:
     return [path for path in user.home.rglob("*.json") if "pushes" in path.parts]
 
 
-@pytest.mark.smoke
 def test_rotate_due_revokes_the_old_value_only_after_the_new_value_is_pushed(shop: Offboarding) -> None:
     alice = shop.alice
     done = alice.fw(f"{ROTATE} --dry-run")
@@ -176,7 +175,6 @@ def test_rotation_waits_for_the_host_even_outside_the_project(shop: Offboarding)
     assert shop.valid == {shop.deployed}
 
 
-@pytest.mark.smoke
 @pytest.mark.parametrize("store", ["", "--store team"], ids=["own", "team"])
 def test_rotation_of_a_team_only_secret_waits_for_hosts_pushed_from_the_personal_or_team_store(
     shop: Offboarding, store: str
