@@ -80,6 +80,7 @@ def test_secret_commands_work_without_add_ons(core: Core) -> None:
     assert core.fw("list", *service, "--names").text == ""
 
 
+@pytest.mark.sampled(1)
 def test_project_commands_work_without_add_ons(core: Core) -> None:
     dotenv = core.directory / ".env"
     dotenv.write_text(DOTENV)
