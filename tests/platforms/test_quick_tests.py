@@ -128,6 +128,7 @@ def test_a_quick_test_cannot_reach_the_keychain(darwin_like: DarwinLike, keyring
     assert "4 passed" in done.stdout, done.stdout + done.stderr
 
 
+@pytest.mark.smoke
 def test_a_quick_test_cannot_reach_credential_manager(wine: Wine, keyring_tests: list[str]) -> None:
     environment = {"PYTHONPATH": f"{wine.path(TESTS)};{wine.path(ROOT / 'src')}", "KEYRING": "credential-manager"}
     done = wine.python(*keyring_tests, env=environment)

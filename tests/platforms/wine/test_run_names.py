@@ -43,6 +43,7 @@ def test_run_rejects_two_declared_variables_that_differ_only_in_case(project: Wi
     assert "are the same variable on Windows" in done.err, done
 
 
+@pytest.mark.smoke
 def test_imported_secrets_keep_their_case_under_run_and_load(project: WindowsProject) -> None:
     Path(".env").write_text(f"TF_VAR_db_password={VALUE}\nTF_VAR_region=us\nTF_VAR_zone=a\n")
     project.fw("import")
