@@ -1,6 +1,7 @@
 """In every situation, every command agrees with `fw run` about each variable (docs/rules.md).
 
-A new command adds a check here, and a new situation a class in `situations.py`.
+A new command adds a check here, and a new situation a class in `situations.py`. CI draws only two situations, so a
+guard that a situation reaches needs a test of its own too.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ from .table import (
 pytestmark = pytest.mark.long
 
 
+@pytest.mark.sampled(2)
 @pytest.mark.parametrize("situation", [None, *SITUATIONS], ids=lambda each: each.__name__ if each else "Imported")
 @pytest.mark.parametrize("store", [pytest.param("secret-service", marks=pytest.mark.smoke), "vault"], indirect=True)
 def test_every_command_agrees_with_run(situation, user, store, tmp_path):
