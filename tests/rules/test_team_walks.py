@@ -1,6 +1,7 @@
 """Random weeks of a team with branches and hosts, in which the manual's promises must hold.
 
 `walk/promises.py` lists them. `walk/__main__.py` takes chosen walks, and counts the situations that they reach.
+Only `.ci/full` takes these walks, so the guard behind each promise needs a test of its own too.
 """
 
 from __future__ import annotations
@@ -47,13 +48,13 @@ def check_walk(folder, variant, seed, tour=None):
     return week
 
 
-@pytest.mark.smoke
+@pytest.mark.release
 def test_team_invariants_hold_through_risky_membership_changes(tmp_path):
     week = check_walk(tmp_path, "vault", SEED, "members")
     assert [each for each in DANGERS if not week.reached[each]] == []
 
 
-@pytest.mark.smoke
+@pytest.mark.release
 def test_team_invariants_hold_through_git_reverts_and_squash_merges(tmp_path):
     week = check_walk(tmp_path, "vault", SEED, "git")
     reached = ("dropped pull request", "squash merge", "revert", "old tag", "restore", "reverted addition")
