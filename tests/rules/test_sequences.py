@@ -2,6 +2,7 @@
 
 After each step, the app gets the same values in both, or `fw` has named the variable.
 `twin/__main__.py` takes chosen walks, and counts the steps that needed a warning.
+CI takes only one short walk, so a guard that a walk reaches needs a test of its own too.
 """
 
 from __future__ import annotations
@@ -27,13 +28,12 @@ def check_walk(folder, app, seed, plan=walk.draw_intentions):
     return project
 
 
-@pytest.mark.smoke
+@pytest.mark.release
 def test_the_app_matches_its_plaintext_twin_through_every_user_action(tmp_path):
     project = check_walk(tmp_path, "python", 1, walk.list_every_intention)
     assert project.steps[-1] == "leave", walk.format_script(project)
 
 
-@pytest.mark.smoke
 def test_the_app_matches_its_twin_if_production_exists_from_the_start(tmp_path):
     project = check_walk(tmp_path, "python", 3)
     assert "add production" not in project.steps
@@ -41,12 +41,13 @@ def test_the_app_matches_its_twin_if_production_exists_from_the_start(tmp_path):
 
 
 @pytest.mark.smoke
+@pytest.mark.sampled(1)
 @pytest.mark.parametrize("app", ["python-hook", "node-hook"])
 def test_the_app_matches_its_twin_under_each_start_hook(app, tmp_path):
     check_walk(tmp_path, app, 3, lambda project: islice(walk.draw_intentions(project), 3))
 
 
-@pytest.mark.parametrize("app", [pytest.param("python", marks=pytest.mark.smoke), *list(apps.APPS)[1:]])
+@pytest.mark.parametrize("app", apps.APPS)
 def test_setup_alone_prepares_every_checkout_of_a_team(app, tmp_path):
     project = check_walk(tmp_path, app, 1, adoption.list_intentions)
     assert (project.steps[-1], project.warned) == ("leave", []), walk.format_script(project)
