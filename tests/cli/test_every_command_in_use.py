@@ -193,7 +193,7 @@ def user(tmp_path):
 
 
 @pytest.mark.long
-@pytest.mark.smoke
+@pytest.mark.release
 def test_every_command_works_at_a_monorepo_root(user):
     (user.home / "netrc").write_text(f"machine example.com login ada password {make_value('netrc')}\n")
     take_steps(user, STEPS, AT_ROOT)

@@ -76,6 +76,16 @@ def test_a_value_is_in_no_file_of_the_log() -> None:
     assert SERVICE.encode() not in everything
 
 
+def test_decrypted_records_have_a_secrets_name_but_not_its_value() -> None:
+    turned_on()
+    vault = operations()
+    run(vault.set(TOKEN, Secret("made-up-4711")))
+    run(vault.get(TOKEN))
+    records = repr([entry.record.members for entry in entries()])
+    assert TOKEN.name in records
+    assert "made-up-4711" not in records
+
+
 def test_refusals_failures_and_reasons_are_recorded() -> None:
     turned_on()
     caller = Caller("tool", "deploy", "an incident", "nginx")
