@@ -8,11 +8,8 @@ from .transcript import play_transcript
 
 pytestmark = pytest.mark.long
 
-# Other tests check the values. CI checks what every start prints.
-TRANSCRIPTS = [
-    pytest.param(path, id=path.stem, marks=pytest.mark.smoke if path.stem == "starting" else ())
-    for path in sorted(Path(__file__).parent.glob("*.txt"))
-]
+# These check the wording. Other tests check the values, and which starts get a warning.
+TRANSCRIPTS = [pytest.param(path, id=path.stem) for path in sorted(Path(__file__).parent.glob("*.txt"))]
 
 
 @pytest.mark.parametrize("path", TRANSCRIPTS)
