@@ -48,7 +48,10 @@ def test_every_api_and_store_name_uses_the_same_isolated_store(isolated_secrets:
     assert isolated_secrets.attempts == []
 
 
-def test_doctor_does_not_access_the_real_keyring(isolated_secrets: IsolatedSecrets) -> None:
+def test_doctor_does_not_access_the_real_keyring(
+    isolated_secrets: IsolatedSecrets, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)  # in a checkout, it would start git
     fw("doctor --quiet")
     assert isolated_secrets.attempts == []
 
