@@ -205,7 +205,9 @@ def test_another_account_with_the_same_values_gets_a_first_sync(laptop, developm
     assert production.read() == _DEVELOPMENT
 
 
-def test_a_doppler_config_is_known_at_a_new_address(laptop):
+@pytest.fixture
+def synced_doppler(laptop):
+    """A mock of Doppler, with which the laptop has synced the development config."""
     with ExitStack() as stack:
         server = doppler.DopplerApi()
         stack.callback(server.stop)
@@ -214,24 +216,20 @@ def test_a_doppler_config_is_known_at_a_new_address(laptop):
         laptop.declare("doppler")
         server.secrets = {**_DEVELOPMENT}
         laptop.fw("store sync")
-        laptop.fw("set API_KEY", stdin="ours")
-        laptop.export({"DOPPLER_API_HOST": server.url.replace("127.0.0.1", "localhost")})
-        laptop.fw("store sync")
-        assert server.secrets["API_KEY"] == "ours"
+        yield server
 
 
-def test_another_doppler_config_gets_a_first_sync_if_only_the_token_selects_it(laptop):
-    with ExitStack() as stack:
-        server = doppler.DopplerApi()
-        stack.callback(server.stop)
-        laptop.service = "/"
-        laptop.export({"DOPPLER_API_HOST": server.url, "DOPPLER_TOKEN": doppler.TOKEN})
-        laptop.declare("doppler")
-        server.secrets = {**_DEVELOPMENT}
-        laptop.fw("store sync")
-        laptop.fw("set API_KEY", stdin="experiment")
-        server.config, server.secrets = "prd", {**_PRODUCTION}
-        laptop.expect_first_sync()
+def test_a_doppler_config_is_known_at_a_new_address(laptop, synced_doppler):
+    laptop.fw("set API_KEY", stdin="ours")
+    laptop.export({"DOPPLER_API_HOST": synced_doppler.url.replace("127.0.0.1", "localhost")})
+    laptop.fw("store sync")
+    assert synced_doppler.secrets["API_KEY"] == "ours"
+
+
+def test_another_doppler_config_gets_a_first_sync_if_only_the_token_selects_it(laptop, synced_doppler):
+    laptop.fw("set API_KEY", stdin="experiment")
+    synced_doppler.config, synced_doppler.secrets = "prd", {**_PRODUCTION}
+    laptop.expect_first_sync()
 
 
 @pytest.mark.parametrize("is_upgrade", [False, True])
