@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.cli.statuses import EXIT_FOUND
 from harness.engine import Engine, start_engine
 from harness.parts import require
 from harness.shell import Question, Shell
@@ -68,7 +69,9 @@ class Workspace(ContainerProject):
 
     def follow_import(self) -> str:
         """Import, do what the warnings say, and return the prefix for a rebuild."""
-        advice = self.expand_list(self.fw("import").err)
+        # With `--env-file`, the secrets stay in the file until `runArgs` passes them.
+        has_env_file = "--env-file" in read(self, CONFIG)
+        advice = self.expand_list(self.fw("import", status=EXIT_FOUND if has_env_file else 0).err)
         for keep, undo in re.findall(r"`(fw import --except .*?)`, after `(.*?)`", advice):
             advice = self.expand_list(self.check(f"{undo} && {keep} 2>&1"))
         if "`environment`" in advice:
