@@ -10,7 +10,16 @@ from collections.abc import Mapping, Sequence
 
 from factorywager.testing.waiting import WAIT_TIMEOUT, eventually
 
-__all__ = ["WAIT_TIMEOUT", "Process", "eventually"]
+__all__ = ["WAIT_TIMEOUT", "Process", "eventually", "lives"]
+
+
+def lives(pid: int) -> bool:
+    """Whether a process runs; one that has ended and is not collected does not."""
+    try:
+        with open(f"/proc/{pid}/stat") as status:
+            return status.read().rpartition(")")[2].split()[0] != "Z"
+    except (FileNotFoundError, ProcessLookupError):
+        return False
 
 
 class Process:

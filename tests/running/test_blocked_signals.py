@@ -11,9 +11,9 @@ from contextlib import suppress
 
 import pytest
 
-from harness.behaviours import line, lives
+from harness.behaviours import line
 from harness.command_line import CommandLine
-from harness.process import WAIT_TIMEOUT, eventually
+from harness.process import WAIT_TIMEOUT, eventually, lives
 
 pytestmark = [pytest.mark.external, pytest.mark.linux("/proc")]
 

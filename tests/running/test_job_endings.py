@@ -14,10 +14,10 @@ from contextlib import suppress
 
 import pytest
 
-from harness.behaviours import line, lives
+from harness.behaviours import line
 from harness.command_line import ON_A_MAC, CommandLine
 from harness.parts import require
-from harness.process import WAIT_TIMEOUT, eventually
+from harness.process import WAIT_TIMEOUT, eventually, lives
 from harness.terminal import Terminal
 
 pytestmark = [pytest.mark.external, pytest.mark.linux("/proc")]

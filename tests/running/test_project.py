@@ -12,11 +12,11 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
-from harness.behaviours import line, lives
+from harness.behaviours import line
 from harness.command_line import CommandLine
 from harness.parts import require
 from harness.plugin.repeats import often
-from harness.process import WAIT_TIMEOUT, eventually
+from harness.process import WAIT_TIMEOUT, eventually, lives
 
 pytestmark = pytest.mark.external
 

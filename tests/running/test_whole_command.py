@@ -12,10 +12,10 @@ from contextlib import suppress
 
 import pytest
 
-from harness.behaviours import line, lives
+from harness.behaviours import line
 from harness.command_line import ON_A_MAC, CommandLine
 from harness.parts import require
-from harness.process import WAIT_TIMEOUT
+from harness.process import WAIT_TIMEOUT, lives
 from harness.servers.ports import free_ports
 from harness.terminal import Terminal
 

@@ -10,9 +10,8 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from harness.behaviours import lives
 from harness.command_line import CommandLine
-from harness.process import Process, eventually
+from harness.process import Process, eventually, lives
 
 pytestmark = [pytest.mark.external, pytest.mark.linux("/proc")]
 

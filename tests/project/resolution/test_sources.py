@@ -32,9 +32,8 @@ from factorywager.flow import Deadline, Flow, Pause, Work, asynchronous, blockin
 from factorywager.flow.gather import FlowResult, Gather
 from factorywager.model import Ref, Secret
 from factorywager.project.outcome import ValueOutcome
-from harness.behaviours import lives
 from harness.parts import require
-from harness.process import eventually
+from harness.process import eventually, lives
 
 from .projects import ResolverProject
 
