@@ -194,7 +194,7 @@ def test_cli_shows_a_library_hint_with_the_store_option_instead_of_an_env_variab
 
 
 @pytest.mark.parametrize("store", ["secret-service", "vault"])
-def test_doctor_advice_uses_cli_options(store: str, command: CommandLine) -> None:
+def test_doctor_suggests_the_store_option_instead_of_the_environment_variable(store: str, command: CommandLine) -> None:
     nowhere = {"DBUS_SESSION_BUS_ADDRESS": "unix:path=/nowhere/bus", "FACTORYWAGER_STORE": ""}
     said = command.fw("doctor --all --store", store, env=nowhere, status=0 if store == "vault" else 10).text
     assert "(FACTORYWAGER_STORE" not in said

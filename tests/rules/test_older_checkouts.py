@@ -146,7 +146,7 @@ def test_a_replaced_value_is_not_deployed_from_any_source(tmp_path):
     assert bob.read_host() == OLD
 
 
-def test_a_value_that_is_built_from_a_replaced_one_is_not_deployed(tmp_path):
+def test_push_from_an_old_branch_skips_a_url_composed_from_an_outdated_secret(tmp_path):
     (alice,) = start_team(tmp_path, "alice")
     alice.shell("""echo '[secrets.URL]\ncompose = "https://${API_KEY}@example.com"' >> factorywager.toml""")
     alice.shell("git commit -qam compose; git branch old")

@@ -240,7 +240,7 @@ def test_interrupted_replacement_resumes_and_keeps_the_old_value_valid(team):
     assert team.valid == {LIVE, team.deployed} != {LIVE}
 
 
-def test_secret_stays_in_the_replace_step_if_its_copy_was_not_updated(team):
+def test_checklist_still_asks_to_replace_a_secret_if_the_team_file_was_not_updated(team):
     with patch.object(TeamMirror, "update", side_effect=UnavailableError("locked")):
         team.alice.fw(REPLACE, status=NEEDS_ATTENTION)
     assert team.alice.read_checklist(PRODUCTION)[0] == {"production/api-key": "replace"}

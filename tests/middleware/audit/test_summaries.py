@@ -216,7 +216,7 @@ def test_summaries_match_a_full_read_of_a_truncated_or_restored_log(history: His
         history.compare()
 
 
-def test_summaries_of_another_log_are_rebuilt(history: History) -> None:
+def test_summary_files_are_rebuilt_if_the_audit_log_was_replaced(history: History) -> None:
     kept = {path: path.read_bytes() for path in history.list_files("summary")}
     shutil.rmtree(history.directory)
     history.clock = history.now - 115 * DAY

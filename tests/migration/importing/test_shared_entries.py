@@ -37,7 +37,9 @@ def test_conflict_advises_overwriting_if_the_shared_values_are_equal(shop: Impor
     assert "dev.env" not in output
 
 
-def test_import_of_env_local_does_not_warn_that_dotenv_uses_the_same_stored_secret(shop: ImportProject) -> None:
+def test_import_does_not_warn_of_a_shared_secret_if_env_local_overrides_an_imported_variable(
+    shop: ImportProject,
+) -> None:
     shop.import_files({".env": f"API_KEY={SECRET}\n"})
     write(shop, {".env.local": f"API_KEY={OTHER}\n"})
     assert "uses the stored" not in shop.fw("import").unwrapped

@@ -79,7 +79,7 @@ def test_a_service_that_the_manifest_does_not_name_needs_allow(stranger):
         assert attempt(guard, Verb.GET) == "passed"  # the user has named it
 
 
-def test_guard_exempts_only_project_independent_commands_and_non_personal_stores(stranger):
+def test_another_projects_service_is_readable_only_by_global_commands_or_in_shared_stores(stranger):
     guard = make_guard(stranger, MANIFEST)
     for command in ("scan", "prove", "checkup", "doctor", "vault backup", "vault restore", "store export"):
         assert attempt(guard, Verb.GET, command=command) == "passed", command

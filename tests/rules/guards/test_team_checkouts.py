@@ -221,7 +221,7 @@ def test_setup_after_a_team_rename_keeps_a_url_built_from_the_old_plaintext_vari
     assert read_values(team.carol)["DB_URL"] == OTHER
 
 
-def test_a_branch_from_before_a_rename_warns_of_a_line_s_missing_input(team):
+def test_setup_and_export_warn_if_an_old_branch_builds_a_url_from_a_renamed_secret(team):
     with team.on_branch():
         team.alice.answer("rename DB_PASSWORD PG_PASSWORD", "y")
     for line in ("setup", "export --secrets"):

@@ -65,7 +65,7 @@ def test_signals_from_other_senders_are_ignored(daemon: Daemon) -> None:
     assert daemon.paths.find(A) == P
 
 
-def test_path_looked_up_before_a_change_is_not_cached(daemon: Daemon) -> None:
+def test_dbus_path_is_not_cached_if_an_item_changed_during_the_lookup(daemon: Daemon) -> None:
     epoch = daemon.paths.position
     daemon.tell("ItemChanged", Q)
     daemon.paths.remember(A, P, epoch)

@@ -19,7 +19,7 @@ def test_tests_in_this_folder_have_only_the_loopback_interface() -> None:
         assert client.recv(1) == b""
 
 
-def test_an_error_in_the_isolated_network_fails_the_test() -> None:
+def test_harness_reports_an_exception_raised_inside_its_network_namespace() -> None:
     with pytest.raises(pytest.fail.Exception, match="ValueError: made up"):
         alone(_fail)
 

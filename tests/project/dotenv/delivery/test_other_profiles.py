@@ -159,7 +159,7 @@ def test_agent_run_and_staging_export_to_a_file_omit_the_production_secret(comma
         ("qa", "PORT=1", False),
     ],
 )
-def test_an_agent_gets_the_secret_of_a_file_that_is_not_for_a_deployment(
+def test_an_agent_gets_a_mode_files_value_only_if_the_mode_is_not_a_deployment(
     shop: Checkout, mode: str, base: str, is_passed: bool
 ) -> None:
     shop.add({".env": base, f".env.{mode}": "KEY=own # reference", "app.py": f"load_dotenv('.env.{mode}')"}, PYTHON)
