@@ -53,6 +53,9 @@ class Result:
     def __bool__(self) -> bool:
         raise TypeError("a Result has no truth value: use .status, .text or .output")
 
+    def __contains__(self, item: object) -> bool:
+        raise TypeError("a Result cannot be searched: use .text, .err or .output")
+
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Result):
             raise TypeError("a Result equals only another one: use .status, .text or .output")
