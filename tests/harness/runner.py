@@ -63,7 +63,11 @@ class Result:
 
 
 class Runner(ABC):
-    """Runs commands in `directory`. A subclass decides in `_execute` where `fw` runs, and never overrides `fw`."""
+    """Runs `fw` and git. A subclass decides in `_execute` how and where `fw` runs, and never overrides `fw`.
+
+    Attributes:
+        directory: where git runs. Most runners start `fw` there too, but `InProcess` uses the current directory.
+    """
 
     directory: Path
     env: Mapping[str, str]

@@ -68,7 +68,8 @@ class Helpers:
 
 
 @pytest.fixture
-def helpers(command: CommandLine, tmp_path: Path) -> Helpers:
+def helpers(command: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Helpers:
+    monkeypatch.chdir(tmp_path)  # or `Place.fw` would read the files of the checkout where pytest was started
     return Helpers(command, tmp_path / "bin")
 
 
