@@ -456,8 +456,7 @@ def test_scan_and_prove_read_stdin_for_a_dash(command_name: str, data: bytes, st
 def test_scan_reads_an_archive_from_redirected_stdin_but_not_from_a_pipe(filled: CommandLine) -> None:
     packed = gzip.compress(b"made-up-two-7Qb2aZ93")
     (filled.directory / "packed").write_bytes(packed)
-    assert filled.shell("factorywager scan - < packed").status == 20
-    piped = filled.shell("cat packed | factorywager scan -")
-    assert piped.status == 21, piped.err
+    filled.shell("factorywager scan - < packed", status=20)
+    piped = filled.shell("cat packed | factorywager scan -", status=21)
     assert "pass its path, or redirect it" in piped.err, piped.err
-    assert filled.shell("factorywager scan - <&-").status == 21
+    filled.shell("factorywager scan - <&-", status=21)

@@ -263,6 +263,24 @@ COMMANDS: dict[str, tuple[list[str], Callable[[Heard], bool]]] = {
     "version": ([], _exactly()),
 }
 
+# The exit status of each case that does not succeed.
+_FAILING = {
+    "get-db": 3,  # only the password is stored
+    "otp": 14,  # the value is not a setup key
+    "ui": 8,  # there is no terminal
+    "adopt": 3,  # no other program has entries
+    "check": 3,  # TOKEN has no value
+    "push": 22,  # TOKEN has no value, and is skipped
+    "env-file": 12,  # the file exists
+    "run": 127,  # there is no such command
+    "sync watch": 3,  # there is no such remote
+    "checkup": 20,  # it finds the token in .env
+    # The arguments are rejected.
+    **dict.fromkeys(("ssh", "forward", "agent run", "agent install", "agent uninstall", "store export"), 2),
+    # There is no audit log.
+    **{f"audit {verb}": 3 for verb in ("show", "verify", "review", "report", "export", "checkpoint", "prune")},
+}
+
 
 def test_every_registered_command_has_a_middleware_test_case() -> None:
     assert set(COMMANDS) == set(NAMES)
@@ -303,7 +321,7 @@ def test_every_store_operation_of_a_command_goes_through_the_middleware(
     if name == "vault restore":
         back_up(command)
     arguments, expected = COMMANDS[name]
-    report = _spied(command, tmp_path, *name.split(), *arguments)
+    report = _spied(command, tmp_path, *name.split(), *arguments, status=_FAILING.get(name, 0))
     assert report["bypassing"] == []
     heard = [(each["verb"], each["service"], tuple(each["names"])) for each in report["operations"]]
     assert expected(heard), heard
@@ -328,9 +346,9 @@ def _fill(command: CommandLine, *, passphrase: bool) -> None:
                 secrets.set(entry, "made-up")
 
 
-def _spied(command: CommandLine, tmp_path: Path, *line: str) -> dict[str, Any]:
+def _spied(command: CommandLine, tmp_path: Path, *line: str, status: int) -> dict[str, Any]:
     report = tmp_path / "report.json"
-    done = command.module("harness.spied_command", str(report), *line, stdin=b"made-up")
+    done = command.module("harness.spied_command", str(report), *line, stdin=b"made-up", status=status)
     assert report.exists(), done.err
     return dict(json.loads(report.read_text()))
 

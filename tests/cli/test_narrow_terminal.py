@@ -110,11 +110,10 @@ def test_copy_command_without_a_target_suggests_get_with_the_copy_flag(shop: Com
 def test_scan_pre_commit_hook_rejects_a_leak_and_explains_how_to_unstage_the_file(shop: CommandLine) -> None:
     (shop.directory / "leak.txt").write_text(f"STRIPE_SECRET_KEY{_VALUE}\n")
     commit = "git -c user.name=A -c user.email=a@example.com commit -qm message"
-    done = shop.shell(f"git init -q && fw scan --install-hook && git add -A && {commit}")
-    assert done.status != 0
+    done = shop.shell(f"git init -q && fw scan --install-hook && git add -A && {commit}", status=1)
     assert "The commit was rejected." in done.err
     assert "`git reset -- FILE`" in done.err
-    assert shop.shell(f"git reset -q -- leak.txt && {commit}").status == 0
+    shop.shell(f"git reset -q -- leak.txt && {commit}")
 
 
 def test_integrate_lists_each_tool_on_one_line(command: CommandLine) -> None:

@@ -130,7 +130,7 @@ class BrokerProject(CommandLine):
 
     def _execute(self, arguments: Sequence[str], stdin: bytes, env: Mapping[str, str]) -> Result:
         if list(arguments[:2]) == ["run", "--broker"]:
-            return self.module("harness.brokered", json.dumps(self.places), *arguments, stdin=stdin, env=env)
+            return self._execute_module("harness.brokered", [json.dumps(self.places), *arguments], stdin, env)
         return super()._execute(arguments, stdin, env)
 
 

@@ -247,7 +247,7 @@ def test_run_in_a_worktree_suggests_copying_the_main_worktree_s_dotenv(command: 
     command.fw("migrate --replace --declare")
     for line in ("init -q", "add .", "commit -qm a", "worktree add -q other"):
         command.git(line)
-    done = command.shell("cd other && factorywager run -- true")
+    done = command.shell("cd other && factorywager run -- true", status=3)
     assert "hint: run `cp ../.env .env` to copy the values from the main worktree" in done.err
     done = command.shell("cd other && cp ../.env .env && factorywager run -- printenv API_TOKEN PORT")
     assert done.out == b"made-up-token-1234567\n80\n"

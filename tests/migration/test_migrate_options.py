@@ -84,13 +84,12 @@ def test_a_dry_run_of_undo_or_forget_changes_nothing(verb: str, project: Command
 def test_another_folder_s_migration_is_listed_and_not_touched(verb: str, project: CommandLine) -> None:
     project.fw("migrate --replace")
     (project.directory / "elsewhere").mkdir()
-    done = project.shell(f"cd elsewhere && factorywager migrate {verb}")
-    assert done.status == 3
+    done = project.shell(f"cd elsewhere && factorywager migrate {verb}", status=3)
     assert "migrate --list" in done.err
     (one,) = project.fw("migrate --list --json").json()["migrations"]
     assert one["files"] == [str(project.directory / ".env")]
     assert one["entries"] == ["api-token"]
-    assert project.shell(f"cd elsewhere && factorywager migrate {verb} --run {one['run'][-8:]}").status == 0
+    project.shell(f"cd elsewhere && factorywager migrate {verb} --run {one['run'][-8:]}")
 
 
 @pytest.mark.external
@@ -104,9 +103,9 @@ def test_migrate_undo_finds_a_migration_only_from_the_folder_where_migrate_ran(
         return [entry["name"] for entry in project.fw("list --all --json").json()]
 
     script = f"mkdir app && mv .env app && export API_TOKEN=made-up && factorywager migrate {given}"
-    assert project.shell(script).status == 0
+    project.shell(script)
     assert stored() == ["api-token"]
-    assert project.shell("cd app/.. && mkdir other && cd other && factorywager migrate --undo --force").status == 3
+    project.shell("cd app/.. && mkdir other && cd other && factorywager migrate --undo --force", status=3)
     project.fw("migrate --undo --force")
     assert stored() == []
 
@@ -126,7 +125,7 @@ def test_each_project_has_a_service_of_its_own(project: CommandLine) -> None:
         done = project.shell(f"cd other && {named} && factorywager migrate --secrets --dry-run --json")
         assert json.loads(done.out)["service"] == service
         assert TOKEN not in done.err
-    assert project.shell("cd other && factorywager migrate --replace --service com.github.acme.api").status == 0
+    project.shell("cd other && factorywager migrate --replace --service com.github.acme.api")
     assert project.fw("get api-token").out == b"made-up-token-1\n"
     project.shell("printf 'B_TOKEN=made-up-token-3\\n' >> other/.env")
     done = project.shell("cd other && factorywager migrate --dry-run --json")
@@ -141,7 +140,7 @@ def test_same_named_folders_in_two_repositories_get_different_services(
     require("git")
     line = f"git init -q && mkdir {folder} && mv .env {folder} && factorywager migrate --dry-run --json {folder}/.env"
     other = "mkdir ~/other && cd ~/other && echo API_TOKEN=made-up-of-another-folder > .env && factorywager migrate"
-    assert project.shell(other).status == 0
+    project.shell(other)
     assert json.loads(project.shell(line).out)["service"] == f"local.{project.directory.name}.{name}"
 
 

@@ -34,8 +34,7 @@ def test_run_puts_a_file_secret_on_a_ram_disk_and_ejects_it_afterwards(project: 
     if is_old:
         Path(os.environ["HOME"], "diskutil.old").touch()
     project.env["TMPDIR"] = os.environ["HOME"]
-    done = project.on_a_mac("run", "sh", "-c", 'cat "$TLS_KEY"; echo; echo "$TLS_KEY"; exit 5')
-    assert done.status == 5, done.err
+    done = project.on_a_mac("run", "sh", "-c", 'cat "$TLS_KEY"; echo; echo "$TLS_KEY"; exit 5', status=5)
     key, _, path = done.out.decode().strip().rpartition("\n")
     folder = os.path.dirname(path)
     assert key == KEY
@@ -68,8 +67,7 @@ def test_run_starts_nothing_if_the_ram_disk_cannot_be_created(project: CommandLi
         '#!/bin/sh\ncase "$1" in mount) echo "Volume on disk4 failed to mount" >&2; exit 1;; esac\necho d\n'
     )
     program.chmod(0o755)
-    done = project.on_a_mac("run", "touch", "started")
-    assert done.status == 17
+    done = project.on_a_mac("run", "touch", "started", status=17)
     assert "cannot create a RAM disk" in done.err
     assert "Volume on disk4 failed to mount" in done.err
     assert not (project.directory / "started").exists()
@@ -77,6 +75,5 @@ def test_run_starts_nothing_if_the_ram_disk_cannot_be_created(project: CommandLi
 
 def test_edit_saves_the_editor_s_changes(project: CommandLine) -> None:
     project.env |= {"EDITOR": "sed -i s/two/three/", "TMPDIR": os.environ["HOME"]}
-    done = project.on_a_mac("edit", "--service", "com.example.shop", "tls-key")
-    assert done.status == 0, done.err
+    project.on_a_mac("edit", "--service", "com.example.shop", "tls-key")
     assert project.fw("get --service com.example.shop tls-key").text == KEY.replace("two", "three") + "\n"

@@ -105,8 +105,7 @@ def test_only_and_except_accept_either_name_of_a_secret_passed_as_a_file(project
 @pytest.mark.long
 def test_run_mask_fails_if_it_cannot_write_the_output(project: CommandLine) -> None:
     for end, status in (("", 1), ("; exit 7", 7)):
-        done = project.shell(f"factorywager run --mask sh -c 'echo x{end}' > /dev/full")
-        assert done.status == status
+        done = project.shell(f"factorywager run --mask sh -c 'echo x{end}' > /dev/full", status=status)
         assert "cannot write to file descriptor 1" in done.err
 
 

@@ -36,8 +36,7 @@ def test_store_unlock_after_logout_exits_with_10_and_suggests_keyctl_new_session
     command.fw("store init --mode passphrase", env=env)
     for variables in ({}, env):
         command.env |= variables
-        done = command.shell(f"\"$PYTHON\" -c '{_AFTER_LOGOUT}' store unlock")
-        assert done.status == 10, done.err
+        done = command.shell(f"\"$PYTHON\" -c '{_AFTER_LOGOUT}' store unlock", status=10)
         assert "keyctl new_session" in done.err, done.err
 
 
@@ -46,8 +45,7 @@ def test_run_reports_an_exhausted_kernel_key_quota(command: CommandLine) -> None
     require("strace")
     (command.directory / "factorywager.toml").write_text('[project]\nname = "com.example.shop"\n')
     tracer = "strace -o /dev/null -e trace=keyctl -e inject=keyctl:error=EDQUOT:when=1..2"
-    done = command.shell(f'{tracer} "$PYTHON" -m factorywager run -- true')
-    assert done.status == 126, done.err
+    done = command.shell(f'{tracer} "$PYTHON" -m factorywager run -- true', status=126)
     assert "kernel.keys.maxkeys" in done.err, done.err
 
 
@@ -64,16 +62,14 @@ def test_run_and_doctor_work_if_the_home_directory_is_inaccessible(command: Comm
     try:
         home.parent.chmod(0)
         done = command.shell(f"{fw} run -- printenv API_TOKEN")
-        assert done.status == 0, done.err
         assert done.out == b"made-up-4Fq9zLx27\n"
         assert done.err == ""
         done = command.shell(f"{fw} doctor")
-        assert done.status == 0, done
         assert b"stores.toml" not in done.out, done
     finally:
         home.parent.chmod(0o700)
     (config / "factorywager.toml").touch(0)
-    assert command.shell(f"{fw} run -- true").status == 4
+    command.shell(f"{fw} run -- true", status=4)
 
 
 def test_a_failed_backup_is_retried_and_reported(command: CommandLine) -> None:

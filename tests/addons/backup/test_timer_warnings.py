@@ -77,7 +77,7 @@ def test_status_checks_only_the_timers_own_backup_folder(command: CommandLine) -
     folder = command.directory / "backups"
     folder.mkdir()
     command.fw("set token", stdin="example-value")
-    assert command.on_a_mac("vault", "backup", "backups", "--store=vault", f"--to={KEY}", "--install-timer").status == 0
+    command.on_a_mac("vault", "backup", "backups", "--store=vault", f"--to={KEY}", "--install-timer")
     assert _list_warnings(command) == []
     _age_records(command)
     command.fw("vault backup .", f"--to={KEY}")
@@ -92,7 +92,7 @@ def test_status_checks_only_the_timers_own_backup_folder(command: CommandLine) -
 
 @pytest.mark.long
 def test_launch_agent_of_an_earlier_release_can_be_updated(command: CommandLine) -> None:
-    assert command.on_a_mac("vault", "backup", ".", f"--to={KEY}", "--keep=5", "--install-timer").status == 0
+    command.on_a_mac("vault", "backup", ".", f"--to={KEY}", "--keep=5", "--install-timer")
     (path,) = Path(command.env["HOME"], "Library/LaunchAgents").iterdir()
     current = plistlib.loads(path.read_bytes())
     old = {key: value for key, value in current.items() if not key.startswith(("Start", "Standard", "RunAt"))}

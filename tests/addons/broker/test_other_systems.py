@@ -13,13 +13,11 @@ from harness.command_line import CommandLine
 @pytest.mark.long
 def test_contain_fails_on_macos_and_is_not_recommended_there(command: CommandLine) -> None:
     (command.directory / "factorywager.toml").write_text('[project]\nname = "shop"\n')
-    done = command.on_a_mac("run", "--broker", "--contain", "--", "echo", "started")
-    assert done.status == 17
+    done = command.on_a_mac("run", "--broker", "--contain", "--", "echo", "started", status=17)
     assert done.out == b""
     assert "the sandbox is only available on Linux" in done.err
     assert "use `fw agent run` without --sandbox" in done.err
     done = command.on_a_mac("run", "--broker", "--", "echo", "started")
-    assert done.status == 0
     assert done.out == b"started\n"
     assert done.err == "echo is not sandboxed and can still read the store directly\n"
 

@@ -244,7 +244,7 @@ def test_the_members_of_a_monorepo_are_forwarded(machines: Machines, serve: Serv
         (here / "apps" / app).mkdir(parents=True)
         (here / "apps" / app / "package.json").write_text('{"dependencies": {"next": "15"}}')
         (here / "apps" / app / ".env").write_text(f"API_TOKEN={value}\n")
-    assert machines.here.shell("git init -q && fw import --no-input apps/*/.env").status == 0
+    machines.here.shell("git init -q && fw import --no-input apps/*/.env")
     shutil.copytree(here, machines.checkout, dirs_exist_ok=True)
     there = serve()
     done = there.fw("run env")
@@ -272,16 +272,14 @@ def test_scan_list_and_status_work_remotely_and_the_git_hook_blocks_a_forwarded_
     shutil.copy(machines.here.directory / "factorywager.team", machines.checkout)
     there = serve()
     commit = "git add -A && git -c user.name=n -c user.email=e commit -qm message"
-    done = there.shell(f"git init -q && fw scan --install-hook && {commit}")
-    assert done.status == 0, done.err
+    there.shell(f"git init -q && fw scan --install-hook && {commit}")
     for words in (("scan", "."), ("prove", "."), ("list",), ("status",)):
         there.fw(*words)
     assert machines.list_leaks() == []
     for name in ("API_TOKEN", "OURS"):
-        done = there.shell(f"fw get {name} > leak.txt; {commit}")
-        assert done.status == 1, done.err
+        done = there.shell(f"fw get {name} > leak.txt; {commit}", status=1)
         assert name in done.err, done.err
-    done = there.shell(f"fw get API_TOKEN >> leak.txt; {commit} --no-verify; fw scan .")
+    done = there.shell(f"fw get API_TOKEN >> leak.txt; {commit} --no-verify; fw scan .", status=20)
     assert done.err.count("replace it on the machine that forwards it") == 2, done.err
 
 
@@ -303,7 +301,6 @@ def test_remote_machine_can_store_its_own_git_logins_and_audit_keys_while_forwar
         fw audit prove --verify ../report.json; fw integrate git --undo >&2
     """
     done = there.shell(script)
-    assert done.status == 0, done
     assert done.text.split() == ["password=madeUpServerLogin7", f"password={LOGIN}"], done
     assert "read-only" not in done.err
     assert len(json.loads((machines.home / "baseline.json").read_text())["found"]) == 2

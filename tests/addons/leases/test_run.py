@@ -55,13 +55,12 @@ def test_a_leased_database_user_is_removed_however_the_run_ends(shop: CommandLin
 @pytest.mark.parametrize("how", ["it fails", "run is terminated", "run is killed"])
 def test_a_leased_database_user_is_removed_on_macos_too(shop: CommandLine, lending: Lending, how: str) -> None:
     script, status = ENDS[how]
-    assert shop.on_a_mac("allow").status == 0  # it keeps permissions elsewhere
-    done = shop.on_a_mac("run", "sh", "-c", f'echo "$DB_USER $DB_PASSWORD"; {script}')
-    assert done.status == status, done.err
+    shop.on_a_mac("allow")  # it keeps permissions elsewhere
+    done = shop.on_a_mac("run", "sh", "-c", f'echo "$DB_USER $DB_PASSWORD"; {script}', status=status)
     user, password = done.out.decode().split()
     if how == "run is killed":
         assert lending.accepts(user, password)
-        assert shop.on_a_mac("run", "true").status == 0  # which revokes what the other has left
+        shop.on_a_mac("run", "true")  # which revokes what the other has left
     lending.are_gone()
     assert not lending.accepts(user, password)
 

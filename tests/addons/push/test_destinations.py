@@ -36,8 +36,7 @@ def _add_staging(shop):
 
 def _follow_forget_hint(shop, message):
     (hint,) = re.findall(r"`((?:cd \S+ && )?fw push \w+ --forget[^`]*)`", message)
-    done = shop.shell(hint)
-    assert done.status == 0, done
+    shop.shell(hint)
 
 
 def _edit_targets(shop, edit):

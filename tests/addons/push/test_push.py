@@ -172,7 +172,7 @@ def test_push_fails_if_the_hosts_cli_exits_0_but_the_secret_is_unchanged(shop, h
 def test_a_killed_push_can_be_repeated(shop, name, state):
     shop.set_faults(MAIL_PASSWORD=name)
     number = getattr(signal, name)
-    assert shop.shell(f"fw push {VERCEL}").status in (-number, 128 + number)
+    shop.shell(f"fw push {VERCEL}", status=(-number, 128 + number))
     shop.set_faults()
     assert shop.plan(VERCEL)["STRIPE_SECRET_KEY"] == state
     assert shop.values == PRODUCTION
@@ -214,7 +214,7 @@ def test_change_on_the_host_after_a_killed_push_is_not_overwritten(pushed):
     for name in PRODUCTION:
         pushed.fw(f"set {name} --profile production", stdin=NEW)
     pushed.set_faults(STRIPE_SECRET_KEY="SIGKILL")
-    assert pushed.shell("fw push --yes").status != 0
+    pushed.shell("fw push --yes", status=(-signal.SIGKILL, 128 + signal.SIGKILL))
     pushed.set_faults()
     pushed.set_on_host("MAIL_PASSWORD", "theirs")
     pushed.fw("push --yes", status=22)
@@ -243,7 +243,7 @@ def test_push_to_a_custom_command_remembers_the_writes_made_before_it_was_killed
     empty.fw("push command --profile default --yes -- deploy {name}")
     empty.fw("set TOKEN_B", stdin=NEW)
     empty.set_faults(TOKEN_C="SIGKILL")
-    assert empty.shell("fw push --yes --force").status in (-signal.SIGKILL, 128 + signal.SIGKILL)
+    empty.shell("fw push --yes --force", status=(-signal.SIGKILL, 128 + signal.SIGKILL))
     assert empty.values["TOKEN_B"] == NEW
     empty.set_faults()
     empty.fw("set TOKEN_B", stdin=LIVE)

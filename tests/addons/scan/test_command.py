@@ -259,7 +259,6 @@ def test_every_report_format_includes_revocation_instructions(command: CommandLi
 @pytest.mark.long
 def test_install_hook_fails_if_the_hyperscan_package_is_missing(command: CommandLine) -> None:
     (command.directory / "sitecustomize.py").write_text("import sys; sys.modules['hyperscan'] = None\n")
-    done = command.shell(f"git init -q && PYTHONPATH=. {sys.executable} -m factorywager scan --install-hook")
-    assert done.status != 0, done.err
+    done = command.shell(f"git init -q && PYTHONPATH=. {sys.executable} -m factorywager scan --install-hook", status=10)
     assert "requires the hyperscan package" in done.err, done.err
     assert not (command.directory / ".git/hooks/pre-commit").exists()

@@ -234,7 +234,6 @@ def test_edit_warns_and_suggests_a_wait_flag_if_the_editor_exits_immediately(tok
     # The clock is stopped, because even `true` can take seconds on a busy machine.
     code = "from factorywager.cli.secrets import editor; editor.monotonic = lambda: 0; import factorywager.__main__"
     done = token.shell(f'EDITOR=true "$PYTHON" -c "{code}" edit token')
-    assert done.status == 0
     assert "warning: true exited immediately" in done.err
     assert "--wait" in done.err
     _editor(token, NEW)

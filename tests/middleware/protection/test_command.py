@@ -292,7 +292,6 @@ def test_two_concurrent_first_protect_commands_create_only_one_key(store: Store,
         done = list(
             pool.map(lambda n: command.shell(f"fw protect fw://{SERVICE}/{n} --passphrase-file {phrase}"), "ab")
         )
-    assert [each.status for each in done] == [0, 0]
     assert sum("Recovery sheet" in each.err for each in done) == 1
     assert len(run(Operations(store).list(PROTECTION_SERVICE))) == 1
     assert run(Operations(store).find_protected(SERVICE)) == ["a", "b"]

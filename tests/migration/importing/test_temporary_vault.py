@@ -53,7 +53,6 @@ def test_scripted_import_and_check_warn_if_the_vault_is_not_on_a_container_volum
     mounted.env["FACTORYWAGER_HOME"] = str(tmp_path / folder)
     for words in ("import", "check"):
         done = mounted.shell(f"{FW} {words}")
-        assert done.status == 0
         assert done.err.count(WARNING) == is_warned
         assert "code ." not in done.err
     assert SECRET not in read(mounted, ".env")

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from harness.command_line import CommandLine
 from harness.engine import Engine
-from harness.runner import Result
+from harness.runner import Result, Status
 from migration.importing.workshop import read, write
 
 APP = {
@@ -35,15 +35,14 @@ class ContainerProject(CommandLine):
         super().__init__(engine.make_folder())
         self.env |= engine.env
 
-    def shell(self, line: str) -> Result:
+    def shell(self, line: str, *, status: Status = 0) -> Result:
         """The engine may belong to another user, and has no network. The tests have no terminal."""
+        __tracebackhide__ = True
         line = line.replace("docker run ", "docker run --network none ").replace(" -it ", " ")
-        return super().shell(f"chmod -R a+rX .\n{line}")
+        return super().shell(f"chmod -R a+rX .\n{line}", status=status)
 
     def check(self, line: str) -> str:
-        done = self.shell(line)
-        assert done.status == 0, done.err
-        return done.text
+        return self.shell(line).text
 
     def read_values(self, prefix: str = "") -> list[dict[str, str]]:
         """What the app sees in the container, and what its tests see."""

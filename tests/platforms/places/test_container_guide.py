@@ -112,7 +112,7 @@ def test_compose_without_fw_run_fails_and_the_database_keeps_its_password(shop: 
     write(shop, {"compose.yaml": f"{line}\n{compose}"})
     shop.check("fw run -- docker compose up -d")
     for prefix in ("", "fw run --only API_TOKEN --"):
-        assert "start with fw run" in shop.shell(f"{prefix} docker compose up -d").err
+        assert "start with fw run" in shop.shell(f"{prefix} docker compose up -d", status=1).err
     pings = f"until redis-cli ping; do :; done; redis-cli -a {OTHER} ping"
     answers = shop.check(f"fw run -- docker compose exec -T app sh -c '{pings}'").split()
     assert (answers[0], answers[-1]) == ("NOAUTH", "PONG")

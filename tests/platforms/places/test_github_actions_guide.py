@@ -50,8 +50,7 @@ def _load_workflow(*, team: bool) -> dict[Any, Any]:
 
 
 def _run_on_laptop(laptop: CommandLine, script: str) -> None:
-    done = laptop.shell(f"set -e\n{script}")
-    assert done.status == 0, done.err
+    laptop.shell(f"set -e\n{script}")
 
 
 @pytest.fixture
@@ -95,7 +94,8 @@ def _run_job(laptop: CommandLine, *, team: bool, profile: str = "default") -> di
             name: re.sub(r"\$\{\{ secrets\.(\w+) }}", lambda found: secrets.get(found[1], ""), text)
             for name, text in step.get("env", {}).items()
         }
-        results[step["name"]] = done = runner.shell(f"set -e\n{step['run']}")
+        # Any step may fail. The tests check which one did, and its status.
+        results[step["name"]] = done = runner.shell(f"set -e\n{step['run']}", status=None)
         if done.status != 0:
             break
         lines = re.findall(r"^(\w+)(?:=([^\n]*)|<<(\S+)\n(.*?)\n\3)$", (home / "env").read_text(), re.M | re.S)
@@ -154,7 +154,7 @@ def test_scan_step_works_without_a_team_key_if_ci_does_not_use_the_team_file(
 def test_a_missing_repository_secret_fails_the_job(laptop: CommandLine) -> None:
     *_, (name, done) = _run_job(laptop, team=False).items()
     assert name == "Load secrets"
-    assert done.status != 0
+    assert done.status == 14, done.err  # GitHub passes an empty value, which min_length rejects
     assert "API_TOKEN" in done.err
 
 

@@ -29,7 +29,7 @@ def _project(command: CommandLine) -> None:
     command.env["PATH"] = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     (command.directory / "p").mkdir()
     (command.directory / "p" / "factorywager.toml").write_text(_MANIFEST)
-    assert command.shell("cd p && factorywager allow").status == 0
+    command.shell("cd p && factorywager allow")
 
 
 def _run_shell(command: CommandLine, argv: list[str], typed: str = "") -> str:

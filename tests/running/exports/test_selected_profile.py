@@ -32,7 +32,6 @@ def shop(command: CommandLine) -> CommandLine:
 
 def _run_script(shop: CommandLine, script: str) -> list[list[str]]:
     done = shop.shell(f"set -e\n{script}".replace("SHOW", _SHOW).replace("fw ", "factorywager "))
-    assert done.status == 0, done.err
     return [line.split(",") for line in done.out.decode().splitlines()]
 
 
@@ -143,8 +142,7 @@ def test_export_reports_secrets_inherited_from_another_profile(shop: CommandLine
 @pytest.mark.parametrize(("line", "status"), [("export --secrets --format dotenv", 0), ("inject template", 3)])
 def test_redirecting_to_a_dotenv_file_warns_of_its_settings(shop: CommandLine, line: str, status: int) -> None:
     write(shop, {"template": "DB_HOST={{ DB_HOST }}\n"})
-    done = shop.shell(f"factorywager {line} > .env")
-    assert done.status == status, done.err
+    done = shop.shell(f"factorywager {line} > .env", status=status)
     assert "the shell emptied .env " in done.err, done.err
 
 

@@ -49,7 +49,7 @@ def _set(shell: CommandLine, status: Status = 0) -> Result:
 def _check_store(shell: CommandLine, cluster: Namespace) -> None:
     """kubectl works in this shell, and the store creates, reads and updates the Secret that kubectl sees."""
     _set(shell)
-    assert shell.shell("kubectl get secret app").status == 0
+    shell.shell("kubectl get secret app")
     assert cluster.read_secrets() == {"app": {"TOKEN": b"made-up"}}
     assert shell.fw("get TOKEN", *_STORE).out == b"made-up\n"
     shell.fw("delete TOKEN", *_STORE)
@@ -122,7 +122,8 @@ def test_store_works_despite_flag_defaults_in_kuberc(shell: CommandLine, cluster
     kuberc.write_text(
         json.dumps({"apiVersion": "kubectl.config.k8s.io/v1beta1", "kind": "Preference", "defaults": defaults})
     )
-    assert "--raw may not be specified" in shell.shell("kubectl get --raw /api --output=").err  # kuberc applies
+    # This error shows that kuberc applies.
+    assert "--raw may not be specified" in shell.shell("kubectl get --raw /api --output=", status=1).err
     _set(shell)
     assert b"app " in shell.shell("kubectl get secret").out
     assert shell.fw("get TOKEN", *_STORE).out == b"made-up\n"
@@ -149,7 +150,7 @@ def test_store_works_if_the_cluster_url_has_a_path_prefix(
 
 def test_get_reports_api_not_found_if_the_cluster_url_has_a_wrong_path(shell: CommandLine, gateway: Gateway) -> None:
     gateway.prefix = "/moved"
-    assert shell.shell("kubectl get secret").status != 0
+    shell.shell("kubectl get secret", status=1)
     assert "the Kubernetes API was not found" in shell.fw("get TOKEN", *_STORE, status=17).err
 
 

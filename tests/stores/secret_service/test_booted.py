@@ -39,11 +39,11 @@ def test_commands_advise_logging_in_again_if_the_keyring_is_unusable_on_first_lo
     command.fw("import --yes")
 
 
-def _trace_syncs(command: CommandLine, arguments: str, options: str = "") -> tuple[Result, int]:
+def _trace_syncs(command: CommandLine, arguments: str, options: str = "", *, status: int = 0) -> tuple[Result, int]:
     """Run Python, and count its syncs of the keyring's folder."""
     require("strace")
     tracer = f'strace -f --seccomp-bpf -o trace -e trace=fsync -P "$HOME/.local/share/keyrings" {options}'
-    done = command.shell(f"printf made-up | {tracer} {sys.executable} {arguments}")
+    done = command.shell(f"printf made-up | {tracer} {sys.executable} {arguments}", status=status)
     return done, (command.directory / "trace").read_text().count("fsync(")
 
 
@@ -59,12 +59,10 @@ def test_set_set_many_and_delete_each_fsync_the_keyring_folder_once(keyring: Gno
         ("-m factorywager delete token --yes", 1),
     ):
         done, syncs = _trace_syncs(command, arguments)
-        assert done.status == 0, (arguments, done.err)
         assert syncs == expected, (arguments, done.err)
 
 
 def test_fw_set_exits_with_17_if_fsync_of_the_keyring_folder_fails(keyring: GnomeKeyring, tmp_path: Path) -> None:
     keyring.start()
-    done, _ = _trace_syncs(CommandLine(tmp_path), "-m factorywager set token", "-e inject=fsync:error=EIO")
-    assert done.status == 17, done.err
+    done, _ = _trace_syncs(CommandLine(tmp_path), "-m factorywager set token", "-e inject=fsync:error=EIO", status=17)
     assert "could not be saved to disk" in done.err, done.err

@@ -85,7 +85,7 @@ def test_commands_exit_with_10_and_create_no_vault_if_the_remembered_keyring_is_
 def test_unreachable_keyring_error_gives_a_working_command_to_make_the_vault_the_default(user: User) -> None:
     user.desktop.fw("set token", stdin="made-up")
     (line,) = re.findall(r"`(echo [^`]*)`", user.job.fw("list", status=10).err)
-    assert user.job.shell(line).status == 0
+    user.job.shell(line)
     user.job.fw("set other", stdin="in-the-vault")
     assert user.desktop.fw("get other").out == b"in-the-vault\n"
 

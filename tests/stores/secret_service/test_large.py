@@ -36,11 +36,12 @@ def project(keyring: GnomeKeyring, tmp_path: Path) -> CommandLine:
     return command
 
 
-def _run_both(command: CommandLine, *words: str) -> tuple[Result, Result, Counter[str]]:
+def _run_both(command: CommandLine, *words: str, status: int = 0) -> tuple[Result, Result, Counter[str]]:
     """Return the results with complete and with partial listings, and the calls for the second."""
     log = command.directory.parent / "calls"
     complete, partial = (
-        command.module("harness.keyring_listing", mode, str(log), *words) for mode in ("complete", "partial")
+        command.module("harness.keyring_listing", mode, str(log), *words, status=status)
+        for mode in ("complete", "partial")
     )
     return complete, partial, Counter(log.read_text().split())
 
@@ -51,12 +52,12 @@ def test_fw_status_and_get_hints_do_not_fetch_each_keyring_item_of_other_service
 ) -> None:
     if is_moved:
         project.fw("store init --move-projects --yes")
-    for words, expected in (
-        ("status --verbose", "31 secrets in other services"),
-        ("get KEY_7", "com.example.other1"),
-        ("get API_TOKN", "did you mean API_TOKEN"),
+    for words, status, expected in (
+        ("status --verbose", 0, "31 secrets in other services"),
+        ("get KEY_7", 3, "com.example.other1"),
+        ("get API_TOKN", 3, "did you mean API_TOKEN"),
     ):
-        complete, partial, calls = _run_both(project, *words.split())
+        complete, partial, calls = _run_both(project, *words.split(), status=status)
         assert partial == complete
         assert expected in partial.err + partial.out.decode()
         assert calls["item_properties"] + calls["item_attributes"] < _OTHERS
@@ -72,8 +73,8 @@ def test_fw_status_counts_every_secret_changed_since_the_last_backup(project: Co
 
 def test_fw_scan_finds_leaks_without_fetching_the_properties_of_every_keyring_item(project: CommandLine) -> None:
     (project.directory / "notes").write_text("\n".join(map(_VALUE.format, ("07", "new"))))
-    assert project.shell("git init -q && git add notes").status == 0
-    complete, partial, calls = _run_both(project, "scan", "--staged", "--json")
+    project.shell("git init -q && git add notes")
+    complete, partial, calls = _run_both(project, "scan", "--staged", "--json", status=20)
     expected, actual = ([finding["id"] for finding in json.loads(done.out)["found"]] for done in (complete, partial))
     assert (actual, len(actual)) == (expected, 2)
     assert calls["item_properties"] + calls["search"] < _OTHERS

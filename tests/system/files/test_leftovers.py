@@ -28,8 +28,7 @@ def test_export_and_inject_delete_the_temporary_file_that_a_killed_run_left(comm
     (tmp_path / ".env").write_text(f"API_TOKEN={TOKEN}\n")
     (tmp_path / "template").write_text("{{ API_TOKEN }}")
     command.fw("import")
-    killed = command.shell(f"exec {sys.executable} -c '{_KILLED}' {line} --output out")
-    assert killed.status == -signal.SIGKILL, killed.err
+    command.shell(f"exec {sys.executable} -c '{_KILLED}' {line} --output out", status=-signal.SIGKILL)
     (leftover,) = tmp_path.glob("out*")
     assert TOKEN in leftover.read_text()
     command.fw(line, "--output", "out")

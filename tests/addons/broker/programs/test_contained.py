@@ -75,9 +75,7 @@ try 'another .git' mv .git other
 """
 
     def reached(self, layer: str, more: str = "") -> set[str]:
-        done = self.run(layer, self.steps + more)
-        assert done.status == 0, done
-        return {*done.text.splitlines()}
+        return {*self.run(layer, self.steps + more).text.splitlines()}
 
     def run(self, layer: str, script: str, *options: str) -> Result:
         words = self._shop.words(

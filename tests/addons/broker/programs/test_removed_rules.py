@@ -29,10 +29,11 @@ def _remove_meanwhile(shop: BrokerProject, script: str, *options: str) -> list[b
     with ThreadPoolExecutor(1) as worker:
         run = worker.submit(shop.behind, "sh", "-c", script, options=options)
         eventually(ready.read_bytes, "the script waits")
-        removal = shop.shell(shlex.join(["fw", *_REMOVE]))
-        with gate.open("r+b", buffering=0):
-            done = run.result()
-    assert removal.status == 0
+        try:
+            removal = shop.shell(shlex.join(["fw", *_REMOVE]))
+        finally:  # or the script would go on waiting
+            with gate.open("r+b", buffering=0):
+                done = run.result()
     assert "warning" not in removal.err
     return done.out.split()
 

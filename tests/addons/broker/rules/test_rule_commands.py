@@ -230,7 +230,8 @@ def test_broker_only_secret_is_withheld_from_run_export_inject_and_the_library(p
     (project.directory / "t").write_text("{{ A }}")
     assert "A is not allowed in files (deliver = 'broker')" in project.fw("inject t", status=3).err
     (project.directory / "use.py").write_text("from factorywager.blocking import resolve\nresolve('A')\n")
-    done = project.module("use", env={"PYTHONPATH": f"{project.directory}:{os.environ.get('PYTHONPATH', '')}"})
+    search = f"{project.directory}:{os.environ.get('PYTHONPATH', '')}"
+    done = project.module("use", env={"PYTHONPATH": search}, status=1)  # an uncaught exception
     assert "start your app with `fw agent run`" in done.err
     assert 'Available to: `fw agent run` (deliver = "broker")' in project.fw("explain A").text
 

@@ -95,7 +95,6 @@ def test_rule_remove_with_invalid_or_ambiguous_arguments_changes_nothing(
 
 
 def test_an_agent_cannot_remove_a_rule(project: CommandLine) -> None:
-    done = project.shell("FACTORYWAGER_BROKER_ENV= fw agent rule remove ONE")
-    assert done.status == 4
+    done = project.shell("FACTORYWAGER_BROKER_ENV= fw agent rule remove ONE", status=4)
     assert _read_manifest(project) == _MANIFEST
     assert "is disabled" in done.err

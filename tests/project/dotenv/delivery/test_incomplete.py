@@ -69,10 +69,8 @@ def test_make_gets_a_missing_password_warning_and_fw_run_make_supplies_the_passw
     make = f'make {goal} FW="$PYTHON -m factorywager"'
 
     alone = command.shell(make)
-    assert alone.status == 0, alone.err
     assert "URL is built without DB_PASSWORD" in alone.err
 
     as_advised = command.shell(f"fw run -- {make}")
-    assert as_advised.status == 0, as_advised.err
     assert as_advised.out.decode() == f"postgres://app:{SECRET}@localhost/{database}\n"
     assert as_advised.err == ""
