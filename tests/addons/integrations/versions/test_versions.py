@@ -203,8 +203,10 @@ def test_each_version_gets_its_login_from_the_store(
     tool: str,
     copies: Sequence[Copy],
     tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
     matrix: Matrix,  # noqa: F811
 ) -> None:
+    monkeypatch.chdir(tmp_path)  # where `fw integrate` runs
     program, plant, _, integrate, says = TOOLS[tool]
     got, without, cells = [], [], {}
     for number, copy in enumerate(copies):
