@@ -96,6 +96,20 @@ def test_undo_keeps_a_store_entry_whose_value_is_no_longer_in_the_file(
     assert workshop.file.read_text() == edited
 
 
+def test_undo_keeps_every_entry_of_a_file_that_was_emptied_during_the_migration(on_mock: Workshop) -> None:
+    workshop = on_mock._replace(file=on_mock.file.with_name("secrets.json"))
+
+    def empty_file(progress: Progress) -> None:
+        if progress.what is MigrationPhase.VERIFYING:
+            workshop.file.write_text("{}")
+
+    workshop.file.write_text('{"first": "one", "second": "two"}')
+    with pytest.raises(ConflictError):
+        workshop.migrate(progress=empty_file)
+    assert [item.outcome for item in workshop.undo_file()] == ["kept", "kept"]
+    assert workshop.held() == {"FIRST": "one", "SECOND": "two"}
+
+
 def test_a_keyring_entry_gets_its_expiry_date_back(on_mock: Workshop) -> None:
     expires = datetime(2100, 1, 2, tzinfo=UTC)
     with on_mock.operations() as operations:

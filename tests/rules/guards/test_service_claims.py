@@ -386,3 +386,8 @@ def test_a_fetch_without_a_remote_is_recognized_by_its_url(both, url, relation):
     claim(both, "first")
     both.shell(f"git commit -qm later --allow-empty; {job.format('second', url)}")
     assert relate(both, "second") == relation
+
+
+def test_an_owner_record_has_the_file_name_that_earlier_releases_gave_it():
+    """Under another name, every service would lose its owner in an upgrade."""
+    assert Path(locate_record(SERVICE)).name == "e75e1b02604cb4663b060d0cf8fde18d.json"
