@@ -60,7 +60,7 @@ def test_python_keyrings_own_tests_pass(wine: Wine, tmp_path: Path) -> None:
 @pytest.mark.long
 def test_the_unit_and_vault_suites_pass(wine: Wine, tmp_path: Path) -> None:
     suites = [wine.path(ROOT / "tests" / suite) for suite in _NOT_ONLY_LINUX]
-    passed = _run(wine, tmp_path, *suites, "-k", "not fork and not nothing_may_be_locked")
+    passed = _run(wine, tmp_path, *suites, "-k", "not fork and not rlimit_memlock")
     assert set(passed) == {Path(suite).stem for suite in _NOT_ONLY_LINUX}
     assert passed.total() > 400
 
