@@ -174,6 +174,13 @@ def test_an_escape_sequence_that_is_part_of_a_value_is_masked() -> None:
     assert masker.mask_text(b"<made\x1b[31mup>") == b"<[masked:KEY]>"
 
 
+def test_a_colored_value_is_masked_if_it_is_split_at_the_end_of_a_large_chunk() -> None:
+    masker = Masker([MaskedForm(b"made-up", "KEY")], PurePythonFinder)
+    filler = b"." * 50_000
+    output = _feed(masker, filler + b"ma\x1b[1;31mde") + _feed(masker, b"-up.")
+    assert _STYLE.sub(b"", output.removeprefix(filler)) == b"[masked:KEY]."
+
+
 def test_an_unfinished_escape_sequence_is_written_at_a_pause() -> None:
     masker = Masker([MaskedForm(b"made-up", "KEY")], PurePythonFinder)
     assert not masker.has_buffered

@@ -152,6 +152,7 @@ def test_changes_at_a_monorepo_root_covers_the_secrets_of_its_apps(user):
 def test_run_changes_reports_many_missing_secrets_as_a_count(shop):
     append(shop, "factorywager.toml", "".join(f"TOKEN_{number} = {{ required = true }}\n" for number in range(9)))
     check_nothing_is_loaded(shop, "9 variables are missing", "setup")
+    assert "and 7 more" in shop.fw(ASK, status=1).err
 
 
 @pytest.mark.long

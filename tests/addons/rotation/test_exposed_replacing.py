@@ -11,6 +11,7 @@ from factorywager.addons.rotation.driver import Facts
 from factorywager.errors import UnavailableError
 from factorywager.stores.team.store import TeamStore
 from harness.colleagues import DEVELOPMENT, LIVE
+from harness.team import SOMEBODY
 from rules.local_team import (
     FINISH,
     IN_TEAM,
@@ -110,6 +111,16 @@ def test_answering_skip_or_quit_in_rotate_exposed_keeps_the_team_file_unchanged(
 def test_rotate_exposed_stores_a_typed_value_without_running_the_declared_driver(team):
     team.alice.answer(f"{EXPOSED} {PRODUCTION}", "e", NEW, "n")
     assert (team.alice.read(), team.valid, team.deployed) == (NEW, {LIVE}, LIVE)
+
+
+@pytest.mark.parametrize(("length", "is_stored"), [(11, False), (12, True)])
+def test_rotate_exposed_rejects_a_much_shorter_value_only_below_twelve_characters(manual, length, is_stored):
+    manual.alice.share(LIVE * 2)
+    manual.alice.fw(f"team add bob {SOMEBODY} {PRODUCTION}")
+    manual.alice.fw("team remove bob")
+    done = manual.alice.fw(REPLACE, stdin=NEW[:length], status=NEEDS_ATTENTION)
+    assert ("much shorter than the old one" in done.err) != is_stored
+    assert manual.alice.read() == (NEW[:length] if is_stored else LIVE * 2)
 
 
 def test_rotate_exposed_generates_a_value_only_if_the_user_confirms_that_no_provider_issues_it(manual):
@@ -236,7 +247,7 @@ def test_interrupted_replacement_resumes_and_keeps_the_old_value_valid(team):
     assert "target is down" in team.alice.fw(f"{REPLACE} --no-wait", status=NEEDS_ATTENTION).err
     assert team.alice.read_checklist(PRODUCTION)[0] == {"production/api-key": "replace"}
     team.is_target_down = False
-    team.alice.fw(REPLACE, status=NEEDS_ATTENTION)
+    assert "Commit the team file." in team.alice.fw(REPLACE, status=NEEDS_ATTENTION).output
     assert team.valid == {LIVE, team.deployed} != {LIVE}
 
 

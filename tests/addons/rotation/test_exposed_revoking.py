@@ -205,8 +205,8 @@ def test_old_value_is_not_revoked_if_the_check_of_deployed_values_is_canceled(lo
         assert LIVE in team.valid
 
 
-def test_old_value_is_not_revoked_if_the_store_that_was_pushed_from_is_unavailable(load):
-    team = load(decline_push)
+def lose_own_store():
+    """Return a context in which `rotate` can open only the team file."""
     serve = Operations.serving
 
     def serve_team(operations, *arguments):
@@ -214,9 +214,21 @@ def test_old_value_is_not_revoked_if_the_store_that_was_pushed_from_is_unavailab
             raise UnavailableError("unavailable")
         return serve(operations, *arguments)
 
-    with patch.object(Operations, "serving", serve_team):
+    return patch.object(Operations, "serving", serve_team)
+
+
+def test_old_value_is_not_revoked_if_the_store_that_was_pushed_from_is_unavailable(load):
+    team = load(decline_push)
+    with lose_own_store():
         team.alice.fw(FINISH, status=UnavailableError.exit_status)
         assert LIVE in team.valid
+
+
+def test_a_job_without_a_store_of_its_own_can_read_the_checklist_from_the_team_file(load):
+    team = load()
+    with lose_own_store():
+        done = team.alice.fw(f"{EXPOSED} --store team --json", status=NEEDS_ATTENTION)
+    assert [item["step"] for item in done.json()["checklist"]] == ["replace", "replace"]
 
 
 @pytest.mark.parametrize("force", [False, True])
