@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 import signal
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from itertools import count
 
 import pytest
@@ -157,7 +158,8 @@ def test_push_concurrent_with_a_membership_change_is_kept_or_fails(team, line):
     alice.fw("set API_KEY --profile production --yes", stdin=NEW)
     for number in iterate_fresh_states(alice):
         with ThreadPoolExecutor() as pool:
-            changed, pushed = pool.map(alice.fw, (line, PUSH))
+            # Either may be refused, if the other has changed the files in the meantime.
+            changed, pushed = pool.map(partial(alice.fw, status=(0, 12)), (line, PUSH))
         if changed.status != 0:
             alice.fw(line)
         if "restrict" in line and pushed.status == 0 and alice.read_team()["conflicts"]:
