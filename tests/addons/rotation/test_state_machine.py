@@ -247,6 +247,23 @@ def test_rotation_can_be_resumed_if_the_target_rejects_the_undo(tmp_path: Path, 
     assert door.accepts(stored(ref))
 
 
+def test_repeated_undo_leaves_the_target_alone_if_the_entry_was_edited_since_the_first_attempt(door: Door) -> None:
+    ref = store("login", door.renew())
+    mine = rotations(door.make)
+    journal = run(mine.rotate(_task(ref)))
+    new = stored(ref)
+    door.trouble = {"before install": UnavailableError("the target is down")}
+    with pytest.raises(UnavailableError):
+        run(mine.undo(journal))
+    door.trouble = {}
+    store("login", f"{new}?edited")
+
+    with pytest.raises(ConflictError, match="was changed after the rotation started"):
+        run(mine.undo(journal))
+
+    assert door.accepts(new)
+
+
 def test_concurrent_rotations_of_one_entry_leave_a_valid_value(door: Door) -> None:
     ref = store("login", door.renew())
     both = [fork(lambda: run(rotations(door.make).rotate(_task(ref)))) for _ in range(2)]

@@ -162,6 +162,8 @@ class RotationMachine:
                 new = yield from self._driver.mint(old, self.journal.identity)
 
         if rotated.touched and new is not None and not rotated.refused:
+            # Raises if an entry was edited since an earlier attempt: the target must go on accepting its password.
+            yield from self._plan_writes(new, back=True)
             # also if it is accepted: an installation of the new value may still be under way
             ended = rotated.state is RotationState.REVOKING or not facts.overlap
             if ended or (facts.answers and not (yield from self._driver.verify(old))):
