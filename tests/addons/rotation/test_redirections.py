@@ -138,3 +138,24 @@ def test_rotate_fails_if_neither_port_accepts_the_login(connect, monkeypatch):
     connect.side_effect = AuthenticationError("rejected")
     with pytest.raises(ArgumentValueError, match="PGPORT"):
         _rotate(f"{_POSTGRES}/shop")
+
+
+@pytest.mark.parametrize("variable", [("PGPORT", "7000"), ("PGHOSTADDR", "127.0.0.2")])
+@pytest.mark.parametrize("verb", ["resume", "undo"])
+def test_resume_and_undo_connect_only_to_the_server_on_which_the_rotation_began(connect, monkeypatch, verb, variable):
+    connect.side_effect = None
+    connect.return_value = MagicMock()
+    mine = rotations()
+    with monkeypatch.context() as patched:
+        patched.setattr(PostgresDriver, "put", Mock(side_effect=UnavailableError("no answer")))
+        with pytest.raises(UnavailableError, match="no answer"):
+            run(mine.rotate(RotationTask(store("login", f"{_POSTGRES}/shop"), "postgresql", {})))
+    (journal,) = run(mine.journals())
+    monkeypatch.setenv(*variable)
+    connect.reset_mock()
+    connect.side_effect = UnavailableError("went on")
+
+    with pytest.raises(UnavailableError, match="went on"):
+        run(getattr(mine, verb)(journal))
+
+    assert _list_ports(connect) == [None]

@@ -126,3 +126,9 @@ class Means(NamedTuple):
     operations: Operations
     environment: Mapping[str, str]
     ask: Callable[[str], Secret] | None = None
+
+
+class ContinuedMeans(Means):
+    """The `Means` to resume or undo a rotation, whose target was chosen when it started."""
+
+    __slots__ = ()

@@ -17,7 +17,7 @@ from factorywager.records.reader import JournalReader, open_persistent_journals
 from factorywager.records.writer import JournalWriter
 
 from .copies import read_text_values
-from .driver import Checking, Driver, Facts, Means
+from .driver import Checking, ContinuedMeans, Driver, Facts, Means
 from .host_guard import HostGuard, Revocation
 from .mirror import Mirror
 from .record import JOURNAL_KIND, UNTIL_DEPLOYED, RotationRecord, RotationState
@@ -123,7 +123,7 @@ class Rotations:
         """Return how a task's target behaves, after the checks of `check_writable`."""
         _check_no_open_rotation((yield from self.journals()), task)
         yield from self._prepare_mirror(task.refs)
-        driver = yield from self._driver(task.ref, task.driver, task.options, task.directory)
+        driver = yield from self._make_driver(task)
         yield from _check_target(driver, (yield from self._read_values(task))[0])
         return driver.facts
 
@@ -249,7 +249,7 @@ class Rotations:
         self, task: RotationTask, *, is_dry_run: bool = False
     ) -> Flow[tuple[Driver, list[Secret], RotationRecord]]:
         """Check the target and the hosts, and return the driver, the stored values and the first record."""
-        driver = yield from self._driver(task.ref, task.driver, task.options, task.directory)
+        driver = yield from self._make_driver(task)
         stored = yield from self._read_values(task)
         accepted = not driver.facts.answers or (yield from driver.verify(stored[0]))
         yield from _check_target(driver, stored[0])
@@ -302,8 +302,9 @@ class Rotations:
             self._writer = yield from records.open_writer()
         return self._writer
 
-    def _driver(self, ref: Ref, name: str, options: Mapping[str, Any], directory: str) -> Flow[Driver]:
-        return self._make(name, Means(ref, options, directory, self._operations, self._environment, self._ask))
+    def _make_driver(self, job: RotationTask | RotationRecord, kind: type[Means] = Means) -> Flow[Driver]:
+        means = kind(job.ref, job.options, job.directory, self._operations, self._environment, self._ask)
+        return self._make(job.driver, means)
 
     def _prepare_mirror(self, refs: Sequence[Ref]) -> Flow[None]:
         if self._mirror is not None:
@@ -330,7 +331,7 @@ class Rotations:
         if writes:
             yield from self._prepare_mirror(rotated.refs)
 
-        driver = yield from self._driver(rotated.ref, rotated.driver, rotated.options, rotated.directory)
+        driver = yield from self._make_driver(rotated, ContinuedMeans)
         guard = self._guard if is_guarded else None
         return RotationMachine(
             self._operations,

@@ -13,7 +13,7 @@ from functools import partial
 from typing import Any, ClassVar, Final, Self, TypeVar
 from urllib.parse import SplitResult, parse_qsl, quote, unquote, urlencode, urlsplit
 
-from factorywager.addons.rotation.driver import Facts, Means
+from factorywager.addons.rotation.driver import ContinuedMeans, Facts, Means
 from factorywager.addons.rotation.embedded_secret import MEMBER_OPTION, ambiguous_secret_error
 from factorywager.detection.login import Login
 from factorywager.errors import ArgumentValueError, AuthenticationError, ConflictError, PlatformError, UnavailableError
@@ -167,6 +167,9 @@ class ServerDriver(Generated):
 
     def _reject_redirection(self, urls: Sequence[SplitResult], value: str) -> None:
         """Raise if the app may use this value on another server than that of its URLs. Blocks."""
+        # A rotation must end on the server on which it began, and its recorded URLs can no longer be corrected.
+        if isinstance(self._means, ContinuedMeans):
+            return
         reject_other_address(self.protocol, urls, self.read_options(value), self._means.environment)
 
         # Once for each value, because the other server may count failed logins.
