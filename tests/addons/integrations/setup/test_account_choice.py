@@ -61,6 +61,22 @@ def test_each_repository_keeps_its_account_if_git_asks_by_path(place: Place, set
 
 
 @pytest.mark.external
+@pytest.mark.parametrize(("first", "second"), [("a.git", "b.git"), ("b.git", "a.git")])
+def test_undo_keeps_the_first_password_of_a_host_if_git_does_not_ask_by_path(place: Place, first, second) -> None:
+    place.write("gitconfig", _STORE)
+    lines = f"https://ada:of-first@a.example/{first}\nhttps://ada:of-second@a.example/{second}\n"
+    logins = place.write(f"{place.helpers.env['HOME']}/.git-credentials", lines)
+    assert _fill(place, second) == ["ada", "of-first"]
+
+    place.fw("integrate git")
+    logins.write_text("\n")  # so that the undo cannot just rebuild the file
+    place.fw("integrate git --undo")
+
+    assert _fill(place, second) == ["ada", "of-first"]
+    assert logins.read_text().split() == lines.split()
+
+
+@pytest.mark.external
 def test_git_command_suggested_by_integrate_gets_the_login_from_the_previous_helper(place: Place) -> None:
     """Otherwise git sends the revoked login, and then erases the working one with it."""
     old = place.helpers.path / "git-credential-old"
