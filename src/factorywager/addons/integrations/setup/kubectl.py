@@ -217,7 +217,7 @@ def _describe_unmoved(paths: Sequence[str], texts: Sequence[str | None]) -> list
             if name in earlier_names:
                 reason = "kubectl takes an earlier user of that name"
             elif name in editable_names:
-                reason = "it has other settings too"
+                reason = "it has other settings too, or a value on several lines"
             else:
                 reason = f"it is not in {_LAYOUT}; {_LAYOUT_FIX}, and repeat this command"
             earlier_names.add(name)
