@@ -154,6 +154,7 @@ def test_sandbox_shares_only_home_files_listed_in_the_manifest(shop: BrokerProje
         (home / name / "file").write_text(f"{name}\n")
     (home / "linked").symlink_to("elsewhere")
     _extend(shop, _SHOW)
+    shop.env["GIT_CONFIG_NOSYSTEM"] = "1"  # the settings of Git LFS would give the sandbox a ~/.gitconfig
     script = f"""
 cat ~/.cache/file ~/fixed/file ~/linked/file "$FILED"; echo
 echo changed > ~/.cache/file
