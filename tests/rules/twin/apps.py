@@ -6,6 +6,7 @@ import json
 import shlex
 import sysconfig
 import venv
+from dataclasses import replace
 from typing import NamedTuple
 
 from harness.loaders import MODULES, find_node, require_compose
@@ -133,7 +134,7 @@ def start_with_hook(checkout, environment, variables):
         variables = variables | {"FACTORYWAGER_PROFILE": "production"}
     done = checkout.start(choose_command(checkout.app, environment), variables)
     checkout.record_messages(done.err)
-    return done._replace(status=1) if "starts without this project's secrets" in done.err else done
+    return replace(done, status=1) if "starts without this project's secrets" in done.err else done
 
 
 def start_after_export(checkout, environment, variables):

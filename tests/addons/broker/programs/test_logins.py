@@ -36,6 +36,7 @@ class Asking(NamedTuple):
         shown: by the tool, when it was let in.
         files: in the home folder.
         program: where that is not a package of the tests.
+        status: of the tool, when it was let in.
     """
 
     entry: str
@@ -44,6 +45,7 @@ class Asking(NamedTuple):
     files: Mapping[str, str] = {}
     program: str = ""
     service: str = SERVICE
+    status: int = 0
 
 
 _TOOLS: Final = {
@@ -92,6 +94,7 @@ if shutil.which("terraform"):  # no registry that CI reaches has it
             "modules/main.tf": f'module "x" {{\n  source = "{OTHER}/a/b/c"\n  version = "1.0.0"\n}}\n',
             ".terraform.d/plugins/terraform-credentials-factorywager": f'#!/bin/sh\nexec {_HELPER} terraform "$@"\n',
         },
+        status=1,  # the registry answers, but has no version of the module
     )
 
 
@@ -106,7 +109,7 @@ def test_tool_logs_in_with_a_placeholder_from_the_credential_helper(name: str, s
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text)
         path.chmod(0o700)
-    done = shop.behind("sh", "-c", tool.line, env={"GIT_TERMINAL_PROMPT": "0"})
+    done = shop.behind("sh", "-c", tool.line, env={"GIT_TERMINAL_PROMPT": "0"}, status=tool.status)
     said = done.output
     assert tool.shown in done.text, said
     assert TOKEN not in said
