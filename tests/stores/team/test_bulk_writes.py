@@ -79,6 +79,7 @@ def test_sync_pushes_updates_and_deletes_in_one_write_each(machine: Machine, tea
     run(Operations(machine.store).delete_many(SERVICE, list(second)))
     _assert_constant(count(lambda: machine.apply(SyncConsent(prune=True, deletions=70))), 1)
     assert held(team) == {}
+    machine.secrets.set_many(SERVICE, first)  # because an undo does not delete the last copy of a value
     for expected in (second, first, {}):
         _assert_constant(count(machine.undo), 1)
         assert held(team) == expected
