@@ -77,6 +77,20 @@ def test_undo_keeps_the_first_password_of_a_host_if_git_does_not_ask_by_path(pla
 
 
 @pytest.mark.external
+@pytest.mark.parametrize("others", ["https://ada:ignored@b.example\r\n", "https://ada:of-c@c.example\nignored\r\n"])
+def test_undo_adds_no_crlf_to_logins_because_git_would_ignore_them(place: Place, others: str) -> None:
+    place.write("gitconfig", _STORE)
+    logins = place.write(f"{place.helpers.env['HOME']}/.git-credentials", "https://ada:of-ada@a.example\n")
+    place.fw("integrate git")
+    logins.write_bytes(others.encode())
+
+    place.fw("integrate git --undo")
+
+    assert _fill(place, "a.git") == ["ada", "of-ada"]
+    assert logins.read_bytes().startswith(others.encode())
+
+
+@pytest.mark.external
 def test_git_command_suggested_by_integrate_gets_the_login_from_the_previous_helper(place: Place) -> None:
     """Otherwise git sends the revoked login, and then erases the working one with it."""
     old = place.helpers.path / "git-credential-old"
