@@ -90,6 +90,24 @@ class TestConformance(DriverConformance):
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("way", [pytest.param("by another", marks=pytest.mark.smoke), "two roles"])
+def test_rotate_fails_if_the_admin_is_for_another_server(server: Postgres, way: str, request) -> None:
+    other = Postgres()
+    request.addfinalizer(other.stop)
+    other.query(*(f"create role {role} login" for role in ("app", "app_a", "app_b")))
+    ref = store("login", Role(server, _WAYS[way]).renew())
+    Role(other, _WAYS[way]).renew()  # stores the admin
+    other.query("alter role app_b password 'made-up-7Qx2'")
+    read_passwords = "select rolpassword from pg_authid order by rolname"
+
+    with other.session() as session:
+        passwords = session.query(read_passwords)
+        with pytest.raises(ConflictError):
+            run(rotations().rotate(RotationTask(ref, "postgresql", _WAYS[way])))
+        assert session.query(read_passwords) == passwords
+
+
+@pytest.mark.long
 @pytest.mark.parametrize("way", [pytest.param(way, marks=[pytest.mark.smoke] * (way == "by itself")) for way in _WAYS])
 def test_rotate_changes_the_password_and_undo_restores_it(server: Postgres, way: str) -> None:
     role = Role(server, _WAYS[way])

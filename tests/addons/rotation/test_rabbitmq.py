@@ -116,6 +116,19 @@ def test_old_alternating_user_stays_valid_while_it_is_connected(server: Server) 
     assert user.accepts(stored(ref)) is True
 
 
+def test_rotate_keeps_the_alternating_users_of_another_server(server: Server, request) -> None:
+    other = Server()
+    request.addfinalizer(other.stop)
+    ref = store("login", User(server, ("app_a", "app_b")).renew())
+    theirs = User(other, ("app_b", "app_a"))
+    their_login = theirs.renew()  # stores the admin
+
+    with pytest.raises(ConflictError):
+        run(rotations().rotate(RotationTask(ref, "rabbitmq", theirs.options)))
+
+    assert theirs.accepts(their_login)
+
+
 def test_rotate_works_for_a_user_at_the_connection_limit(server: Server) -> None:
     """The server counts connections after the login, and that is all that a rotation needs."""
     user = User(server)

@@ -13,16 +13,28 @@ from hashlib import sha256
 from typing import Final
 from urllib.parse import SplitResult, unquote
 
-from factorywager.addons.databases.postgresql.messages import md5_verifier, quote_identifier, quote_literal
+from factorywager.addons.databases.postgresql.messages import (
+    INVALID_PASSWORD,
+    md5_verifier,
+    quote_identifier,
+    quote_literal,
+)
 from factorywager.addons.databases.postgresql.scram import ROUNDS, verifier
 from factorywager.addons.databases.postgresql.session import TOO_MANY_CONNECTIONS, PostgreSQLSession
 from factorywager.detection.login import Login
-from factorywager.errors import BestPracticeWarning, ConflictError, PlatformError, UnavailableError, warn
+from factorywager.errors import (
+    BestPracticeWarning,
+    ConflictError,
+    FactoryWagerError,
+    PlatformError,
+    UnavailableError,
+    warn,
+)
 from factorywager.flow import Flow
 from factorywager.model import Secret
 
 from . import ENGINES, server
-from .server import ServerDriver, mark_outcome_unknown
+from .server import ServerDriver, mark_outcome_unknown, other_server_error
 
 OPTIONS: Final = {
     "roles": "two roles to alternate between (pass the option twice); the secret holds the URL of one of them",
@@ -141,6 +153,21 @@ class PostgresDriver(ServerDriver):
                     f"the password of {after} expired at {until}, so a new password would be rejected too",
                     hint=f"remove the expiry date with `alter role {quote_identifier(after)} valid until 'infinity'`",
                 )
+
+        # The addresses prove nothing: the app may use a pooler or a standby, and the admin the primary.
+        if self._admin is not None and self._has_other_password(self._admin, self.login(old)) and self.accepts(old):
+            raise other_server_error(role)
+
+    def _has_other_password(self, admin: str, login: Login) -> bool:
+        """Whether each of the admin's hosts calls a password wrong. Other errors, as from pg_hba.conf, do not count."""
+        for url in self.server_urls(admin):
+            try:
+                self.connect(url, login).close()
+            except FactoryWagerError as error:
+                if error.native == INVALID_PASSWORD:
+                    continue
+            return False
+        return True
 
     def _revoke(self, old: str, new: str, sessions: bool) -> None:
         if not self.users and not sessions:

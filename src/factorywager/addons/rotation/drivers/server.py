@@ -402,6 +402,14 @@ def mark_outcome_unknown() -> Iterator[None]:
         raise
 
 
+def other_server_error(user: str | None) -> ConflictError:
+    """The error for an admin whose server does not know the app's password. No undo could restore the one it has."""
+    return ConflictError(
+        f"the admin's server has a different password for {user}, so it is not the server that the secret is for",
+        hint="correct the host and port in the admin secret",
+    )
+
+
 def _advise_on_other_logins(logins: Sequence[FoundLogin]) -> str:
     """Return the hint for a value in which no login fits the driver."""
     for driver, engines in ENGINES.items():
