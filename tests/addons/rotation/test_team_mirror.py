@@ -93,9 +93,10 @@ def test_a_rotation_starts_from_the_team_s_value_not_an_old_copy(load, store):
     assert team.valid == {team.alice.read()} == {team.alice.read_own()}
 
 
-def test_a_dry_run_does_not_update_an_outdated_copy(load):
+def test_a_dry_run_checks_the_team_s_value_and_does_not_update_an_outdated_copy(load):
     alice = load(rotate_as_carol).alice
     done = alice.fw(f"{ROTATE} --dry-run")
+    assert "already rejects" not in done.err
     assert "Updated" not in done.err
     assert alice.read_own() == LIVE
 
@@ -165,7 +166,7 @@ def test_unfinished_rotation_in_the_vault_or_team_store_blocks_a_new_rotation_in
 def test_rotate_undo_finds_a_team_file_rotation_without_the_store_option(load):
     team = load(rotate_as_carol)
     team.carol.fw(f"{UNDO} --store vault", status=3)
-    team.carol.fw(UNDO)
+    assert "Commit that file" in team.carol.fw(UNDO).err
     assert {team.carol.read()} == team.valid == {LIVE}
 
 

@@ -115,16 +115,15 @@ class Rotations:
         journals = yield from self.journals()
         _check_no_open_rotation([journal for journal in journals if not (task.leaked and _only_revokes(journal))], task)
         yield from (yield from self._open_reader()).check_writable()
-        yield from self._prepare_mirror(task.refs)
         _, _, rotated = yield from self._prepare_task(task, is_dry_run=True)
         return not rotated.refused
 
     def read_facts(self, task: RotationTask) -> Flow[Facts]:
         """Return how a task's target behaves, after the checks of `check_writable`."""
         _check_no_open_rotation((yield from self.journals()), task)
-        yield from self._prepare_mirror(task.refs)
+        unwritten = yield from self._prepare_mirror(task.refs)
         driver = yield from self._make_driver(task)
-        yield from _check_target(driver, (yield from self._read_values(task))[0])
+        yield from _check_target(driver, (yield from self._read_values(task, unwritten))[0])
         return driver.facts
 
     def read_old_values(self, journal: Journal[RotationRecord]) -> Flow[dict[Ref, Secret]]:
@@ -142,7 +141,7 @@ class Rotations:
         operations = self._operations.internally(f"searched for copies of {task.ref.name}")
         texts = yield from read_text_values(operations, task.ref.service, everywhere=operations.name == "vault")
         if task.ref not in texts and (yield from operations.find_protected(task.ref.service, [task.ref.name])):
-            for value in (yield from self._read_values(task)):  # unlocks the key
+            for value in (yield from self._read_values(task, {})):  # unlocks the key
                 value.wipe()
             texts = yield from read_text_values(operations, task.ref.service, everywhere=operations.name == "vault")
 
@@ -190,7 +189,6 @@ class Rotations:
         if task.leaked:
             yield from self._end_overlap(task)
         _check_no_open_rotation((yield from writer.drop_expired(self._now)), task)
-        yield from self._prepare_mirror(task.refs)
         driver, stored, rotated = yield from self._prepare_task(task)
         if task.leaked:
             yield from leaks.record_leaks(self._operations, {task.ref: "marked as leaked"}, self._now)
@@ -248,9 +246,10 @@ class Rotations:
     def _prepare_task(
         self, task: RotationTask, *, is_dry_run: bool = False
     ) -> Flow[tuple[Driver, list[Secret], RotationRecord]]:
-        """Check the target and the hosts, and return the driver, the stored values and the first record."""
+        """Check the mirror, the target and the hosts, and return the driver, the stored values and the first record."""
+        unwritten = yield from self._prepare_mirror(task.refs)
         driver = yield from self._make_driver(task)
-        stored = yield from self._read_values(task)
+        stored = yield from self._read_values(task, unwritten)
         accepted = not driver.facts.answers or (yield from driver.verify(stored[0]))
         yield from _check_target(driver, stored[0])
 
@@ -306,9 +305,10 @@ class Rotations:
         means = kind(job.ref, job.options, job.directory, self._operations, self._environment, self._ask)
         return self._make(job.driver, means)
 
-    def _prepare_mirror(self, refs: Sequence[Ref]) -> Flow[None]:
-        if self._mirror is not None:
-            yield from self._mirror.prepare(refs)
+    def _prepare_mirror(self, refs: Sequence[Ref]) -> Flow[dict[str, Secret]]:
+        if self._mirror is None:
+            return {}
+        return (yield from self._mirror.prepare(refs))
 
     def _machine(
         self,
@@ -358,14 +358,18 @@ class Rotations:
             yield from record_revoked_values(self._operations, self._writer, machine, self._now)
         return machine.journal
 
-    def _read_values(self, task: RotationTask) -> Flow[list[Secret]]:
+    def _read_values(self, task: RotationTask, unwritten: dict[str, Secret]) -> Flow[list[Secret]]:
         """The values of the task's entries, the named one's first.
+
+        Args:
+            unwritten: replace the stored ones; see `Mirror.prepare`.
 
         Raises:
             NotFoundError: one is missing.
             ArgumentValueError: a further entry does not hold the value.
         """
         stored = yield from self._operations.get_many(task.ref.service, [task.ref.name, *task.also])
+        stored |= unwritten
         for name in (task.ref.name, *task.also):
             if name not in stored:
                 raise self._operations.missing(Ref(task.ref.service, name))

@@ -12,6 +12,7 @@ from factorywager.cli.secrets.naming import find_manifest, find_project, resolve
 from factorywager.cli.secrets.team_changes import get_team_copy_updater
 from factorywager.errors import ConflictError, FactoryWagerError, NotFoundError
 from factorywager.model.plurals import format_count
+from factorywager.project.team.file import TeamFileIndex
 
 from .host_question import HostQuestion
 from .opening import open_team_rotations
@@ -52,9 +53,11 @@ def manage_existing(session: Session, options: Options, rotations: Rotations) ->
                 notes = ["No rotations in progress, and none to undo."]
             return build_rotations_result(session, [journal for journal, _ in selected], notes, listed=True)
         if options.resume:
+            _remind_to_commit(session, selected, rotations)
             return _resume(session, options, selected, others)
 
         _check_undo_target(session, options, selected, others)
+        _remind_to_commit(session, selected[-1:], rotations)
         journal, owner = selected[-1]
         view = session if owner is rotations else session.get_cached(TeamStores).view_team()
         return _undo(view, options, journal, owner)
@@ -113,6 +116,13 @@ def _check_undo_target(
             hint = f"{advise_undoing(others[-1])}; {advise_undoing(selected[-1][0])}"
             raise ConflictError(f"{problem}; nothing was changed", hint=hint)
         session.output.warning(f"{problem}, and is kept; {advise_undoing(others[-1])}")
+
+
+def _remind_to_commit(session: Session, selected: _Found, own: Rotations) -> None:
+    """Teammates keep a revoked value until they get the team file. With a name, `choose_session` says so."""
+    for ref in (journal.items[0].ref for journal, owner in selected if owner is not own):
+        file = TeamFileIndex("").name_file(ref.service)
+        session.output.note(f"{label_secret(session, ref)} is stored in {file}. Commit that file after it changes.")
 
 
 def _resume(

@@ -91,17 +91,17 @@ class TeamMirror:
         self._in_team = in_team
         self._is_exposed = is_exposed
 
-    def prepare(self, refs: Sequence[Ref]) -> Flow[None]:
+    def prepare(self, refs: Sequence[Ref]) -> Flow[dict[str, Secret]]:
         pairs = [located for located in map(self._find_pair, refs) if located is not None]
         yield from self._check_team_file(refs if self._in_team else [pair.team for _, pair in pairs])
+        unwritten: dict[str, Secret] = {}
         for copies, pair in pairs:
             yield from self._check_no_other_rotation(copies, pair)
-            if self._session.dry_run:
-                continue
-            if self._in_team:
+            if not self._in_team:
+                unwritten |= yield from self._refresh_copy(copies, pair)
+            elif not self._session.dry_run:
                 yield from self._identify_copy(copies, pair)
-            else:
-                yield from self._refresh_copy(copies, pair)
+        return unwritten
 
     def update(self, ref: Ref, replaced: Sequence[Secret], value: Secret) -> Flow[None]:
         if (located := self._find_pair(ref)) is None:
@@ -178,16 +178,20 @@ class TeamMirror:
             if other in rotated.refs:
                 raise rotated.make_unfinished_error()
 
-    def _refresh_copy(self, copies: TeamCopies, pair: EntryPair) -> Flow[None]:
-        """Update an outdated copy: the team's value is the one in use, so it is the one to replace."""
+    def _refresh_copy(self, copies: TeamCopies, pair: EntryPair) -> Flow[dict[str, Secret]]:
+        """Update an outdated copy, because the team's value is the one to replace. A dry run returns that instead."""
         try:
             is_outdated = (yield from copies.find_changes([pair]))[pair] == "team"
             value = (yield from read_entries(copies.team, [pair.team])).get(pair.team) if is_outdated else None
         except FactoryWagerError:
-            return
-        if value is not None and (yield from copies.own.exists(pair.own)):
-            yield from copies.own.set(pair.own, value)
-            yield from self._record_copy(copies, pair)
+            return {}
+        if value is None or not (yield from copies.own.exists(pair.own)):
+            return {}
+        if self._session.dry_run:
+            return {pair.own.name: value}
+        yield from copies.own.set(pair.own, value)
+        yield from self._record_copy(copies, pair)
+        return {}
 
     def _identify_copy(self, copies: TeamCopies, pair: EntryPair) -> Flow[None]:
         """Unlock a protected entry if only its value can tell whether it is a copy of the team's."""
