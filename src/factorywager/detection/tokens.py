@@ -273,7 +273,8 @@ GENERIC_TOKENS: Final = (
     TokenKind(
         "URL with a password",
         ("://",),
-        r"[A-Za-z][A-Za-z0-9+.-]{1,20}://[^\s/?#:@\"'<>]{0,256}:[^\s/?@\"'<>]{1,512}@[^\s/?#@:\"'<>]{1,253}",
+        # The URL of a Unix socket has no host, so a path follows the password.
+        r"[A-Za-z][A-Za-z0-9+.-]{1,20}://[^\s/?#:@\"'<>]{0,256}:[^\s/?@\"'<>]{1,512}@/?[^\s/?#@:\"'<>]{1,253}",
         "Change the account's password on the server in the URL.",
     ),
 )

@@ -123,8 +123,9 @@ _EMBEDDED_PATTERNS: Final = (
         ),
     ),
 )
+# The URL of a Unix socket has no host.
 _URL_PASSWORD: Final = LazyPattern(
-    r"[A-Za-z][A-Za-z0-9+.-]{0,20}://[^\s/:@]{0,256}:(?![0-9]{1,5}(?:[/?#]|\Z))[^\s@]{1,512}@[^\s/@]{1,253}",
+    r"[A-Za-z][A-Za-z0-9+.-]{0,20}://[^\s/:@]{0,256}:(?![0-9]{1,5}(?:[/?#]|\Z))[^\s@]{1,512}@",
     "://",
     "@",
 )

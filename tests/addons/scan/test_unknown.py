@@ -36,6 +36,11 @@ def test_known_token_formats_are_reported_with_their_type(search: Search, tmp_pa
     assert search(tmp_path).findings == []  # only when asked for
 
 
+def test_password_in_the_url_of_a_unix_socket_is_found(search: Search, tmp_path: Path) -> None:
+    (tmp_path / "f").write_text("postgresql://app:m4deUp7Qx2Lr9@/shop?host=/run/postgresql\n")
+    assert _kinds(search(tmp_path, unknown=True)) == [(1, "URL with a password")]
+
+
 def test_longest_token_fits_into_the_overlap_between_chunks() -> None:
     assert max(map(detector._max_length, TOKENS)) * 2 <= detector.SecretDetector.reach
 
