@@ -137,6 +137,16 @@ def test_a_uv_project_adds_the_extra_to_its_lock(place: Path, monkeypatch: pytes
     assert installation.format_extra_hint("team").startswith("run: uv add ")
 
 
+def test_a_uv_project_keeps_the_relative_path_of_its_vendored_wheel(place, monkeypatch) -> None:
+    monkeypatch.setattr(sys, "prefix", str(place.parent / ".venv"))
+    (place.parent / "uv.lock").touch()
+    wheel = place.parent / "a.whl"
+    wheel.touch()
+    _came(place, url=wheel.as_uri(), archive_info={})
+    command = shlex.split(installation.format_extra_hint("team"))
+    assert command == ["run:", "uv", "add", "--directory", str(place.parent), "a.whl[team]"]
+
+
 def test_hint_for_an_externally_managed_python_does_not_use_pip(place: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(installation, "_is_externally_managed", lambda: True)
     assert installation.format_extra_hint("team") == "install pyrage with your system's package manager"
