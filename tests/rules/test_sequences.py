@@ -75,3 +75,15 @@ def test_pruning_a_profile_s_key_as_documented_leaves_no_warning(tmp_path):
 
 def test_a_teammate_s_shell_variable_reaches_the_compose_container(tmp_path):
     assert "set a variable in the shell" in check_walk(tmp_path, "compose", 425187).steps
+
+
+def test_a_profile_s_key_stays_switched_off_after_leaving(tmp_path):
+    assert "switch a line off" in check_walk(tmp_path, "python-modes", 184579).steps
+
+
+def test_a_blank_that_is_commented_out_gets_the_team_s_value(tmp_path):
+    assert "switch a line off" in check_walk(tmp_path, "python", 131081).steps
+
+
+def test_removing_a_typed_line_and_running_setup_gives_compose_the_stored_value(tmp_path):
+    assert "change a key (pipe)" in check_walk(tmp_path, "compose", 712998).warned

@@ -83,6 +83,12 @@ def remove(text, name):
     return re.sub(_match_line(name), "", text)
 
 
+def remove_line(text, number):
+    lines = text.splitlines(keepends=True)
+    del lines[number - 1]
+    return "".join(lines)
+
+
 def rename(text, name, new_name):
     return re.sub(rf"(?m)^{name}=", f"{new_name}=", text)
 
@@ -98,6 +104,11 @@ def switch_on(text, name):
 def is_switched_off(text, name):
     """For a plaintext file."""
     return has_line(text, name) and name not in read_values(text)
+
+
+def has_only_comments(text, name):
+    """Whether the variable has only the person's own comments, such as ``# NAME=``, in the file that `fw` manages."""
+    return is_switched_off(text, name) and not re.search(rf"(?m)^(# )*{name}=.*(fw://|FW_)", text)
 
 
 def _match_line(name):

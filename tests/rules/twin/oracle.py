@@ -27,6 +27,7 @@ _NOT_ABOUT_THE_TWIN = re.compile(
 )
 
 _ADVICE = re.compile(r"\b(?:[Rr]un|with|use) `fw ([^`]+)`")
+_EDIT_FIRST = re.compile(r" in (\S+):(\d+), [^;]*; remove that line and run `fw ")
 
 
 class Difference(NamedTuple):
@@ -83,8 +84,10 @@ class Comparison:
 
     def _is_known(self, difference):
         """A profile's line that is switched off gives nothing under `fw`, and the line of `.env` once `fw` is gone."""
-        has_left = self.start is apps.start_without_fw
-        return difference in self.checkout.known or (has_left and difference._replace(seen=None) in self.checkout.known)
+        forms = [difference]
+        if self.start is apps.start_without_fw:
+            forms += [difference._replace(seen=nothing) for nothing in (None, "")]
+        return any(form in self.checkout.known for form in forms)
 
     def _judge_silence(self):
         if self.start not in (apps.start_with_run, apps.start_with_hook):
@@ -107,6 +110,8 @@ class Comparison:
             return
         self.named.append(difference)
         commands = _list_advised_commands(messages, difference)
+        if commands and (edit := _EDIT_FIRST.search(" ".join(messages))):
+            self.checkout.write(edit[1], files.remove_line(self.checkout.read(edit[1]), int(edit[2])))
         for words in commands:
             needs_value = words[0] == "set" or (words[0] == "setup" and difference.seen == NOT_STARTED)
             self.checkout.try_fw(words, difference.expected if needs_value else "", self.inherited)

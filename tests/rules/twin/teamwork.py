@@ -110,10 +110,12 @@ def announce_value(project, person, environment, name, value):
 
 
 def _receive_value(project, person, environment, name, value):
-    """People keep a value that they have chosen for themselves, and a line that they have switched off."""
+    """People keep a value that they have chosen for themselves, and a stored key that they have switched off."""
     key = (environment, name)
     if key in person.personal:
         return
+    if files.has_only_comments(person.read(environment.file), name):
+        person.edit_twin(environment, files.assign, name, value)
     if key not in person.protected and project.toss(0.5 if key in person.stored else 0.2):
         person.fw("team", "pull", name, *environment.options)
         person.stored[key] = value
