@@ -144,6 +144,11 @@ def link_stored_secrets(
         stored |= session.run(read_hidden_values(resolver, from_shell))
 
     answers = joining.ask(resolver, stored, wanted)
+
+    # A protected secret stays locked, so it gets its line without a look at the value, which `ask` would compare.
+    if locked := [name for name, outcome in outcomes.items() if outcome.is_protected]:
+        inventory = session.run(take_inventory(resolver, locked, everywhere=False, callers_first=False))
+        stored |= {place.variable: "" for place in inventory.places if place.is_protected}
     return link_variables(session, resolver, stored, named=wanted, is_setup=True, answers=answers)
 
 
