@@ -149,7 +149,8 @@ def remove_key(project, person, environment):
         if name in project.founder.list_keys(PRODUCTION):
             _remove_production_key(project, project.founder, name)
         with project.step("remove a key", *project.people):
-            options = ["--undeclare"] if project.toss(0.75) or len(project.people) > 1 else []
+            is_of_team = len(project.people) > 1 or project.is_shared(DEVELOPMENT, name)
+            options = ["--undeclare"] if project.toss(0.75) or is_of_team else []
             person.write(".env.example", files.remove(person.read(".env.example"), name))
             person.fw("delete", name, *options)
             teamwork.forget_key(project, person, DEVELOPMENT, name)

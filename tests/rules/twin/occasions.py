@@ -123,6 +123,9 @@ def run_ci_job(project, person, environment):
     teamwork.start_team(project, person, environment)
     if project.shared is None:
         return
+    is_all_shared = all(project.is_shared(DEVELOPMENT, name) for name in project.list_stored_keys(DEVELOPMENT))
+    if project.app.is_container and not is_all_shared:  # `env_file` never gets a variable of the job itself
+        return
     with project.step("run a CI job"):
         job = prepare_job(project)
         secrets = {"FACTORYWAGER_TEAM_IDENTITY_FILE": str(project.root / "ci-key")}

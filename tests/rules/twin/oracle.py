@@ -125,6 +125,9 @@ class Comparison:
         """What the first command that named the variable said about it."""
         for messages in self.checkout.messages:
             naming = [message for message in messages if mentions(message, name)]
+            if name in files.BUILT_FROM:
+                replaced = f"replaces your own value of {files.BUILT_FROM[name]}"
+                naming += [message for message in messages if replaced in message]
             if name in files.SETTINGS:
                 naming += [message for message in messages if f"{self.environment.file} not found" in message]
             if naming:

@@ -144,6 +144,8 @@ def forget_key(project, person, environment, name):
             other.fw("delete", name, *environment.options)
         if name in files.SAMPLES or other.has_edited(*key):
             other.write(environment.file, files.remove(other.read(environment.file), name))
+        elif was_shared and files.has_line(other.read(environment.file), name):
+            other.try_fw(["setup"])  # as each start advises
     for each in (person, *_list_others_in(project, person, environment)):
         each.edit_twin(environment, files.remove, name)
         each.forget(environment, name)
