@@ -227,6 +227,9 @@ def switch_line(project, person, environment):
     off = [name for name in names if files.is_switched_off(person.read_twin(environment), name)]
     on = [name for name in names if name in files.read_values(person.read_twin(environment))]
     on = [name for name in on if not files.has_only_comments(person.read(environment.file), name)]
+    # Commenting out a typed value goes back to the stored one, as deleting it does.
+    stored = project.list_stored_keys(environment)
+    on = [name for name in on if not (name in stored and person.has_edited(environment, name))]
     for name in _pick(project, off or on):
         with project.step("switch a line on" if off else "switch a line off", person):
             person.edit_both(environment, files.switch_on if off else files.switch_off, name)

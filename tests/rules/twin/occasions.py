@@ -77,6 +77,7 @@ def work_on_branch(project, person, environment):
     """Change a key on a topic branch, look at the main branch, and merge. Nobody else works meanwhile."""
     if len(project.people) > 1:
         return
+    project.publish(person)  # advice that was followed may have changed the manifest
     person.shell("git switch -qC topic")
     project.branch = "topic"
     project.random.choice([changes.add_key, changes.fill_blank, changes.change_key])(project, person, environment)
@@ -191,7 +192,7 @@ def leave_for_good(project):
 
 
 def add_worktree(project, name, environments):
-    """It gets only `fw setup`, unless that refuses to copy a key that was typed into the file."""
+    """It gets only `fw setup`, unless keys were typed into the file, so that this does not copy it."""
     founder = project.founder
     worktree = Checkout(name, project.root, project.app, project.script, founder.user)
     worktree.known = set(founder.known)
@@ -200,7 +201,8 @@ def add_worktree(project, name, environments):
         founder.shell(f"git worktree add -qb {name} ../../{name}/shop")
         for environment in environments:
             (worktree.twin / environment.file).write_text(founder.read_twin(environment))
-        if "so you get at most the example's settings" in " ".join(worktree.try_fw(["setup"]).err.split()):
+        is_refused = "so you get at most the example's settings" in " ".join(worktree.try_fw(["setup"]).err.split())
+        if is_refused or not re.search(r"fw://|FW_", founder.read(".env")):
             founder.shell(f"cp .env ../../{name}/shop")
         worktree.choose_start()
     return worktree
