@@ -33,6 +33,7 @@ RELEASES: Final = (
     "fea9af8",
     "27adeb3",
     "c83e471",
+    "fa6c51c",
 )
 PLACES: Final = ("outside a project", "inside a project")
 

@@ -95,6 +95,7 @@ DOCUMENTED["3d2db7e"] = DOCUMENTED["a41e125"]
 DOCUMENTED["fea9af8"] = DOCUMENTED["3d2db7e"]
 DOCUMENTED["27adeb3"] = DOCUMENTED["fea9af8"]
 DOCUMENTED["c83e471"] = DOCUMENTED["27adeb3"]
+DOCUMENTED["fa6c51c"] = DOCUMENTED["c83e471"]
 
 _PLAIN = (type(None), bool, int, float, str)
 

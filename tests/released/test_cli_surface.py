@@ -34,6 +34,7 @@ GONE: dict[str, set[str]] = {
     "fea9af8": set(),
     "27adeb3": set(),
     "c83e471": set(),
+    "fa6c51c": set(),
 }
 
 # What documented parts of a document can be besides, and when.
@@ -73,6 +74,7 @@ WIDER: dict[str, set[str]] = {
     "fea9af8": set(),
     "27adeb3": set(),
     "c83e471": set(),
+    "fa6c51c": set(),
 }
 
 

@@ -40,6 +40,7 @@ CORRECTED = {
     "fea9af8": set(),
     "27adeb3": set(),
     "c83e471": set(),
+    "fa6c51c": set(),
 }
 
 # Message texts are not promised, even as a constant or a default.
