@@ -51,7 +51,7 @@ def pair_spellings(
     undeclared = _find_undeclared(project, (*here.names, *there.names, *known))
     here_keys: dict[str, str] = {}
     there_keys: dict[str, str] = {}
-    twins = {}
+    duplicates = {}
     labels = dict(project.labels)
     base = dict(known)
 
@@ -63,7 +63,7 @@ def pair_spellings(
         # A side with both db-password and DB_PASSWORD may have two values, so they are not paired.
         if len(stored_here) > 1 or len(stored_there) > 1:
             if is_declared:
-                twins[entry] = labels.pop(entry)
+                duplicates[entry] = labels.pop(entry)
             continue
 
         stored = {*stored_here, *stored_there}
@@ -86,7 +86,7 @@ def pair_spellings(
                 keys[name] = variable if side.prefers_variables else entry
             else:
                 keys[name] = name
-    return MatchedSpellings(here_keys, there_keys, base, twins, labels)
+    return MatchedSpellings(here_keys, there_keys, base, duplicates, labels)
 
 
 def _find_undeclared(project: ProjectNames, names: Iterable[str]) -> dict[str, str]:

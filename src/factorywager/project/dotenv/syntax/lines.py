@@ -89,7 +89,7 @@ class DotenvLine(NamedTuple):
 
     @property
     def is_shadowed(self) -> bool:
-        """Whether it stands for the value that the file's ``.local`` twin overrides; see `get_shadowed_entry_name`."""
+        """Whether it stands for a value that the matching ``.local`` file overrides; see `get_shadowed_entry_name`."""
         if self.form == "reference":
             return self.text[:-9].endswith(self.name.upper() + _SHADOWED)
         return self.form == "comment" and self.text.endswith(_SHADOWED_ENTRY)
