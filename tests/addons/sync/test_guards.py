@@ -80,8 +80,8 @@ def test_resolve_conflict_affects_only_conflicts_and_propagates_deletions():
 
 def test_sync_skips_a_variable_that_is_stored_under_two_spellings_of_its_name():
     project = spellings.ProjectNames({"a": "A"}, {"a": "A"})
-    twins = spellings.pair_spellings(project, SideNames(["a", "A"]), SideNames([]), {}).twins
-    assert spellings.withhold_duplicates(merging.merge({"a": OURS}, {}, {}), twins)[0].held
+    duplicates = spellings.pair_spellings(project, SideNames(["a", "A"]), SideNames([]), {}).duplicates
+    assert spellings.withhold_duplicates(merging.merge({"a": OURS}, {}, {}), duplicates)[0].held
 
 
 @pytest.mark.parametrize("changed", ["source", "target", "nothing is written"])

@@ -38,7 +38,7 @@ class ChangePlan(NamedTuple):
         changes: one for each entry, also for those that are in sync.
         seal: of the states of both sides: another plan has the same only if nothing has changed in between.
         older: the side whose store is an older copy than at the last run: ``here``, ``there`` or ``both``.
-        labels, twins: see `spellings.MatchedSpellings`.
+        labels, duplicates: see `spellings.MatchedSpellings`.
         synced: the entries that have a last synced state.
         older_checkout: the advice for each entry about which a newer checkout knows more.
     """
@@ -47,7 +47,7 @@ class ChangePlan(NamedTuple):
     seal: str
     older: str | None = None
     labels: Mapping[str, str] = MappingProxyType({})
-    twins: Mapping[str, str] = MappingProxyType({})
+    duplicates: Mapping[str, str] = MappingProxyType({})
     synced: Collection[str] = ()
     older_checkout: Mapping[str, str] = MappingProxyType({})
 

@@ -33,14 +33,14 @@ class MatchedSpellings(NamedTuple):
     Attributes:
         here, there: each side's key for a name; a name without one is its own key.
         known: the base, without the records that no longer tell which side has changed.
-        twins: the declared variables, by entry, of which a side has both spellings.
+        duplicates: the declared variables, by entry, of which a side has both spellings.
         labels: what the user calls a name.
     """
 
     here: Mapping[str, str]
     there: Mapping[str, str]
     known: Mapping[str, SyncedState]
-    twins: Mapping[str, str]
+    duplicates: Mapping[str, str]
     labels: Mapping[str, str]
 
 

@@ -204,7 +204,7 @@ def list_notes(plan: ChangePlan) -> tuple[str, ...]:
     duplicate_notes = tuple(
         f"{variable} is also stored as {entry}, and the two are synced separately; `fw run` uses {entry}. Store the "
         f"right value in {variable}, delete {entry} (both with --service), then run `fw store sync --prune`."
-        for entry, variable in plan.twins.items()
+        for entry, variable in plan.duplicates.items()
     )
     if plan.older is None:
         return duplicate_notes

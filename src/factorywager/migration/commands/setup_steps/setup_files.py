@@ -61,7 +61,7 @@ def copy_examples(session: Session, resolver: Resolver, joining: Joining, planne
     del resolver.dotenv
     for layout in resolver.dotenv.layouts:
         layout.reload(planned)
-        joining.adopt_twin(layout)
+        joining.adopt_other_dotenv(layout)
         if (path := layout.find_missing_file()) and layout.examples and not plan_copies(layout):
             examples = " or ".join(format_path(example.path) for example in layout.examples)
             session.output.warning(f"{format_path(path)} has no example of its own; take its settings from {examples}")

@@ -39,7 +39,7 @@ def _describe_local_file(
     layout: DotenvLayout, settled: Collection[str], variables: Mapping[str, str]
 ) -> Iterator[VariableWarning]:
     """Name the stored secrets to which a ``.env.local`` that was not imported gives another value."""
-    file = layout.read_twin()
+    file = layout.read_other_dotenv()
     if file is None or not file.is_local or layout.may_override(file):
         return
 
@@ -52,7 +52,7 @@ def _describe_local_file(
             continue
         result = "the stored value" if name in variables else "no value"
         # Beside a reference, `import` leaves a secret in a file that no loader reads.
-        can_import = base.form == "comment" or layout.find_unlisted_twin() is not None
+        can_import = base.form == "comment" or layout.find_other_loaded_dotenv() is not None
         command = f"fw import {quote_argument(path)}" if can_import else "fw set"
         yield _describe_line(name, path, result, f"store that value with `{command}`, or remove the line")
 
