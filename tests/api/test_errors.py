@@ -54,10 +54,10 @@ def test_module_docstring_lists_every_error_with_its_code_and_status() -> None:
 @pytest.mark.parametrize("kind", LEAVES, ids=lambda kind: kind.__name__)
 def test_errors_survive_pickling_and_copying(kind: type[FactoryWagerError]) -> None:
     error = kind("it broke", hint="mend it", store="vault", service="com.example", name="token", native=-25308)
-    for twin in (pickle.loads(pickle.dumps(error)), copy.deepcopy(error)):
-        assert type(twin) is kind
-        assert str(twin) == str(error) == "vault: com.example/token: it broke (code: -25308)"
-        assert (twin.hint, twin.store, twin.service, twin.name, twin.native) == (
+    for copied in (pickle.loads(pickle.dumps(error)), copy.deepcopy(error)):
+        assert type(copied) is kind
+        assert str(copied) == str(error) == "vault: com.example/token: it broke (code: -25308)"
+        assert (copied.hint, copied.store, copied.service, copied.name, copied.native) == (
             "mend it",
             "vault",
             "com.example",

@@ -239,7 +239,7 @@ def test_reimport_reuses_the_fw_run_wrapper_and_needs_force_flag_for_a_changed_t
 def test_a_renewed_token_is_imported_if_it_replaced_the_only_reference(project: CommandLine, place: str) -> None:
     server = make_server(TOKEN=TOKEN) if place == "variable" else make_server("--token", TOKEN)
     file = write_config(project.directory / ".mcp.json", a=server)
-    twin = write_config(project.directory / "twin.json", a=json.loads(json.dumps(server).replace(TOKEN, OTHER)))
+    expected = write_config(project.directory / "expected.json", a=json.loads(json.dumps(server).replace(TOKEN, OTHER)))
     project.fw("import .mcp.json")
     imported = file.read_text()
     file.write_text(imported.replace("fw://local.project.mcp/claude.a.token", OTHER))
@@ -247,9 +247,9 @@ def test_a_renewed_token_is_imported_if_it_replaced_the_only_reference(project: 
     project.fw("import .mcp.json --force")
 
     assert file.read_text() == imported
-    assert observe_servers(project, file) == observe_servers(project, twin)
+    assert observe_servers(project, file) == observe_servers(project, expected)
     project.fw("import --undo --all .mcp.json")
-    assert load_json(file.read_text()) == load_json(twin.read_text())
+    assert load_json(file.read_text()) == load_json(expected.read_text())
 
 
 @long

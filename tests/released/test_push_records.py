@@ -7,7 +7,7 @@ import json
 import pytest
 
 from addons.push.project import LIVE, NEW, PRODUCTION, PushProject
-from rules.walk.walk import extract_release
+from rules.team_scenarios.scenario import extract_release
 
 TARGETS = {
     "github": "github --profile production --yes",

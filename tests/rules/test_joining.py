@@ -17,8 +17,8 @@ from factorywager.stores.vault.store import VaultStore
 from harness.loader_apps import APPS, LAYERED_APPS
 from harness.loaders import build_environment, parse_output
 from harness.runner import check_status, git
+from rules.differential.checkout import mentions
 from rules.local_team import Member, _Terminal
-from rules.twin.checkout import mentions
 from rules.user import User
 
 pytestmark = pytest.mark.external

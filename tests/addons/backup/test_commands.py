@@ -251,11 +251,11 @@ def test_keep_option_removes_only_this_computers_older_backups_from_the_folder(c
     folder.mkdir()
     command.fw("set token", stdin="one")
     first = command.fw("vault backup folder --to", key, "--json").json()["file"]
-    twin = CommandLine(command.directory)  # of the same name, with a home at the same path
+    other = CommandLine(command.directory)  # of the same name, with a home at the same path
     own = Path(command.env["FACTORYWAGER_HOME"])
     own.rename(own.with_name("kept"))
-    twin.fw("set token", stdin="two")
-    its = twin.fw("vault backup folder --to", key, "--json").json()["file"]
+    other.fw("set token", stdin="two")
+    its = other.fw("vault backup folder --to", key, "--json").json()["file"]
     shutil.rmtree(own)
     own.with_name("kept").rename(own)
     ours = re.sub(r"\d{4}(-\d\d-\d\d-\d{6}-)", r"1999\1", Path(first).name)

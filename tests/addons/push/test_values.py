@@ -15,7 +15,7 @@ from factorywager.model.home import default_vault_directory
 from factorywager.stores.vault.store import VaultStore
 from harness.loaders import MODULES, find_node
 from harness.protection import PASSPHRASE, create_key
-from rules.twin.apps import APPS
+from rules.differential.apps import APPS
 
 from .project import LIVE, MAIL, NEW, SESSION, TEST, VERCEL
 
@@ -58,7 +58,7 @@ def _append(shop, file, line):
     (shop.root / file).write_text(f"{(shop.root / file).read_text()}\n{line}\n")
 
 
-def _start_twin(folder, files):
+def _start_plaintext(folder, files):
     """Return what the real loader gives the app in production, from plaintext files."""
     folder.mkdir(exist_ok=True)
     _write_files(folder, files)
@@ -94,8 +94,8 @@ def test_host_gets_the_same_values_as_the_app_with_plaintext_dotenv_files(
 ):
     def expect(password):
         files = {**app, ".env": development, ".env.production": production.replace(MAIL, password)}
-        twin = _start_twin(tmp_path / "twin", files)
-        return {name: twin[name] for name in ("DB_PASSWORD", *built)}
+        plaintext = _start_plaintext(tmp_path / "plain", files)
+        return {name: plaintext[name] for name in ("DB_PASSWORD", *built)}
 
     _import(empty, development, production, app)
     empty.fw(f"push {VERCEL}")

@@ -127,9 +127,9 @@ def test_variables_with_the_same_legacy_alias_keep_separate_values(shop: Command
 
 
 def test_existing_duplicate_spellings_stay_readable_and_cause_a_warning(shop: CommandLine) -> None:
-    assert "also has stripe-key" in _set_outside(shop, "STRIPE_KEY", b"example-twin").err
+    assert "also has stripe-key" in _set_outside(shop, "STRIPE_KEY", b"example-other").err
     assert shop.fw("get STRIPE_KEY").out == shop.fw("get stripe-key", *SHOP).out == b"example-old\n"
-    assert shop.fw("get STRIPE_KEY", *SHOP).out == b"example-twin\n"
+    assert shop.fw("get STRIPE_KEY", *SHOP).out == b"example-other\n"
     done = shop.fw("set STRIPE_KEY", *SHOP, stdin="example-new")
     assert "`fw run` still takes STRIPE_KEY from the vault (local.shop/stripe-key)" in done.err
     _follow(shop, done.err)
@@ -191,10 +191,10 @@ def test_set_warns_if_the_manifest_makes_fw_run_read_the_variable_from_another_s
 
 
 def test_doctor_reports_duplicate_spellings_with_a_command_to_remove_one(shop: CommandLine) -> None:
-    _set_outside(shop, "STRIPE_KEY", b"example-twin")
-    (twins,) = shop.fw("doctor --json").json()["sections"]["project"]
-    assert twins["detail"] == "local.shop has both stripe-key and STRIPE_KEY; `fw run` uses stripe-key"
-    _follow(shop, twins["hint"])
+    _set_outside(shop, "STRIPE_KEY", b"example-other")
+    (finding,) = shop.fw("doctor --json").json()["sections"]["project"]
+    assert finding["detail"] == "local.shop has both stripe-key and STRIPE_KEY; `fw run` uses stripe-key"
+    _follow(shop, finding["hint"])
     assert (_read_variable(shop), _list_all(shop)) == ("example-old", ["local.shop/stripe-key"])
 
 

@@ -57,7 +57,7 @@ class Churn:
             self.delete: 20,
             self.rename: 10,
             self.exchange: 10,
-            self.twin: 4,
+            self.duplicate: 4,
             self.elsewhere: 4,
             self.again: 2,
             self.lock: 1,
@@ -70,7 +70,7 @@ class Churn:
         """What Bun, libsecret and secret-tool do to store a value."""
         self._create(self._name(), LOGIN, replace=True)
 
-    def twin(self) -> None:
+    def duplicate(self) -> None:
         self._create(self._name(), LOGIN, replace=False)
 
     def overwrite(self) -> None:

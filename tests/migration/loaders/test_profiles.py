@@ -43,7 +43,7 @@ def format_lines(lines: dict[str, str]) -> str:
     return "".join(f"{name}={text}\n" for name, text in lines.items())
 
 
-def import_twin(command: CommandLine, loader: str) -> tuple[Project, Values, Values]:
+def import_plaintext(command: CommandLine, loader: str) -> tuple[Project, Values, Values]:
     """Returns the imported project, and what the loader made of the plaintext for development and for production."""
     app = APPS[loader]
     project = Project(command, {**app.files, ".env": format_lines(DEVELOPMENT | PRODUCTION)}, NAMES)
@@ -64,7 +64,7 @@ def run_probe(command: CommandLine, loader: str, *words: str) -> tuple[Values, s
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("loader", READ_ENVIRONMENT)
 def test_the_app_gets_the_values_of_the_profile(command: CommandLine, loader: str) -> None:
-    project, development, production = import_twin(command, loader)
+    project, development, production = import_plaintext(command, loader)
     assert project.read(APPS[loader].probe, through_fw=True) == development
     assert run_probe(command, loader) == (production, "")
     assert run_probe(command, loader, "env", "TASK=pytest") == (production, "")
@@ -76,7 +76,7 @@ def test_the_app_gets_the_values_of_the_profile(command: CommandLine, loader: st
 def test_fw_run_with_a_profile_warns_of_values_that_the_loader_takes_from_the_base_dotenv(
     command: CommandLine, loader: str
 ) -> None:
-    project, development, production = import_twin(command, loader)
+    project, development, production = import_plaintext(command, loader)
     assert project.read(APPS[loader].probe, through_fw=True) == development
     got, warnings = run_probe(command, loader)
     assert got["DB_PASSWORD"] == production["DB_PASSWORD"]

@@ -1,4 +1,4 @@
-"""The root and the apps of a monorepo share a name; Node's dotenv reads the apps' files, as in a plaintext twin."""
+"""The root and the apps of a monorepo share a name; Node's dotenv reads the apps' files, as in a plaintext copy."""
 
 from __future__ import annotations
 
@@ -53,17 +53,17 @@ def _run_in(user, app):
 @pytest.mark.sampled(1)
 @pytest.mark.parametrize("has_root_file", [True, False])
 def test_apps_keep_their_own_values_if_the_root_sets_the_same_secret(user, has_root_file):
-    twin = _parse(user.shell(APPS))
+    plaintext = _parse(user.shell(APPS))
     _import(user, has_root_file=has_root_file)
     user.fw("set DB_PASSWORD", stdin=OTHER)
     for command in (APPS, "npm run apps --silent"):
         done = user.fw(f"run -- {command}")
-        assert (_parse(done.out), done.err) == (twin, "")
+        assert (_parse(done.out), done.err) == (plaintext, "")
     for command in ("printenv DB_PASSWORD", "npm run both --silent"):
         done = user.fw(f"run -- {command}")
         assert done.text.splitlines()[0] == OTHER
         assert "shared DB_PASSWORD; run `fw run` in apps/api or apps/web" in done.err
-    assert _run_in(user, "web") == twin[1]
+    assert _run_in(user, "web") == plaintext[1]
 
 
 def test_monorepo_package_without_its_own_value_gets_the_roots_secret(user):

@@ -1,4 +1,4 @@
-"""A week of work on an imported project, beside a twin that keeps its plaintext `.env`.
+"""A week of work on an imported project, beside a copy that keeps its plaintext `.env`.
 
 Each step is done in both, and the real loader and test runner must give both the same variables. Compose runs without
 an engine, so its variables are those of `docker compose config`.
@@ -72,7 +72,7 @@ CONTAINERS = Stack(
 )
 
 
-class Twins:
+class CheckoutPair:
     """One user's two checkouts: `plain` never meets `fw`."""
 
     def __init__(self, stack, home):
@@ -175,7 +175,7 @@ def add_a_worktree(week):
 
 def onboard_a_colleague(week):
     """She uses the other of two optional keys, first in plaintext and then imported."""
-    hers, key = Twins(week.stack, week.user.home.with_name("colleague")), make_secret("openai")
+    hers, key = CheckoutPair(week.stack, week.user.home.with_name("colleague")), make_secret("openai")
     hers.user.shell(f"git clone -q {week.plain} plain; git clone -q {week.imported} shop")
     hers.write({".env": f"DATABASE_URL=postgres://app:{make_secret('hers')}@localhost/dev\nOPENAI_API_KEY={key}\n"})
     assert hers.compare(week.stack.start)["OPENAI_API_KEY"] == key
@@ -217,6 +217,6 @@ WEEK = (
     "stack", [pytest.param(NODE, marks=pytest.mark.release), PYTHON, CONTAINERS], ids=["node", "python", "compose"]
 )
 def test_the_app_gets_what_it_would_from_a_plaintext_file(stack, tmp_path):
-    week = Twins(stack, tmp_path / "ada")
+    week = CheckoutPair(stack, tmp_path / "ada")
     for step in WEEK:
         step(week)

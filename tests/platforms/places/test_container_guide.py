@@ -34,12 +34,12 @@ def shop(engine: Engine, own_environment: None, monkeypatch: pytest.MonkeyPatch)
     return ContainerProject(engine)
 
 
-def read_twin(engine: Engine, files: Mapping[str, str]) -> list[dict[str, str]]:
+def read_plaintext(engine: Engine, files: Mapping[str, str]) -> list[dict[str, str]]:
     """The values in a project that keeps its plaintext."""
-    twin = ContainerProject(engine)
-    write(twin, files)
-    twin.check("docker compose build")
-    return twin.read_values()
+    plaintext = ContainerProject(engine)
+    write(plaintext, files)
+    plaintext.check("docker compose build")
+    return plaintext.read_values()
 
 
 def find_block(language: str, containing: str) -> str:
@@ -59,7 +59,7 @@ def test_bind_mounted_app_and_its_tests_get_the_same_variables_after_following_i
     shop.check(f"{undo} && {keep}")
     assert SECRET not in read(shop, ".env")
     app, tests = shop.read_values("fw run --")
-    assert [app, tests] == read_twin(engine, files)
+    assert [app, tests] == read_plaintext(engine, files)
     assert (app["API_TOKEN"], tests["DATABASE_URL"], tests["MAIL"]) == (SECRET, "postgres://db/test", "memory")
     assert "warning" not in shop.fw("check").err
     write(shop, {".env": "MAIL=smtp\n"})  # a teammate who does not need that secret
@@ -75,7 +75,7 @@ def test_changed_and_newly_set_secrets_reach_a_container_that_mounts_the_project
     shop.fw("set NEW_TOKEN", stdin=OTHER)
     shop.list_secrets(shop.fw("check").err)
     files[".env"] = files[".env"].replace(SECRET, f"'{AWKWARD}'\nNEW_TOKEN={OTHER}")
-    assert shop.read_values("fw run --") == read_twin(engine, files)
+    assert shop.read_values("fw run --") == read_plaintext(engine, files)
 
 
 def test_run_warns_if_a_mounted_project_would_miss_a_profiles_settings(shop):
@@ -101,7 +101,7 @@ def test_container_from_a_multi_stage_build_gets_the_same_variables_after_import
     files["Dockerfile"] = "FROM my-app AS builder\nCOPY . /src/out\nFROM my-app\nCOPY --from=builder /src/out /app\n"
     shop.list_secrets(import_files(shop, files))
     shop.check("fw run -- docker compose build")
-    assert shop.read_values("fw run --") == read_twin(engine, files)
+    assert shop.read_values("fw run --") == read_plaintext(engine, files)
 
 
 def test_compose_without_fw_run_fails_and_the_database_keeps_its_password(shop: ContainerProject) -> None:
@@ -134,10 +134,10 @@ def test_env_file_added_after_the_import_keeps_working(shop: ContainerProject, e
     import_files(shop, {**APP, **TOKEN, "compose.yaml": MOUNTING})
     edited = {"compose.yaml": f"{MOUNTING}    env_file: .env\n"}
     import_files(shop, edited)
-    assert shop.read_values("fw run --") == read_twin(engine, {**APP, **TOKEN, **edited})
+    assert shop.read_values("fw run --") == read_plaintext(engine, {**APP, **TOKEN, **edited})
     assert "warning" not in shop.fw("check").err
     write(shop, {"compose.yaml": find_block("yaml", ".:/app")})
-    assert shop.read_values("fw run --") == read_twin(engine, {**APP, **TOKEN, "compose.yaml": MOUNTING})
+    assert shop.read_values("fw run --") == read_plaintext(engine, {**APP, **TOKEN, "compose.yaml": MOUNTING})
     assert "[masked:API_TOKEN]" in shop.check("fw run --mask -- docker compose config")
 
 

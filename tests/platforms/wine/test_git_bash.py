@@ -67,10 +67,10 @@ def project(wine: Wine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Bash
 
 
 def test_app_started_by_a_bash_script_under_fw_run_gets_the_same_values_as_before_import(project: BashProject) -> None:
-    twin = json.loads(project.run_bash(". ./start.sh"))
-    assert twin == EXPECTED
+    plaintext = json.loads(project.run_bash(". ./start.sh"))
+    assert plaintext == EXPECTED
     project.run_import()
-    assert project.start_through("run") == twin
+    assert project.start_through("run") == plaintext
 
 
 def test_git_bash_does_not_convert_path_like_values_in_any_mode_of_fw_run(project: BashProject) -> None:

@@ -85,7 +85,7 @@ class NodeUser(User):
         return self.directory
 
     def create_project(self, name, files, *, imports=""):
-        """Create a repository with a virtual environment, and stay in it. Without imports, it is a plaintext twin."""
+        """Create a repository with a virtual environment, and stay in it. Without imports, it is a plaintext copy."""
         self.directory = self.home / name
         write_files(self.directory, {".gitignore": "node_modules\n.venv\n.env*\n", **files})
         create_environment(self.directory / ".venv")

@@ -71,8 +71,8 @@ def create_project(tmp_path, imports=""):
 
 
 @pytest.fixture(scope="module")
-def twin(tmp_path_factory):
-    return create_project(tmp_path_factory.mktemp("twin"))
+def plaintext(tmp_path_factory):
+    return create_project(tmp_path_factory.mktemp("plain"))
 
 
 @pytest.fixture(scope="module")
@@ -81,8 +81,8 @@ def user(tmp_path_factory):
 
 
 @pytest.mark.parametrize("way", _LINES)
-def test_value_changed_by_a_parent_process_reaches_the_program_as_it_does_without_fw(user, twin, way):
-    assert user.collect(_LINES[way]) == twin.collect(_LINES[way])
+def test_value_changed_by_a_parent_process_reaches_the_program_as_it_does_without_fw(user, plaintext, way):
+    assert user.collect(_LINES[way]) == plaintext.collect(_LINES[way])
 
 
 def test_fw_agent_run_does_not_pass_on_an_inherited_value_that_contains_a_secret(user):

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from harness.python_hook import create_environment
-from rules.walk.walk import extract_release
+from rules.team_scenarios.scenario import extract_release
 
 from .node_user import APP, BOTH, DOTENV_FILES, PASSWORD, PEERS, TOKEN, NodeUser, format_package, write_files
 

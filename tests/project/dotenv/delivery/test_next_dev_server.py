@@ -32,7 +32,7 @@ async function visit() {
 """
 
 
-@pytest.mark.parametrize("prefix", ["", "fw run --"], ids=["plaintext twin", "imported"])
+@pytest.mark.parametrize("prefix", ["", "fw run --"], ids=["plaintext copy", "imported"])
 def test_the_real_server_serves_an_edited_setting_without_a_restart(tmp_path, prefix: str) -> None:
     require("ip")
     user = NodeUser(tmp_path)

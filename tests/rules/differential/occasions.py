@@ -92,7 +92,7 @@ def work_on_branch(project, person, environment):
 def visit_old_branch(project, person, _environment):
     """It may be older than the import, or have an older team file.
 
-    That file has the older values, as the team guide says, while the twin's ``.env`` does not follow branches. So only
+    That file has the older values, as the team guide says, while the plaintext ``.env`` ignores branches. So only
     the person's own, current values are compared there, and a pull must leave them alone.
     """
     project.publish(person)
@@ -133,7 +133,7 @@ def run_ci_job(project, person, environment):
         for name in project.list_stored_keys(DEVELOPMENT):
             if not project.is_shared(DEVELOPMENT, name):
                 secrets[name] = project.draw_value(DEVELOPMENT)  # a repository secret
-            job.edit_twin(DEVELOPMENT, files.assign, name, secrets.get(name) or project.shared[DEVELOPMENT, name])
+            job.edit_plaintext(DEVELOPMENT, files.assign, name, secrets.get(name) or project.shared[DEVELOPMENT, name])
         if not project.compare(job, DEVELOPMENT, inherited=secrets).has_started():
             return
         inherited = secrets | _load_secrets(job, secrets)
@@ -142,8 +142,8 @@ def run_ci_job(project, person, environment):
         is_shared = all(project.is_shared(PRODUCTION, name) and name not in secrets for name in production)
         if production and is_shared and not project.app.names_production:
             for name in production:
-                job.edit_twin(PRODUCTION, files.assign, name, project.shared[PRODUCTION, name])
-            job.edit_twin(PRODUCTION, files.assign, "LOG_LEVEL", "warning")  # git does not have that file
+                job.edit_plaintext(PRODUCTION, files.assign, name, project.shared[PRODUCTION, name])
+            job.edit_plaintext(PRODUCTION, files.assign, "LOG_LEVEL", "warning")  # git does not have that file
             project.compare(job, PRODUCTION, inherited=inherited)
 
 
@@ -200,7 +200,7 @@ def add_worktree(project, name, environments):
     with project.step("add a worktree", worktree):
         founder.shell(f"git worktree add -qb {name} ../../{name}/shop")
         for environment in environments:
-            (worktree.twin / environment.file).write_text(founder.read_twin(environment))
+            (worktree.plaintext / environment.file).write_text(founder.read_plaintext(environment))
         is_refused = "so you get at most the example's settings" in " ".join(worktree.try_fw(["setup"]).err.split())
         if is_refused or not re.search(r"fw://|FW_", founder.read(".env")):
             founder.shell(f"cp .env ../../{name}/shop")

@@ -64,7 +64,7 @@ WEIGHTS = {
     git_steps.rename_variable: 2,
     git_steps.restore_on_new_laptop: 2,
 }
-# A short walk through the steps in which most can go wrong.
+# A short scenario of the steps in which most can go wrong.
 TOUR = (
     steps.add_variable,
     steps.release_new_value,
@@ -116,8 +116,8 @@ def list_tour(_week, name):
     return TOURS[name]
 
 
-def take_walk(root, seed, plan=draw_steps, *, has_keyrings=False, release=None):
-    """Return the week after the walk. A broken promise does not end it, but a command that must work and fails does.
+def run_scenario(root, seed, plan=draw_steps, *, has_keyrings=False, release=None):
+    """Return the week after the scenario. A broken promise does not end it, but a failed command that must work does.
 
     Args:
         release: the source folder of an earlier release, which one member uses; 1.5.0 until production is restricted.

@@ -1,4 +1,6 @@
-"""Take chosen walks, and count the situations that they reach: ``PYTHONPATH=tests python -m rules.walk vault 1 12``.
+"""Run chosen scenarios, and count the situations that they reach.
+
+For example: ``PYTHONPATH=tests python -m rules.team_scenarios vault 1 12``.
 
 To test another checkout's source, add its ``src`` to ``PYTHONPATH``.
 """
@@ -12,41 +14,41 @@ import sys
 import tempfile
 from pathlib import Path
 
-from . import walk
+from . import scenario
 
 
-def take_walks(options, folder):
-    plan = functools.partial(walk.draw_steps, count=options.steps, without=options.without)
+def run_scenarios(options, folder):
+    plan = functools.partial(scenario.draw_steps, count=options.steps, without=options.without)
     if options.tour:
-        plan = functools.partial(walk.list_tour, name=options.tour)
-    release = walk.extract_release(folder, options.variant)
+        plan = functools.partial(scenario.list_tour, name=options.tour)
+    release = scenario.extract_release(folder, options.variant)
     for seed in range(options.first, (options.last or options.first) + 1):
         root = folder / str(seed)
         root.mkdir()
-        week = walk.take_walk(root, seed, plan, has_keyrings=options.variant == "keyring", release=release)
+        week = scenario.run_scenario(root, seed, plan, has_keyrings=options.variant == "keyring", release=release)
         if options.transcripts:
             path = options.transcripts / f"{options.variant}-{seed}.txt"
-            path.write_text(walk.format_transcript(week, is_whole=True))
-        print(f"seed {seed}: {walk.format_findings(week) or 'all promises hold'}", flush=True)
+            path.write_text(scenario.format_transcript(week, is_whole=True))
+        print(f"seed {seed}: {scenario.format_findings(week) or 'all promises hold'}", flush=True)
         yield week
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("variant", choices=walk.VARIANTS)
+    parser.add_argument("variant", choices=scenario.VARIANTS)
     parser.add_argument("first", type=int, help="the first seed")
     parser.add_argument("last", type=int, nargs="?", help="the last seed")
-    parser.add_argument("--steps", type=int, default=walk.STEPS)
-    parser.add_argument("--tour", choices=walk.TOURS, help="take a short form's steps, instead of drawing them")
+    parser.add_argument("--steps", type=int, default=scenario.STEPS)
+    parser.add_argument("--tour", choices=scenario.TOURS, help="take a short form's steps, instead of drawing them")
     parser.add_argument("--without", nargs="+", default=(), metavar="STEP", help="never take these steps")
-    parser.add_argument("--transcripts", type=Path, metavar="FOLDER", help="write each walk's commands there")
+    parser.add_argument("--transcripts", type=Path, metavar="FOLDER", help="write each scenario's commands there")
     with tempfile.TemporaryDirectory() as folder:
-        weeks = list(take_walks(parser.parse_args(), Path(folder)))
+        weeks = list(run_scenarios(parser.parse_args(), Path(folder)))
     for situation, count in sorted(sum((week.reached for week in weeks), collections.Counter()).items()):
         print(f"{count:5} {situation}")
     broken = collections.Counter(promise for week in weeks for promise in {each.promise for each in week.findings})
     for promise, count in broken.most_common():
-        print(f"broken in {count} of {len(weeks)} walks: {promise}")
+        print(f"broken in {count} of {len(weeks)} scenarios: {promise}")
     return bool(broken)
 
 

@@ -23,7 +23,7 @@ class Checkout:
 
     Attributes:
         folder: the copy that uses `fw`.
-        twin: the plaintext copy.
+        plaintext: the plaintext copy.
         start_app: how the app is usually started in `folder`.
         stored: the values that this person has put in their store, by environment and variable.
         personal: those of them that the person keeps when the team's value changes.
@@ -40,7 +40,7 @@ class Checkout:
         self.script = script
         self.user = user or User(root / name)
         self.folder = root / name / "shop"
-        self.twin = root / name / "plain"
+        self.plaintext = root / name / "plain"
         self.start_app = apps.start_with_run
         self.environments = [apps.DEVELOPMENT]
         self.stored = {}
@@ -50,12 +50,12 @@ class Checkout:
         self.mentioned = set()
         self.known = set()
         self.leaks = set()
-        self._twin_results = {}
+        self._plaintext_results = {}
         apps.install_programs(app, self.user)
         self.folder.mkdir(parents=True)
-        self.twin.mkdir()
+        self.plaintext.mkdir()
         for file, text in app.files.items():
-            (self.twin / file).write_text(text)
+            (self.plaintext / file).write_text(text)
 
     def record(self, line):
         self.script.append(f"{self.name}$ {line}")
@@ -119,15 +119,15 @@ class Checkout:
             raise CommandFailedError(f"`{line}` exited with {done.status}: {done.err}")
         return done.text
 
-    def start_twin(self, environment, variables):
+    def start_plaintext(self, environment, variables):
         """Return what the app gets from the plaintext files. It is started again only if they have changed."""
-        texts = [self.read_twin(each) for each in (apps.DEVELOPMENT, environment)]
+        texts = [self.read_plaintext(each) for each in (apps.DEVELOPMENT, environment)]
         inputs = (environment, *texts, *variables.items())
-        if inputs not in self._twin_results:
-            done = self._start_in(self.twin, apps.choose_plain_command(self.app, environment), variables)
+        if inputs not in self._plaintext_results:
+            done = self._start_in(self.plaintext, apps.choose_plain_command(self.app, environment), variables)
             assert done.status == 0, done.err
-            self._twin_results[inputs] = apps.parse_variables(self.app, done.out)
-        return self._twin_results[inputs]
+            self._plaintext_results[inputs] = apps.parse_variables(self.app, done.out)
+        return self._plaintext_results[inputs]
 
     def _start_in(self, folder, words, variables):
         self.user.directory = folder
@@ -136,8 +136,8 @@ class Checkout:
     def read(self, file):
         return _read_text(self.folder / file)
 
-    def read_twin(self, environment):
-        return _read_text(self.twin / environment.file)
+    def read_plaintext(self, environment):
+        return _read_text(self.plaintext / environment.file)
 
     def write(self, file, text):
         if not (self.folder / file).exists():
@@ -147,23 +147,23 @@ class Checkout:
             self.record(f"edit {file} " + shlex.join(line for line in changes if line[0] in "+-"))
         (self.folder / file).write_text(text)
 
-    def edit_twin(self, environment, change, *arguments):
-        (self.twin / environment.file).write_text(change(self.read_twin(environment), *arguments))
+    def edit_plaintext(self, environment, change, *arguments):
+        (self.plaintext / environment.file).write_text(change(self.read_plaintext(environment), *arguments))
 
     def edit_both(self, environment, change, *arguments):
-        self.edit_twin(environment, change, *arguments)
+        self.edit_plaintext(environment, change, *arguments)
         self.write(environment.file, change(self.read(environment.file), *arguments))
 
     def list_keys(self, environment):
         """The real keys in the plaintext file, with their values."""
-        values = files.read_values(self.read_twin(environment))
+        values = files.read_values(self.read_plaintext(environment))
         return {name: values[name] for name in files.KEYS if values.get(name) not in (None, files.SAMPLES.get(name))}
 
     def has_edited(self, environment, name):
         """Whether the person has typed a key into the file that `fw` manages, or switched its line off."""
         value = self.list_keys(environment).get(name)
         if value is None:
-            return files.is_switched_off(self.read_twin(environment), name)
+            return files.is_switched_off(self.read_plaintext(environment), name)
         return f"{name}={value}\n" in self.read(environment.file)
 
     def forget(self, environment, name):
@@ -181,7 +181,7 @@ def parse_messages(stderr):
     found = re.findall(r"(?m)^(?:warning|note|error):.*(?:\n(?:[ \t]|hint:).*)*", stderr)
     messages = [" ".join(message.split()) for message in found]
 
-    # This notice is about FW_… variables, which the twin lacks. It is not needless, and excuses no wrong value.
+    # This notice is about FW_… variables, which the plaintext copy lacks. It is needed, and excuses no wrong value.
     return [message for message in messages if "also passed with production's value" not in message]
 
 

@@ -11,7 +11,7 @@ _EDITOR = '#!/bin/sh\nfor file; do :; done\nprintf %s "$TYPED" > "$file"\n'
 
 def fill_blank(project, person, environment):
     """Give a value to a blank, a placeholder or the sample password; in production, to a key that it inherits."""
-    lines = files.read_values(person.read_twin(DEVELOPMENT))
+    lines = files.read_values(person.read_plaintext(DEVELOPMENT))
     names = [name for name in files.KEYS if name in lines and name not in person.list_keys(environment)]
     if names:
         _set_key(project, person, environment, project.random.choice(names), "fill a blank")
@@ -70,8 +70,8 @@ def _store_value(project, person, environment, name, form):
 def _read_new_value(project, person, environment, name):
     """Ask for a value that `fw` has made up, as one does to enter it on a website."""
     value = person.fw("get", "-n", name, *environment.options)
-    person.messages.pop()  # only the twin needs this command
-    if not value or value in person.read_twin(environment):
+    person.messages.pop()  # only the plaintext copy needs this command
+    if not value or value in person.read_plaintext(environment):
         raise CommandFailedError(f"`fw get {name}` prints no new value")
     if environment is PRODUCTION:
         project.production_values.add(value)
@@ -79,7 +79,7 @@ def _read_new_value(project, person, environment, name):
 
 
 def _finish_change(project, person, environment, name, value):
-    person.edit_twin(environment, files.assign, name, value)
+    person.edit_plaintext(environment, files.assign, name, value)
     person.stored[environment, name] = value
     teamwork.share_or_keep(project, person, environment, name)
 
@@ -90,7 +90,7 @@ def rotate_key(project, person, environment):
         with project.step("rotate a key", *project.people):
             person.fw("rotate", name, "--driver", "generated", *environment.options)
             value = _read_new_value(project, person, environment, name)
-            person.edit_twin(environment, files.assign, name, value)
+            person.edit_plaintext(environment, files.assign, name, value)
             person.stored[environment, name] = value
             if project.is_shared(environment, name) and (environment, name) not in person.personal:
                 teamwork.announce_value(project, person, environment, name, value)
@@ -101,10 +101,12 @@ def restore_key(project, person, environment):
     for name in _pick(project, _list_managed_keys(person, environment)):
         value = person.stored[environment, name]
         with project.step("change a key (by mistake)", person):
-            person.edit_twin(environment, files.assign, name, _store_value(project, person, environment, name, "pipe"))
+            person.edit_plaintext(
+                environment, files.assign, name, _store_value(project, person, environment, name, "pipe")
+            )
         with project.step("restore a key", person):
             person.fw("secret", "restore", name, *environment.options)
-            person.edit_twin(environment, files.assign, name, value)
+            person.edit_plaintext(environment, files.assign, name, value)
 
 
 def copy_key(project, person, environment):
@@ -126,13 +128,15 @@ def copy_key(project, person, environment):
 def rename_key(project, person, _environment):
     if project.shared is not None or len(project.people) > 1:
         return
-    names = [name for name in _list_removable_keys(person) if not files.has_line(person.read_twin(PRODUCTION), name)]
+    names = [
+        name for name in _list_removable_keys(person) if not files.has_line(person.read_plaintext(PRODUCTION), name)
+    ]
     for name in _pick(project, names):
         for new_name in _pick(project, _list_unused_names(project)):
             with project.step("rename a key", person):
                 person.write(".env.example", files.rename(person.read(".env.example"), name, new_name))
                 person.fw("secret", "move", name, new_name)
-                person.edit_twin(DEVELOPMENT, files.rename, name, new_name)
+                person.edit_plaintext(DEVELOPMENT, files.rename, name, new_name)
                 person.stored[DEVELOPMENT, new_name] = person.stored.pop((DEVELOPMENT, name))
                 if (DEVELOPMENT, name) in person.protected:
                     person.protected ^= {(DEVELOPMENT, name), (DEVELOPMENT, new_name)}
@@ -171,7 +175,7 @@ def drop_personal_key(project, person, environment):
     for name in _pick(project, [name for name in names if (environment, name) in person.personal]):
         with project.step("drop a personal key", person):
             person.fw("delete", name, *environment.options)
-            person.edit_twin(environment, files.assign, name, project.shared[environment, name])
+            person.edit_plaintext(environment, files.assign, name, project.shared[environment, name])
             person.forget(environment, name)
 
 
@@ -194,7 +198,7 @@ def edit_setting(project, person, environment):
 
 def type_value(project, person, environment):
     """Paste a key into the file, as before the import."""
-    names = [name for name in files.KEYS if files.has_line(person.read_twin(environment), name)]
+    names = [name for name in files.KEYS if files.has_line(person.read_plaintext(environment), name)]
     for name in _pick(project, names + _list_unused_names(project)[:1]):
         with project.step("type a value", person):
             person.edit_both(environment, files.assign, name, project.draw_value(environment))
@@ -224,8 +228,8 @@ def switch_line(project, person, environment):
     """Switch a line on again if one is off, and otherwise switch one off."""
     names = [name for name in (*files.KEYS, "PORT") if files.has_line(person.read(environment.file), name)]
     names = [name for name in names if not person.differs_in(name) and name != "DB_PASSWORD"]
-    off = [name for name in names if files.is_switched_off(person.read_twin(environment), name)]
-    on = [name for name in names if name in files.read_values(person.read_twin(environment))]
+    off = [name for name in names if files.is_switched_off(person.read_plaintext(environment), name)]
+    on = [name for name in names if name in files.read_values(person.read_plaintext(environment))]
     on = [name for name in on if not files.has_only_comments(person.read(environment.file), name)]
     # Commenting out a typed value goes back to the stored one, as deleting it does.
     stored = project.list_stored_keys(environment)
@@ -256,5 +260,5 @@ def _list_removable_keys(person):
 
 
 def _list_unused_names(project):
-    texts = "".join(person.read_twin(each) for person in project.people for each in person.environments)
+    texts = "".join(person.read_plaintext(each) for person in project.people for each in person.environments)
     return [name for name in files.NEW_KEYS if not files.has_line(texts, name)]

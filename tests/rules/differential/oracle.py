@@ -1,4 +1,4 @@
-"""The app gets the same values as its plaintext twin, or `fw` has named the variable and its advice works.
+"""The app gets the same values as its plaintext copy, or `fw` has named the variable and its advice works.
 
 Conversely, a start that gives it those values prints nothing, except that it mentions a typed value once.
 """
@@ -15,13 +15,13 @@ from .checkout import mentions, parse_messages
 NOT_STARTED = "(the app did not start)"
 
 # These repair nothing: they start the app, leave for good, change other people's values, or show something.
-# `team trust` accepts this branch's value, while the twin's untracked file keeps that of an unmerged branch.
+# `team trust` accepts this branch's value, while the plaintext copy's untracked file keeps that of an unmerged branch.
 _NO_REPAIR = ("run", "import --undo", "team push", "team trust", "get", "list", "project explain", "help")
 
-# A script's `fw set` may be a forgotten push, and a typed value an old one of the team's, so the twin's value need not
+# A script's `fw set` may be a forgotten push, and a typed value an old one of the team's, so the copy's value need not
 # be the right one. The choice of the store is announced once, by whichever command comes first. So is what depends on
 # whether the app loads a profile's file.
-_NOT_ABOUT_THE_TWIN = re.compile(
+_NOT_ABOUT_THE_PLAINTEXT = re.compile(
     r"differs from factorywager\.team|does not follow the team's value|no system keyring"
     r"|if the command uses that file|only if it loads that file|in \.env\.production, but not declared"
 )
@@ -36,7 +36,7 @@ class Difference(NamedTuple):
     seen: str | None
 
     def __str__(self):
-        return f"{self.name} is {self.seen!r}, and {self.expected!r} in the twin"
+        return f"{self.name} is {self.seen!r}, and {self.expected!r} in the plaintext copy"
 
 
 class Finding(NamedTuple):
@@ -93,7 +93,7 @@ class Comparison:
         if self.start not in (apps.start_with_run, apps.start_with_hook):
             return
         for message in self._start_messages:
-            if _NOT_ABOUT_THE_TWIN.search(message) or any(mentions(message, name) for name in self.deleted):
+            if _NOT_ABOUT_THE_PLAINTEXT.search(message) or any(mentions(message, name) for name in self.deleted):
                 continue
             is_typed = any(self._has_typed(name) for name in files.KEYS if mentions(message, name))
             if not is_typed or message in self.checkout.mentioned:
@@ -138,7 +138,7 @@ class Comparison:
         return [each for each in self._start_both() if each.name not in self.ignored]
 
     def _start_both(self):
-        expected = self.checkout.start_twin(self.environment, self.variables)
+        expected = self.checkout.start_plaintext(self.environment, self.variables)
         done = self.start(self.checkout, self.environment, self.inherited | self.variables)
         self._start_messages = parse_messages(done.err)
         if done.status:
@@ -155,7 +155,7 @@ class Comparison:
         """Report production's values anywhere in a development run, unless the app's own code reads that file."""
         if self.environment is apps.PRODUCTION or self.checkout.app.names_production:
             return
-        expected = str(self.checkout.start_twin(self.environment, self.variables))
+        expected = str(self.checkout.start_plaintext(self.environment, self.variables))
         for name, seen in self.seen.items():
             for value in production_values:
                 leak = Difference(name, None, value)

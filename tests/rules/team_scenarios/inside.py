@@ -1,4 +1,4 @@
-"""What a `Person` runs besides plain `fw`: ``python -m rules.walk.inside JOB ARGUMENTS``."""
+"""What a `Person` runs besides plain `fw`: ``python -m rules.team_scenarios.inside JOB ARGUMENTS``."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""Each real tool sends the login that it sends in a plaintext twin, which is the same home directory without `fw`."""
+"""Each real tool sends the login that it sends in a plaintext copy, which is the same home directory without `fw`."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ import pytest
 
 from harness.isolated import Isolated
 
-from .twin_cases import CASES, Case
-from .twins import DRIVERS, Account, Servers, find_secrets
+from .differential import DRIVERS, Account, Servers, find_secrets
+from .differential_cases import CASES, Case
 
 pytestmark = pytest.mark.long
 
@@ -25,25 +25,25 @@ class Sent(NamedTuple):
 
 
 class Trial:
-    """A case's two home directories: `user` has `fw`, and `twin` does not."""
+    """A case's two home directories: `user` has `fw`, and `plaintext` does not."""
 
     def __init__(self, machine: Isolated, case: Case) -> None:
         self.case = case
         self.driver = DRIVERS[case.tool]
         self._servers = Servers(machine, self.driver)
-        self.user, self.twin = Account(machine, "user", self.driver), Account(machine, "twin", self.driver)
+        self.user, self.plaintext = Account(machine, "user", self.driver), Account(machine, "plain", self.driver)
         self.user.install_fw()
-        for account in (self.user, self.twin):
+        for account in (self.user, self.plaintext):
             account.write(case.files)
             if case.prepare:
                 account.check(case.prepare)
 
-    def ask_twin(self) -> list[Sent]:
+    def ask_plaintext(self) -> list[Sent]:
         """Return what the user's tool must send."""
-        expected = self._send_requests(self.twin, "")
+        expected = self._send_requests(self.plaintext, "")
         for sent in expected:
-            assert sent.status == 0, "the request fails in the twin"
-            assert sent.logins, "the twin sends no login"
+            assert sent.status == 0, "the request fails in the plaintext copy"
+            assert sent.logins, "the plaintext copy sends no login"
         return expected
 
     def ask_user(self, *, is_set_up: bool) -> list[Sent]:
@@ -82,7 +82,7 @@ def trial(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Trial]:
 
 def test_tool_sends_the_same_login_as_without_fw_after_integrate_a_new_login_and_undo(trial: Trial) -> None:
     case = trial.case
-    expected = trial.ask_twin()
+    expected = trial.ask_plaintext()
     assert trial.ask_user(is_set_up=False) == expected
 
     _set_up(trial)
@@ -93,22 +93,22 @@ def test_tool_sends_the_same_login_as_without_fw_after_integrate_a_new_login_and
 
     if case.new_login:
         _log_in_again(trial)
-        former, expected = expected, trial.ask_twin()
-        assert expected != former, "the new login changes nothing in the twin"
+        former, expected = expected, trial.ask_plaintext()
+        assert expected != former, "the new login changes nothing in the plaintext copy"
         assert trial.ask_user(is_set_up=True) == expected
 
     if case.status == 0:
         trial.integrate("--undo")
     assert trial.ask_user(is_set_up=False) == expected
     if case.has_same_files:
-        assert trial.read_files(trial.user) == trial.read_files(trial.twin)
+        assert trial.read_files(trial.user) == trial.read_files(trial.plaintext)
 
 
 def _set_up(trial: Trial) -> None:
     case = trial.case
     statement = re.search(case.says, trial.integrate(case.arguments, case.status))
     assert statement, f"the setup does not say {case.says!r}"
-    # A setup that moved nothing would agree with every twin.
+    # A setup that moved nothing would agree with every plaintext copy.
     assert trial.find_plaintext() == set(case.stays)
     if case.advice:
         trial.user.check(statement.expand(case.advice))
@@ -116,7 +116,7 @@ def _set_up(trial: Trial) -> None:
 
 def _log_in_again(trial: Trial) -> None:
     case = trial.case
-    trial.twin.check(case.new_login)
+    trial.plaintext.check(case.new_login)
     trial.user.check(case.new_login)
     if not trial.driver.saves_in_store:
         trial.integrate(case.arguments)

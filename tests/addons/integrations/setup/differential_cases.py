@@ -1,4 +1,4 @@
-"""The configurations that `test_twin.py` tries. `twins.Servers` has their hosts, and the logins that work."""
+"""The configurations of `test_differential.py`. `differential.Servers` has their hosts, and the logins that work."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class Case(NamedTuple):
         advice: a command to run after the setup, in which `\\1` is the first group of `says`.
         stays: the secrets that the setup leaves in the files.
         agrees: false if some version of the tool sends another login until the undo. The setup must say so.
-        has_same_files: false if the undo writes other text than the twin has by then.
+        has_same_files: false if the undo writes other text than the plaintext copy has by then.
         is_in_ci: true for one ordinary case of each tool, and for those that guard against a lost or wrong login.
     """
 

@@ -1,4 +1,4 @@
-"""Real launchers, task runners and neighbouring projects give a program what they give its plaintext twin."""
+"""Real launchers, task runners and neighbouring projects give a program what they give its plaintext copy."""
 
 from __future__ import annotations
 
@@ -95,8 +95,8 @@ def create_projects(tmp_path, files, imports=""):
 
 
 @pytest.fixture(scope="module")
-def twin(tmp_path_factory):
-    return create_projects(tmp_path_factory.mktemp("twin"), {})
+def plaintext(tmp_path_factory):
+    return create_projects(tmp_path_factory.mktemp("plain"), {})
 
 
 @pytest.fixture(scope="module", params=["comments", "references"])
@@ -106,19 +106,19 @@ def user(tmp_path_factory, request):
 
 
 @pytest.mark.parametrize("way", _LINES)
-def test_program_started_by_each_launcher_gets_the_same_values_as_without_fw(user, twin, way):
+def test_program_started_by_each_launcher_gets_the_same_values_as_without_fw(user, plaintext, way):
     done = user.type(_LINES[way])
     report = user.read_report()
-    assert report == twin.collect(_LINES[way]), done.err
+    assert report == plaintext.collect(_LINES[way]), done.err
     assert "warning:" not in done.err, done.err
     assert "example-" in user.read_report()
 
 
 @pytest.mark.parametrize("line", ["node app.js", "python shop.py"])
-def test_program_gets_the_secrets_on_a_git_branch_that_predates_fw_import(tmp_path, twin, line):
+def test_program_gets_the_secrets_on_a_git_branch_that_predates_fw_import(tmp_path, plaintext, line):
     user = create_projects(tmp_path, {}, ".env")
     user.shell("git add -A; git commit -qm import; git switch -q old")
-    assert user.collect(line) == twin.collect(line)
+    assert user.collect(line) == plaintext.collect(line)
 
 
 def test_hook_does_not_give_pytest_a_secret_that_dotenv_test_overrides(tmp_path):

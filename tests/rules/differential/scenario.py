@@ -1,4 +1,4 @@
-"""A seeded walk through the intentions, and its report."""
+"""A seeded random scenario of intentions, and its report."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from .checkout import CommandFailedError
 from .oracle import Finding
 from .project import AppStoppedError, Project
 
-STEPS = 14  # a walk ends after the intention that reaches this number, and then everybody leaves
+STEPS = 14  # a scenario ends after the intention that reaches this number, and then everybody leaves
 
 # How often people do each, relative to the others. In this order, each makes sense after those before it.
 WEIGHTS = {
@@ -50,8 +50,8 @@ def list_every_intention(project):
     return [(intention, project.founder, apps.DEVELOPMENT) for intention in WEIGHTS]
 
 
-def take_walk(root, app_name, seed, plan=draw_intentions):
-    """Return the project after the walk. A difference does not end it, but a command that fails does."""
+def run_scenario(root, app_name, seed, plan=draw_intentions):
+    """Return the project after the scenario. A difference does not end it, but a command that fails does."""
     project = Project(root, apps.APPS[app_name], seed)
     try:
         occasions.import_project(project)
@@ -61,7 +61,7 @@ def take_walk(root, app_name, seed, plan=draw_intentions):
     except CommandFailedError as error:
         project.report(Finding("failure", str(error)))
     except AppStoppedError:
-        project.script.append("# The walk ends here, because an app does not start.")
+        project.script.append("# The scenario ends here, because an app does not start.")
     return project
 
 

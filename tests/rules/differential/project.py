@@ -17,12 +17,12 @@ class AppStoppedError(Exception):
 
 
 class Project:
-    """One walk's state.
+    """One scenario's state.
 
     Attributes:
         shared: the values that the team has agreed on, by environment and variable; ``None`` without a team file.
         steps: the title of each step so far.
-        warned: the titles of those in which the app got another value than its twin, and `fw` named the variable.
+        warned: the titles of those in which the app got another value than in plaintext, and `fw` named the variable.
         findings: what went wrong, each with its step's title and the length of the script at that time.
     """
 
@@ -101,10 +101,10 @@ class Project:
             other.shell("git pull -q --ff-only")
 
     def clone(self, name):
-        """Return a new person's fresh clone, whose twin has a copy of the example."""
+        """Return a new person's fresh clone, whose plaintext ``.env`` is a copy of the example."""
         checkout = Checkout(name, self.root, self.app, self.script)
         checkout.shell("git clone -q ../../origin.git .")
-        (checkout.twin / ".env").write_text(checkout.read(".env.example"))
+        (checkout.plaintext / ".env").write_text(checkout.read(".env.example"))
         return checkout
 
     def list_stored_keys(self, environment):

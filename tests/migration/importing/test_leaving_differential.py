@@ -1,4 +1,4 @@
-"""`import --undo --all` leaves the files that the same changes make of a plaintext twin, as real loaders read them."""
+"""`import --undo --all` leaves the files that the same changes make of a plaintext copy, as real loaders read them."""
 
 from __future__ import annotations
 

@@ -35,7 +35,7 @@ def _join_with_plaintext(project, founder, environment):
     mate = project.clone("bob")
     project.people.append(mate)
     with project.step("join with a plaintext file", mate):
-        mate.edit_both(environment, lambda _: files.assign(founder.read_twin(environment), "PORT", "4200"))
+        mate.edit_both(environment, lambda _: files.assign(founder.read_plaintext(environment), "PORT", "4200"))
         teamwork.admit_member(project, mate)
         mate.run_at_terminal("setup")
         mate.choose_start()
@@ -48,7 +48,7 @@ def _change_key(project, founder, environment):
         project.shared[environment, "DB_PASSWORD"] = value
         project.publish(founder)
         for person in project.people:
-            person.edit_twin(environment, files.assign, "DB_PASSWORD", value)
+            person.edit_plaintext(environment, files.assign, "DB_PASSWORD", value)
 
 
 def _work_in_worktree(project, founder, _environment):
@@ -72,7 +72,7 @@ def _retire_key(project, founder, edit, command, *names):
         project.publish(mate)
         for person in project.people:
             for environment in person.environments:
-                person.edit_twin(environment, edit, *names)
+                person.edit_plaintext(environment, edit, *names)
         _expect_warning(project, founder, DEVELOPMENT, "`fw setup`")
         founder.fw("setup")
 
@@ -89,8 +89,8 @@ def _deploy_from_ci(project, founder, _environment):
         job.shell("git pull -q; git clean -qfx")
         job.fw("setup")
         for name, value in founder.list_keys(DEVELOPMENT).items():
-            job.edit_twin(DEVELOPMENT, files.assign, name, value)
-        job.edit_twin(PRODUCTION, lambda _: founder.read_twin(PRODUCTION))
+            job.edit_plaintext(DEVELOPMENT, files.assign, name, value)
+        job.edit_plaintext(PRODUCTION, lambda _: founder.read_plaintext(PRODUCTION))
         project.compare(job, PRODUCTION)
 
 

@@ -73,7 +73,7 @@ class Person(User):
         return sorted(tomllib.loads((self.directory / "factorywager.toml").read_text())["secrets"])
 
     def read_store(self):
-        rows = json.loads(self.run_module("rules.walk.inside", "print_store", *PROFILES))
+        rows = json.loads(self.run_module("rules.team_scenarios.inside", "print_store", *PROFILES))
         return {find_entry(service, name): value for service, name, value in rows}
 
     def update_fetched(self):
@@ -103,7 +103,7 @@ class Person(User):
 
         def run():
             try:
-                results.append(self._run("rules.walk.inside", ["use_terminal", os.ttyname(device), *words]))
+                results.append(self._run("rules.team_scenarios.inside", ["use_terminal", os.ttyname(device), *words]))
             finally:
                 os.close(ending)
 

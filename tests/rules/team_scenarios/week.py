@@ -30,11 +30,11 @@ class Finding(NamedTuple):
 
 
 class StuckError(Exception):
-    """A command failed that the rest of the walk depends on."""
+    """A command failed that the rest of the scenario depends on."""
 
 
 class Week:
-    """One walk's world.
+    """One scenario's world.
 
     Attributes:
         reached: how often each of the situations occurred in which a promise is at risk.

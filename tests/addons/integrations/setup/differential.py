@@ -1,4 +1,4 @@
-"""A home and its plaintext twin, the real tools that run in both, and the servers that see which login arrives."""
+"""A home and its plaintext copy, the real tools that run in both, and the servers that see which login arrives."""
 
 from __future__ import annotations
 

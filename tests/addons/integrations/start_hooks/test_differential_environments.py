@@ -1,4 +1,4 @@
-"""With an emptied, removed or rebuilt environment, a program gets what its plaintext twin gets, or a warning."""
+"""With an emptied, removed or rebuilt environment, a program gets what its plaintext copy gets, or a warning."""
 
 from __future__ import annotations
 
@@ -64,8 +64,8 @@ def create_project(tmp_path, files, *, is_imported):
 
 
 @pytest.fixture(scope="module")
-def twin(tmp_path_factory):
-    return create_project(tmp_path_factory.mktemp("twin"), _RIVAL | _READERS, is_imported=False)
+def plaintext(tmp_path_factory):
+    return create_project(tmp_path_factory.mktemp("plain"), _RIVAL | _READERS, is_imported=False)
 
 
 @pytest.fixture(scope="module")
@@ -79,10 +79,10 @@ def scripted(tmp_path_factory, request):
 
 
 @pytest.mark.parametrize("way", _LINES)
-def test_program_gets_the_same_values_as_without_fw_if_its_environment_is_cleared_or_rebuilt(user, twin, way):
+def test_program_gets_the_same_values_as_without_fw_if_its_environment_is_cleared_or_rebuilt(user, plaintext, way):
     done = user.type(_LINES[way])
     report = user.read_report()
-    assert report == twin.collect(_LINES[way]), done.err
+    assert report == plaintext.collect(_LINES[way]), done.err
     assert "warning" not in done.err, done.err
 
 
@@ -92,15 +92,15 @@ def test_hook_warns_once_that_it_is_not_set_up_if_home_points_to_another_directo
 
 
 @pytest.mark.parametrize(("line", "reader"), [("make test", "make"), ("./test.sh", "a shell script")])
-def test_a_script_that_reads_dotenv_gets_a_warning_to_use_fw_run(scripted, twin, line, reader):
+def test_a_script_that_reads_dotenv_gets_a_warning_to_use_fw_run(scripted, plaintext, line, reader):
     [warning] = scripted.type(line).err.splitlines()
     assert all(part in warning for part in (reader, "API_TOKEN, DATABASE_URL", "`fw run`"))
-    assert scripted.collect(f"fw run -- {line}") == twin.collect(line)
+    assert scripted.collect(f"fw run -- {line}") == plaintext.collect(line)
 
 
 @pytest.mark.parametrize(
     "line", ["uv run --no-sync --env-file .env child.py bare", "node --env-file=.env child.js bare"]
 )
-def test_uv_and_node_with_env_file_option_get_the_secrets_without_a_warning(scripted, twin, line):
+def test_uv_and_node_with_env_file_option_get_the_secrets_without_a_warning(scripted, plaintext, line):
     assert scripted.type(line).err == ""
-    assert scripted.read_report() == twin.collect(line)
+    assert scripted.read_report() == plaintext.collect(line)

@@ -1,7 +1,8 @@
 """Random weeks of a team with branches and hosts, in which the manual's promises must hold.
 
-`walk/promises.py` lists them. `walk/__main__.py` takes chosen walks, and counts the situations that they reach.
-Only `.ci/full` takes these walks, so the guard behind each promise needs a test of its own too.
+`team_scenarios/promises.py` lists them.
+`team_scenarios/__main__.py` runs chosen scenarios, and counts the situations that they reach.
+Only `.ci/full` runs these scenarios, so the guard behind each promise needs a test of its own too.
 """
 
 from __future__ import annotations
@@ -13,11 +14,11 @@ import pytest
 
 from harness.plugin.repeats import rarely
 
-from .walk import walk
+from .team_scenarios import scenario
 
 pytestmark = pytest.mark.long
 
-# What the short walk must reach. If a change of the steps loses one of these, choose another seed.
+# What the short scenario must reach. If a change of the steps loses one of these, choose another seed.
 SEED = 3
 DANGERS = (
     "conflict",
@@ -37,26 +38,26 @@ DANGERS = (
 )
 
 
-def check_walk(folder, variant, seed, tour=None):
-    plan = functools.partial(walk.list_tour, name=tour) if tour else walk.draw_steps
-    release = walk.extract_release(folder, variant)
-    week = walk.take_walk(folder, seed, plan, has_keyrings=variant == "keyring", release=release)
+def check_scenario(folder, variant, seed, tour=None):
+    plan = functools.partial(scenario.list_tour, name=tour) if tour else scenario.draw_steps
+    release = scenario.extract_release(folder, variant)
+    week = scenario.run_scenario(folder, seed, plan, has_keyrings=variant == "keyring", release=release)
     if week.findings:
         option = f" --tour {tour}" if tour else ""
-        repeat = f"To repeat it: PYTHONPATH=tests python -m rules.walk {variant} {seed}{option}"
-        pytest.fail(f"{walk.format_transcript(week)}\n\n{walk.format_findings(week)}\n{repeat}", pytrace=False)
+        repeat = f"To repeat it: PYTHONPATH=tests python -m rules.team_scenarios {variant} {seed}{option}"
+        pytest.fail(f"{scenario.format_transcript(week)}\n\n{scenario.format_findings(week)}\n{repeat}", pytrace=False)
     return week
 
 
 @pytest.mark.release
 def test_team_invariants_hold_through_risky_membership_changes(tmp_path):
-    week = check_walk(tmp_path, "vault", SEED, "members")
+    week = check_scenario(tmp_path, "vault", SEED, "members")
     assert [each for each in DANGERS if not week.reached[each]] == []
 
 
 @pytest.mark.release
 def test_team_invariants_hold_through_git_reverts_and_squash_merges(tmp_path):
-    week = check_walk(tmp_path, "vault", SEED, "git")
+    week = check_scenario(tmp_path, "vault", SEED, "git")
     reached = ("dropped pull request", "squash merge", "revert", "old tag", "restore", "reverted addition")
     assert [each for each in reached if not week.reached[each]] == []
     assert week.reached["rename"] + week.reached["rename in the team file"]
@@ -66,12 +67,12 @@ def test_team_invariants_hold_through_git_reverts_and_squash_merges(tmp_path):
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize(("variant", "seed"), [("vault", 101), ("keyring", 11), ("1.5", 7), ("1.6", 5)])
 def test_team_invariants_hold_in_a_long_sequence_on_each_store_and_release(variant, seed, tmp_path):
-    check_walk(tmp_path, variant, seed)
+    check_scenario(tmp_path, variant, seed)
 
 
 @pytest.mark.release
 @pytest.mark.timeout(3600)
-@pytest.mark.parametrize("variant", walk.VARIANTS)
+@pytest.mark.parametrize("variant", scenario.VARIANTS)
 def test_team_invariants_hold_in_many_random_sequences(variant, tmp_path_factory):
     for _ in range(rarely(30)):
-        check_walk(tmp_path_factory.mktemp("week"), variant, random.randrange(1_000_000))
+        check_scenario(tmp_path_factory.mktemp("week"), variant, random.randrange(1_000_000))

@@ -1,4 +1,4 @@
-"""Intentions that involve a teammate. In the twin, people send each other keys and paste them into their files."""
+"""Intentions that involve a teammate. In plaintext, people send each other keys and paste them into their files."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def add_teammate(project, person, environment):
         mate.choose_start()
         for name in project.list_stored_keys(DEVELOPMENT):
             if project.is_shared(DEVELOPMENT, name):
-                mate.edit_twin(DEVELOPMENT, files.assign, name, project.shared[DEVELOPMENT, name])
+                mate.edit_plaintext(DEVELOPMENT, files.assign, name, project.shared[DEVELOPMENT, name])
             else:
                 mate.messages.clear()  # he answers these by entering the keys
                 _enter_own_key(project, mate, name)
@@ -60,7 +60,7 @@ def admit_member(project, mate):
 def _enter_own_key(project, person, name):
     value = project.draw_value(DEVELOPMENT)
     person.fw("setup", name, stdin=value)
-    person.edit_twin(DEVELOPMENT, files.assign, name, value)
+    person.edit_plaintext(DEVELOPMENT, files.assign, name, value)
     person.stored[DEVELOPMENT, name] = value
     person.personal.add((DEVELOPMENT, name))
 
@@ -115,15 +115,15 @@ def _receive_value(project, person, environment, name, value):
     if key in person.personal:
         return
     if files.has_only_comments(person.read(environment.file), name):
-        person.edit_twin(environment, files.assign, name, value)
+        person.edit_plaintext(environment, files.assign, name, value)
     if key not in person.protected and project.toss(0.5 if key in person.stored else 0.2):
         person.fw("team", "pull", name, *environment.options)
         person.stored[key] = value
-    if files.is_switched_off(person.read_twin(environment), name):
-        person.edit_twin(environment, files.assign, name, value)
-        person.edit_twin(environment, files.switch_off, name)
+    if files.is_switched_off(person.read_plaintext(environment), name):
+        person.edit_plaintext(environment, files.assign, name, value)
+        person.edit_plaintext(environment, files.switch_off, name)
     elif not person.has_edited(environment, name):
-        person.edit_twin(environment, files.assign, name, value)
+        person.edit_plaintext(environment, files.assign, name, value)
 
 
 def forget_key(project, person, environment, name):
@@ -147,7 +147,7 @@ def forget_key(project, person, environment, name):
         elif was_shared and files.has_line(other.read(environment.file), name):
             other.try_fw(["setup"])  # as each start advises
     for each in (person, *_list_others_in(project, person, environment)):
-        each.edit_twin(environment, files.remove, name)
+        each.edit_plaintext(environment, files.remove, name)
         each.forget(environment, name)
 
 
