@@ -39,6 +39,26 @@ def test_import_error_is_a_skip_reason_only_for_an_uninstalled_third_party_packa
     assert parts.missing(caught.value) == reason
 
 
+@pytest.mark.parametrize(
+    ("output", "is_installed", "reason"),
+    [
+        ("error: reading this format requires pykeepass", False, "needs pykeepass: install the `test` extra"),
+        ("error: reading this format requires pykeepass", True, None),
+        ("ModuleNotFoundError: No module named 'pykeepass'", False, None),
+        ("error: this store requires the vault", False, None),
+    ],
+)
+def test_failed_command_is_a_skip_reason_only_if_it_asks_for_an_uninstalled_extra(
+    output: str, is_installed: bool, reason: str | None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if is_installed:
+        (tmp_path / "pykeepass-4.2.dist-info").mkdir()
+
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, "path", [str(tmp_path)])
+        assert parts.missing(AssertionError(output)) == reason
+
+
 @pytest.mark.long
 @pytest.mark.parametrize(
     "code",

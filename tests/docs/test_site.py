@@ -12,6 +12,7 @@ import factorywager
 from factorywager.formats import registry as formats
 from factorywager.model.credential_request import INTEGRATION_TOOLS
 from harness.pages import helper_matrix, library
+from harness.parts import require_package
 
 ROOT = Path(__file__).parents[2]
 
@@ -40,8 +41,9 @@ def test_the_site_is_built_without_a_warning(tmp_path: Path) -> None:
     assert loaded == []  # nothing comes from elsewhere
 
 
-@pytest.mark.external  # it needs pydantic-settings
+@pytest.mark.external
 def test_the_library_reference_is_current_and_marks_what_is_async(request: pytest.FixtureRequest) -> None:
+    require_package("pydantic_settings")
     path, page = ROOT / "docs/reference/library.md", library.page()
     if request.config.getoption("write_pages"):
         path.write_text(page)

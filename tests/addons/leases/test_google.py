@@ -16,6 +16,7 @@ from factorywager.model import Secret
 from factorywager.stores.store import Terms
 from harness.command_line import CommandLine
 from harness.mocks.google import TOKEN, ServiceAccounts, refusal
+from harness.parts import require_package
 from harness.process import WAIT_TIMEOUT
 from harness.runner import Status
 
@@ -48,6 +49,7 @@ def deploying(command: CommandLine, server: ServiceAccounts) -> CommandLine:
 
 def _login(server: ServiceAccounts, directory: Path) -> dict[str, str]:
     """The variables that lead google-auth and the lender to the double, and nowhere else."""
+    require_package("google.auth")
     return {
         "GOOGLE_APPLICATION_CREDENTIALS": str(server.account_file(directory)),
         "CLOUDSDK_API_ENDPOINT_OVERRIDES_IAMCREDENTIALS": server.url,

@@ -23,6 +23,7 @@ from factorywager.stores.vault.store import VaultStore
 from harness.brokered import API, TOKEN, BrokerProject, Services
 from harness.command_line import CommandLine
 from harness.imported import Project
+from harness.parts import require_package
 from harness.protection import PASSPHRASE, read_stored
 
 from .readers import (
@@ -323,6 +324,7 @@ def test_library_raises_locked_error_if_it_may_not_prompt(shop: CommandLine, cal
 
 
 def test_python_keyring_backend_prompts(shop: CommandLine) -> None:
+    require_package("keyring")
     program = "import keyring; print(keyring.get_password('shop', 'stripe-key'))"
     done = answer_once(shop, "-c", program, PYTHON_KEYRING_BACKEND="factorywager.contrib.keyring.Keyring")
     assert STRIPE in done.screen

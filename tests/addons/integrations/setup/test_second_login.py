@@ -13,7 +13,7 @@ import pytest
 from factorywager.addons.integrations.setup import aws
 from factorywager.addons.integrations.setup.kubectl import accepts_renewal
 from factorywager.addons.integrations.setup.verification import LoginVerifier
-from harness.parts import require
+from harness.parts import require, require_package
 from harness.servers.guarded_server import GuardedServer
 
 from .conftest import Helpers
@@ -84,6 +84,7 @@ def assert_refused(place: Place, *words: str) -> str:
 
 
 def ask_botocore(place: Place, profile: str = "default") -> list[str]:
+    require_package("botocore")
     return place.run([sys.executable, "-c", _BOTOCORE, profile], AWS_EC2_METADATA_DISABLED="true").split()
 
 
