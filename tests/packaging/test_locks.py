@@ -67,6 +67,11 @@ def test_lock_files_satisfy_every_declared_requirement(lock: str, texts: list[st
         assert all(wanted.specifier.contains(version) for version in versions), wanted
 
 
+def test_contributors_get_the_same_linters_as_ci() -> None:
+    in_ci = _pinned("ci")
+    assert {name: versions for name, versions in _pinned("lint").items() if not versions <= in_ci[name]} == {}
+
+
 def test_lowest_lock_pins_the_declared_lower_bounds() -> None:
     """A bound between two releases would be tested as the release above it."""
     base = _wanted(*SETTINGS["project"]["dependencies"])

@@ -55,4 +55,4 @@ class GoogleAuthTransport(Request):
         try:
             return _AuthResponse(HttpRequest(self._client, method, url, deadline, headers=headers, body=data).perform())
         except FactoryWagerError as error:
-            raise TransportError(error.message) from None  # type: ignore[no-untyped-call]
+            raise TransportError(error.message) from None  # type: ignore[no-untyped-call, unused-ignore]
