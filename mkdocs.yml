@@ -112,5 +112,6 @@ nav:  # docs/site.py adds the pages that are not named here
           - Performance: performance.md
   - Development:
       - Contributing: CONTRIBUTING.md
+      - Maintaining: MAINTAINING.md
       - Architecture: ARCHITECTURE.md
       - Stored formats: STORED-FORMATS.md

@@ -20,7 +20,14 @@ import yaml
 ROOT = Path(__file__).resolve().parents[1]
 DOCS = ROOT / "docs"
 
-_ROOT_PAGES = ("ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "STORED-FORMATS.md")
+_ROOT_PAGES = (
+    "ARCHITECTURE.md",
+    "CHANGELOG.md",
+    "CONTRIBUTING.md",
+    "MAINTAINING.md",
+    "SECURITY.md",
+    "STORED-FORMATS.md",
+)
 _PUBLISHED_SUFFIXES = (".md", ".svg", ".css", ".json")
 _RELATIVE_LINK = re.compile(r"\[([^\]]*)\]\(([^)#:]+)(#[^)]*)?\)")
 
