@@ -23,7 +23,8 @@ def _expand_braces(path: str) -> list[str]:
 
 def test_the_test_paths_in_ci_scripts_and_settings_exist() -> None:
     files = [path for path in (ROOT / ".ci").iterdir() if path.is_file()]
-    files += [*ROOT.glob(".github/workflows/*"), ROOT / "mkdocs.yml", ROOT / "CONTRIBUTING.md", ROOT / "tests/unit.txt"]
+    files += [*ROOT.glob(".github/workflows/*"), ROOT / "mkdocs.yml", ROOT / "tests/unit.txt"]
+    files += [ROOT / "CONTRIBUTING.md", ROOT / "MAINTAINING.md"]
     named = {
         path.rstrip(".,") for file in files for path in re.findall(r"(?<!-)tests/[a-z_/.{},0-9-]+", file.read_text())
     }
@@ -53,7 +54,7 @@ def _commit(repository: Path) -> None:
 @pytest.fixture
 def checkout(tmp_path: Path) -> Path:
     """The real `.ci/full`, with stages that run the shell code in the ignored file `stage.log`."""
-    scripts = [f".ci/{name}" for name in ("run", "databases", "versions", "lowest")]
+    scripts = [f".ci/{name}" for name in ("run", "databases", "skips", "versions", "lowest")]
     for name in (*scripts, ".venv/bin/python"):
         script = tmp_path / name
         script.parent.mkdir(parents=True, exist_ok=True)
