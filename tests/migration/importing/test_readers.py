@@ -61,7 +61,7 @@ VIPER = 'import "github.com/spf13/viper"\n'
         ("package.json", package("nuxt"), "dotenv-expand"),
         ("package.json", package("dotenv"), "dotenv"),
         ("package.json", package("dotenv", "dotenv-expand"), "dotenv-expand"),
-        ("package.json", package("prisma"), "dotenv-expand"),
+        ("package.json", package("prisma"), "dotenv"),
         ("package.json", package("prisma").replace("5.0", "7.0"), ""),
         ("package.json", package("dotenv", "dotenv-cli", dev="dotenv -- node a.js"), "dotenv-cli"),
         ("package.json", package(dev="node --env-file=.env a.js"), "node"),

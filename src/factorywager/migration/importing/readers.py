@@ -23,6 +23,7 @@ from .detection.starts.compose import read_compose_files
 from .detection.starts.record import BrokenStart
 from .detection.starts.search import find_broken_starts
 from .detection.text_readers import is_text_reader
+from .detection.tools import Tool
 from .detection.tree import Caveat, LoaderUse, RepositoryTree, is_project_file, join_paths, match_path
 
 # These pass the file's values on, and are not part of a program that could run inside a container.
@@ -45,12 +46,19 @@ class DotenvReader(NamedTuple):
         evidence: the file that shows it, absolute.
         caveats: its own, with the names filled in.
         passed: for ``docker --env-file``, the variables that every such command also passes with ``-e``.
+        tools: the programs that count as this loader; empty for a runner.
     """
 
     loader: str
     evidence: str
     caveats: Sequence[Caveat] = ()
     passed: Collection[str] = ()
+    tools: Sequence[Tool] = ()
+
+    @property
+    def title(self) -> str:
+        """Its name in messages."""
+        return self.tools[0].title if self.tools else self.loader
 
 
 class RepositorySurvey:
@@ -106,16 +114,16 @@ class RepositorySurvey:
         return list(readers.values())
 
     def _merge_uses(self, path: str, uses: list[LoaderUse]) -> dict[str, DotenvReader]:
-        """Return a reader for each loader, with the evidence of its first use and the caveats of all."""
+        """Return a reader for each loader, with the evidence of its first use, and the caveats and tools of all."""
         known_uses = [use for use in uses if use.loader != UNKNOWN]
         best_uses = known_uses or uses
 
         readers: dict[str, DotenvReader] = {}
         for use in best_uses:
-            reader = readers.setdefault(use.loader, DotenvReader(use.loader, use.evidence))
-            if use.caveat:
-                caveat = self._format_caveat(use, use.caveat, path)
-                readers[use.loader] = reader._replace(caveats=[*reader.caveats, caveat])
+            reader = readers.get(use.loader) or DotenvReader(use.loader, use.evidence)
+            caveats = [self._format_caveat(use, use.caveat, path)] if use.caveat else []
+            tools = dict.fromkeys([*reader.tools, use.tool or Tool(LOADERS[use.loader].title)])
+            readers[use.loader] = reader._replace(caveats=[*reader.caveats, *caveats], tools=list(tools))
         if docker := readers.get("docker-env-file"):
             readers[docker.loader] = docker._replace(passed=self._list_passed_to_docker(path, uses))
         return readers
@@ -124,7 +132,7 @@ class RepositorySurvey:
         """Source code that names a file without calling a loader, as in ``open(".env")``, loads it in its own way."""
         for mention in self.find_mentions(path):
             if mention.path.rpartition(".")[2] in LANGUAGES:
-                return {UNKNOWN: DotenvReader(UNKNOWN, mention.path)}
+                return {UNKNOWN: DotenvReader(UNKNOWN, mention.path, tools=[Tool(LOADERS[UNKNOWN].title)])}
         return {}
 
     def _list_runners_above(self, folder: str) -> Iterator[DotenvReader]:

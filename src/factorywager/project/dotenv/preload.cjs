@@ -1,5 +1,5 @@
 // Expands the references that `fw import` leaves in dotenv files, for loaders that do not: dotenv, dotenv-flow,
-// env-cmd, Wrangler, and Node's own --env-file.  `fw run` adds it to NODE_OPTIONS only where a project needs it.
+// env-cmd, Wrangler, Nx, Parcel, and Node's own --env-file.  `fw run` adds it to NODE_OPTIONS only where it is needed.
 "use strict";
 
 const fs = require("fs");
@@ -15,7 +15,7 @@ const originals = new Map(); // each expanded line, and the line that the file h
 
 function quote(value) {
   if (/^[\w./:@%+,=-]*$/.test(value)) return value;
-  if (!/["\\]/.test(value) && /['\n]/.test(value)) return `"${value.replace(/\n/g, "\\n")}"`;
+  if (!/"|\\(?!\$)/.test(value) && /['\n]/.test(value)) return `"${value.replace(/\n/g, "\\n")}"`;
   return value.includes("'") ? `\`${value}\`` : `'${value}'`;
 }
 

@@ -290,7 +290,11 @@ DOTENV: Final = {
     "loaders": ManifestKey(
         "texts", "dotenv loaders that read these files, and task runners that filter environment variables"
     ),
-    "others": ManifestKey("texts", "other files that set the same variables, and that `fw run` would not find"),
+    "others": ManifestKey(
+        "texts",
+        "other files that set the same variables, and that `fw run` would not find; "
+        "nx.json if Nx loads the files, and .parcelrc if Parcel does",
+    ),
     "hides": ManifestKey("texts", "other files whose values may be overridden by stored secrets"),
     "variables": ManifestKey("texts", "variables that this table applies to (default: all in this manifest)"),
 }

@@ -21,6 +21,7 @@ from factorywager.project.dotenv.usage.source_files import remove_comments
 
 from .code import MODE_FILES
 from .dependencies import SERVERLESS_PLUGIN, PackageManifest
+from .tools import Tool
 from .tree import Caveat, LoaderUse, RepositoryTree, join_paths, match_path
 
 _DATA_FILES: Final = ("serverless.yml", "serverless.yaml", "serverless.json")
@@ -57,7 +58,7 @@ def _find_uses(tree: RepositoryTree, service: _Service) -> Iterator[LoaderUse]:
     secrets = list(filter(_is_secret, lines))
     needed = frozenset(line.name for line in lines if service.needs_line(line.name))
     expanding = "dotenv-expand" if service.expands else "dotenv"
-    use = LoaderUse(expanding, service.path, patterns)
+    use = LoaderUse(expanding, service.path, patterns, tool=Tool(SERVERLESS_PLUGIN))
 
     # A project without secrets gets them later, from `fw set`.
     if any(line.name in needed for line in secrets or lines):

@@ -13,6 +13,8 @@ from factorywager.project.dotenv.syntax.file_names import is_dotenv_name
 from factorywager.project.dotenv.usage.source_files import walk_sources
 from factorywager.system.files.reading import convert_to_utf8, read_regular_file
 
+from .tools import Tool
+
 # Far above what large monorepos need; they end the search of a folder that is no project, such as a home directory.
 MAX_ENTRIES: Final = 100_000
 MAX_TOTAL_BYTES: Final = 256 << 20
@@ -50,6 +52,7 @@ class LoaderUse(NamedTuple):
         paths: the files that it loads, absolute; ``*`` in a file name stands for any text.
         is_guess: whether it is a guess that better evidence replaces.
         needed_lines: the variables that it gets only from a line in the file, unlike the others.
+        tool: the program, unless it is the loader itself.
     """
 
     loader: str
@@ -58,6 +61,7 @@ class LoaderUse(NamedTuple):
     caveat: Caveat | None = None
     is_guess: bool = False
     needed_lines: frozenset[str] = frozenset()
+    tool: Tool | None = None
 
 
 def is_project_file(name: str) -> bool:

@@ -1,7 +1,7 @@
 """The programs that load dotenv files, and how each one treats the environment.
 
-tests/migration/loaders checks the rows against the real programs.  It does not run Wrangler or ``docker --env-file``,
-runs dotenvy only through uv, and takes `skips_local` for Ruby from the source of dotenv-rails.
+tests/migration/loaders checks the rows against the real programs.  It does not run ``docker --env-file``, and runs
+dotenvy only through uv.  tests/migration/frameworks runs the tools that count as one of these loaders.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ class DotenvLoader(NamedTuple):
 
     Attributes:
         name: its name in the manifest.
-        title: its name in messages.
+        title: its name in messages; a general one if other tools, such as Expo for Next.js, count as this loader.
         syntax: the dialect in which it reads values; see `value_syntax`.
         expands: whether it replaces ``${NAME}`` with that variable of the environment.
         preloadable: whether a preload script can expand references for it; see `preload`.
@@ -27,6 +27,7 @@ class DotenvLoader(NamedTuple):
         skips_local: whether it leaves out ``.env.local`` in test mode.
         prefers_local: whether ``.env.local`` wins over the file of a mode, which it loads by itself.
         reexpands: whether it expands ``$`` again in a value that it got from the environment.
+        is_isolated: whether it also expands a file without the environment, and so needs the preload.
         modes: those whose files, such as ``.env.production``, it loads without being given their names.
         runtime: the one whose start hook serves it; ``None`` if only `fw run` does.
     """
@@ -42,6 +43,7 @@ class DotenvLoader(NamedTuple):
     skips_local: bool = False
     prefers_local: bool = False
     reexpands: bool = False
+    is_isolated: bool = False
     modes: tuple[str, ...] = ()
     runtime: str | None = None
 
@@ -56,6 +58,14 @@ RUNNERS: Final = (TURBO, TOX)
 
 SCRIPT_LOADERS: Final = ("shell", "make")
 UNKNOWN: Final = "unknown"
+
+NX_FILE: Final = "nx.json"
+PARCEL_FILE: Final = ".parcelrc"
+ISOLATING_FILES: Final = frozenset({NX_FILE, PARCEL_FILE})
+"""The manifest lists one of these under ``others`` if that tool loads the folder's files; see `list_loaders`.
+
+Earlier versions would reject a new name under ``loaders``, and with it a teammate's manifest.
+"""
 
 ANY_MODE: Final = ("*",)
 _USUAL_MODES: Final = ("development", "test", "production")
@@ -109,7 +119,7 @@ LOADERS: Final[Mapping[str, DotenvLoader]] = {
         DotenvLoader("dotenvx", "dotenvx", "dotenvx", reexpands=True, runtime=NODE),
         DotenvLoader(
             "next",
-            "Next.js",
+            "your dotenv loader",
             "expand",
             skips_local=True,
             prefers_local=True,
@@ -132,7 +142,7 @@ LOADERS: Final[Mapping[str, DotenvLoader]] = {
         DotenvLoader("phpdotenv", "phpdotenv", "phpdotenv", keeps_unset=True),
         DotenvLoader("symfony", "Symfony", "symfony", skips_local=True, modes=ANY_MODE),
         DotenvLoader("ruby-dotenv", "Ruby's dotenv", "ruby", skips_local=True),
-        DotenvLoader("foreman", "foreman", "foreman", expands=False, preloadable=True, overrides=True),
+        DotenvLoader("foreman", "your Procfile runner", "foreman", expands=False, preloadable=True, overrides=True),
         DotenvLoader("viper", "Viper", "gotenv", ignores_environment=True),
         DotenvLoader("viper-env", "Viper with AutomaticEnv", "gotenv"),
         DotenvLoader("godotenv", "godotenv", "godotenv", expands=False),
@@ -172,6 +182,14 @@ _ALTERED_BY_SYNTAX: Final[Mapping[str, tuple[str, ...]]] = {
     "ruby": ("$(",),
     "symfony": ("\\\\",),
 }
+
+
+def list_loaders(names: Iterable[str], others: Iterable[str]) -> list[DotenvLoader]:
+    """Return the rows for the ``loaders`` and ``others`` of a manifest's ``[dotenv]`` table."""
+    loaders = [LOADERS[name] for name in names if name in LOADERS]
+    if ISOLATING_FILES.isdisjoint(others):
+        return loaders
+    return [row._replace(is_isolated=True, preloadable=True) if row.syntax == "expand" else row for row in loaders]
 
 
 def keeps_escaped_dollar(loader: DotenvLoader) -> bool:

@@ -63,6 +63,12 @@ _RULES: Final[Mapping[str, Mapping[str, _QuoteRule]]] = {
         "`": _QuoteRule(""),
         '"': _QuoteRule(_NODE_DOUBLE, _list_escapes("n")),
     },
+    "prisma": {
+        _BARE: _QuoteRule(r"#|\$\{"),
+        "'": _QuoteRule(r"\$\{"),
+        "`": _QuoteRule(r"\$\{"),
+        '"': _QuoteRule(rf"\$\{{|{_NODE_DOUBLE}", _list_escapes("n")),
+    },
     "env-cmd": {
         _BARE: _QuoteRule(r"#|\\\\|['\"]\Z", _list_escapes("n")),
         "'": _QuoteRule(r"\n|\\\\", _list_escapes("n")),
@@ -126,6 +132,12 @@ _RULES: Final[Mapping[str, Mapping[str, _QuoteRule]]] = {
         '"': _QuoteRule(rf"\n|{_RUBY}", _list_escapes('"$')),
     },
     "foreman": {_BARE: _QuoteRule(""), "'": _QuoteRule(r"\n"), '"': _QuoteRule(r"\n|\\", _list_escapes('"$n'))},
+    # It splits a line with shlex, joins the words, and then replaces \n and \t.
+    "honcho": {
+        _BARE: _QuoteRule(r"[\s#\\'\"]"),
+        "'": _QuoteRule(r"\n|\\\\[nt]", _list_escapes("nt")),
+        '"': _QuoteRule(r"\n|\\", _list_escapes('"nt')),
+    },
     # Older versions of Viper have no multi-line values, and split a value that has both \n and =.
     "gotenv": {
         _BARE: _QuoteRule(f"#|{_GO}", _DOLLAR),
@@ -152,7 +164,7 @@ _RULES: Final[Mapping[str, Mapping[str, _QuoteRule]]] = {
 }
 
 # The syntaxes that reject a line, or read another name or value, if it has `export`, spaces around `=`, or a comment.
-_WITHOUT_EXPORT: Final = frozenset({"decouple", "docker", "env-cmd", "foreman"})
+_WITHOUT_EXPORT: Final = frozenset({"decouple", "docker", "env-cmd", "foreman", "honcho"})
 _WITHOUT_SPACES: Final = frozenset({"django-environ", "docker", "foreman", "shell", "symfony"})
 _WITHOUT_COMMENTS: Final = frozenset({"decouple", "django-environ", "docker", "env-cmd", "foreman", "make"})
 _WITHOUT_PADDING: Final = frozenset({"django-environ", "docker", "foreman", "make"})
