@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import shlex
+from base64 import b64decode
 from pathlib import Path
 
 import pytest
@@ -74,6 +75,64 @@ def test_undo_keeps_the_first_password_of_a_host_if_git_does_not_ask_by_path(pla
 
     assert _fill(place, second) == ["ada", "of-first"]
     assert logins.read_text().split() == lines.split()
+
+
+_TOKEN = f"ghp_{'madeUp7Qb' * 4}"
+_TOKEN_LINE = f"https://{_TOKEN}:x-oauth-basic@a.example\n"
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(
+    "accounts",
+    [
+        "https://ada:of-ada@a.example\n",
+        "https://ada:of-ada@a.example/org/b.git\nhttps://bob:of-bob@a.example/org/b.git\n",
+    ],
+    ids=["for the host", "for a repository"],
+)
+def test_undo_keeps_a_token_without_a_username_as_the_default_account(place: Place, accounts: str) -> None:
+    place.write("gitconfig", _STORE + '[credential "https://a.example/org"]\n\tuseHttpPath = true\n')
+    place.write(f"{place.helpers.env['HOME']}/.git-credentials", _TOKEN_LINE + accounts)
+    assert _fill(place, "a.git") == [_TOKEN, "x-oauth-basic"]
+
+    place.fw("integrate git")
+    place.git("credential approve", stdin="url=https://carol:of-carol@b.example\n\n")
+    place.fw("integrate git --undo")
+
+    assert _fill(place, "a.git") == [_TOKEN, "x-oauth-basic"]
+
+
+@pytest.mark.external
+def test_a_token_without_a_username_moves_if_another_account_is_the_default(place: Place) -> None:
+    place.write("gitconfig", _STORE)
+    logins = place.write(
+        f"{place.helpers.env['HOME']}/.git-credentials", f"https://ada:of-ada@a.example\n{_TOKEN_LINE}"
+    )
+    as_token = ("-c", f"credential.username={_TOKEN}")
+    assert _fill(place, "a.git") == ["ada", "of-ada"]
+
+    place.fw("integrate git")
+    assert _TOKEN not in logins.read_text()
+    assert _fill(place, "a.git") == ["ada", "of-ada"]
+    assert _fill(place, "a.git", *as_token) == [_TOKEN, _TOKEN]
+
+    place.git("credential approve", stdin="url=https://carol:of-carol@b.example\n\n")
+    place.fw("integrate git --undo")
+    assert _fill(place, "a.git") == ["ada", "of-ada"]
+    assert _fill(place, "a.git", *as_token) == [_TOKEN, "x-oauth-basic"]
+
+
+@pytest.mark.external
+def test_undo_writes_the_docker_login_that_the_helper_gave(place: Place) -> None:
+    config = place.write("docker/config.json", json.dumps({"credHelpers": {"a.example": "factorywager"}}))
+    place.helpers.set("docker:a.example", "for-any-user")
+    place.helpers.set("docker:ada@a.example", "of-ada")
+    login = place.fw("helper docker get", stdin="a.example").json()
+
+    place.fw("integrate docker --undo")
+
+    auth = json.loads(config.read_text())["auths"]["a.example"]["auth"]
+    assert b64decode(auth).decode().partition(":")[2] == login["Secret"]
 
 
 @pytest.mark.external

@@ -10,6 +10,7 @@ from factorywager.errors import CorruptError, LockedError
 from factorywager.flow import Flow
 from factorywager.model import Ref
 from factorywager.model.ref import HELPERS_SERVICE, describe_store
+from factorywager.operations.tool_credentials import rank_entries
 
 if TYPE_CHECKING:
     from factorywager.operations import Operations
@@ -41,13 +42,11 @@ class StoredLogins:
     omitted: dict[Entry, str] = field(default_factory=dict)
 
     def list_names(self, tool: str) -> Flow[list[str]]:
-        """Return the names of a tool's entries, the most recently written first, as its helper prefers them."""
-        names = [name for service, name in self.values if service == HELPERS_SERVICE]
-        if self.operations is not None:
-            infos = yield from self.operations.list(HELPERS_SERVICE)
-            infos.sort(key=lambda info: info.modified.timestamp() if info.modified else 0.0, reverse=True)
-            names = [info.name for info in infos]
-        return [name for name in names if name.startswith(f"{tool}:")]
+        """Return the names of a tool's entries, in the order in which its helper prefers them."""
+        if self.operations is None:
+            return [name for service, name in self.values if service == HELPERS_SERVICE and name.startswith(f"{tool}:")]
+        infos = yield from self.operations.list(HELPERS_SERVICE)
+        return [entry.name for entry in rank_entries(tool, infos)]
 
     def read(self, name: str, service: str = HELPERS_SERVICE, *, multiline: bool = False) -> Flow[str | None]:
         """Return a value for the caller to write back, or ``None`` after noting why there is none."""
