@@ -229,7 +229,31 @@ def test_a_doppler_config_is_known_at_a_new_address(laptop, synced_doppler):
 def test_another_doppler_config_gets_a_first_sync_if_only_the_token_selects_it(laptop, synced_doppler):
     laptop.fw("set API_KEY", stdin="experiment")
     synced_doppler.config, synced_doppler.secrets = "prd", {**_PRODUCTION}
+    synced_doppler.token = "dp.st.prd.made-up"
+    laptop.export({"DOPPLER_TOKEN": synced_doppler.token})
     laptop.expect_first_sync()
+
+
+def test_another_doppler_config_gets_a_first_sync_if_a_personal_token_opens_both(laptop, synced_doppler):
+    synced_doppler.token = "dp.pt.made-up"
+    laptop.export({"DOPPLER_TOKEN": synced_doppler.token, "DOPPLER_PROJECT": "made-up", "DOPPLER_CONFIG": "dev"})
+    laptop.fw("store sync")
+    laptop.fw("set API_KEY", stdin="experiment")
+    synced_doppler.config, synced_doppler.secrets = "prd", {**_PRODUCTION}
+    laptop.export({"DOPPLER_CONFIG": "prd"})
+    laptop.expect_first_sync()
+
+
+@pytest.mark.parametrize(("config", "token"), [("renamed", doppler.TOKEN), ("dev", "dp.st.renewed")])
+def test_a_doppler_sync_continues_if_only_the_configs_name_or_its_token_changes(laptop, synced_doppler, config, token):
+    synced_doppler.secrets = {"DB_PASSWORD": "theirs"}
+    synced_doppler.config, synced_doppler.token = config, token
+    laptop.export({"DOPPLER_TOKEN": token})
+
+    laptop.fw("store sync --prune")
+
+    assert synced_doppler.secrets == {"DB_PASSWORD": "theirs"}
+    assert laptop.fw("get DB_PASSWORD").out.strip() == b"theirs"
 
 
 @pytest.mark.parametrize("is_upgrade", [False, True])

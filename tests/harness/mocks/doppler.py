@@ -22,6 +22,7 @@ class DopplerApi(WebServer):
     """
     Attributes:
         secrets: as they were written.
+        token: the only one that it accepts.
         config: the name of the config that the token is for.
         restricted: names of those that this token may not read.
         before_write: is called once, before the next change.
@@ -30,6 +31,7 @@ class DopplerApi(WebServer):
 
     def __init__(self) -> None:
         self.secrets: dict[str, str] = {}
+        self.token = TOKEN
         self.config = "dev"
         self.restricted: set[str] = set()
         self.before_write: Callable[[], object] | None = None
@@ -41,7 +43,7 @@ class DopplerApi(WebServer):
             head, _, body = self.own.request.partition(b"\r\n\r\n")
             method, target = head.decode().split(" ")[:2]
             fault = self.faults.pop(0) if self.faults else ()
-            if f"\r\nauthorization: bearer {TOKEN}\r\n" not in head.decode().lower() + "\r\n":
+            if f"\r\nauthorization: bearer {self.token}\r\n" not in head.decode().lower() + "\r\n":
                 status, document = refusal(401)
             else:
                 with lock:

@@ -15,7 +15,7 @@ from factorywager.system.http import HttpClient
 from .translate import STORE
 
 _DEFAULT_URL: Final = "https://api.doppler.com"
-_SERVICE_TOKEN_PREFIX: Final = "dp.st."  # how tokens begin that are for one config  # noqa: S105
+SERVICE_TOKEN_PREFIX: Final = "dp.st."  # how tokens begin that are for one config  # noqa: S105
 
 
 class DopplerIdentity:
@@ -50,7 +50,7 @@ class DopplerIdentity:
         if not token:
             hint = "set DOPPLER_TOKEN; to print your token, run `doppler configure get token --plain`"
             raise AuthenticationError("no Doppler token found", hint=hint, store=STORE)
-        if not token.startswith(_SERVICE_TOKEN_PREFIX) and not all(self._find_project_and_config()):
+        if not token.startswith(SERVICE_TOKEN_PREFIX) and not all(self._find_project_and_config()):
             hint = "specify the store as doppler://PROJECT/CONFIG, or set DOPPLER_PROJECT and DOPPLER_CONFIG"
             raise UnavailableError("no Doppler project and config are specified", hint=hint, store=STORE)
         return BearerAccess(token, f"{self._url()}/v3/configs/config")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import builtins
+import hashlib
 import hmac
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, Literal
@@ -18,7 +19,7 @@ from factorywager.stores.remote import BatchWriteMixin, find_ignored_writes
 from factorywager.stores.rest import RestClient, RestResponse, RestStore
 from factorywager.stores.store import Terms
 
-from .identity import DopplerIdentity
+from .identity import SERVICE_TOKEN_PREFIX, DopplerIdentity
 from .names import decode_ref, encode_secret_name
 from .translate import STORE, parse_response, translate
 
@@ -46,8 +47,16 @@ class DopplerStore(RestStore, BatchWriteMixin):
         """See `remote.Locates`. A service token selects the config, whose names Doppler adds to its secrets."""
         entries = yield from self._values(terms, {"secrets": ",".join(_CONFIG_NAMES)})
         names = [entries.get(secret, {}).get("computed") or "" for secret in _CONFIG_NAMES]
+        if not all(names):
+            return []
+
         # The host is left out: Doppler has a single API, so another address is a proxy for it.
-        return [" ".join(names)] if all(names) else []
+        locations = [" ".join(names)]
+        # A service token stays with its config if that is renamed. Other tokens open several configs.
+        access = yield from self._identity.access(terms)
+        if access.token.startswith(SERVICE_TOKEN_PREFIX):
+            locations.append(hashlib.sha256(access.token.encode()).hexdigest())
+        return locations
 
     # --- one entry ----------------------------------------------------------------------------
 
