@@ -368,6 +368,43 @@ def test_a_clean_push_uploads_lfs_files_if_lfs_came_after_the_hooks(
     assert [path.read_text() for path in remote.glob("lfs/objects/*/*/*")] == ["large"]
 
 
+@pytest.mark.parametrize("storage", [None, "elsewhere"])
+def test_pre_push_hook_needs_git_lfs_only_once_the_repository_has_lfs_files(
+    hooked: Repository, tmp_path: Path, storage: str | None
+) -> None:
+    require("git-lfs")
+    setup = [f"config lfs.storage {storage}"] if storage else []
+    for line in (*setup, "lfs install --local --skip-repo", "lfs env"):
+        hooked.git(line)
+    # Git looks for its commands in GIT_EXEC_PATH and then in PATH.
+    programs = tmp_path / "programs"
+    programs.mkdir()
+    for name in ("git", "cat", "ls"):
+        (programs / name).symlink_to(*require(name))
+    without_lfs = {"PATH": str(programs), "GIT_EXEC_PATH": str(programs)}
+    run_hook = "hook run pre-push -- origin https://a.example/r.git"
+
+    hooked.git(run_hook, env=without_lfs)
+
+    hooked.git("lfs clean", stdin="large")
+    assert "'lfs' is not a git command" in hooked.git(run_hook, env=without_lfs, status=1).err
+
+
+def test_pre_push_hook_rejects_a_push_whose_lfs_files_are_all_missing(hooked: Repository, tmp_path: Path) -> None:
+    require("git-lfs")
+    remote = tmp_path / "remote.git"
+    for line in (f"init --quiet --bare {remote}", "lfs install --local --skip-repo", "lfs track *.bin"):
+        hooked.git(line)
+    hooked.write("model.bin", "large")
+    hooked.git("add --all")
+    hooked.git("commit --quiet --no-verify --message m")
+    (hooked.directory / "model.bin").unlink()
+    (objects,) = (hooked.directory / ".git/lfs/objects").iterdir()
+    shutil.rmtree(objects)
+
+    assert "(missing) model.bin" in hooked.git("push --quiet", remote.as_uri(), "main", status=1).output
+
+
 @pytest.mark.long
 def test_scan_hooks_work_under_the_pre_commit_framework(repository: Repository, tmp_path: Path) -> None:
     """With the hooks of our manifest, and this Python's program in place of an environment made from the network."""
