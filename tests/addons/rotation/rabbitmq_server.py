@@ -6,10 +6,12 @@ import json
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 from base64 import b64encode
 from collections.abc import Sequence
+from contextlib import closing
 from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
@@ -23,6 +25,7 @@ from harness.parts import require
 from harness.process import WAIT_TIMEOUT, Process, eventually
 from harness.servers.logins import can_log_in
 from harness.servers.ports import free_ports
+from harness.servers.web_server import WebServer
 
 ADMIN = Login("guest", "guest")
 
@@ -96,6 +99,32 @@ class Server:
 
     def session(self, login: Login) -> AmqpSession:
         return AmqpSession("127.0.0.1", self.port, login, TlsPolicy(TlsMode.DISABLE), Deadline(WAIT_TIMEOUT))
+
+
+class HashHidingProxy(WebServer):
+    """Simulates the management API of RabbitMQ 4.4 in front of an older server.
+
+    A user has ``has_password`` in the place of ``password_hash``, which remains only in the exported definitions
+    (rabbitmq/rabbitmq-server#17316, as described in rabbitmq/hop#689).
+    """
+
+    def __init__(self, server: Server) -> None:
+        def forward(client: socket.socket) -> None:
+            head, _, body = self.own.request.partition(b"\r\n\r\n")
+            request_line, *header_lines = head.decode().split("\r\n")
+            method, target, _ = request_line.split(" ")
+            with closing(HTTPConnection("127.0.0.1", server.management, timeout=WAIT_TIMEOUT)) as upstream:
+                upstream.request(method, target, body, dict(line.split(": ", 1) for line in header_lines))
+                reply = upstream.getresponse()
+                body = reply.read()
+
+            if target.startswith("/api/users/") and reply.status == 200:
+                user = json.loads(body)
+                user["has_password"] = bool(user.pop("password_hash"))
+                body = json.dumps(user).encode()
+            client.sendall(f"HTTP/1.1 {reply.status} X\r\nContent-Length: {len(body)}\r\n\r\n".encode() + body)
+
+        super().__init__(forward)
 
 
 class User:

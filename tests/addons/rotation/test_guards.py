@@ -24,6 +24,7 @@ pytestmark = pytest.mark.external
 URL = "amqp://app:original@queue.test/"
 TWO_URLS = json.dumps({"one": URL, "two": "amqp://app:another@other.test/"})
 ALTERNATING = {"users": ["app", "next"], "admin": "admin"}
+HASHING = "rabbit_password_hashing_"
 
 
 def do_nothing(*_, **__):
@@ -86,14 +87,16 @@ class MockRabbitMq:
         self.node_type = "disc"
         self.status = 200
         self.methods = []
+        self.user = {"name": "app", "password_hash": "b3RoZXJz", "hashing_algorithm": f"{HASHING}sha256", "tags": ""}
+        self.exported_users = [self.user]
 
     def accepts(self, value):
         return value == URL and not self.methods
 
     def request(self, client, method, url, deadline, **_):
         self.methods.append(method)
-        user = {"password_hash": "b3RoZXJz", "hashing_algorithm": "rabbit_password_hashing_sha256", "tags": ""}
-        document = [{"type": self.node_type}] if "/nodes" in url else user
+        documents = {"nodes": [{"type": self.node_type}], "definitions": {"users": self.exported_users}}
+        document = documents.get(url.partition("/api/")[2].partition("?")[0], self.user)
         reply = SimpleNamespace(status=self.status if method == "PUT" else 200, body=json.dumps(document))
         return SimpleNamespace(perform=lambda: reply)
 
@@ -128,6 +131,23 @@ def check_rejected(value, options, message):
 )
 def test_rabbitmq_rotation_rejects_an_outdated_or_ambiguous_password(queue, value, options, message):
     check_rejected(value, options, message)
+    assert "PUT" not in queue.methods
+
+
+@pytest.mark.parametrize(
+    ("exported", "message"),
+    [
+        ({"password_hash": "b3RoZXJz"}, "changed by someone else"),
+        ({"password_hash": ""}, "app has no password"),
+        ({"password_hash": "b3RoZXJz", "hashing_algorithm": f"{HASHING}pbkdf2_sha256"}, "pbkdf2_sha256"),
+        ({"password_hash": "b3RoZXJz", "name": "other"}, "does not report"),
+        ({}, "does not report"),
+    ],
+)
+def test_rabbitmq_rotation_checks_the_exported_hash_if_the_users_api_has_none(queue, exported, message):
+    del queue.user["password_hash"]
+    queue.exported_users = [queue.user | exported]
+    check_rejected(URL, {}, message)
     assert "PUT" not in queue.methods
 
 

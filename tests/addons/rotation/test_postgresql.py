@@ -6,6 +6,7 @@ import os
 import socket
 import subprocess
 from collections.abc import Iterator, Mapping
+from contextlib import closing
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -17,6 +18,7 @@ from addons.rotation.campaign import SERVICE, campaign, drawn, full, held_off, o
 from factorywager.addons.databases.postgresql.scram import verifier
 from factorywager.addons.databases.postgresql.session import PostgreSQLSession
 from factorywager.addons.rotation import drivers
+from factorywager.addons.rotation.drivers.postgresql import PostgresDriver
 from factorywager.addons.rotation.record import RotationState
 from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.api import database
@@ -35,11 +37,14 @@ from factorywager.testing import DriverConformance
 from factorywager.testing.conformance.drivers import changing
 from harness.in_process import fw
 from harness.parts import require
+from harness.process import WAIT_TIMEOUT
 from harness.servers.logins import can_log_in
 from harness.servers.postgres import ADMIN, Postgres
 from harness.servers.web_server import Authority
 
 pytestmark = pytest.mark.xdist_group("postgres")
+
+_PROBE_TIMEOUT = "factorywager.addons.rotation.drivers.server._PROBE_TIMEOUT"
 
 
 @pytest.fixture(scope="module", params=["system", pytest.param("newest", marks=pytest.mark.long)])
@@ -508,3 +513,43 @@ def test_rotate_fails_and_keeps_the_password_if_the_server_uses_trust_authentica
         server.allow("scram-sha-256")
     assert stored(ref) == url
     assert role.accepts(url)
+
+
+def _rotate_without_a_port(server: Postgres, monkeypatch: pytest.MonkeyPatch, pgport: int) -> None:
+    """Rotate on a server that stands in for the one at the default port, while the shell exports ``PGPORT``."""
+    monkeypatch.setattr(PostgresDriver, "port", server.port)
+    monkeypatch.setenv("PGPORT", str(pgport))
+    role = Role(server, {})
+    first = role.renew()
+    ref = store("login", first.replace(f":{server.port}/", "/"))
+
+    with closing(rotations()) as mine:
+        run(mine.rotate(RotationTask(ref, "postgresql", {})))
+
+    assert role.accepts(stored(ref))
+    assert not role.accepts(first)
+
+
+def test_rotate_tries_a_silent_pgport_once_and_goes_on(server: Postgres, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(_PROBE_TIMEOUT, 0.1)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        _rotate_without_a_port(server, monkeypatch, silent.getsockname()[1])
+
+        silent.setblocking(False)
+        silent.accept()[0].close()
+        with pytest.raises(BlockingIOError):
+            silent.accept()
+
+
+def test_rotate_fails_beside_a_trusting_server_at_pgport_only_if_that_has_the_role(
+    server: Postgres, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
+) -> None:
+    monkeypatch.setattr(_PROBE_TIMEOUT, WAIT_TIMEOUT)
+    local = Postgres()
+    request.addfinalizer(local.stop)
+    local.allow("trust")
+    _rotate_without_a_port(server, monkeypatch, local.port)
+
+    local.query("create role app login")
+    with pytest.raises(ArgumentValueError, match="PGPORT"):
+        _rotate_without_a_port(server, monkeypatch, local.port)

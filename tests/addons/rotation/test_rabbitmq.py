@@ -10,8 +10,9 @@ from collections.abc import Iterator
 import pytest
 
 from addons.rotation.campaign import SERVICE, campaign, drawn, rotations, store, stored
-from addons.rotation.rabbitmq_server import Server, User
+from addons.rotation.rabbitmq_server import HashHidingProxy, Server, User
 from factorywager.addons.databases.amqp_session import AmqpSession, _encode_frame
+from factorywager.addons.rotation.drivers.rabbitmq import RabbitMqDriver
 from factorywager.addons.rotation.record import RotationState
 from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.detection.login import Login, parse_login
@@ -127,6 +128,43 @@ def test_rotate_keeps_the_alternating_users_of_another_server(server: Server, re
         run(rotations().rotate(RotationTask(ref, "rabbitmq", theirs.options)))
 
     assert theirs.accepts(their_login)
+
+
+@pytest.fixture
+def api_4_4(server: Server) -> Iterator[dict[str, str]]:
+    """The option for a simulated management API of version 4.4."""
+    proxy = HashHidingProxy(server)
+    yield {"management": proxy.url}
+    proxy.stop()
+
+
+def test_rotate_and_undo_work_if_the_users_api_hides_the_hash(user: User, api_4_4: dict[str, str]) -> None:
+    first, mine = user.renew(), rotations()
+    ref = store("login", first)
+
+    journal = run(mine.rotate(RotationTask(ref, "rabbitmq", user.options | api_4_4, overlap=0)))
+    assert journal.stage is Stage.DONE
+    assert user.accepts(stored(ref))
+    assert not user.accepts(first)
+
+    run(mine.undo(journal))
+    assert stored(ref) == first
+    assert user.accepts(first)
+
+
+def test_rotate_keeps_the_password_on_another_server_if_the_users_api_hides_the_hash(
+    server: Server, user: User, api_4_4: dict[str, str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The app's server is a mock, which accepts every login."""
+    ours, theirs = user.renew(), user.renew()
+    users = server.api("GET", "users")
+    monkeypatch.setattr(RabbitMqDriver, "accepts", lambda *_: True)
+
+    with pytest.raises(ConflictError):
+        run(rotations().rotate(RotationTask(store("login", ours), "rabbitmq", user.options | api_4_4)))
+
+    assert user.accepts(theirs)
+    assert server.api("GET", "users") == users
 
 
 def test_rotate_works_for_a_user_at_the_connection_limit(server: Server) -> None:

@@ -15,6 +15,7 @@ from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.errors import (
     ArgumentValueError,
     AuthenticationError,
+    DeadlineError,
     PlatformError,
     UnavailableError,
 )
@@ -108,11 +109,10 @@ def test_rotate_fails_if_the_dotenv_file_sets_another_port(connect, monkeypatch,
     assert _list_ports(connect) == [5433]
 
 
-@pytest.mark.parametrize("answer", [MagicMock(), PlatformError("no such database")])
 @pytest.mark.parametrize(("url", "variable"), [(_POSTGRES, "PGPORT"), (_MYSQL, "MYSQL_TCP_PORT")])
-def test_rotate_fails_if_the_other_port_does_not_reject_the_login(connect, monkeypatch, url, variable, answer):
+def test_rotate_fails_if_the_other_port_accepts_the_login(connect, monkeypatch, url, variable):
     monkeypatch.setenv(variable, "7000")
-    connect.side_effect = [answer]
+    connect.side_effect = [MagicMock()]
     with pytest.raises(ArgumentValueError, match=variable):
         _rotate(f"{url}/shop")
     assert _list_ports(connect) == [7000]
@@ -126,11 +126,25 @@ def test_rotate_goes_on_if_only_the_default_port_accepts_the_login(connect, monk
     assert _list_ports(connect) == [7000, None, None]
 
 
-def test_rotate_goes_on_if_no_server_is_at_the_port_from_the_shell(connect, monkeypatch):
-    monkeypatch.setenv("PGPORT", "7000")
-    connect.side_effect = [UnavailableError("no server"), MagicMock(), UnavailableError("went on")]
+@pytest.mark.parametrize("answer", [UnavailableError("no server"), DeadlineError("silent"), PlatformError("no TLS")])
+@pytest.mark.parametrize(("url", "variable"), [(_POSTGRES, "PGPORT"), (_MYSQL, "MYSQL_TCP_PORT")])
+def test_rotate_goes_on_if_the_login_fails_at_the_port_from_the_shell(connect, monkeypatch, url, variable, answer):
+    monkeypatch.setenv(variable, "7000")
+    connect.side_effect = [answer, MagicMock(), UnavailableError("went on")]
     with pytest.raises(UnavailableError, match="went on"):
-        _rotate(f"{_POSTGRES}/shop")
+        _rotate(f"{url}/shop")
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(("timeout", "seconds"), [(60, 3), (10, 2.5)])
+def test_rotate_gives_the_other_port_only_a_part_of_the_timeout(connect, monkeypatch, timeout, seconds):
+    monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
+    monkeypatch.setenv("PGPORT", "7000")
+    fw("set url", stdin=f"{_POSTGRES}/shop")
+
+    fw(f"rotate url --driver postgresql --yes --timeout {timeout}", status=UnavailableError.exit_status)
+
+    assert [call.args[2].seconds for call in connect.call_args_list] == [seconds, timeout]
 
 
 def test_rotate_fails_if_neither_port_accepts_the_login(connect, monkeypatch):

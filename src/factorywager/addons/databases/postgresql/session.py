@@ -26,6 +26,9 @@ class PostgreSQLSession(ServerSession):
     Attributes:
         process: the number of the server's process, as the server or a pooler before it says.
 
+    Args:
+        allows_trust: whether a login counts even if the server does not ask for the password.
+
     Raises:
         AuthenticationError: the server does not accept the password.  Any other reason is another error.
         UnavailableError: it cannot be reached, or takes no more connections.  If it has accepted the password, the
@@ -35,10 +38,19 @@ class PostgreSQLSession(ServerSession):
     """
 
     def __init__(
-        self, host: str, port: int, login: Login, database: str, policy: TlsPolicy, deadline: Deadline
+        self,
+        host: str,
+        port: int,
+        login: Login,
+        database: str,
+        policy: TlsPolicy,
+        deadline: Deadline,
+        *,
+        allows_trust: bool = False,
     ) -> None:
         self.process = 0
         self._is_known = False
+        self._allows_trust = allows_trust
         if host.startswith("/"):  # the folder of a Unix socket, on which libpq never uses TLS
             host = f"{host}/.s.PGSQL.{port}"
             policy = policy._replace(mode=TlsMode.DISABLE)
@@ -81,7 +93,7 @@ class PostgreSQLSession(ServerSession):
                 raise PlatformError(f"{self._stream.address} does not appear to be a PostgreSQL server")
             answer = proof.answer(body)
             if answer is None:
-                if not proof.is_given:  # pg_hba.conf contains `trust`
+                if not proof.is_given and not self._allows_trust:  # pg_hba.conf contains `trust`
                     raise PlatformError(f"{self._stream.address} allows {login.user} to log in without a password")
                 return
             if answer:

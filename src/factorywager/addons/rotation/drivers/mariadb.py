@@ -17,7 +17,7 @@ from factorywager.addons.databases.mariadb_session import MariaDbSession
 from factorywager.addons.rotation.driver import Facts
 from factorywager.detection.login import Login
 from factorywager.errors import AuthenticationError, ConflictError, PlatformError, UnavailableError
-from factorywager.flow import Flow
+from factorywager.flow import Deadline, Flow
 from factorywager.model import Secret
 from factorywager.model.paths import identify_path
 from factorywager.system.database_tls.policy import TlsMode
@@ -172,8 +172,8 @@ class MariaDbDriver(ServerDriver):
     def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
         return self.run_blocking(partial(self._revoke, value.reveal(), valid.reveal(), sessions))
 
-    def connect(self, url: SplitResult, login: Login) -> MariaDbSession:
-        return MariaDbSession(url.hostname or "", url.port or self.port, login, self.tls_policy(url), self.deadline)
+    def connect(self, url: SplitResult, login: Login, deadline: Deadline) -> MariaDbSession:
+        return MariaDbSession(url.hostname or "", url.port or self.port, login, self.tls_policy(url), deadline)
 
     # --- on the thread that blocks ------------------------------------------------------------------
 

@@ -30,7 +30,7 @@ from factorywager.errors import (
     UnavailableError,
     warn,
 )
-from factorywager.flow import Flow
+from factorywager.flow import Deadline, Flow
 from factorywager.model import Secret
 
 from . import ENGINES, server
@@ -75,16 +75,22 @@ class PostgresDriver(ServerDriver):
         first = unquote(urls[0].hostname or "")
         return urls[:1] if first.startswith("/") and os.path.isdir(first) else urls
 
-    def connect(self, url: SplitResult, login: Login) -> PostgreSQLSession:
+    def connect(
+        self, url: SplitResult, login: Login, deadline: Deadline, *, allows_trust: bool = False
+    ) -> PostgreSQLSession:
         database = unquote(url.path.removeprefix("/"))
         place = unquote(url.hostname or ""), url.port or self.port
         policy = self.tls_policy(url)
+        open_database = partial(PostgreSQLSession, *place, login, allows_trust=allows_trust)
         try:
-            return PostgreSQLSession(*place, login, database or login.user or "", policy, self.deadline)
+            return open_database(database or login.user or "", policy, deadline)
         except PlatformError as error:
             if database or error.native != _NO_DATABASE:
                 raise
-        return PostgreSQLSession(*place, login, _FALLBACK_DATABASE, policy, self.deadline)
+        return open_database(_FALLBACK_DATABASE, policy, deadline)
+
+    def probe(self, url: SplitResult, login: Login, deadline: Deadline) -> PostgreSQLSession:
+        return self.connect(url, login, deadline, allows_trust=True)
 
     # --- on the thread that blocks ------------------------------------------------------------------
 
@@ -162,7 +168,7 @@ class PostgresDriver(ServerDriver):
         """Whether each of the admin's hosts calls a password wrong. Other errors, as from pg_hba.conf, do not count."""
         for url in self.server_urls(admin):
             try:
-                self.connect(url, login).close()
+                self.connect(url, login, self.deadline).close()
             except FactoryWagerError as error:
                 if error.native == INVALID_PASSWORD:
                     continue

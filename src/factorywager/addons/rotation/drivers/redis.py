@@ -14,7 +14,7 @@ from factorywager.addons.databases.redis_session import RedisSession
 from factorywager.addons.rotation.driver import Facts
 from factorywager.detection.login import Login
 from factorywager.errors import ConflictError, PlatformError
-from factorywager.flow import Flow
+from factorywager.flow import Deadline, Flow
 from factorywager.model import Secret
 
 from . import ENGINES, server
@@ -43,8 +43,8 @@ class RedisDriver(ServerDriver):
     def revoke(self, value: Secret, valid: Secret, *, sessions: bool) -> Flow[None]:
         return self.run_blocking(partial(self._revoke, value.reveal(), valid.reveal(), sessions))
 
-    def connect(self, url: SplitResult, login: Login) -> RedisSession:
-        return RedisSession(url.hostname or "", url.port or self.port, login, self.tls_policy(url), self.deadline)
+    def connect(self, url: SplitResult, login: Login, deadline: Deadline) -> RedisSession:
+        return RedisSession(url.hostname or "", url.port or self.port, login, self.tls_policy(url), deadline)
 
     # --- on the thread that blocks ------------------------------------------------------------------
 

@@ -6,6 +6,7 @@ only a password, and the ``url`` option has the rest.
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -39,6 +40,10 @@ OPTIONS: Final = {
 
 # Seconds until a standby has replicated a change, or a pooler's cached credentials have expired.
 PROPAGATION_TIMEOUT: Final = 10.0
+
+# Seconds for a login at another port, which a firewall may silence. They allow twelve round trips of 250 ms.
+_PROBE_TIMEOUT: Final = 3.0
+_PROBE_SHARE: Final = 0.25  # of a shorter timeout, so that the operation itself still has time
 
 _LINE_ENDS: Final = "\r\n"  # which some programs leave behind a password
 _URL: Final = re.compile(r"(?P<scheme>[a-z0-9+]+)://(?:(?P<user>[^/?#]*)@)?(?P<hosts>[^/?#]*)(?P<rest>.*)", re.DOTALL)
@@ -116,8 +121,13 @@ class ServerDriver(Generated):
         user, access = self._next_user(before), self.access(before)
         password = self.draw(old)
         if access is None:
-            return Secret(password.reveal() + before[len(before.rstrip(_LINE_ENDS)) :])
-        return Secret(replace_login(before, access.login, Login(user or access.login.user, password.reveal())))
+            after = password.reveal() + before[len(before.rstrip(_LINE_ENDS)) :]
+        else:
+            after = replace_login(before, access.login, Login(user or access.login.user, password.reveal()))
+
+        # No other server knows a new password, and waiting for one would keep the app locked out for longer.
+        self._checked_values.add(hash(after))
+        return Secret(after)
 
     def verify(self, value: Secret) -> Flow[bool]:
         text = value.reveal()
@@ -175,8 +185,13 @@ class ServerDriver(Generated):
         # Once for each value, because the other server may count failed logins.
         other_port = find_other_port(self.protocol, urls, self.port, self._means.environment)
         if other_port is not None and hash(value) not in self._checked_values:
-            other_port.reject_if_usable(lambda url: self.connect(url, self.login(value)))
+            other_port.reject_if_usable(lambda url: self.probe(url, self.login(value), self._make_probe_deadline()))
             self._checked_values.add(hash(value))
+
+    def _make_probe_deadline(self) -> Deadline:
+        """Return the deadline for a login at a port that may never answer."""
+        timeout = self._means.operations.timeout or math.inf
+        return Deadline(min(_PROBE_TIMEOUT, timeout * _PROBE_SHARE))
 
     def _next_user(self, before: str) -> str | None:
         """The user of the next value; ``None`` if it stays."""
@@ -223,7 +238,7 @@ class ServerDriver(Generated):
         *others, last = urls
         for url in others:
             try:
-                session = self.connect(url, self.login(value))
+                session = self.connect(url, self.login(value), self.deadline)
             except UnavailableError:
                 continue
             except AuthenticationError:
@@ -233,19 +248,23 @@ class ServerDriver(Generated):
             if not leads or not self.is_replica(session):
                 return session
             session.close()
-        return self.connect(last, self.login(value))
+        return self.connect(last, self.login(value), self.deadline)
 
     def is_replica(self, session: Any) -> bool:
         """Whether a session's server is a read-only replica."""
         return False
 
-    def connect(self, url: SplitResult, login: Login) -> Any:
+    def connect(self, url: SplitResult, login: Login, deadline: Deadline) -> Any:
         """A session with one host; blocks.
 
         Raises:
             AuthenticationError: the server refuses the login.
         """
         raise NotImplementedError
+
+    def probe(self, url: SplitResult, login: Login, deadline: Deadline) -> Any:
+        """Like `connect`, but it succeeds wherever the app's client would, even if the password goes unchecked."""
+        return self.connect(url, login, deadline)
 
     def tls_policy(self, url: SplitResult) -> TlsPolicy:
         """Return the TLS settings for a URL, from its options and the environment.
