@@ -276,6 +276,38 @@ def test_repair_moves_an_unopenable_vault_aside_only_with_start_anew_flag(
     assert command.fw("get one").output == "again\n"
 
 
+@pytest.mark.parametrize(
+    ("setting", "mistake", "status"),
+    [("MODE", "passphrase", 7), ("KEY_FILE", "typo", 3), ("KEY_FILE", "phrase", 14), ("PASSPHRASE_FILE", "typo", 3)],
+)
+def test_start_anew_keeps_a_healthy_vault_if_a_setting_is_wrong(
+    command: CommandLine, setting: str, mistake: str, status: int
+) -> None:
+    phrase = command.directory / "phrase"
+    phrase.touch(0o600)
+    phrase.write_text("made up phrase")
+    variable = f"FACTORYWAGER_VAULT_{setting}"
+    command.env[variable] = {"MODE": "key-file", "KEY_FILE": f"{phrase}.key", "PASSPHRASE_FILE": str(phrase)}[setting]
+    command.fw("set one", stdin="made-up")
+
+    said = command.fw("store repair --start-anew", env={variable: mistake}, status=status)
+    assert "not set aside" in said.err
+    assert command.fw("get one").output == "made-up\n"
+
+
+def test_vault_that_was_set_aside_for_a_lost_key_file_can_be_brought_back(command: CommandLine) -> None:
+    key = command.directory / "key"
+    command.env["FACTORYWAGER_VAULT_KEY_FILE"] = str(key)
+    command.fw("set one", stdin="made-up")
+    elsewhere = key.rename(key.with_name("elsewhere"))
+    command.fw("store repair --start-anew", status=14)
+
+    elsewhere.rename(key)
+    for path in (_home(command) / "damaged").iterdir():
+        path.rename(_home(command) / path.name[path.name.index("vault") :])
+    assert command.fw("get one").output == "made-up\n"
+
+
 @pytest.mark.long
 def test_repair_with_a_wrong_passphrase_explains_how_to_start_a_new_vault(command: CommandLine, tmp_path: Path) -> None:
     phrase = tmp_path / "phrase"

@@ -27,9 +27,9 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-_FORGOTTEN_PASSPHRASE_HINT = (
-    "try again; a forgotten passphrase cannot be recovered, but you can start a new vault by moving the "  # noqa: S105
-    "vault* files to another directory"
+_MISTAKE_HINT = (
+    "the vault was not set aside; check the passphrase or the FACTORYWAGER_VAULT_* settings, and try again; if you "
+    "cannot recover it, start a new vault by moving the vault* files to another directory"
 )
 
 
@@ -95,7 +95,6 @@ class VaultOperations:
 
         def repair(store: Store, terms: Terms) -> Flow[RepairResult]:
             from factorywager.stores.dry_run import DryRunStore
-            from factorywager.stores.vault.keys import WRONG_PASSPHRASE
 
             admin = cast("VaultStore", store).admin
             try:
@@ -103,8 +102,8 @@ class VaultOperations:
             except (AuthenticationError, CorruptError, NotFoundError) as error:
                 if not start_anew:
                     raise
-                if error.message == WRONG_PASSPHRASE:  # which may only have a typing error in it
-                    error.hint = _FORGOTTEN_PASSPHRASE_HINT
+                if (yield from admin.may_be_mistake(error, terms)):
+                    error.hint = _MISTAKE_HINT
                     raise
                 return RepairResult(0, (), 1, (yield from admin.move_aside(terms)))
             for lost in result.lost:

@@ -5,7 +5,14 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, NamedTuple
 
-from factorywager.errors import ArgumentValueError, ConflictError, NotFoundError
+from factorywager.errors import (
+    ArgumentValueError,
+    AuthenticationError,
+    ConflictError,
+    CorruptError,
+    NotFoundError,
+    StoreError,
+)
 from factorywager.flow import Flow, Work
 from factorywager.flow.progress import OnProgress, ignore_progress
 
@@ -143,6 +150,30 @@ class VaultAdmin:
             return (yield from generations.repair(self._access, terms, progress))
         except ReopenNeeded:
             raise self._make_not_found_error() from None
+
+    def may_be_mistake(self, error: StoreError, terms: Terms) -> Flow[bool]:
+        """Whether `repair` may have failed because of a typing error or a wrong setting, and not because of a loss."""
+        try:
+            current = yield Work(self._access.home.read_header, terms.deadline)
+        except CorruptError:
+            return False
+        if current is None:
+            return False
+
+        # Without the passphrase, nothing tells a mistyped one, or a mistyped path of its file, from a lost one.
+        if current.header.mode is Mode.PASSPHRASE:
+            return not isinstance(error, CorruptError)
+        if (yield from self._can_open(current.header, terms, ignores_settings=False)):
+            return False
+        return (yield from self._can_open(current.header, terms, ignores_settings=True))
+
+    def _can_open(self, header: VaultHeader, terms: Terms, *, ignores_settings: bool) -> Flow[bool]:
+        try:
+            master = yield from self._access.keys.unwrap_master_key(header, terms, is_rekeying=ignores_settings)
+        except (AuthenticationError, CorruptError, NotFoundError):
+            return False
+        master.wipe()
+        return True
 
     def move_aside(self, terms: Terms) -> Flow[str | None]:
         """Move aside the files of a vault that cannot be opened. The next write creates a new vault.
