@@ -372,12 +372,17 @@ class SecretsBase:
     def restore(self, service: str | Mapping[str, object] = MISSING, name: str = MISSING, *, number: int) -> Flow[None]:
         """Restore a previous version by storing its value as a new version. The other versions are kept.
 
+        It issues a `BestPracticeWarning` if that value is known to be revoked or to have leaked.
+
         Raises:
             NotFoundError: that version does not exist, or is no longer kept.
 
         .. versionadded:: 1.4
         """
-        return self._operations.restore(read_ref("restore", service, name, self._service), read_version_number(number))
+        from factorywager.operations.leaks import restore_and_check
+
+        ref = read_ref("restore", service, name, self._service)
+        return restore_and_check(self._operations, ref, read_version_number(number))
 
     # --- internals--------------------------------------------------------------------------------
 

@@ -11,10 +11,19 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, TypeAlias, TypeVar
 
-from factorywager.errors import ArgumentValueError, CorruptError, LockedError, UnavailableError
+from factorywager.errors import (
+    ArgumentValueError,
+    BestPracticeWarning,
+    CorruptError,
+    FactoryWagerError,
+    LockedError,
+    UnavailableError,
+    warn,
+)
 from factorywager.flow import Flow, Work
 from factorywager.model import Info, Ref, Secret
 from factorywager.model.home import default_vault_directory
@@ -47,6 +56,7 @@ _FIELDS: Final = ("where", "found", "key", "value", "stored", "protection", "set
 _MAX_REVOKED: Final = 40  # records of one entry; stores keep 10 of its values
 
 T = TypeVar("T")
+ValueProblem: TypeAlias = Literal["has leaked", "was revoked"]
 
 
 class Leak(NamedTuple):
@@ -217,6 +227,37 @@ def read_leak_records(operations: BaseOperations) -> Flow[LeakRecords]:
         return LeakRecords(leaks, None if key is None else Fingerprints(key), frozenset(revoked))
 
     return (yield from _with_records(operations, read))
+
+
+def check_stored_value(operations: BaseOperations, ref: Ref, version: int | None = None) -> Flow[ValueProblem | None]:
+    """Return what the records have against an entry's current value, or one of its versions. It never prompts.
+
+    A protected value that is locked is not recognized.
+    """
+    operations = operations.internally("hint")
+    records = yield from read_leak_records(operations)
+    if records.fingerprints is None and not records.leaks:
+        return None
+    reader = operations.stored()
+    stored = yield from (reader.get(ref) if version is None else reader.get_version(ref, version))
+    if stored is None:
+        return None
+
+    value = yield from _try_decrypt(operations, ref, stored)
+    try:
+        if any(leak.matches(value) for leak in records.leaks):
+            return "has leaked"
+        return "was revoked" if records.is_revoked(value) else None
+    finally:
+        value.wipe()
+
+
+def restore_and_check(operations: BaseOperations, ref: Ref, version: int) -> Flow[None]:
+    """Restore a version for the library, and warn if its value is revoked or has leaked."""
+    yield from operations.restore(ref, version)
+    with suppress(FactoryWagerError):  # the restore itself has succeeded
+        if problem := (yield from check_stored_value(operations, ref)):
+            warn(f"version {version} of {ref} {problem}; restoring it changes only the store", BestPracticeWarning)
 
 
 def record_revocation(

@@ -157,7 +157,12 @@ def describe_state(journal: Journal[RotationRecord]) -> str:
 
 def list_unfinished(operations: Operations) -> Flow[list[RotationRecord]]:
     """Return a store's unfinished rotations; none if the user has no access to it."""
+    return [journal.items[0] for journal in (yield from list_unfinished_journals(operations))]
+
+
+def list_unfinished_journals(operations: Operations) -> Flow[list[Journal[RotationRecord]]]:
+    """Return the journals of `list_unfinished`."""
     journals = []
     with closing(JournalReader.from_operations(operations, JOURNAL_KIND)) as reader, suppress(FactoryWagerError):
         journals = yield from reader.journals()
-    return [journal.items[0] for journal in journals if journal.is_unfinished]
+    return [journal for journal in journals if journal.is_unfinished]

@@ -431,7 +431,7 @@ def record_revoked_values(
 ) -> Flow[None]:
     """Record the values that a finished rotation has revoked, so that `scan` stops searching for them.
 
-    A rotation that was undone makes them valid again.
+    A rotation that was undone makes them valid again, and revokes its new values.
 
     Args:
         now: seconds since 1970.
@@ -444,6 +444,9 @@ def record_revoked_values(
             ref = Ref(rotated.service, name)
             if stage is Stage.UNDOING:
                 yield from leaks.clear_revocation(operations, ref)
+                # Of a target that a person changes, it is not known that the new value has ended.
+                if name in machine.undone_values and machine.facts.answers and not machine.facts.by_hand:
+                    yield from leaks.record_revocation(operations, ref, [machine.undone_values[name]], now)
             elif _is_old_value_revoked(machine):
                 old = yield from writer.read_saved(machine.journal, f"old/{number}")
                 yield from leaks.record_revocation(operations, ref, [] if old is None else [old], now)

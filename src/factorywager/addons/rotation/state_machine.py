@@ -51,6 +51,7 @@ class RotationMachine:
         journal: as it was last written.
         is_open: whether there is still something to resume or undo.
         is_overtaken: whether the rollback kept a newer value instead of restoring the old one; see `_find_newer_value`.
+        undone_values: by name, the new values that the rollback has taken out of the entries.
     """
 
     def __init__(
@@ -69,6 +70,7 @@ class RotationMachine:
         self.journal = journal
         self.is_open = True
         self.is_overtaken = False
+        self.undone_values: dict[str, Secret] = {}
         self._operations = operations.declared()
         self._writer = writer
         self._driver = driver
@@ -171,6 +173,8 @@ class RotationMachine:
             if not (yield from self._accepts(old, wanted=True)):
                 raise self._error(ConflictError, "the target no longer accepts the old value")
             yield from self._publish(new, back=True)
+            values = yield from self._list_values(new, back=True)
+            self.undone_values = {name: before for name, (before, _) in values.items()}
 
         if new is not None and (rotated.touched or facts.mints):
             yield from self._driver.revoke(new, old, sessions=False)

@@ -39,7 +39,7 @@ from factorywager.cli.intent import Intent
 from factorywager.cli.options import DryRunOptions, ReadingOptions, flag, option, optional, repeated
 from factorywager.cli.project import current
 from factorywager.cli.results import Result
-from factorywager.cli.secrets.hints import format_entry_command
+from factorywager.cli.secrets.hints import format_entry_command, get_hint_builder
 from factorywager.cli.secrets.labels import label_secret
 from factorywager.cli.secrets.naming import (
     find_named_declaration,
@@ -204,11 +204,24 @@ def run(session: Session, options: Options) -> Result[RotationsShown]:
     question = session.get_cached(HostQuestion)
     question.is_due = options.due
     question.is_agreed = options.yes
-    with closing(open_rotations(session)) as rotations:
-        try:
+    try:
+        with closing(open_rotations(session)) as rotations:
             return _dispatch(session, options, rotations)
-        except HostInUseError:
-            return build_rotations_result(session, [], "Nothing was changed.")
+    except HostInUseError:
+        return build_rotations_result(session, [], "Nothing was changed.")
+    except KeyboardInterrupt:
+        _warn_of_unfinished(session)
+        raise
+
+
+def _warn_of_unfinished(session: Session) -> None:
+    """After Ctrl-C, the target may already reject the stored value."""
+    from factorywager.addons.rotation.exposure import describe_unfinished
+
+    session.disable_prompts()
+    hints = get_hint_builder(session)
+    for warning in session.run(describe_unfinished(session.operations, hints, session.services)):
+        session.output.warning(warning)
 
 
 def _dispatch(session: Session, options: Options, rotations: Rotations) -> Result[RotationsShown]:
