@@ -219,7 +219,7 @@ KINDS = {
         ENTRIES
         | HISTORY
         | LABELS
-        | {"cli.secrets.reference_warnings", "model.plurals", "records", "records.deletions"},
+        | {"cli.secrets.deleting", "cli.secrets.reference_warnings", "model.plurals", "records", "records.deletions"},
     ),
     "list": (
         ["list", "--service", SERVICE],

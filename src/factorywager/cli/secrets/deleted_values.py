@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final
 
 from factorywager.cli.project import current
+from factorywager.errors import FactoryWagerError
 from factorywager.model.ref import variable_to_entry_name
 from factorywager.model.settings import Settings
 from factorywager.project.inventory import take_inventory
@@ -67,6 +68,23 @@ def check_deleted(session: Session, project: Project, variables: Mapping[str, Re
                 _warn_of_required(session, name, ref)
             elif all(_is_inherited(project, place) for place in possible):
                 _unlink(session, layout, name)  # without a value, a reference would give the app an empty one
+
+
+def warn_if_required(session: Session, ref: Ref) -> None:
+    """After `team push --prune`, warn if `run` fails now. The lines stay, because `sync --undo` would not add them."""
+    project = naming.find_project(session, ref.service)
+    if project is None:
+        return
+    declarations = filter(project.manifest.requires, naming.list_declarations(session, ref))
+    names = [declaration.variable for declaration in declarations]
+    with (
+        suppress(FactoryWagerError),  # the deletion itself has succeeded
+        closing(current.create_resolver(session, project)) as resolver,
+        closing(session.run(take_inventory(resolver, names, everywhere=False))) as inventory,
+    ):
+        for name in names:
+            if not any(map(may_supply, inventory.list_places(name))):
+                _warn_of_required(session, name, ref)
 
 
 def unlink_undeclared(session: Session, project: Project, refs: Collection[Ref]) -> None:

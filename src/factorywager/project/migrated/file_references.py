@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Mapping
 from functools import partial
-from typing import Final, NamedTuple
+from typing import Final
 
 from factorywager.flow import Flow, Work
 from factorywager.model import Ref
@@ -21,14 +21,7 @@ from .file_records import MIGRATION_JOURNALS
 _MENTION: Final = rf"(?={SCHEME}(?:[a-z0-9-]+@)?([A-Za-z0-9._~%-]+/[A-Za-z0-9._~%-]+))"  # captures service/name
 
 
-class FileReference(NamedTuple):
-    """A file that refers to an entry, and the migration that wrote the reference."""
-
-    path: str
-    run: str
-
-
-def find_file_references(operations: Operations, refs: Collection[Ref]) -> Flow[dict[Ref, list[FileReference]]]:
+def find_file_references(operations: Operations, refs: Collection[Ref]) -> Flow[dict[Ref, list[str]]]:
     """For each entry, the files that migrations of the last 30 days have changed, and that refer to it now.
 
     Raises:
@@ -43,23 +36,23 @@ def find_file_references(operations: Operations, refs: Collection[Ref]) -> Flow[
     finally:
         records.close()
 
-    runs: dict[str, dict[Ref, tuple[str, str]]] = {}  # by file and entry: the last migration, and the variable
+    variables: dict[str, dict[Ref, str]] = {}  # by file and entry
     wanted = set(refs)
     for journal in journals:
         for file in journal.items:
             if file.path is not None and file.after is not None:
-                moved = {Ref(file.service, entry.name): (journal.identity, entry.key) for entry in file.entries}
-                runs.setdefault(file.path, {}).update({ref: moved[ref] for ref in moved.keys() & wanted})
+                moved = {Ref(file.service, entry.name): entry.key for entry in file.entries}
+                variables.setdefault(file.path, {}).update({ref: moved[ref] for ref in moved.keys() & wanted})
 
-    references: dict[Ref, list[FileReference]] = {ref: [] for ref in refs}
-    for path, by_entry in runs.items():
+    references: dict[Ref, list[str]] = {ref: [] for ref in refs}
+    for path, by_entry in variables.items():
         if by_entry:
             for ref in (yield Work(partial(_find_referenced, path, by_entry), operations.terms().deadline)):
-                references[ref].append(FileReference(path, by_entry[ref][0]))
+                references[ref].append(path)
     return references
 
 
-def _find_referenced(path: str, runs: Mapping[Ref, tuple[str, str]]) -> list[Ref]:
+def _find_referenced(path: str, variables: Mapping[Ref, str]) -> list[Ref]:
     """Those of the entries to which a file refers."""
     try:
         raw = read_regular_file(path, MAX_FILE_BYTES)
@@ -70,7 +63,7 @@ def _find_referenced(path: str, runs: Mapping[Ref, tuple[str, str]]) -> list[Ref
     lines = index_lines(text) if "FW_" in text else {}
     return [
         ref
-        for ref, (_, variable) in runs.items()
+        for ref, variable in variables.items()
         if format_reference(ref) in mentions or _is_reference(lines.get(variable), ref.name)
     ]
 

@@ -58,7 +58,7 @@ def read_entry_details(
             places += resolver().manifest.declared_at(declaration.variable)
             rotation = _describe_rotation(declaration)
     with suppress(FactoryWagerError):  # records that cannot be opened
-        places += [file for file, _ in (yield from find_file_references(operations, [ref]))[ref]]
+        places += (yield from find_file_references(operations, [ref]))[ref]
     is_protected = False
     with suppress(FactoryWagerError):  # the store is locked
         is_protected = bool((yield from operations.find_protected(ref.service, [ref.name])))

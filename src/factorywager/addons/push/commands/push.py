@@ -26,6 +26,7 @@ from factorywager.addons.push.sending import lock_pushes, push_targets
 from factorywager.cli.options import DryRunOptions, ScopedOptions, flag, option, optional, remaining, repeated
 from factorywager.cli.project import current
 from factorywager.cli.results import Result
+from factorywager.cli.secrets.deleting import reject_empty_selection
 from factorywager.cli.session import Session
 from factorywager.cli.statuses import EXIT_FOUND, EXIT_NEEDS_ATTENTION
 from factorywager.errors import ArgumentValueError, FactoryWagerError
@@ -67,6 +68,8 @@ class Options(DryRunOptions, ScopedOptions):
 
 
 def run(session: Session, options: Options) -> Result[Pushed]:
+    if options.prune:
+        reject_empty_selection(options)
     resolver = current.resolver(session)
     records = session.run(locate_records(resolver))
     is_read_only = options.check or options.dry_run

@@ -13,6 +13,7 @@ from factorywager.addons.sync.syncer import Syncer
 from factorywager.cli.options import DryRunOptions, ProjectOptions, flag, parse_new_name, remaining
 from factorywager.cli.project import current
 from factorywager.cli.results import Result, Table
+from factorywager.cli.secrets.deleted_values import warn_if_required
 from factorywager.cli.secrets.exposed_changes import warn_of_exposed_entries
 from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.errors import ArgumentValueError, FactoryWagerError, NotFoundError, TooLongError
@@ -63,6 +64,11 @@ def transfer_secrets(session: Session, options: TransferOptions, transfer: Trans
         elif will_write and not options.names:
             _check_unattended(session, transfer, writes, _name_files(files), yes=options.yes)
         problems, failures = _apply_services(session, transfer, planner.syncers, writes)
+
+    if transfer.is_push and not options.dry_run:
+        for secret in writes:
+            if secret.verdict == "delete":
+                warn_if_required(session, secret.pair.own)
 
     secrets = [secret._replace(reason=problems.get(secret.pair.name, secret.reason)) for secret in secrets]
     skipped = [secret for secret in secrets if secret.reason is not None]

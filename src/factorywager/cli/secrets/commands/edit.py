@@ -22,6 +22,7 @@ from factorywager.cli.project.current import team_manifest
 from factorywager.cli.results import Result
 from factorywager.cli.secrets.app_variables import confirm_root_value
 from factorywager.cli.secrets.declaration_rules import warn_of_invalid_value
+from factorywager.cli.secrets.deleting import describe_reach
 from factorywager.cli.secrets.editor import Editor
 from factorywager.cli.secrets.labels import label_secret
 from factorywager.cli.secrets.moving import EntryLocation, find_entry_info
@@ -191,7 +192,7 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
         session.confirm(
             ref,
             f"The file is empty. Delete {escape_text(label_secret(session, ref))} from "
-            f"{describe_store(session.store)}?",
+            f"{describe_reach(session, ref.service)}?",
         )
         session.run(operations.delete(ref))
         return "deleted"

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from factorywager.cli.intent import Intent
 from factorywager.cli.options import ConfirmedOptions, argument
 from factorywager.cli.results import Result
+from factorywager.cli.secrets.deleting import describe_reach, reject_empty_selection
 from factorywager.cli.secrets.labels import label_secret
 from factorywager.cli.secrets.naming import resolve_for_changing
 from factorywager.cli.secrets.purging import PURGE_LIMITATIONS, purge
@@ -35,13 +36,13 @@ class Options(ConfirmedOptions):
 
 
 def run(session: Session, options: Options) -> Result[Purged]:
+    reject_empty_selection(options)
     ref = resolve_for_changing(session, options.name)
     warn_of_referring_files(session, ref)
     label = label_secret(session, ref)
     if session.may_confirm(ref):
-        session.confirm(
-            ref, f"Permanently delete {escape_text(label)} and its history? `fw scan` will no longer find copies of it."
-        )
+        what = f"{escape_text(label)} and its history from {describe_reach(session, ref.service)}"
+        session.confirm(ref, f"Permanently delete {what}? `fw scan` will no longer find copies of it.")
 
     purged = session.run(purge(session.operations, ref, dry_run=options.dry_run))
     warn_of_other_entry(session, options.name, ref)

@@ -4,7 +4,7 @@ the old name.
 
 from __future__ import annotations
 
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from factorywager.cli.options import ConfirmedOptions, argument, option, optional, parse_new_name
@@ -34,15 +34,17 @@ from factorywager.cli.secrets.naming import (
 )
 from factorywager.cli.secrets.reference_warnings import warn_of_referring_files
 from factorywager.cli.secrets.remaining_values import make_reported_entries, make_reported_variables
-from factorywager.errors import ArgumentValueError, CanceledError, ConflictError
+from factorywager.errors import ArgumentValueError, CanceledError, ConflictError, FactoryWagerError
 from factorywager.middleware.verbs.protecting import can_protect
 from factorywager.model import Ref, Secret
 from factorywager.model.plurals import join_with_and
 from factorywager.model.ref import describe_store, escape_text, is_reserved, looks_like_variable
 from factorywager.model.reference import Reference, format_reference, is_reference, parse
 from factorywager.model.secret import is_protected
+from factorywager.model.settings import Settings
 from factorywager.operations.limits import PlannedEntry, require_within_limits
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
+from factorywager.project.team.file import TeamFileIndex
 from factorywager.stores.team.profiles import find_profile
 
 from .declaring import PendingDeclaration
@@ -61,6 +63,7 @@ if TYPE_CHECKING:
 
     from factorywager.cli.secrets.protecting import ProtectionPlan
     from factorywager.cli.session import Session
+    from factorywager.project.manifest.compiled import Declaration, Manifest
 
     from .documents import EntryPlace, RelocationResult
 
@@ -162,7 +165,8 @@ def relocate_secret(
     if is_move:
         _warn_of_references(session, old, new, is_renamed=False)
     notes = [] if declaration is None else declaration.apply(session)
-    return _build_result(options, transfer, [transfer], what, notes, is_move=is_move)
+    commit = _advise_commit(session, [old, new] if is_move else [new])
+    return _build_result(options, transfer, [transfer], what, [*notes, *commit], is_move=is_move)
 
 
 def _rename_variable(
@@ -571,14 +575,42 @@ def _warn_of_references(session: Session, old: EntryLocation, new: EntryLocation
     manifest = project.manifest
     for declaration in list_declarations(session, old.ref):
         session.get_cached(make_reported_variables).add(declaration.variable)
-        if manifest.is_entry_of(declaration, new.ref.name) and new.ref.service == old.ref.service and is_same_store:
+        is_store_read = is_same_store or _reads_store(session, manifest, declaration, new.operations.name)
+        if manifest.is_entry_of(declaration, new.ref.name) and new.ref.service == old.ref.service and is_store_read:
             continue
         services = manifest.services_of(declaration.variable)
-        is_searched = new.ref.service in services and is_same_store
+        is_searched = new.ref.service in services and is_store_read
         key = f'name = "{new.ref.name}"' if is_searched else f'from = "{reference}"'
         session.output.warning(
             f"the manifest still reads {declaration.variable} from the old location; add {key} to its declaration"
         )
+
+
+def _reads_store(session: Session, manifest: Manifest, declaration: Declaration, store: str) -> bool:
+    """Whether a variable's chain has this store, under the project's own services and at its usual address."""
+    for link in declaration.chain:
+        source = manifest.sources[link.source]
+        if not source.keys().isdisjoint(("service", "address", "path")):
+            continue
+        if store == (_find_default_store(session) if source["kind"] == "store" else source["kind"]):
+            return True
+    return False
+
+
+def _find_default_store(session: Session) -> str | None:
+    """Return the name of the store that `run` uses without ``--store``; ``None`` if there is none, as in CI."""
+    with suppress(FactoryWagerError), closing(session.open_store(Settings.current().store)) as operations:
+        return session.run(operations.serving(operations.terms())).name
+    return None
+
+
+def _advise_commit(session: Session, changed: Sequence[EntryLocation]) -> list[str]:
+    """Until a team file is committed, `git checkout` can discard what may be the only copy of a value."""
+    services = [location.ref.service for location in changed if location.operations.name == "team"]
+    if session.dry_run or not services:
+        return []
+    index = TeamFileIndex("")
+    return [f"Commit {join_with_and(sorted(set(map(index.name_file, services))))}."]
 
 
 def _describe_location(location: EntryLocation) -> EntryPlace:

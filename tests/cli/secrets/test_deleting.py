@@ -1,0 +1,96 @@
+"""A deletion reaches no further than the user meant, and a move to the team file says what is left to do."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from pathlib import Path
+
+import pytest
+
+from harness.command_line import CommandLine
+from harness.in_process import fw
+from harness.terminal import at_terminal
+
+OLD, NEW = "old-Rk3vQ9xLm2Rt7YwB", "new-Zt5Mv8Qa1Kd4Xw7H"
+
+
+@pytest.fixture(autouse=True)
+def _enter_empty_folder(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path_factory.mktemp("shop"))
+
+
+@pytest.fixture
+def shop(command: CommandLine) -> CommandLine:
+    command.git("init")
+    (command.directory / ".gitignore").write_text(".env*\n")
+    (command.directory / ".env").write_text(f"PAY_KEY={OLD}\n")
+    command.fw("import --yes")
+    return command
+
+
+def _follow(command: CommandLine, output: str) -> None:
+    command.fw("", *shlex.split(re.findall(r"`fw ([^`]+)`", output)[0]))
+
+
+@pytest.mark.parametrize(
+    "line", ["delete PAY_KEY", "secret purge PAY_KEY", "push --prune", "secret migrate --forget --all"]
+)
+@pytest.mark.parametrize(
+    ("option", "text"), [("--profile", ""), ("--profile", ","), ("--service", ""), ("--store", "")]
+)
+def test_empty_option_stops_a_command_that_deletes_for_good(line: str, option: str, text: str) -> None:
+    Path("factorywager.toml").write_text('[project]\nname = "shop"\n[secrets]\nPAY_KEY = {}\n')
+    fw("set PAY_KEY", stdin=OLD)
+    assert f"{option} is empty" in fw(line, option, text, status=2).err
+    assert fw("get PAY_KEY").text == f"{OLD}\n"
+
+
+@pytest.mark.parametrize("option", ["--profile", "--service", "--store"])
+def test_empty_option_means_the_default_for_other_commands(option: str) -> None:
+    fw("set one", option, "", stdin=OLD)
+    fw("secret move one two", option, "")
+    assert fw("get two", option, "").text == f"{OLD}\n"
+
+
+@pytest.mark.posix("a terminal")
+def test_question_says_that_every_checkout_loses_the_value(shop: CommandLine) -> None:
+    for words in (("delete",), ("secret", "purge")):
+        terminal = at_terminal(shop, *words, "PAY_KEY")
+        terminal.expect("from the vault (for every checkout)")
+        terminal.type("n\n")
+        assert terminal.end() != 0
+
+
+def test_advice_for_another_checkout_writes_the_current_value_into_its_file(
+    shop: CommandLine, tmp_path_factory: pytest.TempPathFactory
+) -> None:
+    shop.git("add --all")
+    shop.git("commit -m Import")
+    shop.fw("set PAY_KEY", stdin=NEW)
+    main, shop.directory = shop.directory, tmp_path_factory.mktemp("work tree")
+    shop.git("-C", main, "worktree", "add", "--detach", shop.directory)
+
+    _follow(shop, shop.fw("delete PAY_KEY --dry-run").err)
+    shop.fw("delete PAY_KEY")
+    assert (main / ".env").read_text() == f"PAY_KEY={NEW}\n"
+
+
+def test_move_between_the_stores_of_a_variable_says_to_commit_and_needs_no_edit(shop: CommandLine) -> None:
+    shop.fw("team init alice")
+    for stores in ("--to-store team", "--store team --to-store vault"):
+        said = shop.fw(f"secret move PAY_KEY --yes {stores}").err
+        assert "Commit factorywager.team." in said
+        assert "old location" not in said
+        assert shop.fw("run -- printenv PAY_KEY").text == f"{OLD}\n"
+    assert "add from = " in shop.fw("secret move PAY_KEY --to-store team --to-service elsewhere").err
+
+
+def test_pruning_the_last_value_says_that_the_manifest_requires_it(shop: CommandLine) -> None:
+    shop.fw("team init alice")
+    shop.fw("team push PAY_KEY")
+    shop.fw("delete PAY_KEY")
+    said = shop.fw("team push PAY_KEY --prune").err
+    assert "the manifest still requires PAY_KEY" in said
+    _follow(shop, said)
+    shop.fw("run -- true")
