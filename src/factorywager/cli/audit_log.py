@@ -10,6 +10,7 @@ from factorywager.middleware.audit.reading import iter_events as events_of
 from factorywager.middleware.audit.switching import get_log_directory, read_seed
 from factorywager.middleware.audit.verifying import describe_anchor_location
 from factorywager.middleware.audit.writing import ERROR_STORE_NAME, read_log_state
+from factorywager.model.plurals import format_count
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -95,7 +96,7 @@ def describe_verdict(verdict: LogVerdict) -> list[str]:
     best = verdict.confirmed_by
     if best is None:
         lines.append(
-            f"{verdict.records:,} records are intact; "
+            f"{format_count(verdict.records, 'record')} {'is' if verdict.records == 1 else 'are'} intact; "
             "without a checkpoint, deletion of the newest records cannot be detected"
         )
     else:

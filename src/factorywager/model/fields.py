@@ -11,6 +11,13 @@ class InvalidValueError(ValueError):
     """A value does not match its type. The message is a predicate: ``is not a number``."""
 
 
+def make_count_error(template: str, count: int, noun: str) -> InvalidValueError:
+    """Return the error whose message has ``1 byte`` or ``2 bytes`` in the place of ``{}``."""
+    from .plurals import format_count  # `fw run` does not load it otherwise
+
+    return InvalidValueError(template.format(format_count(count, noun)))
+
+
 def extract_field(stored: bytes, pointer: str) -> bytes:
     """Return the field that a JSON pointer (RFC 6901) selects: a string as it is, anything else as JSON.
 

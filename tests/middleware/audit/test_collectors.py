@@ -154,7 +154,7 @@ def test_export_reports_pruned_records_and_a_rolled_back_log(monkeypatch: pytest
     write(60)
     seed = run(switching.read_seed(operations(), state()))
     run(pruning.prune(str(directory), pruning.find_prunable(str(directory), seed, time.time() + 1)))
-    assert "records were removed before they could be exported" in fw(*export).err
+    assert "the log was pruned before" in fw(*export).err
     for path, content in before.items():  # somebody has put an old copy in the log's place
         path.write_bytes(content)
     assert "but the log has only" in fw(*export, status=14).err

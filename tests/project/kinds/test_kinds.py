@@ -68,6 +68,7 @@ RIGHT: list[tuple[Any, str, object]] = [
 ]
 
 WRONG: list[tuple[Any, str, str]] = [
+    ({"string": {"length": 1}}, "hunter2", "must be exactly 1 character long, not 7"),
     ({"string": {"min_length": 16}}, "hunter2", "must be at least 16 characters long, not 7"),
     ({"string": {"characters": "digits"}}, "12a", "must contain only digits"),
     ("int", "1.0", "must be an integer"),

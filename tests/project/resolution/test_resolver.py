@@ -162,6 +162,7 @@ def test_a_stored_value_is_converted_as_declared_before_delivery(said: str, stor
         ('type = "int"', "12\n", "must not end with whitespace"),
         ("type = { int = { min = 20 } }", "12", "must be at least 20"),
         ("min_length = 9", "hunter2", "must be at least 9 characters long, not 7"),
+        ("max_length = 1", "hunter2", "must be at most 1 character long, not 7"),
         ("max_length = 3", "hunter2", "must be at most 3 characters long, not 7"),
         ('pattern = "^sk_"', "hunter2", "does not match the `pattern`"),
     ],

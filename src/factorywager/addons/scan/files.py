@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 from factorywager.flow import Deadline
 from factorywager.flow.time_slices import Steps
 from factorywager.model.paths import identify_path
+from factorywager.model.plurals import format_count
 from factorywager.project.exclusions import ExclusionRules
 from factorywager.system.files.descriptor import (
     CLOUD_ONLY_REASON,
@@ -329,7 +330,7 @@ class FileSearch:
         since, largest = self._limits
         status = os.fstat(descriptor)
         if largest is not None and status.st_size > largest:
-            self._findings.skip(path, f"larger than {largest:,} bytes", is_wanted=False)
+            self._findings.skip(path, f"larger than {format_count(largest, 'byte')}", is_wanted=False)
             return False
         if since is not None and status.st_mtime < since:
             self._findings.record_excluded(self._since, False)

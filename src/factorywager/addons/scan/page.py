@@ -242,7 +242,7 @@ def _step_lines(step: Mapping[str, Any]) -> Iterator[PageLine]:
     for path in step["places"][:_MAX_PLACES]:
         yield _line("item", ForeignText(path))
     if len(step["places"]) > _MAX_PLACES:
-        yield _line("item", f"and {len(step['places']) - _MAX_PLACES:,} more places")
+        yield _line("item", f"and {format_count(len(step['places']) - _MAX_PLACES, 'more place')}")
 
     if step["rotate"] or step.get("replaced") or not step["name"]:
         for sentence in step["revoke"]:

@@ -8,6 +8,7 @@ from enum import StrEnum
 from typing import Any, Final, NamedTuple
 
 from factorywager.errors import ArgumentValueError
+from factorywager.model.plurals import format_count
 from factorywager.model.suggestions import suggest_name
 
 from .remote import SyncRemote
@@ -259,7 +260,7 @@ def hold_back(
         if is_source_empty[action]:
             return f"one side is empty and may be the wrong store; confirm with --deletions {deletions}"
         if deletions > limit:
-            return f"bulk deletion of {deletions} secrets; confirm with --deletions {deletions}"
+            return f"bulk deletion of {format_count(deletions, 'secret')}; confirm with --deletions {deletions}"
         return None
 
     return [change._replace(held=find_reason(change)) for change in changes]

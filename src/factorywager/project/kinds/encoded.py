@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from factorywager.detection.tokens import TOKENS
-from factorywager.model.fields import InvalidValueError
+from factorywager.model.fields import InvalidValueError, make_count_error
 
 from .kind import KindOption, ValueKind
 
@@ -118,7 +118,7 @@ def _parse_bytes(text: str, options: Mapping[str, Any]) -> bytes:
         case _:
             data = _decode_base64(text, "+/", "must be valid base64")
     if "length" in options and len(data) != options["length"]:
-        raise InvalidValueError(f"must decode to {options['length']} bytes, not {len(data)}")
+        raise make_count_error(f"must decode to {{}}, not {len(data)}", options["length"], "byte")
     return data
 
 

@@ -7,7 +7,7 @@ import warnings
 from collections.abc import Mapping
 from typing import Any, Final, TypeVar
 
-from factorywager.model.fields import InvalidValueError
+from factorywager.model.fields import InvalidValueError, make_count_error
 
 from .kind import KindOption, ValueKind
 
@@ -33,11 +33,11 @@ _CHARACTERS: Final = {
 def _parse_string(text: str, options: Mapping[str, Any]) -> str:
     size = len(text)
     if "length" in options and size != options["length"]:
-        raise InvalidValueError(f"must be exactly {options['length']} characters long, not {size}")
+        raise make_count_error(f"must be exactly {{}} long, not {size}", options["length"], "character")
     if size < options.get("min_length", 0):
-        raise InvalidValueError(f"must be at least {options['min_length']} characters long, not {size}")
+        raise make_count_error(f"must be at least {{}} long, not {size}", options["min_length"], "character")
     if size > options.get("max_length", size):
-        raise InvalidValueError(f"must be at most {options['max_length']} characters long, not {size}")
+        raise make_count_error(f"must be at most {{}} long, not {size}", options["max_length"], "character")
     name = "digits" if options.get("digits") else options.get("characters")
     if name is not None:
         expression, description = _CHARACTERS[name]

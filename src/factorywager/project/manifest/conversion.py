@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from factorywager.model.fields import InvalidValueError, extract_field
+from factorywager.model.fields import InvalidValueError, extract_field, make_count_error
 
 from .compiled import Declaration
 
@@ -34,7 +34,7 @@ def extract_value(declaration: Declaration, stored: bytes) -> bytes:
     if declaration.line is not None:
         lines = stored.splitlines()
         if len(lines) < declaration.line:
-            raise InvalidValueError(f"must have at least {declaration.line} lines (line = {declaration.line})")
+            raise make_count_error(f"must have at least {{}} (line = {declaration.line})", declaration.line, "line")
         stored = lines[declaration.line - 1]
     if declaration.field is not None:
         stored = extract_field(stored, declaration.field)
@@ -76,10 +76,10 @@ def convert_to_python(declaration: Declaration, text: str) -> Any:
         InvalidValueError: as `validate_value`.
     """
     size = len(text)
-    if size < (declaration.min_length or 0):
-        raise InvalidValueError(f"must be at least {declaration.min_length} characters long, not {size}")
+    if declaration.min_length and size < declaration.min_length:
+        raise make_count_error(f"must be at least {{}} long, not {size}", declaration.min_length, "character")
     if declaration.max_length is not None and size > declaration.max_length:
-        raise InvalidValueError(f"must be at most {declaration.max_length} characters long, not {size}")
+        raise make_count_error(f"must be at most {{}} long, not {size}", declaration.max_length, "character")
     value: Any = text
     if declaration.type != "string":
         from factorywager.project.kinds.registry import parse_type

@@ -127,6 +127,12 @@ def test_an_agent_needs_the_profile_for_a_secret_that_only_production_has(shop: 
     assert shop.deliver("claude", profiles="production", is_for_agent=True).variables["KEY"] == "live"
 
 
+def test_note_about_a_profile_whose_name_ends_in_s_has_no_double_s(shop: Checkout) -> None:
+    shop.add({".env.staging": "OTHER=staging # comment", ".env.secrets": "KEY=live # reference"}, NEXT)
+    delivered = shop.deliver("dotenv -e .env.secrets next dev", profiles="staging")
+    delivered.assert_messages("note: KEY is not set for staging, *gets the secrets profile's value")
+
+
 @pytest.mark.posix("a shell script")
 def test_agent_run_and_staging_export_to_a_file_omit_the_production_secret(command: CommandLine) -> None:
     live, staging = workshop.OTHER, "Zt5Mv8Qa1Kd4Xw7Hc3Ns"

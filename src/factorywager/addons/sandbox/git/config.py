@@ -12,6 +12,7 @@ from typing import Final
 from factorywager.errors import PlatformError
 from factorywager.flow import Deadline
 from factorywager.formats.classification import find_suspicion
+from factorywager.model.plurals import format_count
 from factorywager.system.processes import Command, ProcessResult, RunProcess, find_program
 
 GitSettings = dict[str, list[str]]  # the values of each key; in a set of changes, none means that the key is removed
@@ -118,7 +119,9 @@ def format_path(path: str) -> str:
 
 
 def format_paths(paths: Sequence[str]) -> str:
-    return ", ".join(map(format_path, paths[:5])) + (f" and {len(paths) - 5} more files" if paths[5:] else "")
+    return ", ".join(map(format_path, paths[:5])) + (
+        f" and {format_count(len(paths) - 5, 'more file')}" if paths[5:] else ""
+    )
 
 
 def _list_edits(key: str, values: list[str]) -> list[list[str]]:

@@ -6,7 +6,7 @@ from typing import Annotated, Final, Literal, NotRequired, TypedDict
 
 from factorywager.cli.schemas import Schema, Timestamp
 
-_CLEAN: Final = "no copy was found, and every requested path was searched for every secret"
+_CLEAN: Final = "no copy was found, and no requested path or secret was missed; excluded files do not count"
 
 
 class Entry(TypedDict):

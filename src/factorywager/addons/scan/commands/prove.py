@@ -7,7 +7,8 @@ except that .fwignore files apply only with `--fwignore`. Anything excluded is l
 use. Text reports are signed once the signing key exists. Check a report with `--verify`. To let others check it without
 your store, give them the output of `--public-key`.
 
-The exit status is 0 if the report is clean, 20 if a copy was found, and 21 if the scan was incomplete.
+The exit status is 0 if the report is clean, 20 if a copy was found, and 21 if the scan was incomplete or everything
+was excluded.
 """
 
 from __future__ import annotations

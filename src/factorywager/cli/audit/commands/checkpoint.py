@@ -19,6 +19,7 @@ from factorywager.cli.session import Session
 from factorywager.errors import ArgumentValueError
 from factorywager.middleware.audit import checkpoint_storage, checkpoints, pruning
 from factorywager.middleware.audit.switching import read_seed
+from factorywager.model.plurals import format_count
 from factorywager.system.files.writing import write_atomically
 
 if TYPE_CHECKING:
@@ -54,7 +55,7 @@ def run(session: Session, options: Options) -> Result[None]:
         seed = session.run(read_seed(log.key_store, log.state))
         tree = pruning.build_tree(log.directory, seed)
         if options.dry_run:  # the first real checkpoint would store the signing key
-            return Result(note=f"Would create a checkpoint of {tree.size:,} records.")
+            return Result(note=f"Would create a checkpoint of {format_count(tree.size, 'record')}.")
 
         note = session.run(checkpoints.create_checkpoint(log.key_store, log.state.log_id, tree))
         notes = []

@@ -20,6 +20,7 @@ from factorywager.middleware.audit.format.collectors import FORMATTERS
 from factorywager.middleware.audit.format.event import AuditEvent
 from factorywager.middleware.audit.reading import METADATA_OPS, LogReader
 from factorywager.middleware.audit.writing import ERROR_STORE_NAME
+from factorywager.model.plurals import format_count
 from factorywager.model.stored_format import StoredFormat
 from factorywager.system.files.reading import FileKind, read_user_file
 from factorywager.system.files.writing import write_atomically
@@ -49,8 +50,9 @@ def run(session: Session, options: Options) -> Result[None]:
     log = opened.state.log_id
     start = number = 0 if options.cursor is None else _read_cursor(options.cursor, log, options.timeout)
     if start > opened.state.step.number:
+        records = format_count(opened.state.step.number, "record")
         raise CorruptError(
-            f"the cursor is at record {start:,}, but the log has only {opened.state.step.number:,} records",
+            f"the cursor is at record {start:,}, but the log has only {records}",
             hint="run `fw audit verify`; to export the whole log again, use a new cursor file",
             store=ERROR_STORE_NAME,
         )
@@ -58,9 +60,8 @@ def run(session: Session, options: Options) -> Result[None]:
     formatter, host = FORMATTERS[options.form], gethostname()
     for entry in LogReader(opened.directory, seed).iter_from(start):
         if start and number == start < entry.record.number:
-            session.output.warning(
-                f"{entry.record.number - start:,} records were removed before they could be exported"
-            )
+            removed = format_count(entry.record.number - start, "record")
+            session.output.warning(f"the log was pruned before {removed} could be exported")
         if entry.record.op not in METADATA_OPS:
             write(formatter(AuditEvent(log, entry.record, entry.who), host))
         number = entry.record.number + 1

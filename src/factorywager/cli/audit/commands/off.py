@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from factorywager.cli.options import DryRunOptions
 from factorywager.cli.results import Result
 from factorywager.cli.session import Session
+from factorywager.model.plurals import format_count
 
 from .on import build_state_document
 
@@ -34,5 +35,5 @@ def run(session: Session, options: Options) -> Result[AuditState]:
     return Result(
         lambda: build_state_document(state, get_log_directory()),
         note=f"{options.past_or_would('turned', 'turn').capitalize()} off audit logging "
-        f"after {state.step.number:,} records.",
+        f"after {format_count(state.step.number, 'record')}.",
     )

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 from factorywager.cli.results import Result
 from factorywager.cli.secrets.labels import label_secret
 from factorywager.errors import PlatformError
+from factorywager.model.plurals import format_count
 from factorywager.stores.host_environment import detect_host_environments
 from factorywager.system.detached import start_detached
 from factorywager.system.processes import IMPORT_PATH, Command, find_program, python_argv
@@ -85,11 +86,11 @@ def copy_to_clipboard(value: Secret, seconds: int) -> str:
         clearing = "it will not be cleared"
         if seconds:
             clearing = (
-                f"the clipboard will be cleared in {seconds} seconds, "
+                f"the clipboard will be cleared in {format_count(seconds, 'second')}, "
                 "even if you copy something else, unless you log out first"
             )
         return f"sent to your terminal's clipboard (OSC 52, which some terminals ignore); {clearing}"
-    clearing = f"which will be cleared in {seconds} seconds" if seconds else "which will not be cleared"
+    clearing = f"which will be cleared in {format_count(seconds, 'second')}" if seconds else "which will not be cleared"
     return f"copied to the clipboard, {clearing}"
 
 

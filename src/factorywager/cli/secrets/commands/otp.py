@@ -17,6 +17,7 @@ from factorywager.cli.session import Session
 from factorywager.errors import CorruptError
 from factorywager.formats.password_managers.totp import MIN_SEED_LENGTH, Totp
 from factorywager.model import Secret
+from factorywager.model.plurals import format_count
 
 from .get import find_value
 
@@ -50,5 +51,5 @@ def run(session: Session, options: Options) -> Result[OneTimeCode | ClipboardRes
     return Result(
         lambda: {"service": ref.service, "name": ref.name, "store": session.store, "code": code, "valid": seconds_left},
         text=code,
-        note=f"Valid for {seconds_left} seconds." if os.isatty(2) else (),
+        note=f"Valid for {format_count(seconds_left, 'second')}." if os.isatty(2) else (),
     )

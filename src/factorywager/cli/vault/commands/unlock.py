@@ -12,6 +12,7 @@ from factorywager.cli.results import Result
 from factorywager.cli.session import Session
 from factorywager.cli.times import parse_duration_option
 from factorywager.cli.vault import current
+from factorywager.model.plurals import format_count
 from factorywager.system.files.store_changes import mark_change
 
 from .status import make_status_result
@@ -34,6 +35,8 @@ def run(session: Session, options: Options) -> Result[VaultStatus]:
     status = session.run(current.vault(session).unlock(options.span))
     if not options.dry_run:
         mark_change()  # a shell's hook could not read the project's values before
+    duration = format_count(options.span, "second")
     return make_status_result(
-        status, f"{options.past_or_would('unlocked', 'unlock').capitalize()} the vault for {options.span:,} seconds."
+        status,
+        f"{options.past_or_would('unlocked', 'unlock').capitalize()} the vault for {duration}.",
     )
