@@ -327,7 +327,7 @@ def test_osc_52_clipboard_is_cleared_unconditionally_after_the_timeout(token: Co
     shell = ["/bin/sh", "-c", '"$@"; read line', "sh", *_get("--clear", "1")]
     terminal = _at_terminal(token, *shell)
     terminal.expect(SEQUENCE)
-    terminal.expect("cleared in 1 seconds, even if you copy something else")
+    terminal.expect("cleared in 1 second, even if you copy something else")
     terminal.expect("\x1b]52;c;IA==\a\x1b]52;c;\a")
     terminal.type("\n")
     assert terminal.end() == 0
