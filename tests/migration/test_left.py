@@ -150,8 +150,8 @@ def test_delete_warns_if_a_migrated_file_refers_to_the_entry(
     for options in (["--dry-run", *shared], [*shared]):
         done = command.fw("delete a-token", *options)
         assert done.err.count(said) == 1, done.err
-    (shown,) = re.findall(r"`fw (secret migrate --undo --run \w+)`", done.err)
-    command.fw(shown)
+    (shown,) = re.findall(r"`fw import --undo (\S+)`", done.err)
+    command.fw("import --undo", shown)
     assert file.read_text() == before
     command.fw("migrate --replace --force", *shared)
     file.write_text("A_TOKEN=\nA_TOKEN_2=fw://com.factorywager.cli/a-token-2\n")  # it refers to the other one only

@@ -62,8 +62,9 @@ def test_question_says_that_every_checkout_loses_the_value(shop: CommandLine) ->
         assert terminal.end() != 0
 
 
-def test_advice_for_another_checkout_writes_the_current_value_into_its_file(
-    shop: CommandLine, tmp_path_factory: pytest.TempPathFactory
+@pytest.mark.parametrize(("option", "value"), [("--dry-run", NEW), ("--yes", OLD)], ids=["before", "after"])
+def test_advice_for_another_checkout_writes_the_newest_remaining_value_into_its_file(
+    shop: CommandLine, tmp_path_factory: pytest.TempPathFactory, option: str, value: str
 ) -> None:
     shop.git("add --all")
     shop.git("commit -m Import")
@@ -71,9 +72,8 @@ def test_advice_for_another_checkout_writes_the_current_value_into_its_file(
     main, shop.directory = shop.directory, tmp_path_factory.mktemp("work tree")
     shop.git("-C", main, "worktree", "add", "--detach", shop.directory)
 
-    _follow(shop, shop.fw("delete PAY_KEY --dry-run").err)
-    shop.fw("delete PAY_KEY")
-    assert (main / ".env").read_text() == f"PAY_KEY={NEW}\n"
+    _follow(shop, shop.fw("delete PAY_KEY", option).err)
+    assert (main / ".env").read_text() == f"PAY_KEY={value}\n"
 
 
 def test_move_between_the_stores_of_a_variable_says_to_commit_and_needs_no_edit(shop: CommandLine) -> None:
