@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 from collections.abc import Iterator
@@ -10,16 +11,32 @@ from typing import Any
 
 import pytest
 
-from addons.rotation.test_postgresql import Role
 from factorywager import Secrets
 from factorywager.addons.rotation.state_machine import RotationMachine
+from factorywager.detection.login import Login, parse_login
 from factorywager.errors import BestPracticeWarning
 from harness.in_process import fw
+from harness.servers.logins import can_log_in
 from harness.servers.postgres import ADMIN, Postgres
 
 pytestmark = [pytest.mark.external, pytest.mark.xdist_group("postgres")]
 
 MANIFEST = '[project]\nname = "shop"\n[secrets]\nDATABASE_URL = {}\n'
+
+
+class Role:
+    def __init__(self, server: Postgres, name: str) -> None:
+        self._server = server
+        self._name = name
+
+    def renew(self) -> str:
+        """Set a new password, and return the URL."""
+        login = Login(self._name, os.urandom(8).hex())
+        self._server.query(f"alter role {login.user} password '{login.password}'")
+        return self._server.url(login)
+
+    def accepts(self, url: str) -> bool:
+        return can_log_in(self._server.session, parse_login(url))
 
 
 @pytest.fixture(autouse=True)
@@ -37,7 +54,7 @@ def server() -> Iterator[Postgres]:
 
 @pytest.fixture
 def role(server: Postgres) -> Role:
-    return Role(server, {})
+    return Role(server, "app")
 
 
 def _can_log_in(role: Role) -> bool:
@@ -129,7 +146,7 @@ def test_status_is_silent_about_another_project_and_during_the_overlap(
     _interrupt(monkeypatch, "rotate --service other DATABASE_URL")
 
     server.query("create role app_a login", "create role app_b login")
-    pair = Role(server, {"roles": ["app_a", "app_b"]})
+    pair = Role(server, "app_a")
     fw("set DATABASE_URL", stdin=pair.renew())
     fw("set admin", stdin=server.url(ADMIN))
     fw("rotate DATABASE_URL --overlap 1h --with admin=admin --with roles=app_a --with roles=app_b")

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 _MISTAKE_HINT = (
-    "the vault was not set aside; check the passphrase or the FACTORYWAGER_VAULT_* settings, and try again; if you "
+    "the vault was not set aside; check the passphrase or the vault's environment variables, and try again; if you "
     "cannot recover it, start a new vault by moving the vault* files to another directory"
 )
 

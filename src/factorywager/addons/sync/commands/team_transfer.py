@@ -65,10 +65,7 @@ def transfer_secrets(session: Session, options: TransferOptions, transfer: Trans
             _check_unattended(session, transfer, writes, _name_files(files), yes=options.yes)
         problems, failures = _apply_services(session, transfer, planner.syncers, writes)
 
-    if transfer.is_push and not options.dry_run:
-        for secret in writes:
-            if secret.verdict == "delete":
-                warn_if_required(session, secret.pair.own)
+    _warn_of_pruned(session, transfer, writes)
 
     secrets = [secret._replace(reason=problems.get(secret.pair.name, secret.reason)) for secret in secrets]
     skipped = [secret for secret in secrets if secret.reason is not None]
@@ -210,6 +207,13 @@ def _apply_service(
         elif secret.change.name not in written:
             problems[secret.pair.name] = reasons.get(secret.change.name) or "it was not written; run the command again"
     return problems, [*([failure] if failure else []), *failed.values()]
+
+
+def _warn_of_pruned(session: Session, transfer: Transfer, writes: Sequence[PlannedSecret]) -> None:
+    """The step after every change sees only the user's own store, which a push leaves as it is."""
+    for secret in writes:
+        if transfer.is_push and secret.verdict == "delete":
+            warn_if_required(session, secret.pair.own)
 
 
 def _is_read_from_team(transfer: Transfer, secret: PlannedSecret) -> bool:
