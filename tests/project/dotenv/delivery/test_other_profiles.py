@@ -119,8 +119,9 @@ def test_an_agent_gets_no_production_value_if_its_prompt_names_the_file(shop: Ch
     assert shop.deliver("claude explain .env.production", is_for_agent=True).variables == {"KEY": "dev"}
 
 
-def test_an_agent_needs_the_profile_for_a_secret_that_only_production_has(shop: Checkout) -> None:
-    shop.add({".env.production.local": "KEY=live # reference"}, NEXT)
+@pytest.mark.parametrize("base", [{}, {".env": "KEY="}, {".env": "KEY=changeme"}])
+def test_an_agent_needs_the_profile_for_a_secret_that_only_production_has(shop: Checkout, base: dict[str, str]) -> None:
+    shop.add({**base, ".env.production.local": "KEY=live # reference"}, NEXT)
     delivered = shop.deliver("claude", is_for_agent=True)
     assert "live" not in _list_values(delivered)
     delivered.assert_messages("warning: KEY is not passed*`--profile production`")
@@ -163,6 +164,12 @@ def test_agent_run_and_staging_export_to_a_file_omit_the_production_secret(comma
         ("acme", "KEY=dev # reference", False),
         ("prod-eu", "PORT=1", False),
         ("qa", "PORT=1", False),
+        ("shared", "KEY=", True),
+        ("shared", "KEY=changeme", True),
+        ("acme", "KEY=dev", False),
+        ("production", "KEY=", False),
+        *((mode, "PORT=1", True) for mode in ("instagram", "delivery", "livekit", "products", "postgres")),
+        *((mode, "PORT=1", False) for mode in ("preprod", "liveeu", "awsstg", "products-prod", "production2")),
     ],
 )
 def test_an_agent_gets_a_mode_files_value_only_if_the_mode_is_not_a_deployment(
