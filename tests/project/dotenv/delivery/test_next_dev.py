@@ -8,7 +8,7 @@ import pytest
 
 from ..checkout import NEXT, NODE, Checkout
 
-_SETTINGS = {"API_URL": "one", "NEXT_PUBLIC_NAME": "shop", "PORTAL_URL": "portal"}
+_SETTINGS = {"API_URL": "one", "NEXT_PUBLIC_NAME": "shop", "PORTAL_URL": "portal", "NEXT_API_URL": "api"}
 _EARLY_SETTINGS = {"PORT": "4000", "TZ": "UTC", "NEXT_TELEMETRY_DISABLED": "1"}
 _DOTENV = "\n".join(f"{name}={value}" for name, value in (_SETTINGS | _EARLY_SETTINGS).items())
 

@@ -18,7 +18,7 @@ const server = require("child_process").spawn(program, words, { stdio: ["ignore"
 const edit = () => fs.writeFileSync(".env", fs.readFileSync(".env", "utf8").replace("=one", "=two"));
 async function visit() {
   const env = await (await fetch("http://localhost:3000/api/env")).json();
-  fs.appendFileSync(`${process.env.HOME}/report`, `${env.API_TOKEN} ${env.API_URL}\\n`);
+  fs.appendFileSync(`${process.env.HOME}/report`, `${env.API_TOKEN} ${env.API_URL} ${env.DATABASE_URL}\\n`);
 }
 (async () => {
   let editing;
@@ -37,7 +37,7 @@ def test_the_real_server_serves_an_edited_setting_without_a_restart(tmp_path, pr
     require("ip")
     user = NodeUser(tmp_path)
     files = {
-        ".env": f"API_TOKEN={TOKEN}\nAPI_URL=one\n",
+        ".env": f"API_TOKEN={TOKEN}\nAPI_URL=one\nDATABASE_URL=postgres://app:${{API_TOKEN}}@${{API_URL}}/shop\n",
         "pages/api/env.js": "export default (_, response) => response.json(process.env);",
         "package.json": json.dumps({"scripts": {"dev": "next dev"}, "dependencies": {"next": "*"}}),
     }
@@ -49,4 +49,4 @@ def test_the_real_server_serves_an_edited_setting_without_a_restart(tmp_path, pr
     write_files(user.home, {"visitor.cjs": _VISITOR})
 
     report = user.collect("PATH=$PATH:/usr/sbin ip link set lo up", f"node ~/visitor.cjs {prefix} npm run dev")
-    assert report.splitlines() == [f"{TOKEN} one", f"{TOKEN} two"]
+    assert report.splitlines() == [f"{TOKEN} {host} postgres://app:{TOKEN}@{host}/shop" for host in ("one", "two")]

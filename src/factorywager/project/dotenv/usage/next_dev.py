@@ -17,13 +17,18 @@ _LAUNCHER_WORDS: Final = ("npx", "bunx", "pnpm", "yarn", "exec", "cross-env")
 
 # Node, the package manager or Next.js reads these before the dotenv files are loaded.
 _EARLY_NAMES: Final = ("PORT", "HOSTNAME", "TZ", "LANG", "DEBUG", "CI", "NO_COLOR", "FORCE_COLOR")
-_EARLY_PREFIXES: Final = ("NODE_", "NEXT_", "__NEXT_", "TURBOPACK", "WATCHPACK_", "UV_", "LC_", "NPM_", "npm_")
+_EARLY_PREFIXES: Final = ("NODE_", "__NEXT_", "TURBOPACK", "WATCHPACK_", "UV_", "LC_", "NPM_", "npm_")
+# Next.js's own options without their `NEXT_`, from the source of 15.5. A name such as NEXT_API_URL is the app's.
+_NEXT_OPTIONS: Final = (
+    "ADAPTER_", "CACHE_HANDLER_", "CPU_PROF", "DEBUG_", "DEPLOYMENT_ID", "DISABLE_", "EXIT_", "IGNORE_", "MANUAL_",
+    "OTEL_", "PRIVATE_", "RSPACK", "SERVER_ACTIONS_", "TELEMETRY_", "TEST_", "TRACE_", "TURBOPACK_", "WEBPACK_",
+)  # fmt: skip
 
 
 def is_read_early(name: str) -> bool:
     """Whether a variable takes effect only if the server starts with it."""
-    if name.startswith("NEXT_PUBLIC_"):
-        return False
+    if name.startswith("NEXT_"):
+        return name.removeprefix("NEXT_").startswith(_NEXT_OPTIONS)
     return name in _EARLY_NAMES or name.startswith(_EARLY_PREFIXES)
 
 
