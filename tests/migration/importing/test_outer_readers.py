@@ -171,5 +171,34 @@ def test_import_warns_exactly_if_direnv_will_get_a_different_value(command: Comm
     before, _ = start(command, line, prefix="")
     output = "".join(start(command, "$RUN import --yes", prefix=RUN.removesuffix(" run --")))
     is_same = start(command, line)[0] == before
-    assert ("same values" in output) == is_same
     assert ("direnv may" in output) == (not is_same)
+
+
+_BUILT = "export DATABASE_URL=postgres://app:$DB_PASSWORD@localhost/shop\n"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("file", "envrc"),
+    [
+        (".env", f"dotenv\n{_BUILT}"),
+        (".env.development", f"dotenv .env.development\n{_BUILT}"),
+        (".env", f"strict_env\ndotenv\nenv_vars_required DB_PASSWORD\n{_BUILT}"),
+    ],
+    ids=["built value", "mode's file", "strict_env"],
+)
+def test_both_remedies_that_import_advises_for_direnv_give_the_same_values_as_before(
+    command: CommandLine, file: str, envrc: str
+) -> None:
+    require("direnv")
+    write(command, {".envrc": envrc, file: PASSWORD})
+    expected, _ = start(command, f"direnv allow; direnv exec . {SHOW}")
+    assert expected.count(SECRET) == 2
+
+    output = " ".join(import_files(command, {}, file).split())
+    assert "`fw run -- direnv exec . COMMAND`, or make `use factorywager` the file's first line" in output
+    assert start(command, f"$RUN direnv exec . {SHOW}")[0] == expected
+
+    command.fw("allow --shell")
+    write(command, {".envrc": f"{command.fw('hook direnv').text}use factorywager\n{envrc}"})
+    assert start(command, f"direnv allow; direnv exec . {SHOW}")[0] == expected

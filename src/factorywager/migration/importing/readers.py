@@ -28,7 +28,7 @@ from .detection.tree import Caveat, LoaderUse, RepositoryTree, is_project_file, 
 
 # These pass the file's values on, and are not part of a program that could run inside a container.
 _EXTERNAL_LOADERS: Final = frozenset({"compose", "compose-env-file", "docker-env-file", "shell", "make", UNKNOWN})
-_SHELL_SETTINGS: Final = re.compile(r"\.envrc|.*mise.*\.toml")
+_SHELL_SETTINGS: Final = re.compile(r"\.envrc(?:\.local)?|\.?mise[\w.]*\.toml")
 _LIBRARY_LOAD: Final = re.compile(r"factorywager[\w.]*(?:\.| import .*\b)load\b")
 _TOX_FILES: Final = {
     "tox.toml": "",
@@ -176,7 +176,13 @@ class RepositorySurvey:
     def find_shell_readers(self, path: str) -> list[str]:
         """The Makefiles and scripts that load this file themselves. Nobody starts the settings of direnv and mise."""
         paths = [use.evidence for use in self._find_uses(path) if use.loader in ("shell", "make")]
-        return [script for script in paths if not _SHELL_SETTINGS.fullmatch(os.path.basename(script))]
+        return [script for script in paths if not _is_shell_settings(script)]
+
+    def find_shell_settings(self, path: str) -> list[str]:
+        """The settings of direnv and mise that load this file. Those tools read it before `run` starts."""
+        places = [use.evidence for use in self._find_uses(path) if use.loader == "shell"]
+        places += [mention.path for mention in self.find_mentions(path)]
+        return list(filter(_is_shell_settings, dict.fromkeys(places)))
 
     def find_line_users(self, path: str) -> list[LoaderUse]:
         """The uses of this file that get some variables only from its lines."""
@@ -197,7 +203,7 @@ class RepositorySurvey:
 
     def find_text_readers(self, path: str, *, has_references: bool) -> list[DotenvMention]:
         """Those of `find_mentions` that miss the moved secrets even under `run`; see `is_text_reader`."""
-        mentions = self.find_mentions(path)
+        mentions = [mention for mention in self.find_mentions(path) if not _is_shell_settings(mention.path)]
         return [mention for mention in mentions if is_text_reader(self._tree, mention, has_references=has_references)]
 
     def find_exports(self, path: str) -> list[DotenvMention]:
@@ -317,3 +323,7 @@ def is_project_folder(folder: str) -> bool:
         return any(map(is_project_file, os.listdir(folder)))
     except OSError:
         return False
+
+
+def _is_shell_settings(path: str) -> bool:
+    return _SHELL_SETTINGS.fullmatch(os.path.basename(path)) is not None
