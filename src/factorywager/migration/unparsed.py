@@ -6,7 +6,7 @@ They can be in a comment, a command or a name, or be a variable's default: ``${D
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.detection.indirect_values import describe_indirect_value
@@ -31,8 +31,11 @@ class UnparsedSecret(NamedTuple):
     reason: str
 
 
-def find_unparsed_secrets(source: ValueFile) -> list[UnparsedSecret]:
+def find_unparsed_secrets(source: ValueFile, known_secrets: Container[str] = ()) -> list[UnparsedSecret]:
     """The first such secret of each line.
+
+    Args:
+        known_secrets: the variables that the caller treats as secrets, whose values are not searched.
 
     .. versionadded:: 1.4
     """
@@ -47,14 +50,14 @@ def find_unparsed_secrets(source: ValueFile) -> list[UnparsedSecret]:
         known_values.update(variable.overridden_values)
 
     reason_by_line: dict[int, str] = {}
-    for begin, end, reason in _find_hits(_blank_parsed_text(source)):
+    for begin, end, reason in _find_hits(_blank_parsed_text(source, known_secrets)):
         if source.raw[begin:end].decode(errors="replace") not in known_values:
             line = source.raw.count(b"\n", 0, begin) + 1
             reason_by_line.setdefault(line, reason)
     return [UnparsedSecret(line, reason) for line, reason in sorted(reason_by_line.items())]
 
 
-def _blank_parsed_text(source: ValueFile) -> bytes:
+def _blank_parsed_text(source: ValueFile, known_secrets: Container[str]) -> bytes:
     """Return a file with spaces in place of its values and of the lines that `import` wrote. No offset changes."""
     rest = bytearray(_COMMENTED_REFERENCE.sub(lambda line: b" " * len(line[0]), source.raw))
 
@@ -64,7 +67,8 @@ def _blank_parsed_text(source: ValueFile) -> bytes:
 
     for variable in source.values:
         # A value such as `${DB_PASSWORD:-secret}` is not migrated, so a secret in it must still be found.
-        if variable.origin is None and describe_indirect_value(variable.value.strip()) is not None:
+        is_indirect = variable.origin is None and describe_indirect_value(variable.value.strip()) is not None
+        if is_indirect and variable.key not in known_secrets:
             continue
         for place in variable.slots:
             rest[place.begin : place.end] = b" " * (place.end - place.begin)
