@@ -24,7 +24,7 @@ from factorywager.model.paths import identify_path
 from factorywager.model.reference import is_reference
 from factorywager.model.settings import DELIVERED_VARIABLE, HOOK_STATE, PROFILE, is_behind_broker, may_prompt
 from factorywager.project.dotenv.layout import MAX_DOTENV_BYTES
-from factorywager.system.files.reading import read_regular_file
+from factorywager.system.files.reading import encode_variable, read_regular_file
 
 if TYPE_CHECKING:
     import builtins
@@ -176,7 +176,7 @@ class _DotEnv(main.DotEnv):
     def _read(self) -> builtins.dict[str, str | None]:
         values = {**super().dict(), **self._imported}  # a secret's own ${…} is not expanded
         wanted = {
-            os.fsencode(name): os.fsencode(value)
+            encode_variable(name): encode_variable(value)
             for name, value in values.items()
             if value and (self.override or os.environ.get(name, value) == value)  # what stays as it is needs no store
         }

@@ -10,6 +10,7 @@ from factorywager.errors import FallbackWarning, warn
 from factorywager.flow import Flow
 from factorywager.model import Secret
 from factorywager.model.reference import is_reference
+from factorywager.system.files.reading import encode_variable
 
 from .delivery import list_deliverable, select_deliverable
 from .manifest.conversion import get_required_newline
@@ -112,6 +113,8 @@ def _find_already_set(
 
 
 def _update(environment: MutableMapping[str, str], variables: Mapping[str, str]) -> None:
+    if environment is os.environ:  # it takes only the characters of the locale
+        variables = {name: os.fsdecode(encode_variable(value)) for name, value in variables.items()}
     environment.update(variables)
     if sys.platform == "win32" and environment is os.environ:
         from factorywager.system.windows_environment import keep_case

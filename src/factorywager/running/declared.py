@@ -12,6 +12,7 @@ from factorywager.model.named_tuple import NamedTuple
 from factorywager.project.delivery import explain_withheld, list_deliverable, list_withheld
 from factorywager.project.manifest.conversion import get_required_newline
 from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from factorywager.system.files.reading import encode_variable
 
 from .environment import encode_name
 
@@ -269,4 +270,4 @@ def _warn_of_reuse(outcomes: Mapping[str, ValueOutcome]) -> None:
 
 
 def _encode(variables: Mapping[str, str]) -> dict[bytes, bytes]:
-    return {encode_name(name): os.fsencode(value) for name, value in variables.items()}
+    return {encode_name(name): encode_variable(value) for name, value in variables.items()}

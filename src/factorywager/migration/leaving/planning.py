@@ -131,7 +131,7 @@ class LeavingPlanner:
         # A value is safe in any line, even in one of another variable or another file.
         in_files = set()
         for ref, value in stored.items():
-            if value in self._added or os.fsdecode(bytes(value.bytes)) in written_texts:
+            if value in self._added or bytes(value.bytes).decode(errors="surrogateescape") in written_texts:
                 in_files.add(ref)
 
         # A deleted entry has no value to lose. One that only cannot be read may have one, so it is listed.

@@ -6,7 +6,6 @@ parts of a stored template are unknown.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING
 
@@ -16,6 +15,7 @@ from factorywager.project.dotenv.values import DotenvExpander, is_sample, list_u
 from factorywager.project.manifest.compiled import Declaration
 from factorywager.project.manifest.composing import list_inputs
 from factorywager.project.outcome import ValueOutcome, ValueStatus, reveal_and_wipe, wipe_outcomes
+from factorywager.system.files.reading import encode_file_text
 
 if TYPE_CHECKING:
     from factorywager.flow import Flow
@@ -142,7 +142,7 @@ def _build_outcome(
     missing = (ValueStatus.MISSING_REQUIRED, ValueStatus.MISSING_OPTIONAL)
     causes = [outcome for outcome in absent if outcome.status not in missing]
     if text is not None and not causes:
-        return ValueOutcome(declaration, ValueStatus.RESOLVED, Secret(os.fsencode(text)))
+        return ValueOutcome(declaration, ValueStatus.RESOLVED, Secret(encode_file_text(text)))
     if cause := next(iter(causes or absent), None):
         problem = f"it depends on {cause.name}, which has no usable value"
         return ValueOutcome(declaration, cause.status, problem=problem, error=cause.error)

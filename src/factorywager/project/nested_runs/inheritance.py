@@ -20,7 +20,7 @@ from factorywager.model.msys import build_msys_exclusions
 from factorywager.model.settings import HOOK_STATE, PROFILE, STORE, Settings
 from factorywager.model.wsl import build_wslenv
 from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
-from factorywager.system.files.reading import FileKind, read_user_file
+from factorywager.system.files.reading import FileKind, encode_variable, read_user_file
 
 from .delivery_record import (
     EXTENDED_VARIABLES,
@@ -310,7 +310,7 @@ def build_record_variables(
         origins[name] = (kind, service, step or choice, timestamp)
 
     variables = {
-        os.fsencode(name): os.fsencode(values[name] if name in values else os.environ[name]) for name in origins
+        os.fsencode(name): encode_variable(values[name] if name in values else os.environ[name]) for name in origins
     }
     record = encode_delivery_record(variables, {os.fsencode(name): origin for name, origin in origins.items()})
     shared = build_wslenv({**os.environ, **values}, values) | build_msys_exclusions(os.environ, values)

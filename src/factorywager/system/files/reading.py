@@ -162,6 +162,19 @@ def decode_file_text(raw: bytes | bytearray) -> str:
     return raw.decode("utf-16" if raw.startswith(_UTF16_BOMS) else "utf-8-sig", errors="replace")
 
 
+def encode_variable(text: str) -> bytes:
+    """The bytes of a variable whose text may be from a file. It stays UTF-8 if the locale lacks its characters."""
+    try:
+        return os.fsencode(text)
+    except UnicodeEncodeError:
+        return encode_file_text(text)
+
+
+def encode_file_text(text: str) -> bytes:
+    """The bytes of a value from a file, as a store has them, whatever the locale is."""
+    return text.encode(errors="surrogateescape")
+
+
 def convert_to_utf8(raw: bytes) -> bytes:
     """Return a file that has a byte order mark as UTF-8 without one, and any other file as it is."""
     return decode_file_text(raw).encode() if raw.startswith((*_UTF16_BOMS, b"\xef\xbb\xbf")) else raw

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
@@ -32,6 +31,7 @@ from factorywager.project.main_worktree import find_in_main_worktree
 from factorywager.project.manifest.compiled import DEFAULT_PROFILE
 from factorywager.project.team.copies import EntryPair
 from factorywager.stores.saving import wait_until_saved
+from factorywager.system.files.reading import encode_file_text
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
@@ -125,7 +125,7 @@ def _can_keep(resolver: Resolver, app_line: AppLine) -> bool:
     if "$" in value and declaration.table.get("expand"):
         return False
 
-    if find_value_problem(declaration, Secret(os.fsencode(value))) is not None:
+    if find_value_problem(declaration, Secret(encode_file_text(value))) is not None:
         return False
 
     # The form "value" means that the app's loader can get this value only from plaintext.
@@ -155,7 +155,7 @@ def _store_personal_value(session: Session, resolver: Resolver, name: str, value
         raise ConflictError(f"{name} is not read from your own store", hint="answer n to leave your value in the file")
 
     ref = session.run(destination.choose_replacement_ref(declaration))
-    session.run(checked.overwrite(destination.operations, ref, Secret(os.fsencode(value))))
+    session.run(checked.overwrite(destination.operations, ref, Secret(encode_file_text(value))))
     updater.keep_personal(ref)
 
     # The plaintext line is replaced next, after which the store has the only copy.
