@@ -54,7 +54,7 @@ def _commit(repository: Path) -> None:
 @pytest.fixture
 def checkout(tmp_path: Path) -> Path:
     """The real `.ci/full`, with stages that run the shell code in the ignored file `stage.log`."""
-    scripts = [f".ci/{name}" for name in ("run", "databases", "skips", "versions", "lowest")]
+    scripts = [f".ci/{name}" for name in ("run", "databases", "frameworks", "skips", "versions", "lowest")]
     for name in (*scripts, ".venv/bin/python"):
         script = tmp_path / name
         script.parent.mkdir(parents=True, exist_ok=True)

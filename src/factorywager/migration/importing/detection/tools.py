@@ -44,6 +44,7 @@ NUXT: Final = Tool("Nuxt")
 NX: Final = Tool("Nx", is_layering=True)
 PARCEL: Final = Tool("Parcel")
 HONCHO: Final = Tool("Honcho", syntax="honcho")
+GODOTENV: Final = Tool("godotenv")
 FOREMAN: Final = Tool("foreman")
 
 # These read their files before `fw run` starts, so no check of what it passes holds for them.

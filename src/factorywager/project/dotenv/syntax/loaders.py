@@ -145,7 +145,7 @@ LOADERS: Final[Mapping[str, DotenvLoader]] = {
         DotenvLoader("foreman", "your Procfile runner", "foreman", expands=False, preloadable=True, overrides=True),
         DotenvLoader("viper", "Viper", "gotenv", ignores_environment=True),
         DotenvLoader("viper-env", "Viper with AutomaticEnv", "gotenv"),
-        DotenvLoader("godotenv", "godotenv", "godotenv", expands=False),
+        DotenvLoader("godotenv", "your dotenv loader", "godotenv", expands=False),
         DotenvLoader("dotenvy", "dotenvy", "dotenvy"),
         # Containers and shells
         DotenvLoader("compose", "Docker Compose", "compose"),
