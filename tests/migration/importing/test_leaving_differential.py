@@ -178,7 +178,7 @@ def test_undo_all_does_not_restore_a_secret_that_was_deleted_from_the_store(user
     assert ("API_TOKEN" in output) == (line == "kept")
     assert _load(user) == {"PORT": "3000", "DB_PASSWORD": f"{SECRET}2"}
     assert f"'{SECRET}'" not in read(user, ".env")
-    assert _list_stored(user) == []
+    assert (_list_stored(user) == []) == (line != "kept")
 
 
 def test_undo_all_inserts_a_deleted_dotenv_line_above_the_line_that_expands_it(user):

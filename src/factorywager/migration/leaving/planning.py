@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from factorywager.migration import drafts
 from factorywager.migration.config_write_back import plan_config_write_back
@@ -41,6 +41,18 @@ if TYPE_CHECKING:
 _NO_REFERENCE: Final = "the file has no reference in its place, and was edited or has a secret that has changed"
 
 
+class DeletedSecrets(NamedTuple):
+    """The variables of a file whose imported entries are no longer stored.
+
+    Attributes:
+        can_merge: whether a plain undo can restore their lines once the file has its other values.
+    """
+
+    path: str
+    variables: Sequence[str]
+    can_merge: bool
+
+
 class LeavingPlanner:
     """Plans the files. It changes nothing.
 
@@ -55,6 +67,7 @@ class LeavingPlanner:
         commented: by relative path, the variables that are switched off, and get their values back as comments.
         unshared: by variable, the apps that will not have a shared secret that was added after the import.
         failed: the entries of the variables that have no line, and cannot get one.
+        recorded: the entries of the imports.
     """
 
     def __init__(
@@ -72,6 +85,7 @@ class LeavingPlanner:
         self.commented: dict[str, list[str]] = {}
         self.unshared: dict[str, list[str]] = {}
         self.failed: set[Ref] = set()
+        self.recorded = {ref for imported in imports for ref in imported.entries}
 
         self._operations = operations
         self._checkout = checkout
@@ -99,9 +113,7 @@ class LeavingPlanner:
         Raises:
             ConflictError: a recorded file is gone, and its secrets are still stored.
         """
-        self._stored = yield from self._values.read_entries(
-            ref for imported in self._imports for ref in imported.entries
-        )
+        self._stored = yield from self._values.read_entries(self.recorded)
         rebuilt = self._rebuild_files()
         files = self._read_files(named, {**contents, **rebuilt})
         self._on_disk = {path: file.raw for path, file in files.items()}
@@ -141,10 +153,22 @@ class LeavingPlanner:
             if ref not in in_files and StoredEntry(None, ref) not in self._values.absent
         ]
 
+    def find_deleted_secrets(self) -> list[DeletedSecrets]:
+        """Return the lines that stay without a value which only an import's record still has, for each file."""
+        deleted = []
+        for write in self.writes:
+            imports = self._list_imports(write.file.path)
+            gone = {ref for imported in imports for ref in imported.entries} - self._stored.keys()
+            unwritten = [mark for mark in write.file.placeholders if mark.variable in write.problems]
+            variables = [mark.variable for mark in unwritten if any(place.ref in gone for place in mark.entries)]
+            if variables:
+                can_merge = write.file.is_dotenv and all(imported.edited for imported in imports)
+                deleted.append(DeletedSecrets(write.file.path, variables, can_merge))
+        return deleted
+
     def _list_unsettled(self, others: Iterable[Ref]) -> list[Ref]:
         """Return the entries of the imports, and those of these others, that do not go back to their own lines."""
-        recorded = {ref for imported in self._imports for ref in imported.entries}
-        unsettled = [ref for ref in others if ref not in self._filled_entries and ref not in recorded]
+        unsettled = [ref for ref in others if ref not in self._filled_entries and ref not in self.recorded]
         for imported in self._imports:
             settled = self._list_settled(imported)
             unsettled += [ref for ref in imported.entries if ref not in settled]

@@ -63,6 +63,7 @@ def undo_all(
 
         # With FILES, the project's other entries are not looked at.
         entries = [] if options.files else _list_entries(session, scope.checkout)
+        report.deleted = planner.find_deleted_secrets()
         only_copies, cleanup = _plan_cleanup(session, scope, planner, entries, dry_run_state)
         _add_remaining(session, scope, planner, only_copies, cleanup, values, report)
         report.stored = _list_kept_entries(entries, cleanup, dry_run_state)
@@ -101,9 +102,12 @@ def _plan_cleanup(
     """Return the entries whose values no file will have, and a cleanup that spares them."""
     only_copies = session.run(planner.list_only_copies(ref for ref in entries if ref not in dry_run_state.entries))
 
+    # The entries stay as long as the records do: from a record, --force would put their placeholders back.
+    spared = planner.recorded if planner.find_deleted_secrets() else set(only_copies)
+
     # A line that cannot get its value back still depends on the manifest.
     planning = scope.migrations.plan_cleanup(
-        scope.selector, scope.chosen, set(only_copies), needs_manifests=_has_problems(planner)
+        scope.selector, scope.chosen, spared, needs_manifests=_has_problems(planner)
     )
     return only_copies, session.run(planning)
 
@@ -167,7 +171,8 @@ def _carry_out(
     with line.make_step_progress(session.output) as progress:
         for journal in scope.chosen:
             items = cleanup.items[journal.identity]
-            if not dry_run:
+            # The records stay while one has the last copy of a value that a line still needs.
+            if not (dry_run or report.deleted):
                 items = session.run(scope.migrations.clean_up(scope.select(journal), cleanup, progress))
             report.add_undone(journal, [*_list_restored(journal, writes), *items])
 

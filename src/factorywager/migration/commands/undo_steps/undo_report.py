@@ -22,6 +22,7 @@ from factorywager.stores.team.file import STORE
 if TYPE_CHECKING:
     from factorywager.cli.session import Session
     from factorywager.migration.commands.documents import RemainingSecret, RevertedPart, UndoneImport
+    from factorywager.migration.leaving.planning import DeletedSecrets
     from factorywager.migration.undo_entries import UndoneItem
     from factorywager.migration.write_back import FileWithPlaceholders, StoredEntry, WriteBack
     from factorywager.project.migrated.file_records import FileRecord
@@ -42,6 +43,7 @@ class UndoReport:
         outdated: the variables whose lines get an older value than `run` delivers.
         lost: by path, the settings that were deleted after the import, and do not come back.
         stored: the project's entries that ``--all`` leaves in the store.
+        deleted: the variables for whose imported values ``--all`` keeps the imports' records.
     """
 
     def __init__(
@@ -56,6 +58,7 @@ class UndoReport:
         self.outdated: Sequence[str] = ()
         self.lost: Mapping[str, Sequence[str]] = {}
         self.stored: Sequence[Ref] = ()
+        self.deleted: Sequence[DeletedSecrets] = ()
 
         self._session = session
         self._is_all = is_all
@@ -302,6 +305,7 @@ class UndoReport:
             yield f"Could not write {', '.join(names)} into {file}: {problem}."
         if problems:
             yield "Those lines are unchanged. If you need such a value, add it yourself, and run this command again."
+        yield from self._describe_deleted()
 
         for path in self.invalid_manifests:
             yield (
@@ -318,6 +322,17 @@ class UndoReport:
         if pending or self._earlier:
             limit = " (the OLD values stay)" if not self._is_all and (self.outdated or self.list_changed()) else ""
             yield f"To restore the rest too{limit}: fw import --undo --all{self._session.store_option}"
+
+    def _describe_deleted(self) -> Iterator[str]:
+        for path, variables, can_merge in self.deleted:
+            kept = f"Kept the undo record, which has the imported value of {_join(variables)}."
+            arguments = f"{quote_argument(format_path(path))}{self._session.store_option}"
+            if can_merge:
+                yield f"{kept} To write it back, run:"
+                yield f"  fw import --undo {arguments}"
+            else:
+                yield f"{kept} To get the original files back, save a copy of your changes, then run:"
+                yield f"  fw import --undo --force {arguments}"
 
     def _describe_store_only(self) -> Iterator[str]:
         for names, command in self._group_by_service(self._store_only):
