@@ -18,7 +18,11 @@ from harness.parts import require_package
 ROOT = Path(__file__).parents[2]
 SOURCES = sorted((ROOT / "src").rglob("*.py"))
 INSTALLED = ROOT / "tests/harness/peers/compose"  # third-party packages
-TESTS = sorted(path for path in (ROOT / "tests").rglob("*.py") if not path.is_relative_to(INSTALLED))
+TESTS = sorted(
+    path
+    for path in (ROOT / "tests").rglob("*.py")
+    if not path.is_relative_to(INSTALLED) and "node_modules" not in path.parts
+)
 
 LARGEST_FILE = 925  # operations; from 500 on, look for a second job to split off
 

@@ -92,7 +92,7 @@ def test_delete_offers_to_remove_the_declaration(command: CommandLine) -> None:
     command.fw("set NEW_TOKEN", stdin="made-up")
     argv = [sys.executable, "-m", "factorywager", "delete", "NEW_TOKEN"]
     terminal = Terminal(argv, env=command.env, directory=command.directory)
-    terminal.expect("from the vault and factorywager.toml? [y/N]")
+    terminal.expect("from the vault (for every checkout) and factorywager.toml? [y/N]")
     terminal.type("y\n")
     assert terminal.end() == 0
     command.fw("run -- true")

@@ -530,6 +530,7 @@ def _rotate_without_a_port(server: Postgres, monkeypatch: pytest.MonkeyPatch, pg
     assert not role.accepts(first)
 
 
+@pytest.mark.external
 def test_rotate_tries_a_silent_pgport_once_and_goes_on(server: Postgres, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(_PROBE_TIMEOUT, 0.1)
     with socket.create_server(("127.0.0.1", 0)) as silent:
@@ -541,6 +542,7 @@ def test_rotate_tries_a_silent_pgport_once_and_goes_on(server: Postgres, monkeyp
             silent.accept()
 
 
+@pytest.mark.external
 def test_rotate_fails_beside_a_trusting_server_at_pgport_only_if_that_has_the_role(
     server: Postgres, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
 ) -> None:

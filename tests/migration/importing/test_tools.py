@@ -14,17 +14,19 @@ from .dotenv_readers import find_loaders, package
 from .in_process import ImportProject
 from .workshop import OTHER, SECRET, find_reference, import_files, read, read_manifest, run_env, write
 
+pytestmark = pytest.mark.external
+
 DOTENV = {".env": f"API_TOKEN={SECRET}\n"}
 NX = {"nx.json": "{}", "package.json": package("nx"), "apps/api/project.json": "{}"}
 PARCEL = {"package.json": package("parcel")}
 PRISMA = {"package.json": package("prisma")}
 URL = f"postgres://app:pa$word{SECRET}@localhost/shop"
+CALL = "require('dotenv').config()"
 NEST = "ConfigModule.forRoot({ %s })"
 EXTENDED = "const extended = require('dotenv-extended')\n"
 FASTIFY = "import env from '@fastify/env'\napp.register(env, { dotenv: true, expandEnv: true })"
 
 
-@pytest.mark.external
 @pytest.mark.parametrize("files", [NX, {"package.json": package("nx")}, PARCEL], ids=["nx.json", "nx", "parcel"])
 def test_nx_and_parcel_get_references_and_the_preload_even_for_a_dollar_sign(command, files):
     import_files(command, {**files, ".env": f"API_TOKEN={SECRET}\nDB_PASSWORD=pa\\$word{OTHER}\n"})
@@ -40,7 +42,6 @@ def test_nx_and_parcel_get_a_comment_for_a_value_that_no_reference_carries(shop:
     assert "# API_TOKEN=fw://" in read(shop, ".env")
 
 
-@pytest.mark.external
 def test_another_user_of_dotenv_expand_gets_no_preload(command):
     import_files(command, {"package.json": package("nuxt"), **DOTENV, ".env.test": "API_TOKEN=test\n"})
     assert "NODE_OPTIONS" not in run_env(command)
@@ -51,6 +52,21 @@ def test_import_counts_nx_for_each_project_and_does_not_warn_of_its_mode_files(s
     output = shop.fw("import").unwrapped
     assert "checked that Nx gets the same values" in output
     assert read_manifest(shop, "apps/api")["dotenv"]["loaders"] == ["dotenv-expand"]
+
+
+@pytest.mark.parametrize(("value", "status"), [(f"'key$7{SECRET}'", 0), (f"key\\$k{SECRET}", 20)])
+def test_an_nx_app_s_own_loader_decides_unless_a_line_has_nx_s_escape(shop: ImportProject, value, status):
+    write(shop, {**NX, "apps/api/package.json": "{}", "apps/api/main.js": CALL, "apps/api/.env": f"API_KEY={value}\n"})
+    assert ("API_KEY stays" in shop.fw("import", status=status).unwrapped) == bool(status)
+
+
+def test_beside_plain_dotenv_nx_gets_a_reference_only_for_a_part_and_a_later_dollar_sign_arrives(command):
+    lines = f"API_TOKEN={SECRET}\nDB_PASSWORD={OTHER}\nDATABASE_URL=postgres://app:${{DB_PASSWORD}}@db/shop\n"
+    import_files(command, {**NX, "main.js": CALL, ".env": lines})
+    command.fw("set API_TOKEN", stdin="pa$word")
+    variables = run_env(command)
+    assert variables["API_TOKEN"] == "pa$word"
+    assert variables[find_reference(command, ".env", "DB_PASSWORD")] == OTHER
 
 
 def test_parcel_loads_the_files_beside_the_lock_file_of_its_workspace(tmp_path):
@@ -82,14 +98,12 @@ def test_import_warns_of_overwritten_node_options_only_for_a_secret_that_nx_must
     assert "warning: API_TOKEN: package.json overwrites NODE_OPTIONS" in shop.fw("import").unwrapped
 
 
-@pytest.mark.external
 @pytest.mark.parametrize("files", [PRISMA, {"package.json": package("prisma", "dotenv")}], ids=["alone", "dotenv"])
 def test_prisma_gets_a_dollar_sign_without_a_backslash(command, files):
     import_files(command, {**files, ".env": f'DATABASE_URL="{URL}"\n', ".env.test": "DATABASE_URL=test\n"})
     assert run_env(command)[find_reference(command, ".env", "DATABASE_URL")] == URL
 
 
-@pytest.mark.external
 def test_prisma_with_a_built_line_gets_a_dollar_sign_only_in_the_plain_variable(command):
     lines = f"HOST=db\nAPI_URL=http://${{HOST}}\nDATABASE_URL={URL}\nCACHE_URL=redis://app:{OTHER}@${{HOST}}\n"
     import_files(command, {**PRISMA, ".env": lines})

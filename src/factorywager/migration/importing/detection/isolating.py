@@ -38,13 +38,20 @@ def find_nx_uses(tree: RepositoryTree, packages: Iterable[PackageManifest]) -> I
         for folder, names in tree.folders.items():
             if folder != root and is_within(folder, root) and not _NX_PROJECT_FILES.isdisjoint(names):
                 project_patterns += join_paths(folder, _NX_FILES)
-                yield LoaderUse("dotenv-expand", evidence, join_paths(folder, _NX_FILES), tool=NX)
+                yield _make_project_use(tree, folder, evidence)
 
         first_files = join_paths(root, _NX_ROOT_FILES)
         task_files = set(_list_files(tree, [*root_patterns, *project_patterns])).difference(first_files)
         overridden = _read_names(tree, first_files) & _read_names(tree, task_files)
         tool = NX._replace(listed_file=NX_FILE)
         yield LoaderUse("dotenv-expand", evidence, root_patterns, needed_lines=overridden, tool=tool)
+
+
+def _make_project_use(tree: RepositoryTree, folder: str, evidence: str) -> LoaderUse:
+    """A project's own loader serves Nx too, unless a line has ``\\$``, from which only Nx removes the backslash."""
+    patterns = join_paths(folder, _NX_FILES)
+    has_escape = any("\\$" in tree.read_text(path) for path in _list_files(tree, patterns))
+    return LoaderUse("dotenv-expand", evidence, patterns, is_guess=not has_escape, tool=NX)
 
 
 def find_parcel_uses(tree: RepositoryTree, packages: Iterable[PackageManifest]) -> Iterator[LoaderUse]:
