@@ -57,7 +57,8 @@ def test_import_counts_nx_for_each_project_and_does_not_warn_of_its_mode_files(s
 @pytest.mark.parametrize(("value", "status"), [(f"'key$7{SECRET}'", 0), (f"key\\$k{SECRET}", 20)])
 def test_an_nx_app_s_own_loader_decides_unless_a_line_has_nx_s_escape(shop: ImportProject, value, status):
     write(shop, {**NX, "apps/api/package.json": "{}", "apps/api/main.js": CALL, "apps/api/.env": f"API_KEY={value}\n"})
-    assert ("API_KEY stays" in shop.fw("import", status=status).unwrapped) == bool(status)
+    output = shop.fw("import", status=status).unwrapped
+    assert ("`fw set API_KEY < FILE` in apps" in output) == bool(status)
 
 
 def test_beside_plain_dotenv_nx_gets_a_reference_only_for_a_part_and_a_later_dollar_sign_arrives(command):
