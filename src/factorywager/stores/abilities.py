@@ -6,6 +6,7 @@ Every method is a flow, and follows the error rules in ``store.py``.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from itertools import pairwise
 from typing import TYPE_CHECKING, Literal, Protocol, TypeAlias, runtime_checkable
 
 from factorywager.errors import ConflictError, NotFoundError, StoreError
@@ -15,7 +16,7 @@ from factorywager.model.info import Change, Foreign, Info, Version
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.ref import format_ref_arguments
 
-from .store import Options, Terms
+from .store import VERSIONS_KEPT, Options, Terms
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -337,6 +338,13 @@ class Former(NamedTuple):
 
     value: Secret
     written: datetime | None
+
+
+def drop_excess_repeats(former: Sequence[Former], present: Former) -> Sequence[Former]:
+    """If there are more previous versions than every store keeps, leave out those that equal the next version."""
+    if len(former) < VERSIONS_KEPT:
+        return former
+    return [version for version, successor in pairwise((*former, present)) if version.value != successor.value]
 
 
 PreviousVersionRows: TypeAlias = list[tuple[str, Version, Secret | None]]

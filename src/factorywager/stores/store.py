@@ -119,7 +119,7 @@ def checked_expiry(expires: object) -> datetime | None:
 
 
 VERSIONS_KEPT: Final = 10
-"""The number of versions kept for each secret, including the current one."""
+"""The number of versions kept for each secret, including the current one. Repeats of a value do not count."""
 
 BUNS_OPTIONS: Final = frozenset({"persist", "unrestricted"})
 

@@ -8,7 +8,7 @@ from typing import IO, Any, Final, NamedTuple
 
 from factorywager.errors import CorruptError
 from factorywager.model import Ref
-from factorywager.stores.abilities import Former
+from factorywager.stores.abilities import Former, drop_excess_repeats
 from factorywager.stores.full_entry import FullEntry, MergeFunction
 from factorywager.system.files.descriptor import DEFAULT_FILE_ERRORS
 
@@ -140,10 +140,11 @@ class FullVaultEntries(VaultEntries):
 
         present = versions.pop(revision, None)
         lost = len(rows) - len(versions) - (present is not None) or int(present is None)
+        former = tuple(versions.values())
         return FullEntry(
             ref=ref,
             current=present,
-            former=tuple(versions.values()),
+            former=tuple(drop_excess_repeats(former, present)) if present else former,
             created=from_microseconds(created),
             expires=from_optional_microseconds(expires),
             unreadable_count=lost,
