@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from datetime import UTC, datetime, timedelta
+from itertools import groupby
 from pathlib import Path
 from typing import NamedTuple
 
@@ -59,12 +60,15 @@ def _model(here: list[Value], there: list[Value]) -> tuple[RestoreOutcome, list[
         if mine.minute > theirs.minute
         else RestoreOutcome.REPLACED
     )
-    own, other, last = (here, there[:-1], theirs) if fate is RestoreOutcome.REPLACED else (here[:-1], there, mine)
+    other, last = (there[:-1], theirs) if fate is RestoreOutcome.REPLACED else (there, mine)
     # a value counts once, with its last date, and not if the entry has had it here since
     more = [each for at, each in enumerate(other) if each.text not in [later.text for later in other[at + 1 :]]]
     more = [each for each in more if not any(one.text == each.text and one.minute >= each.minute for one in here)]
-    before = sorted([*more, *own], key=lambda each: each.minute)
-    previous = [each.text for each in before[-9:]]
+    previous = [each.text for each in sorted([*more, *here[:-1]], key=lambda each: each.minute)]
+    if fate is RestoreOutcome.REPLACED:  # where `fw secret restore` finds it
+        previous.append(mine.text)
+    if len(previous) > 9:  # repeats go first
+        previous = [text for text, _ in groupby([*previous, last.text])][-10:-1]
     loser = mine if fate is RestoreOutcome.REPLACED else theirs
     if loser.text not in previous:
         previous[0] = loser.text
@@ -112,7 +116,9 @@ def test_restore_keeps_the_older_value_if_the_newer_has_a_full_history(tmp_path:
 
     target.restore(tmp_path / "file")
 
-    assert target.histories() == {_REF: ["only-copy", *map(str, range(4, 13))]}
+    newest = [*map(str, range(4, 12))]
+    previous = [*newest, "only-copy"] if is_backup_newer else ["only-copy", *newest]
+    assert target.histories() == {_REF: [*previous, "12"]}
 
 
 def test_values_within_one_second_conflict_if_the_store_has_whole_seconds() -> None:

@@ -174,7 +174,7 @@ def test_restore_keeps_the_replaced_value_in_a_keyring(own_keyring: Daemon, tmp_
 
         keyring.restore(tmp_path / "file")
 
-        assert keyring.histories() == {Ref(SERVICE, "token"): ["only-copy", *map(str, range(4, 13))]}
+        assert keyring.histories() == {Ref(SERVICE, "token"): [*map(str, range(4, 12)), "only-copy", "12"]}
 
 
 def test_restore_mentions_no_history_if_the_store_cannot_import_it(

@@ -118,7 +118,7 @@ def test_copy_and_rename_overwrite_a_different_value_only_with_yes(verb: str, fi
     assert "already has a different value; nothing was changed" in done.err
     assert filled.fw("get new").out == b"another\n"
     filled.fw(verb, "old", "new", "--yes")
-    assert _values(filled, "new") == ["another", *VALUES]
+    assert _values(filled, "new") == ["another", "one", "two", "another", "three"]
 
 
 @pytest.mark.parametrize(

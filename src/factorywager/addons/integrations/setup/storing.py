@@ -64,7 +64,8 @@ class LoginWriter:
 
             self._earlier[ref] = present
             self._superseded += [(ref, version) for version in superseded]
-            for version in (*versions, wanted):
+            # The stored value is written again after the surplus, so that `fw secret restore` brings it back.
+            for version in (*superseded, wanted) if versions else (wanted,):
                 yield from self._operations.set(ref, Secret(version))
 
     def verify_history(self) -> Flow[None]:
