@@ -209,10 +209,16 @@ KINDS = {
         ["get-token", "--service", SERVICE],
         FOLLOWING | {"cli.secrets.commands.get", "model.standard_names"},
     ),
-    "set": (["set", "--service", SERVICE, "new"], WRITING | HISTORY | LABELS | {"cli.secrets.commands.storing"}),
+    "set": (
+        ["set", "--service", SERVICE, "new"],
+        WRITING | HISTORY | LABELS | {"cli.secrets.commands.storing", "cli.secrets.replacing"},
+    ),
     "store-token": (
         ["store-token", "--service", SERVICE],
-        WRITING | HISTORY | LABELS | {"cli.secrets.commands.storing", "model.standard_names", "project.legacy_names"},
+        WRITING
+        | HISTORY
+        | LABELS
+        | {"cli.secrets.commands.storing", "cli.secrets.replacing", "model.standard_names", "project.legacy_names"},
     ),
     "delete": (
         ["delete", "--service", SERVICE, "token"],

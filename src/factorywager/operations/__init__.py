@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final
 
 from factorywager.middleware import BaseOperations
@@ -115,7 +116,8 @@ class Operations(BaseOperations):
             stack.append(CacheMiddleware(cache))
         if offline is not None:
             stack.append(offline)
-        stack.append(HistoryMiddleware(history))
+        self._history = HistoryMiddleware(history)
+        stack.append(self._history)
         super().__init__(
             store,
             MiddlewareStack(stack),
@@ -135,6 +137,18 @@ class Operations(BaseOperations):
         for link in self._init_args["links"]:
             if isinstance(link, NewProjectMiddleware):
                 yield from link.claim_service((yield from self.serving(terms)), service, terms, dry_run=True)
+
+    @contextmanager
+    def reporting_unsaved(self, callback: Callable[[BaseException], None]) -> Iterator[None]:
+        """In this block, call back before a keyring replaces a value that its history could not save.
+
+        If the callback raises, the value stays.
+        """
+        self._history.on_unsaved = callback
+        try:
+            yield
+        finally:
+            self._history.on_unsaved = None
 
     def on(self, store: Store | StoreChoice) -> Self:
         """Return operations on another store with the same settings, middleware and observers, but no cache."""

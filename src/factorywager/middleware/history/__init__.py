@@ -21,6 +21,8 @@ from factorywager.stores.provider import is_system_keyring
 from factorywager.stores.store import Store
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from .store import HistoryStore
 
 RECORD_KIND: Final = "history"
@@ -37,6 +39,9 @@ class HistoryMiddleware:
 
     Args:
         keeps_versions: whether to save values that are replaced.
+
+    Attributes:
+        on_unsaved: see `HistoryStore`.
     """
 
     verbs = _HISTORY_VERBS | _READING | {Verb.LIST}
@@ -44,6 +49,7 @@ class HistoryMiddleware:
 
     def __init__(self, keeps_versions: bool) -> None:
         self.keeps_versions = keeps_versions
+        self.on_unsaved: Callable[[BaseException], None] | None = None
         self._wrapped_stores: dict[Store, HistoryStore] = {}
         self._expiry_marker_paths: dict[str, str] = {}
 
@@ -79,6 +85,7 @@ class HistoryMiddleware:
             from .store import HistoryStore
 
             wrapped = self._wrapped_stores.setdefault(store, HistoryStore(store, keeps_versions=self.keeps_versions))
+        wrapped.on_unsaved = self.on_unsaved
         return wrapped
 
 

@@ -55,6 +55,9 @@ class HistoryStore:
         keeps_versions: whether to archive replaced values. Versions that are already archived can always be read and
             restored.
 
+    Attributes:
+        on_unsaved: called with the error before a value is replaced that could not be archived. It may raise.
+
     .. versionadded:: 1.4
     """
 
@@ -63,6 +66,7 @@ class HistoryStore:
     def __init__(self, store: Store, *, keeps_versions: bool) -> None:
         self._store = store
         self._keeps_versions = keeps_versions
+        self.on_unsaved: Callable[[BaseException], None] | None = None
 
         # as attributes, where `isinstance` finds them: the wrapper has a capability only if the store has it
         attributes = vars(self)
@@ -258,6 +262,8 @@ class HistoryStore:
         except (StoreError, ImportError, OSError) as error:
             subject = Ref(service, next(iter(changed))) if len(changed) == 1 else f"{len(changed)} secrets in {service}"
             warn(f"could not save the previous version of {subject}: {understood(error)}", HistoryWarning)
+            if self.on_unsaved is not None:
+                self.on_unsaved(error)
         finally:
             for value in current.values():
                 value.wipe()

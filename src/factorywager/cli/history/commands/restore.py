@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 class Options(DryRunOptions):
     name: str = argument("NAME", "name of the secret")
     version: int | None = optional(
-        "VERSION", "version number from `fw secret history` (default: the previous version)", read=parse_version_number
+        "VERSION", "version number from `fw secret history` (default: the previous value)", read=parse_version_number
     )
 
     def get_intent(self) -> Intent:

@@ -28,6 +28,7 @@ from factorywager.cli.secrets.labels import label_secret
 from factorywager.cli.secrets.moving import EntryLocation, find_entry_info
 from factorywager.cli.secrets.naming import is_fixed_name, resolve_for_changing, resolve_for_storing
 from factorywager.cli.secrets.remaining_values import warn_of_other_entry
+from factorywager.cli.secrets.replacing import confirm_unsaved_version
 from factorywager.cli.session import Session
 from factorywager.errors import (
     CanceledError,
@@ -215,5 +216,6 @@ def _store(session: Session, options: Options, ref: Ref, before: Secret | None, 
         )
 
     info = session.run(find_entry_info(EntryLocation(operations, ref)))
-    session.run(operations.set(ref, after, StoreOptions(expires=info and info.expires)))
+    with confirm_unsaved_version(session, ref):
+        session.run(operations.set(ref, after, StoreOptions(expires=info and info.expires)))
     return "stored"

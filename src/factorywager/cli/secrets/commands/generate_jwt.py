@@ -12,6 +12,7 @@ from factorywager.cli.intent import Intent
 from factorywager.cli.options import DryRunOptions, flag
 from factorywager.cli.results import Result
 from factorywager.cli.secrets.naming import resolve_fixed_name
+from factorywager.cli.secrets.replacing import confirm_unsaved_version
 from factorywager.cli.session import Session
 from factorywager.errors import ConflictError
 from factorywager.flow import Flow
@@ -42,7 +43,8 @@ def run(session: Session, options: Options) -> Result[SigningKey]:
     ref = resolve_fixed_name(session, standard_names.JWT_KEY)
     new_key = _new_key()
     key = Secret(new_key.bytes) if options.show else None
-    replaced = session.run(_generate(session.operations, ref, new_key, force=options.force))
+    with confirm_unsaved_version(session, ref):
+        replaced = session.run(_generate(session.operations, ref, new_key, force=options.force))
 
     def document() -> SigningKey:
         fields: SigningKey = {
