@@ -64,7 +64,7 @@ def _answer(argv: Sequence[str]) -> int:
     except HelpRequested:
         write(_USAGE)
         return 0
-    passwords = Passwords.in_store()
+    passwords = Passwords.in_store(history=True)
     try:
         if options.verb == "get" and options.mode == "creds":
             return _show_credential(passwords, options.service, options.user, as_json=options.output == "json")
