@@ -45,6 +45,9 @@ ACCEPTED_OUTPUT: Final = {"export --output made": 12, "export -o made": 12}
 # The same for 1.4.0 and 1.5.0.  `--yes` goes on although a host has the old value.
 ACCEPTED_YES: Final = {"rotate turned --driver generated --yes": 0, "rotate turned --driver generated -y": 0}
 
+# For every script: repeated writes had pushed this version out of the vault.
+KEPT_VERSION: Final = {"restore entry 1 --dry-run": 0}
+
 
 def _rows(commit: str) -> list[tuple[str, str]]:
     """Each line of a commit's script: its status, and the command."""
@@ -56,6 +59,7 @@ def _differences(rows: Sequence[tuple[str, str]], expected: Mapping[str, int], c
     """The commands that end with another status than the released program, and than expected."""
     prepare(command.directory)
     command.env["PATH"] = f"{Path(sys.executable).parent}{os.pathsep}{command.env['PATH']}"  # for `integrate`
+    expected = {**KEPT_VERSION, **expected}
     said: list[str] = []
 
     def run(words: Sequence[str], data: bytes, variables: Mapping[str, str]) -> tuple[int, bytes]:
