@@ -74,7 +74,7 @@ class Comparison:
         done = self.command.fw("import", *dict.fromkeys(files), status=(0, LEFT_IN_FILE))
         kept = {name for (path, name), secret in self.secrets.items() if secret in (self.root / path).read_text()}
         assert done.status == (LEFT_IN_FILE if kept else 0), done.output
-        return kept, done.unwrapped
+        return kept, done.output
 
     def read_all(self, *, through_fw: bool) -> dict[str, Values]:
         """Return what the app gets from each of the row's commands."""

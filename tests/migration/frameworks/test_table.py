@@ -34,7 +34,7 @@ def test_the_app_gets_the_same_values_before_and_after_import(command, name, cas
         assert any(values.values()), "the tool has not loaded a file"
 
     kept, output = project.run_import()
-    reasons = re.findall(r"warning: (SHOP_[\w, ]+ stays? in [^;]+?)(?=;| warning:| Created|$)", output)
+    reasons = re.findall(r"(?m)^warning: (SHOP_[\w, ]+ stays? in [^;\n]+)", output)
     assert reasons == REASONS.get(f"{name} {case}", [])
     assert set(re.findall(r"SHOP_\w+", " ".join(reasons))) == kept
 

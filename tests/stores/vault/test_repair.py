@@ -308,6 +308,11 @@ def test_vault_that_was_set_aside_for_a_lost_key_file_can_be_brought_back(comman
     assert command.fw("get one").output == "made-up\n"
 
 
+def test_start_anew_in_a_mistyped_home_finds_no_vault(command: CommandLine) -> None:
+    mistyped = {"FACTORYWAGER_HOME": str(command.directory / "typo")}
+    assert "no vault found" in command.fw("store repair --start-anew", env=mistyped, status=3).err
+
+
 @pytest.mark.long
 def test_repair_with_a_wrong_passphrase_explains_how_to_start_a_new_vault(command: CommandLine, tmp_path: Path) -> None:
     phrase = tmp_path / "phrase"

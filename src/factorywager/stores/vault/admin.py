@@ -158,7 +158,7 @@ class VaultAdmin:
         except CorruptError:
             return False
         if current is None:
-            return False
+            return not os.path.isdir(self._access.home.path)
 
         # Without the passphrase, nothing tells a mistyped one, or a mistyped path of its file, from a lost one.
         if current.header.mode is Mode.PASSPHRASE:

@@ -289,8 +289,14 @@ class UndoReport:
         fact = "changed after the import: the file got the OLD value. The new value is still in"
         if outdated := [name for name in self.outdated if name not in changed.values()]:
             yield f"{_join(outdated)} {fact} the team file or the manifest's other source."
-        for names, command in self._group_by_service(changed):
+
+        # A line with the user's own value keeps it, and gets the imported one only as a comment.
+        commented = {name for names in self.commented.values() for name in names}
+        restored = {ref: name for ref, name in changed.items() if name not in commented}
+        for names, command in self._group_by_service(restored):
             yield f"{names} {fact} the store: {command}"
+        for names, command in self._group_by_service({ref: changed[ref] for ref in changed if ref not in restored}):
+            yield f"{names} changed after the import. The new value is still in the store: {command}"
 
     def _describe_remaining(self) -> Iterator[str]:
         problems: dict[tuple[str | None, str], list[str]] = {}
@@ -328,7 +334,7 @@ class UndoReport:
             kept = f"Kept the undo record, which has the imported value of {_join(variables)}."
             arguments = f"{quote_argument(format_path(path))}{self._session.store_option}"
             if can_merge:
-                yield f"{kept} To write it back, run:"
+                yield f"{kept} To write it back, run this once for each import of the file:"
                 yield f"  fw import --undo {arguments}"
             else:
                 yield f"{kept} To get the original files back, save a copy of your changes, then run:"
