@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from .cases import CASES
+from .cases import BASE, CASES, Case
 from .comparison import Comparison
 from .rows import ROWS
 
@@ -46,3 +46,16 @@ def test_the_app_gets_the_same_values_before_and_after_import(command, name, cas
         for variable in filter(re.compile(excused).fullmatch, list(values)):
             del values[variable]
     assert after == before
+
+
+@pytest.mark.parametrize("name", ["fastify-env-expanding", "fastify-env-5-expanding", "prisma"])
+def test_a_url_with_a_password_and_a_variable_moves_if_the_tool_builds_it(command, name):
+    lines = {"SHOP_PORT": "5432", "SHOP_DATABASE_URL": "postgres://app:%s@localhost:${SHOP_PORT}/shop"}
+    project = Comparison(command, ROWS[name], Case({BASE: lines}))
+    before = project.read_all(through_fw=False)
+    for values in before.values():
+        assert values["SHOP_DATABASE_URL"].endswith(":5432/shop")
+
+    kept, _ = project.run_import()
+    assert not kept
+    assert project.read_all(through_fw=True) == before

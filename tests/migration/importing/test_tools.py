@@ -25,6 +25,8 @@ CALL = "require('dotenv').config()"
 NEST = "ConfigModule.forRoot({ %s })"
 EXTENDED = "const extended = require('dotenv-extended')\n"
 FASTIFY = "import env from '@fastify/env'\napp.register(env, { dotenv: true, expandEnv: true })"
+FASTIFY_7 = {"app.js": FASTIFY, "package.json": package("@fastify/env").replace("5.0", "7.0")}
+COMPOSE = {"compose.yaml": "services:\n  db:\n    image: postgres\n    hostname: ${HOST}\n"}
 
 
 @pytest.mark.parametrize("files", [NX, {"package.json": package("nx")}, PARCEL], ids=["nx.json", "nx", "parcel"])
@@ -137,11 +139,27 @@ def test_check_accepts_prisma_s_references_under_the_loader_of_an_earlier_import
         ({"app.js": EXTENDED + "extended.load()"}, "dotenv"),
         ({"package.json": package("react-native-dotenv")}, "dotenv-parse"),
         ({"app.js": FASTIFY, "package.json": package("@fastify/env")}, "dotenv-cli"),
-        ({"app.js": FASTIFY, "package.json": package("@fastify/env").replace("5.0", "7.0")}, "dotenv"),
+        (FASTIFY_7, "dotenv"),
     ],
 )
 def test_a_library_s_options_and_version_decide_on_its_loader(tmp_path, files, loaders):
     assert find_loaders(tmp_path, files) == loaders
+
+
+@pytest.mark.parametrize(("host", "others"), [("${HOST}", {}), ("$HOST", {}), ("${HOST}", COMPOSE)])
+def test_fastify_s_url_with_a_password_and_a_variable_moves_as_a_template(command, host, others):
+    lines = f"HOST=db\nDATABASE_URL='{URL}'\nCACHE_URL=redis://app:{OTHER}@{host}\n"
+    import_files(command, {**FASTIFY_7, **others, ".env": lines})
+    assert OTHER not in read(command, ".env")
+
+    variables = run_env(command)
+    assert variables["DATABASE_URL"] == URL
+    assert variables["CACHE_URL"] == f"redis://app:{OTHER}@db"
+
+
+def test_import_warns_of_fastify_s_template_if_plain_dotenv_reads_it_too(shop: ImportProject):
+    write(shop, {**FASTIFY_7, "migrate.js": CALL, ".env": f"HOST=db\nCACHE_URL=redis://app:{OTHER}@${{HOST}}\n"})
+    assert "CACHE_URL stays in .env: it mixes a secret" in shop.fw("import", status=20).unwrapped
 
 
 def test_import_moves_both_values_if_nuxt_is_given_another_file(shop: ImportProject):

@@ -15,6 +15,7 @@ class Tool(NamedTuple):
         is_checked: whether `import` may say that it gets the same values. That takes a test with the real program, in
             tests/migration/frameworks or tests/migration/loaders.
         expands: whether it expands a reference by itself, even if its loader does not.
+        builds_values: whether it builds a value from the variables that are set, although its loader does not.
         is_layering: whether it loads a mode's file on top of ``.env``, even if its loader need not.
         syntax: the dialect in which it reads values, unless that is its loader's.
         listed_file: the name that the manifest lists under ``others``; see `ISOLATING_FILES`.
@@ -23,6 +24,7 @@ class Tool(NamedTuple):
     title: str
     is_checked: bool = True
     expands: bool = False
+    builds_values: bool = False
     is_layering: bool = False
     syntax: str = ""
     listed_file: str = ""
