@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import takewhile
 from typing import Any, Final
 
 from factorywager.errors import CorruptError
@@ -44,7 +45,8 @@ def _parse_taskfile(path: str, text: str) -> Mapping[str, Any]:
 def _select_started(tasks: Mapping[str, Any], argv: Sequence[str]) -> dict[str, Any]:
     """The tasks that a command such as ``task test`` names, and those that they call."""
     started = {}
-    words = list(argv[1:]) if argv and os.path.basename(argv[0]) == "task" else []
+    arguments = argv[1:] if argv and os.path.basename(argv[0]) == "task" else ()
+    words = list(takewhile(lambda word: word != "--", arguments))  # the rest is the task's CLI_ARGS
     while words:
         word = words.pop()
         if word in tasks and word not in started:
