@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from factorywager.project.dotenv.checks.other_setters import list_setter_warnings
 from factorywager.project.dotenv.usage.defaults import find_defaults, find_files_with_defaults
 
 from ..checkout import COMMENT, Checkout
@@ -65,6 +66,8 @@ def test_a_justfile_has_a_default_unless_just_loads_the_dotenv_file(text: str, i
         ("test", "task test:unit", "dev", "note: KEY is also set in Taskfile.yml"),
         ("deploy", "go test", "dev", "note: KEY is also set in Taskfile.yml"),
         ("test", "task build", "dev", "note: KEY is also set in Taskfile.yml"),
+        ("test", "task build -- createdb test", "dev", "note: KEY is also set in Taskfile.yml"),
+        ("test", "task test -- -run Login", None, "warning: KEY is set in Taskfile.yml"),
         ("deploy", "task test", "dev", "note: KEY is also set in Taskfile.yml"),
     ],
 )
@@ -79,3 +82,10 @@ def test_run_leaves_a_variable_to_the_taskfile_only_if_tests_have_their_own_valu
     delivered = shop.deliver(command)
     assert delivered.variables.get("KEY") == value
     delivered.assert_messages(message)
+
+
+@pytest.mark.parametrize(("toml", "fix"), [("", "run `fw import`"), ('others = ["Taskfile.yml"]', "to accept this")])
+def test_check_advises_an_import_until_the_manifest_lists_the_taskfile(shop: Checkout, toml: str, fix: str) -> None:
+    shop.add({**COMMENT, "Taskfile.yml": _format_taskfile("test", "env: {KEY: own}")}, "godotenv", toml=toml)
+    [warning] = list_setter_warnings(shop.open().dotenv.layout_by_variable["KEY"], ["KEY"])
+    assert fix in warning

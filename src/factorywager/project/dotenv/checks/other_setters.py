@@ -57,11 +57,16 @@ def list_setter_warnings(layout: DotenvLayout, names: Collection[str]) -> list[S
             if path not in map(layout.resolve_path, layout.table.hides):
                 names_by_path.setdefault(path, []).append(name)
 
-    if can_expand_references:
-        fix = "run `fw import` to prevent it"
-    else:
-        fix = "to accept this, add the file to `hides` under [dotenv] in factorywager.toml"
-    return [SetterWarning(path, hidden, fix) for path, hidden in names_by_path.items()]
+    warnings = []
+    for path, hidden in names_by_path.items():
+        if can_expand_references:
+            fix = "run `fw import` to prevent it"
+        elif path in setters.values() and path not in layout.find_default_setters(hidden[0], in_tests=True):
+            fix = "run `fw import`, so that `fw run` takes that file into account"
+        else:
+            fix = "to accept this, add the file to `hides` under [dotenv] in factorywager.toml"
+        warnings.append(SetterWarning(path, hidden, fix))
+    return warnings
 
 
 def _select_stored_lines(layout: DotenvLayout, names: Iterable[str]) -> dict[str, DotenvLine]:
