@@ -136,6 +136,9 @@ def test_the_examples_of_the_import_guide_run_as_written(shell: Shell, shop: Pat
 def test_the_examples_of_the_import_reference_run_as_written(shell: Shell, shop: Path) -> None:
     _create_next_app(shop)
     page, _ = (DOCS / "reference/import.md").read_text().split("## Files encrypted with sops")
+    # That section needs a project with those tools. tests/migration follows its advice with the real ones.
+    page, count = re.subn(r"(?s)### direnv and mise\n.*?(?=\n### )", "", page)
+    assert count == 1
     _write_files(page, shop)
     _prepare(shell, "fw import --yes")
     follow(page, shell, edit=_skip_block)
