@@ -215,7 +215,7 @@ def test_set_refuses_to_overwrite_a_protected_value_in_a_newer_format(store: Key
 def test_time_at_the_prompt_does_not_count_towards_the_deadline(
     store: Keyring, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    now = [time.monotonic()]
+    now = [float(round(time.monotonic()))]  # a fraction could be rounded when the deadline adds its seconds
     monkeypatch.setattr(time, "monotonic", lambda: now[0])
     monkeypatch.setattr("factorywager.flow.request._pauses", [])  # this pause ends in the future
     deadline = Deadline(30)
