@@ -7,7 +7,7 @@ import hashlib
 import os
 import shutil
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from harness.deployment.node_clis import install_node_packages
@@ -18,6 +18,7 @@ from harness.posix import fcntl
 
 _LOCK = Path(__file__).parents[3] / "requirements/frameworks.txt"
 _RUNNERS = ("go-task=3.51.1", "just=1.48.1", "direnv=2.37.1", "mise=2026.4.3")
+_DENO = "deno=2.8.0"
 _CARGO_MANIFEST = '[package]\nname = "probe"\nversion = "1.0.0"\nedition = "2021"\n[dependencies]\ndotenv = "0.15"\n'
 _RUST_PROBE = """
 fn main() {
@@ -31,6 +32,7 @@ fn main() {
 _QUIET = (
     *(f"{name}_TELEMETRY_DISABLED" for name in ("ASTRO", "GATSBY", "NEXT", "NUXT", "STRAPI")),
     *("EXPO_NO_TELEMETRY", "DO_NOT_TRACK", "CHECKPOINT_DISABLE", "NO_UPDATE_NOTIFIER", "MISE_OFFLINE"),
+    "DENO_NO_UPDATE_CHECK",
 )
 
 
@@ -45,8 +47,9 @@ def build_environment() -> dict[str, str]:
     """Return the variables with which the packages are found, and nothing of the machine's."""
     python = _install_once("python", _LOCK.read_text(), _install_python_packages)
     rust = _install_once("rust", _CARGO_MANIFEST + _RUST_PROBE, _build_rust_probe)
-    runners = _install_once("runners", " ".join(_RUNNERS), _install_runners)
-    folders = [install_modules() / ".bin", node_home() / "bin", runners / "bin", python / "bin"]
+    runners = _install_once("runners", " ".join(_RUNNERS), functools.partial(_install_programs, _RUNNERS))
+    deno = _install_once("deno", _DENO, functools.partial(_install_programs, [_DENO]))
+    folders = [install_modules() / ".bin", node_home() / "bin", runners / "bin", deno / "bin", python / "bin"]
     return {
         "PATH": os.pathsep.join(map(str, [*folders, rust / "target/debug", os.environ["PATH"]])),
         "LANG": "C.UTF-8",
@@ -66,7 +69,7 @@ def _install_once(name: str, recipe: str, install: Callable[[Path], None]) -> Pa
     return folder
 
 
-def _install_runners(folder: Path) -> None:
+def _install_programs(packages: Sequence[str], folder: Path) -> None:
     run(
         [
             *require("micromamba"),
@@ -77,7 +80,7 @@ def _install_runners(folder: Path) -> None:
             "--override-channels",
             "-c",
             "conda-forge",
-            *_RUNNERS,
+            *packages,
         ]
     )
 

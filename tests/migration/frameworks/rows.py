@@ -108,6 +108,18 @@ def _python(requirement: str, code: str, *commands: str, **files: str) -> Row:
     return Row({"requirements.txt": f"{requirement}\n", "app.py": f"import json, os\n{code}", **files}, commands)
 
 
+def _dynaconf(options: str) -> Row:
+    code = f"from dynaconf import Dynaconf\nsettings = Dynaconf(envvar_prefix='SHOP', load_dotenv=True, {options})\n"
+    show = _PYTHON_PRINT.replace("os.environ.get(name)", "settings.get(name.removeprefix('SHOP_'))")
+    return _python("dynaconf", code + show, "python app.py")
+
+
+def _deno(options: str) -> Row:
+    command = f"deno run --allow-env {options} main.js"
+    files = {"deno.json": json.dumps({"tasks": {"dev": command}}), "main.js": _SHOW + "show(Deno.env.get);"}
+    return Row(files, [command, "deno task dev"])
+
+
 def _laravel(package: str, code: str) -> Row:
     files = {"composer.json": json.dumps({"require": {package: "*"}}), "artisan": f"<?php\n{code}\n{_PHP_PRINT}"}
     return Row(files, ["php artisan", "APP_ENV=test php artisan"])
@@ -362,6 +374,10 @@ _OTHER_ROWS = {
         {"mise.toml": "[env]\n_.file = '.env'\n"}, "mise exec -- {fw} node print.cjs", "mise exec -- node print.cjs"
     ),
     "flask": _python("flask\npython-dotenv", _PYTHON_PRINT + "raise SystemExit\n", "flask routes"),
+    "dynaconf": _dynaconf(""),
+    "dynaconf-overriding": _dynaconf("dotenv_override=True"),
+    "deno": _deno("--env-file"),
+    "deno-with-two-files": _deno("--env-file=.env --env-file=.env.local")._replace(cases=["overridden"]),
     "pipenv": _python("", _PYTHON_PRINT, "PIPENV_VENV_IN_PROJECT=1 pipenv run python app.py", Pipfile=""),
     "wrangler": _script(
         "wrangler",

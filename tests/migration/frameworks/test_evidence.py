@@ -32,4 +32,4 @@ def test_each_framework_and_library_has_a_row_or_is_assumed():
 
 def test_the_support_matrix_lists_exactly_the_tools_that_the_source_assumes():
     sources = [path.read_text(encoding="utf-8") for path in Path(detection.__file__).parent.glob("*.py")]
-    assert set(re.findall(r'assume_tool\("(.+?)"\)', "\n".join(sources))) == _list_assumed_in_matrix()
+    assert set(re.findall(r'assume_tool\("(.+?)"', "\n".join(sources))) == _list_assumed_in_matrix()

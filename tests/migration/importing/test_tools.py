@@ -197,12 +197,11 @@ def test_messages_do_not_name_next_js_in_a_project_without_it(shop: ImportProjec
     [
         {"composer.json": json.dumps({"require": {"codeigniter4/framework": "4"}})},
         {"Cargo.toml": '[dependencies]\nsqlx = "0.8"\ndotenvy = "0.15"\n'},
-        {"package.json": package(dev="deno run --env-file=.env main.ts")},
         {"package.json": package(dev="overmind start")},
         {"package.json": package("next"), ".envrc": "dotenv\n"},
         {"mise.toml": "[env]\n_.file = '.env'\n"},
     ],
-    ids=["CodeIgniter", "SQLx", "Deno", "Overmind", "direnv", "mise"],
+    ids=["CodeIgniter", "SQLx", "Overmind", "direnv", "mise"],
 )
 def test_import_does_not_claim_a_check_for_a_tool_that_no_test_vouches_for(shop: ImportProject, files):
     write(shop, {**files, **DOTENV})

@@ -35,9 +35,9 @@ class Tool(NamedTuple):
         return loader._replace(title=self.title, syntax=self.syntax or loader.syntax)
 
 
-def assume_tool(title: str) -> Tool:
+def assume_tool(title: str, syntax: str = "") -> Tool:
     """Return a tool that no test runs. docs/reference/platforms.md lists them all."""
-    return Tool(title, is_checked=False)
+    return Tool(title, is_checked=False, syntax=syntax)
 
 
 NEXT: Final = Tool("Next.js")

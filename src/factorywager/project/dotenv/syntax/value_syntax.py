@@ -55,6 +55,11 @@ _SYMFONY: Final = r"\$[\w{(:}]|\\|\x00\("
 _RUBY: Final = r"\$[\w{(]|\\|\x00\(|\A\x00"
 _GO: Final = r"\$[A-Z0-9_{(]|\\"
 _COMPOSE: Final = r"\$|\\"
+_GODOTENV: Final = {
+    _BARE: _QuoteRule(_GO, _DOLLAR),
+    "'": _QuoteRule(""),
+    '"': _QuoteRule(rf"\x02\Z|{_GO}", _list_escapes('"$nr')),
+}
 
 _RULES: Final[Mapping[str, Mapping[str, _QuoteRule]]] = {
     "node": {
@@ -115,6 +120,12 @@ _RULES: Final[Mapping[str, Mapping[str, _QuoteRule]]] = {
         '"': _QuoteRule(r"\n|\A'|'\Z"),
     },
     "dotenvy": {_BARE: _QuoteRule(r"[\s'\"$\\]", _DOLLAR), "'": _QuoteRule(""), '"': _QuoteRule(r"[$\\]", _DOTENVY)},
+    # What Deno's own parser has in common with dotenvy, which its earlier versions embed.
+    "deno": {
+        _BARE: _QuoteRule(r"[\s#'\"$\\]|\A`", _DOLLAR),
+        "'": _QuoteRule(""),
+        '"': _QuoteRule(r"[$\\]", _list_escapes("$n")),
+    },
     "phpdotenv": {
         _BARE: _QuoteRule(r"[\s#]|\$\{|=\""),
         "'": _QuoteRule(r'\n|="'),
@@ -132,6 +143,7 @@ _RULES: Final[Mapping[str, Mapping[str, _QuoteRule]]] = {
         '"': _QuoteRule(rf"\n|{_RUBY}", _list_escapes('"$')),
     },
     "foreman": {_BARE: _QuoteRule(""), "'": _QuoteRule(r"\n"), '"': _QuoteRule(r"\n|\\", _list_escapes('"$n'))},
+    "node-foreman": {_BARE: _QuoteRule("#"), "'": _QuoteRule(r"\n"), '"': _QuoteRule(r"\n")},
     # It splits a line with shlex, joins the words, and then replaces \n and \t.
     "honcho": {
         _BARE: _QuoteRule(r"[\s#\\'\"]"),
@@ -144,11 +156,8 @@ _RULES: Final[Mapping[str, Mapping[str, _QuoteRule]]] = {
         "'": _QuoteRule(r"\n|\\\$"),
         '"': _QuoteRule(rf"\n|\x01.*=|=.*\x01|{_GO}", _list_escapes('"$n')),
     },
-    "godotenv": {
-        _BARE: _QuoteRule(_GO, _DOLLAR),
-        "'": _QuoteRule(""),
-        '"': _QuoteRule(rf"\x02\Z|{_GO}", _list_escapes('"$nr')),
-    },
+    "godotenv": _GODOTENV,
+    "supabase": {**_GODOTENV, _BARE: _QuoteRule(f"#|{_GO}", _DOLLAR)},
     "compose": {
         _BARE: _QuoteRule(r"\$", {"$$": "$"}),
         "'": _QuoteRule(""),
@@ -164,11 +173,11 @@ _RULES: Final[Mapping[str, Mapping[str, _QuoteRule]]] = {
 }
 
 # The syntaxes that reject a line, or read another name or value, if it has `export`, spaces around `=`, or a comment.
-_WITHOUT_EXPORT: Final = frozenset({"decouple", "docker", "env-cmd", "foreman", "honcho"})
+_WITHOUT_EXPORT: Final = frozenset({"decouple", "docker", "env-cmd", "foreman", "honcho", "node-foreman"})
 _WITHOUT_SPACES: Final = frozenset({"django-environ", "docker", "foreman", "shell", "symfony"})
 _WITHOUT_COMMENTS: Final = frozenset({"decouple", "django-environ", "docker", "env-cmd", "foreman", "make"})
 _WITHOUT_PADDING: Final = frozenset({"django-environ", "docker", "foreman", "make"})
-_WITH_COLON: Final = frozenset({"compose", "godotenv", "gotenv", "ruby"})
+_WITH_COLON: Final = frozenset({"compose", "godotenv", "gotenv", "ruby", "supabase"})
 _WITH_GREEDY_QUOTES: Final = frozenset({"gotenv", "ruby"})  # a quote in the comment can extend the value
 # The loaders that use the parser of npm's dotenv, which strips only the outer quotes.  Node's own parser differs.
 _WITH_INNER_QUOTES: Final = frozenset({"dotenv", "dotenv-override", "dotenv-parse", "dotenv-flow", "next"})
