@@ -6,6 +6,7 @@ import pytest
 
 from factorywager.project.dotenv.checks.other_setters import list_setter_warnings
 from factorywager.project.dotenv.usage.defaults import find_defaults, find_files_with_defaults
+from factorywager.project.dotenv.usage.modes import find_modes
 
 from ..checkout import COMMENT, Checkout
 
@@ -89,3 +90,123 @@ def test_check_advises_an_import_until_the_manifest_lists_the_taskfile(shop: Che
     shop.add({**COMMENT, "Taskfile.yml": _format_taskfile("test", "env: {KEY: own}")}, "godotenv", toml=toml)
     [warning] = list_setter_warnings(shop.open().dotenv.layout_by_variable["KEY"], ["KEY"])
     assert fix in warning
+
+
+_TASKS = """\
+version: '3'
+includes: {api: ./api, again: {taskfile: ., optional: true}}
+tasks:
+  default: {cmds: [{task: ci}]}
+  ci: {deps: [lint], cmds: [{task: test}]}
+  shell: task --silent test
+  remote: {cmds: [{task: 'api:ci'}]}
+  test: {aliases: [t], env: {KEY: own}, cmd: go test}
+  test:browser: {aliases: [e2e], cmd: go test}
+  check: {env: {KEY: own}, cmd: CGO_ENABLED=0 go test ./...}
+  lint: {desc: run this task before task test, cmd: echo then try task-test}
+  generate:spec: swag init
+  dev: {deps: [lint, 'generate:spec'], env: {PORT: 80}, cmds: ['echo "Run task test first"', air --exclude test]}
+"""
+_API_TASKS = "version: '3'\ntasks:\n  ci: {deps: [{task: ':test'}]}"
+_SHARED_VALUE = "version: '3'\nenv: {KEY: '{{.KEY | default \"own\"}}'}\ntasks:\n  test: go test"
+_RECIPES = """\
+db := env("KEY", "own")
+url := db + "?sslmode=disable"
+alias t := test-db
+
+ci: lint test-db
+
+migrate target="up":
+    migrate -database {{db}} {{target}}
+
+test: migrate
+    go test ./...
+
+test-db:
+    @echo start
+
+    KEY={{ url }} go test ./...
+
+lint:
+    go vet
+"""
+
+
+def _is_withheld(shop: Checkout, files: dict[str, str], command: str) -> bool:
+    """Whether the command goes without the secret, which needs a warning. The first file has the default."""
+    shop.add({**COMMENT, **files}, "godotenv", toml=f'others = ["{next(iter(files))}"]')
+    delivered = shop.deliver(command)
+    is_withheld = "KEY" not in delivered.variables
+    assert is_withheld == any("the stored value is not passed" in message for message in delivered.messages)
+    return is_withheld
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        *("task ci", "task", "task --silent", "task shell", "task t", "task check", "task remote", "task api:ci"),
+        *("go tool task ci", "task --taskfile Taskfile.yml ci", "npm run verify"),
+    ],
+)
+def test_a_test_task_keeps_its_value_however_it_is_started(shop: Checkout, command: str) -> None:
+    package = '{"scripts": {"verify": "tsc && task ci"}}'
+    assert _is_withheld(
+        shop, {"Taskfile.yml": _TASKS, "api/Taskfile.yml": _API_TASKS, "package.json": package}, command
+    )
+
+
+@pytest.mark.parametrize("command", ["task e2e", "task dev", "task lint", "task --list", "python manage.py task"])
+def test_a_command_that_starts_no_task_with_its_own_value_gets_the_secret(shop: Checkout, command: str) -> None:
+    assert not _is_withheld(shop, {"Taskfile.yml": _TASKS}, command)
+
+
+@pytest.mark.parametrize(("command", "expected"), [("task ci", {"test"}), ("task dev", set())])
+def test_the_started_tasks_show_the_mode_from_a_folder_below(shop: Checkout, command: str, expected: set[str]) -> None:
+    shop.write({"Taskfile.yml": _TASKS})
+    assert find_modes(command.split(), {}, str(shop.root / "cmd")) == expected
+
+
+@pytest.mark.parametrize(
+    ("command", "files", "is_withheld"),
+    [
+        ("task test", {}, True),
+        ("go test ./internal/task -v", {}, False),
+        ("go test", {"Makefile": "test:\n\ttask test"}, False),
+        ("dotnet test", {}, False),
+        ("make test", {"Makefile": "# Unlike task test\ntest:\n\tgo test"}, False),
+        ("make test", {"Makefile": "test:\n\t@task test"}, True),
+        ("npm test", {"package.json": '{"scripts": {"test": "task test"}}'}, True),
+        ("npm test", {"package.json": '{"scripts": {"test": "jest"}}'}, False),
+        ("sh test.sh", {"test.sh": "sh ci/all.sh", "ci/all.sh": "task test"}, True),
+        ("python test.py", {"test.py": "subprocess.run(['task', 'test'])"}, True),
+        ("just test", {"justfile": "test:\n    task test"}, True),
+    ],
+)
+def test_a_taskfile_applies_only_if_the_command_may_start_task(
+    shop: Checkout, command: str, files: dict[str, str], is_withheld: bool
+) -> None:
+    assert _is_withheld(shop, {"Taskfile.yml": _SHARED_VALUE, **files}, command) is is_withheld
+
+
+@pytest.mark.parametrize(
+    ("text", "command", "is_withheld"),
+    [
+        (_RECIPES, "just test", False),
+        (_RECIPES, "just migrate", False),
+        (_RECIPES, "go test", False),
+        (_RECIPES, "just test-db", True),
+        (_RECIPES, "just t", True),
+        (_RECIPES, "just ci", True),
+        (_RECIPES, "just", True),
+        (_RECIPES.replace("\n", "\r\n"), "just ci", True),
+        (f"export {_RECIPES}", "just test", True),
+        (f"export {_RECIPES}", "go test", False),
+        (f"set export\n{_RECIPES}", "just test", True),
+        ("test:\n    KEY=${KEY:-own} go test", "just test", True),
+    ],
+    ids=lambda value: str(value)[:14],
+)
+def test_a_default_of_just_applies_only_if_it_is_exported_or_a_test_uses_it(
+    shop: Checkout, text: str, command: str, is_withheld: bool
+) -> None:
+    assert _is_withheld(shop, {"justfile": text}, command) is is_withheld

@@ -79,6 +79,14 @@ def may_set_defaults(path: str) -> bool:
     return path.endswith(CODE_SUFFIXES + _SCRIPT_SUFFIXES + YAML_SUFFIXES) and not path.endswith("Dockerfile")
 
 
+def identify_runner(path: str) -> str | None:
+    """Return ``task`` or ``just`` if a file is for that program. An included Taskfile may have any name."""
+    if path.lower().endswith("justfile"):
+        return "just"
+    is_taskfile = path.endswith(YAML_SUFFIXES) and re.search("(?m)^(?:tasks|includes):", read_source(path))
+    return "task" if is_taskfile else None
+
+
 def remove_comments(text: str) -> str:
     """Code or configuration without the lines that are comments."""
     return re.sub(_COMMENT, "", text, flags=re.DOTALL)

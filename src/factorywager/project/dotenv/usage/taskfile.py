@@ -1,38 +1,59 @@
-"""Find the variables that a Taskfile sets under ``env``. They beat its dotenv files, but not the environment."""
+"""Read the tasks of a Taskfile, and their ``env``, which beats its dotenv files but not the environment."""
 
 from __future__ import annotations
 
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import takewhile
 from typing import Any, Final
 
 from factorywager.errors import CorruptError
 
-ALL_TASKS: Final = ""
+from .source_files import read_source
+from .tasks import ALL_TASKS, Task
+
+# In the order in which Task looks for them.
+TASKFILE_NAMES: Final = tuple(
+    f"{stem}{kind}.{suffix}"
+    for kind in ("", ".dist")
+    for suffix in ("yml", "yaml")
+    for stem in ("Taskfile", "taskfile")
+)
 
 
-def list_task_variables(path: str, text: str, argv: Sequence[str] = ()) -> Iterator[tuple[str, str]]:
-    """Yield each task, or `ALL_TASKS`, with each variable that it gives a value of its own; none for other YAML.
+def read_tasks(path: str, text: str) -> list[Task]:
+    """Return `ALL_TASKS` and the file's own tasks; none for other YAML."""
+    return list(_list_own_tasks(path, _parse_taskfile(path, text), namespaces=[""]))
+
+
+def read_tasks_with_includes(path: str, namespaces: Sequence[str] = ("",), parents: Sequence[str] = ()) -> list[Task]:
+    """Return the tasks of a file and of those that it includes, under their names on the command line.
 
     Args:
-        argv: a command. If it starts some of this file's tasks, the others are left out.
+        namespaces: the prefixes of the file's tasks, such as ``api:``, and then those of its aliases.
+        parents: the files that include it.
     """
-    taskfile = _parse_taskfile(path, text)
-    tasks = _get_mapping(taskfile, "tasks")
-    for task, definition in {ALL_TASKS: taskfile, **(_select_started(tasks, argv) or tasks)}.items():
-        template_values = {**_get_mapping(taskfile, "vars"), **_get_mapping(definition, "vars")}
-        for name, value in _get_mapping(definition, "env").items():
-            # `NAME: '{{.NAME}}'` takes the value under `vars`, if there is one.
-            values = (value, template_values.get(name, value))
-            if not all(_passes_on(name, str(value), has_dotenv="dotenv" in taskfile) for value in values):
-                yield task, name
+    taskfile = {} if path in parents else _parse_taskfile(path, read_source(path))
+    tasks = list(_list_own_tasks(path, taskfile, namespaces))
+    for name, include in _get_mapping(taskfile, "includes").items():
+        options = include if isinstance(include, dict) else {"taskfile": include}
+        included = locate_taskfile(os.path.join(os.path.dirname(path), str(options.get("taskfile"))))
+        inner = [f"{namespaces[0]}{alias}:" for alias in (name, *_get_list(options, "aliases"))]
+        is_flat = options.get("flatten") == "true"
+        tasks += read_tasks_with_includes(included, namespaces if is_flat else inner, [*parents, path])
+    return tasks
+
+
+def locate_taskfile(path: str) -> str:
+    """Return the Taskfile in a folder, or else the path itself."""
+    candidates = (os.path.join(path, name) for name in TASKFILE_NAMES)
+    return os.path.normpath(next(filter(os.path.isfile, candidates), path))
 
 
 def _parse_taskfile(path: str, text: str) -> Mapping[str, Any]:
     """An included Taskfile may have any name, so its keys identify it."""
-    if not {"version", "tasks"}.issubset(re.findall(r"(?m)^(\w+):", text)):
+    keys = re.findall(r"(?m)^(\w+):", text)
+    if "version" not in keys or {"tasks", "includes"}.isdisjoint(keys):
         return {}
     from factorywager.formats.structured.yaml_tree import read_documents
 
@@ -42,30 +63,50 @@ def _parse_taskfile(path: str, text: str) -> Mapping[str, Any]:
         return {}
 
 
-def _select_started(tasks: Mapping[str, Any], argv: Sequence[str]) -> dict[str, Any]:
-    """The tasks that a command such as ``task test`` names, and those that they call."""
-    started = {}
-    arguments = argv[1:] if argv and os.path.basename(argv[0]) == "task" else ()
-    words = list(takewhile(lambda word: word != "--", arguments))  # the rest is the task's CLI_ARGS
-    while words:
-        word = words.pop()
-        if word in tasks and word not in started:
-            started[word] = tasks[word]
-            words += _list_called(tasks[word])
-    return started
+def _list_own_tasks(path: str, taskfile: Mapping[str, Any], namespaces: Sequence[str]) -> Iterator[Task]:
+    yield Task(path, [ALL_TASKS], variables=_list_variables(taskfile, taskfile))
+    for name, definition in _get_mapping(taskfile, "tasks").items():
+        # `build: go build` and `build: [go build]` are short for `cmds`.
+        task = definition if isinstance(definition, dict) else {"cmds": definition}
+        names = [f"{namespace}{alias}" for namespace in namespaces for alias in (name, *_get_list(task, "aliases"))]
+        if name == "default":  # `task api` starts `api:default`
+            names += [namespace.removesuffix(":") for namespace in namespaces if namespace]
+        dependencies = [step if isinstance(step, dict) else {"task": step} for step in _get_list(task, "deps")]
+        steps = [*dependencies, *_get_list(task, "cmd"), *_get_list(task, "cmds")]
+        commands = [_format_step(step, namespaces[0]) for step in steps]
+        yield Task(path, names, commands, _list_variables(taskfile, task), has_dotenv="dotenv" in task)
 
 
-def _list_called(definition: Any) -> list[str]:
-    """The words under a task's ``deps``, and those after ``task``, as a key or in a command."""
-    calls = re.findall(r"\btask\b\W*([^']*)", str(definition))
-    if isinstance(definition, dict):
-        calls.append(str(definition.get("deps", "")))
-    return re.findall(r"[\w:.-]+", " ".join(calls))
+def _format_step(step: Any, namespace: str) -> str:
+    """Return a step as a command line. In an included file, ``task: :lint`` is that of the main file."""
+    if not isinstance(step, dict):
+        return str(step).replace("{{.TASK_EXE}}", "task")
+    if "task" not in step:
+        return _format_step(step.get("defer", step.get("cmd")), namespace)
+    name = str(step["task"])
+    return f"task {name[1:]}" if name.startswith(":") else f"task {namespace}{name}"
 
 
-def _get_mapping(definition: Any, key: str) -> Mapping[str, Any]:
-    value = definition.get(key) if isinstance(definition, dict) else None
+def _list_variables(taskfile: Mapping[str, Any], definition: Mapping[str, Any]) -> list[str]:
+    """The variables to which the ``env`` of a task, or of the whole file, gives a value of its own."""
+    template_values = {**_get_mapping(taskfile, "vars"), **_get_mapping(definition, "vars")}
+    names = []
+    for name, value in _get_mapping(definition, "env").items():
+        # `NAME: '{{.NAME}}'` takes the value under `vars`, if there is one.
+        values = (value, template_values.get(name, value))
+        if not all(_passes_on(name, str(value), has_dotenv="dotenv" in taskfile) for value in values):
+            names.append(name)
+    return names
+
+
+def _get_mapping(definition: Mapping[str, Any], key: str) -> Mapping[str, Any]:
+    value = definition.get(key)
     return value if isinstance(value, dict) else {}
+
+
+def _get_list(definition: Mapping[str, Any], key: str) -> Sequence[Any]:
+    value = definition.get(key) or []
+    return value if isinstance(value, list) else [value]
 
 
 def _passes_on(name: str, template: str, *, has_dotenv: bool) -> bool:

@@ -1,0 +1,68 @@
+"""Decide whether a Taskfile or a justfile applies to a command. It sets nothing unless its runner starts."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import TYPE_CHECKING, Final
+
+from factorywager.model.paths import get_current_directory
+from factorywager.project.dotenv.compose import may_use_env_file
+from factorywager.project.dotenv.usage.defaults import applies_to_tests
+from factorywager.project.dotenv.usage.mode_files import list_sources
+from factorywager.project.dotenv.usage.modes import find_started_tasks
+from factorywager.project.dotenv.usage.source_files import (
+    CODE_SUFFIXES,
+    MAX_SOURCE_FILES,
+    YAML_SUFFIXES,
+    identify_runner,
+    read_source,
+    remove_comments,
+)
+from factorywager.project.dotenv.usage.taskfile import TASKFILE_NAMES
+
+if TYPE_CHECKING:
+    from factorywager.project.dotenv.layout import DotenvLayout
+
+# Any use of the runner's name that may be a call: `task test` in a Makefile, or `["task", "test"]` in code.
+_POSSIBLE_CALL: Final = r"""(?m)(?<![\w.])RUNNER(?: +[\w$"'{-]|["'],|\r?$)"""
+
+
+class RunnerFiles:
+    """Tells which values of Task and just one command gets.
+
+    Args:
+        argv: the command; empty if it is not known.
+        script_text: the code of the script that it starts.
+    """
+
+    def __init__(self, argv: Sequence[str], script_text: str) -> None:
+        self._argv = argv
+        self._script_text = script_text
+        self._started = find_started_tasks(argv, get_current_directory())
+        self._may_start = {identify_runner(task.path): True for task in self._started}
+
+    def applies_to_tests(self, layout: DotenvLayout, name: str, path: str, runner: str) -> bool:
+        """Whether the command's tests get a variable from a runner's file."""
+        if runner not in self._may_start:
+            pattern = _POSSIBLE_CALL.replace("RUNNER", runner)
+            texts = self._read_possible_callers(layout, runner)
+            self._may_start[runner] = not self._argv or any(re.search(pattern, text) for text in texts)
+        return self._may_start[runner] and applies_to_tests(name, path, layout.table.directory, self._started)
+
+    def _read_possible_callers(self, layout: DotenvLayout, runner: str) -> Iterator[str]:
+        """Yield the texts that the command may run. Calls through make or a shell are not followed, so all count."""
+        yield self._script_text
+        if not may_use_env_file(layout, self._argv):  # it plainly starts the app, as `go test` does
+            return
+        yield " ".join(self._argv)
+        paths = filter(_may_have_commands, list_sources(layout.table.directory, layout.search_root))
+        for path in islice(paths, MAX_SOURCE_FILES):
+            if identify_runner(path) != runner:
+                yield remove_comments(read_source(path))
+
+
+def _may_have_commands(path: str) -> bool:
+    return os.path.basename(path) in TASKFILE_NAMES or not path.endswith(CODE_SUFFIXES + YAML_SUFFIXES)
