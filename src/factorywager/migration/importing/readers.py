@@ -16,6 +16,7 @@ from factorywager.project.dotenv.usage.source_files import read_source
 from factorywager.project.location import is_within
 
 from .detection.code import LANGUAGES, lets_environment_override_viper
+from .detection.commands import OTHER_PROGRAM
 from .detection.mentions import DotenvMention, find_mentions
 from .detection.search import find_uses
 from .detection.starts.commands import find_compose_files_with_other_env
@@ -153,6 +154,10 @@ class RepositorySurvey:
         caveats = [self._format_caveat(use, use.caveat, path) for use in self._find_uses(path) if use.caveat]
         return list(dict.fromkeys(caveats))
 
+    def find_exclusion(self, path: str) -> str:
+        """Why no secret can leave this file, as a clause; empty if some can."""
+        return next((caveat.text for caveat in self.find_caveats(path) if caveat.kind == "exclusion"), "")
+
     def find_broken_starts(self, path: str) -> list[BrokenStart]:
         """The containers, servers and editors that start the app with this file, out of the reach of `run`."""
         has_own_loader = any(
@@ -203,7 +208,9 @@ class RepositorySurvey:
 
     def find_text_readers(self, path: str, *, has_references: bool) -> list[DotenvMention]:
         """Those of `find_mentions` that miss the moved secrets even under `run`; see `is_text_reader`."""
-        mentions = [mention for mention in self.find_mentions(path) if not _is_shell_settings(mention.path)]
+        warned = {use.evidence for use in self._find_uses(path) if use.caveat == OTHER_PROGRAM}
+        mentions = [mention for mention in self.find_mentions(path) if mention.path not in warned]
+        mentions = [mention for mention in mentions if not _is_shell_settings(mention.path)]
         return [mention for mention in mentions if is_text_reader(self._tree, mention, has_references=has_references)]
 
     def find_exports(self, path: str) -> list[DotenvMention]:

@@ -33,13 +33,14 @@ class Caveat(NamedTuple):
 
     Attributes:
         text: for the user, with ``{evidence}`` and ``{file}`` in place of the names.
-        kind: an ``obstacle`` keeps the secret in its file; `check` repeats it, and a ``warning``.  One about
-            ``precedence`` matters only while the user's shell sets one of the variables.
+        kind: an ``obstacle`` keeps a secret in its file if it needs a reference, and an ``exclusion`` keeps all of the
+            file's secrets. `check` repeats both, and a ``warning``.  One about ``precedence`` matters only while the
+            user's shell sets one of the variables.
         reference_pattern: if it concerns only lines with references, a pattern for the start of their ``NAME=value``.
     """
 
     text: str
-    kind: Literal["warning", "advice", "precedence", "obstacle"] = "warning"
+    kind: Literal["warning", "advice", "precedence", "obstacle", "exclusion"] = "warning"
     reference_pattern: str = ""
 
 
