@@ -174,7 +174,7 @@ def test_leave_guide_restores_the_dotenv_file_and_exports_the_secrets(machine: M
     shell = machine("ada", "shop")
     before = (home / "shop" / ".env").read_text()
     _imported(shell)
-    follow(page[""], shell)
+    follow(page["Put the secrets back"], shell)
     assert (home / "shop" / ".env").read_text() == before
     _imported(shell)
     assert shell.type("fw secret migrate --forget").status == 0

@@ -64,12 +64,13 @@ def test_following_the_leave_guide_restores_every_file_in_the_home_folder(machin
     if not has_records:
         do("fw secret migrate --forget --all && rm -r ~/.local/share/factorywager/integrations")
 
-    steps = page["Disconnect your tools"] + page["Remove the timers"] + page["Find the files that still need fw"]
-    listing, hooks, systemd, cron, _launchd, search = re.findall(r"```sh\n(.*)\n```", steps)
+    steps = page["Remove the timers"] + page["Disconnect your tools"] + page["Find the files that still need fw"]
+    systemd, cron, _launchd, listing, hooks, search = re.findall(r"```sh\n(.*)\n```", steps)
+    do(systemd)
+    do(cron)
     for tool in re.findall(r"(?m)^(\S+)\s+yes\s", do(f"{listing} | cat")):
         do(f"fw integrate {tool} --undo")
-    for line in (hooks, systemd, cron):
-        do(line)
+    do(hooks)
     for path in do(f"{search} | cat").split():
         do(f"fw import --undo --all {path}")
     assert shell.type(search).text == ""
