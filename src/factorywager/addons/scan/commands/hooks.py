@@ -1,4 +1,9 @@
-"""Run `scan` as one of git's hooks, and install them."""
+"""Run `scan` as one of git's hooks, and install them.
+
+The hooks stop only new copies of a value. Renaming a file or merging a branch adds none, but a squash merge does, and
+so does a rename that git cannot recognize. All the history of a new branch is new if it is pushed to a URL instead of
+a remote's name.
+"""
 
 from __future__ import annotations
 
