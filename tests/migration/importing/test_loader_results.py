@@ -44,17 +44,23 @@ def test_load_dotenv_and_get_key_return_the_same_results_before_and_after_import
     assert project.start([sys.executable, "app.py"], {}, through_fw=True) == before
 
 
+@pytest.mark.parametrize(
+    ("extra", "loaders"),
+    [('"allow"', ["pydantic-settings", "dotenv-values"]), ('"ignore"', ["pydantic-settings"])],
+)
+@pytest.mark.external
+def test_pydantic_needs_the_lines_only_if_it_allows_extra_variables(shop: ImportProject, extra, loaders) -> None:
+    shop.import_files({"app.py": ALLOWS_EXTRA.replace('"allow"', extra), ".env": DOTENV})
+    assert read_manifest(shop)["dotenv"]["loaders"] == loaders
+
+
 @pytest.mark.long
 @pytest.mark.external
-def test_pydantic_gets_an_extra_secret_if_the_manifest_lists_dotenv_values(command: CommandLine) -> None:
+def test_pydantic_gets_a_secret_without_a_field_if_it_allows_extra_variables(command: CommandLine) -> None:
     require_package("pydantic_settings")
     project = Project(command, {"app.py": ALLOWS_EXTRA, ".env": DOTENV}, ["API_KEY"])
     before = project.start([sys.executable, "app.py"], {}, through_fw=False)
     project.run_import(moved={"API_KEY": SECRET})
-
-    manifest = command.directory / "factorywager.toml"
-    manifest.write_text(manifest.read_text().replace("loaders = [", 'loaders = ["dotenv-values", '))
-    command.fw("import")
     assert project.start([sys.executable, "app.py"], {}, through_fw=True) == before
 
 

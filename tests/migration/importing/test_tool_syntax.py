@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from .dotenv_readers import find_loaders, package
+from .dotenv_readers import find_loaders, find_readers, package
 from .in_process import ImportProject
 from .workshop import SECRET, write
 
@@ -75,3 +75,16 @@ def test_deno_s_option_has_a_default_and_a_short_name(tmp_path, script, file, lo
 )
 def test_dynaconf_s_options_decide_on_its_loader_and_files(tmp_path, code, file, loaders):
     assert find_loaders(tmp_path, {"app.py": code}, file) == loaders
+
+
+@pytest.mark.parametrize(
+    ("file", "text", "titles"),
+    [
+        (".envrc", "source .env\n", ["direnv"]),
+        (".envrc.local", "dotenv .env\n", ["direnv"]),
+        ("mise.local.toml", "[env]\n_.file = '.env'\n", ["mise"]),
+        ("promise.sh", "env_file = .env\n", []),
+    ],
+)
+def test_direnv_and_mise_are_identified_by_the_names_of_their_settings(tmp_path, file, text, titles):
+    assert [reader.title for reader in find_readers(tmp_path, {file: text})] == titles

@@ -24,12 +24,11 @@ from .detection.starts.compose import read_compose_files
 from .detection.starts.record import BrokenStart
 from .detection.starts.search import find_broken_starts
 from .detection.text_readers import is_text_reader
-from .detection.tools import Tool
+from .detection.tools import Tool, identify_shell_tool
 from .detection.tree import Caveat, LoaderUse, RepositoryTree, is_project_file, join_paths, match_path
 
 # These pass the file's values on, and are not part of a program that could run inside a container.
 _EXTERNAL_LOADERS: Final = frozenset({"compose", "compose-env-file", "docker-env-file", "shell", "make", UNKNOWN})
-_SHELL_SETTINGS: Final = re.compile(r"\.envrc(?:\.local)?|\.?mise[\w.]*\.toml")
 _LIBRARY_LOAD: Final = re.compile(r"factorywager[\w.]*(?:\.| import .*\b)load\b")
 _TOX_FILES: Final = {
     "tox.toml": "",
@@ -181,13 +180,13 @@ class RepositorySurvey:
     def find_shell_readers(self, path: str) -> list[str]:
         """The Makefiles and scripts that load this file themselves. Nobody starts the settings of direnv and mise."""
         paths = [use.evidence for use in self._find_uses(path) if use.loader in ("shell", "make")]
-        return [script for script in paths if not _is_shell_settings(script)]
+        return [script for script in paths if not identify_shell_tool(script)]
 
-    def find_shell_settings(self, path: str) -> list[str]:
-        """The settings of direnv and mise that load this file. Those tools read it before `run` starts."""
+    def find_shell_settings(self, path: str) -> dict[str, Tool]:
+        """The settings of direnv and mise that load this file before `run` starts, each with its tool."""
         places = [use.evidence for use in self._find_uses(path) if use.loader == "shell"]
         places += [mention.path for mention in self.find_mentions(path)]
-        return list(filter(_is_shell_settings, dict.fromkeys(places)))
+        return {place: tool for place in places if (tool := identify_shell_tool(place))}
 
     def find_line_users(self, path: str) -> list[LoaderUse]:
         """The uses of this file that get some variables only from its lines."""
@@ -210,7 +209,7 @@ class RepositorySurvey:
         """Those of `find_mentions` that miss the moved secrets even under `run`; see `is_text_reader`."""
         warned = {use.evidence for use in self._find_uses(path) if use.caveat == OTHER_PROGRAM}
         mentions = [mention for mention in self.find_mentions(path) if mention.path not in warned]
-        mentions = [mention for mention in mentions if not _is_shell_settings(mention.path)]
+        mentions = [mention for mention in mentions if not identify_shell_tool(mention.path)]
         return [mention for mention in mentions if is_text_reader(self._tree, mention, has_references=has_references)]
 
     def find_exports(self, path: str) -> list[DotenvMention]:
@@ -330,7 +329,3 @@ def is_project_folder(folder: str) -> bool:
         return any(map(is_project_file, os.listdir(folder)))
     except OSError:
         return False
-
-
-def _is_shell_settings(path: str) -> bool:
-    return _SHELL_SETTINGS.fullmatch(os.path.basename(path)) is not None

@@ -12,6 +12,7 @@ from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
 from factorywager.project.dotenv.usage.source_files import read_source, remove_comments
 
+from .detection.tools import MISE, Tool
 from .side_notes import SideNote
 from .start_warnings import add_profile_option
 
@@ -34,23 +35,22 @@ def describe_shell_settings(
         profile: the one that files without a mode are imported into.
     """
     find_settings = cache(survey.find_shell_settings)
-    moves_by_settings: dict[str, list[SecretMove]] = {}
+    moves_by_settings: dict[tuple[str, Tool], list[SecretMove]] = {}
     for move in moves:
-        for path in find_settings(move.file.path):
-            moves_by_settings.setdefault(path, []).append(move)
+        for settings in find_settings(move.file.path).items():
+            moves_by_settings.setdefault(settings, []).append(move)
 
-    for path, loaded in moves_by_settings.items():
+    for (path, tool), loaded in moves_by_settings.items():
         text = remove_comments(read_source(path))
         if _has_hook(text):
             continue
-        tool = "mise" if path.endswith(".toml") else "direnv"
         files = join_first(list(dict.fromkeys(move.file.display_path for move in loaded)))
         names = join_first(list(dict.fromkeys(move.found.key for move in loaded)))
         warning = (
-            f"{format_path(path)}: {tool} reads {files} before `fw run` starts, so your app and the values that {tool} "
-            f"builds may lack {names}; {_advise_on_start(path, tool, run_command, profile)}"
+            f"{format_path(path)}: {tool.title} reads {files} before `fw run` starts, so your app and the values that "
+            f"{tool.title} builds may lack {names}; {_advise_on_start(path, tool, run_command, profile)}"
         )
-        yield warning if _fails_under_run(text, loaded) else SideNote(warning, [format_path(path)], tool)
+        yield warning if _fails_under_run(text, loaded) else SideNote(warning, [format_path(path)], tool.title)
 
 
 def _has_hook(text: str) -> bool:
@@ -64,11 +64,11 @@ def _fails_under_run(text: str, moves: Sequence[SecretMove]) -> bool:
     return any(move.file.mode is not None or move.found.key in used for move in moves)
 
 
-def _advise_on_start(path: str, tool: str, run_command: str, profile: str | None) -> str:
+def _advise_on_start(path: str, tool: Tool, run_command: str, profile: str | None) -> str:
     run = add_profile_option(run_command, profile)
     folder = format_path(os.path.dirname(path))
     where = "" if folder == os.curdir else f" in {folder}"
-    if tool == "mise":
+    if tool is MISE:
         return f"start your app with `{run} -- mise exec -- COMMAND`{where}"
     hook = "use factorywager" if profile is None else f"use factorywager {profile}"
     return (

@@ -41,8 +41,8 @@ def find_prisma_uses(
 
 
 def _choose_loader(tree: RepositoryTree, paths: Collection[str]) -> str:
-    """Return a loader for which `fw run` puts no backslash before a ``$``."""
+    """Return a loader for which `fw run` puts no backslash before a ``$``. The manifest cannot name Prisma itself."""
     lines = [line for path in paths for line in index_lines(tree.read_text(path)).values()]
     has_built_line = any(line.form == "value" and "${" in line.text for line in lines)
-    # dotenv-cli expands such a line, and a value with a $ never gets a reference for it.
+    # With dotenv-cli, `fw run` builds such a line too, and a value with a $ never gets a reference for it.
     return "dotenv-cli" if has_built_line else "dotenv"
