@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from .workshop import NEXT, OTHER, SECRET, import_files, run_env
+from .workshop import NEXT, OTHER, SECRET, import_files, run_env, write
 
 
 @pytest.mark.external
@@ -20,9 +20,25 @@ def test_import_lists_blank_secrets_to_fill_in_and_not_as_settings(command):
     }
     output = import_files(command, files)
     assert "(1 setting will stay)" in output
-    assert "Fill in a secret:    fw set STRIPE_KEY  (also MAIL_PASSWORD, AUTH_SECRET)\n" in output
+    assert "Fill in a secret:    fw set STRIPE_KEY  (and 2 more)\n" in output
     command.fw("set AUTH_SECRET", stdin=OTHER)
     assert run_env(command)["AUTH_SECRET"] == OTHER
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("line", ["AZURE_OPENAI_SEED=", "EXTERNAL_AUTH=none", "EXTERNAL_AUTH=None"])
+def test_import_does_not_ask_to_fill_in_a_setting_with_a_secret_s_name(shop, line):
+    write(shop, {".env": f"API_TOKEN={SECRET}\n{line}\nMAIL_PASSWORD=\n"})
+    assert "Fill in a secret: fw set MAIL_PASSWORD Undo" in shop.fw("import").unwrapped
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(("host", "start"), [("db", "docker compose up"), ("localhost", "python manage.py runserver")])
+def test_import_suggests_compose_if_a_moved_url_names_one_of_its_services(shop, host, start):
+    compose = "services:\n  web:\n    build: .\n    environment: [DATABASE_URL]\n  db:\n    image: postgres\n"
+    write(shop, {"manage.py": "import django", "compose.yaml": compose})
+    write(shop, {".env": f"DATABASE_URL=postgres://app:{SECRET}@{host}:5432/shop\n"})
+    assert f"fw run -- {start}" in shop.fw("import").unwrapped
 
 
 def test_import_suggests_fw_set_with_the_profile_of_the_file_that_has_a_blank_secret(command):
