@@ -59,3 +59,12 @@ def test_a_url_with_a_password_and_a_variable_moves_if_the_tool_builds_it(comman
     kept, _ = project.run_import()
     assert not kept
     assert project.read_all(through_fw=True) == before
+
+
+def test_lumen_gets_the_secrets_of_env_beside_a_file_for_its_mode(command):
+    lines = {"SHOP_TOKEN": "%s", "SHOP_DB_PASSWORD": "%s", "SHOP_DATABASE_URL": "mysql://app:${SHOP_DB_PASSWORD}@db"}
+    case = Case({BASE: lines, ".env.test": {"SHOP_TOKEN": "test"}})
+    project = Comparison(command, ROWS["php:laravel/lumen-framework"], case)
+    before = project.read_all(through_fw=False)
+    project.run_import()
+    assert project.read_all(through_fw=True) == before

@@ -94,8 +94,8 @@ class RepositorySurvey:
         return [path for path in self.files if not is_example(path) or is_loaded(path)]
 
     def list_loaded_mode_files(self) -> list[str]:
-        """The files such as ``.env.production`` that a loader reads, or that code or scripts use."""
-        paths = [path for path in self.files if parse_mode(os.path.basename(path)) is not None]
+        """The files of `is_optional_file` that a loader reads, or that code or scripts use."""
+        paths = filter(is_optional_file, self.files)
         return [path for path in paths if self.find_readers(path) or self.find_mentions(path)]
 
     def find_readers(self, path: str) -> list[DotenvReader]:
@@ -321,6 +321,12 @@ class RepositorySurvey:
         old = '"pipeline"' in text and "passthroughenv" not in text.lower()  # version 1 filters only on request
         loose = re.search(r'(?m)^[ \t{]*"envMode": *"loose"', text) is not None
         return (old or loose) and "--env-mode" not in scripts
+
+
+def is_optional_file(path: str) -> bool:
+    """Whether a file such as ``.env.production`` or ``.env-build`` counts only if something loads it."""
+    name = os.path.basename(path)
+    return parse_mode(name) is not None or (name.startswith(".env-") and not is_example(name))
 
 
 def is_project_folder(folder: str) -> bool:

@@ -80,6 +80,12 @@ def is_mentioned(mode: str, mentions: str) -> bool:
     return bool(mentions) and re.search(pattern, mentions) is not None
 
 
+def is_variant_mentioned(variant: str, mentions: str) -> bool:
+    """As `is_mentioned`, for a file such as ``.env-build``."""
+    pattern = rf"\.env-(?:{re.escape(variant)}(?![\w-])|[$#{{%\"'`])|{_COMPUTED_NAME}"
+    return re.search(pattern, mentions) is not None
+
+
 def mentions_any_file(text: str) -> bool:
     """Whether code or a command may name a dotenv file. ``process.env`` and ``os.environ`` name none."""
     return ".env" in text and re.search(_ANY_NAME, text) is not None
