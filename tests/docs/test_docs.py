@@ -147,3 +147,14 @@ def test_the_messages_that_troubleshooting_quotes_exist() -> None:
     source = "".join(path.read_text() for path in (ROOT / "src").rglob("*.py"))
     assert len(quoted) > 5
     assert [message for message in quoted if message not in source] == []
+
+
+def test_the_upgrade_steps_start_with_the_newest_version_and_with_exposed_credentials() -> None:
+    _, *sections = (ROOT / "docs/upgrading.md").read_text().split("\n## From ")
+    versions = [tuple(map(int, section.split()[0].split("."))) for section in sections]
+    assert len(versions) > 5
+    assert versions == sorted(set(versions), reverse=True)
+
+    for version, section in zip(versions, sections, strict=True):
+        are_bold = [step.startswith("**") for step in section.split("\n- ")[1:]]
+        assert are_bold == sorted(are_bold, reverse=True), version
