@@ -16,7 +16,8 @@ _SPECIAL = {
     "SHOP_DB_PASSWORD": "%s",
     "SHOP_DATABASE_URL": "postgres://app:${SHOP_DB_PASSWORD}@localhost/shop",
 }
-NAMES = list({**_ORDINARY, **_SPECIAL})
+OPTIONS = {"NODE_OPTIONS": "--max-old-space-size=8192", "RUBYOPT": "-W0"}
+NAMES = [*{**_ORDINARY, **_SPECIAL}, "SHOP_NEW_SECRET", "SHOP_TYPED_SECRET", "SHOP_OWN_SECRET", *OPTIONS]
 
 
 class Case(NamedTuple):

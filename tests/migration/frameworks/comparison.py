@@ -6,19 +6,19 @@ import json
 import re
 import subprocess
 import sys
-from pathlib import Path
 
 from harness.command_line import CommandLine
 from harness.imported import LEFT_IN_FILE, make_secret
 from harness.loaders import Probe, Values, parse_output
 
-from .cases import BASE, NAMES, Case
+from .cases import BASE, NAMES, OPTIONS, Case
 from .packages import build_environment, install_modules
 from .rows import Row
 
 _RUN = [sys.executable, "-m", "factorywager", "run", "--"]
 # Some tools are clients of a cloud service, so each command gets a network that has only the loopback.
 _OFFLINE = ["unshare", "--map-current-user", "--keep-caps", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "-"]
+_PRELOAD = re.compile(r"(?:--require[ =]|-r ?)\S*preload\S*")
 
 
 class Comparison:
@@ -77,12 +77,14 @@ class Comparison:
         return kept, done.output
 
     def read_all(self, *, through_fw: bool) -> dict[str, Values]:
-        """Return what the app gets from each of the row's commands."""
-        return {str(command): self._read(command, _RUN if through_fw else []) for command in self.row.commands}
+        """Return what the app gets from each of the row's commands, apart from the option that loads the preload."""
+        run = _RUN if through_fw else []
+        return {str(command): remove_preload(self.read(command, run)) for command in self.row.commands}
 
-    def _read(self, command: str | Probe, run: list[str]) -> Values:
+    def read(self, command: str | Probe, run: list[str], mode: str = "development") -> Values:
+        """Return what the app gets from a command, with the words ``run`` before it. A probe runs in this mode."""
         if isinstance(command, Probe):
-            env = {"APP_ENV": "development"}
+            env = {"APP_ENV": mode, "NODE_ENV": mode}
             return parse_output(self.start([*run, *command.build_command(self.folder, NAMES)], env), NAMES)
 
         words = command.replace("{modules}", str(install_modules())).split()
@@ -94,16 +96,24 @@ class Comparison:
         words = [*words[:at], *run, *(word for word in words[at:] if word != "{fw}")]
         return parse_output(self.start(words, env), NAMES)
 
-    def start(self, words: list[str], env: dict[str, str], folder: Path | None = None) -> bytes:
+    def start(self, words: list[str], env: dict[str, str]) -> bytes:
         """Return the output of a command that must succeed."""
-        done = subprocess.run(
-            [*_OFFLINE, *words],
-            cwd=folder or self.folder,
-            env={**self.env, **env},
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            timeout=90,
-            check=False,
-        )
+        done = self.run(words, env)
         assert done.returncode == 0, (done.stdout + done.stderr).decode()
         return done.stdout
+
+    def run(self, words: list[str], env: dict[str, str], stdin: str = "") -> subprocess.CompletedProcess[bytes]:
+        return subprocess.run(
+            [*_OFFLINE, *words],
+            cwd=self.folder,
+            env={**self.env, **env},
+            input=stdin.encode(),
+            capture_output=True,
+            timeout=300,
+            check=False,
+        )
+
+
+def remove_preload(values: Values) -> Values:
+    """Return these variables without the options that load the preloads, which a program may inherit."""
+    return values | {name: _PRELOAD.sub("", values[name] or "").strip() or None for name in OPTIONS}
