@@ -172,7 +172,7 @@ def resolve_declared(
     yield from delivery.compute_variables(texts)
     settings = delivery.read_settings(texts)
     assert imported is not None
-    _report_ignored_variables(resolver, texts, imported.warn if is_for_hook else imported.mention)
+    _report_empty_variables(resolver, imported, is_for_hook=is_for_hook)
     return DeclaredValues(
         values=_encode(delivery.variables),
         files=copied.files,
@@ -243,14 +243,18 @@ def _copy_values(outcomes: Mapping[str, ValueOutcome]) -> DeclaredValues:
     return DeclaredValues(values, files, secret_values, withheld=(), known_names=path_variables, spellings=spellings)
 
 
-def _report_ignored_variables(resolver: Resolver, names: Iterable[str], show: Callable[[str], None] | None) -> None:
-    """Say which of these secrets replace an empty variable that the caller may have set on purpose."""
+def _report_empty_variables(resolver: Resolver, request: DeliveryRequest, *, is_for_hook: bool) -> None:
+    """Name the secrets whose variables were empty: those that `fw` replaces, and those that it cannot."""
+    show = request.warn if is_for_hook else request.mention
+    names = filter(request.may_deliver, resolver.dotenv.layout_by_variable)
     if show is None or not any(resolver.dotenv.environment.get(name) == "" for name in names):
         return
-    from .empty_variables import describe_ignored_variables
+    from .empty_variables import describe_emptied_profile_secrets, describe_ignored_variables
 
     for message in describe_ignored_variables(resolver):
         show(message)
+    for message in describe_emptied_profile_secrets(resolver):
+        request.warn(message)
 
 
 def _reject_supervised(outcomes: Iterable[ValueOutcome]) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING, Final
 
+from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
 from factorywager.model.settings import DELIVERED_VARIABLE
 from factorywager.project.dotenv.values import MAKEFILE, find_who_emptied, is_in_environment, name_script_reader
@@ -13,7 +14,7 @@ from factorywager.project.start_hooks.switches import list_loaded
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
 
-    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
     from factorywager.project.resolver import Resolver
 
 # uv and the editors read a dotenv file too, but build nothing from it. These show that one has started the program.
@@ -33,6 +34,34 @@ def describe_ignored_variables(resolver: Resolver) -> Iterator[str]:
                 f"ignoring the empty {shown}, which may come from reading the dotenv file without "
                 "the secrets; to turn a secret off, comment out its line"
             )
+
+
+def describe_emptied_profile_secrets(resolver: Resolver) -> Iterator[str]:
+    """Yield a warning for each file such as ``.env.dev`` that was read before `fw run`, which does not repair it."""
+    environment = resolver.environment
+    for layout in resolver.dotenv.layouts:
+        read_files = [file for file in layout.imported if _was_read(layout, file, environment)]
+        # A base file's reference explains the empty variable too, and `fw run` replaces that.
+        repaired = {name for file in read_files if file.mode is None for name in _list_references(file)}
+        for file in read_files:
+            names = [name for name in _list_references(file) if environment.get(name) == "" and name not in repaired]
+            if names := sorted({*names} - {*list_loaded(environment)}):
+                yield (
+                    f"{format_path(file.path)} was read before `fw run`, without the stored {join_first(names)}; "
+                    "put `fw run --` before the command that reads it"
+                )
+
+
+def _was_read(layout: DotenvLayout, file: DotenvFile, environment: Mapping[str, str]) -> bool:
+    if is_in_environment(file, environment):
+        return True
+    # A file with only secrets leaves no other trace.
+    assigned = [name for name, line in file.lines.items() if line.form != "comment"]
+    return name_script_reader(layout, environment) is not None and all(name in environment for name in assigned)
+
+
+def _list_references(file: DotenvFile) -> list[str]:
+    return [name for name, line in file.lines.items() if line.form == "reference"]
 
 
 def describe_script_readers(resolver: Resolver, read_commands: Callable[[], Iterable[bytes]]) -> Iterator[str]:

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from ..checkout import PYTHON, REFERENCE, Checkout
+from factorywager.running.empty_variables import describe_emptied_profile_secrets
+from harness.command_line import CommandLine
+
+from ..checkout import NEXT, PYTHON, REFERENCE, Checkout
 
 _FILE = {".env": "KEY=dev # reference\nOTHER=b # reference\nA=a # comment\nPORT=80\nHOST=localhost"}
 
@@ -50,3 +53,27 @@ def test_an_empty_variable_gets_the_secret_if_an_inherited_setting_matches_the_f
     shop.add({".env": f"{REFERENCE['.env']}\nPORT=80"}, PYTHON)
     monkeypatch.setenv("PORT", "80")
     assert shop.deliver("KEY= python").environment["KEY"] == "dev"
+
+
+@pytest.mark.posix("a shell script")
+@pytest.mark.parametrize("setting", ["PORT=80\n", ""])
+def test_run_names_a_profile_s_secret_that_a_script_has_emptied_before_it(command: CommandLine, setting: str) -> None:
+    (command.directory / "with-env.sh").write_text('set -a; . ./.env.dev; exec "$@"\n')
+    (command.directory / ".env.dev").write_text(f"API_TOKEN=Zt5Mv8Qa1Kd4Xw7Hc3Ns\n{setting}")
+    command.fw("import .env.dev")
+
+    for _ in range(2):
+        before = command.shell('sh with-env.sh "$PYTHON" -m factorywager run -- true')
+        assert ".env.dev was read before `fw run`, without the stored API_TOKEN" in before.err
+    advised = command.fw("run -- sh with-env.sh printenv API_TOKEN")
+    assert advised.text == "Zt5Mv8Qa1Kd4Xw7Hc3Ns\n"
+    assert "was read before" not in advised.err
+
+
+@pytest.mark.parametrize("caller", ["KEY=", "KEY= PORT=80"])
+def test_a_profile_s_file_is_not_blamed_for_what_the_caller_or_the_base_file_has_emptied(
+    shop: Checkout, caller: str
+) -> None:
+    shop.add({".env": "KEY=dev # reference\nPORT=80", ".env.production": "KEY=live # reference\nPORT=80"}, NEXT)
+    resolver = shop.open(dict(word.split("=") for word in caller.split()))
+    assert list(describe_emptied_profile_secrets(resolver)) == []
