@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import json
+import subprocess
 from pathlib import Path
 
 import pytest
 
-from factorywager.project.dotenv.preload import add_preloads
+from factorywager.project.dotenv.preload import CHOSEN_VARIABLE, HIDING_VARIABLE, PRELOAD, add_preloads
 from factorywager.project.dotenv.syntax.loaders import LOADERS
-from harness.loaders import PROBES
+from harness.loaders import PROBES, build_environment, find_node
 
 pytestmark = pytest.mark.external
 
@@ -28,3 +30,72 @@ def test_a_loader_yields_the_value_of_a_reference_with_its_preload(name: str, tm
     (tmp_path / ".env").write_text("".join(f"{key}=${{{variables[key]}}}\n" for key in VALUES))
     env = {variables[key]: VALUES[key] for key in VALUES} | add_preloads([LOADERS[probe.row]], {})
     assert probe.read(tmp_path, VALUES, env) == VALUES
+
+
+_LINE = "--max-old-space-size=8192"
+_CHILD = "console.log(require('fs').readFileSync('.env', 'utf8').includes('KEY=example'), process.env.NODE_OPTIONS)"
+_STARTS = {
+    "spawn": "children.spawn('node', ['child.cjs'], { stdio: 'inherit' })",
+    "spawn with an environment": "children.spawn('node', ['child.cjs'], { stdio: 'inherit', env: { ...process.env } })",
+    "promised execFile": "promisify(children.execFile)('node', ['child.cjs']).then((done) => write(done.stdout))",
+    "fork": "children.fork('child.cjs')",
+    "execSync": "write(children.execSync('node child.cjs'))",
+    "spawnSync with an environment": "write(children.spawnSync('node', ['child.cjs'], { env: process.env }).stdout)",
+    "worker": "new (require('worker_threads').Worker)('./child.cjs', { env: { ...process.env }, execArgv: [] })",
+}
+
+
+def _run_node(folder: Path, code: str, **variables: str) -> str:
+    (folder / "app.cjs").write_text(code)
+    env = {**build_environment(), "FW_KEY_7F3A9C1E": "example", **add_preloads([LOADERS["dotenv"]], {}), **variables}
+    return subprocess.check_output([find_node(), "app.cjs"], cwd=folder, env=env, text=True, timeout=60)
+
+
+@pytest.mark.parametrize("name", ["dotenv", "dotenv-flow", "dotenv-cli", "node-load-env-file", "next"])
+def test_a_loader_sets_node_options_from_its_line_while_the_preload_hides(name: str, tmp_path: Path) -> None:
+    (tmp_path / ".env").write_text(f"KEY=${{FW_KEY_7F3A9C1E}}\nNODE_OPTIONS={_LINE}\n")
+    env = {"FW_KEY_7F3A9C1E": "example", HIDING_VARIABLE: "1", **add_preloads([LOADERS["dotenv"]], {})}
+    assert PROBES[name].read(tmp_path, ["KEY", "NODE_OPTIONS"], env) == {"KEY": "example", "NODE_OPTIONS": _LINE}
+
+
+@pytest.mark.parametrize("start", _STARTS)
+def test_a_child_gets_both_the_hidden_preload_and_the_options_of_the_line(start: str, tmp_path: Path) -> None:
+    (tmp_path / ".env").write_text("KEY=${FW_KEY_7F3A9C1E}\n")
+    (tmp_path / "child.cjs").write_text(_CHILD)
+    code = (
+        "const children = require('child_process'), { promisify } = require('util');\n"
+        "const write = (text) => process.stdout.write(text);\n"
+        f"process.env.NODE_OPTIONS ??= '{_LINE}';\n{_STARTS[start]};"
+    )
+    assert _run_node(tmp_path, code, **{HIDING_VARIABLE: "1"}) == f"true {_LINE}\n"
+
+
+def test_a_child_without_the_secrets_does_not_get_the_hidden_preload(tmp_path: Path) -> None:
+    code = "console.log(require('child_process').execSync('env', { env: { PATH: process.env.PATH } }).toString())"
+    assert "NODE_OPTIONS" not in _run_node(tmp_path, code, **{HIDING_VARIABLE: "1"})
+
+
+def test_only_nx_s_unloading_sees_a_chosen_variable_under_another_name(tmp_path: Path) -> None:
+    """A function of that name stands in for Nx, which tests/migration/frameworks runs."""
+    (tmp_path / ".env").write_text("KEY=${FW_KEY_7F3A9C1E}\nURL=db://${KEY}\nKEY_ID=1\n")
+    code = (
+        "const load = () => require('fs').readFileSync('.env', 'utf8');\n"
+        "function unloadDotEnvFile() { return load(); }\n"
+        "console.log(JSON.stringify([load(), unloadDotEnvFile()]));"
+    )
+    loaded, unloaded = json.loads(_run_node(tmp_path, code, **{CHOSEN_VARIABLE: "KEY"}))
+    assert loaded == "KEY=example\nURL=db://${KEY}\nKEY_ID=1\n"
+    assert unloaded == "FW_CHOSEN_KEY=example\nURL=db://${FW_CHOSEN_KEY}\nKEY_ID=1\n"
+
+
+@pytest.mark.parametrize(("state", "missing"), [("prompt", "process.env"), ("granted", "nothing")])
+def test_the_preload_uses_nothing_that_deno_refuses(state: str, missing: str, tmp_path: Path) -> None:
+    """A mock stands in for Deno, which tests/migration/frameworks runs."""
+    code = (
+        f"globalThis.Deno = {{ permissions: {{ querySync: () => ({{ state: '{state}' }}) }} }};\n"
+        "const refuse = () => { throw new Error('not capable'); };\n"
+        "require('module').syncBuiltinESMExports = refuse;\n"
+        f"if ('{missing}' === 'process.env') process.env = new Proxy({{}}, {{ ownKeys: refuse }});\n"
+        f"require({PRELOAD!r});\nprocess.stdout.write('started');"
+    )
+    assert _run_node(tmp_path, code, NODE_OPTIONS="") == "started"

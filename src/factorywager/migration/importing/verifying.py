@@ -11,6 +11,7 @@ from factorywager.formats import dotenv
 from factorywager.migration.checkout import open_resolver
 from factorywager.model.dangerous_variables import is_dangerous
 from factorywager.project.delivery import list_deliverable
+from factorywager.project.dotenv.checks.option_lines import describe_ignored_lines
 from factorywager.project.dotenv.delivery.delivery import DotenvDelivery
 from factorywager.project.dotenv.forms import encode_value
 from factorywager.project.dotenv.grouping import group_warnings
@@ -189,6 +190,8 @@ def _simulate_delivery(
 
         own_values = {name: value for name, value in values.items() if name not in parent_variables}
         yield from delivery.compute_variables(own_values)
+        for layout in resolver.dotenv.layouts:
+            warnings += describe_ignored_lines(layout, layout.loaders, delivery.variables)
     finally:
         resolver.close()
 

@@ -2,6 +2,9 @@
 // env-cmd, Wrangler, Nx, Parcel, and Node's own --env-file.  `fw run` adds it to NODE_OPTIONS only where it is needed.
 "use strict";
 
+// Deno obeys --require too, but may have no permission to list the environment.
+if (globalThis.Deno && Deno.permissions.querySync({ name: "env" }).state !== "granted") return;
+
 const fs = require("fs");
 
 const VARIABLE = "(?:TURBO_)?FW_\\w+_[0-9A-F]{8}";
@@ -11,6 +14,7 @@ const DOTENV_PATH = /(?:^|[\\/])[^\\/]*(?:env|\.vars)[^\\/]*$/i;
 
 // Taken now, because programs and test runners replace process.env.
 const values = new Map(Object.entries(process.env).filter(([name]) => IN_ENVIRONMENT.test(`\${${name}}`)));
+const { FW_CHOSEN: chosenNames, TURBO_FW_HIDE_PRELOAD: shouldHide } = process.env; // see preload.py
 const originals = new Map(); // each expanded line, and the line that the file has
 
 function quote(value) {
@@ -31,9 +35,16 @@ function isDotenv(path) {
   return DOTENV_PATH.test(String(path)) && !/\.(?:[cm]?[jt]sx?|json|node|map)$/.test(String(path));
 }
 
+// Before a task, Nx unsets each variable that equals its line, so that the task's own files can set it.  A value from
+// a profile or --only must stay, so Nx sees that variable under another name.
+function renameChosen(data) {
+  if (!chosenNames || !new Error().stack.includes("unloadDotEnvFile")) return data;
+  return mapText(data, (text) => text.replace(new RegExp(`\\b(?:${chosenNames.replace(/ /g, "|")})\\b`, "g"), "FW_CHOSEN_$&"));
+}
+
 function expand(path, data) {
   if (!isDotenv(path)) return data;
-  return mapText(data, (text) =>
+  return mapText(renameChosen(data), (text) =>
     text.replace(IN_FILE, (line, start, _, variable) => {
       if (!values.has(variable)) return line;
       const expanded = start + quote(values.get(variable));
@@ -84,4 +95,6 @@ wrap(process, "loadEnvFile", (load) => (...paths) => {
   expandEnvironment();
 });
 expandEnvironment();
+if (globalThis.Deno) return; // it starts programs in a way of its own, and may lack the next call
+if (shouldHide) require("./preload_hiding.cjs");
 require("module").syncBuiltinESMExports();

@@ -233,3 +233,18 @@ def test_app_s_dotenv_override_does_not_change_the_root_s_reference_variable(
     shop.add({".env": "KEY=typed"}, folder="web")
     monkeypatch.chdir("web")
     assert shop.deliver(only=["KEY"]).variables == {"KEY": "typed", ".env:KEY": "dev"}
+
+
+@pytest.mark.parametrize(
+    ("command", "profiles", "is_passed"), [("npm test", "", False), ("npm start", "", True), ("npm test", "ci", True)]
+)
+def test_an_app_s_tests_keep_their_value_if_a_root_without_a_dotenv_file_has_the_secret(
+    shop: Checkout, command: str, profiles: str, is_passed: bool
+) -> None:
+    manifest = '[project]\nname = "shop"\nservice = "shop"\nmembers = ["api"]\n[secrets]\nKEY = {}'
+    shop.write({"factorywager.toml": f'{manifest}\n[profiles.ci]\ninherits = ["default"]'})
+    shop.store("shop/key", "shared")
+    shop.add({".env": "OWN=a # comment", **TEST_FILE}, PYTHON, folder="api")
+    delivered = shop.deliver(command, profiles=profiles)
+    assert ("KEY" in delivered.variables) == is_passed
+    delivered.assert_messages(None if is_passed else "warning: KEY is set in api/.env.test, so the stored value is not")

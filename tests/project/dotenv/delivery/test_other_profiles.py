@@ -196,3 +196,28 @@ def test_a_script_outside_the_project_that_sources_production_s_file_gets_its_se
     shop.add(_FILES, NEXT)
     delivered = shop.deliver(command.format(script.parent), profiles="staging")
     assert delivered.variables[_PRODUCTION_LINE] == "live"
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"package.json": '{"devDependencies": {"nx": "24"}}'},
+        {"package.json": '{"devDependencies": {"@vue/cli-service": "5"}}'},
+        {"config.js": "load(`.env.${process.env.NODE_ENV}`)"},
+    ],
+)
+def test_a_tool_that_chooses_production_s_file_by_the_mode_gets_the_staging_secret(
+    shop: Checkout, files: dict[str, str]
+) -> None:
+    shop.add({}, members=["web"], toml='[profiles.staging]\ninherits = ["default"]')
+    shop.add(_FILES | files, "dotenv-expand", folder="web")
+    delivered = shop.deliver("npx nx build web", profiles="staging")
+    assert delivered.variables[f"web/{_PRODUCTION_LINE}"] == "staging"
+    assert "live" not in _list_values(delivered)
+
+
+def test_a_staging_build_warns_if_a_script_s_need_for_production_s_secret_gives_it_that_one(shop: Checkout) -> None:
+    shop.add(_FILES | {"copy.sh": ". ./.env.production.local"}, NEXT)
+    shop.store("shop/staging/key", "sta$ging")
+    delivered = shop.deliver("next build", profiles="staging")
+    delivered.assert_messages("warning: KEY is taken from .env.production.local, which your code names")

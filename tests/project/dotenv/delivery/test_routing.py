@@ -57,7 +57,7 @@ def test_run_sets_a_secret_unless_the_loader_may_take_its_value_from_another_dot
         (COMMENT | TEST_FILE, DJANGO, "pytest", ".env.test"),
         (COMMENT | TEST_FILE, "", "APP_ENV=test ./app", ".env.test"),
         (COMMENT | TEST_DEFAULT, DJANGO, "pytest", "conftest.py"),
-        (COMMENT | {".env.local": "KEY=mine"}, DJANGO, "python", ".env.local"),
+        (COMMENT | {".env.local": "KEY=mine"}, "", "python", ".env.local"),
         (REFERENCE | TEST_FILE, DJANGO, "pytest", ".env.test"),
         ({".env": "KEY=dev # deleted"} | TEST_FILE, DJANGO, "pytest", ".env.test"),
     ],
@@ -403,3 +403,20 @@ def test_run_in_a_new_worktree_overrides_a_dotenv_placeholder_without_a_warning(
     delivered = shop.deliver()
     assert delivered.variables == {"KEY": "dev"}
     delivered.assert_messages()
+
+
+@pytest.mark.parametrize(
+    ("files", "command", "is_passed"),
+    [
+        ({}, "python app.py", True),
+        ({"settings.py": "env.read_env('.env.local')"}, "python app.py", False),
+        ({}, "ENV_FILE=.env.local python app.py", False),
+    ],
+)
+def test_a_later_env_local_wins_only_if_something_may_load_it(
+    shop: Checkout, files: dict[str, str], command: str, is_passed: bool
+) -> None:
+    shop.add({**COMMENT, ".env.local": "KEY=mine", **files}, DJANGO)
+    delivered = shop.deliver(command)
+    assert ("KEY" in delivered.variables) == is_passed
+    assert ".env.local" in str(delivered.messages)

@@ -14,12 +14,16 @@ from typing import TYPE_CHECKING
 
 from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
-from factorywager.project.dotenv.grouping import VariableWarning
+from factorywager.project.dotenv.grouping import VariableWarning, state_fact
+
+from .routing import is_for_deployment
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.request import DeliveryRequest
     from factorywager.project.project import Project
     from factorywager.project.resolver import Resolver
+
+    from .routing import VariableRouter
 
 
 class MemberVariables:
@@ -46,6 +50,8 @@ class MemberVariables:
         # The members that have their own definition of a shared variable, each with whether the root's value would
         # override a different one of the member's.
         self._owners: dict[str, dict[str, bool]] = {}
+        # The path of a member's file that gives the command's tests another value than the root's.
+        self._test_files: dict[str, str] = {}
 
     def record_files(self, member: Resolver) -> None:
         """Note the variables that a member's files have lines for, even if the member gets no secrets."""
@@ -54,6 +60,20 @@ class MemberVariables:
         for file in own_layout.imported:
             for name in file.lines:
                 self._folders_with_line.setdefault(name, set()).add(folder)
+
+    def record_test_files(self, member: Resolver, router: VariableRouter) -> None:
+        """Note the root's variables that a member's ``.env.test`` sets, if the command runs tests."""
+        # A selected profile's values hold for tests too.
+        if member.manifest.has_selected_profile or not self._shared_values or "test" not in router.modes:
+            return
+        layout = member.dotenv.layouts[-1]
+        for name in self._shared_values:
+            # The layout that governs a variable has seen this file already, and its router has decided.
+            if name in member.dotenv.layout_by_variable:
+                continue
+            for file in layout.find_rivals(name, None):
+                if file.mode is not None and router.is_loaded(layout, file) and not is_for_deployment(file):
+                    self._test_files[name] = file.path
 
     def record_values(self, member: Resolver, stored_values: Mapping[str, str], plain: Mapping[str, str]) -> None:
         """Note the plain variables that a member needs, and the root's variables that it defines too."""
@@ -74,6 +94,9 @@ class MemberVariables:
             The member's service for each variable that a member needs and that does not have the root's value.
         """
         withdrawn_names = self._withdraw_root_values(plain)
+        for name, path in self._test_files.items():
+            plain.pop(name, None)
+            self._request.warn(state_fact(name, f"set in {format_path(path)}, so the stored value is not passed"))
         services = {name: service for name, service in self._services.items() if name not in plain}
 
         for name, value_by_folder in self._needed_values.items():

@@ -6,7 +6,7 @@ dotenvy only through uv.  tests/migration/frameworks runs the tools that count a
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
@@ -27,6 +27,7 @@ class DotenvLoader(NamedTuple):
         skips_local: whether it leaves out ``.env.local`` in test mode.
         prefers_local: whether ``.env.local`` wins over the file of a mode, which it loads by itself.
         reexpands: whether it expands ``$`` again in a value that it got from the environment.
+        expands_environment: whether it does so even if no file has a line for the variable.
         is_isolated: whether it also expands a file without the environment, and so needs the preload.
         modes: those whose files, such as ``.env.production``, it loads without being given their names.
         runtime: the one whose start hook serves it; ``None`` if only `fw run` does.
@@ -43,6 +44,7 @@ class DotenvLoader(NamedTuple):
     skips_local: bool = False
     prefers_local: bool = False
     reexpands: bool = False
+    expands_environment: bool = False
     is_isolated: bool = False
     modes: tuple[str, ...] = ()
     runtime: str | None = None
@@ -115,7 +117,7 @@ LOADERS: Final[Mapping[str, DotenvLoader]] = {
             runtime=NODE,
         ),
         DotenvLoader("dotenv-expand", "dotenv-expand", "expand", reexpands=True, runtime=NODE),
-        DotenvLoader("dotenv-cli", "dotenv-cli", "dotenv-cli", reexpands=True, runtime=NODE),
+        DotenvLoader("dotenv-cli", "dotenv-cli", "dotenv-cli", reexpands=True, expands_environment=True, runtime=NODE),
         DotenvLoader("dotenvx", "dotenvx", "dotenvx", reexpands=True, runtime=NODE),
         DotenvLoader(
             "next",
@@ -170,6 +172,9 @@ SYNTAXES_KEEPING_QUOTES: Final = ("docker", "make")
 LOADERS_EXPANDING_FROM_FILE: Final = ("dotenv-values", "pydantic-settings", "viper", "viper-env", "godotenv")
 """The loaders that take ``${HOST}`` from the file even if the caller has set it, as all with ``overrides`` do."""
 
+LOADERS_WITH_VARIANTS: Final = ("foreman", "dotenv-expand", "dotenv-cli")
+"""The loaders that also stand for a tool which treats references or ``$`` differently; see `usage.tools`."""
+
 
 # Text that a loader alters in the value of a reference, however it is escaped.  dotenv-expand and dotenvx pass the
 # value to JavaScript's String.replace, which has patterns of its own.  Ruby's dotenv would run $(...) as a command.
@@ -209,6 +214,11 @@ def escape_for_loaders(value: str, loaders: Iterable[DotenvLoader]) -> str | Non
 def is_expanded_again(loaders: Iterable[DotenvLoader], value: str) -> bool:
     """Whether a loader alters a value from the environment, if one of its files has a line for the variable."""
     return "$" in value and any(loader.reexpands for loader in loaders)
+
+
+def keeps_plain_variables(loaders: Sequence[DotenvLoader]) -> bool:
+    """Whether the only loader is Nx or Parcel, which expand a ``$`` in their files, but not in a variable."""
+    return len(loaders) == 1 and loaders[0].is_isolated
 
 
 def _escape_for_loader(value: str, loader: DotenvLoader) -> str | None:

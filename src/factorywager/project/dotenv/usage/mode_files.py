@@ -44,18 +44,28 @@ _FRAMEWORKS: Final = {
 _CONVENTION: Final = r"--convention\b|\bconvention\s*:"  # of dotenvx
 
 
-def collect_mentions(directory: str, top: str) -> str:
-    """The text of the nearby files that mention dotenv files, for `is_mentioned`."""
+def collect_mentions(directory: str, top: str, *, counts_frameworks: bool = True) -> str:
+    """The text of the nearby files that mention dotenv files, for `is_mentioned`.
+
+    Args:
+        counts_frameworks: whether one that chooses a file by the mode counts as code that computes its name.
+    """
     paths = sorted(list_sources(directory, top), key=lambda path: not _is_likely(path, directory))
     texts = []
     for path in paths[:MAX_SOURCE_FILES]:
         text = read_source(path)
-        framework = _FRAMEWORKS.get(os.path.basename(path))
-        if (framework and re.search(framework, text)) or ("dotenvx" in text and re.search(_CONVENTION, text)):
+        if counts_frameworks and _chooses_by_mode(path, text):
             return ".env.${mode}"
         if ".env" in text.replace("process.env", ""):
             texts.append(remove_comments(text))
     return "\n".join(texts)
+
+
+def _chooses_by_mode(path: str, text: str) -> bool:
+    framework = _FRAMEWORKS.get(os.path.basename(path))
+    if framework and re.search(framework, text):
+        return True
+    return "dotenvx" in text and re.search(_CONVENTION, text) is not None
 
 
 def read_started_scripts(argv: Sequence[str], environment: Mapping[str, str]) -> str:
@@ -76,8 +86,13 @@ def read_started_scripts(argv: Sequence[str], environment: Mapping[str, str]) ->
 
 def is_mentioned(mode: str, mentions: str) -> bool:
     """Whether the result of `collect_mentions` names the files of a mode, or computes a name that may be theirs."""
-    pattern = rf"\.env(?<![\w)\]]\.env)\.{re.escape(mode)}(?![\w-]|\.(?:example|sample|template))|{_COMPUTED_NAME}"
-    return bool(mentions) and re.search(pattern, mentions) is not None
+    return is_spelled_out(mode, mentions) or (bool(mentions) and re.search(_COMPUTED_NAME, mentions) is not None)
+
+
+def is_spelled_out(mode: str, mentions: str) -> bool:
+    """Whether the result of `collect_mentions` has the name of a mode's file."""
+    pattern = rf"\.env(?<![\w)\]]\.env)\.{re.escape(mode)}(?![\w-]|\.(?:example|sample|template))"
+    return f".env.{mode}" in mentions and re.search(pattern, mentions) is not None
 
 
 def is_variant_mentioned(variant: str, mentions: str) -> bool:

@@ -1,0 +1,36 @@
+"""Warn of a ``NODE_OPTIONS`` or ``RUBYOPT`` line that a loader ignores, because a preload needs that variable."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from factorywager.model.paths import format_path
+from factorywager.project.dotenv.preload import NODE_OPTIONS, OPTION_VARIABLES
+from factorywager.project.dotenv.syntax.loaders import NODE, UNKNOWN
+
+if TYPE_CHECKING:
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.dotenv.syntax.loaders import DotenvLoader
+
+
+def describe_ignored_lines(
+    layout: DotenvLayout, loaders: Sequence[DotenvLoader], delivered: Collection[str]
+) -> Iterator[str]:
+    """Yield a warning for each such line that one of these loaders ignores, given the variables that `run` sets."""
+    for variable in OPTION_VARIABLES:
+        files = layout.find_rivals(variable, None) if variable in delivered else []
+        titles = [loader.title for loader in loaders if _keeps_preload(loader, variable)]
+        if files and titles:
+            yield (
+                f"{titles[0]} ignores {variable} in {format_path(files[0].path)}, because `fw run` has to set that "
+                "variable; set it in your shell instead"
+            )
+
+
+def _keeps_preload(loader: DotenvLoader, variable: str) -> bool:
+    if loader.overrides or loader.ignores_environment or loader.name == UNKNOWN:
+        return False
+    # The preload hides from the loaders that run in Node, but Node reads its own --env-file before that.
+    is_hidden_from = variable == NODE_OPTIONS and loader.runtime == NODE and loader.name != "node"
+    return not is_hidden_from

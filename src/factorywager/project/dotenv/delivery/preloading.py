@@ -1,0 +1,71 @@
+"""Collect the loaders that need a preload script, and make the variables that start and configure it."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from typing import TYPE_CHECKING
+
+from factorywager.project.dotenv.preload import (
+    CHOSEN_VARIABLE,
+    HIDING_VARIABLE,
+    NODE_OPTIONS,
+    OPTION_VARIABLES,
+    add_preloads,
+    is_loaded_by_node,
+)
+from factorywager.project.dotenv.syntax.loaders import LOADERS, NX_FILE
+from factorywager.project.dotenv.values import collect_dependencies
+
+if TYPE_CHECKING:
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.dotenv.request import DeliveryRequest
+    from factorywager.project.dotenv.syntax.loaders import DotenvLoader
+
+
+def build_preload_variables(
+    request: DeliveryRequest,
+    loaders: Iterable[DotenvLoader],
+    layouts: Iterable[DotenvLayout],
+    environment: Mapping[str, str],
+) -> dict[str, str]:
+    """Return the variables for the preloads of these loaders, and name the lines that they cancel.
+
+    Args:
+        layouts: those of the project and of its members.
+        environment: the program's other variables.
+    """
+    variables = add_preloads(loaders, environment)
+    for layout in layouts:
+        if NODE_OPTIONS in variables and layout.find_rivals(NODE_OPTIONS, None):
+            variables[HIDING_VARIABLE] = "1"
+        if NX_FILE in layout.table.others and (chosen := _list_chosen_names(request, layout)):
+            variables[CHOSEN_VARIABLE] = " ".join(chosen)
+
+        # The caller's variable would win over the line in plaintext too.
+        added = [name for name in OPTION_VARIABLES if name in variables and name not in request.environment]
+        if any(layout.find_other_files(name, None) for name in added):
+            _report_ignored_lines(request, layout, added)
+    return variables
+
+
+def _list_chosen_names(request: DeliveryRequest, layout: DotenvLayout) -> list[str]:
+    """Return the variables of the base files that ``--only`` names, or that have a value of the selected profile."""
+    names = dict.fromkeys(name for file in layout.imported if file.mode is None for name in file.lines)
+    chosen = []
+    for name in names:
+        if name in request.requested or any(map(layout.is_set_by_profile, collect_dependencies(layout, [name]))):
+            chosen.append(name)
+    return chosen
+
+
+def _report_ignored_lines(request: DeliveryRequest, layout: DotenvLayout, added: Collection[str]) -> None:
+    from factorywager.project.dotenv.checks.option_lines import describe_ignored_lines
+    from factorywager.project.dotenv.usage.modes import find_scripts
+
+    words = [*request.argv, *find_scripts(request.argv, layout.table.directory)]
+    if any(is_loaded_by_node(file.path, words) for file in layout.find_rivals(NODE_OPTIONS, None)):
+        loaders, show = [LOADERS["node"]], request.warn_and_continue
+    else:  # the command may use another of the loaders
+        loaders, show = list(layout.loaders), request.mention or request.advise
+    for warning in describe_ignored_lines(layout, loaders, added):
+        show(warning)

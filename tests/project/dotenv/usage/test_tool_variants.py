@@ -1,0 +1,71 @@
+"""After the import, `fw set` and `fw run` know the limits of the tool that a loader stands for."""
+
+from __future__ import annotations
+
+import pytest
+
+from factorywager.project.dotenv.editing.linking import plan_links
+from harness.command_line import CommandLine
+
+from ..checkout import COMMENT, TEST_FILE, Checkout
+
+_RUNNERS = [
+    ({"requirements.txt": "honcho==2.0.0"}, False),
+    ({"pyproject.toml": 'dependencies = ["honcho"]'}, False),
+    ({"bin/dev": "exec overmind start -f Procfile.dev"}, False),
+    ({"package.json": '{"scripts": {"dev": "nf start"}}'}, False),
+    ({"bin/dev": "# or overmind start\nexec foreman start"}, True),
+    ({"Gemfile": 'gem "foreman"', "Makefile": "setup:\n\tcp a.conf b.conf && make run"}, True),
+]
+
+
+@pytest.mark.parametrize(("files", "takes_references"), _RUNNERS)
+def test_only_foreman_gets_a_reference_later(shop: Checkout, files: dict[str, str], takes_references: bool) -> None:
+    shop.add({**COMMENT, ".env.test": "KEY=test\nNEW=test", **files}, "foreman", declare={"NEW": "required = false"})
+    resolver = shop.open()
+    [layout] = resolver.dotenv.layouts
+    delivered = shop.deliver("make dev")
+    assert delivered.delivery.router.needs_reference(layout, "KEY", "dev") == takes_references
+
+    [(change, _)] = plan_links(layout, resolver.manifest, layout.imported, {"NEW": "new"}, (), replaces_samples=False)
+    assert (b"NEW=${FW_" in change.after) == takes_references
+
+
+def test_run_warns_of_a_reference_that_honcho_passes_on_as_text(shop: Checkout) -> None:
+    shop.add({".env": "KEY=dev # reference", "requirements.txt": "honcho", **TEST_FILE}, "foreman")
+    assert "cannot expand the reference for KEY in .env" in str(shop.deliver("honcho start").messages)
+
+
+def test_import_keeps_a_secret_that_would_need_a_reference_for_honcho(command: CommandLine) -> None:
+    (command.directory / "requirements.txt").write_text("honcho\n")
+    (command.directory / ".env").write_text("API_TOKEN=Zt5Mv8Qa1Kd4Xw7Hc3Ns\n")
+    (command.directory / ".env.test").write_text("API_TOKEN=test\n")
+    assert "uses a Procfile runner" in " ".join(command.fw("import", status=20).output.split())
+
+
+@pytest.mark.parametrize(("package", "expected"), [("@adonisjs/core", "Zk39$xQp7"), ("nuxt", "Zk39\\$xQp7")])
+def test_a_dollar_is_not_escaped_for_adonis(shop: Checkout, package: str, expected: str) -> None:
+    files = {".env": "KEY=Zk39$xQp7 # reference", "package.json": f'{{"dependencies": {{"{package}": "*"}}}}'}
+    shop.add(files | TEST_FILE, "dotenv-expand")
+    assert shop.deliver("node server.js").variables[".env:KEY"] == expected
+
+
+@pytest.mark.parametrize(
+    ("package", "value", "is_cut"),
+    [
+        ('"dotenv-cli": "*"', "Zk39$xQp7", True),
+        ('"@fastify/env": "5"', "Zk39$xQp7", True),
+        ('"prisma": "6", "dotenv-cli": "*"', "Zk39$xQp7", True),
+        ('"prisma": "6"', "Zk39$xQp7", False),
+        ('"dotenv-cli": "*"', "Zk39xQp7", False),
+    ],
+)
+def test_run_warns_if_the_loader_expands_the_whole_environment(
+    shop: Checkout, package: str, value: str, is_cut: bool
+) -> None:
+    shop.add({".env": f"KEY={value} # comment", "package.json": f'{{"dependencies": {{{package}}}}}'}, "dotenv-cli")
+    delivered = shop.deliver("npm start")
+    assert delivered.variables["KEY"] == value
+    delivered.assert_messages(
+        "warning: KEY is passed with a $, at which your dotenv loader may cut" if is_cut else None
+    )
