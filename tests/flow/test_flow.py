@@ -18,6 +18,7 @@ import pytest
 
 from factorywager.errors import ConflictError, DeadlineError
 from factorywager.flow import Abandonable, Deadline, Flow, Lock, Pause, Work, abandoned_calls, asynchronous, blocking
+from factorywager.flow.request import pause_deadlines
 from factorywager.flow.wakeup import Wakeup
 from harness.caller import in_threads
 from harness.process import WAIT_TIMEOUT, eventually
@@ -210,6 +211,17 @@ def test_a_deadline_counts_down_and_stops_at_zero(monkeypatch: pytest.MonkeyPatc
     now += 16
     assert deadline.passed
     assert deadline.remaining() == 0
+
+
+def test_a_pause_counts_if_it_begins_in_the_same_tick_as_the_deadline(monkeypatch: pytest.MonkeyPatch) -> None:
+    now = 0.1  # 0.1 + 20 - 20 is more than 0.1
+    monkeypatch.setattr("factorywager.flow.request.time", SimpleNamespace(monotonic=lambda: now))
+    monkeypatch.setattr("factorywager.flow.request._pauses", [])
+    deadline = Deadline(20)
+    with pause_deadlines():
+        now += 60
+    assert deadline.remaining() == pytest.approx(20)
+    assert Deadline(20).remaining() == pytest.approx(20)  # an earlier pause adds nothing
 
 
 def test_deadline_without_a_timeout_never_expires() -> None:

@@ -68,11 +68,12 @@ class Deadline:
             limit.
     """
 
-    __slots__ = ("_at", "seconds")
+    __slots__ = ("_at", "_start", "seconds")
 
     def __init__(self, seconds: float | None) -> None:
         self.seconds = seconds
-        self._at = None if seconds is None or seconds > MAX_TIMEOUT else time.monotonic() + seconds
+        self._start = start = time.monotonic()
+        self._at = None if seconds is None or seconds > MAX_TIMEOUT else start + seconds
 
     def remaining(self) -> float | None:
         """The seconds left, never below zero; ``None`` for no limit."""
@@ -86,12 +87,10 @@ class Deadline:
     def _now(self) -> float:
         """The monotonic clock, without the pauses that began after this deadline was set."""
         now = time.monotonic()
-        if self._at is None or self.seconds is None:
-            return now
-        counted = created = self._at - self.seconds
+        counted = self._start
         paused = 0.0
         for start, end in tuple(_pauses):
-            if start >= created and min(end, now) > counted:  # pauses of several threads overlap
+            if start >= self._start and min(end, now) > counted:  # pauses of several threads overlap
                 paused += min(end, now) - max(start, counted)
                 counted = min(end, now)
         return now - paused
