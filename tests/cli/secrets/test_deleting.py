@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.cli.registry import NAMES, load
 from harness.command_line import CommandLine
 from harness.in_process import fw
 from harness.terminal import at_terminal
@@ -44,6 +45,31 @@ def test_empty_option_stops_a_command_that_deletes_for_good(line: str, option: s
     fw("set PAY_KEY", stdin=OLD)
     assert f"{option} is empty" in fw(line, option, text, status=2).err
     assert fw("get PAY_KEY").text == f"{OLD}\n"
+
+
+@pytest.mark.parametrize(("verb", "source", "target"), [("push", "vault", "team"), ("pull", "team", "vault")])
+@pytest.mark.parametrize("option", ["--profile", "--store"])
+def test_empty_option_stops_a_team_transfer_only_if_it_would_delete(
+    shop: CommandLine, verb: str, source: str, target: str, option: str
+) -> None:
+    for line in ("team init alice", "allow"):
+        shop.fw(line)
+    shop.fw("team push --prune PAY_KEY", option, "")
+
+    shop.fw(f"delete PAY_KEY --store {source}")
+    assert f"{option} is empty" in shop.fw(f"team {verb} --prune --force PAY_KEY", option, "", status=2).err
+    assert shop.fw(f"get PAY_KEY --store {target}").text == f"{OLD}\n"
+    shop.fw(f"team {verb} --prune --force PAY_KEY")
+    shop.fw(f"get PAY_KEY --store {target}", status=3)
+
+
+def test_every_command_with_an_option_to_delete_is_known_to_the_rule_on_empty_options() -> None:
+    checked = {"push", "team push", "team pull", "migrate"}
+    # A sync can be undone, `adopt` keeps a copy, and a lease has no value to lose.
+    losing_nothing = {"store sync", "sync apply", "sync plan", "adopt", "lease revoke"}
+    flags = {"--prune", "--forget", "--remove", "--delete", "--purge"}
+    commands = {name for name in NAMES if any(field.label in flags for field in load(name).Options.FIELDS)}
+    assert commands == checked | losing_nothing
 
 
 @pytest.mark.parametrize("option", ["--profile", "--service", "--store"])

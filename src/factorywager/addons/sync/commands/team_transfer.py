@@ -14,6 +14,7 @@ from factorywager.cli.options import DryRunOptions, ProjectOptions, flag, parse_
 from factorywager.cli.project import current
 from factorywager.cli.results import Result, Table
 from factorywager.cli.secrets.deleted_values import warn_if_required
+from factorywager.cli.secrets.deleting import reject_empty_selection
 from factorywager.cli.secrets.exposed_changes import warn_of_exposed_entries
 from factorywager.cli.statuses import EXIT_NEEDS_ATTENTION
 from factorywager.errors import ArgumentValueError, FactoryWagerError, NotFoundError, TooLongError
@@ -54,6 +55,8 @@ def transfer_secrets(session: Session, options: TransferOptions, transfer: Trans
         planner = TeamPlanner(session, transfer, resources)
         secrets = planner.plan_secrets(options.names)
         writes = [secret for secret in secrets if transfer.choose_action(secret.verdict)]
+        if any(secret.verdict == "delete" for secret in writes):
+            reject_empty_selection(options)
         files = planner.find_readers(writes)
         _announce_writes(session, transfer, writes, files)
 
