@@ -18,7 +18,7 @@ from cryptography.hazmat.primitives.serialization import (
     PrivateFormat,
     PublicFormat,
 )
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from factorywager.model.fields import InvalidValueError
@@ -134,12 +134,15 @@ def test_every_type_is_tried_with_right_and_wrong_values() -> None:
 
 
 @given(st.sampled_from(sorted(KINDS)), st.text("QXZJ{}[]:/.-@=", min_size=4, max_size=40))
+@example("pem", "----")
 def test_no_message_shows_a_part_of_the_value(name: str, text: str) -> None:
     message = ""
     try:
         parse_type({name: {"values": ["only"]}} if name == "enum" else name).convert(text)
     except InvalidValueError as error:
         message = str(error)
+    # Only these words of the PEM type have four such characters of their own.
+    message = message.replace("matching -----BEGIN and -----END lines", "")
     assert not any(text[at : at + 4] in message for at in range(len(text) - 3))
 
 
