@@ -175,6 +175,25 @@ def link_other_profiles(session: Session, resolver: Resolver, joining: Joining, 
                 link_stored_secrets(session, other, joining, (), is_selected=profile == DEFAULT_PROFILE)
 
 
+def link_copied_profile(session: Session, resolver: Resolver, joining: Joining) -> None:
+    """Link a new copy such as ``.env.development``, which the app loads without a profile, and name what it lacks."""
+    files = [file for layout in resolver.dotenv.layouts for file in layout.imported]
+    modes = {file.mode for file in files if joining.has_created(file)} - {*resolver.manifest.profiles}
+    for profile in filter(modes.__contains__, resolver.project.profiles):
+        with closing(resolver.open_profiles(resolver.project.directory, [profile])) as other:
+            if not other.manifest.needs_reason:
+                link_stored_secrets(session, other, joining, ())
+            vars(other).pop("dotenv", None)  # the files have changed
+            if names := [name for name, layout in other.dotenv.layout_by_variable.items() if _has_sample(layout, name)]:
+                command = format_project_command(other, "setup")
+                session.output.warning(f"your app gets no real value for {join_names(names)}; run `{command}`")
+
+
+def _has_sample(layout: DotenvLayout, name: str) -> bool:
+    line = layout.find_line(name)
+    return line is not None and not line.refers_to_store and is_sample(layout, line)
+
+
 def add_blank_lines(session: Session, resolver: Resolver, skipped: Sequence[str]) -> None:
     """Give the skipped secrets an empty line, so that `run` does without them."""
     manifest, dotenv = resolver.manifest, resolver.dotenv
