@@ -55,8 +55,7 @@ def transfer_secrets(session: Session, options: TransferOptions, transfer: Trans
         planner = TeamPlanner(session, transfer, resources)
         secrets = planner.plan_secrets(options.names)
         writes = [secret for secret in secrets if transfer.choose_action(secret.verdict)]
-        if any(secret.verdict == "delete" for secret in writes):
-            reject_empty_selection(options)
+        _check_deletions(options, writes)
         files = planner.find_readers(writes)
         _announce_writes(session, transfer, writes, files)
 
@@ -90,6 +89,12 @@ def transfer_secrets(session: Session, options: TransferOptions, transfer: Trans
         status=EXIT_NEEDS_ATTENTION if needs_attention else 0,
         failure=next(iter(failures), None),
     )
+
+
+def _check_deletions(options: TransferOptions, writes: Sequence[PlannedSecret]) -> None:
+    """An empty option still means the default if ``--prune`` finds nothing to delete."""
+    if any(secret.verdict == "delete" for secret in writes):
+        reject_empty_selection(options)
 
 
 def _check_request(session: Session, options: TransferOptions, transfer: Transfer) -> None:
