@@ -5,19 +5,24 @@
 const children = require("child_process");
 const workers = require("worker_threads");
 
-const OPTION = /--require (?:"[^"]*\/dotenv\/preload\.cjs"|\S*\/dotenv\/preload\.cjs)/;
+// The preload's own option, and that of the Node hook, which loads it too.
+const OPTION = /--require (?:"[^"]*|\S*)(?:dotenv\/preload|start-hooks[\\/]+start)\.cjs"?/g;
 const REFERENCE_VARIABLE = /^(?:TURBO_)?FW_\w+_[0-9A-F]{8}(?:=|$)/;
 const PREFIX = "NODE_OPTIONS=";
 
-const option = OPTION.exec(process.env.NODE_OPTIONS ?? "")?.[0];
+const option = process.env.NODE_OPTIONS?.match(OPTION)?.join(" ");
 
 function setOptions(options) {
   if (options === undefined) delete process.env.NODE_OPTIONS;
   else process.env.NODE_OPTIONS = options;
 }
 
+function removeOption(options) {
+  return String(options).replace(OPTION, "").trim();
+}
+
 function addOption(options) {
-  return String(options).includes(option) ? options : `${option} ${options ?? ""}`.trim();
+  return `${option} ${removeOption(options ?? "")}`.trim();
 }
 
 // Return an argument with the option added to the environment in it.  One without the references needs no preload.
@@ -58,7 +63,7 @@ function wrapStarter(owner, name) {
 }
 
 if (option) {
-  setOptions(process.env.NODE_OPTIONS.replace(option, "").trim() || undefined);
+  setOptions(removeOption(process.env.NODE_OPTIONS) || undefined);
 
   wrapStarter(children.ChildProcess.prototype, "spawn"); // spawn, exec, execFile and fork all end here
   for (const name of ["spawnSync", "execFileSync", "execSync"]) wrapStarter(children, name);

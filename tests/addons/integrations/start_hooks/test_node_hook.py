@@ -11,7 +11,7 @@ import pytest
 
 from harness.conda import install_programs
 
-from .node_user import APP, BOTH, PASSWORD, RECORDER, REPORT, TOKEN, NodeUser, write_files
+from .node_user import APP, BOTH, DOTENV_FILES, PASSWORD, RECORDER, REPORT, TOKEN, NodeUser, write_files
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
 
@@ -245,3 +245,15 @@ def test_node_starts_in_a_deleted_directory(shared_user):
     done = shared_user.type("mkdir gone; cd gone; rmdir ../gone; node ~/tool.js; cd ~")
     assert shared_user.read_report() == _NOTHING
     assert "secrets" not in done.err
+
+
+@pytest.mark.smoke
+def test_the_app_gets_the_node_options_of_its_line_and_not_the_hook_s_path(tmp_path):
+    user = NodeUser(tmp_path)
+    code = f'{APP} console.log(process.env.NODE_OPTIONS); require("child_process").execSync("node parse.js");'
+    parse = f'Object.assign(process.env, require("dotenv").parse(require("fs").readFileSync(".env")));{REPORT}'
+    line = "NODE_OPTIONS=--enable-source-maps\n"
+    user.import_app(files={".env": DOTENV_FILES[".env"] + line, "app.js": code, "parse.js": parse})
+    user.fw("integrate node")
+    assert user.type("node app.js").out == b"--enable-source-maps\n"
+    assert user.read_report().splitlines() == [BOTH, BOTH]
