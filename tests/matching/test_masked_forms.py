@@ -135,3 +135,31 @@ def test_masker_masks_a_value_in_the_consoles_code_page(request: pytest.FixtureR
     request.addfinalizer(lambda: codecs.unregister(find_codec))
     value = "Grüße-für-2027Kq7x"
     assert _masker(value.encode()).mask_text(value.encode("cp437")) == _MASK
+
+
+_KEY_LINES = encodebytes(b"\x30" + bytes(range(200))).splitlines()
+_KEY = b"\n".join([b"-----BEGIN PRIVATE KEY-----", *_KEY_LINES, b"-----END PRIVATE KEY-----\n"])
+_ESCAPED_KEY = _KEY.replace(b"\n", rb"\n")
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        _KEY,
+        _ESCAPED_KEY,
+        b'"%b"' % _ESCAPED_KEY,
+        _KEY.replace(b"\n", rb"\r\n"),
+        _KEY.replace(b"\n", rb"\\n"),
+        b64encode(_ESCAPED_KEY),
+        b'{"private_key": "%b"}' % _KEY.replace(b"\n", rb"\\n"),
+    ],
+    ids=["lines", "escaped", "quoted", "windows", "escaped twice", "base64", "json"],
+)
+def test_a_key_on_one_line_is_masked_with_its_newlines_restored(value: bytes) -> None:
+    masker = _masker(value)
+    for printed in (_KEY, b"".join(_KEY_LINES), _KEY_LINES[1]):
+        assert _KEY_LINES[1] not in masker.mask_text(printed)
+
+
+def test_an_escaped_newline_outside_a_key_is_not_restored() -> None:
+    assert _masker(rb"ordinary\nsentence").mask_text(b"an ordinary sentence") == b"an ordinary sentence"

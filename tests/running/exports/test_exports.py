@@ -112,3 +112,12 @@ def test_the_github_format_escapes_masks_and_delimits_multiline_values() -> None
     assert text == "A<<delimiter-0123\n1\n2\ndelimiter-0123\nB<<delimiter-0123\n\ndelimiter-0123\n"
     with pytest.raises(ArgumentValueError, match="A: "):
         github.format_variables({"A": "1\nx\n2"}, "x")
+
+
+@pytest.mark.parametrize("value", ["%s", '{"private_key": "%s"}'])
+def test_github_masks_a_key_on_one_line_with_its_newlines_restored(value: str) -> None:
+    stored = value % r"-----BEGIN PRIVATE KEY-----\nTWFkZSB1cA==\n-----END PRIVATE KEY-----\n"
+    assert github.format_masks({"KEY": stored}).splitlines() == [
+        f"::add-mask::{stored}",
+        "::add-mask::-----BEGIN PRIVATE KEY-----%0ATWFkZSB1cA==%0A-----END PRIVATE KEY-----",
+    ]

@@ -187,3 +187,9 @@ def test_secret_in_the_url_path_is_masked_in_the_response_and_not_logged(started
     assert answer.status == 200
     assert f"/bot{known.placeholder}/getMe".encode() in answer.body
     assert running.known.notes == [("used", "HOOK", f"{API}/bot{{secret}}/*")]
+
+
+def test_a_key_on_one_line_is_masked_in_a_response_with_its_newlines_restored() -> None:
+    key = f"-----BEGIN PRIVATE KEY-----\n{HEX}\n-----END PRIVATE KEY-----"
+    known = declare(key.replace("\n", "\\n"), "example.com")
+    assert ResponseMasker(build_replacements(known)).mask(key.encode()) == known.placeholder.encode()
