@@ -14,6 +14,7 @@ import pytest
 from harness.behaviours import line
 from harness.command_line import CommandLine
 from harness.process import WAIT_TIMEOUT, eventually, lives
+from harness.terminal import at_terminal
 
 pytestmark = pytest.mark.external
 
@@ -217,3 +218,47 @@ def test_killing_run_kills_the_watched_command(project: CommandLine, start: Star
     process.kill()
     eventually(lambda: not lives(pid), "the command is killed with run")
     assert not list(Path(project.directory).glob("*.tmp"))
+
+
+def test_a_replaced_value_stays_masked_after_a_restart(project: CommandLine, start: Start) -> None:
+    script = 'printf "$API_TOKEN " >> log; echo $(cat log) $DB_HOST; exec sleep 99'
+    process = start("--mask-with", "*", "--watch", "--", "sh", "-c", script)
+    assert _says(process) == ["*", "localhost"]
+    for count in (2, 3):
+        _set(project, "api-token", f"made-up-{count}")
+        assert _says(process) == ["*"] * count + ["localhost"]
+
+
+def test_a_signaled_command_has_its_new_value_masked(project: CommandLine, start: Start) -> None:
+    program = (
+        "import os, select, signal\n"
+        "def say(*_): os.write(1, f\"made-up-1 {open(os.environ['API_TOKEN']).read()}\\n\".encode())\n"
+        "signal.signal(signal.SIGHUP, say)\n"
+        "say()\n"
+        "while True: select.select([], [], [], 0.05)\n"
+    )
+    (project.directory / "program.py").write_text(program)
+    (project.directory / "factorywager.toml").write_text(
+        _FILE.replace("[secrets.API_TOKEN]", "[secrets.API_TOKEN]\nas = { file = 'token' }")
+        + f'[commands]\nweb = {{ run = ["{sys.executable}", "program.py"], watch = "signal" }}\n'
+    )
+    project.fw("allow")
+    process = start("--mask-with", "*", "@web")
+    assert _says(process) == ["*", "*"]
+    _set(project, "api-token", "another-example")
+    assert _says(process) == ["*", "*"]
+
+
+def test_a_restart_restores_the_terminal_modes(project: CommandLine) -> None:
+    script = "if [ $API_TOKEN = made-up-1 ]; then stty -echo -icanon; fi; echo started; read answer"
+    terminal = at_terminal(project, "run", "--watch", "--", "sh", "-c", script)
+    terminal.expect("started\n")
+    assert not terminal.echoes
+
+    _set(project, "api-token", "made-up-2")
+    terminal.expect("its variables changed")
+    terminal.expect("started\n")
+    modes = terminal.echoes, terminal.edits
+    terminal.type("\n")
+    assert terminal.end() == 0
+    assert modes == (True, True)

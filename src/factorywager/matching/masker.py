@@ -231,6 +231,11 @@ class Masker:
         self._written = 0  # bytes of it that were written, or that a mask already hides
         self._masked = 0  # bytes of it that the last mask hides
 
+    def resume(self, previous: Masker) -> None:
+        """Continue the stream of another masker, whose forms are among these."""
+        self._before, self._visible_before = previous._before, previous._visible_before
+        self._held, self._written, self._masked = previous._held, previous._written, previous._masked
+
     @property
     def has_buffered(self) -> bool:
         """Whether bytes are held back until more data arrives."""

@@ -5,8 +5,9 @@ from __future__ import annotations
 import os
 import sys
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence, Sized
 from contextlib import suppress
+from functools import partial
 from importlib.util import find_spec
 from typing import Any, Final
 
@@ -30,18 +31,19 @@ class OutputMasking:
     Args:
         prepared: what the program was given; its secrets are hidden, and what looks like one in a file of variables.
         mask: the text that replaces each value; by default, its name in brackets.
+        earlier: the masking before a restart, whose values stay hidden, because they may still be valid.
 
     .. versionadded:: 1.4
     """
 
-    def __init__(self, prepared: ChildEnvironment, mask: str | None = None) -> None:
-        values = {
-            **{name: value for name, value in prepared.file_literals.items() if looks_secret(name, value)},
-            **prepared.secret_values,
-        }
-        named = respell_names(values, prepared.spellings)
-        self._values = {name.decode(errors="backslashreplace"): value for name, value in named.items()}
-        self._kept = [(name, os.fsencode(value)) for name, value in prepared.kept_secrets]
+    def __init__(
+        self, prepared: ChildEnvironment, mask: str | None = None, earlier: OutputMasking | None = None
+    ) -> None:
+        self._values = _name_secrets(prepared)
+        self._hidden: list[tuple[str, bytes]] = []  # only grows, so that the relays' threads can read it
+        self.add(prepared)
+        if earlier is not None:
+            self._extend(earlier._hidden)
         self._mask: Callable[[str], bytes] = format_mask
         if mask is not None:
             text = mask.encode("utf-8", "surrogateescape")
@@ -53,10 +55,18 @@ class OutputMasking:
         """The names whose values are too short to mask: they could occur in any text by chance."""
         return [name for name, value in self._values.items() if value and len(value) < MIN_MASKED_LENGTH]
 
-    def create_masker(self, stream: str) -> Masker:
-        """The masker for the stream of this name.  Make it when there is output: fifty values have 2,000 forms."""
+    def add(self, prepared: ChildEnvironment) -> None:
+        """Hide these values too, also in the streams that have begun."""
+        kept = [(name, os.fsencode(value)) for name, value in prepared.kept_secrets]
+        self._extend([*_name_secrets(prepared).items(), *kept])
+
+    def create_filter(self, stream: str) -> GrowingMasker:
+        """The filter for the stream of this name.  Make it when there is output: fifty values have 2,000 forms."""
+        return GrowingMasker(partial(self._create_masker, stream), self._hidden)
+
+    def _create_masker(self, stream: str) -> Masker:
         forms = list_forms(self._values)
-        for name, value in self._kept:
+        for name, value in self._hidden:
             if value not in self._values.values():
                 forms += list_forms({name: value})
         masker = Masker(forms, choose_finder(), self._mask, keeps_utf_16=True)
@@ -66,9 +76,57 @@ class OutputMasking:
     @property
     def masked_counts(self) -> Counter[tuple[str, str]]:
         """The number of times that each value was hidden, by its name and the stream's."""
-        return Counter(
-            {(name, stream): count for stream, masker in self._maskers for name, count in masker.masked_counts.items()}
-        )
+        counts: Counter[tuple[str, str]] = Counter()
+        for stream, masker in self._maskers:
+            counts.update({(name, stream): count for name, count in masker.masked_counts.items()})
+        return counts
+
+    def _extend(self, pairs: Sequence[tuple[str, bytes]]) -> None:
+        self._hidden += [pair for pair in pairs if pair not in self._hidden]
+
+
+class GrowingMasker:
+    """A stream's filter that replaces its masker when there are more values, as with ``watch = "signal"``.
+
+    Args:
+        create_masker: makes a masker for the values so far.
+        values: those values.
+    """
+
+    def __init__(self, create_masker: Callable[[], Masker], values: Sized) -> None:
+        self._create_masker = create_masker
+        self._values = values
+        self._count = len(values)
+        self._masker = create_masker()
+
+    @property
+    def has_buffered(self) -> bool:
+        return self._masker.has_buffered
+
+    def feed(self, chunk: bytes) -> Sequence[bytes | memoryview]:
+        if self._count == len(self._values):
+            return self._masker.feed(chunk)
+
+        self._count = len(self._values)
+        previous, self._masker = self._masker, self._create_masker()
+        self._masker.resume(previous)
+        return self._masker.feed(chunk)
+
+    def pause(self) -> Sequence[bytes | memoryview]:
+        return self._masker.pause()
+
+    def end(self) -> Sequence[bytes | memoryview]:
+        return self._masker.end()
+
+
+def _name_secrets(prepared: ChildEnvironment) -> dict[str, bytes]:
+    """The secrets that a program was given, by their variables."""
+    values = {
+        **{name: value for name, value in prepared.file_literals.items() if looks_secret(name, value)},
+        **prepared.secret_values,
+    }
+    named = respell_names(values, prepared.spellings)
+    return {name.decode(errors="backslashreplace"): value for name, value in named.items()}
 
 
 def list_forms(values: Mapping[str, bytes]) -> list[MaskedForm]:

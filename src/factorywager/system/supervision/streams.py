@@ -8,7 +8,7 @@ import sys
 import termios
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Final
+from typing import Any, Final
 
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.system.files.descriptor import is_open_for_writing
@@ -88,6 +88,26 @@ def copy_window_size(source: int, target: int) -> None:
     """Give a pseudo-terminal the size of a terminal."""
     with suppress(OSError):
         fcntl.ioctl(target, termios.TIOCSWINSZ, fcntl.ioctl(source, termios.TIOCGWINSZ, bytes(_SIZE_BYTES)))
+
+
+def is_interactive() -> bool:
+    """Whether the program has our terminal to itself. In a pipeline, a pager may set the terminal's modes."""
+    return is_foreground(0) and os.isatty(1)
+
+
+def read_terminal_modes() -> list[Any] | None:
+    """The modes of our terminal, if the program has it to itself."""
+    with suppress(termios.error):  # the terminal is gone
+        if is_interactive():
+            return termios.tcgetattr(0)
+    return None
+
+
+def restore_terminal_modes(modes: list[Any] | None) -> None:
+    """Go back to what `read_terminal_modes` has returned, unless the shell has taken the terminal."""
+    if modes is not None and is_foreground(0):
+        with suppress(termios.error):  # the terminal is gone
+            termios.tcsetattr(0, termios.TCSADRAIN, modes)
 
 
 def is_foreground(terminal: int) -> bool:
