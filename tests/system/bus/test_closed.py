@@ -72,3 +72,35 @@ def test_close_in_a_forked_child_does_not_wait_for_a_lock_held_in_the_parent(bus
 def assert_free(lock: threading.Lock) -> None:
     assert lock.acquire(blocking=False), "it would have waited"
     lock.release()
+
+
+@pytest.mark.parametrize("use", ["close", "call", "close in a child"])
+def test_a_descriptor_that_a_daemon_has_reused_is_left_alone(bus: Bus, use: str) -> None:
+    connection = BlockingBus.connect(Deadline(WAIT_TIMEOUT))
+    number = connection.fileno()
+    own, peer = socket.socketpair()
+    os.dup2(own.fileno(), number)
+
+    def close_and_write() -> None:
+        connection.close()
+        os.write(number, b"log")
+
+    with own, peer:
+        if use == "call":
+            with pytest.raises(UnavailableError):
+                connection.call([dbus.hello()], Deadline(WAIT_TIMEOUT))
+        if use == "close in a child":
+            assert status_of(fork(close_and_write)) == 0
+            connection.close()
+        else:
+            close_and_write()
+        assert peer.recv(100) == b"log"
+    os.close(number)
+
+
+def test_close_frees_the_connections_own_descriptor(bus: Bus) -> None:
+    connection = BlockingBus.connect(Deadline(WAIT_TIMEOUT))
+    number = connection.fileno()
+    connection.close()
+    with pytest.raises(OSError, match="Bad file descriptor"):
+        os.fstat(number)

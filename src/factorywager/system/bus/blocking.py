@@ -15,6 +15,7 @@ from factorywager.flow import Deadline, ReentryGuard, blocking
 from .connection import (
     NO_RESPONSE_MESSAGE,
     Bus,
+    detach_if_replaced,
     keep_socket,
     make_closed_error,
     make_disconnected_error,
@@ -136,6 +137,7 @@ class BlockingBus(Bus):
         self._end(make_closed_error())
 
     def _write(self, data: bytes, deadline: Deadline) -> None:
+        detach_if_replaced(self._socket)
         unsent: bytes | memoryview = data
         while unsent:
             try:
@@ -218,6 +220,7 @@ class BlockingBus(Bus):
         if not self.closed:
             self.closed = True
             if not self.is_inherited:  # shutdown(2) would end the parent's connection too
+                detach_if_replaced(self._socket)
                 with contextlib.suppress(OSError):
                     self._socket.shutdown(SHUT_RDWR)  # wakes a thread that polls; close alone would not
             # A thread about to poll would wait for whatever gets this descriptor's number next, so it closes it itself.
