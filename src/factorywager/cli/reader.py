@@ -88,6 +88,7 @@ _DASH_HINT: Final = "; if an argument starts with -, put -- before it"
 
 # A word that starts with a dash may have been meant for one of these arguments.
 _SECRET_ARGUMENTS: Final = frozenset({"value", "token", "password"})
+_FILE_OPTIONS: Final = ("file", "from-file", "value-file", "data-file")  # with which other tools read a value
 _MAX_ECHOED_LENGTH: Final = 24  # of an option that is repeated
 _SIMILARITY_CUTOFF: Final = 0.66  # of difflib's ratio: `--foo` is not near `--color`, and `--out` is near `--output`
 
@@ -229,6 +230,12 @@ class _OptionParser:
         from factorywager.model.suggestions import suggest_name
 
         name = word.partition("=")[0].lstrip("-")
+        if name in _FILE_OPTIONS and any(field.name == "value" for field in self._positionals):
+            from factorywager.model.shell import redirect_input
+
+            hint = f"to store a file's contents, run `{redirect_input(f'{self._program} NAME')}`"
+            raise ArgumentValueError(f"unknown option: --{name}", hint=hint)
+
         flags = [flag.lstrip("-") for flag in self._by_flag if len(flag) > 2]
         longer = (flag for flag in flags if len(name) > 2 and flag.startswith(name))
         if closest := next(longer, None) or suggest_name(name, flags, cutoff=_SIMILARITY_CUTOFF):

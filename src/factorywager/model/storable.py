@@ -31,7 +31,10 @@ def require_storable(raw: Secret) -> Secret:
                 "the value is empty; nothing was stored", hint="to delete a secret, run `fw delete NAME`"
             )
         elif not is_utf8(view):
-            hint = "encode binary data as base64 or hex first"
+            hint = (
+                'encode binary data as base64 first; with `encoding = "base64"` in factorywager.toml, '
+                "your app gets the original bytes"
+            )
             if sorted(view[:2]) == [0xFE, 0xFF]:  # the byte-order mark
                 how = "by saving it as UTF-8 in Notepad" if os.name == "nt" else "with `iconv -f UTF-16 -t UTF-8`"
                 hint = f"convert it from UTF-16, for example {how}"
