@@ -24,6 +24,7 @@ from factorywager.model import Ref
 from factorywager.system.files.descriptor import wait_readable
 from factorywager.system.processes import Command
 from factorywager.system.start import run_at_terminal
+from factorywager.system.terminal.pasted_text import restore_pasted_text
 
 from .actions import ACTIONS, ActionContext, find_suggested_command, is_interactive
 from .child_command import ChildCommand, build_fw_argv
@@ -120,9 +121,19 @@ class CommandRunnerApp(App[None]):
             if self._check_command() is not None:
                 self.query_one(CommandPanel).confirm(self._command_words, self._command_question)
         elif message.text:
-            self.start(self._command_words, message.text.encode())
+            self._start_with_value(bytearray(message.text.encode()))
         else:
             self.dismiss_command()
+
+    def _start_with_value(self, typed: bytearray) -> None:
+        try:
+            size = restore_pasted_text(memoryview(typed))
+        except ArgumentValueError as error:
+            panel = self.query_one(CommandPanel)
+            panel.add_line(f"error: {error}", Tone.URGENT)
+            panel.add_line(f"hint: {error.hint}", Tone.QUIET)
+        else:
+            self.start(self._command_words, bytes(typed[:size]))
 
     def action_confirm(self) -> None:
         """The user has answered yes."""

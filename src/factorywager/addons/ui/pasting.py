@@ -10,6 +10,8 @@ from textual.app import App
 from textual.message import Message
 from textual.widgets import Input
 
+from factorywager.system.terminal.pasted_text import awaits_end_line, is_document
+
 from .panel import PanelInput
 
 _PAUSE: Final = 0.05  # seconds without a key that end a burst, as at the prompt of `fw set`
@@ -40,6 +42,10 @@ class PasteAwareApp(App[None]):
                 asyncio.get_running_loop().call_later(_PAUSE, self.post_message, self.Paused(event))
                 return
             await self._deliver_burst()
+            # Directly, as a burst is: in the field's queue, the next Enter could overtake it.
+            if isinstance(event, events.Paste) and isinstance(self.focused, PanelInput):
+                self.focused.insert_marked(event.text)
+                return
         await super().on_event(event)
 
     async def on_paste_aware_app_paused(self, message: Paused) -> None:
@@ -76,16 +82,21 @@ def _is_text(character: str) -> bool:
 
 
 async def _enter_value(field: PanelInput, text: str) -> None:
-    """Add a burst to a hidden value. Only the newline after a single line counts as Enter."""
-    line = text[:-1]
-    is_one_line = text.endswith(_ENTER) and not any(newline in line for newline in _ENTER)
-    # A slow connection can deliver a PEM block line by line.
-    if is_one_line and not _is_open_pem(field.value + line):
-        field.insert_pasted(line)
+    """Add a burst to a hidden value, or submit the value if the burst ends with the Enter key."""
+    if _ends_with_enter(field, text):
+        field.insert_pasted(text[:-1])
         await field.action_submit()
     else:
         field.insert_pasted(text)
 
 
-def _is_open_pem(value: str) -> bool:
-    return value.startswith("-----BEGIN ") and value.count("-----BEGIN ") > value.count("-----END ")
+def _ends_with_enter(field: PanelInput, burst: str) -> bool:
+    """Tell the Enter key from a pasted newline. A slow connection can deliver a paste line by line."""
+    if not burst.endswith(_ENTER):
+        return False
+    value = memoryview((field.value + burst[:-1]).encode())
+    if field.has_marked_paste:
+        return True
+    if awaits_end_line(value):
+        return False
+    return burst in _ENTER or not is_document(value)

@@ -40,6 +40,14 @@ class Prompts:
         """A hidden answer, read into locked memory."""
         return Secret.adopt(self._ask(question, hidden=True))
 
+    def read_setting(self, question: str) -> Secret:
+        """A visible value of one line."""
+        with self._terminal(question) as terminal:
+            answer = terminal.ask_value(_format_question(question), Deadline(_PROMPT_TIMEOUT))
+        if not (answer and answer.view):
+            raise CanceledError("no value was entered")
+        return Secret.adopt(answer)
+
     def new_secret(self, question: str) -> Secret:
         """A hidden answer given twice; asked again until both agree, three times at most."""
         for _ in range(3):

@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import os
+import re
 import sys
 from contextlib import suppress
 from typing import Final
 
 from factorywager.errors import CanceledError, TooLongError
 from factorywager.flow import Deadline
-from factorywager.model.locked import MAX_INPUT_SIZE, LockedBuffer
+from factorywager.model.locked import LockedBuffer
 from factorywager.system.files.descriptor import open_terminal, read_into, wait_readable
 
 from .input_buffer import InputBuffer
 from .no_echo import NoEcho
+from .pasted_text import is_document, make_paste_error
 
 # termios(3): a terminal hands over lines of at most 4,096 bytes, newline included, and drops what is beyond
 _MAX_LINE_LENGTH = 4096
@@ -26,6 +28,10 @@ _BRACKETED_PASTE_ON, _BRACKETED_PASTE_OFF = "\x1b[?2004h", "\x1b[?2004l"
 # Seconds in which the rest of a paste follows its first line, on a terminal that does not mark pastes.  Our choice: a
 # person who has pressed Enter does not notice them.
 _PASTE_WINDOW: Final = 0.05
+# The same once the input is known to have several lines, which a slow connection delivers in pieces.  Our choice.
+_LONG_PASTE_WINDOW: Final = 0.5
+
+_NOT_NEWLINE: Final = re.compile(rb"[^\r\n]")
 
 
 class Terminal:
@@ -71,6 +77,19 @@ class Terminal:
         ) as no_echo:
             return self._read_hidden(deadline, no_echo)
 
+    def ask_value(self, question: str, deadline: Deadline) -> LockedBuffer | None:
+        """Like `ask` for a visible answer, but further lines are an error, and no answers to later questions."""
+        self.write(question)
+        try:
+            line = self._read_line(deadline)
+        except TooLongError:
+            self._discard_unread_lines(deadline, is_long=True)
+            raise
+        if line is not None and self._discard_unread_lines(deadline, is_long=is_document(line.view)):
+            line.wipe()
+            raise make_paste_error()
+        return line
+
     def ask_lines(self, question: str, deadline: Deadline) -> list[LockedBuffer]:
         """A visible line and the complete lines that are pasted with it; none at end-of-file."""
         self.write(question)
@@ -100,6 +119,7 @@ class Terminal:
         with suppress(termios.error):  # the terminal is gone
             modes = termios.tcgetattr(self._descriptor)
             if self.is_in_foreground and modes[3] & (silenced | termios.ISIG) == termios.ISIG:
+                modes[0] |= termios.ICRNL
                 modes[3] |= silenced
                 termios.tcsetattr(self._descriptor, termios.TCSAFLUSH, modes)
                 self.write("\n")
@@ -111,7 +131,7 @@ class Terminal:
         chunk = LockedBuffer(_MAX_LINE_LENGTH)
         try:
             with InputBuffer() as typed:
-                ended, more = False, 0
+                ended = has_extra_lines = False
                 while not ended:
                     size = self._read(chunk, deadline)
                     if size is None:
@@ -126,15 +146,51 @@ class Terminal:
                     while offset < size and not ended:
                         ended = typed.add(chunk.view[offset])
                         offset += 1
-                    more = size - offset
+                    has_extra_lines = _NOT_NEWLINE.search(chunk.view, offset, size) is not None
 
-                if not typed.pasted:
-                    # Read to its end, or else the shell would run the rest as commands.
-                    while more <= MAX_INPUT_SIZE and (size := self._read(chunk, Deadline(_PASTE_WINDOW))):
-                        more += size
-                return typed.finish(has_extra_lines=not typed.pasted and more > 0)
+                if typed.pasted:
+                    return typed.finish(has_extra_lines=False)
+                has_extra_lines |= self._discard_rest(deadline, is_long=has_extra_lines or typed.is_document)
+                return typed.finish(has_extra_lines)
+        except TooLongError:
+            self._discard_rest(deadline, is_long=True)
+            raise
         finally:
             chunk.wipe()
+
+    def _discard_unread_lines(self, deadline: Deadline, *, is_long: bool) -> bool:
+        """`_discard_rest` after a visible answer, where the terminal would withhold an unfinished last line."""
+        if sys.platform == "win32":
+            raise NotImplementedError
+        import termios
+
+        modes = termios.tcgetattr(self._descriptor)
+        unbuffered = [*modes[:3], modes[3] & ~termios.ICANON, *modes[4:6], [*modes[6]]]
+        unbuffered[6][termios.VMIN], unbuffered[6][termios.VTIME] = 1, 0
+        try:
+            termios.tcsetattr(self._descriptor, termios.TCSANOW, unbuffered)
+            return self._discard_rest(deadline, is_long=is_long)
+        finally:
+            with suppress(termios.error):  # the terminal is gone
+                termios.tcsetattr(self._descriptor, termios.TCSANOW, modes)
+
+    def _discard_rest(self, deadline: Deadline, *, is_long: bool) -> bool:
+        """Read a paste to its end, or else the shell would run the rest. Return whether there was more than newlines.
+
+        Args:
+            is_long: whether it is known to have several lines.
+        """
+        chunk = LockedBuffer(_MAX_LINE_LENGTH)
+        has_text = False
+        try:
+            while not deadline.passed:
+                size = self._read(chunk, Deadline(_LONG_PASTE_WINDOW if is_long or has_text else _PASTE_WINDOW))
+                if not size:
+                    break
+                has_text |= _NOT_NEWLINE.search(chunk.view, 0, size) is not None
+        finally:
+            chunk.wipe()
+        return has_text
 
     def _read_line(self, deadline: Deadline) -> LockedBuffer | None:
         buffer = LockedBuffer(_MAX_LINE_LENGTH)

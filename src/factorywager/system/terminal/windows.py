@@ -47,6 +47,13 @@ class Console:
             ArgumentValueError: several lines were pasted to a hidden question, and where they end is not known.
             KeyboardInterrupt: Ctrl-C.
         """
+        return self._ask(question, deadline, hidden=hidden, is_value=hidden)
+
+    def ask_value(self, question: str, deadline: Deadline) -> LockedBuffer | None:
+        """Like `ask` for a visible answer, but further lines are an error."""
+        return self._ask(question, deadline, hidden=False, is_value=True)
+
+    def _ask(self, question: str, deadline: Deadline, *, hidden: bool, is_value: bool) -> LockedBuffer | None:
         self._drain()  # what was typed before the question appeared is not an answer to it
         try:
             with enable_raw_input(self._input), InputBuffer() as typed:
@@ -55,7 +62,7 @@ class Console:
                 ended = Abandonable(
                     lambda: self._read(typed, hidden), deadline, "the prompt was not answered"
                 ).perform()
-                return typed.finish(has_extra_lines=self._drain() and hidden) if ended else None
+                return typed.finish(has_extra_lines=self._drain() and is_value) if ended else None
         finally:
             self.write("\n")
 
@@ -83,11 +90,10 @@ class Console:
         os.close(self._screen)
 
     def _drain(self) -> bool:
-        """Drop what was typed already; returns whether there was anything.  Wine never reports any."""
+        """Drop what was typed already; returns whether there was more than newlines.  Wine never reports any."""
         had_input = False
         while self._keys.kbhit():
-            self._keys.getwch()
-            had_input = True
+            had_input |= self._keys.getwch() not in "\r\n"
         return had_input
 
     def _read(self, typed: InputBuffer, hidden: bool) -> bool:

@@ -1,0 +1,77 @@
+"""What pasted text means at a prompt and in the terminal UI: where it may end, and what its newlines were.
+
+Text is searched and changed in place, because a copy of a secret would be outside locked memory.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from factorywager.errors import ArgumentValueError
+from factorywager.model.shell import redirect_input
+
+# The text starts with a PEM block (RFC 7468), and its last block has no END mark.
+_CUT_PEM: Final = re.compile(rb"(?s)(?=-----BEGIN )(?>.*-----BEGIN )(?!.*-----END [^\r\n]*?-----)")
+# A key on one line, with its newlines escaped, goes on after the mark.
+_BEGIN_LINE: Final = re.compile(rb"-----BEGIN [^\r\n-]*----- *(?:[\r\n]|\Z)")
+# No block has that many: the empty line after its headers is at most two pairs of CR and LF.
+_REPEATED_ENTER: Final = re.compile(rb"[\r\n]{5}\Z")
+# Several lines, or the first line of indented JSON.
+_DOCUMENT: Final = re.compile(rb"[\r\n]|\A[{\[]\Z")
+
+_NEWLINE: Final = re.compile(rb"\r\n?")
+# tmux pastes each LF as CR, so CR LF arrives as CR CR. A shell's `$(…)` removes the last LF.
+_DOUBLED_NEWLINE: Final = re.compile(rb"\r\r?")
+_ONLY_DOUBLED_NEWLINES: Final = re.compile(rb"[^\r\n]*+(?:\r\r[^\r\n]*+)++\r?")
+# PEM and JSON, which nobody writes with an empty line after each line.
+_SINGLE_SPACED: Final = re.compile(rb"(?s)[{\[]\r|.*-----BEGIN ")
+
+
+def awaits_end_line(text: memoryview) -> bool:
+    """Whether a newline after this text belongs to a PEM block, on a terminal that does not mark pastes."""
+    # The user is pressing Enter, so the rest of the block will not come.
+    if _REPEATED_ENTER.search(text):
+        return False
+    return bool(_BEGIN_LINE.match(text) and _CUT_PEM.match(text))
+
+
+def is_document(text: memoryview) -> bool:
+    """Whether this text is no ordinary one-line answer, so that more lines may follow it, even after a pause."""
+    return _DOCUMENT.search(text) is not None
+
+
+def restore_pasted_text(text: memoryview) -> int:
+    """Turn each newline that a terminal has sent into LF, and return the text's new size.
+
+    Raises:
+        ArgumentValueError: a PEM block is incomplete, or it is not certain which lines the original has.
+    """
+    if _CUT_PEM.match(text):
+        raise make_paste_error("the PEM block has no END line")
+
+    if not _ONLY_DOUBLED_NEWLINES.fullmatch(text):
+        return _replace_newlines(text, _NEWLINE)
+    if not _SINGLE_SPACED.match(text):
+        raise make_paste_error("each line is followed by an empty one, as when tmux pastes Windows newlines")
+    return _replace_newlines(text, _DOUBLED_NEWLINE)
+
+
+def make_paste_error(reason: str = "received several lines at once") -> ArgumentValueError:
+    """The error for a paste that cannot be taken as it is."""
+    hint = f"to enter a multi-line value, pipe it in: `{redirect_input('fw set NAME')}`"
+    return ArgumentValueError(f"{reason}; the input was discarded", hint=hint)
+
+
+def _replace_newlines(text: memoryview, newline: re.Pattern[bytes]) -> int:
+    size = start = 0
+    for end, next_start in [match.span() for match in newline.finditer(text)]:
+        text[size : size + end - start] = text[start:end]
+        size += end - start
+        text[size] = ord("\n")
+        size += 1
+        start = next_start
+
+    rest = text[start:]
+    text[size : size + len(rest)] = rest
+    return size + len(rest)
