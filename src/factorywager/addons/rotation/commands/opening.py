@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from factorywager.addons.rotation.drivers import ENGINES, by_hand, make
 from factorywager.addons.rotation.rotations import Rotations
 from factorywager.cli.project import current
+from factorywager.cli.secrets.declaration_rules import reject_path
 from factorywager.cli.secrets.labels import label_secret
 from factorywager.cli.secrets.naming import find_variable
 from factorywager.cli.secrets.team_changes import get_team_copy_updater
@@ -37,8 +38,8 @@ if TYPE_CHECKING:
 def open_rotations(session: Session) -> Rotations:
     """Return the rotations of the command's store. The caller closes them."""
 
-    def ask(_: Ref, question: str) -> Secret:
-        return read_secret(session, None, question)
+    def ask(ref: Ref, question: str) -> Secret:
+        return read_secret(session, None, question, partial(reject_path, session, ref))
 
     guard = session.get_cached(HostQuestion).guard
     if is_team_selected(session):
