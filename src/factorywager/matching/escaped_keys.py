@@ -8,7 +8,7 @@ from typing import Final
 # A value that was copied from JSON twice, or through a shell, has more than one backslash.
 _ESCAPED_NEWLINE: Final = re.compile(rb"\\++(?:r\\++)?n")
 _ESCAPED_BLOCK: Final = re.compile(
-    rb"-----BEGIN [A-Z0-9 ]++-----%b(?:[^-]|-(?!----))*+-----END [A-Z0-9 ]++-----" % _ESCAPED_NEWLINE.pattern
+    rb"-----BEGIN [A-Z0-9 ]++-----%b(?>[^-]|-(?!----))*+-----END [A-Z0-9 ]++-----" % _ESCAPED_NEWLINE.pattern
 )
 
 

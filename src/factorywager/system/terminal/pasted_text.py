@@ -23,7 +23,7 @@ _DOCUMENT: Final = re.compile(rb"[\r\n]|\A[{\[]\Z")
 _NEWLINE: Final = re.compile(rb"\r\n?")
 # tmux pastes each LF as CR, so CR LF arrives as CR CR. A shell's `$(…)` removes the last LF.
 _DOUBLED_NEWLINE: Final = re.compile(rb"\r\r?")
-_ONLY_DOUBLED_NEWLINES: Final = re.compile(rb"[^\r\n]*+(?:\r\r[^\r\n]*+)++\r?")
+_ONLY_DOUBLED_NEWLINES: Final = re.compile(rb"[^\r\n]*+(?>\r\r[^\r\n]*+)++\r?")
 # PEM and JSON, which nobody writes with an empty line after each line.
 _SINGLE_SPACED: Final = re.compile(rb"(?s)[{\[]\r|.*-----BEGIN ")
 
