@@ -88,6 +88,19 @@ class KeePassXC(Daemon):
         with self.raw() as raw:
             eventually(lambda: not raw.locked(), "the database is unlocked")
 
+    def add_database(self, name: str) -> str:
+        """Open a second database, whose tab becomes the active one, and return its collection."""
+        (self._home / f"{name}.kdbx").write_bytes(_exposed_database(name))
+        self.switch_to(name)
+        return self.collection.replace("/db", f"/{name}")
+
+    def switch_to(self, name: str) -> None:
+        """Activate the tab of a database, which makes it the default collection."""
+        collection = self.collection.replace("/db", f"/{name}")
+        self._window("openDatabase", "ss", (str(self._home / f"{name}.kdbx"), _PASSWORD))
+        with self.raw() as raw:
+            eventually(lambda: raw.default() == collection and not raw.locked(collection), "the database is active")
+
     def stop(self) -> None:
         if self._daemon is not None:
             self._daemon.stop(signal.SIGKILL)  # asked nicely, it may show a dialog about unsaved changes
@@ -110,8 +123,8 @@ def _is_locked(raw: RawService) -> bool | None:
 
 
 @functools.cache
-def _exposed_database() -> bytes:
-    """An empty database that says in its own custom data that its root group is a collection."""
+def _exposed_database(name: str = "db") -> bytes:
+    """An empty database that says in its own custom data that its root group is a collection; one for each name."""
     (program,) = require("keepassxc-cli")
     with tempfile.TemporaryDirectory(prefix="fw-kdbx-") as directory:
         password, twice = f"{_PASSWORD}\n", f"{_PASSWORD}\n" * 2

@@ -34,6 +34,11 @@ def find_unsafe_values(conversation: Conversation, values: Mapping[str, Secret])
     return names
 
 
+def is_passwordless(collection: str) -> bool:
+    """Whether GNOME Keyring keeps a collection in a text file."""
+    return _is_text_format(_locate_keyring_file(collection))
+
+
 def _locate_keyring_file(collection: str) -> str:
     """The file of a collection; its path has the file's name, with an underscore and two digits for odd characters."""
     name = collection.rpartition("/")[2].replace("_", "%")

@@ -38,6 +38,7 @@ class KnownPaths:
         self._paths: dict[Ref, str] = {}
         self._refs: dict[str, Ref] = {}
         self._changes: dict[str, int] = {}  # by path, the position of its latest change; the latest change is last
+        self._signal_counts: dict[str, int] = {}  # by path, of items that still exist
         self._latest = 0  # the position of the latest change
         self._oldest = 0  # changes up to this position may be forgotten
         self._router = router
@@ -81,6 +82,10 @@ class KnownPaths:
     def has_changed(self, path: str, since: int) -> bool:
         """Whether an item has changed, or may have, after this position: it need not be what it was then."""
         return since < self._oldest or self._changes.get(path, 0) > since
+
+    def is_new(self, path: str) -> bool:
+        """Whether no signal but the latest one has named this item."""
+        return self._signal_counts.get(path) == 1
 
     def changed_only(self, paths: Collection[str], since: int) -> bool:
         """Whether no items but these have changed after a position."""
@@ -144,11 +149,14 @@ class KnownPaths:
                     self._forget(ref)
                 if dbus.member(signal) == "ItemDeleted":
                     self.unidentified.discard(path)
+                    self._signal_counts.pop(path, None)
                 else:
                     self.unidentified.add(path)
+                    self._signal_counts[path] = self._signal_counts.get(path, 0) + 1
 
             if len(self._changes) > _MAX_CHANGES:
                 self._changes.clear()
+                self._signal_counts.clear()
                 self._oldest = self._latest
             if len(self.unidentified) > _MAX_UNIDENTIFIED:
                 self.unidentified.clear()
