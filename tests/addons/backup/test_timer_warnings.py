@@ -10,7 +10,9 @@ from pathlib import Path
 
 import pytest
 
+from factorywager.addons.backup import timer_warnings
 from factorywager.model.home import config_directory
+from factorywager.system.installed_timers import InstalledTimer
 from factorywager.system.timers import ScheduledCommand
 from harness.command_line import CommandLine
 
@@ -110,3 +112,27 @@ def test_launchd_agent_uses_a_calendar_interval_and_logs_errors_to_a_file() -> N
     assert agent["StartCalendarInterval"] == {"Minute": 17}
     assert "StartInterval" not in agent
     assert agent["StandardErrorPath"] == f"{os.environ['HOME']}/Library/Logs/name.log"
+
+
+@pytest.mark.linux("the XDG folders")
+@pytest.mark.long
+@pytest.mark.smoke
+def test_timer_backs_up_the_vault_in_xdg_data_home(command: CommandLine) -> None:
+    del command.env["FACTORYWAGER_HOME"]
+    command.env |= {"XDG_DATA_HOME": str(command.directory / "data"), "XDG_STATE_HOME": "relative"}
+    command.fw("set token --store vault", stdin="example-value")
+    line = command.fw("store backup backups/ --store vault --install-timer cron --to", KEY).text
+    assert "XDG_STATE_HOME" not in line
+
+    command.env = {name: command.env[name] for name in ("HOME", "PATH")}
+    command.shell(line.split(maxsplit=5)[5])
+    assert len(list((command.directory / "backups").iterdir())) == 1
+
+
+@pytest.mark.linux("the XDG folders")
+@pytest.mark.parametrize(("in_timer", "is_checked"), [(None, True), ("/data", True), ("/other", False)])
+def test_timer_is_checked_unless_its_records_are_in_another_data_home(monkeypatch, in_timer, is_checked) -> None:
+    monkeypatch.delenv("FACTORYWAGER_HOME")
+    monkeypatch.setenv("XDG_DATA_HOME", "/data")
+    timer = InstalledTimer("/", [], {"XDG_DATA_HOME": in_timer} if in_timer else {}, "")
+    assert timer_warnings._shares_records(timer) == is_checked

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from factorywager.errors import StoreError
+from factorywager.model.home import data_home
 from factorywager.model.settings import HOME
 from factorywager.records.last_backup import find_last_backup
 from factorywager.system.timers import hash_timer_name
@@ -42,9 +43,18 @@ def find_timer_warnings(now: datetime) -> Flow[list[str]]:
                 f"the daily backup to {timer.directory} is skipped while this Mac sleeps; to update its timer, run "
                 f"`{_format_reinstall(timer)}`"
             )
-        elif timer.environment.get(HOME.variable, "") == os.environ.get(HOME.variable, ""):  # which has its records
+        elif _shares_records(timer):
             warnings += _check_overdue(timer, now)
     return warnings
+
+
+def _shares_records(timer: InstalledTimer) -> bool:
+    """Whether the timer records its backups where this process looks for them."""
+    home = timer.environment.get(HOME.variable, "")
+    if home != os.environ.get(HOME.variable, ""):
+        return False
+    # A timer that sets no XDG_DATA_HOME may still get it from its scheduler.
+    return bool(home) or data_home({**os.environ, **timer.environment}) == data_home()
 
 
 def _check_overdue(timer: InstalledTimer, now: datetime) -> list[str]:
