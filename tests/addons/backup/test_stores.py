@@ -278,6 +278,19 @@ def test_a_keyring_keeps_the_date_of_a_restored_value(
     assert vault.restore(tmp_path / "copy").outcomes == {ref: RestoreOutcome.NEWER}
 
 
+@pytest.mark.external
+@pytest.mark.parametrize("own_keyring", [GnomeKeyring, pytest.param(KWallet, marks=pytest.mark.long)], indirect=True)
+def test_value_from_an_older_backup_comes_before_a_keyring_entrys_first_value(
+    own_keyring: Daemon, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (older,) = _back_up_each_day(tmp_path, monkeypatch, "older")
+    keyring = Computer(tmp_path / "keyring", SecretServiceStore())
+    with closing(keyring.operations):
+        keyring.put("token", "first", "second")
+        keyring.restore(older)
+        assert keyring.histories() == {Ref(SERVICE, "token"): ["older", "first", "second"]}
+
+
 def test_restoring_a_newer_backup_conflicts_if_an_earlier_restore_gave_the_old_value_a_new_date(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -1,7 +1,8 @@
 """Back up a store's secrets, versions and journals to one encrypted file, and restore them.
 
 `collector` reads the store, and `restorer` writes to it, with `merging` for entries that are in both. `file` encrypts
-and checks the backup. `lines` is its plaintext: lines of JSON that other programs can read::
+and checks the backup, and `saving` and `retention` keep the older ones that are still needed. `lines` is its plaintext:
+lines of JSON that other programs can read::
 
     {"factorywager-backup": 1, "store": "vault", "made": "2026-11-02T09:30:00.000000+00:00", "program": "1.4.0"}
     {"room": "rotations", "service": "ledger", "name": "journal/…", "written": "…", "value": "…"}

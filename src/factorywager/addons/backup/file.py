@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from hashlib import blake2b
 from typing import Final
 
@@ -43,8 +43,18 @@ _CHUNK_SIZE: Final = 1 << 16  # bytes that are read at once
 _OTHER_COPY_HINT: Final = "try another copy of the file, or an earlier backup"
 
 
-def write_backup(path: str, recipients: Sequence[Recipient], lines: Iterable[bytes], *, overwrite: bool) -> int:
+def write_backup(
+    path: str,
+    recipients: Sequence[Recipient],
+    lines: Iterable[bytes],
+    *,
+    overwrite: bool,
+    before_rename: Callable[[int], None] = lambda size: None,
+) -> int:
     """Write a backup, verify it by reading it back from disk, and then give it its final name.
+
+    Args:
+        before_rename: gets the size of the verified backup. If it raises, an existing file stays as it is.
 
     Returns:
         The bytes of the file.
@@ -65,9 +75,29 @@ def write_backup(path: str, recipients: Sequence[Recipient], lines: Iterable[byt
             write_all(descriptor, encryptor.finalize())
             flush_and_drop_cache(descriptor)
             _verify_written(descriptor, encryptor, written.digest(), path)
-            return os.fstat(descriptor).st_size
+            size = os.fstat(descriptor).st_size
+            before_rename(size)
+            return size
     except ConflictError:
         raise _exists_error(path) from None
+
+
+def identify_backup(path: str) -> str | None:
+    """Return a digest of a backup's header, which is random; ``None`` if the path has no readable age file."""
+    with suppress(OSError):
+        if os.path.isfile(path):
+            with open(path, "rb") as file:
+                start = file.read(_CHUNK_SIZE)
+            if start.startswith(b"age-encryption.org/"):
+                return blake2b(start, digest_size=8).hexdigest()
+    return None
+
+
+def copy_backup(path: str, target: str) -> None:
+    """Copy a backup as it is. Raises what `write_backup` does."""
+    with open_atomic(target, 0o600, _FAILURES, overwrite=True, is_encrypted=True) as copy, open(path, "rb") as file:
+        for chunk in _read_chunks(file.fileno()):
+            write_all(copy, chunk)
 
 
 def check_backup_path(path: str, *, overwrite: bool) -> None:

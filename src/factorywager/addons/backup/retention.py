@@ -2,13 +2,17 @@
 
 Backups are encrypted to keys that may not be on this computer, so the home keeps an index of each: a short hash for
 every entry.  The hash covers no value.
+
+A user who has lost a value often stores another one under its name. So each backup compares the store with the one
+before it, and lists what has been lost in a second index of that one.
 """
 
 from __future__ import annotations
 
+import math
 import os
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -18,7 +22,7 @@ from factorywager.model.paths import identify_path
 from factorywager.model.stored_format import StoredFormat
 from factorywager.records.deletions import RECORDS_DIRECTORY, hash_name, was_deleted
 from factorywager.system.files.private import make_private_directory, remove, try_remove
-from factorywager.system.files.writing import create_atomically
+from factorywager.system.files.writing import create_atomically, write_atomically
 
 from . import local_backups
 
@@ -45,17 +49,86 @@ class PruneResult(NamedTuple):
     spared: Sequence[str] = ()
 
 
+class StoreContents(NamedTuple):
+    """What a new backup has found in the store. Times are seconds since the epoch.
+
+    Attributes:
+        written: when each readable entry got its value, by `hash_entry`; infinite if that is unknown.
+        oldest: the earliest date in a keyring; 0 for other stores, and if the keyring may be older than its dates.
+    """
+
+    written: Mapping[str, float]
+    oldest: float = 0
+
+    @property
+    def newest(self) -> float:
+        """The date of a keyring's latest value; 0 if ``oldest`` is."""
+        return max(self.written.values(), default=0) if self.oldest else 0
+
+
 def hash_entry(store: str, ref: Ref, created: datetime | None) -> str:
     """Identify an entry in an index.  With ``created``, a new entry under the name of a lost one is a different one."""
     return f"{hash_name(store, ref)}-{created.timestamp() if created else 0:.6f}"
 
 
-def write_index(name: str, hashes: Iterable[str]) -> None:
-    """Record the entries of a backup.  If that fails, `prune` falls back on its size."""
+def write_index(name: str, hashes: Iterable[str], newest: float = 0) -> None:
+    """Record the entries of a backup.  If that fails, `prune` falls back on its size.
+
+    Args:
+        newest: see `StoreContents`.
+    """
     with suppress(StoreError, OSError):
         path = _locate_index(name)
         make_private_directory(os.path.dirname(path))
-        create_atomically(path, " ".join([str(FORMAT.number), *hashes, "end"]).encode())
+        write_atomically(path, " ".join([str(FORMAT.number), *hashes, "end"]).encode(), 0o600)
+        # Keyrings round dates down to seconds, and what is stored from now on must be newer than the index.
+        if 0 < newest < (now := time.time()):
+            os.utime(path, (max(newest, now - 1),) * 2)
+
+
+def remove_index(name: str) -> None:
+    """Remove all that is recorded about a backup."""
+    forget_losses(name)
+    with suppress(StoreError, OSError):
+        try_remove(_locate_index(name))
+        try_remove(_locate_mark(name))
+
+
+def record_losses(names: Sequence[str], contents: StoreContents) -> None:
+    """Record what the store has lost since the latest of its earlier backups, and forget what has come back.
+
+    Args:
+        names: those backups, the newest first.
+    """
+    for name in names:
+        recorded = _read_losses(name)
+        with suppress(StoreError, OSError):  # it has no index
+            indexed_at = os.path.getmtime(_locate_index(name))
+            lost = recorded | _find_new_losses(name, indexed_at, contents) if name == names[0] else recorded
+            # A value that is older than the backup was only out of reach, or has been restored.
+            lost = {entry for entry in lost if contents.written.get(entry, math.inf) > indexed_at}
+            if lost != recorded:
+                write_index(_name_losses(name), lost)
+
+
+def _find_new_losses(name: str, indexed_at: float, contents: StoreContents) -> set[str]:
+    index = _read_index(name) or set()
+    # A keyring that has nothing as old as the backup was reset, even if it has the same names again.
+    missing = index if contents.oldest > indexed_at else index - contents.written.keys()
+    return {entry for entry in missing if not was_deleted(entry.partition("-")[0], indexed_at)}
+
+
+def forget_losses(name: str) -> None:
+    """Call this once the store has all of a backup's values again."""
+    with suppress(StoreError, OSError):
+        try_remove(_locate_index(_name_losses(name)))
+
+
+def has_last_copy(name: str, size: int, new_size: int) -> bool:
+    """Whether a backup has a value that the one that replaces it lacks, as `record_losses` or their sizes show."""
+    if _read_index(name) is None:
+        return size > new_size * _SIZE_MARGIN
+    return bool(_read_losses(name))
 
 
 def prune(folder: str, store: str, keep: int, newest: str) -> PruneResult:
@@ -85,9 +158,7 @@ def prune(folder: str, store: str, keep: int, newest: str) -> PruneResult:
             is_needed = size > largest * _SIZE_MARGIN if index is None else _has_lost_entries(name, index, covered)
             if not is_needed:
                 remove(path)
-                with suppress(StoreError, OSError):
-                    try_remove(_locate_index(name))
-                    try_remove(_locate_mark(name))
+                remove_index(name)
                 removed.append(name)
                 continue
             spared.append(name)
@@ -101,12 +172,13 @@ def prune(folder: str, store: str, keep: int, newest: str) -> PruneResult:
 
 def _has_lost_entries(name: str, index: set[str], covered: set[str]) -> bool:
     """Whether later backups lack most of a backup's entries; or, for a while, any that no command has deleted."""
-    missing = index - covered
+    lost = _read_losses(name)
+    missing = (index - covered) | lost
     if 2 * len(missing) > len(index):
         return True
     try:
         indexed_at = os.path.getmtime(_locate_index(name))
-        if all(was_deleted(entry.partition("-")[0], indexed_at) for entry in missing):
+        if not lost and all(was_deleted(entry.partition("-")[0], indexed_at) for entry in missing):
             return False
         create_atomically(mark := _locate_mark(name), b"")
         return time.time() - os.path.getmtime(mark) < _GRACE
@@ -122,6 +194,14 @@ def _read_index(name: str) -> set[str] | None:
         if end == "end":
             return set(hashes)
     return None
+
+
+def _read_losses(name: str) -> set[str]:
+    return _read_index(_name_losses(name)) or set()
+
+
+def _name_losses(name: str) -> str:
+    return f"{name}.lost"
 
 
 def _locate_mark(name: str) -> str:

@@ -18,6 +18,7 @@ from factorywager.addons.backup.file import open_backup
 from factorywager.addons.backup.local_backups import find_newest_of_each
 from factorywager.addons.backup.merging import RestoreOutcome
 from factorywager.addons.backup.restorer import BackupRestorer
+from factorywager.addons.backup.saving import record_restore
 from factorywager.cli.history.versions import restore_version
 from factorywager.cli.intent import Intent
 from factorywager.cli.options import DryRunOptions, argument, option, optional, parse_version_number
@@ -94,6 +95,8 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
     with open_backup(path, partial(load_identities, session, path, options.key)) as backup:
         restorer.restore(backup)
         created_at = backup.head.made
+    if not restorer.failed and not options.dry_run:
+        record_restore(path)
     for ref, outcome in restorer.outcomes.items():
         if outcome not in (RestoreOutcome.RESTORED, RestoreOutcome.REPLACED):  # the vault merges a service at once
             session.changes.entries.pop((session.store, ref), None)
