@@ -14,6 +14,7 @@ from factorywager.model import Ref, Secret
 from factorywager.model.locked import LockedBuffer
 from factorywager.stores.secret_service import messages as api
 from factorywager.stores.secret_service.session_key import SessionKey
+from factorywager.stores.secret_service.write_calls import Ciphertext, create_item
 
 _PATHS = st.lists(st.from_regex(r"(/[A-Za-z0-9_]{1,9}){1,4}", fullmatch=True), max_size=70)
 _PATH = st.from_regex(r"(/[A-Za-z0-9_]{1,9}){1,4}", fullmatch=True)
@@ -42,6 +43,7 @@ def test_search_items_call_is_serialized_like_jeepney(attributes: dict[str, str]
 
 
 @pytest.mark.long
+@pytest.mark.smoke
 @given(
     collection=_PATH,
     service=_NAME,
@@ -58,7 +60,7 @@ def test_create_item_call_is_serialized_like_jeepney(
     }
     address = DBusAddress(collection, api.BUS_NAME, "org.freedesktop.Secret.Collection")
     expected = new_method_call(address, "CreateItem", "a{sv}(oayays)b", (properties, secret, True)).serialise(serial)
-    assert api.create_item(collection, Ref(service, name), api.Ciphertext(*secret)).serialise(serial) == expected
+    assert create_item(collection, Ref(service, name), Ciphertext(*secret)).serialise(serial) == expected
 
 
 @given(values=st.lists(st.binary(max_size=100), min_size=1, max_size=5))

@@ -9,11 +9,11 @@ import os
 from _weakref import ref
 from _weakrefset import WeakSet  # see `flow.forks`
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, ClassVar, Final
+from typing import TYPE_CHECKING, ClassVar
 
-from factorywager.errors import PlatformError, TooLongError, UnavailableError
+from factorywager.errors import PlatformError, UnavailableError
 from factorywager.flow import Deadline, Flow, Lock, ReentryGuard
-from factorywager.model import Ref, Secret
+from factorywager.model import Ref
 from factorywager.system.bus.connection import Bus
 from factorywager.system.bus.opening import batch_first_calls
 from factorywager.system.bus.requests import CURRENT_LOOP, BusCall, ConnectBus
@@ -37,8 +37,6 @@ if TYPE_CHECKING:
 
 # Calls sent together; half of what may be unanswered, so that others can send as well.
 _CALLS_AT_ONCE = dbus.MAX_PENDING_CALLS // 2
-
-_MAX_ARRAY_SIZE: Final = 1 << 26  # bytes (D-Bus Specification, "Marshaling")
 
 
 class KeyringConnection:
@@ -312,19 +310,3 @@ def _open_session(
         if dbus.error_name(described) is None:
             daemon = daemon.identify_by_interface(dbus.body(described, "s")[0])
     return session, key, dbus.sender(opened), daemon
-
-
-def encrypt_value(connection: KeyringConnection, value: Secret) -> api.Ciphertext:
-    """Encrypt a value for sending to the daemon."""
-    try:
-        vector, ciphertext = connection.key.encrypt(value)
-    except ValueError:  # the collector has wiped the key before a `__del__` that still writes
-        raise StaleSessionError("the session key is no longer available") from None
-    secret = api.Ciphertext(connection.session, vector, ciphertext, connection.daemon.content_type(value))
-    if len(secret.value) > _MAX_ARRAY_SIZE:
-        raise TooLongError(
-            "value too long: D-Bus allows at most 64 MiB",
-            hint="keep the data in an encrypted file and store only its key",
-            store=STORE,
-        )
-    return secret

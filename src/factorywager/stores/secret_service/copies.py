@@ -13,10 +13,10 @@ from factorywager.flow import Flow
 from factorywager.model import Ref, Secret
 
 from . import messages as api
-from .connection import encrypt_value
 from .conversation import Conversation
 from .items import SearchResult, choose_items, read_many
 from .passwordless import is_passwordless
+from .write_calls import encrypt_value, set_secret
 
 
 def find_current_items(conversation: Conversation, ref: Ref, matches: SearchResult) -> Flow[list[str]]:
@@ -47,5 +47,5 @@ def replace_copies(conversation: Conversation, copies: Sequence[str], value: Sec
         copies = [path for path in copies if not is_passwordless(api.collection_of(path))]
 
     for path in copies:
-        yield from conversation.request(api.set_secret(path, encrypt_value(connection, value)))
+        yield from conversation.request(set_secret(path, encrypt_value(connection, value)))
     yield from conversation.save(copies)

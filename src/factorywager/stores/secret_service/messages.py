@@ -18,9 +18,7 @@ from factorywager.system.bus.wire import conversation as dbus
 from factorywager.system.bus.wire.message import (
     MethodCall,
     marshal_attributes,
-    marshal_bytes,
     marshal_paths,
-    marshal_text,
 )
 from factorywager.system.bus.wire.received import UINT32, IncomingMessage, make_protocol_error
 
@@ -51,15 +49,6 @@ OWNER_CHANGED: Final = (
     "type='signal',sender='org.freedesktop.DBus',interface='org.freedesktop.DBus',"
     f"member='NameOwnerChanged',arg0='{BUS_NAME}'"
 )
-
-
-class Ciphertext(NamedTuple):
-    """An encrypted secret on the wire: the struct ``(oayays)``."""
-
-    session: str
-    iv: bytes
-    value: bytes
-    content_type: str
 
 
 EncryptedValue: TypeAlias = tuple[bytes, bytes]
@@ -150,37 +139,6 @@ def _get_secrets_template(session: str) -> MethodCall:
 @lru_cache(maxsize=4096)
 def get_secret(item: str, session: str) -> MethodCall:
     return _call(item, _ITEM, "GetSecret", "o", (session,))
-
-
-def create_item(collection: str, ref: Ref, secret: Ciphertext) -> MethodCall:
-    """Creates an entry's item, or replaces the item that has the same attributes."""
-    template = _create_item_template(collection, ref)
-    return template.with_body(template.body[: -len(_NO_SECRET)] + _marshal_secret(secret) + _TRUE)
-
-
-# the end of a body ``…(oayays)b``: the shortest secret there can be, and a truth value
-_TRUE: Final = UINT32.pack(1)
-_NO_SECRET: Final = UINT32.pack(1) + b"/\0\0\0" + bytes(16) + _TRUE
-
-
-@lru_cache(maxsize=64)
-def _create_item_template(collection: str, ref: Ref) -> MethodCall:
-    properties = {
-        f"{_ITEM}.Label": ("s", str(ref)),
-        f"{_ITEM}.Attributes": ("a{ss}", attributes(ref)),
-    }
-    body = (properties, ("/", b"", b"", ""), True)
-    return _call(collection, _COLLECTION, "CreateItem", "a{sv}(oayays)b", body)
-
-
-def _marshal_secret(secret: Ciphertext) -> bytes:
-    """A struct ``(oayays)``, little-endian, with the zeros that align a truth value behind it."""
-    session, iv, value, content_type = secret
-    return marshal_text(session) + marshal_bytes(iv) + marshal_bytes(value) + marshal_text(content_type)
-
-
-def set_secret(item: str, secret: Ciphertext) -> MethodCall:
-    return _call(item, _ITEM, "SetSecret", "(oayays)", (tuple(secret),))
 
 
 def delete_item(item: str) -> MethodCall:

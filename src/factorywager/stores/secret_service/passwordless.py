@@ -18,8 +18,8 @@ from factorywager.model.home import data_home
 from factorywager.model.ref import DOCTOR_SERVICE
 
 from . import messages as api
-from .connection import encrypt_value
 from .conversation import Conversation
+from .write_calls import create_item, encrypt_value
 
 _PROBE: Final = Ref(DOCTOR_SERVICE, "backslash")
 
@@ -60,9 +60,7 @@ def _writes_escapes(conversation: Conversation, collection: str, path: str) -> F
     """
     yield from conversation.unlock([collection])
     secret = encrypt_value(conversation.connection, Secret(b"\\"))
-    item, _ = api.parse_object_and_prompt(
-        (yield from conversation.request(api.create_item(collection, _PROBE, secret)))
-    )
+    item, _ = api.parse_object_and_prompt((yield from conversation.request(create_item(collection, _PROBE, secret))))
     try:
         with open(path, "rb") as file, mmap(file.fileno(), 0, access=ACCESS_READ) as text:
             return text.find(b"\nsecret=\\\n") < 0
