@@ -64,3 +64,8 @@ def test_lumen_s_tests_get_the_secrets_of_env_unless_its_bootstrap_chooses_a_fil
     import_files(command, {**files, **lines})
     done = command.fw("run -- sh -c", 'echo "$DB_PASSWORD"', "artisan", env={"APP_ENV": "testing"})
     assert (SECRET in done.text) == gets_password
+
+
+def test_explain_does_not_call_the_unread_file_a_profile(shop: ImportProject):
+    shop.import_files({**DECOUPLE, **BUILD})
+    assert "for the profile" not in shop.fw("project explain SECRET_KEY").unwrapped

@@ -88,3 +88,8 @@ def test_dynaconf_s_options_decide_on_its_loader_and_files(tmp_path, code, file,
 )
 def test_direnv_and_mise_are_identified_by_the_names_of_their_settings(tmp_path, file, text, titles):
     assert [reader.title for reader in find_readers(tmp_path, {file: text})] == titles
+
+
+def test_a_secret_with_two_lines_stays_because_deno_takes_the_first(shop: ImportProject):
+    write(shop, {**TOOLS["Deno"], ".env": f"API_TOKEN=first{SECRET}\nAPI_TOKEN=last{SECRET}\n"})
+    assert "API_TOKEN stays in .env: it is set on more than one line" in shop.fw("import", status=20).unwrapped

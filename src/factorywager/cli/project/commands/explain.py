@@ -210,7 +210,8 @@ def _describe_file(layout: DotenvLayout, name: str, path: str) -> str:
     if layout.is_set_by_profile(name):
         return "overridden by the profile"
     file = next(dotenv_file for dotenv_file in layout.files if dotenv_file.path == path)
-    return f"for the profile {file.mode}" if layout.is_unread(file) else "used if your dotenv loader prefers it"
+    is_profile = file.mode is not None and layout.is_unread(file)
+    return f"for the profile {file.mode}" if is_profile else "used if your dotenv loader prefers it"
 
 
 def _find_last_read(session: Session, declaration: Declaration) -> AuditEvent | None:
