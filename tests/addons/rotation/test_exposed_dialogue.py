@@ -79,3 +79,13 @@ def test_secret_redeclared_as_public_is_removed_from_the_checklist(manual: Offbo
     manual.carol.git("pull -q")
     for user in (alice, manual.carol):
         assert user.fw(f"run {PRODUCTION} -- printenv API_KEY").text.strip() == LIVE
+
+
+@pytest.mark.smoke
+def test_rotate_exposed_rejects_a_path_for_a_secret_that_is_delivered_as_a_file(manual: Offboarding) -> None:
+    folder = manual.alice.directory
+    manifest = folder / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("API_KEY = {}", 'API_KEY = { as = { file = "key.json" } }'))
+    (folder / "downloaded-key.json").write_text(NEW)
+    assert "not its path" in manual.alice.fw(REPLACE, stdin="downloaded-key.json", status=22).err
+    assert read_value(manual.alice) == LIVE

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from contextlib import closing
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from factorywager.addons.rotation.drivers import ENGINES, detect_driver
@@ -11,6 +12,7 @@ from factorywager.addons.rotation.record import UNTIL_DEPLOYED, RotationRecord
 from factorywager.addons.rotation.rotations import RotationTask
 from factorywager.addons.rotation.schedule import plan_entry
 from factorywager.cli.project import current
+from factorywager.cli.secrets.declaration_rules import reject_path
 from factorywager.cli.secrets.hints import format_entry_command, get_hint_builder
 from factorywager.cli.secrets.labels import label_secret
 from factorywager.cli.secrets.naming import resolve_for_changing
@@ -202,9 +204,10 @@ class ExposedReplacer:
         return [ref for ref, text in self.known.items() if ref not in task.refs and contains_secret(text, secrets)]
 
     def _ask_for_value(self, ref: Ref, question: str) -> Secret:
-        value = read_secret(self._session, None, question)
+        check = partial(reject_path, self._session, ref)
+        value = read_secret(self._session, None, question, check)
         while not self._accept_value(ref, value):
-            value = read_secret(self._session, None, question)
+            value = read_secret(self._session, None, question, check)
         return value
 
     def _accept_value(self, ref: Ref, value: Secret) -> bool:
