@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from factorywager.errors import CorruptError
+from factorywager.model.paths import identify_path
 
 from .source_files import read_source
 from .tasks import ALL_TASKS, Task
@@ -31,16 +32,17 @@ def read_tasks_with_includes(path: str, namespaces: Sequence[str] = ("",), paren
 
     Args:
         namespaces: the prefixes of the file's tasks, such as ``api:``, and then those of its aliases.
-        parents: the files that include it.
+        parents: the real paths of the files that include it.
     """
-    taskfile = {} if path in parents else _parse_taskfile(path, read_source(path))
+    real_path = identify_path(path)
+    taskfile = {} if real_path in parents else _parse_taskfile(path, read_source(path))
     tasks = list(_list_own_tasks(path, taskfile, namespaces))
     for name, include in _get_mapping(taskfile, "includes").items():
         options = include if isinstance(include, dict) else {"taskfile": include}
         included = locate_taskfile(os.path.join(os.path.dirname(path), str(options.get("taskfile"))))
         inner = [f"{namespaces[0]}{alias}:" for alias in (name, *_get_list(options, "aliases"))]
         is_flat = options.get("flatten") == "true"
-        tasks += read_tasks_with_includes(included, namespaces if is_flat else inner, [*parents, path])
+        tasks += read_tasks_with_includes(included, namespaces if is_flat else inner, [*parents, real_path])
     return tasks
 
 
