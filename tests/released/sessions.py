@@ -34,6 +34,7 @@ RELEASES: Final = (
     "27adeb3",
     "c83e471",
     "fa6c51c",
+    "25c82b4",
 )
 PLACES: Final = ("outside a project", "inside a project")
 

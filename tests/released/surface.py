@@ -96,6 +96,7 @@ DOCUMENTED["fea9af8"] = DOCUMENTED["3d2db7e"]
 DOCUMENTED["27adeb3"] = DOCUMENTED["fea9af8"]
 DOCUMENTED["c83e471"] = DOCUMENTED["27adeb3"]
 DOCUMENTED["fa6c51c"] = DOCUMENTED["c83e471"]
+DOCUMENTED["25c82b4"] = DOCUMENTED["fa6c51c"]
 
 _PLAIN = (type(None), bool, int, float, str)
 

@@ -35,6 +35,7 @@ GONE: dict[str, set[str]] = {
     "27adeb3": set(),
     "c83e471": set(),
     "fa6c51c": set(),
+    "25c82b4": set(),
 }
 
 # What documented parts of a document can be besides, and when.
@@ -75,6 +76,7 @@ WIDER: dict[str, set[str]] = {
     "27adeb3": set(),
     "c83e471": set(),
     "fa6c51c": set(),
+    "25c82b4": set(),
 }
 
 

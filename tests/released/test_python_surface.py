@@ -41,6 +41,7 @@ CORRECTED = {
     "27adeb3": set(),
     "c83e471": set(),
     "fa6c51c": set(),
+    "25c82b4": set(),
 }
 
 # Message texts are not promised, even as a constant or a default.

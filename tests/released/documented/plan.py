@@ -51,6 +51,7 @@ EXCLUDED_COMMANDS: Final = {
     r"^secret-tool lookup service com\.example\.tool account token$": "needs a desktop's keyring",
     r"--copy": "needs a desktop's clipboard",
     r"dbus-run-session|^docker run -it --init|^git -c credential": "does not call this program",
+    r"\bmise exec |^if has use_factorywager": "needs a project with direnv or mise",
     r"hook (powershell|nushell)": "needs PowerShell or Nushell",
     r"completion powershell": "needs PowerShell or Nushell",
     r"--mode sealed": "needs Windows or a TPM",
