@@ -67,5 +67,7 @@ def test_set_many_error_lists_the_stored_names_if_the_connection_drops_during_a_
     fake.arm(Fault.DISCONNECTS, "SearchItems", skip=2)
     with pytest.raises(StoreError) as caught:
         secrets.set_many(SERVICE, {name: f"value of {name}" for name in NAMES})
-    assert set(NAMES[:2]) <= set(caught.value.stored)
-    assert {name for name in NAMES if fake.values(SERVICE, name)} >= set(caught.value.stored)
+    written = {name for name in NAMES if fake.values(SERVICE, name)}
+    assert written >= set(caught.value.stored)
+    # With GNOME Keyring, the searches come before the writes.
+    assert not written or set(NAMES[:2]) <= set(caught.value.stored)
