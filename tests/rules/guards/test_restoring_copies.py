@@ -30,6 +30,14 @@ def test_restore_gives_the_team_s_value_that_was_in_use(team, answer, is_outdate
     assert team.alice.read("") == before
 
 
+def test_restore_gives_the_team_s_value_after_a_script_has_replaced_an_outdated_copy(team):
+    team.carol.fw("set API_KEY --store team", stdin=NEW)
+    team.alice.fw("set API_KEY", stdin=OTHER)
+    assert team.alice.read("") == OTHER
+    team.alice.fw("secret restore API_KEY")
+    assert team.alice.read("") == NEW
+
+
 def test_declined_change_leaves_an_outdated_copy_as_it_is(team):
     team.carol.fw("set API_KEY --store team", stdin=NEW)
     assert team.alice.answer("set API_KEY", OTHER, "n").status != 0
