@@ -87,6 +87,32 @@ def test_a_staging_build_gets_staging_s_secret_and_tests_get_their_own(command, 
     assert read("test", "--only", "SHOP_DB_PASSWORD") == [own_password, "test"]
 
 
+@pytest.mark.parametrize("password", ["%s", "pa\\$word%s"])
+@pytest.mark.parametrize("options", [[], ["--only", "SHOP_DB_PASSWORD"], ["--except", "SHOP_PORT"]], ids=str)
+def test_a_build_gets_those_lines_of_its_profile_that_run_does_not_set(command, password, options):
+    files = {
+        ".env": {
+            "SHOP_DB_PASSWORD": "%s",
+            "SHOP_DATABASE_URL": URL,
+            "SHOP_PORT": "3000",
+            "NODE_OPTIONS": "--trace-exit",
+        },
+        ".env.production": {
+            "SHOP_DB_PASSWORD": password,
+            "SHOP_DATABASE_URL": f"{URL}-live",
+            "SHOP_PORT": "80",
+            **_OPTIONS,
+        },
+    }
+    project = Comparison(command, ROW, Case(files))
+    before = project.read(f"{NX} build api", [])
+    command.fw("import", *files)
+    after = remove_preload(project.read(f"{NX} build api", [*_RUN, "--profile", "production", *options, "--"]))
+    if "--only" in options and "$" in password:  # `fw run` warns that Nx cuts it there
+        del before["SHOP_DATABASE_URL"], after["SHOP_DATABASE_URL"]
+    assert after == before
+
+
 def test_a_task_at_a_terminal_gets_the_preload_beside_the_line_s_options(command):
     """There, Nx starts its tasks in native code."""
     project = Comparison(command, ROW, Case({".env": {"SHOP_TOKEN": "%s", **_OPTIONS}}))

@@ -75,7 +75,7 @@ def test_a_child_without_the_secrets_does_not_get_the_hidden_preload(tmp_path: P
     assert "NODE_OPTIONS" not in _run_node(tmp_path, code, **{HIDING_VARIABLE: "1"})
 
 
-def test_only_nx_s_unloading_sees_a_chosen_variable_under_another_name(tmp_path: Path) -> None:
+def test_only_nx_s_unloading_sees_a_chosen_variable_that_is_set_under_another_name(tmp_path: Path) -> None:
     """A function of that name stands in for Nx, which tests/migration/frameworks runs."""
     (tmp_path / ".env").write_text("KEY=${FW_KEY_7F3A9C1E}\nURL=db://${KEY}\nKEY_ID=1\n")
     code = (
@@ -83,7 +83,7 @@ def test_only_nx_s_unloading_sees_a_chosen_variable_under_another_name(tmp_path:
         "function unloadDotEnvFile() { return load(); }\n"
         "console.log(JSON.stringify([load(), unloadDotEnvFile()]));"
     )
-    loaded, unloaded = json.loads(_run_node(tmp_path, code, **{CHOSEN_VARIABLE: "KEY"}))
+    loaded, unloaded = json.loads(_run_node(tmp_path, code, KEY="example", **{CHOSEN_VARIABLE: "KEY URL"}))
     assert loaded == "KEY=example\nURL=db://${KEY}\nKEY_ID=1\n"
     assert unloaded == "FW_CHOSEN_KEY=example\nURL=db://${FW_CHOSEN_KEY}\nKEY_ID=1\n"
 

@@ -10,7 +10,8 @@ from .checkout import COMMENT, DJANGO, NEXT, PYTHON, REFERENCE, Checkout
 
 
 @pytest.mark.parametrize(
-    ("files", "loader", "is_hidden"), [(REFERENCE, PYTHON, False), (REFERENCE, NEXT, True), (COMMENT, DJANGO, True)]
+    ("files", "loader", "is_hidden"),
+    [(REFERENCE, PYTHON, False), (REFERENCE, NEXT, True), (COMMENT, DJANGO, False), (COMMENT, "", True)],
 )
 def test_env_local_hides_a_reference_only_from_a_loader_that_reads_it(
     shop: Checkout, files: dict[str, str], loader: str, is_hidden: bool

@@ -14,7 +14,8 @@ const DOTENV_PATH = /(?:^|[\\/])[^\\/]*(?:env|\.vars)[^\\/]*$/i;
 
 // Taken now, because programs and test runners replace process.env.
 const values = new Map(Object.entries(process.env).filter(([name]) => IN_ENVIRONMENT.test(`\${${name}}`)));
-const { FW_CHOSEN: chosenNames, TURBO_FW_HIDE_PRELOAD: shouldHide } = process.env; // see preload.py
+const { FW_CHOSEN: chosen = "", TURBO_FW_HIDE_PRELOAD: shouldHide } = process.env; // see preload.py
+const chosenNames = chosen.split(" ").filter((name) => name in process.env); // the loader sets the others from a file
 const originals = new Map(); // each expanded line, and the line that the file has
 
 function quote(value) {
@@ -38,8 +39,8 @@ function isDotenv(path) {
 // Before a task, Nx unsets each variable that equals its line, so that the task's own files can set it.  A value from
 // a profile or --only must stay, so Nx sees that variable under another name.
 function renameChosen(data) {
-  if (!chosenNames || !new Error().stack.includes("unloadDotEnvFile")) return data;
-  return mapText(data, (text) => text.replace(new RegExp(`\\b(?:${chosenNames.replace(/ /g, "|")})\\b`, "g"), "FW_CHOSEN_$&"));
+  if (chosenNames.length === 0 || !new Error().stack.includes("unloadDotEnvFile")) return data;
+  return mapText(data, (text) => text.replace(new RegExp(`\\b(?:${chosenNames.join("|")})\\b`, "g"), "FW_CHOSEN_$&"));
 }
 
 function expand(path, data) {

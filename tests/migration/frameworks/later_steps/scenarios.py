@@ -42,6 +42,7 @@ def list_scenarios(releases: Mapping[str, Sequence[str]]) -> dict[str, Scenario]
         "edit": Scenario(Case({BASE: _LINES}), _edit),
         "select": Scenario(Case({BASE: _BUILT, **_TEST, **_PROFILES}), _select, needs_dotenv=True),
         "workspace": Scenario(Case({f"{APP}/{BASE}": {TOKEN: "%s", PORT: "3000"}}, APP), _share, needs_dotenv=True),
+        "build-url": Scenario(Case({BASE: _BUILT}), _change_part),
         "join": Scenario(layered, _join),
         "leave": Scenario(layered, _leave),
     }
@@ -74,6 +75,12 @@ def _edit(app: ProjectCopy) -> None:
     app.look(steps | dict.fromkeys(OPTIONS, "options-later"), commands=with_printenv)
 
 
+def _change_part(app: ProjectCopy) -> None:
+    app.import_files()
+    app.set_secret(PASSWORD, _WITH_DOLLAR)
+    app.look(dict.fromkeys((PASSWORD, URL), "set-dollar-part"), commands=[app.row.commands[0], PRINTENV])
+
+
 def _select(app: ProjectCopy) -> None:
     app.import_files()
     app.import_files(*_PROFILES)
@@ -101,7 +108,7 @@ def _select(app: ProjectCopy) -> None:
 
 def _share(app: ProjectCopy) -> None:
     """Two apps that start from the root. At first, only one of them has secrets."""
-    first_command = app.row.commands[:1]
+    first_command = [command for command in app.row.commands if "{fw}" not in command][:1]
     app.add_app(_WEB)
     app.write(f"{_WEB}/{BASE}", f"{NEW}=off\n{PORT}=3001\n")
     with app.work_in("."):

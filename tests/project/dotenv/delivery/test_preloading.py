@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from factorywager.errors import ConflictError
 from factorywager.project.dotenv.preload import CHOSEN_VARIABLE, HIDING_VARIABLE
 from harness.command_line import CommandLine
 
@@ -13,8 +14,8 @@ _WITH_LINE = {".env": "KEY=dev # reference\nNODE_OPTIONS=--max-old-space-size=81
 _NX = "others = ['nx.json']"
 _NX_FILES = {
     "package.json": '{"devDependencies": {"nx": "24"}}',
-    ".env": "KEY=dev # reference\nOTHER=other # reference\nURL=db://${KEY}@host\nPORT=80",
-    ".env.staging": "KEY=staging # reference",
+    ".env": "KEY=dev # reference\nOTHER=other # reference\nURL=db://${KEY}@host\nPORT=80\nNODE_OPTIONS=--inspect",
+    ".env.staging": "KEY=staging # reference\nNODE_OPTIONS=--trace-exit",
     ".env.production": "KEY=live # reference",
 }
 
@@ -91,6 +92,23 @@ def test_a_command_without_nx_gets_a_secret_with_a_dollar(shop: Checkout, value:
     delivered = shop.deliver("printenv KEY")
     assert delivered.variables["KEY"] == value
     delivered.assert_messages()
+
+
+def test_nx_gets_no_plain_variable_whose_dollar_it_would_expand_in_a_url(shop: Checkout) -> None:
+    shop.add({".env": "KEY=Zk39$xQp7 # reference\nURL=db://${KEY}@host"}, "dotenv-expand", toml=_NX)
+    variables = shop.deliver("nx serve api").variables
+    assert "KEY" not in variables
+    assert variables[".env:KEY"] == "Zk39\\$xQp7"
+
+
+@pytest.mark.parametrize(("entry", "option"), [("shop/key", ""), ("shop/production/key", " --profile production")])
+def test_run_rejects_an_escape_that_nx_would_remove(shop: Checkout, entry: str, option: str) -> None:
+    files = {".env": "KEY=dev # reference", "package.json": _NX_FILES["package.json"]}
+    shop.add(files | ({".env.production": "KEY=live # reference"} if option else {}), "dotenv-expand", toml=_NX)
+    shop.store(entry, "Zk39\\$xQp7")
+    with pytest.raises(ConflictError) as caught:
+        shop.deliver("nx serve api")
+    assert f"set KEY{option}`" in caught.value.hint
 
 
 def test_next_beside_nx_gets_no_plain_variable_that_it_would_cut(shop: Checkout) -> None:

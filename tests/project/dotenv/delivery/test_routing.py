@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from factorywager.errors import ConflictError
+from factorywager.project.dotenv.checks.hiding import find_hiding_line
 
 from ..checkout import COMMENT, DJANGO, NEXT, NODE, PRODUCTION, PYTHON, REFERENCE, TEST_DEFAULT, TEST_FILE, Checkout
 
@@ -410,6 +411,7 @@ def test_run_in_a_new_worktree_overrides_a_dotenv_placeholder_without_a_warning(
     [
         ({}, "python app.py", True),
         ({"settings.py": "env.read_env('.env.local')"}, "python app.py", False),
+        ({"settings.py": 'env.read_env(f".env.{stage}")'}, "python app.py", False),
         ({}, "ENV_FILE=.env.local python app.py", False),
     ],
 )
@@ -420,3 +422,4 @@ def test_a_later_env_local_wins_only_if_something_may_load_it(
     delivered = shop.deliver(command)
     assert ("KEY" in delivered.variables) == is_passed
     assert ".env.local" in str(delivered.messages)
+    assert (find_hiding_line(shop.open(), "KEY") is None) == (not files)

@@ -51,6 +51,7 @@ def build_preload_variables(
 def _list_chosen_names(request: DeliveryRequest, layout: DotenvLayout) -> list[str]:
     """Return the variables of the base files that ``--only`` names, or that have a value of the selected profile."""
     names = dict.fromkeys(name for file in layout.imported if file.mode is None for name in file.lines)
+    names.pop(NODE_OPTIONS, None)  # it is set for the preload, and not to a profile's value
     chosen = []
     for name in names:
         if name in request.requested or any(map(layout.is_set_by_profile, collect_dependencies(layout, [name]))):

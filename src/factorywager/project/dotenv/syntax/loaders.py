@@ -6,7 +6,7 @@ dotenvy only through uv.  tests/migration/frameworks runs the tools that count a
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from factorywager.model.named_tuple import NamedTuple
@@ -214,11 +214,6 @@ def escape_for_loaders(value: str, loaders: Iterable[DotenvLoader]) -> str | Non
 def is_expanded_again(loaders: Iterable[DotenvLoader], value: str) -> bool:
     """Whether a loader alters a value from the environment, if one of its files has a line for the variable."""
     return "$" in value and any(loader.reexpands for loader in loaders)
-
-
-def keeps_plain_variables(loaders: Sequence[DotenvLoader]) -> bool:
-    """Whether the only loader is Nx or Parcel, which expand a ``$`` in their files, but not in a variable."""
-    return len(loaders) == 1 and loaders[0].is_isolated
 
 
 def _escape_for_loader(value: str, loader: DotenvLoader) -> str | None:
