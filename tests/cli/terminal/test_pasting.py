@@ -41,8 +41,11 @@ _VALUES = {
     "json": json.dumps(_ACCOUNT),
     "indented-json": json.dumps(_ACCOUNT, indent=2) + "\n",
     "lines": "one made-up\n\ntwo\nthree",
+    "paragraphs": "line1abc\n\nline2abc\n",
+    "unended-paragraphs": "line1abc\n\nline2abc",
+    "spaced-paragraphs": "line1abc\n\nline2abc\n\n",
 }
-# Most terminals send CR for LF, and so tmux sends CR CR for CR LF.
+# Most terminals send CR for LF, and so tmux sends CR CR for CR LF, as it does before an empty line.
 _NEWLINES = {"LF": "\n", "CRLF": "\r\n", "CR": "\r", "CRCR": "\r\r"}
 # The questions that ask for a value: the command, and the variable's declaration.
 _QUESTIONS = {
@@ -57,7 +60,8 @@ _QUICK = {
     ("set", "key", "CRLF", True),
     ("set", "key", "CRCR", False),
     ("set", "token-line", "CRLF", False),
-    ("set", "lines", "CRCR", True),
+    ("set", "token-line", "CRCR", True),
+    ("set", "paragraphs", "CR", True),
     ("set", "cut-key", "CR", True),
     ("setup", "chain", "CR", False),
     ("setting", "lines", "CR", False),
@@ -79,14 +83,14 @@ def _list_cases():
         )
 
 
-def _is_rejected(question: str, value: str, newline: str, is_bracketed: bool) -> bool:
+def _is_rejected(question: str, value: str, is_bracketed: bool) -> bool:
     if value.startswith("cut"):
         return True
     has_lines = "\n" in _VALUES[value].rstrip()
     if question == "setting":
         return has_lines
-    if is_bracketed or question == "ui":  # the empty lines could be the user's own
-        return newline == "CRCR" and value in ("token-line", "lines")
+    if is_bracketed or question == "ui":
+        return False
     return has_lines and value not in ("key", "unended-key", "key-with-header")
 
 
@@ -123,6 +127,8 @@ def _finish(terminal: Terminal) -> None:
 def test_a_paste_is_stored_as_from_a_pipe_or_rejected(command, question, value, newline, is_bracketed):
     text = _VALUES[value]
     pasted = text.replace("\n", _NEWLINES[newline])
+    if newline == "CRCR" and value.endswith(("lines", "paragraphs")):
+        text = text.replace("\n", "\n\n")  # the empty lines could be the user's own
     terminal = _start(command, question)
 
     if is_bracketed:
@@ -140,7 +146,7 @@ def test_a_paste_is_stored_as_from_a_pipe_or_rejected(command, question, value, 
         terminal.type("q")
     _finish(terminal)
 
-    assert (outcome == "discarded") == _is_rejected(question, value, newline, is_bracketed)
+    assert (outcome == "discarded") == _is_rejected(question, value, is_bracketed)
     stored = command.fw("get -n FIRST", status=None).text  # there is none after a rejection
     if outcome == "discarded":
         assert stored == ("before" if question == "ui" else "")

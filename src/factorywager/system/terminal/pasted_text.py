@@ -24,8 +24,8 @@ _NEWLINE: Final = re.compile(rb"\r\n?")
 # tmux pastes each LF as CR, so CR LF arrives as CR CR. A shell's `$(…)` removes the last LF.
 _DOUBLED_NEWLINE: Final = re.compile(rb"\r\r?")
 _ONLY_DOUBLED_NEWLINES: Final = re.compile(rb"[^\r\n]*+(?>\r\r[^\r\n]*+)++\r?")
-# PEM and JSON, which nobody writes with an empty line after each line.
-_SINGLE_SPACED: Final = re.compile(rb"(?s)[{\[]\r|.*-----BEGIN ")
+# JSON, PEM and a single line, which nobody means with an empty line after each line. Other text may have paragraphs.
+_SINGLE_SPACED: Final = re.compile(rb"(?s)[{\[]\r|.*-----BEGIN |[^\r]*+\r\r\Z")
 
 
 def awaits_end_line(text: memoryview) -> bool:
@@ -45,16 +45,14 @@ def restore_pasted_text(text: memoryview) -> int:
     """Turn each newline that a terminal has sent into LF, and return the text's new size.
 
     Raises:
-        ArgumentValueError: a PEM block is incomplete, or it is not certain which lines the original has.
+        ArgumentValueError: a PEM block is incomplete.
     """
     if _CUT_PEM.match(text):
         raise make_paste_error("the PEM block has no END line")
 
-    if not _ONLY_DOUBLED_NEWLINES.fullmatch(text):
-        return _replace_newlines(text, _NEWLINE)
-    if not _SINGLE_SPACED.match(text):
-        raise make_paste_error("each line is followed by an empty one, as when tmux pastes Windows newlines")
-    return _replace_newlines(text, _DOUBLED_NEWLINE)
+    if _ONLY_DOUBLED_NEWLINES.fullmatch(text) and _SINGLE_SPACED.match(text):
+        return _replace_newlines(text, _DOUBLED_NEWLINE)
+    return _replace_newlines(text, _NEWLINE)
 
 
 def make_paste_error(reason: str = "received several lines at once") -> ArgumentValueError:
