@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager import Secrets
-from factorywager.errors import StoreError
+from factorywager import Secret, Secrets
+from factorywager.errors import CanceledError, PlatformError
 from harness.bun import Bun
 from harness.servers.keepassxc import KeePassXC
 from harness.servers.raw_service import bun_attributes
@@ -62,9 +62,20 @@ def test_bun_reads_a_value_with_a_placeholder(bus, secrets):
     assert Bun(bus.env).get(SERVICE, "url") == value
 
 
-def test_rejected_field_reference_leaves_the_stored_value(secrets):
+@pytest.mark.smoke
+def test_field_reference_is_refused_without_a_change_and_near_misses_are_stored(keepassxc, secrets):
     secrets.set(SERVICE, "token", "one")
-    for value in ("{REF:P@T:token}", "{url}{REF:P@T:token}"):
-        with pytest.raises(StoreError):
-            secrets.set(SERVICE, "token", value)
-        assert secrets.get(SERVICE, "token") == "one"
+    for value in (b"p{REF:P@I:1}x", b"{url}{ref:u@o:a\nb}", b"\xff{REF:P@T:token}"):
+        with pytest.raises(PlatformError, match="field references"):
+            secrets.set(SERVICE, "token", Secret(value))
+        with pytest.raises(CanceledError, match="field references"):
+            secrets.set(SERVICE, "new", Secret(value))
+    with pytest.raises(CanceledError, match="field references"):
+        secrets.set(SERVICE, "{REF:P@I:1}", "one")
+    assert secrets.get(SERVICE, "token") == "one"
+
+    with keepassxc.raw() as raw:
+        (item,) = raw.search({"service": SERVICE})
+        for value in (b"{REF:P@I:}", b"{REF:O@I:1}", b"{REF:P@X:1}", b"{REF:P@I:1"):
+            secrets.set(SERVICE, "token", Secret(value))
+            assert raw.secret(item)[2] == value

@@ -29,12 +29,14 @@ _BYTES: Final = "application/octet-stream"
 _MAX_ARRAY_SIZE: Final = 1 << 26  # bytes (D-Bus Specification, "Marshaling")
 
 # What KeePassXC replaces when it returns a text: `Entry::placeholderType` in 2.7.4, and the four that later versions
-# add. It rejects a field reference, `{REF:…}`, as text and as bytes.
+# add.
 _PLACEHOLDER: Final = (
     rb"(?i)\{(?:(?-i:S:)|T-CONV:|T-REPLACE-RX:|(?:TITLE|USERNAME|PASSWORD|NOTES|TOTP|TIMEOTP|UUID|DB_DIR|URL"
     rb"|URL:(?:RMVSCM|WITHOUTSCHEME|SCM|SCHEME|HOST|PORT|PATH|QUERY|FRAGMENT|USERINFO|USERNAME|PASSWORD)"
     rb"|DT_(?:UTC_)?(?:SIMPLE|YEAR|MONTH|DAY|HOUR|MINUTE|SECOND))\})"
 )
+# `EntryAttributes::matchReference` in KeePassXC.
+_FIELD_REFERENCE: Final = rb"(?i)\{REF:[TUPANI]@[TUPANIO]:[^}]+\}"
 
 _ITEM: Final = "org.freedesktop.Secret.Item"
 _LABEL_KEY: Final = marshal_body("sg", (f"{_ITEM}.Label", "s"))
@@ -81,6 +83,14 @@ def _choose_content_type(daemon: KeyringDaemon, value: Secret) -> str:
             if re.search(_PLACEHOLDER, view):
                 return _BYTES
     return _TEXT
+
+
+def has_field_reference(ref: Ref, value: Secret) -> bool:
+    """Whether KeePassXC rejects an entry, because its label or its value could refer to another entry's field."""
+    import re
+
+    with value.bytes as view:
+        return any(re.search(_FIELD_REFERENCE, text) for text in (str(ref).encode(), view))
 
 
 def create_item(collection: str, ref: Ref, secret: Ciphertext) -> MethodCall:
