@@ -45,6 +45,16 @@ def vault(monkeypatch):
     monkeypatch.setenv("FACTORYWAGER_STORE", "vault")
 
 
+@pytest.fixture(params=["secret-service", "vault"])
+def reset_store(request, monkeypatch):
+    """Select a store, and return a function that empties it without a command."""
+    if request.param == "secret-service":
+        daemon = request.getfixturevalue("daemon")
+        return lambda: reset(daemon)
+    request.getfixturevalue("vault")
+    return lambda: [lose(name) for name in _NAMES]
+
+
 @pytest.fixture(params=["b/ --keep 1", "b/n.age --force"], ids=["keep", "force"])
 def nightly(request):
     """The arguments of a backup that replaces the previous one."""
@@ -205,12 +215,92 @@ def test_forced_backup_keeps_a_much_larger_one_that_has_no_index(vault, is_lost,
     assert len(list_backups()) == count
 
 
+@pytest.mark.parametrize("is_reset", [True, False])
+def test_forced_backup_keeps_one_without_an_index_only_if_the_whole_store_is_newer(reset_store, is_reset):
+    Path("b").mkdir()
+    store("old")
+    back_up("b/n.age")
+    shutil.rmtree(Path(os.environ["FACTORYWAGER_HOME"], "backups/indexes"))
+    if is_reset:
+        os.utime("b/n.age", (time.time() - 86_400,) * 2)
+        reset_store()
+    store("new")
+
+    assert ("kept" in back_up("b/n.age --force").err) == is_reset
+    assert len(list_backups()) == 1 + is_reset
+
+
+def replace_after_reset(reset_store):
+    """Return the backup that has the old values."""
+    store("old")
+    good = back_up_yesterday("b/ --keep 2")
+    reset_store()
+    store("other")
+    back_up("b/ --keep 2")
+    assert "kept" in back_up("b/ --keep 2").err
+    return list_backups()[good]
+
+
+def test_warnings_name_the_kept_backup_until_it_is_restored(reset_store):
+    kept = replace_after_reset(reset_store)
+    assert str(kept) in fw("store restore b --key key").err
+
+    fw("store restore", str(kept), "--key", "key", status=None)  # the dates may be equal
+    assert str(kept) not in fw("store restore b --key key").err
+    for name in _NAMES:
+        fw("secret restore", name)
+        assert fw("get", name).text == "old\n"
+    for _ in range(3):
+        assert "kept" not in back_up("b/ --keep 2").err
+    assert len(list_backups()) == 2
+
+
+def test_backup_stays_after_it_is_restored_to_another_store(daemon):
+    kept = replace_after_reset(lambda: reset(daemon))
+    fw("store restore", str(kept), "--key", "key", "--store", "vault")
+    assert str(kept) in back_up("b/ --keep 2").err
+
+
+def test_restored_backup_stays_if_the_vault_loses_its_values_again(vault):
+    kept = replace_after_reset(lambda: [lose(name) for name in _NAMES])
+    fw("store restore", str(kept), "--key", "key")
+    for name in _NAMES:
+        lose(name)
+    store("third")
+    assert str(kept) in back_up("b/ --keep 1").err
+
+
+def test_restore_names_the_commands_that_bring_back_an_older_value(vault):
+    store("old")
+    back_up("n.age")
+    assert "secret restore" not in fw("store restore n.age --key key").err
+    store("new", _NAMES[:1])
+
+    note = " ".join(fw("store restore n.age --key key").err.split())
+    *_, history, _, restore, _ = note.split("`")
+    version = fw(history.removeprefix("fw "), "--json").json()[0]["version"]
+    fw(restore.removeprefix("fw ").replace("VERSION", str(version)))
+    assert fw("get", _NAMES[0]).text == "old\n"
+
+
+@pytest.mark.parametrize("count", [2, 3])
+def test_secret_that_another_program_has_deleted_gets_its_latest_previous_version(daemon, count):
+    for number in range(1, count + 1):
+        store(f"v{number}", ["token"])
+    with daemon.raw() as raw:
+        (item,) = raw.search(bun_attributes(SERVICE, "token"))
+        raw.delete(item)
+
+    fw("secret restore token")
+    assert fw("get token").text == f"v{count - 1}\n"
+
+
 @pytest.mark.parametrize(("oldest", "is_lost"), [(999, False), (1000, True)])
 def test_reset_is_noticed_in_the_same_second_as_the_backup(monkeypatch, oldest, is_lost):
     monkeypatch.setattr(time, "time", lambda: 1000.1)
     retention.write_index("backup", ["entry"], newest=999)
     retention.record_losses(["backup"], retention.StoreContents({"entry": 1000}, oldest))
-    assert retention.has_last_copy("backup", size=1, new_size=1) == is_lost
+    assert retention.has_losses("backup") == is_lost
 
 
 @pytest.mark.long

@@ -54,20 +54,19 @@ class StoreContents(NamedTuple):
 
     Attributes:
         written: when each readable entry got its value, by `hash_entry`; infinite if that is unknown.
-        oldest: the earliest date in a keyring; 0 for other stores, and if the keyring may be older than its dates.
+        oldest: the earliest date in a keyring or a vault; 0 for other stores, and if it may be older than its dates.
+        newest: the date of a keyring's latest value; 0 for other stores, and if ``oldest`` is.
     """
 
     written: Mapping[str, float]
     oldest: float = 0
-
-    @property
-    def newest(self) -> float:
-        """The date of a keyring's latest value; 0 if ``oldest`` is."""
-        return max(self.written.values(), default=0) if self.oldest else 0
+    newest: float = 0
 
 
 def hash_entry(store: str, ref: Ref, created: datetime | None) -> str:
-    """Identify an entry in an index.  With ``created``, a new entry under the name of a lost one is a different one."""
+    """Identify an entry in an index.  In a vault, a new entry under the name of a lost one is a different one."""
+    if store != "vault":  # other stores may give an entry a new creation date with each value
+        created = None
     return f"{hash_name(store, ref)}-{created.timestamp() if created else 0:.6f}"
 
 
@@ -88,8 +87,8 @@ def write_index(name: str, hashes: Iterable[str], newest: float = 0) -> None:
 
 def remove_index(name: str) -> None:
     """Remove all that is recorded about a backup."""
-    forget_losses(name)
     with suppress(StoreError, OSError):
+        try_remove(_locate_index(_name_losses(name)))
         try_remove(_locate_index(name))
         try_remove(_locate_mark(name))
 
@@ -100,11 +99,16 @@ def record_losses(names: Sequence[str], contents: StoreContents) -> None:
     Args:
         names: those backups, the newest first.
     """
+    latest_at = math.inf
     for name in names:
         recorded = _read_losses(name)
         with suppress(StoreError, OSError):  # it has no index
             indexed_at = os.path.getmtime(_locate_index(name))
-            lost = recorded | _find_new_losses(name, indexed_at, contents) if name == names[0] else recorded
+            if name == names[0]:
+                latest_at = indexed_at
+
+            # An older backup has a later index if it has been restored since, and then no other has its values.
+            lost = recorded | _find_new_losses(name, indexed_at, contents) if indexed_at >= latest_at else recorded
             # A value that is older than the backup was only out of reach, or has been restored.
             lost = {entry for entry in lost if contents.written.get(entry, math.inf) > indexed_at}
             if lost != recorded:
@@ -113,22 +117,42 @@ def record_losses(names: Sequence[str], contents: StoreContents) -> None:
 
 def _find_new_losses(name: str, indexed_at: float, contents: StoreContents) -> set[str]:
     index = _read_index(name) or set()
-    # A keyring that has nothing as old as the backup was reset, even if it has the same names again.
+    # A store that has nothing as old as the backup was reset, even if it has the same names again.
     missing = index if contents.oldest > indexed_at else index - contents.written.keys()
-    return {entry for entry in missing if not was_deleted(entry.partition("-")[0], indexed_at)}
+    return {entry for entry in missing if not was_deleted(_get_name_hash(entry), indexed_at)}
 
 
-def forget_losses(name: str) -> None:
-    """Call this once the store has all of a backup's values again."""
-    with suppress(StoreError, OSError):
-        try_remove(_locate_index(_name_losses(name)))
+def record_restore(name: str, restored: Iterable[str]) -> None:
+    """Index a backup anew, because the store has all of its values again.
+
+    Args:
+        restored: the hashes of the entries that have those values now. Later backups will list these.
+    """
+    by_name = {_get_name_hash(entry): entry for entry in restored}
+    index = _read_index(name) or set()
+    # A trial in another store brings nothing back.
+    if index and all(_get_name_hash(entry) in by_name for entry in index):
+        remove_index(name)
+        write_index(name, by_name.values())
 
 
-def has_last_copy(name: str, size: int, new_size: int) -> bool:
-    """Whether a backup has a value that the one that replaces it lacks, as `record_losses` or their sizes show."""
-    if _read_index(name) is None:
-        return size > new_size * _SIZE_MARGIN
+def _get_name_hash(entry: str) -> str:
+    return entry.partition("-")[0]
+
+
+def has_losses(name: str) -> bool:
+    """Whether `record_losses` has found a value in a backup that the store has lost."""
     return bool(_read_losses(name))
+
+
+def has_last_copy(name: str, path: str, new_size: int, contents: StoreContents) -> bool:
+    """Whether a backup has a value that the one that replaces it lacks."""
+    if _read_index(name) is not None:
+        return has_losses(name)
+
+    file = os.stat(path)
+    was_reset = contents.oldest > file.st_mtime
+    return was_reset or file.st_size > new_size * _SIZE_MARGIN
 
 
 def prune(folder: str, store: str, keep: int, newest: str) -> PruneResult:
@@ -178,7 +202,7 @@ def _has_lost_entries(name: str, index: set[str], covered: set[str]) -> bool:
         return True
     try:
         indexed_at = os.path.getmtime(_locate_index(name))
-        if not lost and all(was_deleted(entry.partition("-")[0], indexed_at) for entry in missing):
+        if not lost and all(was_deleted(_get_name_hash(entry), indexed_at) for entry in missing):
             return False
         create_atomically(mark := _locate_mark(name), b"")
         return time.time() - os.path.getmtime(mark) < _GRACE

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from factorywager.errors import CorruptError
+from factorywager.errors import CorruptError, StoreError
+from factorywager.model.paths import identify_path
 from factorywager.model.plurals import join_first
 
 from . import local_backups, retention
@@ -61,7 +63,7 @@ def save_as_file(
             )
 
         # Other programs delete entries on purpose too, so a nightly script must still get its backup.
-        if retention.has_last_copy(replaced, os.path.getsize(path), size):
+        if retention.has_last_copy(replaced, path, size, collector.contents):
             stem, extension = os.path.splitext(path)
             copy = f"{stem}.kept-{replaced}{extension}"
             copy_backup(path, copy)
@@ -74,7 +76,19 @@ def save_as_file(
     return size, copy
 
 
-def record_restore(path: str) -> None:
-    """Record that the store has all of a backup's values again."""
+def record_restore(path: str, store: str, restored: Sequence[str]) -> None:
+    """Record that a store has all of a backup's values again. See `retention.record_restore`."""
     for name in filter(None, (os.path.basename(path), identify_backup(path))):
-        retention.forget_losses(name)
+        retention.record_restore(name, restored)
+
+    folder, name = os.path.split(identify_path(path))
+    if local_backups.find_spared(store) == os.path.join(folder, name):
+        with suppress(StoreError, OSError):
+            local_backups.record_spared(store, folder, None)
+
+
+def list_backups_with_losses(folder: str, store: str) -> list[str]:
+    """Return the paths of a folder's backups that are known to have a value that the store has lost."""
+    spared = local_backups.find_spared(store)
+    paths = [os.path.join(folder, name) for name in sorted(os.listdir(folder))]
+    return [path for path in paths if retention.has_losses(os.path.basename(path)) or identify_path(path) == spared]

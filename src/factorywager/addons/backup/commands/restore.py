@@ -18,7 +18,7 @@ from factorywager.addons.backup.file import open_backup
 from factorywager.addons.backup.local_backups import find_newest_of_each
 from factorywager.addons.backup.merging import RestoreOutcome
 from factorywager.addons.backup.restorer import BackupRestorer
-from factorywager.addons.backup.saving import record_restore
+from factorywager.addons.backup.saving import list_backups_with_losses, record_restore
 from factorywager.cli.history.versions import restore_version
 from factorywager.cli.intent import Intent
 from factorywager.cli.options import DryRunOptions, argument, option, optional, parse_version_number
@@ -96,7 +96,9 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
         restorer.restore(backup)
         created_at = backup.head.made
     if not restorer.failed and not options.dry_run:
-        record_restore(path)
+        record_restore(path, session.store, restorer.hashes)
+    if path != options.name:
+        _warn_of_other_backups(session, options.name, path)
     for ref, outcome in restorer.outcomes.items():
         if outcome not in (RestoreOutcome.RESTORED, RestoreOutcome.REPLACED):  # the vault merges a service at once
             session.changes.entries.pop((session.store, ref), None)
@@ -122,6 +124,7 @@ def run(session: Session, options: Options) -> Result[RestoreResult | BackupRest
     rows = _build_rows(session, restorer)
     changed = counts[RestoreOutcome.RESTORED] + counts[RestoreOutcome.REPLACED]
     notes = [f"{counts[RestoreOutcome.SAME]} already matched the backup."] if counts[RestoreOutcome.SAME] else []
+    notes += _describe_kept_values(session, restorer)
     notes += _describe_protection(session, restorer)
     if restorer.outcomes.get(IDENTITY_REF) in (RestoreOutcome.NEWER, RestoreOutcome.CONFLICT):
         delete = format_entry_command(session, "delete", IDENTITY_REF, "--internal", "--yes")
@@ -162,6 +165,26 @@ def _choose_backup(session: Session, folder: str) -> str:
 
     session.output.note(f"Using the newest backup, {paths[0]}.")
     return paths[0]
+
+
+def _warn_of_other_backups(session: Session, folder: str, newest: str) -> None:
+    for path in list_backups_with_losses(folder, session.store):
+        if path != newest:
+            session.output.warning(
+                f"{path} contains secrets that newer backups do not; restore it too with `fw store restore`"
+            )
+
+
+def _describe_kept_values(session: Session, restorer: BackupRestorer) -> list[str]:
+    """After a loss, the newer value may only be a substitute, such as a key that a program has generated again."""
+    kept = [ref for ref, outcome in restorer.outcomes.items() if outcome is RestoreOutcome.NEWER]
+    ref = min((ref for ref in kept if ref != IDENTITY_REF), default=None)
+    if ref is None or not restorer.takes_history:
+        return []
+
+    history = format_entry_command(session, "secret history", ref)
+    restore = format_entry_command(session, "secret restore", ref, "VERSION")
+    return [f"To use a value from the backup instead, find its version and restore it: `{history}`, then `{restore}`."]
 
 
 def _describe_protection(session: Session, restorer: BackupRestorer) -> list[str]:
