@@ -21,7 +21,6 @@ if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
     from factorywager.project.dotenv.request import DeliveryRequest
-    from factorywager.project.dotenv.syntax.lines import DotenvLine
     from factorywager.project.resolver import Resolver
 
 
@@ -35,7 +34,6 @@ class StartHookDelivery(DotenvDelivery):
                 request.mention(text)
 
         super().__init__(resolver, request._replace(mention=mention))
-        self._referenced: dict[str, str] = {}  # by the reference's variable, before it is encoded for a loader
         self._replacements: dict[str, set[str]] = {}
 
     def compute_variables(self, values: Mapping[str, str]) -> Flow[None]:
@@ -65,13 +63,6 @@ class StartHookDelivery(DotenvDelivery):
             # A setting that an outer `fw` has set would otherwise be removed.
             candidates = {name: layout for name, layout in candidates.items() if name not in left or name in os.environ}
         return super()._choose_settings(candidates, secrets, kept)
-
-    def _set_reference(
-        self, layout: DotenvLayout, file: DotenvFile, line: DotenvLine, value: str | None, plain: dict[str, str]
-    ) -> None:
-        super()._set_reference(layout, file, line, value, plain)
-        if value is not None:
-            self._referenced[line.text] = value
 
     def _replace_stale(self, layout: DotenvLayout, values: Mapping[str, str], plain: dict[str, str]) -> None:
         environment = self._request.environment
@@ -105,7 +96,7 @@ class StartHookDelivery(DotenvDelivery):
             if line is None or line.form != "reference":
                 continue
             if text == f"${{{line.text}}}" or (not text and file.mode is not None and self._was_read(layout, file)):
-                return self._referenced.get(line.text)
+                return self._references.values.get(line.text)
         return None
 
     def _was_read(self, layout: DotenvLayout, file: DotenvFile) -> bool:
