@@ -211,8 +211,11 @@ class ProjectCopy(Comparison):
         return self._earlier_starts[key]
 
     def _replace_stand_ins(self, value: str | None) -> str | None:
+        if value is None:
+            return None
+        value = str(value)  # Dynaconf makes a number of a port
         for text, real in self._stand_ins.items():
-            value = value and value.replace(text, real)
+            value = value.replace(text, real)
         return value
 
     def _allow_direnv(self) -> None:

@@ -19,7 +19,7 @@ from migration.frameworks.rows import ROWS
 from .production import add_nx_build
 from .project_copy import PRINTENV
 from .scenarios import Scenario, list_scenarios
-from .verdicts import FAILS, SILENT, RowRun
+from .verdicts import FAILS, SILENT, WARNED, Difference, RowRun
 
 pytestmark = [pytest.mark.long, pytest.mark.release]
 
@@ -67,6 +67,16 @@ def _remove_options(scenario: Scenario) -> Scenario:
     return scenario._replace(case=Case(files, scenario.case.folder))
 
 
+def _is_traded(name: str, regression: Difference) -> bool:
+    """Whether two right results exclude each other here, and the one that is lost has its warning.
+
+    The releases did not see Deno's bare ``--env-file``, and so stored a secret with ``#`` wrongly. As with any loader,
+    a later ``.env.test`` now takes the plain variable from commands without Deno.
+    """
+    cell = regression.cell
+    return (name, cell.step, cell.command, regression.verdict) == ("deno", "add-test", PRINTENV, WARNED)
+
+
 @pytest.mark.parametrize("name", _ROW_NAMES, ids=lambda name: f"quick-{name}" if name in QUICK else name)
 def test_later_steps_give_the_values_of_plaintext_and_of_the_last_releases(tmp_path, record_property, releases, name):
     row = add_nx_build(ROWS[name])
@@ -77,7 +87,8 @@ def test_later_steps_give_the_values_of_plaintext_and_of_the_last_releases(tmp_p
     record_property("cells", run.cells)
     record_property("differences", json.dumps(run.differences))
 
-    assert [difference for difference in run.differences if difference.right_in] == []
+    regressions = [difference for difference in run.differences if difference.right_in]
+    assert [regression for regression in regressions if not _is_traded(name, regression)] == []
 
     # Only a release says what a command without the tool must get.
     wrong = [difference.cell for difference in run.differences if difference.verdict in (SILENT, FAILS)]
