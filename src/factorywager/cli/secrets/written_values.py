@@ -235,3 +235,22 @@ def _try_delivery(session: Session, resolver: Resolver, outcomes: Mapping[str, V
         session.run(try_delivery(resolver, {}, unrelated))
     for warning in group_warnings(message for message in warnings if message not in unrelated):
         session.output.warning(warning)
+    if error is None and not warnings:
+        _warn_of_cut_parts(session, resolver, outcomes)
+
+
+def _warn_of_cut_parts(session: Session, resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> None:
+    """Next.js and others expand a value again inside a line that is built from it, however it is escaped."""
+    from factorywager.project.dotenv.syntax.loaders import is_expanded_again
+    from factorywager.project.dotenv.values import list_built_lines
+
+    for name, outcome in outcomes.items():
+        layout = resolver.dotenv.layout_by_variable.get(name)
+        built = [] if layout is None else list_built_lines(layout.imported, name)
+        if layout is None or not built or outcome.value is None:
+            continue
+        if is_expanded_again(layout.loaders, outcome.value.reveal()):
+            session.output.warning(
+                f"{built[0].name} is built from {name}, and your dotenv loader may cut it at the $; "
+                "use a value without $, or %24 in a URL"
+            )

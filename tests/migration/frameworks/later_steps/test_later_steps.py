@@ -38,6 +38,8 @@ _REJECTING_OPTIONS = ("node:expo",)  # it does not start if .env has NODE_OPTION
 _DEPLOYING = ("serverless",)
 
 # By row, the steps in which the app silently gets another value than in plaintext. The list may only shrink.
+# The manual explains each: the new import that an upgrade from 1.8.3 needs, a `$` that the tool cuts in plaintext too,
+# Laravel's files of modes, which replace .env, and the caller's variable, which wins.
 KNOWN_STEPS = json.loads(Path(__file__).with_name("known_steps.json").read_text())
 
 _ROW_NAMES = [name for name, row in ROWS.items() if "lone" in row.cases and name not in _WITHOUT_SECRETS]

@@ -14,7 +14,7 @@ from migration.frameworks.comparison import remove_preload
 from migration.frameworks.rows import Row
 
 from .project_copy import Cell, ProjectCopy, Result
-from .scenarios import URL, Scenario
+from .scenarios import PASSWORD, URL, Scenario
 
 EQUAL, WARNED, SILENT, FAILS = "equal", "warned", "silent", "fails"
 
@@ -95,4 +95,5 @@ class RowRun:
             return EQUAL
         if re.search(r"\$\{(TURBO_)?FW_|preload", value or ""):  # no warning excuses these
             return FAILS
-        return WARNED if re.search(rf"\b{cell.name}\b", result.messages) else SILENT
+        names = f"{URL}|{PASSWORD}" if cell.name == URL else cell.name  # the URL is built from the password
+        return WARNED if re.search(rf"\b({names})\b", result.messages) else SILENT

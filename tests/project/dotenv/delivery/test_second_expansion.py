@@ -23,3 +23,20 @@ def test_run_warns_that_the_loader_may_cut_a_secret_that_another_file_also_sets(
 def test_a_secret_with_a_dollar_sign_gets_no_warning_if_only_one_file_sets_it(shop: Checkout) -> None:
     shop.add({".env": SECRET}, f"{NEXT} {NODE}")
     shop.deliver().assert_messages()
+
+
+@pytest.mark.parametrize(
+    ("file", "text", "value", "is_warned"),
+    [
+        ("package.json", '{"dependencies": {"next": "16"}}', "Zk39$xQp7", True),
+        ("package.json", '{"dependencies": {"next": "16"}}', "Zk39xQp7", False),
+        ("requirements.txt", "python-dotenv", "Zk39$xQp7", False),
+    ],
+)
+def test_set_warns_if_the_loader_may_cut_a_url_at_its_new_password_s_dollar(
+    command, file: str, text: str, value: str, is_warned: bool
+) -> None:
+    (command.directory / file).write_text(text)
+    (command.directory / ".env").write_text("DB_PASSWORD=Zt5Mv8Qa1Kd4Xw7\nDB_URL=db://app:${DB_PASSWORD}@localhost\n")
+    command.fw("import")
+    assert ("DB_URL is built from DB_PASSWORD" in command.fw("set DB_PASSWORD", stdin=value).unwrapped) == is_warned

@@ -65,8 +65,11 @@ def _report_ignored_lines(request: DeliveryRequest, layout: DotenvLayout, added:
 
     words = [*request.argv, *find_scripts(request.argv, layout.table.directory)]
     if any(is_loaded_by_node(file.path, words) for file in layout.find_rivals(NODE_OPTIONS, None)):
-        loaders, show = [LOADERS["node"]], request.warn_and_continue
-    else:  # the command may use another of the loaders
-        loaders, show = list(layout.loaders), request.mention or request.advise
-    for warning in describe_ignored_lines(layout, loaders, added):
+        for warning in describe_ignored_lines(layout, [LOADERS["node"]], added):
+            request.warn_and_continue(warning)
+        return
+
+    # The command may use another of the loaders.
+    show = request.mention or request.advise
+    for warning in describe_ignored_lines(layout, layout.loaders, added):
         show(warning)
