@@ -15,9 +15,9 @@ from factorywager.project.dotenv.checks.option_lines import describe_ignored_lin
 from factorywager.project.dotenv.delivery.delivery import DotenvDelivery
 from factorywager.project.dotenv.forms import encode_value
 from factorywager.project.dotenv.grouping import group_warnings
+from factorywager.project.dotenv.layout import DotenvLayout
 from factorywager.project.dotenv.request import DeliveryRequest
 from factorywager.project.dotenv.syntax.lines import index_lines
-from factorywager.project.dotenv.syntax.loaders import LOADERS
 from factorywager.project.nested_runs.inheritance import InheritedEnvironment
 from factorywager.project.outcome import ValueStatus, reveal_and_wipe
 from factorywager.system.files.reading import decode_file_text
@@ -215,7 +215,7 @@ def _is_delivered(plan: FolderPlan, move: SecretMove, variables: dict[str, str])
     if not move.is_new and (move.delivered_value == UNREAD_VALUE or (declared is not None and declared.expand)):
         return True  # there is nothing to compare with, or this import may have changed one of its parts
     if move.is_reference:
-        loaders = [LOADERS[loader] for loader in plan.table.loaders if loader in LOADERS]
+        loaders = DotenvLayout(plan.table, plan.target.folder).loaders
         return variables.get(move.variable) == encode_value(loaders, move.delivered_value, preload=False)
     is_overridden = any(
         candidate.name == name and candidate.file.path == move.file.path + ".local" for candidate in plan.skipped

@@ -71,3 +71,11 @@ def test_run_warns_if_the_loader_expands_the_whole_environment(
     delivered.assert_messages(
         "warning: KEY is passed with a $, at which your dotenv loader may cut" if is_cut else None
     )
+
+
+def test_import_moves_a_dollar_behind_a_reference_for_adonis(command: CommandLine) -> None:
+    (command.directory / "package.json").write_text('{"dependencies": {"@adonisjs/core": "7"}}')
+    (command.directory / ".env").write_text("API_TOKEN=Zt5Mv8\\$Qa1Kd4Xw7\n")
+    (command.directory / ".env.test").write_text("API_TOKEN=test\n")
+    command.fw("import")
+    assert command.fw("get API_TOKEN").text == "Zt5Mv8$Qa1Kd4Xw7\n"
