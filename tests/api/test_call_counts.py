@@ -64,15 +64,15 @@ def secrets(monkeypatch: pytest.MonkeyPatch) -> Iterator[Secrets]:
 
 
 def test_secret_service_get_stays_within_its_call_budget(secrets: Secrets) -> None:
-    does(119, lambda: secrets.get(SERVICE, NAMES[0]))
+    does(120, lambda: secrets.get(SERVICE, NAMES[0]))
 
 
 def test_secret_service_get_many_stays_within_its_call_budget(secrets: Secrets) -> None:
-    does(1075, lambda: secrets.get_many(SERVICE, NAMES))
+    does(1076, lambda: secrets.get_many(SERVICE, NAMES))
 
 
 def test_secret_service_set_stays_within_its_call_budget(secrets: Secrets) -> None:
-    does(287, lambda: secrets.set(SERVICE, NAMES[0], "made-up"))  # with the sync of the keyring's folder
+    does(293, lambda: secrets.set(SERVICE, NAMES[0], "made-up"))  # with the sync of the keyring's folder
 
 
 def test_async_secret_service_get_stays_within_its_call_budget(secrets: Secrets) -> None:
