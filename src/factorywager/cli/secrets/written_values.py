@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 from factorywager.cli.project import current
 from factorywager.errors import FactoryWagerError, join_hint
 from factorywager.model.paths import format_path
-from factorywager.project.dotenv.grouping import group_warnings
+from factorywager.project.dotenv.grouping import VariableWarning, group_warnings
 from factorywager.project.hints import HintBuilder, format_project_command
 from factorywager.project.inventory import take_inventory
 from factorywager.project.manifest.conversion import accepts_any_text, is_delivered_as_stored
@@ -233,10 +233,12 @@ def _try_delivery(session: Session, resolver: Resolver, outcomes: Mapping[str, V
     unrelated: list[str] = []
     if warnings:
         session.run(try_delivery(resolver, {}, unrelated))
-    for warning in group_warnings(message for message in warnings if message not in unrelated):
+    related = [message for message in warnings if message not in unrelated]
+    for warning in group_warnings(related):
         session.output.warning(warning)
-    if error is None and not warnings:
-        _warn_of_cut_parts(session, resolver, outcomes)
+    if error is None:
+        warned = {message.variable for message in related if isinstance(message, VariableWarning)}
+        _warn_of_cut_parts(session, resolver, {name: outcomes[name] for name in outcomes if name not in warned})
 
 
 def _warn_of_cut_parts(session: Session, resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> None:

@@ -40,3 +40,12 @@ def test_set_warns_if_the_loader_may_cut_a_url_at_its_new_password_s_dollar(
     (command.directory / ".env").write_text("DB_PASSWORD=Zt5Mv8Qa1Kd4Xw7\nDB_URL=db://app:${DB_PASSWORD}@localhost\n")
     command.fw("import")
     assert ("DB_URL is built from DB_PASSWORD" in command.fw("set DB_PASSWORD", stdin=value).unwrapped) == is_warned
+
+
+def test_set_warns_of_a_cut_url_beside_a_warning_about_another_variable(command) -> None:
+    (command.directory / "package.json").write_text('{"dependencies": {"next": "16"}}')
+    dotenv = command.directory / ".env"
+    dotenv.write_text("DB_PASSWORD=Zt5Mv8Qa1Kd4Xw7\nDB_URL=db://app:${DB_PASSWORD}@localhost\n")
+    command.fw("import")
+    dotenv.write_text(f"{dotenv.read_text()}OTHER=op://vault/item/field\n")
+    assert "DB_URL is built from DB_PASSWORD" in command.fw("set DB_PASSWORD", stdin="Zk39$xQp7").unwrapped
