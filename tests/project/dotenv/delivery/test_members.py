@@ -248,3 +248,36 @@ def test_an_app_s_tests_keep_their_value_if_a_root_without_a_dotenv_file_has_the
     delivered = shop.deliver(command, profiles=profiles)
     assert ("KEY" in delivered.variables) == is_passed
     delivered.assert_messages(None if is_passed else "warning: KEY is set in api/.env.test, so the stored value is not")
+
+
+@pytest.mark.parametrize(
+    ("command", "is_passed"),
+    [
+        ("npm test -w web", True),
+        ("npm test --workspace=./web/", True),
+        ("pnpm --filter @shop/web test", True),
+        ("yarn workspace @shop/web test", True),
+        ("npm run test:web", True),
+        ("npm run test:web -- --filter=@shop/api", False),
+        ("npm test -w api", False),
+        ("npm test -w web -w @shop/api", False),
+        ("pnpm --filter @shop/web... test", False),
+        ("npm test -w web --include-workspace-root", False),
+        ("npm test --workspaces -- -w web", False),
+    ],
+)
+def test_an_app_s_test_file_does_not_keep_the_root_s_secret_from_the_tests_of_another_app(
+    shop: Checkout, command: str, is_passed: bool
+) -> None:
+    shop.write(
+        {
+            "factorywager.toml": '[project]\nname = "shop"\nservice = "shop"\nmembers = ["api"]\n[secrets]\nKEY = {}',
+            "package.json": '{"scripts": {"test:web": "turbo run test --filter=@shop/web"}}',
+            "web/package.json": '{"name": "@shop/web"}',
+        }
+    )
+    shop.store("shop/key", "shared")
+    shop.add({".env": "OWN=a # comment", "package.json": '{"name": "@shop/api"}', **TEST_FILE}, NODE, folder="api")
+    delivered = shop.deliver(command)
+    assert ("KEY" in delivered.variables) == is_passed
+    delivered.assert_messages(None if is_passed else "warning: KEY is set in api/.env.test, so the stored value is not")

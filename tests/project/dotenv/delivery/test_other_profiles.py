@@ -220,4 +220,22 @@ def test_a_staging_build_warns_if_a_script_s_need_for_production_s_secret_gives_
     shop.add(_FILES | {"copy.sh": ". ./.env.production.local"}, NEXT)
     shop.store("shop/staging/key", "sta$ging")
     delivered = shop.deliver("next build", profiles="staging")
-    delivered.assert_messages("warning: KEY is taken from .env.production.local, which your code names")
+    delivered.assert_messages("warning: KEY is taken from .env.production.local, which*; use a value without $")
+
+
+@pytest.mark.parametrize(
+    ("command", "message"),
+    [
+        ("npx turbo run build", "warning: KEY is taken from .env.production.local, *with the app's own command"),
+        ("npm run build", "warning: KEY is taken from .env.production.local, *with the app's own command"),
+        ("next build --turbo", "note: KEY is also passed with production's value"),
+    ],
+)
+def test_a_staging_build_warns_of_production_s_secret_only_if_turborepo_drops_staging_s(
+    shop: Checkout, command: str, message: str
+) -> None:
+    files = {"copy.sh": ". ./.env.production.local", "package.json": '{"scripts": {"build": "turbo run build"}}'}
+    shop.add(_FILES | files, f"{NEXT} turbo")
+    delivered = shop.deliver(command, profiles="staging")
+    assert delivered.variables["KEY"] == "staging"
+    delivered.assert_messages(message)

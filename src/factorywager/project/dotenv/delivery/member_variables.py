@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING
 
 from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
-from factorywager.project.dotenv.grouping import VariableWarning, state_fact
+from factorywager.project.dotenv.grouping import VariableWarning
 
-from .routing import is_for_deployment
+from .routing import describe_withheld, is_for_deployment
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.request import DeliveryRequest
@@ -67,13 +67,20 @@ class MemberVariables:
         if member.manifest.has_selected_profile or not self._shared_values or "test" not in router.modes:
             return
         layout = member.dotenv.layouts[-1]
+        path_by_name = {}
         for name in self._shared_values:
             # The layout that governs a variable has seen this file already, and its router has decided.
             if name in member.dotenv.layout_by_variable:
                 continue
             for file in layout.find_rivals(name, None):
                 if file.mode is not None and router.is_loaded(layout, file) and not is_for_deployment(file):
-                    self._test_files[name] = file.path
+                    path_by_name[name] = file.path
+        if not path_by_name:
+            return
+        from factorywager.project.dotenv.usage.workspaces import selects_other_packages
+
+        if not selects_other_packages(self._request.argv, self._root.directory, member.project.directory):
+            self._test_files |= path_by_name
 
     def record_values(self, member: Resolver, stored_values: Mapping[str, str], plain: Mapping[str, str]) -> None:
         """Note the plain variables that a member needs, and the root's variables that it defines too."""
@@ -96,7 +103,7 @@ class MemberVariables:
         withdrawn_names = self._withdraw_root_values(plain)
         for name, path in self._test_files.items():
             plain.pop(name, None)
-            self._request.warn(state_fact(name, f"set in {format_path(path)}, so the stored value is not passed"))
+            self._request.warn(describe_withheld(name, path))
         services = {name: service for name, service in self._services.items() if name not in plain}
 
         for name, value_by_folder in self._needed_values.items():
