@@ -78,7 +78,7 @@ def test_rotate_reports_the_team_file_of_a_restricted_profile(tmp_path: Path) ->
         assert "Also updated API_KEY (production) in factorywager.production.team;" in done.err
     alice.fw("delete API_KEY --yes")
     alice.fw(f"delete API_KEY {PRODUCTION} --yes")
-    assert "add `--store team`" in alice.fw(f"secret history API_KEY {PRODUCTION}", status=3).err
+    assert "only the team file has it" in alice.fw(f"secret history API_KEY {PRODUCTION}", status=3).err
     assert "git" in alice.fw(f"secret history API_KEY {PRODUCTION} --store team", status=2).err
 
 
