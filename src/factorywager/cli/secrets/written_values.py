@@ -254,5 +254,5 @@ def _warn_of_cut_parts(session: Session, resolver: Resolver, outcomes: Mapping[s
         if is_expanded_again(layout.loaders, outcome.value.reveal()):
             session.output.warning(
                 f"{built[0].name} is built from {name}, and your dotenv loader may cut it at the $; "
-                "use a value without $, or %24 in a URL"
+                "use a value without $, or write it as %24 if only a URL uses the value"
             )
