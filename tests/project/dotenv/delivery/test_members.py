@@ -235,19 +235,28 @@ def test_app_s_dotenv_override_does_not_change_the_root_s_reference_variable(
     assert shop.deliver(only=["KEY"]).variables == {"KEY": "typed", ".env:KEY": "dev"}
 
 
+@pytest.mark.parametrize("folder", [".", "api"])
 @pytest.mark.parametrize(
-    ("command", "profiles", "is_passed"), [("npm test", "", False), ("npm start", "", True), ("npm test", "ci", True)]
+    ("command", "options", "is_passed"),
+    [
+        ("npm test", {}, False),
+        ("npm start", {}, True),
+        ("npm test", {"profiles": "ci"}, True),
+        ("npm test", {"only": ["KEY"]}, True),
+        ("KEY=shared npm test", {}, True),
+    ],
 )
 def test_an_app_s_tests_keep_their_value_if_a_root_without_a_dotenv_file_has_the_secret(
-    shop: Checkout, command: str, profiles: str, is_passed: bool
+    shop: Checkout, monkeypatch: pytest.MonkeyPatch, folder: str, command: str, options: dict, is_passed: bool
 ) -> None:
     manifest = '[project]\nname = "shop"\nservice = "shop"\nmembers = ["api"]\n[secrets]\nKEY = {}'
     shop.write({"factorywager.toml": f'{manifest}\n[profiles.ci]\ninherits = ["default"]'})
     shop.store("shop/key", "shared")
     shop.add({".env": "OWN=a # comment", **TEST_FILE}, PYTHON, folder="api")
-    delivered = shop.deliver(command, profiles=profiles)
-    assert ("KEY" in delivered.variables) == is_passed
-    delivered.assert_messages(None if is_passed else "warning: KEY is set in api/.env.test, so the stored value is not")
+    monkeypatch.chdir(folder)
+    delivered = shop.deliver(command, **options)
+    assert ("KEY" in delivered.environment) == is_passed
+    delivered.assert_messages(None if is_passed else "warning: KEY is set in *.env.test, so the stored value is not")
 
 
 @pytest.mark.parametrize(
@@ -258,6 +267,11 @@ def test_an_app_s_tests_keep_their_value_if_a_root_without_a_dotenv_file_has_the
         ("pnpm --filter @shop/web test", True),
         ("yarn workspace @shop/web test", True),
         ("npm run test:web", True),
+        ("npm --prefix web test", True),
+        ("npx turbo run @shop/web#test", True),
+        ("npx turbo run @shop/web#build test", False),
+        ("npm --prefix api test", False),
+        ("npm --prefix . test", False),
         ("npm run test:web -- --filter=@shop/api", False),
         ("npm test -w api", False),
         ("npm test -w web -w @shop/api", False),

@@ -10,13 +10,15 @@ and the user is told to run `fw run` in the app's folder.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from factorywager.model.paths import format_path
 from factorywager.model.plurals import join_first
 from factorywager.project.dotenv.grouping import VariableWarning
+from factorywager.project.location import is_within
 
-from .routing import describe_withheld, is_for_deployment
+from .routing import describe_withheld
 
 if TYPE_CHECKING:
     from factorywager.project.dotenv.request import DeliveryRequest
@@ -64,23 +66,27 @@ class MemberVariables:
     def record_test_files(self, member: Resolver, router: VariableRouter) -> None:
         """Note the root's variables that a member's ``.env.test`` sets, if the command runs tests."""
         # A selected profile's values hold for tests too.
-        if member.manifest.has_selected_profile or not self._shared_values or "test" not in router.modes:
+        if member.manifest.has_selected_profile:
             return
         layout = member.dotenv.layouts[-1]
-        path_by_name = {}
-        for name in self._shared_values:
+        for name, value in self._shared_values.items():
             # The layout that governs a variable has seen this file already, and its router has decided.
             if name in member.dotenv.layout_by_variable:
                 continue
-            for file in layout.find_rivals(name, None):
-                if file.mode is not None and router.is_loaded(layout, file) and not is_for_deployment(file):
-                    path_by_name[name] = file.path
-        if not path_by_name:
-            return
-        from factorywager.project.dotenv.usage.workspaces import selects_other_packages
+            path = router.find_test_file(layout, name, value)
+            if path is not None and self._may_start(member.project.directory):
+                self._test_files[name] = path
 
-        if not selects_other_packages(self._request.argv, self._root.directory, member.project.directory):
-            self._test_files |= path_by_name
+    def _may_start(self, folder: str) -> bool:
+        """Whether the command may start a member's app, unlike one that selects only other packages."""
+        packages = self._selected_packages
+        return not packages or any(is_within(folder, package) or is_within(package, folder) for package in packages)
+
+    @cached_property
+    def _selected_packages(self) -> list[str]:
+        from factorywager.project.dotenv.usage.workspaces import list_selected_packages
+
+        return list_selected_packages(self._request.argv, self._root.directory)
 
     def record_values(self, member: Resolver, stored_values: Mapping[str, str], plain: Mapping[str, str]) -> None:
         """Note the plain variables that a member needs, and the root's variables that it defines too."""
@@ -103,7 +109,7 @@ class MemberVariables:
         withdrawn_names = self._withdraw_root_values(plain)
         for name, path in self._test_files.items():
             plain.pop(name, None)
-            self._request.warn(describe_withheld(name, path))
+            self._request.warn(describe_withheld(name, path, "; for another app, run `fw run` in its folder"))
         services = {name: service for name, service in self._services.items() if name not in plain}
 
         for name, value_by_folder in self._needed_values.items():

@@ -8,7 +8,6 @@ from collections.abc import Sequence
 from typing import Final
 
 from factorywager.model.paths import format_path, make_relative_path
-from factorywager.project.location import is_within
 
 from .modes import add_lifecycle_scripts, find_scripts, read_package
 from .source_files import should_search_folder
@@ -18,29 +17,34 @@ _RUNNER: Final = (
     r"|npm .*(?<= )(?:--workspaces?|-ws?)\b|(?:pnpm|bun) (?:run )?(?:-r|--recursive|-F|--filter)\b"
 )
 _RUNS_AT_ROOT: Final = r"[;&|]|//#|--include-workspace-root|-iwr"
-_SELECTOR: Final = r"(?:yarn workspace| -w| --workspace| -F| --filter| --scope)[ =](\S+)"
+_RUNS_IN_FOLDER: Final = r"(?:npm|pnpm|yarn|bun) .*(?<= )(?:--prefix|-C|--dir|--cwd)[ =]"
+_SELECTOR: Final = (
+    r"(?:yarn workspace| -[wFC]| --(?:workspace|filter|scope|prefix|dir|cwd))[ =](\S+)"
+    r"| (\S+)#(?:test|e2e)"  # a task of Turborepo
+)
 _TURBO: Final = r"(?<![\w-])turbo(?![\w.-])"  # not `next dev --turbo`
 
 
 def list_started_packages(argv: Sequence[str], root: str) -> set[str]:
     """The packages that a command may start, as relative paths; none if it may run something at the root too."""
-    return set(map(format_path, _list_packages(root))) if _find_runner(argv, root) else set()
+    return set(map(format_path, _list_packages(root))) if _find_runner(argv, root, _RUNNER) else set()
 
 
-def selects_other_packages(argv: Sequence[str], root: str, folder: str) -> bool:
-    """Whether a command names the packages that it starts, as ``npm test -w web`` does, and this folder is in none."""
-    runner, command = _find_runner(argv, root), " ".join(argv)
+def list_selected_packages(argv: Sequence[str], root: str) -> list[str]:
+    """The folders of the packages that a command names, as ``npm test -w web`` does; none if it may start others."""
+    runner, command = _find_runner(argv, root, f"{_RUNNER}|{_RUNS_IN_FOLDER}"), " ".join(argv)
     # If the runner is in a script, it gets the command's arguments too.
-    selectors = re.findall(_SELECTOR, runner if command.startswith(runner) else f"{runner} {command}")
+    text = runner if command.startswith(runner) else f"{runner} {command}"
+    selectors = {os.path.normpath("".join(groups)) for groups in re.findall(_SELECTOR, text)}
     if not selectors:
-        return False
+        return []
 
-    others = set()
+    folders = {}
     for package in _list_packages(root):
-        if not is_within(folder, package) and not is_within(package, folder):
-            others |= {str(read_package(package).get("name")), make_relative_path(package, root)}
+        folders[os.path.normpath(str(read_package(package).get("name")))] = package
+        folders[make_relative_path(package, root)] = package
     # Any other selector may be a pattern, or include dependencies.
-    return all(selector in others or os.path.normpath(selector) in others for selector in selectors)
+    return [folders[selector] for selector in selectors] if selectors.issubset(folders) else []
 
 
 def starts_turborepo(argv: Sequence[str], directory: str) -> bool:
@@ -58,11 +62,11 @@ def _list_packages(root: str) -> list[str]:
     return packages
 
 
-def _find_runner(argv: Sequence[str], root: str) -> str:
+def _find_runner(argv: Sequence[str], root: str, pattern: str) -> str:
     """Return the command line that runs only in packages, without the scripts' arguments; empty if there is none."""
     scripts = find_scripts(add_lifecycle_scripts(argv), root)
     for command in [" ".join(argv), *(scripts if len(scripts) == 1 else ())]:
         runner = command.partition(" -- ")[0]
-        if re.match(_RUNNER, runner) and not re.search(_RUNS_AT_ROOT, command):
+        if re.match(pattern, runner) and not re.search(_RUNS_AT_ROOT, command):
             return runner
     return ""
