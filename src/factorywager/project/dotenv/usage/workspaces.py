@@ -65,7 +65,10 @@ def _list_packages(root: str) -> list[str]:
 def _find_runner(argv: Sequence[str], root: str, pattern: str) -> str:
     """Return the command line that runs only in packages, without the scripts' arguments; empty if there is none."""
     scripts = find_scripts(add_lifecycle_scripts(argv), root)
-    for command in [" ".join(argv), *(scripts if len(scripts) == 1 else ())]:
+    commands = [" ".join(argv)]
+    if len(scripts) == 1:  # any further script may run at the root
+        commands += scripts
+    for command in commands:
         runner = command.partition(" -- ")[0]
         if re.match(pattern, runner) and not re.search(_RUNS_AT_ROOT, command):
             return runner
