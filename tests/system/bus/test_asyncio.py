@@ -15,6 +15,8 @@ from factorywager.system.bus.asynchronous import AsyncBus
 from factorywager.system.bus.wire import conversation as dbus
 from factorywager.system.bus.wire.message import METHOD_RETURN
 
+pytestmark = pytest.mark.posix("Unix sockets")
+
 
 class Peer:
     """The other end, which answers everything that has arrived at once, and counts it."""
