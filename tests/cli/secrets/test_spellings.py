@@ -229,7 +229,7 @@ def test_commands_find_a_variable_stored_only_in_the_team_file(command: CommandL
     assert (listed["name"], listed["store"], listed["value"]) == ("api-token", "team", "Vx8Rm2Kq9TzLw4aa")
     command.fw("rotate API_TOKEN --driver generated")
     assert command.fw("get API_TOKEN").text.strip() == _read_variable(command, "API_TOKEN") != "Vx8Rm2Kq9TzLw4aa"
-    assert "add `--store team`" in command.fw("history API_TOKEN", status=3).err
+    assert "only the team file has it" in command.fw("history API_TOKEN", status=3).err
     _follow(command, command.fw("set NEW_TOKEN", stdin="example-new").err)
     assert command.fw("get NEW_TOKEN --store team").out == b"example-new\n"
     assert "add `--store team`" in command.fw("delete API_TOKEN", status=3).err
