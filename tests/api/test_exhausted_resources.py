@@ -160,6 +160,42 @@ def test_a_store_alive_at_exit_prints_no_errors(
     assert done.stderr == ""
 
 
+_STOP_TIMER_THREADS = """
+import threading
+stopped = threading.Semaphore(0)
+
+# as Python stops a daemon thread at exit, with the locks that it holds
+def stop_where_it_waits(frame, event, function):
+    if event == "c_call" and function.__name__ == "acquire":
+        stopped.release()
+        threading.Event().wait()
+
+threading.setprofile(stop_where_it_waits)
+"""
+
+
+def test_exit_does_not_wait_for_the_cache_s_timer_thread(tmp_path: Path) -> None:
+    program = f"""{_STOP_TIMER_THREADS}
+from factorywager.blocking import Secrets
+threading.kept = Secrets(cache=60)
+print(threading.kept.get(SERVICE, "token"))
+stopped.acquire()
+"""
+    assert _run(program, tmp_path / "vault") == ["one"]
+
+
+def test_finalizer_at_exit_can_read_through_a_cache(tmp_path: Path) -> None:
+    program = f"""{_AT_THE_END}
+from factorywager.blocking import Secrets
+with Secrets(cache=60) as earlier:
+    earlier.get(SERVICE, "token")  # imports the modules
+cached = Secrets(cache=60)
+cached.get(SERVICE, "absent")  # opens the store, but starts no timer
+sys.modules["last"] = Last(cached.get)
+"""
+    assert _run(program, tmp_path / "vault") == ["one"]
+
+
 @pytest.mark.parametrize("name", ["stdin", "stderr"])
 def test_get_works_if_sys_stdin_or_stderr_was_deleted(name: str, tmp_path: Path) -> None:
     program = f'import sys\ndel sys.{name}\nprint(attempt(secrets.get, SERVICE, "token"))'

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Generic, NamedTuple, TypeVar
 
 from factorywager.errors import FactoryWagerError
@@ -49,8 +50,9 @@ class Gather(Request["list[FlowResult[T]]"]):
     def perform(self) -> list[FlowResult[T]]:
         if len(self._flows) == 1:
             return [_run_flow(self._flows[0])]
-        import threading
         from queue import Empty, SimpleQueue
+
+        from .threads import start_daemon_thread
 
         done: SimpleQueue[tuple[int, FlowResult[T] | BaseException]] = SimpleQueue()
 
@@ -61,7 +63,7 @@ class Gather(Request["list[FlowResult[T]]"]):
                 done.put((number, error))
 
         for number, flow in enumerate(self._flows):
-            threading.Thread(target=task, args=(number, flow), name="factorywager-flow", daemon=True).start()
+            start_daemon_thread(partial(task, number, flow), "flow")
         results: list[FlowResult[T] | None] = [None] * len(self._flows)
         while None in results:
             try:

@@ -178,8 +178,9 @@ class Abandonable(Work[T]):
     __slots__ = ()
 
     def perform(self) -> T:
-        import threading
         from queue import Empty, SimpleQueue
+
+        from .threads import start_daemon_thread
 
         outcome: SimpleQueue[tuple[T | None, BaseException | None]] = SimpleQueue()
 
@@ -189,7 +190,7 @@ class Abandonable(Work[T]):
             except BaseException as error:  # noqa: BLE001 - the flow decides what to do with it
                 outcome.put((None, error))
 
-        threading.Thread(target=task, name="factorywager-call", daemon=True).start()
+        start_daemon_thread(task, "call")
         try:
             result, error = outcome.get(timeout=self._deadline.remaining())
         except Empty:

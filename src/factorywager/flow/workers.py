@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from . import forks
 from .abandoned_calls import WorkerCall
+from .threads import start_daemon_thread
 
 if TYPE_CHECKING:
     from .request import Deadline
@@ -35,10 +36,8 @@ class _Workers:
             if self._idle > 0:
                 self._idle -= 1
             elif self._threads < _MAX_THREADS:
-                thread = threading.Thread(target=self._serve, name=f"factorywager-{self._threads + 1}", daemon=True)
-                # beyond the user's limit of threads; since Python 3.12 also when the interpreter ends
                 with contextlib.suppress(RuntimeError):
-                    thread.start()
+                    start_daemon_thread(self._serve, str(self._threads + 1))
                     self._threads += 1
             has_threads = self._threads > 0
         if has_threads:

@@ -6,12 +6,13 @@ A program that is killed loses at most that minute's counts.
 from __future__ import annotations
 
 import atexit
-import threading
 import weakref
 from collections import Counter
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from factorywager.flow import forks
+from factorywager.flow.threads import Timer
 from factorywager.model import Ref
 
 from .format.record import RecordDraft, draft_record
@@ -36,7 +37,7 @@ class CachedReads:
         self._cache = cache
         self._store = store
         self._counts: Counter[Ref] = Counter()  # not recorded yet
-        self._timer: threading.Timer | None = None
+        self._timer: Timer | None = None
         forks.reset_in_child(self)
         atexit.register(_record, weakref.ref(self))
 
@@ -47,8 +48,7 @@ class CachedReads:
     def schedule(self) -> None:
         """Record the next counts in a minute."""
         if self._timer is None:
-            self._timer = threading.Timer(_SECONDS, _record, (weakref.ref(self),))
-            self._timer.daemon = True
+            self._timer = Timer(_SECONDS, partial(_record, weakref.ref(self)))
             try:
                 self._timer.start()
             except RuntimeError:  # no further thread can be started: the counts wait for the next read, or for the end

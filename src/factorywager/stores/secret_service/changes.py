@@ -5,13 +5,13 @@ Reading a cached value therefore never touches a socket, in either blocking or a
 
 from __future__ import annotations
 
-import threading
 import weakref
 from functools import partial
 from itertools import count
 
 from factorywager.errors import StoreError
 from factorywager.flow import Deadline
+from factorywager.flow.threads import start_daemon_thread
 from factorywager.stores.abilities import Stamp
 from factorywager.system.bus.blocking import BlockingBus
 from factorywager.system.bus.opening import batch_first_calls
@@ -40,7 +40,7 @@ class SignalStamps:
         # the thread must not keep alive what has no other references
         listen = partial(_listen, bus, signals, weakref.ref(self))
         try:
-            threading.Thread(target=listen, name="factorywager-signals", daemon=True).start()
+            start_daemon_thread(listen, "signals")
         except RuntimeError:  # no further thread can be started: nothing is heard, so no value may be kept
             self.stamp = None
             bus.close()
