@@ -158,10 +158,7 @@ class HybridConfig(Asynchronous, HybridConfigBase):
     _make_secrets = AsyncSecrets
 
     async def aclose(self) -> None:
-        """Close the `AsyncSecrets` that this object uses; see `AsyncSecrets.aclose`.
-
-        .. versionadded:: 1.4
-        """
+        """Close the `AsyncSecrets` that this object uses; see `AsyncSecrets.aclose`."""
         self._secrets._close()
 
     async def __aenter__(self) -> HybridConfig:
@@ -189,8 +186,6 @@ async def resolve(name: str, **where: Unpack[ProjectLookupOptions]) -> str:
         ArgumentValueError: the variable is neither in the project nor set, or the manifest is invalid.
         AccessDeniedError: the manifest does not let applications read this value.
         StoreError: a source failed.
-
-    .. versionadded:: 1.4
     """
     from .api import project
     from .flow.asynchronous import run
@@ -208,8 +203,6 @@ async def resolve_all(names: Sequence[str] | None = None, **where: Unpack[Projec
     Raises:
         NotFoundError, CorruptError, ArgumentValueError, AccessDeniedError, StoreError: see `resolve`. One error
             covers all the variables.
-
-    .. versionadded:: 1.4
     """
     from .api import project
     from .flow.asynchronous import run
@@ -233,8 +226,6 @@ async def load(
 
     Raises:
         NotFoundError, CorruptError, ArgumentValueError, StoreError: see `resolve_all`. No variable is set on failure.
-
-    .. versionadded:: 1.4
     """
     import os
 
@@ -256,8 +247,6 @@ async def migrate_from_env_file(secrets: AsyncSecrets | None = None) -> dict[str
 
     Returns:
         The name of the secret for each variable that was stored, such as ``{"DATABASE_HOST": "db-host"}``.
-
-    .. versionadded:: 1.7
     """
     from .api.migration import migrate_variables
     from .flow.asynchronous import run

@@ -189,10 +189,7 @@ class HybridConfig(Blocking, HybridConfigBase):
     _make_secrets = Secrets
 
     def close(self) -> None:
-        """Close the `Secrets` that this object uses; see `Secrets.close`.
-
-        .. versionadded:: 1.4
-        """
+        """Close the `Secrets` that this object uses; see `Secrets.close`."""
         self._secrets._close()
 
     def __enter__(self) -> HybridConfig:
@@ -220,8 +217,6 @@ def resolve(name: str, **where: Unpack[ProjectLookupOptions]) -> str:
         ArgumentValueError: the variable is neither in the project nor set, or the manifest is invalid.
         AccessDeniedError: the manifest does not let applications read this value.
         StoreError: a source failed.
-
-    .. versionadded:: 1.4
     """
     from .api import project
 
@@ -238,8 +233,6 @@ def resolve_all(names: Sequence[str] | None = None, **where: Unpack[ProjectLooku
     Raises:
         NotFoundError, CorruptError, ArgumentValueError, AccessDeniedError, StoreError: see `resolve`. One error
             covers all the variables.
-
-    .. versionadded:: 1.4
     """
     from .api import project
 
@@ -264,8 +257,6 @@ def load(
 
     Raises:
         NotFoundError, CorruptError, ArgumentValueError, StoreError: see `resolve_all`. No variable is set on failure.
-
-    .. versionadded:: 1.4
     """
     import os
 
@@ -286,8 +277,6 @@ def migrate_from_env_file(secrets: Secrets | None = None) -> dict[str, str]:
 
     Returns:
         The name of the secret for each variable that was stored, such as ``{"DATABASE_HOST": "db-host"}``.
-
-    .. versionadded:: 1.7
     """
     from .api.migration import migrate_variables
 

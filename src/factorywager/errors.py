@@ -53,7 +53,7 @@ class FactoryWagerError(Exception):
     Attributes:
         code: a machine-readable identifier that never changes between releases.
         exit_status: the exit status of ``fw`` for this error.
-        hint: a suggested next step, or ``None``. Tracebacks show it as a note (PEP 678; new in 1.4).
+        hint: a suggested next step, or ``None``. Tracebacks show it as a note (PEP 678).
         store: the store's name, or ``None``.
         service, name: the affected secret, or ``None``.
         native: the platform's own error code, or ``None``.
@@ -228,7 +228,7 @@ class UnavailableError(StoreError):
 
     Attributes:
         absent: true if the store does not exist on this machine, false if it is temporarily unreachable. ``auto`` only
-            falls back to the vault if the keyring is absent (new in 1.4).
+            falls back to the vault if the keyring is absent.
     """
 
     absent: bool = True
@@ -248,7 +248,7 @@ class DeadlineError(StoreError, TimeoutError):
     """Timed out waiting for the store or for a prompt.
 
     Attributes:
-        unsent: true if the request was never sent, so the store is definitely unchanged (new in 1.4).
+        unsent: true if the request was never sent, so the store is definitely unchanged.
     """
 
     unsent: bool = False
@@ -300,20 +300,14 @@ class PlatformError(StoreError):
 
 
 class UnrecordedError(StoreError):
-    """The operation was rejected because the audit log is required and could not be written.
-
-    .. versionadded:: 1.4
-    """
+    """The operation was rejected because the audit log is required and could not be written."""
 
     code = "ERR_SECRETS_UNRECORDED"
     exit_status = 18
 
 
 class UnrevokedError(StoreError):
-    """The issuer cannot revoke a credential, so it stays valid until it expires.
-
-    .. versionadded:: 1.4
-    """
+    """The issuer cannot revoke a credential, so it stays valid until it expires."""
 
     code = "ERR_SECRETS_UNREVOKED"
     exit_status = 19
@@ -359,8 +353,6 @@ def understood(error: BaseException) -> BaseException:
 
     Modules are imported when they are first needed, which may be when no file can be opened any more, in a ``__del__``
     at the interpreter's exit, or in a second interpreter.  Every other error is returned as it is.
-
-    .. versionadded:: 1.4
     """
     if isinstance(error, OSError) and out_of_files(error.errno):
         return PlatformError("too many open files", hint=CLOSE_FILES, native=error.errno)
@@ -390,24 +382,15 @@ class FallbackWarning(UserWarning):
 
 
 class ObserverWarning(UserWarning):
-    """An observer or middleware link failed after the store responded. The operation's result is not affected.
-
-    .. versionadded:: 1.4
-    """
+    """An observer or middleware link failed after the store responded. The operation's result is not affected."""
 
 
 class HistoryWarning(UserWarning):
-    """A secret was written or deleted, but its previous version could not be saved or removed.
-
-    .. versionadded:: 1.4
-    """
+    """A secret was written or deleted, but its previous version could not be saved or removed."""
 
 
 class OfflineWarning(UserWarning):
-    """The server is unreachable, so a cached value was used; or a value could not be cached.
-
-    .. versionadded:: 1.4
-    """
+    """The server is unreachable, so a cached value was used; or a value could not be cached."""
 
 
 _PACKAGE_DIR = os.path.dirname(__file__) + os.sep

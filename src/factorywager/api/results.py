@@ -21,8 +21,6 @@ class RotationInfo(NamedTuple):
         state: ``done``, or the step that the rotation has reached.
         begun: when it started, as a UTC datetime.
         waits_until: the earliest time at which `Rotation.resume` can continue, or ``None`` if there is no need to wait.
-
-    .. versionadded:: 1.4
     """
 
     name: str
@@ -42,8 +40,6 @@ class SyncChange(NamedTuple):
         held: why the change is held back, or ``None`` if it is not.
         renamed: for a deletion, the name of the secret that now has the value.
         done: whether the change was applied.
-
-    .. versionadded:: 1.4
     """
 
     name: str
@@ -59,8 +55,6 @@ class SyncPlan(NamedTuple):
     Attributes:
         changes: one `SyncChange` for each secret that is out of sync.
         seal: a fingerprint of the plan. Two plans have the same seal only if nothing changed between them.
-
-    .. versionadded:: 1.4
     """
 
     changes: Sequence[SyncChange]

@@ -21,8 +21,6 @@ class RotationBase(ServiceBoundBase):
 
     Args:
         secrets, service: see `SecretsManager`.
-
-    .. versionadded:: 1.4
     """
 
     @verb

@@ -30,8 +30,6 @@ class SyncBase(ServiceBoundBase):
         prefix: a prefix for every name in the remote.
         owner: identifies who manages the remote's secrets, and must be the same on every machine. Defaults to the
             service. Use ``PROJECT/REMOTE`` to continue from what `fw store sync` has done for that project.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(

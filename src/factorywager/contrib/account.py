@@ -31,8 +31,6 @@ def exits() -> Iterator[None]:
     """Handle a FactoryWager error the way `fw` does: print the message and hint, and exit with the error's status.
 
     Use ``with exits():`` around part of a command, or ``@exits()`` on the whole function.
-
-    .. versionadded:: 1.4
     """
     try:
         yield
@@ -60,8 +58,6 @@ class Account:
         variable: an environment variable that takes precedence over the store, for CI.
         no_keyring: the notice shown once when there is no keyring and the token goes into an encrypted file instead.
             Pass an empty string to show none.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(

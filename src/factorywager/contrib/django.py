@@ -39,8 +39,6 @@ def secret(name: str, *, service: str | None = None) -> str:
 
     Raises (on first use):
         ImproperlyConfigured: the value is still not available. The message says why.
-
-    .. versionadded:: 1.4
     """
     file = sys._getframe(1).f_code.co_filename
     return _now_or_later(lambda: _value(name, service, file))
@@ -55,8 +53,6 @@ def database(name: str = "DATABASE_URL", *, service: str | None = None, **option
 
     Raises (on first use):
         ImproperlyConfigured: the value is not available, or is not a database URL.
-
-    .. versionadded:: 1.4
     """
     import dj_database_url  # now: that it is not installed should not show in the first request
 

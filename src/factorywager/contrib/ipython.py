@@ -20,8 +20,6 @@ def load_ipython_extension(shell: Any) -> None:
     """Register ``%secrets``, and mask its values in all kernel messages: output, errors and inspections.
 
     Nothing is masked in terminal IPython, which does not save its output.
-
-    .. versionadded:: 1.4
     """
     redactor = Redactor({})
     kernel = getattr(shell, "kernel", None)

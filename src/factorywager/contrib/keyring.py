@@ -31,8 +31,6 @@ class Keyring(KeyringBackend):
 
     Attributes:
         store: the store's name, which ``KEYRING_PROPERTY_STORE`` sets. By default, the default store.
-
-    .. versionadded:: 1.4
     """
 
     priority = _OPT_IN_PRIORITY

@@ -25,8 +25,6 @@ def guard(values: Mapping[str, str | Secret] | None = None) -> None:
 
     Raises:
         NotFoundError, StoreError: see `Redactor`.
-
-    .. versionadded:: 1.4
     """
     from .redaction import hooks
 
@@ -45,8 +43,6 @@ class RedactingFilter(logging.Filter):
 
     Raises:
         NotFoundError, StoreError: see `Redactor`.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, values: Mapping[str, str | Secret] | None = None) -> None:
@@ -104,8 +100,6 @@ class RedactingProcessor:
 
     Raises:
         NotFoundError, StoreError: see `Redactor`.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, values: Mapping[str, str | Secret] | None = None) -> None:

@@ -3,8 +3,6 @@
 `parse_assignment` handles the usual notations with one regular expression over bytes. All its repetitions are bounded,
 so it takes linear time. `find_secret_after` handles defaults, descriptions and setters, and any other notation if the
 value looks random.
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Recognize values that are too common to search for, such as ``warning``, ``production`` and ``eu-west-1``.
-
-.. versionadded:: 1.4
-"""
+"""Recognize values that are too common to search for, such as ``warning``, ``production`` and ``eu-west-1``."""
 
 from __future__ import annotations
 

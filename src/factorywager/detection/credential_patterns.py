@@ -5,8 +5,6 @@ code; a few come from independent scanners. Some markers, such as ``key_``, are 
 list fewer than four characters of the marker, which makes the search engine use the whole pattern.
 
 `detection.tokens` turns each row into a `TokenKind`.
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations

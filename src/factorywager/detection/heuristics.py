@@ -1,7 +1,4 @@
-"""Classify a value by its appearance: randomly generated, a password, a word, or none of these.
-
-.. versionadded:: 1.4
-"""
+"""Classify a value by its appearance: randomly generated, a password, a word, or none of these."""
 
 from __future__ import annotations
 

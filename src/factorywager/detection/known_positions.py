@@ -2,8 +2,6 @@
 
 The table has a `position.CredentialPosition` for each position that no secret-like name identifies. `assignments` finds
 those that have such a name, like ``--password``.
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 Compiling all classification patterns would be a quarter of the startup instructions of `run --broker`, and a typical
 environment needs few of them.
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """Recognize false positives: templates, code, identifiers, public keys, examples and alphabets.
 
 Among the examples are keys that issuers and standards print, and that many programs copy.
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Distinguish the names of secrets from the names of configuration.
-
-.. versionadded:: 1.4
-"""
+"""Distinguish the names of secrets from the names of configuration."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Recognize placeholders for secrets, such as ``changeme``, ``<your-key>`` and ``xxx``.
-
-.. versionadded:: 1.4
-"""
+"""Recognize placeholders for secrets, such as ``changeme``, ``<your-key>`` and ``xxx``."""
 
 from __future__ import annotations
 

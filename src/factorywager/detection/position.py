@@ -1,8 +1,6 @@
 """`CredentialPosition`: a place in code, a command or a document where a credential is expected.
 
 `KUBERNETES_SECRETS` are the values of a Kubernetes Secret, which are secret by definition, whatever their names are.
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations

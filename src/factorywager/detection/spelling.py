@@ -1,7 +1,4 @@
-"""Distinguish words from random letters, by the trigrams that are common in words.
-
-.. versionadded:: 1.4
-"""
+"""Distinguish words from random letters, by the trigrams that are common in words."""
 
 from __future__ import annotations
 

@@ -326,10 +326,7 @@ def find_tokens(text: str) -> list[tuple[TokenKind, str]]:
 
 
 def identify_token_in_buffer(value: memoryview) -> TokenKind | None:
-    """Like `identify_token`, for a value in locked memory, without copying it. Kinds with weak markers are skipped.
-
-    .. versionadded:: 1.4
-    """
+    """Like `identify_token`, for a value in locked memory, without copying it. Kinds with weak markers are skipped."""
     if not _any_mark().search(value):
         return None
     for token in TOKENS:

@@ -54,10 +54,7 @@ def get_abandoned_calls() -> list[WorkerCall]:
 
 
 def run_after_abandoned_calls(function: Callable[[], None]) -> None:
-    """Call a function when all of the current task's abandoned calls have finished, or now if there are none.
-
-    .. versionadded:: 1.4
-    """
+    """Call a function when all of the current task's abandoned calls have finished, or now if there are none."""
     _run_after(tuple(_abandoned.get() or ()), function)
 
 

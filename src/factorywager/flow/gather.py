@@ -36,8 +36,6 @@ class Gather(Request["list[FlowResult[T]]"]):
         flows: each must use its own connections, or ones that can be shared. An exception that is not a
             `FactoryWagerError` propagates to the caller.
         what: the start of the timeout message: ``the source did not answer``.
-
-    .. versionadded:: 1.4
     """
 
     __slots__ = ("_deadline", "_flows", "_what")

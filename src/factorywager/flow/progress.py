@@ -16,8 +16,6 @@ class Progress(NamedTuple):
         what: a description for the user: ``searching files``; never a value.
         done: steps finished so far, in the unit that ``what`` implies.
         total: the total number of steps; ``None`` while that is unknown.
-
-    .. versionadded:: 1.4
     """
 
     what: str

@@ -28,8 +28,6 @@ def run_in_slices(steps: Steps[T], after_each: Callable[[], None]) -> Flow[T]:
         steps: is started at once, on the calling thread, so that its ``finally`` blocks hold from here on; it should
             yield before it does anything that takes time.
         after_each: called after each piece, on the thread that runs the flow.
-
-    .. versionadded:: 1.4
     """
     computation = _SlicedComputation(steps)
     try:

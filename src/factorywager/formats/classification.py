@@ -207,8 +207,6 @@ class Judgement(NamedTuple):
         exclusion_reason: a few words for what it is instead: ``configuration``, ``a placeholder``,
             ``a reference of …``; empty for what is probably a secret.
         must_stay: whether it must stay in its place, because a program that reads it replaces it by something else.
-
-    .. versionadded:: 1.4
     """
 
     suspicion: Suspicion | None
@@ -221,8 +219,6 @@ def judge_found_value(found_value: FoundValue, *, example: bool = False) -> Judg
 
     Args:
         example: see `judge_value`.
-
-    .. versionadded:: 1.4
     """
     judgement = judge_value(
         found_value.label or found_value.key, found_value.value, secret=found_value.secret, example=example
@@ -256,8 +252,6 @@ def judge_value(key: str, value: str, *, secret: bool | None = None, example: bo
         key: its name in the file, or the name that stands beside it.
         secret: whether the file's format knows it to be a secret, or to be none; ``None`` if it knows neither.
         example: whether the file is an example (``.env.example``), in which ``password`` is not a password.
-
-    .. versionadded:: 1.4
     """
     text = value.strip(_SPACE)
     if not text:
@@ -286,10 +280,7 @@ def judge_value(key: str, value: str, *, secret: bool | None = None, example: bo
 
 
 def is_literal_value(key: str, value: str) -> bool:
-    """Whether this is a value, and nothing that stands for one: a reference, an instruction or a placeholder.
-
-    .. versionadded:: 1.4
-    """
+    """Whether this is a value, and nothing that stands for one: a reference, an instruction or a placeholder."""
     judgement = judge_value(key, value)
     return not judgement.must_stay and judgement.exclusion_reason not in (_EMPTY, PLACEHOLDER)
 
@@ -298,8 +289,6 @@ def rate_randomness(value: str) -> Appearance:
     """Classify a value's most random part, ignoring its name. A long unbroken part counts as random.
 
     A host does not count, because cloud providers generate those.
-
-    .. versionadded:: 1.5
     """
     from factorywager.detection.heuristics import Appearance, classify_value
 
@@ -379,10 +368,7 @@ def _find_in_json(key: str, text: str) -> str | None:
 
 
 def find_command_passwords(text: str) -> Iterator[tuple[int, int]]:
-    """The spans of passwords in options of commands whose names do not show them: ``curl -u bob:…``.
-
-    .. versionadded:: 1.4
-    """
+    """The spans of passwords in options of commands whose names do not show them: ``curl -u bob:…``."""
     for offset, value in _values_in_commands(mask_substitutions(text)):
         if not is_placeholder(value, example=True) and describe_indirect_value(value) is None:
             yield offset, offset + len(value)

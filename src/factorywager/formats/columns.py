@@ -6,8 +6,6 @@ named after its title, or else its site, or else its first column.
 Some tables have labels next to the values instead. Enpass writes a row as ``TITLE,FIELD,VALUE,FIELD,VALUE``, with a
 ``*`` before the labels of secrets and an optional note at the end. Zoho Vault and LastPass write a login into one
 field, as ``NAME:VALUE`` lines.
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations

@@ -109,10 +109,7 @@ def read_values(raw: bytes, file: str, environment: Mapping[str, str], chosen: S
 
 
 def has_header(text: str) -> bool:
-    """Whether a text's first line names the columns of a table.
-
-    .. versionadded:: 1.4
-    """
+    """Whether a text's first line names the columns of a table."""
     return any(
         len(sketch.rows[0]) > 1 and is_header_row(sketch.rows[0]) for sketch in preview_table(text[:_MAX_HEADER_LENGTH])
     )

@@ -28,8 +28,6 @@ class ValueOrigin(NamedTuple):
     Attributes:
         description: a short description, such as ``made of ${HOME}, which this file does not set``.
         is_external: whether all or part of the value comes from outside the file.
-
-    .. versionadded:: 1.4
     """
 
     description: str
@@ -37,10 +35,7 @@ class ValueOrigin(NamedTuple):
 
 
 class ValueOwner(NamedTuple):
-    """The service and name that the file's own tool uses to look a value up.
-
-    .. versionadded:: 1.4
-    """
+    """The service and name that the file's own tool uses to look a value up."""
 
     service: str
     name: str
@@ -63,9 +58,6 @@ class FoundValue(NamedTuple):
         owner: the entry that the value belongs to, if the file's tool has services, too.
         title: a more descriptive entry name: ``GitHub.password`` for ``items[3].login.password``.
         short_title: the title without the account, if it has one; an earlier migration may have used that name.
-
-    .. versionchanged:: 1.4
-        `secret`, `label`, `origin`, `overridden_values`, `overridden_slots`, `owner` and `title` are new.
     """
 
     key: str

@@ -40,10 +40,7 @@ def may_be_secret(text: str) -> bool:
 
 
 def redact_keys(found_values: list[FoundValue]) -> list[FoundValue]:
-    """The same values under keys that can be shown.
-
-    .. versionadded:: 1.4
-    """
+    """The same values under keys that can be shown."""
     keys = make_display_keys([found_value.key for found_value in found_values])
     return [
         found_value._replace(
@@ -60,8 +57,6 @@ def make_display_keys(keys: Iterable[str]) -> dict[str, str]:
     """The key to show for each key of a file: ``hidden-1`` in place of each text that looks like a secret.
 
     The numbers depend on the keys alone, so a file has the same ones after its values have changed.
-
-    .. versionadded:: 1.4
     """
     parts_by_key = {key: _extract_secret_parts(key) for key in keys}
     secrets = {text for _, hidden in parts_by_key.values() for text in hidden}
@@ -74,18 +69,12 @@ def make_display_keys(keys: Iterable[str]) -> dict[str, str]:
 
 
 def make_display_key(key: str) -> str:
-    """One key as it can be shown, for an error.
-
-    .. versionadded:: 1.4
-    """
+    """One key as it can be shown, for an error."""
     return make_display_keys([key])[key]
 
 
 def describe_variables(names: Iterable[str]) -> str:
-    """Variables that a value names, for a remark; those that may be parts of a password are only counted.
-
-    .. versionadded:: 1.4
-    """
+    """Variables that a value names, for a remark; those that may be parts of a password are only counted."""
     unique = list(dict.fromkeys(names))
     shown = [f"${{{name}}}" for name in unique if _VARIABLE.fullmatch(name) and not may_be_secret(name)]
     others = len(unique) - len(shown)

@@ -123,8 +123,6 @@ class SelectedFieldsFormat:
     Args:
         file_format: the format; one of the list in this module.
         names: of columns or fields; those of a table may be numbers, from 1.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, file_format: Format, names: Sequence[str]) -> None:
@@ -254,10 +252,7 @@ def by_name(name: str) -> Format:
 
 
 def with_secret_fields(file_format: Format, names: Sequence[str]) -> Format:
-    """The same format, with secrets in the columns or fields that the user has named.
-
-    .. versionadded:: 1.4
-    """
+    """The same format, with secrets in the columns or fields that the user has named."""
     if not names:
         return file_format
     return (

@@ -1,8 +1,6 @@
 """Detect a CSV file's delimiter, padding and quoting, and read its cells with their positions.
 
 The `csv` module parses the rows but reports no offsets, so `Layout.rows` computes them.
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations

@@ -135,10 +135,7 @@ class SecretDetector:
 
 
 def find_possible_secrets(data: bytes) -> Iterator[Hit]:
-    """Find the same as `SecretDetector` without the engine: for data as small as a file of credentials.
-
-    .. versionadded:: 1.4
-    """
+    """Find the same as `SecretDetector` without the engine: for data as small as a file of credentials."""
     for token in TOKENS:
         if any(mark.encode() in data for mark in token.marks):
             yield from _find_credentials(data, token, 0, len(data))

@@ -2,8 +2,6 @@
 
 Rules come from untrusted folders. So a malformed rule matches nothing instead of raising an error, and matching time is
 proportional to the lengths of the rule and the path, whatever the wildcards.
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations

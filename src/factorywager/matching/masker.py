@@ -34,10 +34,7 @@ _STEP: Final = 8  # bytes between two places that are looked at
 
 
 class PatternFinder(Protocol):
-    """Finds all occurrences of a fixed set of search patterns.
-
-    .. versionadded:: 1.4
-    """
+    """Finds all occurrences of a fixed set of search patterns."""
 
     def __call__(self, data: bytes, /) -> list[tuple[int, int]]:
         """Every occurrence: the index of the piece, and where the occurrence ends.  In any order."""
@@ -186,8 +183,6 @@ class Masker:
 
     Attributes:
         masked_counts: the number of times that a value of each name was hidden.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(

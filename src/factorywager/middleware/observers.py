@@ -17,10 +17,7 @@ from .stack import CallNext, OperationContext, warn_observer_failure
 
 
 class Outcome(StrEnum):
-    """The result of an operation that did not raise a FactoryWager error. Each member is also a string.
-
-    .. versionadded:: 1.4
-    """
+    """The result of an operation that did not raise a FactoryWager error. Each member is also a string."""
 
     OK = "ok"
     MISSING = "missing"
@@ -52,9 +49,6 @@ class Event(_Fields):
         seconds: how long it took.
         names: the names of all the secrets involved. When a whole service is read, the names that were found.
         caller: the program that performed it.
-
-    .. versionchanged:: 1.4
-        ``names``, ``caller`` and the outcomes ``cached`` and ``failed`` are new; cached reads are reported.
     """
 
     names: tuple[str, ...]

@@ -40,8 +40,6 @@ class ProjectServices(NamedTuple):
     Attributes:
         previous: of the latest migration of files in this folder, or on record for it; ``None`` if there was none.
         derived: derived from the project's name; ``None`` without files.
-
-    .. versionadded:: 1.4
     """
 
     previous: str | None = None

@@ -27,8 +27,6 @@ class MigrationSelector(NamedTuple):
         service: only those into this service; ``None`` for any.
         moves: by identity, the new paths of migrations whose folder has moved; see `moves.find_relocated_migrations`.
         project_runs: the identities of the project's migrations, for a folder that has none itself.
-
-    .. versionadded:: 1.4
     """
 
     run: str | None = None

@@ -74,9 +74,6 @@ class SkippedValue(NamedTuple):
         secret_reason: the reason why it looks like a secret; ``None`` if it does not.
         skip_reason: the reason why it stays: ``configuration``, ``a reference of 1Password (op://)``, ``not taken``.
         must_stay: whether no option can migrate it, because the program that reads the file expands or ignores it.
-
-    .. versionchanged:: 1.4
-        `skip_reason` and `must_stay` are new.
     """
 
     source: ValueFile
@@ -95,10 +92,7 @@ class ChosenValue(NamedTuple):
 
 
 def list_sources(chosen: Sequence[ChosenValue]) -> list[ValueFile]:
-    """The files of these values, each once.
-
-    .. versionadded:: 1.4
-    """
+    """The files of these values, each once."""
     return list({id(value.source): value.source for value in chosen}.values())
 
 
@@ -137,8 +131,6 @@ def reuse_earlier_entries(
 
     Args:
         named: the variables whose entries the user has named.
-
-    .. versionadded:: 1.4
     """
     variables = []
     titled = {}
@@ -200,10 +192,7 @@ def find_secret_reason(source: ValueFile, found_value: FoundValue) -> str | None
 
 
 def classify_value(source: ValueFile, found_value: FoundValue) -> Judgement:
-    """The classification of a file's value.
-
-    .. versionadded:: 1.4
-    """
+    """The classification of a file's value."""
     judgement = judge_found_value(found_value, example=is_example(source.given_path or ""))
     is_variable = source.format is None or source.format.name in ("dotenv", "shell", "fish")
     # `op run` also resolves a reference within a longer text.

@@ -36,8 +36,6 @@ def find_unparsed_secrets(source: ValueFile, known_secrets: Container[str] = ())
 
     Args:
         known_secrets: the variables that the caller treats as secrets, whose values are not searched.
-
-    .. versionadded:: 1.4
     """
     if source.format is None or source.format.name in _OPAQUE_FORMATS:
         return []

@@ -20,10 +20,7 @@ RunGit = Callable[[list[str], dict[str, str]], bytes]
 
 
 class Build(NamedTuple):
-    """An installation's commit and build options. ``commit`` and ``modified`` are ``None`` if unknown.
-
-    .. versionadded:: 1.4
-    """
+    """An installation's commit and build options. ``commit`` and ``modified`` are ``None`` if unknown."""
 
     commit: str | None = None
     modified: bool | None = None
@@ -31,10 +28,7 @@ class Build(NamedTuple):
 
 
 def find_build(package: str, run_git: RunGit) -> Build:
-    """The build of the package in this directory: what its wheel recorded, or the state of its checkout.
-
-    .. versionadded:: 1.4
-    """
+    """The build of the package in this directory: what its wheel recorded, or the state of its checkout."""
     try:
         with open(os.path.join(package, BUILD_FILE), encoding="utf-8") as file:
             record = json.load(file)
@@ -47,10 +41,7 @@ def find_build(package: str, run_git: RunGit) -> Build:
 
 
 def inspect_checkout(root: str, run_git: RunGit) -> Build:
-    """The commit of the checkout at ``root``. A repository that merely contains that folder does not count.
-
-    .. versionadded:: 1.4
-    """
+    """The commit of the checkout at ``root``. A repository that merely contains that folder does not count."""
     if not os.path.exists(os.path.join(root, ".git")):
         return Build()
     # Git hooks inherit GIT_DIR and GIT_INDEX_FILE, which belong to another repository.

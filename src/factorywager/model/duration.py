@@ -10,10 +10,7 @@ _MAX_DIGITS: Final = 6
 
 
 def parse_duration(text: str) -> int:
-    """Return a duration in seconds, or zero if the text is not a valid duration.
-
-    .. versionadded:: 1.4
-    """
+    """Return a duration in seconds, or zero if the text is not a valid duration."""
     number, unit = text[:-1], text[-1:]
     if not (number.isascii() and number.isdecimal() and len(number) <= _MAX_DIGITS):
         return 0

@@ -37,8 +37,6 @@ def split_references(text: str) -> Sequence[str | EmbeddedReference]:
 
     Raises:
         CorruptError: something begins like a reference and is none, or its end is not known.  The text is not repeated.
-
-    .. versionadded:: 1.4
     """
     if SCHEME not in text:
         return [text]

@@ -59,9 +59,6 @@ class Version(NamedTuple):
         number: starts at 1, and is never reused for the same secret.
         written: a UTC datetime, or ``None`` if it was not recorded.
         current: whether this is the current version.
-
-    .. versionchanged:: 1.4
-        Now public, as the result of ``Secrets.versions``.
     """
 
     number: int
@@ -70,10 +67,7 @@ class Version(NamedTuple):
 
 
 class ChangeKind(StrEnum):
-    """What happened to a secret. Members compare equal to their strings: ``ChangeKind.CREATED == "created"``.
-
-    .. versionadded:: 1.4
-    """
+    """What happened to a secret. Members compare equal to their strings: ``ChangeKind.CREATED == "created"``."""
 
     CREATED = "created"
     CHANGED = "changed"
@@ -81,11 +75,7 @@ class ChangeKind(StrEnum):
 
 
 class Change(NamedTuple):
-    """A change to a secret, made by this or another process, as yielded by ``watch``.
-
-    .. versionchanged:: 1.4
-        ``kind`` is a `ChangeKind` instead of a plain string.
-    """
+    """A change to a secret, made by this or another process, as yielded by ``watch``."""
 
     kind: ChangeKind
     service: str

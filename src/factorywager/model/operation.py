@@ -20,8 +20,6 @@ class Verb:
         name: the value of `Event.operation`.
         reads: whether it returns values.
         writes: whether it may change an entry, or the key that opens the store.
-
-    .. versionadded:: 1.4
     """
 
     __slots__ = ("name", "reads", "writes")
@@ -111,8 +109,6 @@ class Caller(NamedTuple):
         purpose: what the values are for, such as the command that ``fw run`` starts or the host that git asks about.
         internal: whether the caller may list and write the services that FactoryWager uses internally.
         rehearsing: whether this is a dry run, in which writes are checked but not performed.
-
-    .. versionadded:: 1.4
     """
 
     program: str | None = None
@@ -132,8 +128,6 @@ class Operation(NamedTuple):
     Attributes:
         service: ``None`` for all services, and for operations on the store itself.
         names: the affected entries; empty for a whole service.
-
-    .. versionadded:: 1.4
     """
 
     verb: Verb

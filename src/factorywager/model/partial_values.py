@@ -18,8 +18,6 @@ class PartialValues(dict[str, V]):
 
     Attributes:
         unreadable: the error of each entry that exists and cannot be read.
-
-    .. versionadded:: 1.4
     """
 
     __slots__ = ("unreadable",)

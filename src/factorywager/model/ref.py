@@ -55,18 +55,12 @@ _RESERVED_PREFIXES: Final = (f"{BENCH_SERVICE}.",)
 
 
 def is_reserved(service: str) -> bool:
-    """Whether a service belongs to this program itself.
-
-    .. versionadded:: 1.4
-    """
+    """Whether a service belongs to this program itself."""
     return service in _RESERVED_SERVICES or service.startswith(_RESERVED_PREFIXES)
 
 
 def make_temporary_service(family: str) -> str:
-    """A new service below `BENCH_SERVICE` or `DEMO_SERVICE`, with a random name.
-
-    .. versionadded:: 1.4
-    """
+    """A new service below `BENCH_SERVICE` or `DEMO_SERVICE`, with a random name."""
     return f"{family}.{os.urandom(4).hex()}"
 
 
@@ -133,10 +127,7 @@ def validate_name(text: str) -> str:
 
 
 def to_plain_str(text: str) -> str:
-    """Convert a `str` subclass to `str`. A `str` enum member would otherwise format as ``Class.member``.
-
-    .. versionadded:: 1.4
-    """
+    """Convert a `str` subclass to `str`. A `str` enum member would otherwise format as ``Class.member``."""
     return str.__str__(text)
 
 

@@ -39,8 +39,6 @@ class Reference(NamedTuple):
         provider: the provider whose store holds it; ``None`` for the store in use.
         field: a JSON pointer to a part of the value; ``None`` for the whole value.
         version: the version number; ``None`` for the current one.
-
-    .. versionadded:: 1.4
     """
 
     ref: Ref

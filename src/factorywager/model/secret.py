@@ -122,26 +122,17 @@ class Secret:
         return compare_digest(self._buffer.view, other._buffer.view)
 
     def __hash__(self) -> int:
-        """Equal secrets have equal hashes, for as long as this process runs: the hash is keyed at random.
-
-        .. versionadded:: 1.4
-        """
+        """Equal secrets have equal hashes, for as long as this process runs: the hash is keyed at random."""
         from hashlib import blake2b
 
         return int.from_bytes(blake2b(self._buffer.view, digest_size=8, key=_hash_key()).digest(), "big")
 
     def __len__(self) -> int:
-        """The number of bytes of the UTF-8 form.
-
-        .. versionadded:: 1.4
-        """
+        """The number of bytes of the UTF-8 form."""
         return len(self._buffer.view)
 
     def __bool__(self) -> bool:
-        """Whether the value has any bytes.
-
-        .. versionadded:: 1.4
-        """
+        """Whether the value has any bytes."""
         return len(self._buffer.view) > 0
 
     def __repr__(self) -> str:

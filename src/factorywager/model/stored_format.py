@@ -21,8 +21,6 @@ class StoredFormat(NamedTuple):
     Attributes:
         what: what is stored, for messages: ``the audit log's state``.
         number: the format version that this release writes, starting at 1.
-
-    .. versionadded:: 1.4
     """
 
     what: str

@@ -170,10 +170,7 @@ class Operations(BaseOperations):
         return self._copy_with(_middleware=self._middleware.with_added(link), _init_args=init_args)
 
     def online(self) -> Self:
-        """Return a copy that does not read from the offline cache.
-
-        .. versionadded:: 1.4
-        """
+        """Return a copy that does not read from the offline cache."""
         if self.offline is None:
             return self
         offline = make_offline_middleware(self.offline.seconds, is_enabled=False)

@@ -17,8 +17,6 @@ def create(operations: Operations, ref: Ref, value: Secret) -> Flow[None]:
 
     Raises:
         ConflictError: the entry holds a different value.
-
-    .. versionadded:: 1.4
     """
     # get_or_create wipes what it stores, so it takes a copy
     stored = yield from operations.stored().get_or_create(ref, lambda: Secret(value.bytes))
@@ -38,8 +36,6 @@ def get_or_create(operations: Operations, ref: Ref, make: Callable[[], Secret]) 
 
     Raises:
         PlatformError: the store lost it, or returns a different value at a second look.
-
-    .. versionadded:: 1.4
     """
     stored = yield from operations.get_or_create(ref, make)
     reread = yield from operations.require(ref)
@@ -56,8 +52,6 @@ def overwrite(operations: Operations, ref: Ref, value: Secret, options: Options 
 
     Raises:
         PlatformError: the store returns a different value.
-
-    .. versionadded:: 1.4
     """
     yield from operations.set(ref, Secret(value.bytes), options)  # set wipes what it stores
     stored = yield from operations.stored().require(ref)
@@ -70,10 +64,7 @@ def overwrite(operations: Operations, ref: Ref, value: Secret, options: Options 
 def overwrite_many(
     operations: Operations, service: str, values: Mapping[str, Secret], options: Options = PLAIN
 ) -> Flow[None]:
-    """Like `overwrite`, with one write and one read for all.
-
-    .. versionadded:: 1.4
-    """
+    """Like `overwrite`, with one write and one read for all."""
     yield from operations.set_many(service, {name: Secret(value.bytes) for name, value in values.items()}, options)
     stored = yield from operations.stored().get_many(service, list(values))
     wrong = [

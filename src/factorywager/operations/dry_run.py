@@ -26,8 +26,6 @@ class DryRunOperations(Operations):
     """Operations whose writes go to a wrapper that checks them without changing the store.
 
     All middleware still sees each operation, with `Caller.rehearsing` set, and may reject it.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, store: Store | StoreChoice, **settings: Any) -> None:

@@ -25,8 +25,6 @@ def read(operations: Operations, reference: Reference) -> Flow[Secret]:
         NotFoundError: there is no such entry, or not this version of it.
         ArgumentValueError: the store keeps no versions, or there is no such provider.
         CorruptError: the value is not JSON, or has no such field.
-
-    .. versionadded:: 1.4
     """
     if reference.provider is not None:
         from factorywager.stores.registry import open_store_by_name
@@ -140,8 +138,6 @@ def reject_reserved_service(operations: Operations, service: str) -> None:
 
     Raises:
         AccessDeniedError: the service belongs to this program itself.
-
-    .. versionadded:: 1.4
     """
     if is_reserved(service):
         raise operations.error(

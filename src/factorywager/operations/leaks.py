@@ -109,8 +109,6 @@ def record_leaks(operations: BaseOperations, locations: Mapping[Ref, str], now: 
 
     Args:
         now: seconds since 1970.
-
-    .. versionadded:: 1.4
     """
 
     def write(vault: VaultStore) -> Flow[None]:
@@ -152,8 +150,6 @@ def list_leaks(operations: BaseOperations) -> Flow[list[Leak]]:
     """List the leaks by secret, newest first, except those that were already revoked when a later one was recorded.
 
     The entries' values are read, to see whether they are new; nothing is written.
-
-    .. versionadded:: 1.4
     """
     return list((yield from read_leak_records(operations)).leaks)
 
@@ -163,8 +159,6 @@ def list_leaks_from_metadata(operations: BaseOperations, infos: Iterable[Info]) 
 
     Args:
         infos: the store's current entries.
-
-    .. versionadded:: 1.4
     """
     try:
         default_vault_directory()
@@ -191,10 +185,7 @@ def list_leaks_from_metadata(operations: BaseOperations, infos: Iterable[Info]) 
 
 
 def read_leak_records(operations: BaseOperations) -> Flow[LeakRecords]:
-    """Read all leak and revocation records. See `list_leaks`.
-
-    .. versionadded:: 1.4
-    """
+    """Read all leak and revocation records. See `list_leaks`."""
     try:
         default_vault_directory()
     except UnavailableError:  # without a home there are no records
@@ -268,8 +259,6 @@ def record_revocation(
     Args:
         now: seconds since 1970.
         lost: leaks of values that the store does not keep.
-
-    .. versionadded:: 1.4
     """
     values = list(values)
 
@@ -300,10 +289,7 @@ def record_revocation(
 
 
 def undo_revocation(operations: BaseOperations, ref: Ref) -> Flow[int]:
-    """Remove the records of the latest `record_revocation` of an entry; returns the number of its values.
-
-    .. versionadded:: 1.4
-    """
+    """Remove the records of the latest `record_revocation` of an entry; returns the number of its values."""
 
     def write(vault: VaultStore) -> Flow[int]:
         terms = operations.terms()
@@ -330,10 +316,7 @@ def undo_revocation(operations: BaseOperations, ref: Ref) -> Flow[int]:
 
 
 def clear_revocation(operations: BaseOperations, ref: Ref) -> Flow[None]:
-    """Forget that the present value of an entry was revoked: it is valid again.
-
-    .. versionadded:: 1.4
-    """
+    """Forget that the present value of an entry was revoked: it is valid again."""
 
     def write(vault: VaultStore) -> Flow[None]:
         terms = operations.terms()
@@ -349,10 +332,7 @@ def clear_revocation(operations: BaseOperations, ref: Ref) -> Flow[None]:
 def move_leak_records(
     operations: BaseOperations, ref: Ref, target_operations: BaseOperations, target: Ref
 ) -> Flow[None]:
-    """Move the records of an entry's leaks to the entry that has its values now.
-
-    .. versionadded:: 1.4
-    """
+    """Move the records of an entry's leaks to the entry that has its values now."""
     terms = operations.terms()
     record = yield from _with_records(operations, lambda vault: vault.get(_record_ref(ref), terms))
     if record is None:

@@ -43,8 +43,6 @@ def require_within_limits(
 
     Raises:
         TooLongError, ArgumentValueError: the first entry's error, with the labels of all.
-
-    .. versionadded:: 1.4
     """
     store = yield from operations.serving(operations.terms())
     rejected: dict[str, FactoryWagerError] = {}

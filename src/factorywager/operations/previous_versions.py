@@ -67,8 +67,6 @@ def find_previous_versions(
         fetch_all: ask a server for all of them, one by one.
         revoked: return the revoked ones too.
         decrypt: return protected values too, which may prompt.
-
-    .. versionadded:: 1.4
     """
     operations = operations.internally("searched for earlier values").stored()
     # These leaked values have been replaced in the store, but may still be valid.

@@ -28,8 +28,6 @@ def list_deliverable(
 
     Raises:
         ArgumentValueError: there is no such scope, or a name is not declared.
-
-    .. versionadded:: 1.4
     """
     declared = manifest.declarations
     only, excluded = list(only), set(except_)
@@ -71,10 +69,7 @@ def select_deliverable(
     only: Iterable[str] = (),
     except_: Iterable[str] = (),
 ) -> dict[str, ValueOutcome]:
-    """The outcomes with a value that may be delivered; see `list_deliverable`.
-
-    .. versionadded:: 1.4
-    """
+    """The outcomes with a value that may be delivered; see `list_deliverable`."""
     return {
         name: outcome
         for name in list_deliverable(manifest, level, scope, only, except_)
@@ -87,8 +82,6 @@ def list_withheld(manifest: Manifest, names: Iterable[str]) -> list[str]:
 
     Args:
         names: the result of `list_deliverable`.
-
-    .. versionadded:: 1.4
     """
     seen = set(names)
     if seen >= manifest.declarations.keys():

@@ -132,8 +132,6 @@ def list_folder_services(within: str = "", kind: str = MIGRATED, *, own: bool = 
     Args:
         within: limits the search to this folder and those below it.
         own: as for `find_folder_service`.
-
-    .. versionadded:: 1.4
     """
     root = _find_records_root(kind)
     if root is None:

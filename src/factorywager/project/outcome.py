@@ -14,10 +14,7 @@ from .sources.source import ONLY_INHERITED, SourceAttempt
 
 
 class ValueStatus(StrEnum):
-    """The kinds of results; each is also the text that JSON documents have.
-
-    .. versionadded:: 1.4
-    """
+    """The kinds of results; each is also the text that JSON documents have."""
 
     RESOLVED = "resolved"
     DEFAULTED = "defaulted"
@@ -42,8 +39,6 @@ class ValueOutcome(NamedTuple):
         problem: the reason why there is no value, as a clause without any part of a value.
         error: the source's own error, if it failed.
         is_from_env_source: whether the chain's ``env`` source has read the value from the variable itself.
-
-    .. versionadded:: 1.4
     """
 
     declaration: Declaration

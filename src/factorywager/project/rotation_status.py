@@ -40,8 +40,6 @@ def read_rotation_statuses(
     Args:
         infos: the entries.
         resolver: of the project whose file has dates; ``None`` without one.
-
-    .. versionadded:: 1.4
     """
     states = yield from _find_in_progress(operations)
     dates = {} if resolver is None else find_entry_due_dates(infos, resolver)
@@ -66,10 +64,7 @@ def _find_in_progress(operations: Operations) -> Flow[dict[Ref, str]]:
 
 
 def find_entry_due_dates(infos: Iterable[Info], resolver: Resolver) -> dict[Ref, DueDate]:
-    """The date that the manifest sets for each of these entries.
-
-    .. versionadded:: 1.4
-    """
+    """The date that the manifest sets for each of these entries."""
     dates = {}
     for declaration, info in match_stored_declarations(infos, resolver):
         if info is not None:
@@ -80,10 +75,7 @@ def find_entry_due_dates(infos: Iterable[Info], resolver: Resolver) -> dict[Ref,
 
 
 def match_stored_declarations(infos: Iterable[Info], resolver: Resolver) -> Iterator[tuple[Declaration, Info | None]]:
-    """Return the declarations kept in the project's own store, each with its matching entry, if any.
-
-    .. versionadded:: 1.4
-    """
+    """Return the declarations kept in the project's own store, each with its matching entry, if any."""
     entries = {Ref(info.service, info.name): info for info in infos}
     for declaration in resolver.manifest.declarations.values():
         destination = resolver.find_writable_store(declaration)

@@ -32,8 +32,6 @@ class Fingerprints:
         key: kept in locked memory and wiped by `wipe`; ``None`` for a random key that lasts as long as this object,
             so that its fingerprints mean nothing to a later run.
         previous_keys: earlier keys, which some stored fingerprints may still use.
-
-    .. versionadded:: 1.4
     """
 
     __slots__ = ("_earlier", "_key")

@@ -39,8 +39,6 @@ class StoreKey(NamedTuple, Generic[T]):
         ref: its entry.
         reason: why it is written, for observers.
         factory: creates the object that uses the key, such as `Fingerprints`.
-
-    .. versionadded:: 1.4
     """
 
     ref: Ref

@@ -15,10 +15,7 @@ _DAY: Final = timedelta(days=1)
 
 
 def find_last_backup(store: str) -> datetime | None:
-    """The time of a store's last backup on this computer; ``None`` if there is none, or if a wrong clock dated it.
-
-    .. versionadded:: 1.4
-    """
+    """The time of a store's last backup on this computer; ``None`` if there is none, or if a wrong clock dated it."""
     try:
         made = datetime.fromtimestamp(os.stat(records_directory(RECORDS_DIRECTORY, store)).st_mtime, UTC)
     except (OSError, UnavailableError):

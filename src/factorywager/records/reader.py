@@ -123,8 +123,6 @@ class JournalReader(Generic[Item]):
         store: the store that the runs work on; it keeps the key that opens the records.
         terms: returns the deadline and prompt permission for an operation that starts now.
         operations: that store's operations, which encrypt and decrypt the saved values of protected entries.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(

@@ -37,8 +37,6 @@ class VerifyingKey(NamedTuple):
 
     Attributes:
         raw: 32 bytes.
-
-    .. versionadded:: 1.4
     """
 
     raw: bytes
@@ -78,8 +76,6 @@ class Signer:
 
     Args:
         key: kept in locked memory and wiped by `wipe`.  While it signs, OpenSSL has a copy, which it clears.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, key: Secret) -> None:
@@ -119,8 +115,6 @@ def read_public_key(path: str) -> Flow[VerifyingKey]:
     Raises:
         NotFoundError, AccessDeniedError, PlatformError, TooLongError, DeadlineError: the file cannot be read.
         CorruptError: the file is something else.
-
-    .. versionadded:: 1.4
     """
     from cryptography.exceptions import UnsupportedAlgorithm
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey

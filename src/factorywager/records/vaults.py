@@ -137,8 +137,6 @@ class RecordVault:
     Args:
         store: see `open_record_vault`.
         what, loss: see `explain_vault_errors`.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, directory: str, store: Store, what: str, loss: str) -> None:
@@ -215,8 +213,6 @@ def rekey_record_vaults(store: Store, terms: Terms) -> Flow[None]:
 
     Raises:
         StoreError: some could not be rekeyed; the message names them.
-
-    .. versionadded:: 1.4
     """
     for directory in list_record_directories():
         vault = open_record_vault(directory, store)
@@ -242,8 +238,6 @@ class KeyStore:
 
     Args:
         operations: on the store that keeps the keys.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, operations: StoreAccess) -> None:

@@ -50,8 +50,6 @@ class JournalWriter(Generic[Item]):
         fingerprints: uses the vault's fingerprint key. Before the first `begin`, this is a new key, which
             `ensure_vault` saves.
         changed_ids: the IDs of the journals that were written or dropped. A caller that caches journals clears it.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, records: JournalReader[Item], lock: FileLock, fingerprints: Fingerprints | None) -> None:

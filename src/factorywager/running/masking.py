@@ -32,8 +32,6 @@ class OutputMasking:
         prepared: what the program was given; its secrets are hidden, and what looks like one in a file of variables.
         mask: the text that replaces each value; by default, its name in brackets.
         earlier: the masking before a restart, whose values stay hidden, because they may still be valid.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(

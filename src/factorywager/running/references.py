@@ -50,8 +50,6 @@ def find_unresolved_in_dotenv(parent: Mapping[bytes, bytes]) -> tuple[list[str],
     Returns two lists: those with a reference as their value, and those with a comment or reference from `import`.
 
     Only the user may decide that a file of variables counts: it may be another person's.
-
-    .. versionadded:: 1.4
     """
     from factorywager.formats.dotenv import find_commented_references, read_values
     from factorywager.system.files.reading import decode_file_text, read_regular_file

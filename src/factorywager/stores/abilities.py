@@ -40,10 +40,7 @@ class Reachable(Protocol):
 
 @runtime_checkable
 class Remote(Protocol):
-    """Keeps its secrets on a server, which may be unreachable.
-
-    .. versionadded:: 1.4
-    """
+    """Keeps its secrets on a server, which may be unreachable."""
 
     def where(self) -> str | None:
         """Return a string that identifies the store's location, or ``None`` if that would require a request.
@@ -116,8 +113,6 @@ class DeletesMany(Protocol):
     """Can delete several secrets of a service in bulk. Names that are not found are ignored.
 
     This is atomic if the store's `set_many` is. Otherwise, if one deletion fails, the others still take effect.
-
-    .. versionadded:: 1.4
     """
 
     def delete_many(self, service: str, names: Sequence[str], terms: Terms) -> Flow[None]: ...
@@ -142,8 +137,6 @@ class TextOnly(Protocol):
     """Supports only UTF-8 text. Other values are rejected by `check_value`.
 
     A store without this attribute must preserve arbitrary bytes exactly.
-
-    .. versionadded:: 1.4
     """
 
     text_only: Literal[True]
@@ -165,10 +158,7 @@ class Limited(Protocol):
 
 @runtime_checkable
 class Revises(Protocol):
-    """Supports compare-and-swap: reports each secret's revision without reading its value, and writes conditionally.
-
-    .. versionadded:: 1.4
-    """
+    """Supports compare-and-swap: reports each secret's revision without reading its value, and writes conditionally."""
 
     def revisions(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         """Return the current revision of each secret in a service. A revision must change whenever the value does,
@@ -194,8 +184,6 @@ class Revises(Protocol):
 class RevisesMany(Protocol):
     """Is `Revises`, and keeps all secrets in one file. Every read and write processes the whole file, so callers
     combine as many as they can.
-
-    .. versionadded:: 1.4
     """
 
     def revise_many(
@@ -210,10 +198,7 @@ class RevisesMany(Protocol):
 
 
 def revised(store: str, ref: Ref) -> ConflictError:
-    """Return the error that `Revises.revise` raises when the revision has changed.
-
-    .. versionadded:: 1.4
-    """
+    """Return the error that `Revises.revise` raises when the revision has changed."""
     return ConflictError(
         "the secret was changed by another process", hint="try again", store=store, service=ref.service, name=ref.name
     )
@@ -221,10 +206,7 @@ def revised(store: str, ref: Ref) -> ConflictError:
 
 @runtime_checkable
 class KnowsOwners(Protocol):
-    """Can record which tool manages a secret, so that tools do not overwrite each other's changes.
-
-    .. versionadded:: 1.4
-    """
+    """Can record which tool manages a secret, so that tools do not overwrite each other's changes."""
 
     def owners(self, service: str, terms: Terms) -> Flow[dict[str, str]]:
         """Return the owner of each secret in a service, omitting secrets that have none."""
@@ -237,10 +219,7 @@ class KnowsOwners(Protocol):
 
 @runtime_checkable
 class KnowsRights(Protocol):
-    """Can check the user's permissions on a secret in advance.
-
-    .. versionadded:: 1.4
-    """
+    """Can check the user's permissions on a secret in advance."""
 
     def refused(self, service: str, names: Sequence[str], terms: Terms, *, deletes: bool) -> Flow[set[str]]:
         """Return the names that the user may not write (or delete, with ``deletes``). Empty if this is unknown."""
@@ -318,10 +297,7 @@ class KeepsVersions(Protocol):
 
 @runtime_checkable
 class TakesHistory(Protocol):
-    """Can transfer previous versions to a secret that was copied or renamed from another one.
-
-    .. versionadded:: 1.4
-    """
+    """Can transfer previous versions to a secret that was copied or renamed from another one."""
 
     def inherit(self, ref: Ref, former: Sequence[Former], since: datetime | None, terms: Terms) -> Flow[None]:
         """Atomically insert versions before the current one, dropping the oldest if there are too many.
@@ -352,20 +328,14 @@ PreviousVersionRows: TypeAlias = list[tuple[str, Version, Secret | None]]
 
 @runtime_checkable
 class HasFormer(Protocol):
-    """Can read the previous versions of many secrets in bulk: by name, oldest first, ``None`` if unreadable.
-
-    .. versionadded:: 1.4
-    """
+    """Can read the previous versions of many secrets in bulk: by name, oldest first, ``None`` if unreadable."""
 
     def former(self, service: str, names: Sequence[str], terms: Terms) -> Flow[PreviousVersionRows]: ...
 
 
 @runtime_checkable
 class KeepsDeleted(Protocol):
-    """Implements `delete` as a soft delete, and can also remove a secret permanently.
-
-    .. versionadded:: 1.4
-    """
+    """Implements `delete` as a soft delete, and can also remove a secret permanently."""
 
     def purge(self, ref: Ref, terms: Terms) -> Flow[None]:
         """Permanently remove a secret and all its versions, even if it is already soft-deleted."""
@@ -373,10 +343,7 @@ class KeepsDeleted(Protocol):
 
 
 def no_version(store: str, ref: Ref, number: int) -> NotFoundError:
-    """Return the error that `KeepsVersions.restore` raises when a version is not found.
-
-    .. versionadded:: 1.4
-    """
+    """Return the error that `KeepsVersions.restore` raises when a version is not found."""
     return NotFoundError(
         f"version {number} not found",
         hint=f"run `fw secret history {format_ref_arguments(ref)}` to see the available versions",

@@ -23,8 +23,6 @@ class StoreChoice(Protocol):
 
     Attributes:
         chosen: the selected store; ``None`` until the first operation has selected it.
-
-    .. versionadded:: 1.4
     """
 
     @property

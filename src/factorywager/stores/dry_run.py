@@ -19,10 +19,7 @@ _TRAITS = ("options", "keeps_expiry", "text_only")
 
 @runtime_checkable
 class ChecksWrites(Protocol):
-    """Can check whether a write would succeed, without writing.
-
-    .. versionadded:: 1.4
-    """
+    """Can check whether a write would succeed, without writing."""
 
     def check_writable(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
         """Raise the error that writing these values would raise, as far as that can be predicted.
@@ -38,8 +35,6 @@ class DryRunStore:
 
     It has only the methods that the known write operations need, so an unknown operation fails and writes nothing.
     Pending writes are visible when the operation reads them back.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, store: Store) -> None:

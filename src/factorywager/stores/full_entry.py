@@ -22,8 +22,6 @@ class FullEntry(NamedTuple):
         current: the current value and when it was written; ``None`` if it cannot be read.
         former: the readable previous versions, oldest first.
         unreadable_count: how many versions cannot be read.
-
-    .. versionadded:: 1.4
     """
 
     ref: Ref
@@ -40,10 +38,7 @@ MergeFunction: TypeAlias = Callable[[FullEntry | None, FullEntry], FullEntry | N
 
 @runtime_checkable
 class TransfersFullEntries(Protocol):
-    """Can export and import secrets together with their dates and all their versions.
-
-    .. versionadded:: 1.4
-    """
+    """Can export and import secrets together with their dates and all their versions."""
 
     def snapshot(self, terms: Terms) -> Flow[Iterator[FullEntry]]:
         """Return a consistent snapshot of all entries. Each is read lazily."""

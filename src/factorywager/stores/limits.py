@@ -14,10 +14,7 @@ if TYPE_CHECKING:
 
 @runtime_checkable
 class ChecksLimits(Protocol):
-    """Knows its limits on names and values, so that a change of several steps can fail before the first one.
-
-    .. versionadded:: 1.4
-    """
+    """Knows its limits on names and values, so that a change of several steps can fail before the first one."""
 
     def check_limits(self, ref: Ref, value: Secret) -> None:
         """Raise what ``set`` would raise for this name or value; does no I/O."""
@@ -29,8 +26,6 @@ def check_limits(store: Store, ref: Ref, value: Secret) -> None:
 
     Raises:
         TooLongError, ArgumentValueError: the store cannot hold this name or value.
-
-    .. versionadded:: 1.4
     """
     if isinstance(store, ChecksLimits):
         store.check_limits(ref, value)

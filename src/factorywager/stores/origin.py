@@ -40,8 +40,6 @@ def parse_origin(url: str, port: int, what: str, hint: str) -> str:
 
     Raises:
         ArgumentValueError: it is not such a URL, or one without TLS to another machine.
-
-    .. versionadded:: 1.4
     """
     scheme, slashes, rest = url.strip().rstrip("/").partition("://")
     scheme = scheme.lower()

@@ -35,8 +35,6 @@ class Provider(Protocol):
 
     To add one, register a class in the entry-point group ``factorywager.stores``; see ``docs/guides/providers.md``.
     The class is imported and instantiated, without arguments, only when its store is selected.
-
-    .. versionadded:: 1.4
     """
 
     @property
@@ -164,10 +162,7 @@ _KEYRING_NAMES: Final = tuple(provider.name for provider in KEYRING_PROVIDERS)
 
 
 def is_system_keyring(store: str) -> bool:
-    """Return whether the named store is a system keyring.
-
-    .. versionadded:: 1.4
-    """
+    """Return whether the named store is a system keyring."""
     return store in _KEYRING_NAMES
 
 
@@ -193,10 +188,7 @@ def open_system_keyring(settings: Settings) -> Store:
 
 
 def is_user_store(store: str) -> bool:
-    """Return whether the name refers to the same store for this user in every directory.
-
-    .. versionadded:: 1.4
-    """
+    """Return whether the name refers to the same store for this user in every directory."""
     return store == "vault" or is_system_keyring(store)
 
 

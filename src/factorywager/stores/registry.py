@@ -272,8 +272,6 @@ def open_store_by_name(name: str, source: str = "a reference", settings: Setting
     Raises:
         ArgumentValueError: there is no such provider.  The name is not repeated: it may be a secret by mistake.
         UnavailableError: an installed package declares it, and it cannot be used.
-
-    .. versionadded:: 1.4
     """
     if name == AUTO or not PROVIDERS.has_name(name):
         raise ArgumentValueError(
@@ -284,10 +282,7 @@ def open_store_by_name(name: str, source: str = "a reference", settings: Setting
 
 
 def open_user_store() -> StoreChoice:
-    """The user's own store on this machine: the one that the settings name, if it is one, else the default.
-
-    .. versionadded:: 1.4
-    """
+    """The user's own store on this machine: the one that the settings name, if it is one, else the default."""
     settings = Settings.current()
     return PROVIDERS.select_store(settings if is_user_store(settings.store) else settings.under(store=AUTO))
 

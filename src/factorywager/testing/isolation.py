@@ -27,8 +27,6 @@ class IsolatedSecrets:
         secrets: a blocking `Secrets` object on that store, for setup and assertions.
         home: the directory of the temporary vault used by child processes, which cannot share the memory store.
         attempts: the blocked attempts to reach the keyring.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, home: Path) -> None:
@@ -72,8 +70,6 @@ def isolated(home: str | os.PathLike[str] | None = None) -> Iterator[IsolatedSec
 
     Raises (on exit):
         AssertionError: code in the block tried to reach the keyring.
-
-    .. versionadded:: 1.4
     """
     with ExitStack() as stack:
         isolated_store = IsolatedSecrets(Path(home or f"{stack.enter_context(TemporaryDirectory())}/vault"))

@@ -43,8 +43,6 @@ def isolated_secrets(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Isola
 
     Child processes get an empty vault in pytest's temporary directory instead; see `IsolatedSecrets`. For another
     scope, use `factorywager.testing.isolated` in your own fixture.
-
-    .. versionadded:: 1.4
     """
     from .isolation import isolated
 

@@ -34,7 +34,6 @@ The asyncio version of [`Secrets`](#secrets), with the same arguments. Its metho
 """
 
 _SECTION = re.compile(r"(Args|Attributes|Raises|Returns|Yields)(?: \((.*)\))?:")
-_SINCE = re.compile(r"\.\. version(added|changed):: ([\d.]+)")
 _ITEM = re.compile(r"([\w`*, .]+?): (.*)")
 _MISSING = re.compile(r" = (<[\w ]+>|\w+\([^)]*\))")  # what may be left out
 
@@ -112,8 +111,6 @@ def markdown(docstring: str) -> Iterator[str]:
         code = False
         if section := _SECTION.fullmatch(text):
             yield f"**{section[1]}**{f' ({section[2]})' if section[2] else ''}\n"
-        elif since := _SINCE.fullmatch(text):
-            yield f"*{'New' if since[1] == 'added' else 'Changed'} in {since[2]}.*\n"
         elif text == "::":
             code = True
         elif line.startswith("    ") and not line.startswith("     ") and (item := _ITEM.fullmatch(text)):

@@ -77,8 +77,6 @@ class Bench(CaseSet):
 
     Args:
         operations: on the store.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, operations: Operations) -> None:

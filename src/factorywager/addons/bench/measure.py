@@ -137,8 +137,6 @@ def measure(
 
     Returns:
         The measurements, in the order of the cases, and the cases that could not be measured.
-
-    .. versionadded:: 1.4
     """
     failed: list[SkippedCase] = []
     schedules: list[_Schedule] = []

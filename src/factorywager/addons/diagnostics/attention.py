@@ -85,8 +85,6 @@ def find_attention_items(
         replaced: leaked values that the entries have no more, which may be gone, as a clause each.
         rejected: requests of the project's programs that no rule allows, as a clause each.
         differing: entries with another value in the team file, as a clause each.
-
-    .. versionadded:: 1.4
     """
     items = [AttentionItem(AttentionReason.LEAKED, ref, detail) for ref, detail in replaced]
     items += [AttentionItem(AttentionReason.REFUSED, ref, detail) for ref, detail in rejected]

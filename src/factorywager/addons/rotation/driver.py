@@ -40,8 +40,6 @@ class Driver(Protocol):
     Every verb is a flow, can be repeated, and may have been interrupted at any point before.  An error means that it is
     not known whether it has happened; only a `ConflictError` means that the target refused, and that nothing was
     changed.
-
-    .. versionadded:: 1.4
     """
 
     @property
@@ -91,10 +89,7 @@ class Driver(Protocol):
 
 @runtime_checkable
 class Checking(Protocol):
-    """A driver that checks its target before a rotation starts.
-
-    .. versionadded:: 1.4
-    """
+    """A driver that checks its target before a rotation starts."""
 
     def check(self, old: Secret) -> Flow[None]:
         """Check for problems before the rotation starts.

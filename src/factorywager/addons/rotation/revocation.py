@@ -9,8 +9,6 @@ issuer documents it:
 - npm: the request of ``npm logout`` (github.com/npm/cli, lib/commands/logout.js)
 - crates.io: ``DELETE /tokens/current`` (github.com/rust-lang/crates.io, src/controllers/token.rs)
 - Google: "Revoking a token" (developers.google.com/identity/protocols/oauth2/web-server), which follows RFC 7009
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations
@@ -186,8 +184,6 @@ def find_secrets(value: Secret | None, issuer_url: str | None) -> SecretsInValue
     Args:
         value: ``None`` if the store does not keep it.
         issuer_url: the address of the server, in place of the issuer's own.
-
-    .. versionadded:: 1.4
     """
     text = ""
     with suppress(CorruptError):  # the value is not text
@@ -249,8 +245,6 @@ def revoke(operations: Operations, issued: RevocableToken) -> Flow[bool]:
     Raises:
         PlatformError: the server's answer does not tell whether it is revoked.
         UnavailableError, DeadlineError: there was no answer.
-
-    .. versionadded:: 1.4
     """
     interface, credential, base_url = issued
     check = None if interface.check is None else interface.check(credential)
@@ -279,8 +273,6 @@ def find_holders(operations: Operations, ref: Ref, credential: str) -> Flow[list
 
     Args:
         ref: the entry that had it; of a server, only its service is read.
-
-    .. versionadded:: 1.4
     """
     operations = operations.internally(f"searched for earlier values of {ref.name}")
     texts = yield from read_text_values(operations, ref.service, everywhere=is_user_store(operations.name))

@@ -117,8 +117,6 @@ def write(path: str, report: ScanReport) -> Flow[None]:
 
     Raises:
         AccessDeniedError, StorageFullError, PlatformError: the file cannot be written.
-
-    .. versionadded:: 1.4
     """
     from json import dumps
 
@@ -129,8 +127,5 @@ def write(path: str, report: ScanReport) -> Flow[None]:
 
 
 def check_write(path: str) -> Flow[None]:
-    """Raise the errors that `write` would raise, before anything is searched.
-
-    .. versionadded:: 1.4
-    """
+    """Raise the errors that `write` would raise, before anything is searched."""
     yield Work(lambda: check_can_write(str(Path(path).absolute())), Deadline(_TIMEOUT))

@@ -120,19 +120,13 @@ _PLACES: Final = {
 
 
 def append_gaps(result: str, scanned: Mapping[str, Any]) -> str:
-    """A result, and everything that it does not cover.
-
-    .. versionadded:: 1.4
-    """
+    """A result, and everything that it does not cover."""
     gaps = describe_gaps(scanned)
     return f"{result}; skipped: {', '.join(gaps)}" if gaps else result
 
 
 def describe_places(searched: Mapping[str, int]) -> str:
-    """How much was searched: ``21 files, 97 processes``.
-
-    .. versionadded:: 1.4
-    """
+    """How much was searched: ``21 files, 97 processes``."""
     nouns = {**_PLACES, **{place: (place, place) for place in searched if place not in _PLACES}}
     counts = [(searched[place], *noun) for place, noun in nouns.items() if searched.get(place)]
     return (
@@ -142,10 +136,7 @@ def describe_places(searched: Mapping[str, int]) -> str:
 
 
 def describe_gaps(scanned: Mapping[str, Any]) -> list[str]:
-    """The gaps of a search, by their reasons: ``2 secrets (too short)``.
-
-    .. versionadded:: 1.4
-    """
+    """The gaps of a search, by their reasons: ``2 secrets (too short)``."""
     return [*_describe_value_gaps(scanned), *_describe_path_gaps(scanned)]
 
 
@@ -187,9 +178,6 @@ def _reason(why: str) -> str:
 
 
 def describe_reason(why: str) -> str:
-    """A reason for skipping something, as a message shows it.
-
-    .. versionadded:: 1.4
-    """
+    """A reason for skipping something, as a message shows it."""
     first, colon, detail = why.partition(":")
     return _REASONS.get(first, first) + colon + detail

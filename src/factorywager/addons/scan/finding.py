@@ -117,10 +117,7 @@ class SkippedPath(NamedTuple):
 
 
 class UnsearchedPath(NamedTuple):
-    """Something that was asked for and could not be searched at all, and why.
-
-    .. versionadded:: 1.4
-    """
+    """Something that was asked for and could not be searched at all, and why."""
 
     path: str
     why: str
@@ -132,8 +129,6 @@ class ExclusionCount(NamedTuple):
     Attributes:
         by: a rules file, an ``--exclude``, or ``--since``.
         files, directories: their numbers; files below a directory are not counted.
-
-    .. versionadded:: 1.4
     """
 
     by: str
@@ -188,10 +183,7 @@ class Findings:
         return 0 < times < MAX_LISTED
 
     def accept(self, identity: str) -> None:
-        """Treat findings of this identity as if the baseline held it.
-
-        .. versionadded:: 1.4
-        """
+        """Treat findings of this identity as if the baseline held it."""
         self._known.add(identity)
 
     def is_accepted(self, identity: str) -> bool:

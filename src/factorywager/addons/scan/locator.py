@@ -22,8 +22,6 @@ class Window:
         buffer: holds the bytes in ``buffer[:filled]``; positions in the window are positions in it.
         base: the position in the stream of the buffer's first byte.
         filled: the number of bytes of the buffer that are in use.
-
-    .. versionadded:: 1.4
     """
 
     __slots__ = ("base", "buffer", "filled")

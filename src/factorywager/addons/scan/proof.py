@@ -36,8 +36,6 @@ def prove(
 
     Raises:
         StoreError, UnavailableError, ArgumentValueError: see `scan.scan`.
-
-    .. versionadded:: 1.4
     """
     sealer = yield from keys.get_or_create(operations)
     try:
@@ -55,19 +53,13 @@ def prove(
 def build_unsealed_report(
     operations: Operations, scope: Scope, version: str, on_progress: OnProgress = ignore_progress
 ) -> Flow[dict[str, Any]]:
-    """Make the same report with neither seal nor signature.  Writes nothing.
-
-    .. versionadded:: 1.4
-    """
+    """Make the same report with neither seal nor signature.  Writes nothing."""
     report = yield from scan(operations, scope, on_progress)
     return _build_report(operations.name, scope, report, version, (yield from _list_replaced_leaks(operations, scope)))
 
 
 def check_sealing(operations: Operations) -> Flow[bool]:
-    """Raise the errors that sealing a report would raise; returns whether the store has both keys by now.
-
-    .. versionadded:: 1.4
-    """
+    """Raise the errors that sealing a report would raise; returns whether the store has both keys by now."""
     has_key = True
     for module in (keys, signing):
         key = yield from module.find(operations)

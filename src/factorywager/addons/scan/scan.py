@@ -184,9 +184,6 @@ def scan(operations: Operations, scope: Scope, on_progress: OnProgress = ignore_
         StoreError: the values cannot be read.
         UnavailableError: the search engine is not installed.
         ArgumentValueError: nothing is staged, or the baseline was made with another key.
-
-    .. versionchanged:: 1.4
-        A flow, which asyncio can run and cancel.
     """
     return (yield from scan_with_key((yield from keys.find(operations)), operations, scope, on_progress))
 
@@ -194,10 +191,7 @@ def scan(operations: Operations, scope: Scope, on_progress: OnProgress = ignore_
 def scan_for_baseline(
     operations: Operations, scope: Scope, on_progress: OnProgress = ignore_progress
 ) -> Flow[ScanReport]:
-    """Scan for a baseline: create the store's key if there is none, so that later scans recognize the findings.
-
-    .. versionadded:: 1.4
-    """
+    """Scan for a baseline: create the store's key if there is none, so that later scans recognize the findings."""
     return (yield from scan_with_key((yield from keys.get_or_create(operations)), operations, scope, on_progress))
 
 
@@ -208,8 +202,6 @@ def scan_with_key(
 
     Args:
         fingerprints: made with the store's key, wiped at the end; ``None`` for a key of this run.
-
-    .. versionadded:: 1.4
     """
     began = perf_counter()
     if fingerprints is not None and scope.baseline is not None and not scope.baseline.has_key:

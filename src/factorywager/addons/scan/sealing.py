@@ -71,8 +71,6 @@ class SealedReport(NamedTuple):
         signatures: all of them; empty before version 1.4.
         page: the bytes of the page around it; ``None`` if there is none.
         page_seal: of these bytes; empty if the page has none.
-
-    .. versionadded:: 1.4
     """
 
     title: str
@@ -100,8 +98,6 @@ def seal_page(operations: Operations, report: Mapping[str, Any], shown: Callable
 
     Args:
         shown: see `page.html`.
-
-    .. versionadded:: 1.4
     """
     from .page import html
 
@@ -119,10 +115,7 @@ def seal_page(operations: Operations, report: Mapping[str, Any], shown: Callable
 
 
 def sign_text(operations: Operations, text: str) -> Flow[str | None]:
-    """A text with a signature as its last line; ``None`` if the store has no key for it.  Writes nothing.
-
-    .. versionadded:: 1.4
-    """
+    """A text with a signature as its last line; ``None`` if the store has no key for it.  Writes nothing."""
     signer = yield from signing.find(operations)
     if signer is None:
         return None
@@ -137,8 +130,6 @@ def verify_with(key: VerifyingKey, sealed: SealedReport) -> None:
 
     Raises:
         AuthenticationError: the report was changed, was signed with another key, or has no signature.
-
-    .. versionadded:: 1.4
     """
     if not sealed.signatures:
         raise AuthenticationError(
@@ -158,9 +149,6 @@ def verify(operations: Operations, sealed: SealedReport) -> Flow[None]:
 
     Raises:
         AuthenticationError: the report or the page was changed, or another store sealed it.
-
-    .. versionchanged:: 1.4
-        Checks the page too, and signatures.
     """
     if sealed.report is not None:
         yield from _verify_seals(operations, sealed, sealed.report)
@@ -237,8 +225,6 @@ def parse_report(raw: bytes, name: str) -> SealedReport:
     Raises:
         CorruptError: they are something else.
         UnavailableError: a later version made the report.
-
-    .. versionadded:: 1.4
     """
     from json import loads
 

@@ -84,8 +84,6 @@ def purge(operations: Operations, ref: Ref, *, dry_run: bool = False) -> Flow[Pu
         ConflictError: a migration or a rotation of it is not finished, and needs what it has kept.
         DeadlineError: another process migrates, rotates or syncs, and did not end; nothing was changed.
         PlatformError: previous versions could not be removed.
-
-    .. versionadded:: 1.4
     """
     operations = operations.stored()
     values = yield from _read_all_values(operations, ref)
@@ -156,8 +154,6 @@ def count_undoable_runs(operations: Operations, ref: Ref) -> Flow[dict[str, int]
 
     Raises:
         ConflictError: one of them is not finished.
-
-    .. versionadded:: 1.4
     """
     counts: dict[str, int] = {}
     for kind in list_journal_kinds():

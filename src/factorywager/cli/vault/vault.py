@@ -38,8 +38,6 @@ class VaultOperations:
 
     Args:
         operations: whose store is a `VaultStore`.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, operations: Operations) -> None:

@@ -49,8 +49,6 @@ class Redactor:
         ArgumentTypeError: a value is not a string or a `Secret`.
         NotFoundError: no values were given, and no project was found.
         StoreError: the store failed.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, values: Mapping[str, str | Secret] | None = None) -> None:

@@ -49,10 +49,7 @@ def recognizes(file: str) -> bool:
 
 
 def is_database(raw: bytes) -> bool:
-    """Whether a file begins like a KeePass database.
-
-    .. versionadded:: 1.4
-    """
+    """Whether a file begins like a KeePass database."""
     return raw.startswith(_SIGNATURE)
 
 

@@ -1,7 +1,4 @@
-"""Edit one value in a JSON or JSONC document, and keep the rest: comments, trailing commas, newlines and a BOM.
-
-.. versionadded:: 1.4
-"""
+"""Edit one value in a JSON or JSONC document, and keep the rest: comments, trailing commas, newlines and a BOM."""
 
 from __future__ import annotations
 

@@ -1,8 +1,6 @@
 """Parse JSON with comments and trailing commas, and explain syntax errors in plain words.
 
 .NET's ``appsettings.json``, TypeScript's and VS Code's files have both.
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations

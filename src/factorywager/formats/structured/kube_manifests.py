@@ -3,8 +3,6 @@
 The ``data`` of a ``kind: Secret`` must be base64, or kubectl rejects the whole file
 (kubernetes.io/docs/concepts/configuration/secret). So these values are decoded when read and encoded again when
 written. `_CLOUD_BASE64_MEMBERS` lists the base64 fields of cloud CLIs.
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations

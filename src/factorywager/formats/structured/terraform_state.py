@@ -2,8 +2,6 @@
 
 Terraform compares a state with the real resources.  With a reference in it, Terraform would plan to replace resources,
 or could not read the state at all.
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations

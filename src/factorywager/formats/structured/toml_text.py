@@ -34,8 +34,6 @@ def describe_toml_error(message: str) -> str:
     """Rewrite a `tomllib` error message to start in lower case and to quote nothing from the file.
 
     Only quoted punctuation is kept, because anything longer may be a secret.
-
-    .. versionadded:: 1.4
     """
     what = message.partition(" (at ")[0]
     if what == r"Illegal character '\n'":

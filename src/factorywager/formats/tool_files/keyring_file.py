@@ -2,8 +2,6 @@
 
 `keyrings.alt` escapes service and user names (``_2E`` for a dot), and writes passwords as base64 on separate lines. INI
 option names are lowercased, so user names are too.
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """rclone's configuration, whose passwords are obscured: AES-CTR with a key that is in its source.
 
 Sources: `fs/config/obscure` and `fs/config/crypt.go` in rclone, and the options there that have ``IsPassword``.
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations

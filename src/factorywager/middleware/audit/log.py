@@ -32,8 +32,6 @@ class AuditLog:
     Attributes:
         writer_id: the ID of this process in records.
         flags: the user's options when this process last wrote.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, directory: str) -> None:

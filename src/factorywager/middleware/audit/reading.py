@@ -38,8 +38,6 @@ class LogReader:
 
     Args:
         seed: the log's initial seed.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, directory: str, seed: bytes) -> None:

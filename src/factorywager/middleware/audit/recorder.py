@@ -47,8 +47,6 @@ class AuditRecorder:
         log: a log that is on, or was a moment ago.
         cache: the cache whose hits are counted.
         is_required: reject operations that cannot be recorded, regardless of the user's settings.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, log: AuditLog, cache: Cache | None, is_required: bool) -> None:

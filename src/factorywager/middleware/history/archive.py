@@ -75,8 +75,6 @@ class HistoryArchive:
     Args:
         directory: where the vault is.
         store: keeps the vault's key, so that only users who can read an entry there can read its former values.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, directory: str, store: Store) -> None:

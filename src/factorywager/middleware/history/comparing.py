@@ -38,10 +38,7 @@ class ValuePart(NamedTuple):
 
 
 def compare(one: Secret, other: Secret, fingerprints: Fingerprints) -> list[ValuePart]:
-    """Compare two values field by field, and wipe them. If only their formatting differs, add the whole as a part.
-
-    .. versionadded:: 1.4
-    """
+    """Compare two values field by field, and wipe them. If only their formatting differs, add the whole as a part."""
     with one.lease() as first, other.lease() as second:
         for split in (_split_json, _split_url):
             left, right = split(bytes(first)), split(bytes(second))

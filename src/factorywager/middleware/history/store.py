@@ -57,8 +57,6 @@ class HistoryStore:
 
     Attributes:
         on_unsaved: called with the error before a value is replaced that could not be archived. It may raise.
-
-    .. versionadded:: 1.4
     """
 
     keeps_expiry = True

@@ -47,8 +47,6 @@ class OfflineMiddleware:
         seconds: how long a value may be used after it was read from the server.
         open_keys: opens the local store that keeps the key of the cache.
         is_enabled: whether to fill and use the cache. If false, secrets that are written are only removed from it.
-
-    .. versionadded:: 1.4
     """
 
     verbs = _READING | frozenset(verb for verb in Verb.ALL if verb.writes)

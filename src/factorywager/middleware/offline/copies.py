@@ -44,8 +44,6 @@ class OfflineCache:
         store: the store's name.
         address: the server's address, from the store's ``where()``.
         keys: the local store that keeps the vault's key; it is closed with the cache.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, store: str, address: str, keys: BaseOperations) -> None:

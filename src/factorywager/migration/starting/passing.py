@@ -1,7 +1,4 @@
-"""Suggest the pass-through setting for Turborepo and tox, whose tasks get only the variables that are listed.
-
-.. versionadded:: 1.4
-"""
+"""Suggest the pass-through setting for Turborepo and tox, whose tasks get only the variables that are listed."""
 
 from __future__ import annotations
 

@@ -42,10 +42,7 @@ KINDS: Final[Mapping[str, ValueKind]] = MappingProxyType(
 
 
 class DeclaredType(NamedTuple):
-    """A type with its options, as one declaration demands it.
-
-    .. versionadded:: 1.4
-    """
+    """A type with its options, as one declaration demands it."""
 
     kind: ValueKind
     options: Mapping[str, Any]

@@ -218,8 +218,6 @@ class Manifest:
 
     Args:
         document: made by `effective.compile_files`.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, document: Mapping[str, Any]) -> None:

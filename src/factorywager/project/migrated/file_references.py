@@ -26,8 +26,6 @@ def find_file_references(operations: Operations, refs: Collection[Ref]) -> Flow[
 
     Raises:
         NotFoundError, AuthenticationError, CorruptError: the records of earlier migrations cannot be opened.
-
-    .. versionadded:: 1.4
     """
     yield from operations.serving(operations.terms())  # its name is known then
     records = JournalReader.from_operations(operations, MIGRATION_JOURNALS)

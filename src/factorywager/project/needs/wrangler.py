@@ -3,8 +3,6 @@
 `wrangler dev` and Cloudflare's Vite plugin give a Worker the variables in `.env`.  They pass on the process environment
 only if ``CLOUDFLARE_INCLUDE_PROCESS_ENV`` is set.  If `.dev.vars` exists, they read nothing else
 (developers.cloudflare.com, "Environment variables and secrets").
-
-.. versionadded:: 1.4
 """
 
 from __future__ import annotations

@@ -38,8 +38,6 @@ def read_references(
     Args:
         may_reach: whether the author of the references may have an entry's value; the program's own entries are always
             rejected.
-
-    .. versionadded:: 1.4
     """
     results = ReferenceResults({}, {})
     stores: dict[str | None, dict[str, list[Reference]]] = {}
@@ -135,8 +133,6 @@ def build_not_found_error(operations: Operations, missing: Mapping[str, Referenc
 
     Args:
         missing: each by the name of its place in messages: a variable, a line of a file.
-
-    .. versionadded:: 1.4
     """
     from factorywager.model.suggestions import suggest_name
 

@@ -28,8 +28,6 @@ def expand_references(
 
     In texts that a person wrote (an environment, a file) they may stand anywhere; a value of a store or a program is a
     reference as a whole or not at all.  A value whose references cannot be replaced has failed.
-
-    .. versionadded:: 1.4
     """
     texts: dict[ChainLookup, str] = {}
     wanted: dict[ChainLookup, list[Reference]] = {}

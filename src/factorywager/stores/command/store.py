@@ -25,8 +25,6 @@ class CommandStore:
 
     Args:
         name: what its user has called it.
-
-    .. versionadded:: 1.4
     """
 
     lasting = True

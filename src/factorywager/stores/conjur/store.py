@@ -26,8 +26,6 @@ class ConjurStore(RestStore, RestoreByRewriteMixin, ConcurrentBulkMixin):
     """The variables of one account. Written from Conjur's documentation, and tested only against a mock.
 
     Policies declare variables; this store gives them values, and neither makes nor deletes them.
-
-    .. versionadded:: 1.4
     """
 
     name = STORE

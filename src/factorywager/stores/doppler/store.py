@@ -32,8 +32,6 @@ class DopplerStore(RestStore, BatchWriteMixin):
 
     Args:
         address: the part after ``doppler://`` in the store's name; empty for the config that the environment names.
-
-    .. versionadded:: 1.4
     """
 
     name = STORE

@@ -39,8 +39,6 @@ class InfisicalStore(RestStore, BatchWriteMixin):
 
     Args:
         address: the part after ``infisical://`` in the store's name; empty for the project that the environment names.
-
-    .. versionadded:: 1.4
     """
 
     name = STORE

@@ -34,8 +34,6 @@ class OnePasswordStore(RestStore, ConcurrentBulkMixin):
     Args:
         vault: the part after ``onepassword://`` in the store's name, a title or an identifier; empty for ``OP_VAULT``,
             or the only one that the token may see.
-
-    .. versionadded:: 1.4
     """
 
     name = STORE

@@ -39,10 +39,7 @@ _PAGE: Final = 200  # entries; each has some hundred bytes for each of its versi
 
 
 class OpenBaoStore(OpenBaoEngine):
-    """The store for a KV engine of version 2.
-
-    .. versionadded:: 1.4
-    """
+    """The store for a KV engine of version 2."""
 
     version = "2"
 

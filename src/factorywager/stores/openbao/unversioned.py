@@ -24,8 +24,6 @@ class UnversionedStore(OpenBaoEngine):
     Args:
         place: as for `OpenBaoEngine`, followed by `KV_V1_SUFFIX`.
         session: an open session to share.
-
-    .. versionadded:: 1.4
     """
 
     version = "1"

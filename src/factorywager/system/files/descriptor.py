@@ -197,8 +197,6 @@ def find_value_span(text: bytes | bytearray | memoryview, size: int) -> tuple[in
     """Return the span of the value in a file or pipe, without a byte-order mark and one trailing newline.
 
     PowerShell and Notepad write the line end of Windows on every system, and Notepad a byte-order mark before the text.
-
-    .. versionadded:: 1.4
     """
 
     def has(offset: int, marker: bytes) -> bool:  # compared in place: a copy would stay in memory
@@ -212,10 +210,7 @@ def find_value_span(text: bytes | bytearray | memoryview, size: int) -> tuple[in
 
 
 def add_line_ending(value: bytes) -> bytes:
-    """Add a newline to a value, such that `find_value_span` recovers the value exactly.
-
-    .. versionadded:: 1.4
-    """
+    """Add a newline to a value, such that `find_value_span` recovers the value exactly."""
     begin = BYTE_ORDER_MARK if value.startswith(BYTE_ORDER_MARK) else b""
     return begin + value + (b"\r\n" if value.endswith(b"\r") else b"\n")
 

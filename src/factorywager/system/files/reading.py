@@ -54,10 +54,7 @@ class FileKind(NamedTuple):
 
 
 def describe_path(path: str) -> str:
-    """A file in a message, as `read_user_file` understands its name.
-
-    .. versionadded:: 1.4
-    """
+    """A file in a message, as `read_user_file` understands its name."""
     return "standard input" if path == STDIN else path
 
 
@@ -112,8 +109,6 @@ def open_user_file(path: str, kind: FileKind) -> int:
     Raises:
         NotFoundError, AccessDeniedError, PlatformError: it cannot be opened.
         ArgumentValueError: it is a directory, a device or a pipe.
-
-    .. versionadded:: 1.4
     """
     try:
         descriptor = os.open(path, READ_FLAGS)

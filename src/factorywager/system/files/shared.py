@@ -12,8 +12,6 @@ class SharedFile:
 
     Raises (as every method):
         AccessDeniedError, StorageFullError, PlatformError: the file system refuses it.
-
-    .. versionadded:: 1.4
     """
 
     def __init__(self, path: str, errors: FileErrors = DEFAULT_FILE_ERRORS) -> None:

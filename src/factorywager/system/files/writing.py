@@ -54,8 +54,6 @@ def open_atomic(
         ConflictError: the file exists, and ``overwrite`` is false.
         ArgumentValueError: the path is a directory, a device or a pipe.
         AccessDeniedError, StorageFullError, PlatformError: the file cannot be written. An existing one is unchanged.
-
-    .. versionadded:: 1.4
     """
     path = _resolve_file_path(path)
     temporary_path = f"{path}.{os.urandom(8).hex()}"
@@ -156,8 +154,6 @@ def flush_and_drop_cache(descriptor: int) -> None:
 
     Raises:
         OSError: the file cannot be flushed.
-
-    .. versionadded:: 1.4
     """
     flush_file(descriptor)
     if sys.platform == "linux":
@@ -175,8 +171,6 @@ def check_can_write(path: str, errors: FileErrors = DEFAULT_FILE_ERRORS, *, make
     Raises:
         ArgumentValueError: the path is a directory, a device or a pipe.
         AccessDeniedError, NotFoundError, PlatformError: the file's directory is missing or cannot be written to.
-
-    .. versionadded:: 1.4
     """
     directory = os.path.dirname(_resolve_file_path(path))
     if makes_directories:

@@ -53,8 +53,6 @@ class DriverConformance:
     Attributes:
         service: that of the credential's entry, and of further entries that the target's options name.  They are in the
             vault that ``FACTORYWAGER_HOME`` names during a test.
-
-    .. versionadded:: 1.4
     """
 
     service = "com.example.conformance"

@@ -1,7 +1,4 @@
-"""PHP, Java, Kotlin, C#, Rust, Elixir and Prisma: calls such as ``getenv("NAME")`` with a literal name.
-
-.. versionadded:: 1.4
-"""
+"""PHP, Java, Kotlin, C#, Rust, Elixir and Prisma: calls such as ``getenv("NAME")`` with a literal name."""
 
 from __future__ import annotations
 

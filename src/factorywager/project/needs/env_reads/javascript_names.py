@@ -1,7 +1,4 @@
-"""Resolve ``process.env[name]`` where ``name`` is a constant, a loop variable or a parameter.
-
-.. versionadded:: 1.4
-"""
+"""Resolve ``process.env[name]`` where ``name`` is a constant, a loop variable or a parameter."""
 
 from __future__ import annotations
 

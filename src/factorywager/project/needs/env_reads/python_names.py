@@ -1,7 +1,4 @@
-"""Resolve ``os.environ[name]`` where ``name`` is a parameter or a loop variable.
-
-.. versionadded:: 1.4
-"""
+"""Resolve ``os.environ[name]`` where ``name`` is a parameter or a loop variable."""
 
 from __future__ import annotations
 
