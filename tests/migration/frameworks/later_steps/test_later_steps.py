@@ -1,4 +1,4 @@
-"""After each later step, the app gets what it gets in plaintext, and nothing is worse than in the last releases.
+"""After each later step, the app gets what it gets in plaintext, and nothing is worse than in the last release.
 
 ``-k quick`` selects about one row for each loader. ``--junitxml FILE`` keeps every difference.
 """
@@ -19,12 +19,12 @@ from migration.frameworks.rows import ROWS
 from .production import add_nx_build
 from .project_copy import PRINTENV
 from .scenarios import Scenario, list_scenarios
-from .verdicts import FAILS, SILENT, WARNED, Difference, RowRun
+from .verdicts import FAILS, SILENT, RowRun
 
 pytestmark = [pytest.mark.long, pytest.mark.release]
 
 ROOT = Path(__file__).parents[4]
-RELEASES = {"1.8.4": "25c82b4", "1.8.3": "fa6c51c"}
+RELEASES = {"1.8.5": "3676a6c"}
 
 QUICK = (
     *("node:nx", "node:parcel", "node:dotenv", "node:dotenv-flow", "node:dotenv-expand", "node:dotenv-cli"),
@@ -38,7 +38,7 @@ _REJECTING_OPTIONS = ("node:expo",)  # it does not start if .env has NODE_OPTION
 _DEPLOYING = ("serverless",)
 
 # By row, the steps in which the app silently gets another value than in plaintext. The list may only shrink.
-# The manual explains each: the new import that an upgrade from 1.8.3 needs, a `$` that the tool cuts in plaintext too,
+# The manual explains each: a `$` that the tool cuts in plaintext too,
 # Laravel's files of modes, which replace .env, and the caller's variable, which wins.
 KNOWN_STEPS = json.loads(Path(__file__).with_name("known_steps.json").read_text())
 
@@ -69,18 +69,8 @@ def _remove_options(scenario: Scenario) -> Scenario:
     return scenario._replace(case=Case(files, scenario.case.folder))
 
 
-def _is_traded(name: str, regression: Difference) -> bool:
-    """Whether two right results exclude each other here, and the one that is lost has its warning.
-
-    The releases did not see Deno's bare ``--env-file``, and so stored a secret with ``#`` wrongly. As with any loader,
-    a later ``.env.test`` now takes the plain variable from commands without Deno.
-    """
-    cell = regression.cell
-    return (name, cell.step, cell.command, regression.verdict) == ("deno", "add-test", PRINTENV, WARNED)
-
-
 @pytest.mark.parametrize("name", _ROW_NAMES, ids=lambda name: f"quick-{name}" if name in QUICK else name)
-def test_later_steps_give_the_values_of_plaintext_and_of_the_last_releases(tmp_path, record_property, releases, name):
+def test_later_steps_give_the_values_of_plaintext_and_of_the_last_release(tmp_path, record_property, releases, name):
     row = add_nx_build(ROWS[name])
     run = RowRun(tmp_path, row, releases, is_deployed=name in _DEPLOYING)
     for title, scenario in list_scenarios(releases).items():
@@ -89,8 +79,7 @@ def test_later_steps_give_the_values_of_plaintext_and_of_the_last_releases(tmp_p
     record_property("cells", run.cells)
     record_property("differences", json.dumps(run.differences))
 
-    regressions = [difference for difference in run.differences if difference.right_in]
-    assert [regression for regression in regressions if not _is_traded(name, regression)] == []
+    assert [difference for difference in run.differences if difference.right_in] == []
 
     # Only a release says what a command without the tool must get.
     wrong = [difference.cell for difference in run.differences if difference.verdict in (SILENT, FAILS)]
