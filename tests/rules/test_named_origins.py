@@ -66,8 +66,9 @@ def test_export_and_push_warn_of_base_dotenv_values_even_if_the_profile_inherits
     manifest = ada.directory / "factorywager.toml"
     manifest.write_text(manifest.read_text().replace('inherits = ["default"]', ""))
     write_files(ada, {".env.production": URL})
-    for line in (f"{EXPORT} --only DB_URL", f"push command {PRODUCTION} --only DB_URL --yes -- tee {{name}}"):
-        assert "warning: production gets DB_HOST (in DB_URL) from .env;" in ada.fw(line).err
+    assert "warning: production gets DB_HOST (in DB_URL) from .env;" in ada.fw(f"{EXPORT} --only DB_URL").err
+    push = f"push command {PRODUCTION} --only DB_URL --yes -- tee {{name}}"
+    assert "built from your DB_HOST in .env" in ada.fw(push).err
 
 
 def test_export_advises_fw_set_for_an_inherited_plaintext_secret(ada):

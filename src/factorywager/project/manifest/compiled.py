@@ -240,8 +240,8 @@ class Manifest:
 
     @property
     def has_selected_profile(self) -> bool:
-        """Whether a profile is active besides the default one, which always is."""
-        return len(self.document["profiles"]) > 1
+        """Whether a profile other than ``default`` is active. One without ``inherits`` is the only active one."""
+        return list(self.document["profiles"]) != [DEFAULT_PROFILE]
 
     @property
     def services(self) -> Sequence[str]:
