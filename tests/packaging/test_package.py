@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 import factorywager
+from harness.parts import node_home
 from harness.release import read_record
 
 ROOT = Path(__file__).parents[2]
@@ -76,6 +77,19 @@ def test_the_installed_library_works(installed: Path) -> None:
 def test_the_installed_programs_work(installed: Path, program: str) -> None:
     assert factorywager.__version__ in _run(installed, program, "version")
     assert "import" in _run(installed, program, "--help")
+
+
+@pytest.mark.long
+@pytest.mark.release
+def test_the_installed_node_shim_can_run(installed: Path) -> None:
+    code = "from factorywager.project.dotenv.node_shim import SHIMS; print(SHIMS)"
+    shims = Path(_run(installed, "python", "-c", code).strip())
+    assert shims.is_relative_to(installed)
+
+    environment = {"PATH": f"{shims}:{node_home() / 'bin'}", "FW_KEY_7F3A9C1E": "example"}
+    code = "Object.keys(require.cache).join()"
+    loaded = subprocess.check_output([shims / "node", "-p", code], env=environment, text=True, timeout=60)
+    assert Path(loaded.strip()).samefile(shims.parent / "preload.cjs")
 
 
 @pytest.mark.long

@@ -112,7 +112,7 @@ def describe_overwritten_options(folders: Sequence[str]) -> Iterator[str]:
             )
     for folder in folders:
         scripts = ProjectFolder(folder).read_scripts()
-        if names := [name for name, script in scripts.items() if overwrites_options(str(script), has_hook=True)]:
+        if names := [name for name, script in scripts.items() if overwrites_options(str(script))]:
             yield (
                 f"{format_path(os.path.join(folder, 'package.json'))} overwrites NODE_OPTIONS in "
                 f"{join_first(names)}, so the Node hook gives no secrets there; "

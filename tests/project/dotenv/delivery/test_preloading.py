@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import os
+
 import pytest
 
 from factorywager.errors import ConflictError
+from factorywager.project.dotenv.checks import option_lines
 from factorywager.project.dotenv.preload import CHOSEN_VARIABLE, HIDING_VARIABLE
 from harness.command_line import CommandLine
+from harness.parts import require
 
 from ..checkout import NODE, PYTHON, TEST_FILE, Checkout
 
@@ -48,10 +52,17 @@ def test_the_preload_hides_only_if_a_file_has_node_options(shop: Checkout, files
     ],
 )
 def test_run_names_a_node_options_line_that_the_preload_cancels(
-    shop: Checkout, loaders: str, command: str, message: str | None
+    shop: Checkout, loaders: str, command: str, message: str | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr(option_lines, "can_use_shim", lambda _: False)
     shop.add({**_WITH_LINE, "package.json": '{"scripts": {"start": "node --env-file=.env app.js"}}'}, loaders)
     shop.deliver(command).assert_messages(message)
+
+
+def test_run_is_silent_if_the_shim_lets_node_read_the_line(shop: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(option_lines, "can_use_shim", lambda _: True)
+    shop.add(_WITH_LINE, "node")
+    shop.deliver("node --env-file=.env app.js").assert_messages()
 
 
 @pytest.mark.parametrize(
@@ -67,6 +78,11 @@ def test_import_claims_no_check_if_the_preload_cancels_a_line(
     command: CommandLine, script: str, is_checked: bool
 ) -> None:
     command.git("init -q")
+    folders = command.env["PATH"].split(os.pathsep)
+    without_node = [folder for folder in folders if not os.path.exists(f"{folder}/node")]  # and so without the shim
+    (command.directory / "bin").mkdir()
+    (command.directory / "bin/git").symlink_to(*require("git"))
+    command.env["PATH"] = os.pathsep.join([*without_node, str(command.directory / "bin")])
     (command.directory / ".gitignore").write_text(".env*\n")
     (command.directory / "package.json").write_text(f'{{"scripts": {{"start": "{script}"}}}}')
     (command.directory / ".env").write_text("API_TOKEN=Zt5Mv8Qa1Kd4Xw7Hc3Ns\nNODE_OPTIONS=--enable-source-maps\n")

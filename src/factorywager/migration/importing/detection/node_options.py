@@ -9,6 +9,10 @@ from typing import Final
 
 _ASSIGNMENT: Final = re.compile(r"""\bNODE_OPTIONS=((?:"[^"]*"|'[^']*'|[^\s"';&|])*)""")
 _CROSS_ENV: Final = re.compile(r"\bcross-env(?:-shell)? +(?:\w+=\S* +)*$")
+# These start a `node` without finding the shim first: by its path, with another PATH, or through a version manager.
+_BYPASSES_SHIM: Final = re.compile(
+    r"npm_node_execpath|\$\{?NODE\b|/node\b(?![-./])|\bPATH=|\b(?:nvm|fnm|volta|mise|asdf|nodenv) +(?:exec|run|use|x)\b"
+)
 # npm and pnpm give every script this value.
 _SETTINGS: Final = {
     ".npmrc": re.compile(r"(?m)^[ \t]*node-options[ \t]*=(?!.*\$\{NODE_OPTIONS).*\w"),
@@ -16,12 +20,17 @@ _SETTINGS: Final = {
 }
 
 
-def overwrites_options(script: str, *, has_hook: bool) -> bool:
-    """With the Node hook, an assignment by cross-env does no harm: it has the secrets, and passes them on."""
+def overwrites_options(script: str) -> bool:
+    """An assignment by cross-env does no harm: it runs in Node, and passes the preload and a hook's secrets on."""
     return any(
-        "NODE_OPTIONS" not in match[1] and not (has_hook and _CROSS_ENV.search(script[: match.start()]))
+        "NODE_OPTIONS" not in match[1] and not _CROSS_ENV.search(script[: match.start()])
         for match in _ASSIGNMENT.finditer(script)
     )
+
+
+def drops_preload(script: str, *, has_shim: bool) -> bool:
+    """Whether a script overwrites the variable, and the `node` shim of `fw run` cannot restore it."""
+    return overwrites_options(script) and (not has_shim or _BYPASSES_SHIM.search(script) is not None)
 
 
 def list_overwriting_files(folder: str, read_text: Callable[[str], str]) -> list[str]:

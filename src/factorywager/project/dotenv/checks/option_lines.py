@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from factorywager.model.paths import format_path
+from factorywager.project.dotenv.node_shim import can_use_shim
 from factorywager.project.dotenv.preload import NODE_OPTIONS, OPTION_VARIABLES
 from factorywager.project.dotenv.syntax.loaders import NODE, UNKNOWN
 
@@ -31,6 +33,7 @@ def describe_ignored_lines(
 def _keeps_preload(loader: DotenvLoader, variable: str) -> bool:
     if loader.overrides or loader.ignores_environment or loader.name == UNKNOWN:
         return False
-    # The preload hides from the loaders that run in Node, but Node reads its own --env-file before that.
-    is_hidden_from = variable == NODE_OPTIONS and loader.runtime == NODE and loader.name != "node"
-    return not is_hidden_from
+    if variable != NODE_OPTIONS or loader.runtime != NODE:
+        return True
+    # The preload hides from the loaders that run in Node. Node reads its own --env-file earlier, which takes the shim.
+    return loader.name == "node" and not can_use_shim(os.environ.get("PATH", ""))
