@@ -22,7 +22,7 @@ from rules.local_team import NEW, OTHER, PRODUCTION, load_team
 
 pytestmark = pytest.mark.external
 
-SHARES = "this shares your personal value"
+SKIPS = "it is your personal value"
 
 
 @pytest.fixture
@@ -44,23 +44,15 @@ def choose_value(member, way):
 
 
 @pytest.mark.parametrize("way", ["set", "setup", ".env", ".env.local", ".env.production"])
-def test_a_personal_value_survives_a_team_change_and_push_warns_of_sharing_it(team, way):
+def test_a_personal_value_survives_a_team_change_and_is_pushed_only_with_force(team, way):
     options = PRODUCTION if way == ".env.production" else ""
     choose_value(team.carol, way)
     team.alice.share(NEW, options)
     assert read_key(team.carol, options) == (OTHER, "")
     team.carol.fw(f"team pull API_KEY {options}", status=22)
-    assert SHARES in team.carol.answer(f"team push API_KEY --force {options}", "n").err
-
-
-@pytest.mark.parametrize("line", ["team push --yes", "store sync --yes"])
-def test_push_yes_shares_a_personal_value_with_a_warning(team, line):
-    choose_value(team.alice, "set")
-    team.alice.fw("allow")
-    done = team.alice.fw(line)
-    assert SHARES in done.err
-    assert team.carol.read("") == OTHER
-    assert not list(team.alice.home.rglob("*.choice"))
+    assert "to share your personal value" in team.carol.fw(f"team push API_KEY {options}", status=22).unwrapped
+    team.carol.fw(f"team push API_KEY --force {options}")
+    assert team.alice.read(options) == OTHER
 
 
 def test_setting_a_personal_value_again_silences_the_warning_about_a_team_change(team):
@@ -76,8 +68,8 @@ def test_team_push_explains_how_to_share_a_dotenv_value_that_env_local_overrides
         file.write(f"MAIL_TOKEN={NEW}\n")
     (team.directory / ".env.local").write_text(f"MAIL_TOKEN={OTHER}\n")
     team.alice.fw("import --yes")
-    screen = " ".join(team.alice.answer("team push", "n").err.split())
-    team.alice.fw(screen.partition(SHARES)[2].split("`")[1].removeprefix("fw "))
+    screen = " ".join(team.alice.answer("team push").err.split())
+    team.alice.fw(screen.partition("the value that it overrides")[2].split("`")[1].removeprefix("fw "))
     assert team.carol.read("", "MAIL_TOKEN") == NEW
     seen, messages = start_app(team.alice)
     assert (seen["MAIL_TOKEN"], messages) == (OTHER, "")
@@ -140,7 +132,7 @@ def test_a_new_personal_secret_is_not_required_of_other_members(team, way):
         (team.directory / ".env.local").write_text(f"TUNNEL_TOKEN={OTHER}\n")
         assert "as optional" in team.carol.answer("import", "y").err
     assert start_app(team.carol)[0]["TUNNEL_TOKEN"] == OTHER
-    assert SHARES in team.carol.answer("team push", "n").err
+    assert SKIPS in team.carol.answer("team push").unwrapped
     for path in team.directory.glob(".env*"):
         path.unlink()
     (team.directory / ".env.example").write_text("API_KEY=\n")

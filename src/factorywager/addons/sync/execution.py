@@ -41,6 +41,7 @@ class ChangePlan(NamedTuple):
         labels, duplicates: see `spellings.MatchedSpellings`.
         synced: the entries that have a last synced state.
         older_checkout: the advice for each entry about which a newer checkout knows more.
+        withheld: the entries that change only if the user names them.
     """
 
     changes: Sequence[EntryChange]
@@ -50,6 +51,7 @@ class ChangePlan(NamedTuple):
     duplicates: Mapping[str, str] = MappingProxyType({})
     synced: Collection[str] = ()
     older_checkout: Mapping[str, str] = MappingProxyType({})
+    withheld: Collection[str] = ()
 
     def label(self, name: str) -> str:
         """What the user calls an entry: in a project, its variable."""

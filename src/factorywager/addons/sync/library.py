@@ -6,9 +6,11 @@ import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, TypeVar
 
+from factorywager.api.discovery import list_program_files, list_search_folders
 from factorywager.api.results import SyncChange, SyncPlan
 from factorywager.errors import ArgumentTypeError, FactoryWagerError
 from factorywager.flow import Flow
+from factorywager.project.service_projects import find_owning_project
 
 from .merging import EntryChange, SyncConsent
 from .remote import SyncRemote
@@ -18,6 +20,7 @@ from .syncer import Syncer
 if TYPE_CHECKING:
     from factorywager.api.secrets_base import SecretsBase
     from factorywager.api.signatures import SyncPermissions
+    from factorywager.project.manifest.compiled import Manifest
 
 T = TypeVar("T")
 
@@ -75,11 +78,19 @@ class ServiceSync:
 
         # These may be the records of `fw sync`, which pairs db-password with DB_PASSWORD.
         project = ProjectNames({}, {}) if self._owner != self._service and "/" in self._owner else None
-        syncs = Syncer(ours, theirs, remote, int(time.time()), project)
+        syncs = Syncer(ours, theirs, remote, int(time.time()), project, manifest=_find_manifest(self._service))
         try:
             return (yield from act(syncs))
         finally:
             syncs.close()
+
+
+def _find_manifest(service: str) -> Manifest | None:
+    """Return the manifest of the profile and app that have a service, if that is the program's project."""
+    for folder in list_search_folders(list_program_files()):
+        if (project := find_owning_project(folder, service)) is not None:
+            return project.manifest
+    return None
 
 
 def _build_consent(allowed: SyncPermissions) -> SyncConsent:

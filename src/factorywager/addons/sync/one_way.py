@@ -17,6 +17,7 @@ Verdict: TypeAlias = Literal[
     "deleted",  # from the source, and deleting was not requested
     "behind",  # only the target has changed it, or has deleted it
     "conflict",  # also if a newer checkout knows more about it
+    "withheld",  # personal or inherited, and not named
     "protected",
     "unreadable",
     "ambiguous",  # stored under more than one name

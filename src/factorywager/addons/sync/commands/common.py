@@ -55,7 +55,9 @@ class SyncOptions(ProjectOptions, DryRunOptions):
     adopt: tuple[str, ...] = repeated(
         "--adopt", "NAME", "allow changes to a secret that was created on the remote outside this sync (repeatable)"
     )
-    here: tuple[str, ...] = repeated("--here", "NAME", "resolve a conflict by keeping the local value (repeatable)")
+    here: tuple[str, ...] = repeated(
+        "--here", "NAME", "keep the local value in a conflict, or share a personal one (repeatable)"
+    )
     there: tuple[str, ...] = repeated("--there", "NAME", "resolve a conflict by keeping the remote value (repeatable)")
 
     newer: tuple[str, ...] = repeated(

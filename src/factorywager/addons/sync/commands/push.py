@@ -2,7 +2,7 @@
 
 Copies the project's secrets from your store to `factorywager.team`. Commit that file afterwards. Without NAME, it
 pushes every declared secret that you added or changed. A value that a teammate has changed is kept and reported,
-unless you pass its name with `--force`.
+unless you pass its name with `--force`. A personal value, or one that the profile only inherits, needs its name too.
 
 It lists the changes and asks for confirmation. In a script, pass the names, or run `fw allow` once and add `--yes`.
 """

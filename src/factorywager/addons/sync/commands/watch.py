@@ -90,7 +90,8 @@ def _sync_once(session: Session, options: Options) -> None:
     for change in outcome.done:
         session.output.note(f"{describe_change(outcome.plan, change)}: {outcome.plan.label(change.name)}")
     for change in outcome.plan.changes:
-        if change.action is SyncAction.CONFLICT or change.held in outcome.plan.older_checkout.values():
+        needs_name = change.action is SyncAction.CONFLICT or change.name in outcome.plan.withheld
+        if needs_name or change.held in outcome.plan.older_checkout.values():
             session.output.warning(f"{outcome.plan.label(change.name)}: {explain_skip(change, outcome.failed)}")
     if outcome.failure is not None:
         session.output.warning(f"{outcome.failure}; will retry")

@@ -1,0 +1,57 @@
+"""Find the profile and the app that a service belongs to."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from factorywager.errors import FactoryWagerError
+
+from .location import get_current_directory, may_have_project
+
+if TYPE_CHECKING:
+    from .project import Project
+
+
+def map_services_to_projects(folder: str | None, selected: Sequence[str]) -> dict[str, Project]:
+    """Load a folder's project in each profile and each monorepo member, and return the first that has each service.
+
+    Args:
+        folder: where to start; ``None`` for the current directory.
+        selected: the profiles to try first.
+    """
+    if not may_have_project(folder or get_current_directory()):
+        return {}
+    from factorywager.model import __version__
+
+    from .project import load_project
+
+    projects: dict[str, Project] = {}
+    selected_profiles = tuple(selected)
+    # Each item is a directory and the profiles to load it with. The loop appends the items that it discovers.
+    queue: list[tuple[str | None, tuple[str, ...]]] = [(folder, selected_profiles), (folder, ())]
+    for directory, profiles in queue:
+        with suppress(FactoryWagerError):  # a command with --service works in spite of a broken manifest
+            project = load_project(directory, profiles, os.environ, __version__)
+            projects = dict.fromkeys(project.manifest.services, project) | projects
+
+            discovered: list[tuple[str | None, tuple[str, ...]]] = []
+            for profile in project.profiles:
+                if profile != "default":
+                    discovered.append((directory, (profile,)))
+            for member in project.manifest.members:
+                discovered += [(member, selected_profiles), (member, ())]
+            for item in discovered:
+                if item not in queue:
+                    queue.append(item)
+    return projects
+
+
+def find_owning_project(folder: str | None, service: str) -> Project | None:
+    """Return a folder's project in the app and the profile that have a service as their own, and do not inherit it."""
+    project = map_services_to_projects(folder, ()).get(service)
+    if project is None or project.manifest.select_service(service) == service:
+        return project
+    return map_services_to_projects(project.directory, [project.manifest.find_profile(service)]).get(service)
