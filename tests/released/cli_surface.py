@@ -1,11 +1,10 @@
 """Print what a commit's command line takes and prints: one fact a line, sorted.
 
-    .venv/bin/python cli_surface.py          in the root of any commit's checkout
+    .venv/bin/python cli_surface.py          in the root of a checkout
 
-`cli.txt` in a released commit's directory is that commit's own output, and `test_cli_surface.py` checks that today's
-only adds to it.  Options and arguments come from the program, exit statuses and schemas from its reference; up to
-a3c7766, the schemas were on the page itself.  This file runs with every commit's program, so it imports nothing else
-but the standard library.
+`cli.txt` in the last release's directory is its own output, and `test_cli_surface.py` checks that today's only adds to
+it.  Options and arguments come from the program, exit statuses and schemas from its reference.  This file also runs
+with the release's program, so it imports nothing else but the standard library.
 """
 
 from __future__ import annotations
@@ -22,8 +21,6 @@ EVERY = "(every command)"
 
 _NOTHING: dict[str, Any] = {"type": "null"}  # of a command without a document
 
-_SECTION = re.compile(r"^### `([a-z -]+)`\n(.*?)(?=^##|\Z)", re.M | re.S)
-_SCHEMA = re.compile(r"```json schema\n(.*?)```", re.S)
 _STATUSES = re.compile(r"^## Exit statuses\n(.*?)(?=^##|\Z)", re.M | re.S)
 _STATUS = re.compile(r"^\| (\d+) \| ([^|]*) \|", re.M)
 
@@ -31,14 +28,14 @@ _STATUS = re.compile(r"^\| (\d+) \| ([^|]*) \|", re.M)
 def surface(root: Path) -> list[str]:
     """Every fact about the program in use, with the reference of its checkout's root."""
     registry: Any = import_module("factorywager.cli.registry")
-    former: dict[str, str] = dict(getattr(registry, "FORMER", {}))
     reference = root / "docs" / "reference"
     page = (reference / "cli.md").read_text(encoding="utf-8")
-    schemas, named = _schemas(reference / "cli.schema.json", page)
+    schemas = json.loads((reference / "cli.schema.json").read_text(encoding="utf-8"))["$defs"]
+    named = {f"#/$defs/{key}": schema for key, schema in schemas.items()}
     facts: dict[str, set[str]] = {}
-    for name in (*registry.NAMES, *former):
-        schema = schemas.get(former.get(name, name).partition(" --")[0].replace(" ", "-"), _NOTHING)
-        facts[name] = {*_taken(registry.load(name), name), *(f"json {each}" for each in _shape(schema, "", named))}
+    for name in registry.NAMES:
+        schema = schemas.get(name.replace(" ", "-"), _NOTHING)
+        facts[name] = {*_taken(registry.load(name)), *(f"json {each}" for each in _shape(schema, "", named))}
     shared = set.intersection(*facts.values())
     lines = [f"{name}: {fact}" for name, own in facts.items() for fact in ("", *own - shared)]
     lines += [f"{EVERY}: {fact}" for fact in shared]
@@ -66,15 +63,8 @@ def _statuses(page: str) -> Iterator[str]:
 # --- options and arguments ----------------------------------------------------------------------
 
 
-def _taken(command: Any, name: str) -> Iterator[str]:
-    """What the command takes; its declarations are typed options, or those of `argparse` in older commits."""
-    if hasattr(command, "arguments"):
-        parser = import_module("factorywager.cli.arguments").Parser(prog=name)
-        command.arguments(parser)
-        fields = [_field(action) for action in parser._actions if action.dest != "help"]
-    else:
-        fields, former = command.Options.FIELDS, getattr(command.Options, "FORMER", {})
-        yield from (fact for old in former for fact in _option(old, takes_value=former[old] in _valued(fields)))
+def _taken(command: Any) -> Iterator[str]:
+    fields = command.Options.FIELDS
     arguments = [field for field in fields if not field.flags]
     least = sum(field.required for field in arguments)
     most = len(arguments)
@@ -85,7 +75,7 @@ def _taken(command: Any, name: str) -> Iterator[str]:
         yield from (f"argument {at} may be {choice}" for choice in field.choices)
     for field in fields:
         for flag in field.flags:
-            yield from _option(flag, takes_value=field.metavar is not None)
+            yield f"{flag} takes {'no value' if field.metavar is None else 'a value'}"
             yield from (f"{flag} may be {choice}" for choice in field.choices)
             if field.many:
                 yield f"{flag} may be given several times"
@@ -93,40 +83,7 @@ def _taken(command: Any, name: str) -> Iterator[str]:
                 yield f"{flag} is {field.default} by default"
 
 
-def _option(flag: str, *, takes_value: bool) -> Iterator[str]:
-    yield f"{flag} takes {'a value' if takes_value else 'no value'}"
-
-
-def _valued(fields: Iterable[Any]) -> set[str]:
-    return {flag for field in fields if field.metavar is not None for flag in field.flags}
-
-
-def _field(action: Any) -> Any:
-    """An option or argument of `argparse`, as today's typed options have it."""
-    from argparse import SUPPRESS
-    from types import SimpleNamespace
-
-    return SimpleNamespace(
-        flags=action.option_strings,
-        metavar=None if action.nargs == 0 else action.metavar or action.dest.upper(),
-        choices=action.choices or (),
-        required=action.nargs is None,
-        many=action.nargs == "*" or type(action).__name__ == "_AppendAction",
-        default=None if action.default == SUPPRESS or action.nargs == 0 else action.default,
-    )
-
-
 # --- documents ------------------------------------------------------------------------------------
-
-
-def _schemas(file: Path, page: str) -> tuple[dict[str, Any], dict[str, Any]]:
-    """The schemas by command (``vault-init``), and by what others call them that refer to them."""
-    if file.exists():
-        made = json.loads(file.read_text(encoding="utf-8"))["$defs"]
-        return made, {f"#/$defs/{key}": each for key, each in made.items()}
-    blocks = {name.replace(" ", "-"): _SCHEMA.search(text) for name, text in _SECTION.findall(page)}
-    made = {key: json.loads(block[1]) for key, block in blocks.items() if block}
-    return made, {each["$id"]: each for each in made.values() if "$id" in each}
 
 
 def _shape(schema: dict[str, Any], place: str, named: dict[str, Any]) -> Iterator[str]:

@@ -11,7 +11,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from . import imports, projects, release_1_4, release_1_5, release_1_6
+from . import imports, projects, release_1_4, release_1_5, release_1_6, written_files
 from .checks import BUS, DATES, KEYRING, VALUES, Line
 from .filling import Filling
 from .place import MOUNT, desktop
@@ -184,6 +184,7 @@ def main() -> None:
             release_1_5.fill(home)
             release_1_6.fill(home)
             projects.fill(home)
+            written_files.fill(home)
         home.save(Path(into))
 
 

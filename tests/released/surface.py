@@ -1,9 +1,9 @@
-"""Print what a released commit's documentation lets Python programs use, as it is here: one fact a line, sorted.
+"""Print what the last release's manual lets Python programs use, as it is here: one fact a line, sorted.
 
-    .venv/bin/python surface.py COMMIT          in the root of any commit's checkout, with pytest installed
+    .venv/bin/python surface.py          in the root of a checkout, with pytest installed
 
-`python.txt` in a released commit's directory is that commit's own output, and `test_python_surface.py` says how today's
-may differ from it.  This file runs with every commit's package, so it imports nothing but the standard library.
+`python.txt` in the release's directory is its own output, and `test_python_surface.py` says how today's may differ from
+it.  This file also runs with the release's package, so it imports nothing but the standard library.
 """
 
 from __future__ import annotations
@@ -11,102 +11,47 @@ from __future__ import annotations
 import importlib
 import inspect
 import re
-import sys
 import tomllib
-import warnings
 from collections.abc import Iterator
 from enum import Enum
 from pathlib import Path
 from typing import Any
 
-# What README.md and docs/ of the commit import, and what is in the sources that they link to; () is a whole module.
-DOCUMENTED: dict[str, dict[str, tuple[str, ...]]] = {
-    "6cf2ae4": {
-        "factorywager": (),
-        "factorywager.aio": (),
-        "factorywager.blocking": (),
-        "factorywager.errors": (),
-        "factorywager.flow": ("Abandonable", "Deadline", "Flow", "Gate", "Pause", "Request", "Work"),
-        "factorywager.stores.store": (  # where today's module is another one
-            *("Coherent", "Creates", "CreatesMany", "Diagnoses", "Finding", "KeepsExpiry", "KeepsVersions"),
-            *("KnowsWriters", "Limited", "Lists", "Options", "Probes", "Pulse", "ReadsMany", "Store", "Terms"),
-            *("Version", "Watch", "Watches", "WritesEach", "WritesMany"),
-        ),
-        "factorywager.testing": (),
-    },
-    "a3c7766": {
-        "factorywager": (),
-        "factorywager.aio": (),
-        "factorywager.blocking": (),
-        "factorywager.contrib.account": (),
-        "factorywager.contrib.django": (),
-        "factorywager.contrib.dotenv": (),
-        "factorywager.contrib.ipython": (),
-        "factorywager.contrib.keyring": (),
-        "factorywager.contrib.logging": (),
-        "factorywager.errors": (),
-        "factorywager.flow": ("Deadline", "Work"),
-        "factorywager.flow.asynchronous": ("run",),
-        "factorywager.flow.blocking": ("run",),
-        "factorywager.flow.progress": ("Progress",),
-        "factorywager.model.settings": ("Settings",),
-        "factorywager.services.operations": ("Operations",),
-        "factorywager.services.rotation.driver": (),
-        "factorywager.services.rotation.drivers.generated": ("Generated",),
-        "factorywager.services.scan.scan": ("Scope", "scan"),
-        "factorywager.stores.abilities": (),
-        "factorywager.stores.memory": ("MemoryStore",),
-        "factorywager.stores.registry": ("PROVIDERS",),
-        "factorywager.stores.store": (),
-        "factorywager.testing": (),
-    },
-    "5e5f8d5": {
-        "factorywager": (),
-        "factorywager.aio": (),
-        "factorywager.blocking": (),
-        "factorywager.contrib.account": (),
-        "factorywager.contrib.django": (),
-        "factorywager.contrib.dotenv": (),
-        "factorywager.contrib.ipython": (),
-        "factorywager.contrib.keyring": (),
-        "factorywager.contrib.logging": (),
-        "factorywager.contrib.redaction": (),
-        "factorywager.errors": (),
-        "factorywager.flow": ("Deadline", "Work"),
-        "factorywager.flow.asynchronous": ("run",),
-        "factorywager.flow.blocking": ("run",),
-        "factorywager.flow.progress": ("Progress",),
-        "factorywager.model.settings": ("Settings",),
-        "factorywager.operations": ("Operations",),
-        "factorywager.rotation.driver": (),
-        "factorywager.rotation.drivers.generated": ("Generated",),
-        "factorywager.scan.scan": ("Scope", "scan"),
-        "factorywager.stores.abilities": (),
-        "factorywager.stores.memory": ("MemoryStore",),
-        "factorywager.stores.registry": ("PROVIDERS",),
-        "factorywager.stores.store": (),
-        "factorywager.testing": (),
-    },
+# What README.md and docs/ import, and what is in the sources that they link to; () is a whole module.
+DOCUMENTED: dict[str, tuple[str, ...]] = {
+    "factorywager": (),
+    "factorywager.aio": (),
+    "factorywager.blocking": (),
+    "factorywager.contrib.account": (),
+    "factorywager.contrib.django": (),
+    "factorywager.contrib.dotenv": (),
+    "factorywager.contrib.ipython": (),
+    "factorywager.contrib.keyring": (),
+    "factorywager.contrib.logging": (),
+    "factorywager.contrib.redaction": (),
+    "factorywager.errors": (),
+    "factorywager.flow": ("Deadline", "Work"),
+    "factorywager.flow.asynchronous": ("run",),
+    "factorywager.flow.blocking": ("run",),
+    "factorywager.flow.progress": ("Progress",),
+    "factorywager.model.settings": ("Settings",),
+    "factorywager.operations": ("Operations",),
+    "factorywager.rotation.driver": (),
+    "factorywager.rotation.drivers.generated": ("Generated",),
+    "factorywager.stores.abilities": (),
+    "factorywager.stores.memory": ("MemoryStore",),
+    "factorywager.stores.registry": ("PROVIDERS",),
+    "factorywager.stores.store": (),
+    "factorywager.testing": (),
 }
-DOCUMENTED["3ef5fb5"] = DOCUMENTED["5e5f8d5"]  # its pages use the same modules
-DOCUMENTED["0e615b9"] = DOCUMENTED["3ef5fb5"]
-DOCUMENTED["a41e125"] = DOCUMENTED["0e615b9"]
-DOCUMENTED["3d2db7e"] = DOCUMENTED["a41e125"]
-DOCUMENTED["fea9af8"] = DOCUMENTED["3d2db7e"]
-DOCUMENTED["27adeb3"] = DOCUMENTED["fea9af8"]
-DOCUMENTED["c83e471"] = DOCUMENTED["27adeb3"]
-DOCUMENTED["fa6c51c"] = DOCUMENTED["c83e471"]
-DOCUMENTED["25c82b4"] = DOCUMENTED["fa6c51c"]
 
 _PLAIN = (type(None), bool, int, float, str)
 
 
-def surface(commit: str, root: Path) -> list[str]:
-    """Every fact about what the commit's documentation names, for the package in use and its checkout's root."""
+def surface(root: Path) -> list[str]:
+    """Every fact about what the manual names, for the package in use and its checkout's root."""
     described: dict[object, str] = {}
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")  # an old name may say that it is old
-        facts = {fact for module, names in DOCUMENTED[commit].items() for fact in _module(module, names, described)}
+    facts = {fact for module, names in DOCUMENTED.items() for fact in _module(module, names, described)}
     return sorted(facts | set(_package(root)))
 
 
@@ -221,4 +166,4 @@ def _package(root: Path) -> Iterator[str]:
 
 
 if __name__ == "__main__":
-    print(*surface(sys.argv[1], Path.cwd()), sep="\n")
+    print(*surface(Path.cwd()), sep="\n")

@@ -1,35 +1,35 @@
-"""Every example in the pages of a release has the results that it had then, inside and outside a project.
+"""Every example in the last release's manual has the results that it had then, inside and outside a project.
 
-The results were recorded with the released programs: `documented/recording.py`.  The user's own programs that the
+The results were recorded with the released program: `documented/recording.py`.  The user's own programs that the
 examples start (npm, psql and others) are mocks, which print their arguments and variables.
 """
 
 from __future__ import annotations
 
+import difflib
+import json
 import re
+import sys
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
 import pytest
 
 from harness.parts import require
-from released.documented.pages import ROOT, Block, find_blocks, list_commands
-from released.documented.reasons import REASONS
-from released.documented.recording import INSIDE, TODAY, get_results, list_differences, read_file
+from released.changes import check_differences
+from released.documented.pages import Block, find_blocks, list_commands
+from released.documented.recording import EXAMPLES, INSIDE, OUTSIDE, PLACES
 from released.documented.sandbox import Sandbox
 from released.documented.scripts import build_scripts
 from released.place import machine
-from released.sessions import PLACES, RELEASES
+from released.releases import LAST
 
-RECORDED: Final = {commit: read_file(commit, "documented") for commit in RELEASES}
-DIFFERENCES: Final = {commit: read_file(commit, "differences") for commit in RELEASES}
+RECORDED: Final = json.loads(EXAMPLES.read_text(encoding="utf-8"))
 
 _SLOW: Final = r"README\.md$|guides/(frameworks|providers|scan|testing)\.md$"
-_CASES: Final = [
-    pytest.param(commit, name, marks=[pytest.mark.release] if re.search(_SLOW, name) else [])
-    for commit, recorded in RECORDED.items()
-    for name, script in recorded["scripts"].items()
-    if isinstance(script, dict)
+_NAMES: Final = [
+    pytest.param(name, marks=[pytest.mark.release] if re.search(_SLOW, name) else []) for name in RECORDED["scripts"]
 ]
 
 
@@ -41,41 +41,30 @@ def library(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.mark.long
 @pytest.mark.parametrize("place", PLACES)
-@pytest.mark.parametrize(("commit", "name"), _CASES)
-def test_page_has_its_released_results(commit: str, name: str, place: str, library: Path, tmp_path: Path) -> None:
-    script = RECORDED[commit]["scripts"][name]
-    sandbox = Sandbox(tmp_path, TODAY, library, project=place == INSIDE)
-    found = list_differences(get_results(script, place), sandbox.run_script(script["steps"]))
-    assert found == DIFFERENCES[commit].get(name, {}).get(place, []), "\n".join(sandbox.errors)
+@pytest.mark.parametrize("name", _NAMES)
+def test_page_has_its_released_results(name: str, place: str, library: Path, tmp_path: Path) -> None:
+    script = RECORDED["scripts"][name]
+    sandbox = Sandbox(tmp_path, Path(sys.executable).parent, library, project=place == INSIDE)
+    differences = _list_differences(script.get(place, script[OUTSIDE]), sandbox.run_script(script["steps"]))
+    check_differences(f"{name}, {place}", differences, sandbox.errors)
+
+
+def _list_differences(released: Sequence[str], today: Sequence[str]) -> list[str]:
+    """The lines that only the release has (``-``), and that only today's version has (``+``)."""
+    matcher = difflib.SequenceMatcher(None, released, today, autojunk=False)
+    return [
+        line
+        for kind, start, end, new_start, new_end in matcher.get_opcodes()
+        if kind != "equal"
+        for line in [*(f"-{old}" for old in released[start:end]), *(f"+{new}" for new in today[new_start:new_end])]
+    ]
 
 
 @pytest.mark.long
 @pytest.mark.release  # it needs the repository's history
-@pytest.mark.parametrize("commit", RELEASES)
-def test_every_example_is_recorded_or_excluded_with_a_reason(commit: str) -> None:
-    recorded = {
-        name: (RECORDED[script]["scripts"][name] if isinstance(script, str) else script)["steps"]
-        for name, script in RECORDED[commit]["scripts"].items()
-    }
-    assert (recorded, RECORDED[commit]["excluded"]) == build_scripts(commit)
-
-
-def test_every_difference_has_a_reason_and_every_reason_is_needed() -> None:
-    lines = [
-        f"{commit} {name} {place} {line}"
-        for commit, scripts in DIFFERENCES.items()
-        for name, places in scripts.items()
-        for place, lines in places.items()
-        for line in lines
-    ]
-    patterns = [pattern for patterns in REASONS.values() for pattern in patterns]
-    assert [line for line in lines if not any(re.search(pattern, line) for pattern in patterns)] == []
-    assert [pattern for pattern in patterns if not any(re.search(pattern, line) for line in lines)] == []
-
-
-def test_every_reason_is_documented() -> None:
-    page = " ".join((ROOT / "tests/released/README.md").read_text().split())
-    assert [reason for reason in REASONS if reason not in page] == []
+def test_every_example_is_recorded_or_excluded_with_a_reason() -> None:
+    steps = {name: script["steps"] for name, script in RECORDED["scripts"].items()}
+    assert (steps, RECORDED["excluded"]) == build_scripts(LAST)
 
 
 def test_all_forms_of_examples_are_found() -> None:
@@ -85,5 +74,5 @@ def test_all_forms_of_examples_are_found() -> None:
     )
     blocks = list(find_blocks(page))
     assert [block.language for block in blocks] == ["synopsis", "inline", "sh", "py", "console"]
-    assert blocks[3] == Block("py", "pass\n", "app.py")
+    assert blocks[3] == Block("py", "pass\n")
     assert [list_commands(blocks[index]) for index in (1, 2, 4)] == [["fw list --all"], ["fw status"], ["fw get token"]]

@@ -28,7 +28,7 @@ from factorywager.stores.vault.engine import VaultEngine
 from factorywager.stores.vault.store import VaultStore
 from harness.command_line import CommandLine
 
-from .sessions import RELEASES
+from .releases import RELEASES
 
 ROOT = Path(__file__).parents[2]
 SOURCE = ROOT / "src/factorywager"

@@ -1,7 +1,4 @@
-"""What the released commits' documentation lets Python programs use is still there: today's may have more, not less.
-
-The texts are each commit's own output of `surface.py`.
-"""
+"""What the last release's manual lets Python programs use is still there: today's may have more, not less."""
 
 from __future__ import annotations
 
@@ -10,55 +7,15 @@ from pathlib import Path
 
 import pytest
 
-from factorywager.errors import CLOSE_FILES
-
-from .recordings import find_recording
-from .surface import DOCUMENTED, surface
-
-HERE = Path(__file__).parent
-
-# Facts that do not hold any more, by commit, with the reason.
-CORRECTED = {
-    "6cf2ae4": {
-        # A store was told only what two systems know.  It still reads `options.persist`, `.unrestricted`, `.expires`.
-        "factorywager.stores.store.Options(persist='enterprise', unrestricted=False, expires=None)",
-        "factorywager.stores.store.Options[0] is persist",
-        "factorywager.stores.store.Options[1] is unrestricted",
-        "factorywager.stores.store.Options[2] is expires",
-        # The service of `secrets` was ignored; where it has none, the default is what it was (test_python_programs.py).
-        "factorywager.HybridConfig(secrets=None, *, service='com.factorywager.cli')",
-        "factorywager.SecretsManager(secrets=None, *, service='com.factorywager.cli')",
-        "factorywager.blocking.HybridConfig(secrets=None, *, service='com.factorywager.cli')",
-        "factorywager.blocking.SecretsManager(secrets=None, *, service='com.factorywager.cli')",
-    },
-    "a3c7766": set(),
-    "5e5f8d5": set(),
-    "3ef5fb5": set(),
-    "0e615b9": set(),
-    "a41e125": set(),
-    "3d2db7e": set(),
-    "fea9af8": set(),
-    "27adeb3": set(),
-    "c83e471": set(),
-    "fa6c51c": set(),
-    "25c82b4": set(),
-}
-
-# Message texts are not promised, even as a constant or a default.
-REWORDED = {
-    "close files that are not needed, or raise the limit (`ulimit -n`)": CLOSE_FILES,
-    "the store did not answer": "the store did not respond",
-}
+from .changes import check_differences
+from .releases import RECORDING
+from .surface import surface
 
 
 @pytest.mark.external
-@pytest.mark.parametrize("commit", DOCUMENTED)
-def test_nothing_was_lost(commit: str) -> None:
-    text = find_recording(commit, "python.txt").read_text()
-    for old, new in REWORDED.items():
-        text = text.replace(repr(old), repr(new))
-    released = text.splitlines()
-    today = set(surface(commit, HERE.parents[1]))
+def test_nothing_was_lost() -> None:
+    released = (RECORDING / "python.txt").read_text().splitlines()
+    today = set(surface(Path(__file__).parents[2]))
     names = dict(fact.split(": as ") for fact in today if ": as " in fact)
     calls = dict(_taken_apart(fact) for fact in today if fact.endswith(")"))
 
@@ -78,8 +35,7 @@ def test_nothing_was_lost(commit: str) -> None:
         known = next((name for name in names if fact.startswith(name) and not fact[len(name)].isalnum()), "")
         return names[known] + fact[len(known) :] if known else fact
 
-    lost = {fact for fact in released if not holds(fact) and not holds(renamed(fact))}
-    assert lost == CORRECTED[commit]
+    check_differences("library", [f"-{fact}" for fact in released if not holds(fact) and not holds(renamed(fact))])
 
 
 def _taken_apart(fact: str) -> tuple[str, list[str]]:

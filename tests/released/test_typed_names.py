@@ -10,7 +10,7 @@ import pytest
 from factorywager.blocking import Secrets
 from harness.bun import Bun
 from harness.command_line import CommandLine
-from released.sessions import MANIFEST
+from released.documented.plan import MANIFEST
 
 SERVICE = "local.shop"
 SHOP = ("--service", SERVICE)

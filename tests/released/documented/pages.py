@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 ROOT: Final = Path(__file__).parents[3]
 
 _CODE: Final = re.compile(
-    r"^(?:`(?P<file>[^`\n]+)`\n\n)?(?P<indent> *)```(?P<language>[^\n]*)\n(?P<fenced>(?s:.*?))^(?P=indent)```"
+    r"^(?P<indent> *)```(?P<language>[^\n]*)\n(?P<fenced>(?s:.*?))^(?P=indent)```"
     r"|(?<=\n\n)(?P<indented>(?:    \S.*\n)+)"
     r"|`(?P<inline>(?:[A-Z_]+=\S+ )?(?:fw|factorywager)\s[^`]+)`",
     re.M,
@@ -27,24 +27,18 @@ class Block(NamedTuple):
     Attributes:
         language: as the page names it; ``sh`` for an indented block, ``synopsis`` for one below a command's heading,
             and ``inline`` for a command in running text.
-        file: the file name in the line above the block, if there is one.
     """
 
     language: str
     text: str
-    file: str | None = None
 
 
 def read_pages(commit: str) -> dict[str, str]:
-    """The README and docs of a commit, by path.  Each project of the tutorials counts as a page."""
+    """The README and docs of a commit, by path."""
     argv = ["git", "archive", commit, "README.md", "docs"]
     packed = subprocess.run(argv, cwd=ROOT, capture_output=True, check=True, timeout=60).stdout
     with tarfile.open(fileobj=io.BytesIO(packed)) as archive:
-        pages = {each.name: archive.extractfile(each).read().decode() for each in archive if each.name.endswith(".md")}
-    path = "docs/guides/tutorials.md"
-    for section in re.split(r"^(?=## )", pages.pop(path, ""), flags=re.M):
-        pages[f"{path}: {section.partition(chr(10))[0].lstrip('# ')}"] = section
-    return pages
+        return {each.name: archive.extractfile(each).read().decode() for each in archive if each.name.endswith(".md")}
 
 
 def find_blocks(page: str) -> Iterator[Block]:
@@ -57,7 +51,7 @@ def find_blocks(page: str) -> Iterator[Block]:
         elif found["indented"]:
             yield Block("sh", textwrap.dedent(found["indented"]))
         else:
-            yield Block(found["language"], textwrap.dedent(found["fenced"]), found["file"])
+            yield Block(found["language"], textwrap.dedent(found["fenced"]))
 
 
 def list_commands(block: Block) -> list[str]:

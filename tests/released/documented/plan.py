@@ -18,7 +18,6 @@ EXCLUDED_BLOCKS: Final = {
     r"docs/reference/leases\.md\n(aws iam |#!/bin/sh -e)": _SERVER,
     r"\bglab variable |\bsh gitlab-variable ": _SERVER,
     r"docs/performance\.md": "measures speed",
-    r"inspect\.getsource": "counts the lines of the source",
     r"docs/reference/library\.md": "a fragment in a docstring",
     r"^jq -r '\.ways": "needs files that the user saves with the keyring's own tool",
 }
@@ -31,7 +30,6 @@ EXCLUDED_COMMANDS: Final = {
     r"\bcurl |(rotate|revoke) github-token|doctor --all": _SERVER,
     r"^fw (project )?ssh .|\bgh secret ": _SERVER,
     r"^fw push (github|vercel|cloudflare|fly)\b": _SERVER,
-    r"^(dotenvx|fnox|doppler) ": "needs another secrets manager, which may ask its server",
     r"\b(COMMAND|FILE|MEMBER|OTHER|DIRECTORY)\b|…|\[--": "a synopsis, not a command",
     r"^\w+ (get|set|add|team( init)?|sync( plan --save)?|rotate|run( --\w*)?|rule add|hook|completion|integrate"
     r"|vault (backup|restore)|ssh|forward)$": _INCOMPLETE,
@@ -60,59 +58,35 @@ EXCLUDED_COMMANDS: Final = {
 
 # Replacements in command lines: for placeholders, and for what is outside the sandbox.
 REPLACED: Final = {
-    r"^python3 -m venv .* && \.venv/bin/(?=factorywager)": "",
     r'^(eval .* zsh\)")$': r"zsh -fc 'autoload compinit; compinit -uD; \1'",
     r"^(.* fish \| source)$": r"fish --no-config -c '\1'",
-    r"^(\w+ env-file .*)": r"rm -f .env; coproc \1 2>&1; read -u $COPROC; sort .env; kill $!; wait $!",
     r"^fw project env-file --link$": "fw project env-file --link .env.link",
     r"^(fw project env-file .*?(\S+))$": r"coproc \1 2>&1; read -u $COPROC; sort \2; kill $!; wait $!",
-    r"^(.* \| head -1)$": r"set +o pipefail; \1",
     r"^(.* (by-hand|--leaked))$": r"printf example_1Lp5 | \1",
-    r"NAME(?= --driver jwks)": "signing-key",
     r"(?<= add )NAME$": "NEW_TOKEN",
     r"(?<= explain )NAME$": "API_TOKEN",
-    r"SERVICE USER": "com.example.tool alice",
-    r"(?<=^fw push )HOST --forget --profile NAME$": "command --forget --profile production",
     r"^fw push HOST --forget$": "fw push command --forget",
     r"^(fw (team )?push .*)NAME(?=$| --force$)": r"\1API_TOKEN",
     r"(?<=^fw import --except )NAME$": "API_TOKEN",
-    r"(?<=^fw export --format github --profile )NAME$": "production",
-    r"(?<=^fw set NAME --profile )NEW$": "preview",
-    r"^(fw import (--undo --only|--yes --except) )NAME$": r"\1API_TOKEN",
-    r"(?<=^fw project add )NAME(?= --public$)": "REGION",
     r"(?<=^fw run --profile )NAME$": "production -- printenv API_TOKEN",
-    r"(?<=^fw secret move )OLD NEW$": "API_TOKEN NEW",
     r"^fw team restrict production bob deploy$": (
         r'fw team add deploy "$(FACTORYWAGER_HOME=~/lib/deploy fw team key)" && \g<0>'
     ),
-    r"^fw team restrict production$": rf"{_IMPORT_PROFILES} && \g<0>",
-    r"^fw team add nina --profile production$": r"fw team add nina nina.pub && fw team restrict production && \g<0>",
-    r"^fw run -- pytest$": r"\g<0> >&2",  # which prints its duration
     r"(?<=^fw rename )OLD NEW$": "api-token new-token",
     r"^(fw (setup|run) --profile )NAME(?=$| -- flask run$)": r"\1production",
     r"^\.venv/bin/python app\.py$": "~/lib/venv/bin/python app.py",
     r"(?<=^fw status )PATH$": ".",
-    r"(?<=^fw team add server )KEY": '"$(FACTORYWAGER_HOME=~/nina fw team key)"',
     r"^(?=(eval|\(umask) .* export --secrets)": "fw import >&2; ",
     r"\bNAME\b(?!\.)": "api-token",
-    r"\bVERSION\b": "1",
     r"-- COMMAND\b": "-- printenv API_TOKEN",
     r"help COMMAND": "help get",
     r"\bTOOL\b": "git",
-    r"\bSHELL\b": "bash",
     r" /etc\b": " ~/project",
     r"/run/user/1000/": "",
-    r"^git clone \S+ && cd shop": (
-        "export FACTORYWAGER_HOME=~/nina && cd $(mktemp -d) && git clone -q ~/remote shop && cd shop"
-    ),
-    r"^git clone \S+$": "export FACTORYWAGER_HOME=~/nina && cd $(mktemp -d) && git clone -q ~/remote shop",
-    r"(?<=--host )HOST$": "api.example.com",
     # A short generated value differs from run to run, so it is replaced.
     r"^fw set (\S+) (--generate 20|--symbols '-_.'|--words 6)$": r"\g<0> && printf made-up | fw set \1",
     r"(?<=uninstall )AGENT$": "cursor",
     r"(?<=^fw store restore ~/backups/)\S+": "*.age",
-    r"^fw push HOST$": "fw push command --only API_TOKEN -- railway {name}",
-    r"^fw team key > nina": "FACTORYWAGER_HOME=~/nina fw team key > nina",
 }
 
 # Commands that need a terminal, and what is typed at each prompt.
@@ -128,6 +102,7 @@ ANSWERS: Final = {
     r"": "typed-4Tq8-Zr51-Wm27-kd93",
 }
 
+MANIFEST: Final = '[project]\nname = "shop"\nservice = "local.shop"\n'
 DOTENV: Final = """\
 API_TOKEN=example_7Qb2aZ93kLm4
 TIER_API_TOKEN=example_5Hd1cV82nPq6
@@ -153,73 +128,6 @@ env | grep -E '^(API_TOKEN|DATABASE_PASSWORD|COLOUR|STRIPE_KEY|GITHUB_TOKEN)=' |
 _STORE: Final = "printf example_7Qb2aZ93kLm4 | fw set api-token"
 _DECLARE: Final = "printf '[secrets.%s]\\n' {} >> factorywager.toml"
 _PROJECT: Final = "test -e factorywager.toml || printf '[project]\\nname = \"shop\"\\n' > factorywager.toml"
-
-# What a page assumes: commands that run before its examples.
-BEFORE_PAGE: Final = {
-    r"(?<!vault\.md) \(text\)$": [_STORE],
-    r"guides/migrate\.md \(": [
-        "echo SESSION_SECRET=example_9Sd4cX15 > .env.local",
-        "echo machine example.com login alice password example_3Fe7 > ~/.netrc",
-    ],
-    r"guides/(sync|teams)\.md \(": [
-        "rm -f factorywager.toml; fw team init alice",
-        "FACTORYWAGER_HOME=~/nina fw team key > ~/bob.pub",
-        """printf '[project]\\nname = "shop"\\n[sync.team]\\nstore = "team"\\n' > factorywager.toml; fw allow""",
-        "printf example_2Gh6 | fw --store team set api-token",
-    ],
-    r"reference/cli\.md \(": ["echo postgresql://app:made-up@db.example.com:5432/shop > url"],
-    r"guides/daily\.md \(": ["printf example_6Jk1 | fw set mail-password"],
-    r"guides/agents\.md \(": [_PROJECT, _DECLARE.format("GITHUB_TOKEN DATABASE_URL")],
-    r"start/leave\.md \(": ["fw integrate git"],
-    r"README\.md$": ["ln -s shop ~/project"],
-    r"guides/scan\.md": [_STORE, "mkdir ~/project && cp .env ~/project && git add .env"],
-    r"guides/audit\.md$": ["fw audit on", _STORE],
-    r"guides/rotate\.md \(": ["openssl genpkey -algorithm ed25519 | fw set signing-key --service com.factorywager.cli"],
-    r"guides/frameworks\.md \(": ["printf example_4Rs9 | factorywager-keyring set com.example.tool alice"],
-    r"guides/projects\.md \(": ["echo API_TOKEN= > .env.example"],
-    r"reference/helpers\.md \(": [
-        "printf example_8Mn2 | fw set --service com.factorywager.helpers npm:registry.npmjs.org"
-    ],
-    r"/ci\.md \(": ["export GITHUB_ENV=~/github.env"],
-    r"guides/daily\.md$": ["printf MADEUPMADEUP2345 | fw set github"],
-    r"guides/run\.md$": [
-        "echo LOG_LEVEL=info >> .env",
-        f"test ! -e factorywager.toml || {_DECLARE.format('TIER_API_TOKEN')}",
-        "fw migrate --replace",
-    ],
-    r"guides/frameworks\.md$": [
-        "mkdir -p ~/.local/bin && printf example_7Qb2aZ93kLm4 > token.txt",
-        "fw migrate --replace",
-        _PROJECT,
-        _DECLARE.format("DJANGO_SECRET_KEY DATABASE_URL STRIPE_KEY API_KEY"),
-        """printf '[secrets.REGION]\\nrequired = false\\n' >> factorywager.toml""",
-        "for name in DJANGO_SECRET_KEY STRIPE_KEY API_KEY; do printf made-up-$name | fw set $name; done",
-        "printf postgres://app:made-up@db.example.com:5432/shop | fw set DATABASE_URL",
-        "printf made-up-mail | fw set password --service com.example.mail",
-    ],
-    r"guides/editors\.md$": [_PROJECT, _DECLARE.format("API_KEY")],
-    r"guides/github-actions\.md$": ["fw team init alice"],
-    r"guides/monorepos\.md$": ['mkdir -p apps/web && echo \'{"name": "web"}\' > apps/web/package.json'],
-    r"guides/protect\.md": [
-        "fw import && printf example_0Tv3 | fw set STRIPE_KEY",
-        "echo made-up-words-of-a-phrase > ~/phrase && chmod 600 ~/phrase",
-        "fw protect API_TOKEN --passphrase-file ~/phrase",
-    ],
-    r"guides/protect\.md \(": ["fw protect STRIPE_KEY"],
-    r"guides/profiles\.md \(": [
-        _PROJECT,
-        """printf '[profiles]\\nstaging = { inherits = ["default"] }\\nproduction = {}\\n' >> factorywager.toml""",
-        _DECLARE.format("API_KEY"),
-    ],
-    r"guides/import\.md \(": ["echo API_KEY=example_1Uw4dY26 > .env.production"],
-    r"guides/projects\.md$": ["echo 'import os; os.environ[\"STRIPE_KEY\"]' > app.py"],
-    r"tutorials\.md": ["rm .env"],
-    r"reference/cli\.md$": ["mkdir -p ~/.config/{direnv/lib,fish/completions}"],
-    r"start/(ci|laptop|leave)\.md$": ["fw import"],
-    r"start/project\.md$": ["echo 'import os; print(os.environ[\"API_TOKEN\"])' > manage.py"],
-    r"start/team\.md$": ["git init -q --bare ~/remote && git remote add origin ~/remote && echo .env > .gitignore"],
-}
-
 _IMPORT: Final = "fw import"
 _ADD_STRIPE_KEY: Final = "echo STRIPE_KEY=example_0Tv3kW85nRb2 >> .env"
 _ADD_DEPLOY_SCRIPT: Final = "echo 'printenv API_TOKEN' > deploy.sh && chmod +x deploy.sh"
@@ -232,135 +140,166 @@ _ADD_STAGING: Final = "echo STRIPE_KEY=example_9Df3mH15tWg7 > .env.staging && fw
 _COMMIT: Final = "git add factorywager.* && git commit -qm Share"
 _ADD_MEMBER: Final = _CREATE_KEY + " && fw team add {0} {0}.pub"
 
-# What pages assume besides, from a release on.  A new row in `BEFORE_PAGE` would change the earlier releases' scripts.
-BEFORE_PAGE_SINCE: Final = {
-    "0e615b9": {
-        r"README\.md \(": ["echo API_KEY=example_1Uw4dY26 > .env.production"],
-        r"guides/agents\.md$": ["echo GITHUB_TOKEN=example_4Xz7gB59oSc3 >> .env", _IMPORT],
-        r"guides/audit\.md$": [_ADD_STRIPE_KEY, _IMPORT, _ADD_DEPLOY_SCRIPT],
-        r"guides/backup\.md$": [_STORE, "mkdir ~/backups"],
-        r"guides/deploy\.md": [
-            "echo STRIPE_SECRET_KEY=example_5Ya8hC60pTd4 > .env",
-            "echo STRIPE_SECRET_KEY=example_2Vx5eZ37mQa9 > .env.production",
-            "fw import .env .env.production",
-            "fw push command --profile production -- railway variable set {name} --stdin",
-        ],
-        r"guides/migrate\.md$": [
-            "echo name,url,username,password > passwords.csv",
-            "echo GitHub,https://github.com,alice,example-7Qx2Lm >> passwords.csv",
-        ],
-        r"guides/(containers|editors|projects|run)\.md \(|guides/containers\.md$": [_IMPORT],
-        r"reference/(push|tools)\.md \(": [_IMPORT],
-        r"guides/projects\.md$": ["rm .env app.py && echo API_KEY= > .env.example"],
-        r"guides/rotate\.md$": ["printf example_3Wy6fA48 | fw set SESSION_KEY"],
-        r"guides/run\.md$": [
-            "rm -f factorywager.toml && printf 'STRIPE_KEY=example_0Tv3kW85nRb2\\nPORT=3000\\n' > .env",
-            _IMPORT,
-        ],
-        r"guides/teams\.md$": [_ADD_STRIPE_KEY, _IMPORT, "FACTORYWAGER_HOME=~/nina fw team key > bob.pub"],
-        r"reference/manifest\.md$": [_ADD_STRIPE_KEY, _IMPORT],
-        r"reference/scanning\.md$": [
-            "printf example_6Zb9iD71qUe5 | fw set api-token",
-            "fw audit prove . --html > report.html && fw audit prove --public-key > key.pem",
-        ],
-        r"start/leave\.md$": ["printf example_7Ac0jE82 | fw set spare-token --service local.shop"],
-        r"start/team\.md$": [_IMPORT],
-    },
-    "a41e125": {
-        r"README\.md \(": [_CREATE_VENV, _IMPORT, "fw team init alice"],
-        r"guides/deploy\.md \(": [
-            "printf example_8Bd1kF93rVf6 | fw set API_TOKEN --profile production",
-            "fw team init alice && fw team restrict production",
-        ],
-        r"guides/github-actions\.md$": [_IMPORT_PROFILES],
-        r"guides/(github-actions|index)\.md \(|reference/run\.md \(": [_IMPORT],
-        r"guides/headless\.md \(": [
-            "echo made-up-words-of-a-phrase > ~/phrase && chmod 600 ~/phrase",
-            "export FACTORYWAGER_HOME=~/lib/headless FACTORYWAGER_VAULT_PASSPHRASE_FILE=~/phrase",
-        ],
-        r"guides/import\.md \(": ["echo DATABASE_URL=postgres://app:example-5Rt1xq@localhost/shop >> .env", _IMPORT],
-        r"guides/migrate\.md \(": ["fw secret migrate"],
-        r"guides/monorepos\.md \(": ["mkdir -p apps/api && echo API_KEY=example_1Uw4dY26 > apps/api/.env.production"],
-        r"guides/personal-passwords\.md$": ["printf MADEUPMADEUP2345 | fw set github"],
-        r"guides/rotate\.md$": [
-            "fw import && printf example_3Wy6fA48 | fw set SESSION_KEY",
-            "fw team init alice && fw team push API_TOKEN",
-            _ADD_MEMBER.format("bob"),
-            "fw team remove bob",
-        ],
-        r"guides/run\.md \(": [_IMPORT_PROFILES],
-        r"guides/same-commands\.md": [_CREATE_VENV, _IMPORT],
-        r"guides/same-commands\.md \(": ["fw integrate python && fw integrate node"],
-        r"guides/servers\.md \(": [_IMPORT],
-        r"guides/teams\.md$": [_IMPORT_PROFILES],
-        r"guides/teams\.md \(": [
-            _ADD_STRIPE_KEY,
-            _IMPORT_PROFILES,
-            *map(_ADD_MEMBER.format, ("bob", "carol")),
-            _CREATE_KEY.format("dave"),
-            "fw team restrict production bob",
-        ],
-        r"reference/import\.md \(": [_IMPORT_PROFILES],
-        r"reference/rotation\.md \(|upgrading\.md \(": [_IMPORT_PROFILES, _PUSH],
-        r"reference/(push|rotation|team)\.md \(": ["fw team init alice"],
-        r"upgrading\.md \(": [
-            "printf example_9Ce2lG04 | fw set oauth-token",
-            "touch ~/github.env && export GITHUB_ENV=~/github.env",
-        ],
-    },
-    "3d2db7e": {
-        r"README\.md$": [
-            _ADD_STRIPE_KEY,
-            "echo API_TOKEN=example_8Bd1kF93rVf6 > .env.production",
-            _CREATE_KEY.format("nina"),
-        ],
-        r"start/(laptop|team)\.md \(": [_IMPORT, "fw team init alice", _ADD_MEMBER.format("nina")],
-    },
-    "fea9af8": {
-        r"(concepts|reference/environment)\.md$": [_ADD_STRIPE_KEY, _IMPORT, f"{_STORE} --service com.example.deploy"],
-        r"guides/backup\.md \(": [
-            _IMPORT_PROFILES,
-            "fw team init alice && fw team restrict production",
-            _CREATE_KEY.format("KEY"),
-        ],
-        r"guides/containers\.md \(": [_ADD_STAGING],
-        r"guides/import\.md$": [_ADD_STRIPE_KEY, "echo DATABASE_URL=postgres://app:example-5Rt1xq@db/shop >> .env"],
-        r"guides/library\.md$": [
-            _ADD_STRIPE_KEY,
-            _IMPORT,
-            "echo 'import factorywager; factorywager.load()' > app.py",
-            _ADD_PYTHON_APP,
-        ],
-        r"guides/projects\.md$": [
-            "printf 'API_KEY=example_1Uw4dY26\\nPORT=3000\\n' > .env && echo .env > .gitignore",
-            "printf 'API_KEY=example_8Bd1kF93\\nPORT=80\\n' > .env.production",
-            _ADD_STRIPE_KEY,
-            "fw import .env && git add .gitignore .env.example .env.production",
-            _COMMIT,
-        ],
-        r"guides/run\.md$": ["echo '{}' > key.json"],
-        r"(guides/same-commands|reference/run|docs/rules)\.md$": [
-            _ADD_STRIPE_KEY,
-            _ADD_PYTHON_APP,
-            _ADD_NODE_APP,
-            _ADD_STAGING,
-        ],
-        r"docs/rules\.md$": ["echo STRIPE_KEY= > .env.example && git add .env.example", _COMMIT],
-        r"reference/formats\.md": ["printf '[pypi]\\nusername = alice\\npassword = example_3Fe7\\n' > .pypirc"],
-        r"reference/import\.md$|start/ci\.md \(": [_IMPORT],
-        r"reference/rotation\.md$": ["printf example_3Wy6fA48 | fw set SESSION_KEY"],
-        r"reference/team\.md$": [
-            _ADD_STRIPE_KEY,
-            "sed -i s/DATABASE_PASSWORD/DB_PASSWORD/ .env && fw import",
-            "fw team init alice && fw allow && fw team push --yes",
-            f"{_COMMIT} && git branch -M main && git commit -q --allow-empty -m Next",
-            "mkdir ~/.ssh && ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519",
-        ],
-    },
-    "27adeb3": {
-        r"guides/library\.md \(": [_IMPORT_PROFILES],
-        r"start/ci\.md$": [_IMPORT_PROFILES, "fw team init alice"],
-    },
+# What a page assumes: commands that run before its examples.
+BEFORE_PAGE: Final = {
+    r"(?<!vault\.md) \(text\)$": [_STORE],
+    r"guides/migrate\.md \(": [
+        "echo SESSION_SECRET=example_9Sd4cX15 > .env.local",
+        "echo machine example.com login alice password example_3Fe7 > ~/.netrc",
+        "fw secret migrate",
+    ],
+    r"guides/(sync|teams)\.md \(": [
+        "rm -f factorywager.toml; fw team init alice",
+        "FACTORYWAGER_HOME=~/nina fw team key > ~/bob.pub",
+        """printf '[project]\\nname = "shop"\\n[sync.team]\\nstore = "team"\\n' > factorywager.toml; fw allow""",
+        "printf example_2Gh6 | fw --store team set api-token",
+    ],
+    r"reference/cli\.md \(": ["echo postgresql://app:made-up@db.example.com:5432/shop > url"],
+    r"start/leave\.md \(": ["fw integrate git"],
+    r"README\.md$": [
+        "ln -s shop ~/project",
+        _ADD_STRIPE_KEY,
+        "echo API_TOKEN=example_8Bd1kF93rVf6 > .env.production",
+        _CREATE_KEY.format("nina"),
+    ],
+    r"guides/scan\.md": [_STORE, "mkdir ~/project && cp .env ~/project && git add .env"],
+    r"guides/audit\.md$": ["fw audit on", _STORE, _ADD_STRIPE_KEY, _IMPORT, _ADD_DEPLOY_SCRIPT],
+    r"guides/rotate\.md \(": ["openssl genpkey -algorithm ed25519 | fw set signing-key --service com.factorywager.cli"],
+    r"guides/frameworks\.md \(": ["printf example_4Rs9 | factorywager-keyring set com.example.tool alice"],
+    r"guides/projects\.md \(": ["echo API_TOKEN= > .env.example"],
+    r"guides/run\.md$": [
+        "echo LOG_LEVEL=info >> .env",
+        f"test ! -e factorywager.toml || {_DECLARE.format('TIER_API_TOKEN')}",
+        "fw migrate --replace",
+        "rm -f factorywager.toml && printf 'STRIPE_KEY=example_0Tv3kW85nRb2\\nPORT=3000\\n' > .env",
+        _IMPORT,
+        "echo '{}' > key.json",
+    ],
+    r"guides/frameworks\.md$": [
+        "mkdir -p ~/.local/bin && printf example_7Qb2aZ93kLm4 > token.txt",
+        "fw migrate --replace",
+        _PROJECT,
+        _DECLARE.format("DJANGO_SECRET_KEY DATABASE_URL STRIPE_KEY API_KEY"),
+        """printf '[secrets.REGION]\\nrequired = false\\n' >> factorywager.toml""",
+        "for name in DJANGO_SECRET_KEY STRIPE_KEY API_KEY; do printf made-up-$name | fw set $name; done",
+        "printf postgres://app:made-up@db.example.com:5432/shop | fw set DATABASE_URL",
+        "printf made-up-mail | fw set password --service com.example.mail",
+    ],
+    r"guides/editors\.md$": [_PROJECT, _DECLARE.format("API_KEY")],
+    r"guides/monorepos\.md$": ['mkdir -p apps/web && echo \'{"name": "web"}\' > apps/web/package.json'],
+    r"guides/protect\.md": [
+        "fw import && printf example_0Tv3 | fw set STRIPE_KEY",
+        "echo made-up-words-of-a-phrase > ~/phrase && chmod 600 ~/phrase",
+        "fw protect API_TOKEN --passphrase-file ~/phrase",
+    ],
+    r"guides/protect\.md \(": ["fw protect STRIPE_KEY"],
+    r"guides/import\.md \(": [
+        "echo API_KEY=example_1Uw4dY26 > .env.production",
+        "echo DATABASE_URL=postgres://app:example-5Rt1xq@localhost/shop >> .env",
+        _IMPORT,
+    ],
+    r"guides/projects\.md$": [
+        "echo 'import os; os.environ[\"STRIPE_KEY\"]' > app.py",
+        "rm .env app.py && echo API_KEY= > .env.example",
+        "printf 'API_KEY=example_1Uw4dY26\\nPORT=3000\\n' > .env && echo .env > .gitignore",
+        "printf 'API_KEY=example_8Bd1kF93\\nPORT=80\\n' > .env.production",
+        _ADD_STRIPE_KEY,
+        "fw import .env && git add .gitignore .env.example .env.production",
+        _COMMIT,
+    ],
+    r"reference/cli\.md$": ["mkdir -p ~/.config/{direnv/lib,fish/completions}"],
+    r"start/(ci|laptop|leave)\.md$": ["fw import"],
+    r"start/project\.md$": ["echo 'import os; print(os.environ[\"API_TOKEN\"])' > manage.py"],
+    r"README\.md \(": ["echo API_KEY=example_1Uw4dY26 > .env.production", _CREATE_VENV, _IMPORT, "fw team init alice"],
+    r"guides/agents\.md$": ["echo GITHUB_TOKEN=example_4Xz7gB59oSc3 >> .env", _IMPORT],
+    r"guides/backup\.md$": [_STORE, "mkdir ~/backups"],
+    r"guides/deploy\.md": [
+        "echo STRIPE_SECRET_KEY=example_5Ya8hC60pTd4 > .env",
+        "echo STRIPE_SECRET_KEY=example_2Vx5eZ37mQa9 > .env.production",
+        "fw import .env .env.production",
+        "fw push command --profile production -- railway variable set {name} --stdin",
+    ],
+    r"guides/migrate\.md$": [
+        "echo name,url,username,password > passwords.csv",
+        "echo GitHub,https://github.com,alice,example-7Qx2Lm >> passwords.csv",
+    ],
+    r"guides/(containers|editors|projects|run)\.md \(|guides/containers\.md$": [_IMPORT],
+    r"guides/rotate\.md$": [
+        "printf example_3Wy6fA48 | fw set SESSION_KEY",
+        "fw import && printf example_3Wy6fA48 | fw set SESSION_KEY",
+        "fw team init alice && fw team push API_TOKEN",
+        _ADD_MEMBER.format("bob"),
+        "fw team remove bob",
+    ],
+    r"guides/teams\.md$": [
+        _ADD_STRIPE_KEY,
+        _IMPORT,
+        "FACTORYWAGER_HOME=~/nina fw team key > bob.pub",
+        _IMPORT_PROFILES,
+    ],
+    r"reference/scanning\.md$": [
+        "printf example_6Zb9iD71qUe5 | fw set api-token",
+        "fw audit prove . --html > report.html && fw audit prove --public-key > key.pem",
+    ],
+    r"start/leave\.md$": ["printf example_7Ac0jE82 | fw set spare-token --service local.shop"],
+    r"guides/deploy\.md \(": [
+        "printf example_8Bd1kF93rVf6 | fw set API_TOKEN --profile production",
+        "fw team init alice && fw team restrict production",
+    ],
+    r"guides/(github-actions|index)\.md \(|reference/run\.md \(": [_IMPORT],
+    r"guides/monorepos\.md \(": ["mkdir -p apps/api && echo API_KEY=example_1Uw4dY26 > apps/api/.env.production"],
+    r"guides/personal-passwords\.md$": ["printf MADEUPMADEUP2345 | fw set github"],
+    r"guides/run\.md \(": [_IMPORT_PROFILES],
+    r"guides/same-commands\.md": [_CREATE_VENV, _IMPORT],
+    r"guides/same-commands\.md \(": ["fw integrate python && fw integrate node"],
+    r"guides/servers\.md \(": [_IMPORT],
+    r"guides/teams\.md \(": [
+        _ADD_STRIPE_KEY,
+        _IMPORT_PROFILES,
+        *map(_ADD_MEMBER.format, ("bob", "carol")),
+        _CREATE_KEY.format("dave"),
+        "fw team restrict production bob",
+    ],
+    r"reference/import\.md \(": [_IMPORT_PROFILES],
+    r"reference/rotation\.md \(|upgrading\.md \(": [_IMPORT_PROFILES, _PUSH],
+    r"reference/(push|rotation|team)\.md \(": ["fw team init alice"],
+    r"upgrading\.md \(": [
+        "printf example_9Ce2lG04 | fw set oauth-token",
+        "touch ~/github.env && export GITHUB_ENV=~/github.env",
+    ],
+    r"(concepts|reference/environment)\.md$": [_ADD_STRIPE_KEY, _IMPORT, f"{_STORE} --service com.example.deploy"],
+    r"guides/backup\.md \(": [
+        _IMPORT_PROFILES,
+        "fw team init alice && fw team restrict production",
+        _CREATE_KEY.format("KEY"),
+    ],
+    r"guides/containers\.md \(": [_ADD_STAGING],
+    r"guides/import\.md$": [_ADD_STRIPE_KEY, "echo DATABASE_URL=postgres://app:example-5Rt1xq@db/shop >> .env"],
+    r"guides/library\.md$": [
+        _ADD_STRIPE_KEY,
+        _IMPORT,
+        "echo 'import factorywager; factorywager.load()' > app.py",
+        _ADD_PYTHON_APP,
+    ],
+    r"(guides/same-commands|reference/run|docs/rules)\.md$": [
+        _ADD_STRIPE_KEY,
+        _ADD_PYTHON_APP,
+        _ADD_NODE_APP,
+        _ADD_STAGING,
+    ],
+    r"docs/rules\.md$": ["echo STRIPE_KEY= > .env.example && git add .env.example", _COMMIT],
+    r"reference/formats\.md": ["printf '[pypi]\\nusername = alice\\npassword = example_3Fe7\\n' > .pypirc"],
+    r"reference/import\.md$|start/ci\.md \(": [_IMPORT],
+    r"reference/rotation\.md$": ["printf example_3Wy6fA48 | fw set SESSION_KEY"],
+    r"reference/team\.md$": [
+        _ADD_STRIPE_KEY,
+        "sed -i s/DATABASE_PASSWORD/DB_PASSWORD/ .env && fw import",
+        "fw team init alice && fw allow && fw team push --yes",
+        f"{_COMMIT} && git branch -M main && git commit -q --allow-empty -m Next",
+        "mkdir ~/.ssh && ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519",
+    ],
+    r"guides/library\.md \(": [_IMPORT_PROFILES],
+    r"start/ci\.md$": [_IMPORT_PROFILES, "fw team init alice"],
 }
 
 # Where a page's file goes, by its content.  Other blocks that are neither shell nor Python are not run.
@@ -373,7 +312,6 @@ FILES: Final = {
     r"^%load_ext": "~/lib/magic.ipy",
     r'^\{ "name": "acme"': "package.json",
     r'^\{ "name": "api"': "apps/api/package.json",
-    r'^profile\.staging = \{ default = "https': "factorywager.toml",
 }
 
 _INSTALL: Final = (
@@ -402,13 +340,7 @@ AFTER: Final = {
 APPENDED: Final = {
     r"^load_dotenv\(\)": 'import os; print(os.getenv("API_TOKEN"), os.getenv("COLOUR"))',
     r"contrib\.django": "print(SECRET_KEY, sorted(DATABASES['default'].items()), EMAIL_HOST_PASSWORD)",
-    r'"/region"': f"{_REQUEST}print(client.get('/region').json())",
-    r"(?s)\A(?!.*stripe_key).*lifespan=lifespan": (
-        f"{_REQUEST}print(client.app_state['config'].database_url.get_secret_value())"
-    ),
-    r"(?s)stripe_key.*lifespan=lifespan": (
-        f"{_REQUEST}print(client.app_state['config'].stripe_key.get_secret_value())"
-    ),
+    r"lifespan=lifespan": (f"{_REQUEST}print(client.app_state['config'].database_url.get_secret_value())"),
     r"click\.Group": "import os; os.environ['TOOL_TOKEN'] = 'made-up'; cli(['deploy'])",
     r"ProjectSource\(": "class Used(Config, extra='ignore'):\n    stripe_key: str = 'none'\nprint(Used().stripe_key)",
     r"unittest\.TestCase": "unittest.main()",

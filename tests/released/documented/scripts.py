@@ -6,15 +6,13 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import TypeVar
 
-from released.sessions import RELEASES
-
 from . import plan
 from .pages import Block, find_blocks, list_commands, read_pages
 
 T = TypeVar("T")
 
 _SHELL = ("sh", "console", "inline")
-_REFERENCE = ("synopsis", "json schema")  # not examples; test_cli_surface.py and test_cli_script.py cover them
+_REFERENCE = ("synopsis", "json schema")  # not examples; test_cli_surface.py covers them
 
 
 def build_scripts(commit: str) -> tuple[dict[str, list[str]], dict[str, dict[str, list[str]]]]:
@@ -35,23 +33,16 @@ def build_scripts(commit: str) -> tuple[dict[str, list[str]], dict[str, dict[str
                     excluded.setdefault(reason, {}).setdefault(path, []).append(step)
                     continue
                 if name not in scripts:
-                    scripts[name] = _list_setup(commit, name)
+                    scripts[name] = [line for lines in _look_up(plan.BEFORE_PAGE, name) for line in lines]
                 scripts[name].append(step)
                 if block.language == "inline":
                     mentioned.add(block.text)
     return scripts, excluded
 
 
-def _list_setup(commit: str, name: str) -> list[str]:
-    """The commands that run before the examples of a script."""
-    releases = RELEASES[: RELEASES.index(commit) + 1]
-    tables = [plan.BEFORE_PAGE, *(plan.BEFORE_PAGE_SINCE.get(release, {}) for release in releases)]
-    return [line for table in tables for lines in _look_up(table, name) for line in lines]
-
-
 def _convert_block(path: str, block: Block) -> Iterator[tuple[str, str | None]]:
     """Each step of a block, and the reason if it cannot run."""
-    file = block.file if "tutorials" in path else next(iter(_look_up(plan.FILES, block.text)), None)
+    file = next(iter(_look_up(plan.FILES, block.text)), None)
     commands = list_commands(block) if block.language in _SHELL else []
     title = block.text.partition("\n")[0]
     if reasons := _look_up(plan.EXCLUDED_BLOCKS, f"{path}\n{block.text}"):
