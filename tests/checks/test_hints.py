@@ -38,7 +38,6 @@ EXCEPTIONS = {
     ),
     "the caller of the library has named the service or the variable": (
         "api/hybrid.py",
-        "api/legacy.py",
         "api/project.py",
         "contrib/django.py",
     ),

@@ -18,7 +18,6 @@ MAX_EXCEPTIONS = 8
 # Imports that close a circle at run time.
 CLOSING_IMPORTS = {
     "stores.aws.mfa": "stores.registry",  # an AWS login keeps its session in the user's own store
-    "stores.store": "stores.legacy",  # names that version 1.3 exported
     "project.migrated.file_records": "project.migrated.legacy_records",  # journals of version 1.3
     "contrib.redaction.objects": "contrib.redaction.errors",  # objects hold exceptions, and exceptions hold objects
     "cli.daemon.plain": "cli.daemon.server",  # one program is both the fallback and the server

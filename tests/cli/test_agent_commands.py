@@ -157,7 +157,6 @@ ALLOWED_LINES = f"""
 0 list --all --internal
 0 find token
 0 history SHARED_TOKEN
-0 vault history SHARED_TOKEN
 0 diff SHARED_TOKEN
 0 protect
 0 status --all --html status.html

@@ -15,7 +15,6 @@ pytestmark = pytest.mark.external
 
 _HIDDEN = {*DISPLAY_NAMES, "vault", "sync", "lease", "rule", "run --broker", "export --all"} - {"allow"}
 _MENTION = re.compile(rf"\bfw ({'|'.join(_HIDDEN)})(?![\w-])")
-_DEPRECATED = "fw vault restore NAME VERSION"  # its warning has to name it
 
 
 def test_no_message_names_a_hidden_alias() -> None:
@@ -24,6 +23,6 @@ def test_no_message_names_a_hidden_alias() -> None:
         text = path.read_text(encoding="utf-8")
         for node in ast.walk(ast.parse(text)) if "fw" in text else ():
             if isinstance(node, ast.Constant) and isinstance(node.value, str):
-                words = " ".join(node.value.split()).replace(_DEPRECATED, "")
+                words = " ".join(node.value.split())
                 found += [f"{path}:{node.lineno}: {match[0]}" for match in _MENTION.finditer(words)]
     assert found == []

@@ -1,7 +1,4 @@
-"""A name that matches nothing, and options that contradict each other, are rejected rather than ignored.
-
-Where a released version accepted such options, they are accepted with a warning.
-"""
+"""A name that matches nothing, and options that contradict each other, are rejected rather than ignored."""
 
 from __future__ import annotations
 
@@ -37,49 +34,39 @@ def test_options_that_contradict_each_other_are_refused(line: str, pair: str, co
     assert done.err.startswith(f"error: {pair.replace(' and ', ' cannot be used with ')}")
 
 
-@pytest.mark.external
 @pytest.mark.parametrize(
-    ("line", "status", "idle"),
+    ("line", "option"),
     [
-        ("scan --staged --places journal --exclude x --exclude y", 0, "--places"),
-        ("scan --install-hook --dry-run src", 0, "PATHS"),
-        ("scan --install-hook --dry-run --staged --sarif", 0, "--staged --sarif"),
-        ("scan --sarif --json leak", 20, "--json"),
-        ("prove --html --json leak", 20, "--json"),
-        ("prove --verify report --html --unknown", 0, "--unknown --html"),
+        ("scan --staged --places journal", "--places"),
+        ("scan --install-hook src", "PATHS"),
+        ("scan --install-hook --sarif", "--sarif"),
+        ("scan --sarif --json leak", "--json"),
+        ("prove --html --json leak", "--json"),
+        ("prove --verify report --unknown", "--unknown"),
+        ("list --all --service s", "--service"),
+        ("get token --copy --no-newline", "--no-newline"),
+        ("get-db --show --url", "--show"),
+        ("export --all --secrets", "--secrets"),
+        ("migrate --only API_TOKEN --all", "--all"),
+        ("migrate --undo --keep", "--keep"),
     ],
 )
-def test_ineffective_scan_and_prove_options_that_release_1_3_accepted_only_cause_a_warning(
-    line: str, status: int, idle: str, command: CommandLine
-) -> None:
-    command.fw("set api-token", stdin="made_up_7Qb2aZ93kQ")
-    (command.directory / "leak").write_text("made_up_7Qb2aZ93kQ")
-    (command.directory / "report").write_bytes(command.fw("prove leak --json", status=20).out)
-    command.git("init --quiet")
-    verb, option, *_ = line.split()
-    done = command.fw(line, status=status)
-    assert [each for each in done.err.splitlines() if "no effect" in each] == [
-        f"warning: {each} has no effect with {option}" for each in idle.split()
-    ]
-    assert done.out == b"" or done.out.startswith({"scan": b'{\n  "$schema"', "prove": b"<!DOCTYPE html>"}[verb])
+def test_option_without_effect_is_rejected(line: str, option: str, command: CommandLine) -> None:
+    done = command.fw(line, status=2)
+    assert "cannot be used with" in done.err
+    assert option in done.err
 
 
 @pytest.mark.parametrize(
     ("line", "warning"),
     [
-        ("list --all --service s", "--service has no effect with --all"),
-        ("get-db --show --url", "--show has no effect with --url"),
-        ("migrate --only API_TOKEN --all --secrets", "--all has no effect with --only"),
-        ("migrate --undo --blank", "--blank has no effect with --undo"),
         ("migrate --except NOWHERE", "excluded variable not found: NOWHERE"),
         ("scan clean --except nowhere", "cannot exclude nowhere: it does not match any secret"),
     ],
 )
-def test_option_without_effect_is_ignored_with_a_warning(line: str, warning: str, command: CommandLine) -> None:
-    """Earlier versions ignored it in silence, and scripts rely on that."""
+def test_exclusion_that_matches_nothing_is_warned_of(line: str, warning: str, command: CommandLine) -> None:
     (command.directory / ".env").write_text("API_TOKEN=made-up-7Qb2aZ93kQ\n")
     (command.directory / "clean").touch()
-    command.fw("store-db h 1 u - d", stdin="made-up")
     command.fw("migrate")
     done = command.fw(line)
     assert f"warning: {warning}" in done.err, done.err

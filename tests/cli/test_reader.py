@@ -23,7 +23,6 @@ def _whole(text: str) -> int:
 
 class Options(CommonOptions):
     EXCLUSIVE = (("blank", "keep"),)
-    FORMER = {"--number": "--count", "--plain": "names are always plain"}  # noqa: RUF012 - as commands declare it
 
     name: str = argument("NAME", "a name")
     value: str | None = optional("VALUE", "a value")
@@ -134,17 +133,6 @@ def test_mistyped_subcommand_gets_a_suggestion_from_its_group() -> None:
     assert "did you mean" not in str(error)
     assert error.hint == "run `fw help team` to list the commands"
     assert "did you mean `fw store`?" in str(make_unknown_command_error("vualt"))
-
-
-def test_a_former_name_of_an_option_is_accepted_with_a_warning() -> None:
-    assert _read("x", "--count", "3").deprecation_warnings == ()
-    for words in (("x", "--number", "3"), ("--number=3", "x")):
-        got = _read(*words)
-        assert (got.name, got.count, got.deprecation_warnings) == ("x", 3, ("--number is deprecated; use --count",))
-    got = _read("--plain", "x")
-    assert (got.name, got.deprecation_warnings) == ("x", ("--plain is no longer needed: names are always plain",))
-    with pytest.raises(ArgumentValueError, match="--plain does not take a value"):
-        _read("x", "--plain=hidden")
 
 
 @pytest.mark.parametrize("word", ["-h", "--help"])

@@ -334,7 +334,7 @@ def test_restore_rejects_several_backup_arguments_or_a_folder_and_asks_for_one_f
     command.fw("set token", stdin="one")
     back_up(command)
     refused = command.fw("vault restore saved key", status=2)
-    assert "only one backup" in refused.err
+    assert "at most 1 argument" in refused.err
     refused = command.fw("vault restore .", status=2)
     assert "pass one of the backup files in it" in refused.err
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from addons.rotation.offboarding import PRODUCTION, Offboarding, answer, read_value
+from addons.rotation.offboarding import PRODUCTION, Offboarding, read_value
 from harness.colleagues import DEVELOPMENT, LIVE, Colleague, import_project
 
 pytestmark = [pytest.mark.long, pytest.mark.external]
@@ -24,25 +24,13 @@ def test_undo_fails_if_another_profile_was_rotated_later(alice: Colleague) -> No
     alice.fw(ROTATE)
     alice.fw(f"{ROTATE} {PRODUCTION}")
     before = (read_value(alice, ""), read_value(alice))
-    status, screen = answer(alice, "rotate --undo")
-    text = " ".join(screen.split())
-    assert status == 12
+    text = alice.fw("rotate --undo", status=12).err
     assert UNDO_PRODUCTION in text
     assert "`fw rotate API_KEY --undo`" in text
     assert (read_value(alice, ""), read_value(alice)) == before
     assert "value of API_KEY (production)." in alice.fw(UNDO_PRODUCTION[4:-1]).err
     alice.fw("rotate --undo")
     assert (read_value(alice, ""), read_value(alice)) == (DEVELOPMENT, LIVE)
-
-
-def test_noninteractive_undo_restores_the_default_profile_and_warns_of_a_later_rotation(alice: Colleague) -> None:
-    alice.fw(ROTATE)
-    alice.fw(f"{ROTATE} {PRODUCTION}")
-    done = alice.fw("rotate --undo")
-    assert UNDO_PRODUCTION in done.err
-    assert "old value of API_KEY." in done.err
-    assert read_value(alice, "") == DEVELOPMENT
-    assert read_value(alice) != LIVE
 
 
 @pytest.mark.parametrize("selection", ["API_KEY", "--profile default"])

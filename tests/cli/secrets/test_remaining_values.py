@@ -80,9 +80,7 @@ def test_delete_under_a_profile_warns_that_an_inherited_value_remains(shop: Comm
 
 
 @pytest.mark.parametrize("fault", ["mistake", "writable by all"])
-def test_get_with_a_broken_manifest_fails_only_for_names_that_may_belong_to_the_project(
-    fault: str, shop: CommandLine
-) -> None:
+def test_broken_manifest_stops_reads_unless_they_name_a_service(fault: str, shop: CommandLine) -> None:
     shop.fw("set key", *SHARED, stdin="shared")
     shop.fw("set API_TOKEN", *SHARED, stdin="shared")
     shop.fw("set API_TOKEN", stdin="own")
@@ -91,13 +89,10 @@ def test_get_with_a_broken_manifest_fails_only_for_names_that_may_belong_to_the_
     else:
         (shop.directory / "factorywager.toml").chmod(0o666)
         shop.directory.chmod(0o1777)
-    done = shop.fw("get key")
-    assert done.out == b"shared\n"
-    assert "ignoring the project" in done.err
-    shop.fw("history key")
-    for name in ("API_TOKEN", "missing"):
-        done = shop.fw("get", name, status=2 if fault == "mistake" else 4)
-        assert done.out == b""
+    for line in ("get key", "get API_TOKEN", "history key", "list --names"):
+        assert shop.fw(line, status=2 if fault == "mistake" else 4).out == b""
+    assert shop.fw("get key", *SHARED).out == b"shared\n"
+    assert b"/key\n" in shop.fw("list --all --names").out
 
 
 def test_set_does_not_trust_a_manifest_that_was_changed_externally(shop: CommandLine) -> None:

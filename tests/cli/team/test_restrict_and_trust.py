@@ -161,11 +161,10 @@ def test_team_trust_fails_if_the_team_file_changes_during_the_prompt(tmp_path_fa
     assert team.alice.answer("team trust", lambda: replace_file(team), "y").status == CONFLICT
 
 
-@pytest.mark.parametrize(("option", "is_warned"), [("", True), ("--force", False)])
-def test_second_team_init_fails_at_a_terminal_and_warns_in_a_script(shop, option, is_warned):
+def test_second_team_init_needs_force_at_a_terminal_and_in_a_script(shop):
     for line in ("add *.toml", "commit -qm start", "branch early", "add .", "commit -qm team", "switch -q early"):
         git(shop.directory, line)
     assert shop.carol.answer("team init carol").status == CONFLICT
+    shop.carol.fw("team init carol", status=CONFLICT)
     assert shop.file.exists() is False
-    done = shop.carol.fw(f"team init carol {option}")
-    assert ("already exists" in done.err) == is_warned
+    assert "already exists" not in shop.carol.fw("team init carol --force").err

@@ -30,7 +30,7 @@ def test_team_init_and_push_name_the_unmerged_git_branch_that_already_has_a_team
     bob.git("fetch -q")
     before = bob.read_files()
     assert "until origin/adopt is merged" in bob.fw("team push", status=3).err
-    done = bob.fw("team init bob --dry-run")
+    done = bob.fw("team init bob", status=12)
     assert bob.read_files() == before
     assert "until origin/adopt is merged" in " ".join(done.err.split())
     bob.git("merge -q origin/adopt")
@@ -43,7 +43,7 @@ def test_init_in_a_subfolder_finds_the_team_of_a_local_branch(pair):
     alice.git("remote remove origin")
     alice.directory /= "web"
     alice.directory.mkdir()
-    assert "until adopt is merged" in alice.fw("team init alice").err
+    assert "until adopt is merged" in alice.fw("team init alice", status=12).err
 
 
 def test_team_init_works_after_the_team_file_was_deleted(pair):

@@ -73,7 +73,8 @@ def test_team_add_takes_each_usable_key_from_a_key_list_and_team_remove_revokes_
     for key in keys:
         assert not age_opens(command, key)
         assert "not a member" in read_token(command, key, status=4).err
-    assert b"to rotate" in command.fw("team add carol", public).out  # the other key may have been lost
+    assert command.fw("team add carol", public).out == b""
+    assert b"to rotate" in command.fw("team list").out  # the other key may have been lost
 
 
 @pytest.mark.parametrize("contents", ["", f"{team.SOMEBODY[:-1]}q", format_rsa_key(1024)], ids=["empty", "typo", "RSA"])

@@ -12,7 +12,7 @@ from factorywager.formats.found import FoundValue
 from factorywager.migration.checkout import load_project, open_resolver
 from factorywager.model import Ref, standard_names
 from factorywager.model.reference import is_reference, parse
-from factorywager.project import legacy_names
+from factorywager.project import legacy_names, variable_names
 from factorywager.project.dotenv.syntax.lines import get_shadowed_entry_name
 from factorywager.project.outcome import reveal_and_wipe
 
@@ -42,7 +42,7 @@ class EntryNamer:
         texts |= {value.key: value.value for value in values}
         new = [name for name in texts if name not in self._names]
         existing_names = yield from legacy_names.find_legacy_names(self._operations, service, new)  # of version 1.3.8
-        spelled = yield from legacy_names.select_stored_verbatim(self._operations, service, new)
+        spelled = yield from variable_names.select_stored_verbatim(self._operations, service, new)
         existing_names = {name: name for name in spelled} | existing_names
 
         taken = set(self._names.values())

@@ -86,7 +86,7 @@ class StoreSource:
         It is in the same project, or the current value would hide it, and in the selected profile, or other profiles
         would get it too.
         """
-        from factorywager.project.legacy_names import has_other_spelling
+        from factorywager.project.variable_names import has_other_spelling
         from factorywager.stores.spelling import ignores_case
 
         refs, variable = self.list_usual_refs(declaration), self._find_other_spelling(declaration)
@@ -109,7 +109,7 @@ class StoreSource:
         return (yield from self.choose_new_ref(declaration))
 
     def _choose_ref_in_service(self, service: str, declaration: Declaration) -> Flow[Ref]:
-        from factorywager.project.legacy_names import prefers_variable_names
+        from factorywager.project.variable_names import prefers_variable_names
 
         variable = self._find_other_spelling(declaration)
         if variable and (yield from prefers_variable_names(self.operations, service)):

@@ -99,7 +99,7 @@ def _point_to_others(session: Session, others: list[Journal[RotationRecord]], op
 def _check_undo_target(
     session: Session, options: Options, selected: _Found, others: list[Journal[RotationRecord]]
 ) -> None:
-    """Without a name or a profile, a person means the project's latest rotation; a script, the default profile's."""
+    """Without a name or a profile, the user means the project's latest rotation, which must be a selected one."""
 
     def advise_undoing(journal: Journal[RotationRecord]) -> str:
         ref = journal.items[0].ref
@@ -111,11 +111,10 @@ def _check_undo_target(
         raise NotFoundError("no rotation to undo", hint=hint, service=session.service, name=options.name)
     is_selected = options.name is not None or bool(session.settings.profiles)
     if others and not is_selected and others[-1].identity > selected[-1][0].identity:
-        problem = "the project's latest rotation is in another profile or app"
-        if session.can_prompt_at_terminal:
-            hint = f"{advise_undoing(others[-1])}; {advise_undoing(selected[-1][0])}"
-            raise ConflictError(f"{problem}; nothing was changed", hint=hint)
-        session.output.warning(f"{problem}, and is kept; {advise_undoing(others[-1])}")
+        hint = f"{advise_undoing(others[-1])}; {advise_undoing(selected[-1][0])}"
+        raise ConflictError(
+            "the project's latest rotation is in another profile or app; nothing was changed", hint=hint
+        )
 
 
 def _remind_to_commit(session: Session, selected: _Found, own: Rotations) -> None:

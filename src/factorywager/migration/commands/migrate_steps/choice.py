@@ -22,8 +22,8 @@ from factorywager.migration.selection import (
 )
 from factorywager.model.ref import variable_to_entry_name
 from factorywager.model.reference import is_reference
-from factorywager.project.legacy_names import select_stored_verbatim
 from factorywager.project.value_files import ValueFile
+from factorywager.project.variable_names import select_stored_verbatim
 
 if TYPE_CHECKING:
     from factorywager.cli.session import Session

@@ -1,1 +1,0 @@
-"""The public import path of `scan.scan`. The code is in ``addons/scan``."""

@@ -1,1 +1,0 @@
-"""Module names of earlier releases, which only re-export. Nothing in FactoryWager imports them."""
