@@ -18,7 +18,7 @@ PRODUCTION = {"API_TOKEN": "live-3Rt8Zw5Nc1Yb", "SESSION_SECRET": "live-9Sd4cX15
 PASSPHRASE = "made-up words of a long phrase"
 PRINT = "-- printenv API_TOKEN SESSION_SECRET"
 IMPORT_BLOG = "mkdir ../blog; cd ../blog; echo MAIL_TOKEN=made-up-8Rc3bY04nPq5 > .env; fw import"
-LOST = "inherited value of API_TOKEN, SESSION_SECRET"
+LOST = "not the one that .env.production refers to"
 
 
 @pytest.fixture
@@ -111,11 +111,9 @@ def test_without_a_backup_every_lost_value_is_reported_and_asked_for(ada, keyrin
     assert [name in start.err for name in DEVELOPMENT] == [True, True], start.err
     enter_values(ada, start.err, DEVELOPMENT)
 
-    for line in ("check", "setup", "export --secrets", "run"):
-        done = ada.fw(f"{line} --profile production {PRINT if line == 'run' else ''}")
-        assert done.err.count(LOST) == 1, done.err
-        assert "have a value" not in done.err, done.err
-        assert "no problems" not in done.err
+    for line in ("check", "export --secrets", "run"):
+        done = ada.fw(f"{line} --profile production {PRINT if line == 'run' else ''}", status=3)
+        assert done.output.count(LOST) == 2, done.output
     assert LOST in ada.start("python", "-c", "import factorywager; factorywager.load(profile='production')").err
     for report in (ada.fw("push --yes", status=22), ada.fw("status")):
         assert "fw set API_TOKEN --profile production" in report.output

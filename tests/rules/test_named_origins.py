@@ -96,6 +96,7 @@ def test_export_reports_values_from_manifest_defaults_and_the_shell(ada):
 def test_run_on_a_server_advises_adding_missing_settings_to_the_profile_s_file(ada):
     (ada.directory / ".env").unlink()
     write_files(ada, {".env.example": "DEBUG=true"})
+    ada.fw(f"set API_KEY {PRODUCTION}", stdin=LIVE)
     line = f"run {PRODUCTION} -- true"
     assert "lacks DEBUG, which .env.example lists; set each one in .env.production" in ada.fw(line).err
     assert ada.fw(line, env={"DEBUG": "false"}).err == ""

@@ -10,7 +10,7 @@ from factorywager.model import Secret
 from factorywager.model.named_tuple import NamedTuple
 
 from .manifest.compiled import Declaration
-from .sources.source import ONLY_INHERITED, SourceAttempt
+from .sources.source import ONLY_DEVELOPMENT, ONLY_INHERITED, ONLY_WEAKER, SourceAttempt
 
 
 class ValueStatus(StrEnum):
@@ -81,6 +81,16 @@ class ValueOutcome(NamedTuple):
     def has_skipped_inherited(self) -> bool:
         """Whether the user's store has a value that the profile does not get, because the team has the profile's."""
         return any(attempt.why == ONLY_INHERITED for attempt in self.tried)
+
+    @property
+    def is_kept_from_profile(self) -> bool:
+        """Whether a store has a value that the profile may not inherit; see `profile_inheritance`."""
+        return self.is_lost or any(attempt.why == ONLY_DEVELOPMENT for attempt in self.tried)
+
+    @property
+    def is_lost(self) -> bool:
+        """Whether the profile's dotenv file refers to a value of its own, and only a weaker profile has one."""
+        return any(attempt.why.startswith(ONLY_WEAKER) for attempt in self.tried)
 
     @property
     def state(self) -> str:

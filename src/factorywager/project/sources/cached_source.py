@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from factorywager.flow import Deadline, Flow
 from factorywager.model import Ref, Secret
@@ -23,12 +23,20 @@ class CachedSource:
         operations: the store that holds the cache.
         service: a service that is used only for this cache.
         update_cache: whether to cache new values. Commands that only check a project change nothing.
+        uncached_services: those whose entries are never cached, because the profile may inherit them only at times.
     """
 
     may_block = True
 
     def __init__(
-        self, source: Source, operations: Operations, service: str, seconds: float, *, update_cache: bool
+        self,
+        source: Source,
+        operations: Operations,
+        service: str,
+        seconds: float,
+        *,
+        update_cache: bool,
+        uncached_services: Collection[str] = (),
     ) -> None:
         self.name = source.name
         self.is_expensive = source.is_expensive
@@ -38,6 +46,7 @@ class CachedSource:
         self._service = service
         self._max_age_seconds = seconds
         self._update_cache = update_cache
+        self._uncached_services = uncached_services
 
     def describe_location(self, declaration: Declaration) -> str:
         return self._source.describe_location(declaration)
@@ -59,6 +68,8 @@ class CachedSource:
         result = yield from self._source.read(uncached, deadline)
         if self._update_cache:
             for variable, fresh in result.values.items():
+                if result.services.get(variable) in self._uncached_services:
+                    continue
                 with fresh.bytes as view:
                     entry = Secret(b"%d\n" % int(time.time()) + view)
                 yield from operations.set(Ref(self._service, names[variable]), entry)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
 
 from factorywager.errors import FactoryWagerError
 from factorywager.flow import Deadline, Flow
@@ -11,6 +12,9 @@ from factorywager.model.named_tuple import NamedTuple
 from factorywager.project.manifest.compiled import ChainItem, Declaration
 
 from .source import NO_VALUE, Source, SourceAnswer, SourceAttempt
+
+if TYPE_CHECKING:
+    from factorywager.project.profile_inheritance import ProfileInheritance
 
 
 class ChainLookup:
@@ -41,11 +45,19 @@ class ChainLookup:
     def is_finished(self) -> bool:
         return self.value is not None or self.failure is not None or not self.remaining_chain
 
-    def apply_answer(self, source: Source, answer: SourceAnswer) -> None:
+    def apply_answer(self, source: Source, answer: SourceAnswer, inheritance: ProfileInheritance | None = None) -> None:
         """Take the answer of the next source in the chain."""
         item, name = self.remaining_chain.pop(0), self.declaration.variable
         place = source.describe_location(self.declaration)
         self.service = answer.services.get(name)
+
+        # Even if such an entry is protected or damaged, a later source may have the profile's own.
+        if inheritance is not None and (
+            reason := inheritance.explain_refusal(self.declaration, item.source, self.service)
+        ):
+            self.service = None
+            self.tried.append(SourceAttempt(place, reason))
+            return
 
         failure = answer.failures.get(name)
         if failure is not None:
@@ -87,10 +99,14 @@ class ChainSearch:
     Args:
         sources: by name.
         deadline: for all of them together.
+        inheritance: decides on the entries of weaker profiles; without it, they all count.
     """
 
-    def __init__(self, sources: Mapping[str, Source], deadline: Deadline) -> None:
+    def __init__(
+        self, sources: Mapping[str, Source], deadline: Deadline, inheritance: ProfileInheritance | None = None
+    ) -> None:
         self._sources = sources
+        self._inheritance = inheritance
         self._deadline = deadline
         self._answers: dict[str, dict[str, SourceAnswer]] = {}  # by source, then by variable
 
@@ -123,7 +139,7 @@ class ChainSearch:
                 if answer is None:
                     pending.setdefault(name, []).append(lookup.declaration)
                     break
-                lookup.apply_answer(self._sources[name], answer)
+                lookup.apply_answer(self._sources[name], answer, self._inheritance)
         # prompts and programs come last: for values that no other source has
         cheap = {name: wanted for name, wanted in pending.items() if not self._sources[name].is_expensive}
         return cheap or dict(list(pending.items())[:1])

@@ -17,6 +17,8 @@ from factorywager.model.named_tuple import NamedTuple
 from factorywager.project.manifest.compiled import Declaration
 
 ONLY_INHERITED: Final = "has only an inherited value"  # see `team_precedence`
+ONLY_DEVELOPMENT: Final = "has only development's value"  # for these two, see `profile_inheritance`
+ONLY_WEAKER: Final = "has only another profile's value"
 
 NO_VALUE = "has no value"
 NO_FILE = "does not exist"

@@ -1,0 +1,81 @@
+"""Tell a developer's checkout, which has a ``.env`` of its own, from a clone on a server or in a CI job."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Final
+
+from factorywager.project.folder_services import find_folder_service
+from factorywager.project.main_worktree import find_in_main_worktree, find_main_worktree
+from factorywager.system.files.reading import read_regular_file
+from factorywager.system.repositories import find_worktree_root
+
+from .layout import DotenvLayout
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from factorywager.flow import Deadline, Flow
+
+_MAX_INDEX_BYTES: Final = 1 << 26  # about 600,000 files
+
+
+def is_developer_checkout(layouts: Sequence[DotenvLayout], deadline: Deadline) -> Flow[bool]:
+    """Whether this checkout, or its main worktree, was imported or set up for development.
+
+    `DotenvLayout.is_set_up` is not enough: it also accepts a committed file, which every clone has.
+    """
+    for layout in layouts:
+        if (yield from _is_imported_here(layout, deadline)):
+            return True
+    for layout in layouts:
+        main = _open_main_layout(layout)
+        if main is not None and (yield from _is_imported_here(main, deadline)):
+            return True
+    return False
+
+
+def _is_imported_here(layout: DotenvLayout, deadline: Deadline) -> Flow[bool]:
+    if find_folder_service(layout.table.directory, above=False) is not None:
+        # A record outlasts its checkout. It counts without a .env only if `fw setup` would not have created one.
+        if any(file.mode is None and not file.is_for_profile for file in layout.imported):
+            return True
+        from .editing.linking import plan_copies
+
+        return not plan_copies(layout)
+
+    # A checkout that was moved, or is mounted in a container, has no record.
+    for file in layout.imported:
+        if file.mode is None and layout.is_marked(file) and (yield from _is_untracked(file.path, deadline)):
+            return True
+    return False
+
+
+def _is_untracked(path: str, deadline: Deadline) -> Flow[bool]:
+    """Whether a file is certainly not part of the repository."""
+    folder, name = os.path.split(path)
+    top = find_worktree_root(folder)
+    if top is None:
+        return True
+    from factorywager.system.git import read_git
+
+    listed = yield from read_git(folder, deadline, "--literal-pathspecs", "ls-files", "--", name)
+    if listed is not None:
+        return not listed
+
+    # A container may lack git, and git rejects another user's clone. Versions 2 and 3 of the index have whole names.
+    try:
+        index = read_regular_file(os.path.join(top, ".git", "index"), _MAX_INDEX_BYTES)
+    except OSError as error:
+        return isinstance(error, FileNotFoundError)
+    is_searchable = index.startswith((b"DIRC\0\0\0\2", b"DIRC\0\0\0\3")) and len(index) < _MAX_INDEX_BYTES
+    return is_searchable and os.fsencode(name) + b"\0" not in index
+
+
+def _open_main_layout(layout: DotenvLayout) -> DotenvLayout | None:
+    """Return the same folder's layout in the main worktree, if this is a linked one."""
+    main = find_main_worktree(layout.search_root)
+    original = main and find_in_main_worktree(layout.resolve_path(".env"))
+    if not main or not original:
+        return None
+    return DotenvLayout(layout.table._replace(directory=os.path.dirname(original)), main)

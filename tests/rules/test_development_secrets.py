@@ -1,0 +1,160 @@
+"""Development's secrets stay on developers' computers: a profile inherits one only where `.env` would supply it."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import sys
+
+import pytest
+
+from .situations import write_project
+from .team_offer import commit
+from .user import User
+
+pytestmark = pytest.mark.external
+
+PRODUCTION = "--profile production"
+DEV_KEY, LIVE_KEY = "dev-5Hd1cV82nPq6Tz", "live-9Sd4cX15kLm4Wq"
+DEV_SESSION, LIVE_SESSION = "dev-Xk29fLq7Bn4Rw8", "live-Pm63gTz1Vc7Ys2"
+FILES = {
+    ".gitignore": ".env\n.env.production\n",
+    ".env.example": "API_KEY=\nSESSION_SECRET=changeme\nDEBUG=true\n",
+    ".env": f"API_KEY={DEV_KEY}\nSESSION_SECRET={DEV_SESSION}\nDEBUG=true\n",
+}
+WITHOUT_GIT = {"PATH": "/nonexistent"}
+SHOW = "-- printenv API_KEY SESSION_SECRET"
+
+
+def share_project(tmp_path, files=FILES):
+    """Production has an API_KEY of its own, and the team has development's SESSION_SECRET."""
+    alice = User(tmp_path / "alice")
+    write_project(alice, alice.home / "shop", files)
+    alice.fw("import .env")
+    with (alice.directory / "factorywager.toml").open("a") as manifest:
+        for name in ("production", "eu", "test"):
+            manifest.write(f'[profiles.{name}]\ninherits = ["default"]\n')
+    alice.fw(f"set API_KEY {PRODUCTION}", stdin=LIVE_KEY)
+    for line in ("team init alice", "team push API_KEY SESSION_SECRET", f"team push API_KEY {PRODUCTION}"):
+        alice.fw(line)
+    return alice
+
+
+def clone(alice):
+    user = User(alice.home.parent / "server")
+    alice.fw("team add server", user.fw("team key").text.strip())
+    commit(alice)
+    user.shell(f"git clone -q {alice.directory} shop")
+    user.directory = user.home / "shop"
+    return user
+
+
+def python(user, code, prefix=""):
+    (user.directory / "probe.py").write_text(code)
+    return user.shell(f"{prefix} {sys.executable} probe.py")
+
+
+@pytest.fixture
+def author(tmp_path):
+    return share_project(tmp_path)
+
+
+@pytest.fixture
+def server(author):
+    return clone(author)
+
+
+def test_no_command_gives_a_servers_profile_the_teams_development_secret(server):
+    (server.directory / "template").write_text("{{ SESSION_SECRET }}")
+    for line in ("get SESSION_SECRET", "check", "export --secrets", "project inject template"):
+        done = server.fw(f"{line} {PRODUCTION}", status=3)
+        assert DEV_SESSION not in done.text
+        assert f"`fw set SESSION_SECRET {PRODUCTION}`" in done.err
+    assert "is required but missing" in server.fw(f"project explain SESSION_SECRET {PRODUCTION}").text
+    assert "only development's value" in server.fw(f"run --profile eu {SHOW}", status=3).err
+    assert server.fw(f"run --profile test {SHOW}").text.split() == [DEV_KEY, DEV_SESSION]
+
+    # The ways on.
+    assert "`--profile default,production`" in server.fw(f"run {PRODUCTION} {SHOW}", status=3).err
+    assert server.fw(f"run --profile default,production {SHOW}").text.split() == [LIVE_KEY, DEV_SESSION]
+    server.fw(f"set SESSION_SECRET {PRODUCTION}", stdin=LIVE_SESSION)
+    assert server.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, LIVE_SESSION]
+
+
+def test_the_library_agrees_on_a_server(server):
+    code = """
+import factorywager
+from factorywager.blocking import resolve
+from factorywager.errors import NotFoundError
+for call in (lambda: resolve("SESSION_SECRET", profile="production"), lambda: factorywager.load(profile="production")):
+    try:
+        call()
+    except NotFoundError:
+        print("missing")
+"""
+    assert python(server, code).split() == ["missing", "missing"]
+    code = "from factorywager.blocking import resolve; print(resolve('SESSION_SECRET'))"
+    nested = "factorywager run --only API_KEY --profile default,production --"
+    assert python(server, code, nested).split() == [DEV_SESSION]
+
+
+def test_a_copy_in_the_servers_store_or_a_sample_does_not_stand_in(server):
+    server.fw("team pull SESSION_SECRET")
+    (server.directory / ".env").unlink(missing_ok=True)
+    for options in ("", "--store vault"):
+        server.fw(f"get SESSION_SECRET {PRODUCTION} {options}", status=3)
+    assert server.fw(f"run {PRODUCTION} {SHOW}", env={"SESSION_SECRET": "own"}).text.split() == [LIVE_KEY, "own"]
+
+    shutil.copy(server.directory / ".env.example", server.directory / ".env")
+    server.fw(f"run {PRODUCTION} {SHOW}", status=3)
+    (server.directory / ".env").write_text("DEBUG=false\n")
+    server.fw(f"run {PRODUCTION} {SHOW}", status=3)
+    (server.directory / ".env").write_text(f"SESSION_SECRET={LIVE_SESSION}\n")
+    assert server.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, LIVE_SESSION]
+
+
+def test_a_committed_dotenv_file_does_not_make_a_clone_a_developers(author):
+    author.shell("git add -f .env")
+    server = clone(author)
+    server.fw(f"run {PRODUCTION} {SHOW}", status=3)
+    server.fw(f"get SESSION_SECRET {PRODUCTION}", status=3, env=WITHOUT_GIT)
+    assert author.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, DEV_SESSION]
+
+
+def test_a_profile_inherits_in_a_developers_checkout_and_its_worktrees(author, server):
+    server.fw("setup")
+    done = server.fw(f"run {PRODUCTION} {SHOW}")
+    assert (done.text.split(), done.err) == ([LIVE_KEY, DEV_SESSION], "")
+    assert json.loads(server.fw(f"check {PRODUCTION} --json").text)["inherited"] == ["SESSION_SECRET"]
+
+    server.directory = server.directory.rename(server.home / "moved")
+    for env in ({}, WITHOUT_GIT):
+        assert server.fw(f"get SESSION_SECRET {PRODUCTION}", env=env).text.split() == [DEV_SESSION]
+
+    author.shell("git worktree add -q ../feature")
+    author.directory = author.home / "feature"
+    assert author.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, DEV_SESSION]
+
+
+def test_a_handwritten_manifest_inherits_as_it_says(command):
+    manifest = '[project]\nname = "shop"\n[secrets.API_KEY]\n[profiles.production]\ninherits = ["default"]\n'
+    (command.directory / "factorywager.toml").write_text(manifest)
+    command.fw("set API_KEY", stdin=DEV_KEY)
+    assert command.fw(f"run {PRODUCTION} -- printenv API_KEY").text.split() == [DEV_KEY]
+    assert DEV_KEY in command.fw(f"export --secrets --format json {PRODUCTION}").text
+
+
+def test_developments_value_never_replaces_a_lost_one(command):
+    (command.directory / ".env").write_text(f"API_KEY={DEV_KEY}\n")
+    (command.directory / ".env.production").write_text(f"API_KEY={LIVE_KEY}\n")
+    command.fw("import .env .env.production")
+    linked = (command.directory / ".env.production").read_text()
+    command.fw(f"delete API_KEY --yes {PRODUCTION}")
+    (command.directory / ".env.production").write_text(linked)
+
+    command.fw(f"get API_KEY {PRODUCTION}", status=3)
+    for profile in ("production", "default,production"):
+        done = command.fw(f"run --profile {profile} -- printenv API_KEY", status=3)
+        assert "not the one that .env.production refers to" in done.err
+    command.fw(f"setup API_KEY {PRODUCTION}", stdin=LIVE_KEY)
+    assert command.fw(f"run {PRODUCTION} -- printenv API_KEY").text.split() == [LIVE_KEY]
