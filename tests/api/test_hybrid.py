@@ -39,3 +39,18 @@ def test_hybrid_config_prefers_the_store_to_the_environment(
     with pytest.raises(NotFoundError) as caught:
         config.resolve(REF.name)
     assert caught.value.message == "not found in the store or the environment variable TOKEN"
+
+
+def test_hybrid_config_tries_the_default_service_s_variable_last(monkeypatch: pytest.MonkeyPatch) -> None:
+    config = HybridConfig(Secrets(MemoryStore()), service=REF.service)
+    with pytest.raises(NotFoundError, match="variable DB_HOST or the environment variable DATABASE_HOST"):
+        config.resolve("db-host")
+
+    monkeypatch.setenv("DATABASE_HOST", "last")
+    assert config.resolve("db-host") == "last"
+    assert config.resolve("db-host", default="default") == "default"
+    with pytest.raises(NotFoundError):
+        config.resolve("db-host", "OTHER_HOST")
+
+    monkeypatch.setenv("DB_HOST", "first")
+    assert config.resolve("db-host") == "first"

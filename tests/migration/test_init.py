@@ -570,3 +570,10 @@ def test_init_reports_the_fnox_and_secretspec_profiles_that_it_does_not_convert(
     assert list(_written(command.directory)["profiles"]) == ["ci"]
     dropped = [line.split() for line in done.err.splitlines() if "not taken over" in line]
     assert [(words[4], words[15]) for words in dropped] == [("secretspec.toml", "demo;"), ("fnox.toml", "staging;")]
+
+
+def test_add_writes_the_docs_and_example_options_into_the_declaration(command: CommandLine) -> None:
+    file = command.directory / "factorywager.toml"
+    file.write_text(_FILE)
+    command.fw("project add B --docs https://example.com/keys --example sk_test_123")
+    assert '[secrets.B]\ndocs = "https://example.com/keys"\nexample = "sk_test_123"\n' in file.read_text()

@@ -410,3 +410,10 @@ def test_nothing_is_forwarded_from_an_untrusted_project(machines: Machines, path
     done = machines.here.fw("forward", str(path.parent), "echo", "started", status=AccessDeniedError.exit_status)
     assert done.out == b"", done.err
     assert path.exists() is False, done.err
+
+
+def test_forward_with_a_scope_withholds_the_other_secrets(machines: Machines, serve: Serve) -> None:
+    machines.write_manifest(f'{MANIFEST}[scopes]\nweb = ["API_TOKEN"]\n')
+    there = serve("--scope", "web")
+    assert there.fw("get API_TOKEN").text == f"{TOKEN}\n"
+    assert "not forwarded" in there.fw("get DB_PASSWORD", status=4).err

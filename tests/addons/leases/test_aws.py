@@ -344,6 +344,8 @@ def test_lease_revoke_fails_for_an_aws_session_and_reports_when_it_expires(shop:
         assert not re.search("^Revoked", refused.err, re.M)
         assert shop.fw("lease revoke deploy --json", status=UnrevokedError.exit_status).json()["revoked"] == []
         assert "running" in shop.fw("lease list").text
+        shop.fw("lease revoke deploy --forget", status=UnrevokedError.exit_status)
+        assert "deploy" not in shop.fw("lease list").text
         process.write(b"\n")
         process.wait_for_line(":assumed-role/deploy/")
     finally:

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from harness import team
+from harness.command_line import CommandLine
 from harness.parts import require
 from harness.servers.gnome_keyring import GnomeKeyring
 
@@ -238,3 +239,14 @@ def test_scan_uses_both_keyring_and_vault_and_the_hook_fails_if_the_keyring_is_u
     shop.env = {name: os.environ[name] for name in ("HOME", "PATH")}
     done = shop.commit(status=1)
     assert "keyring" in done.err, done.err
+
+
+def test_scan_in_a_job_with_an_empty_store_searches_for_the_job_s_variables(command: CommandLine) -> None:
+    (command.directory / "factorywager.toml").write_text(f"{MANIFEST}API_TOKEN = {{}}\n")
+    (command.directory / "clean.txt").write_text("nothing\n")
+    (command.directory / "leak.txt").write_text(TOKEN)
+    command.env["CI"] = "true"
+    command.fw("scan clean.txt", status=21)
+    command.env["API_TOKEN"] = TOKEN
+    command.fw("scan clean.txt")
+    command.fw("scan leak.txt", status=20)

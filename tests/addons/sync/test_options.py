@@ -152,3 +152,14 @@ def test_sync_plan_prints_a_rename_and_the_here_option_resolves_a_later_conflict
     command.fw("sync apply", status=22)
     command.fw("sync apply --here new")
     assert command.fw("get --service p new --store team").text == "ours\n"
+
+
+@pytest.mark.long
+def test_sync_with_the_newer_option_keeps_the_later_value(command: CommandLine) -> None:
+    team.pair(command)
+    command.fw("allow")
+    command.fw("set --service p token", stdin="earlier")
+    command.fw("set --service p token --store team", stdin="later")
+    command.fw("store sync", status=22)
+    command.fw("store sync --newer token")
+    assert command.fw("get --service p token").text == "later\n"

@@ -169,6 +169,13 @@ def test_set_generate_and_otp_copy_instead_of_printing(x: XDisplay, token: Comma
     assert re.fullmatch(rb"\d{6}", x.paste())
 
 
+def test_get_token_copies_instead_of_printing(x: XDisplay, token: CommandLine) -> None:
+    token.env.update(x.variables)
+    token.fw("store-token", stdin="example-token")
+    assert token.fw("get-token --copy").out == b""
+    assert x.paste() == b"example-token"
+
+
 @pytest.mark.long
 def test_get_copy_puts_only_the_first_line_of_a_pass_style_entry_on_the_clipboard_by_default(
     x: XDisplay, token: CommandLine

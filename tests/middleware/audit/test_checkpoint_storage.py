@@ -100,3 +100,12 @@ def test_audit_checkpoint_with_git_option_commits_to_a_separate_ref_and_not_to_a
     assert git(tmp_path, "status --porcelain --branch").text.startswith("## No commits yet")
     Path("note").write_text(git(tmp_path, f"show {CHECKPOINT_GIT_REF}:checkpoint").text)
     assert "records covered by the checkpoint are intact" in fw("audit verify --checkpoint note").text
+
+
+def test_verify_checks_a_checkpoint_with_the_given_public_key(tmp_path: Path) -> None:
+    fw("audit checkpoint --output note")
+    Path("own.pem").write_bytes(fw("audit prove --public-key").out)
+    elsewhere = {"FACTORYWAGER_HOME": str(tmp_path / "other")}
+    Path("other.pem").write_bytes(fw("audit prove --public-key", env=elsewhere).out)
+    assert "are intact" in fw("audit verify --checkpoint note --key own.pem").text
+    fw("audit verify --checkpoint note --key other.pem", status=7)

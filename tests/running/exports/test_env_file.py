@@ -227,3 +227,14 @@ def test_env_file_creates_no_pipe_if_a_value_is_missing(project: CommandLine) ->
     project.fw("delete --service com.example.p a --yes")
     project.fw("env-file .env", status=3)
     assert not os.path.lexists(project.directory / ".env")
+
+
+@pytest.mark.parametrize(
+    ("served", "text"),
+    [(["--only", "B"], "B=b\n"), (["--except", "B", "--format", "dotenv-expand"], "A='made up: \\$x #1'\n")],
+    indirect=["served"],
+)
+def test_env_file_serves_only_the_selected_variables(
+    project: CommandLine, served: subprocess.Popen[str], text: str
+) -> None:
+    assert (project.directory / ".env").read_text() == text
