@@ -77,10 +77,16 @@ def test_destination_accepts_only_one_profile(pushed, arguments):
     assert pushed.values["STRIPE_SECRET_KEY"] == STAGING
 
 
-def test_command_shared_by_two_profiles_must_be_given_explicitly(shop):
+def test_command_shared_by_two_profiles_must_be_given_explicitly_with_force(shop):
     _add_staging(shop)
     shop.fw("push command --profile staging --yes -- deploy {name}")
-    assert "from profile staging" in shop.fw("push command --profile production --yes -- deploy {name}").output
+    staging = shop.values
+    line = "push command --profile production --yes {} -- deploy {{name}}"
+    assert "has the values of profile staging" in shop.fw(line.format(""), status=22).unwrapped
+    assert shop.values == staging
+
+    assert "warning" not in shop.fw(line.format("--force")).err
+    shop.fw("push command --profile staging --yes -- deploy {name}", status=22)  # and not "up to date"
     shop.fw("push --yes --force", status=STOPPED)
     assert shop.values == PRODUCTION
 
@@ -125,6 +131,27 @@ def test_push_needs_force_after_another_monorepo_app_overwrote_the_value_on_the_
     _push_from(apps, "api", "--check", status=20)
     _push_from(apps, "api", line, status=22)
     assert apps.values == {"API_TOKEN": MAIL}
+
+
+def test_command_of_another_app_needs_force_once(apps):
+    line = "command --profile production --yes {} -- deploy {{name}}"
+    _push_from(apps, "api", line.format(""))
+    _push_from(apps, "web", line.format(""), status=22)
+    assert apps.values == {"API_TOKEN": LIVE}
+    _push_from(apps, "web", line.format("--force"))
+    assert apps.values == {"API_TOKEN": MAIL}
+
+    apps.fw("set API_TOKEN --profile production", stdin=NEW)
+    _push_from(apps, "web", line.format(""))
+    assert apps.values == {"API_TOKEN": NEW}
+
+
+@pytest.mark.posix("tee")
+def test_command_with_a_path_of_each_app_needs_no_force(apps):
+    for app, value in (("api", LIVE), ("web", MAIL)):
+        (apps.root / app / "host").mkdir()
+        _push_from(apps, app, "command --profile production --yes -- tee host/{name}")
+        assert (apps.root / app / "host/API_TOKEN").read_text() == value
 
 
 def test_forget_in_one_app_keeps_the_other_apps_targets(apps):

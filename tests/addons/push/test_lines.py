@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 
 import pytest
+
+from factorywager.addons.push.commands import push as push_command
+from factorywager.addons.push.plan import PushRequest
 
 from factorywager.project.deployment import pushed_lines
 
@@ -56,7 +60,7 @@ def plan(shop, line="--prune --force"):
         ({".env.example": "HOST=live\n"}, "missing"),
         ({".env.example": "HOST=other\n"}, "add"),
         ({".env.example": FILES[".env"]}, "add"),
-        ({".env.example": "", ".env.production": ""}, "add"),
+        ({".env.example": "", ".env.production": ""}, "inherited"),
         ({".env": None, ".env.production": f"HOST=live\n{LINE}"}, "add"),
         ({".env": None, ".env.production": "URL=${KEY}@${HOST:-local}\n"}, "missing"),
     ],
@@ -100,10 +104,10 @@ def test_push_skips_a_value_built_from_a_default_if_the_profiles_dotenv_file_is_
         ({".env": None}, "missing"),
         ({".env.example": FILES[".env"], ".env.production": FILES[".env"]}, "missing"),
         ({".env": "HOST=local\nURL=${KYE}@${HOST}\n"}, "missing"),
-        ({".env": "HOST=local\nURL=${KEY}@${PORT:-80}\n"}, "update"),
+        ({".env": "HOST=local\nURL=${KEY}@${PORT:-80}\n"}, "inherited"),
         ({".env": "HOST=local\nURL=${HOST}\n"}, "delete"),
         ({".env": "HOST=local\n"}, "delete"),
-        (dict.fromkeys((".env", ".env.example"), "URL=${KEY}/${HOST}\n"), "update"),
+        (dict.fromkeys((".env", ".env.example"), "URL=${KEY}/${HOST}\n"), "inherited"),
     ],
 )
 def test_lost_dotenv_file_or_typo_is_planned_as_missing_not_update(shop, files, action):
@@ -123,7 +127,8 @@ def test_push_does_not_require_a_dotenv_file_that_was_also_missing_at_the_last_p
     write_files(NO_PRODUCTION)
     shop.push("--only URL")
     write_files({".env": f"HOST=new\n{LINE}"})
-    assert plan(shop) == "update"
+    assert plan(shop) == "inherited"
+    assert plan(shop, "--only URL") == "update"
 
 
 @pytest.mark.parametrize(
@@ -171,7 +176,7 @@ def test_pushing_an_equal_value_does_not_take_over_another_checkouts_dotenv_line
     assert plan(shop) == "older"
     assert plan(shop, "--only URL --force") == "update"
     write_files(FILES | {".env.production": "HOST=third\n"})
-    assert plan(shop) == "update"
+    assert plan(shop, "--only URL") == "update"
 
 
 def test_push_skips_new_dotenv_lines_if_another_checkout_pushed_the_existing_ones(shop, tmp_path):
@@ -250,3 +255,9 @@ def test_url_set_manually_on_the_host_is_overwritten_only_with_force(shop):
     shop.push("--only URL --force")
     shop.host["URL"] = "by hand"
     shop.push(status=22)
+
+
+def test_a_rotation_s_choice_of_names_does_not_send_an_untracked_line(shop, monkeypatch):
+    write_files({".env.production": ""})
+    monkeypatch.setattr(push_command, "PushRequest", partial(PushRequest, is_rotation=True))
+    assert plan(shop, "--only URL") == "inherited"

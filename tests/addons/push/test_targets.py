@@ -155,11 +155,12 @@ def test_canceling_the_profile_conflict_check_stops_the_push(shop, monkeypatch, 
     assert shop.host == {"KEY": value}
 
 
-def test_explicit_push_warns_of_another_profile_if_the_host_cannot_list_secrets(shop):
+def test_forced_push_replaces_another_profile_s_secret_if_the_host_cannot_list_secrets(shop):
     shop.set_stamps("nothing")
     shop.push()
-    done = shop.fw(OTHER_PROFILE)
-    assert "production" in done.err
+    shop.fw(OTHER_PROFILE.replace("--force", ""), status=22)
+    assert shop.host == {"KEY": "live"}
+    shop.fw(OTHER_PROFILE)
     shop.fw("push --profile production --yes --force", status=STOPPED)
     assert shop.host == {"KEY": "test"}
     assert [each.secrets["KEY"].is_attempt for each in shop.records] == [False, False]

@@ -1,4 +1,4 @@
-"""A push reports the inherited dotenv lines that are new to the host, if only this computer has them."""
+"""A push skips a value with an inherited line that only this computer has, or that a committed line would cut."""
 
 from __future__ import annotations
 
@@ -24,15 +24,22 @@ def unwrap(output):
     return " ".join(output.split())
 
 
-def test_import_status_and_push_warn_of_a_url_built_from_an_untracked_line(imported):
-    imported.fw(f"push {VERCEL}")
+def push_all(project):
+    project.fw(f"push {VERCEL}", status=22)
+    assert "DATABASE_URL" not in project.values
+    assert "warning" not in project.fw(f"push {VERCEL} --only DATABASE_URL").err
+
+
+def test_a_url_built_from_an_untracked_line_is_reported_and_not_pushed(imported):
+    push_all(imported)
     (imported.root / ".env.local").write_text(f"DB_HOST=localhost\nSTRIPE_KEY={TEST}\n")
 
     for command in ("import .env.local", "status"):
         output = imported.fw(command).unwrapped
         assert "built from your DB_HOST in .env.local" in output
         assert "old value" not in output
-    assert "built from your DB_HOST in .env.local" in imported.fw("push --yes").unwrapped
+    assert "built from your DB_HOST in .env.local" in imported.fw("push --yes --force", status=22).unwrapped
+    assert "localhost" not in imported.values["DATABASE_URL"]
 
     with (imported.root / ".env.production").open("a") as file:
         file.write("DB_HOST=db.example.test\n")
@@ -41,20 +48,29 @@ def test_import_status_and_push_warn_of_a_url_built_from_an_untracked_line(impor
 
 
 @pytest.mark.long
-def test_push_warns_of_an_untracked_edit_to_the_urls_own_line(imported):
-    imported.fw(f"push {VERCEL}")
+def test_push_skips_an_untracked_edit_to_the_urls_own_line(imported):
+    push_all(imported)
     dotenv = imported.root / ".env"
     dotenv.write_text(dotenv.read_text().replace("${DB_HOST}", "localhost"))
-    assert "built from your DATABASE_URL in .env" in imported.fw("push --yes").unwrapped
+    assert "built from your DATABASE_URL in .env" in imported.fw("push --yes", status=22).unwrapped
 
 
-@pytest.mark.long
-def test_changed_password_alone_gives_no_untracked_line_warning(imported):
-    imported.fw(f"push {VERCEL}")
+def test_changed_password_alone_is_pushed_without_its_name(imported):
+    push_all(imported)
     output = imported.fw("set DB_PASSWORD --profile production", stdin=NEW).output + imported.fw("push --yes").output
     assert "old value" in unwrap(output)
     assert "built from your" not in unwrap(output)
     assert imported.values["DATABASE_URL"] == f"postgres://app:{NEW}@db.example.test/shop"
+
+
+def test_a_value_that_a_committed_line_would_cut_is_pushed_only_by_name(imported):
+    imported.git("init -q")
+    imported.git("add .env .env.production")
+    imported.fw("set DB_PASSWORD --profile production", stdin=f"{NEW}$rest")
+    assert "cut DB_PASSWORD at a $" in imported.fw(f"push {VERCEL}", status=22).unwrapped
+    assert "DB_PASSWORD" not in imported.values
+    imported.fw(f"push {VERCEL} --only DB_PASSWORD")
+    assert imported.values["DB_PASSWORD"] == f"{NEW}$rest"
 
 
 @pytest.mark.long

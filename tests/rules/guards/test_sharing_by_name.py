@@ -176,6 +176,6 @@ def test_a_profile_s_push_skips_what_it_inherits(team):
     assert (team.carol.read(), read_shared(team)) == (LIVE + "2", DEVELOPMENT)
     team.carol.fw("get MAIL_KEY --store team", status=3)
 
-    assert "warning" not in follow_advice(team.alice, PUSH, done).err
+    assert "inherits" not in follow_advice(team.alice, PUSH, done).err
     assert read_shared(team, "mail-key") == OTHER
     team.alice.fw(f"{PUSH} {PRODUCTION}")

@@ -27,7 +27,7 @@ def is_rival(target: PushTarget, other: PushTarget) -> bool:
 
 
 def has_rival_writes(record: PushRecord, other: PushRecord) -> bool:
-    """Whether another profile went to the same command. Only there does a push allow that, with a warning."""
+    """Whether another profile went to the same command. Only there does a push allow that, with ``--force``."""
     is_same = record.destination is not None and record.destination.is_same(other.destination)
     return is_same and record.target.host == "command" and is_rival(record.target, other.target)
 

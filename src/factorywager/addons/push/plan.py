@@ -65,6 +65,7 @@ class PushRequest(NamedTuple):
     Attributes:
         is_named: whether the command line describes the target, instead of selecting recorded ones.
         is_read_only: whether the plan is only shown, so that no protected value is unlocked.
+        is_rotation: whether a rotation has chosen ``only``, and not the user.
     """
 
     only: Collection[str]
@@ -72,6 +73,7 @@ class PushRequest(NamedTuple):
     prune: bool
     is_named: bool = False
     is_read_only: bool = False
+    is_rotation: bool = False
 
 
 def plan_step(

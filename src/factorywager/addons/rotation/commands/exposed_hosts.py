@@ -99,7 +99,7 @@ class RecordedHosts:
             names = [copy.variable for copy in copies if copy.target is target and copy.variable is not None]
             try:
                 if names:
-                    request = PushRequest(names, force=force, prune=False)
+                    request = PushRequest(names, force=force, prune=False, is_rotation=True)
                     update_target(self._session, target.resolver, target.record.target, request, yes=yes)
             except CanceledError:
                 self._session.output.note(f"Nothing was pushed to {target.record.label}.")
