@@ -28,6 +28,7 @@ def is_pass_entry(value: Secret) -> bool:
         return False
     if not first.strip() or find_seed_line(first):
         return False
+    # Copying all of such a secret would expose its seed and fields, and replacing all of it would destroy them.
     return bool(find_seed_line(rest) or (_LOGIN_FIELD.search(rest) and not _DOCUMENT.match(first.rstrip())))
 
 

@@ -77,6 +77,7 @@ def encrypt_if_protected(
         if service == PROTECTION_SERVICE and not operations.caller.rehearsing:
             mark_has_protected(store.name)
         return values
+    # Every read would take a value with the prefix for a protected secret, and try to decrypt it.
     already_encrypted = find_protected(values)
     if already_encrypted and not operations.uses_stored_form:
         raise ArgumentValueError(

@@ -81,4 +81,5 @@ def parse_address(url: str, variable: str = "BAO_ADDR") -> str:
     hint = "expected https://HOST[:PORT][/PATH] or unix://PATH"
     if "@" in url.partition("://")[2].partition("/")[0]:
         hint = "a user name and password in the URL are not supported; set an Authorization header in VAULT_HEADERS"
+    # A URL without a port does not mean 8200, or `fw` would reach another server than the `bao` and `vault` CLIs.
     return parse_base_url(url, f"the server address in {variable}", hint)
