@@ -294,4 +294,5 @@ def test_an_app_s_test_file_does_not_keep_the_root_s_secret_from_the_tests_of_an
     shop.add({".env": "OWN=a # comment", "package.json": '{"name": "@shop/api"}', **TEST_FILE}, NODE, folder="api")
     delivered = shop.deliver(command)
     assert ("KEY" in delivered.variables) == is_passed
-    delivered.assert_messages(None if is_passed else "warning: KEY is set in api/.env.test, so the stored value is not")
+    is_right = is_passed or command in ("npm --prefix api test", "npm test -w api")
+    delivered.assert_messages(None if is_right else "warning: KEY is set in api/.env.test, so the stored value is not")

@@ -57,7 +57,7 @@ def test_run_sets_a_secret_unless_the_loader_may_take_its_value_from_another_dot
     [
         (COMMENT | TEST_FILE, DJANGO, "pytest", ".env.test"),
         (COMMENT | TEST_FILE, "", "APP_ENV=test ./app", ".env.test"),
-        (COMMENT | TEST_DEFAULT, DJANGO, "pytest", "conftest.py"),
+        (COMMENT | TEST_DEFAULT, DJANGO, "make test", "conftest.py"),
         (COMMENT | {".env.local": "KEY=mine"}, "", "python", ".env.local"),
         (REFERENCE | TEST_FILE, DJANGO, "pytest", ".env.test"),
         ({".env": "KEY=dev # deleted"} | TEST_FILE, DJANGO, "pytest", ".env.test"),
@@ -76,7 +76,8 @@ def test_run_withholds_a_stored_secret_and_warns_if_a_test_file_sets_the_variabl
 @pytest.mark.parametrize(
     ("files", "loader", "command", "message"),
     [
-        (COMMENT | TEST_FILE, DJANGO, "python", "note: KEY is also set in .env.test"),
+        (COMMENT | TEST_FILE, DJANGO, "make all", "note: KEY is also set in .env.test"),
+        (COMMENT | TEST_FILE, DJANGO, "python", None),
         (COMMENT | TEST_FILE, PYTHON, "python", "advice: KEY is also set in .env.test*`fw import`"),
         (COMMENT | TEST_FILE, "", "./app", None),
         (COMMENT | TEST_DEFAULT, "", "./app", "note: KEY is also set in conftest.py"),

@@ -1,4 +1,4 @@
-"""Turn a secret's comment into a reference once another dotenv file sets the variable too.
+"""Turn a secret's comment into a reference once another dotenv file sets the variable too, or a reader needs one.
 
 Only the loader knows which files a command loads, so only a reference preserves the precedence between the two values.
 """
@@ -35,7 +35,11 @@ def relink_comments(layout: DotenvLayout, names: Collection[str], warn: Callable
     """Rewrite these variables' comments in the base files, and tell the user."""
     for file in layout.imported:
         own_names = [name for name in names if layout.find_base_file(name) is file]
-        if own_names and (yield from _rewrite_file(layout, file, own_names)):
+        if not own_names or not (yield from _rewrite_file(layout, file, own_names)):
+            continue
+        # For a reader that needs references, the import would have written these lines, and no command loses by them.
+        own_names = [name for name in own_names if layout.find_rivals(name, file)]
+        if own_names:
             warn(
                 f"another dotenv file now sets {join_first(own_names)}, so {format_path(file.path)} was updated to "
                 "let your dotenv loader decide; "

@@ -22,6 +22,12 @@ _SELECTOR: Final = (
     r"(?:yarn workspace| -[wFC]| --(?:workspace|filter|scope|prefix|dir|cwd))[ =](\S+)"
     r"| (\S+)#(?:test|e2e)"  # a task of Turborepo
 )
+# `nx test web`, `nx run web:test` and `nx run-many -t test -p web,api`.
+_NX: Final = (
+    r"(?:(?:npx|bunx|yarn|pnpm|pnpm exec) )?nx (?:run ([^\s:]+):"
+    r"|run-many .*?(?<= )(?:-p|--projects)[ =]((?:[^\s-]\S* ?)+)"
+    r"|(?!run|affected|exec)[\w:-]+ ([^\s-]\S*))"
+)
 _TURBO: Final = r"(?<![\w-])turbo(?![\w.-])"  # not `next dev --turbo`
 
 
@@ -30,21 +36,44 @@ def list_started_packages(argv: Sequence[str], root: str) -> set[str]:
     return set(map(format_path, _list_packages(root))) if _find_runner(argv, root, _RUNNER) else set()
 
 
-def list_selected_packages(argv: Sequence[str], root: str) -> list[str]:
+def leaves_package(line: str) -> bool:
+    """Whether a package manager's command line runs the scripts of other packages than the current one."""
+    return re.match(f"{_RUNNER}|{_RUNS_IN_FOLDER}", line.partition(" -- ")[0]) is not None
+
+
+def list_selected_packages(line: str, directory: str, root: str) -> list[str]:
     """The folders of the packages that a command names, as ``npm test -w web`` does; none if it may start others."""
-    runner, command = _find_runner(argv, root, f"{_RUNNER}|{_RUNS_IN_FOLDER}"), " ".join(argv)
-    # If the runner is in a script, it gets the command's arguments too.
-    text = runner if command.startswith(runner) else f"{runner} {command}"
-    selectors = {os.path.normpath("".join(groups)) for groups in re.findall(_SELECTOR, text)}
-    if not selectors:
+    runner = line.partition(" -- ")[0]
+    if nx := re.match(_NX, runner):
+        selectors = set("".join(nx.groups("")).replace(",", " ").split())
+    elif leaves_package(runner) and not re.search(_RUNS_AT_ROOT, runner):
+        selectors = {"".join(groups).strip("'\"") for groups in re.findall(_SELECTOR, runner)}
+    else:
         return []
 
+    packages = _list_packages(root)
     folders = {}
-    for package in _list_packages(root):
+    for package in packages:
+        folders[os.path.basename(package)] = package
+    for package in packages:
+        folders[make_relative_path(package, directory)] = package
         folders[os.path.normpath(str(read_package(package).get("name")))] = package
-        folders[make_relative_path(package, root)] = package
+
+    excluded = {os.path.normpath(selector[1:]) for selector in selectors if selector.startswith("!")}
+    included = {os.path.normpath(selector) for selector in selectors if not selector.startswith("!")}
     # Any other selector may be a pattern, or include dependencies.
-    return [folders[selector] for selector in selectors] if selectors.issubset(folders) else []
+    if not selectors or not (included | excluded).issubset(folders):
+        return []
+    selected = {folders[selector] for selector in included} or set(packages)
+    return sorted(selected - {folders[selector] for selector in excluded})
+
+
+def depends_on(package: str, other: str) -> bool:
+    """Whether one package lists another, whose tasks Turborepo or Nx may then run first."""
+    manifest = read_package(package)
+    name = read_package(other).get("name")
+    tables = [manifest.get(key) for key in ("dependencies", "devDependencies")]
+    return isinstance(name, str) and any(isinstance(table, dict) and name in table for table in tables)
 
 
 def starts_turborepo(argv: Sequence[str], directory: str) -> bool:
@@ -56,7 +85,7 @@ def _list_packages(root: str) -> list[str]:
     packages = []
     for folder, subfolders, files in os.walk(root):
         subfolders[:] = filter(should_search_folder, subfolders)
-        if folder != root and "package.json" in files:
+        if folder != root and ("package.json" in files or "project.json" in files):
             packages.append(folder)
             subfolders.clear()
     return packages

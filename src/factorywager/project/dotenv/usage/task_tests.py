@@ -1,0 +1,37 @@
+"""Decide whether the tasks that a command starts make it a test run."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from factorywager.project.dotenv.syntax.file_names import USUAL_NAMES, parse_mode
+
+from .modes import is_test_task
+
+if TYPE_CHECKING:
+    from factorywager.project.manifest.compiled import DotenvTable
+
+    from .tasks import Task
+
+
+def is_test_run(started: Sequence[Task], tables: Sequence[DotenvTable]) -> bool:
+    """Whether tasks run nothing but tests, or run tests that may have had other values than those of ``.env``."""
+    tests = list(filter(is_test_task, started))
+    if not tests:
+        return False
+    if all(task in tests for task in started if task.list_own_commands()) or started[0] in tests:
+        return True
+
+    # `deploy` needs its secrets, even if it starts `test` first. Both can be right if the tests had them anyway.
+    paths = [os.path.join(table.directory, name) for table in tables for name in table.files]
+    imported = {path for path in paths if parse_mode(os.path.basename(path)) is None and os.path.isfile(path)}
+    return not imported or not all(_is_given_only(task, imported) for task in tests)
+
+
+def _is_given_only(task: Task, paths: set[str]) -> bool:
+    """Whether a task's runner exports these files and no others, so that they beat any default of its commands."""
+    if task.has_dotenv or not paths.issubset(task.exported_files):
+        return False
+    return all(path in paths or os.path.basename(path) in USUAL_NAMES for path in task.exported_files)
