@@ -253,10 +253,11 @@ def load(
         where: the other keyword arguments of `resolve`.
 
     Returns:
-        Whether any variable was set. ``False`` if no project was found.
+        Whether any variable was set. Without a manifest, it loads only ``.env``, if there is one.
 
     Raises:
         NotFoundError, CorruptError, ArgumentValueError, StoreError: see `resolve_all`. No variable is set on failure.
+        PlatformError: a secret is declared as a file, which only Linux supports without `fw run`.
     """
     import os
 

@@ -39,6 +39,8 @@ __all__ = ["dotenv_values", "find_dotenv", "load_dotenv"]
 
 
 class _DotEnv(main.DotEnv):
+    _preloaded: Collection[str] = ()  # what another loader has set from the file, and a profile may replace
+
     def dict(self) -> dict[str, str | None]:
         """The file's variables.
 
@@ -101,7 +103,7 @@ class _DotEnv(main.DotEnv):
     def _unset_inherited(self, replaceable: set[str], *, settings: Collection[str], declared: Collection[str]) -> None:
         """Unset the variables that `fw` has set and this file replaces, such as another project's DATABASE_URL."""
         for name, text in self.parse():
-            is_from_project = name in self._imported or name in settings
+            is_from_project = name in self._imported or name in settings or name in self._preloaded
             has_replacement = is_from_project or (name not in declared and is_reference(text or ""))
             if has_replacement and name in replaceable:
                 os.environ.pop(name, None)
@@ -135,11 +137,14 @@ class _DotEnv(main.DotEnv):
                 raise
             return None, {}
         from factorywager.formats.dotenv import find_commented_references
-        from factorywager.project.dotenv.delivery.loading import read_imported
+        from factorywager.project.dotenv.delivery.loading import find_base_layout, read_imported
+        from factorywager.project.dotenv.delivery.preloaded import disown_preloaded
 
         with opened as resolver:
             if not (self._has_references or resolver.manifest.dotenvs):
                 return resolver, {}
+            if not self.override and find_base_layout(resolver, path) is not None:
+                self._preloaded = disown_preloaded(resolver)
             taken = {name for name, _ in super().parse()}
             if not self.override:
                 taken |= os.environ.keys() - self._list_replaceable(resolver)

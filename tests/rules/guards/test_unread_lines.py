@@ -55,37 +55,36 @@ def test_the_callers_variable_wins_over_the_test_file(ada, app):
     assert values == {"STRIPE_KEY": "mine", "PORT": "1"}
 
 
-def test_load_warns_of_a_test_file_that_nothing_loads(ada, app):
+def test_tests_get_the_values_of_a_test_file_that_was_not_imported(ada, app):
     (app / ".env.test").write_text(TESTS)
+    ada.fw("import --yes .env")
+    assert call_load() == (read_plaintext(TESTS), [])
+
+
+def test_load_warns_of_a_test_file_in_another_folder_that_nothing_loads(ada, app):
+    (app / "tests").mkdir()
+    (app / "tests/.env.test").write_text(TESTS)
     ada.fw("import --yes .env")
     values, (warning,) = call_load()
     assert values == {"STRIPE_KEY": None, "PORT": None}
-    assert "STRIPE_KEY, PORT are set in .env.test, which load() does not read, so it sets no value" in warning
+    assert "which load() does not read, so it sets no value" in warning
 
-    (app / "conftest.py").write_text("load_dotenv('.env.test')\n")
-    assert call_load(then=lambda: load_dotenv(".env.test")) == (read_plaintext(TESTS), [])
+    (app / "conftest.py").write_text("load_dotenv('tests/.env.test')\n")
+    assert call_load(then=lambda: load_dotenv("tests/.env.test")) == (read_plaintext(TESTS), [])
 
 
-def test_load_warns_and_leaves_a_secret_unset_if_an_unimported_env_local_also_sets_it(ada, app):
+@pytest.mark.parametrize("is_reference", [False, True])
+def test_load_warns_and_uses_the_stored_value_if_nothing_is_known_to_load_env_local(ada, app, is_reference):
     ada.fw("import --yes .env")
     (app / ".env.local").write_text(LOCAL)
-    values, (warning,) = call_load()
-    assert values["STRIPE_KEY"] is None
-    assert "so it sets no value; store that value with `fw import .env.local`" in warning
-
-    ada.fw("import --yes .env.local")
-    assert call_load() == (read_plaintext(BASE + LOCAL), [])
-
-
-def test_load_warns_and_uses_the_stored_value_if_env_local_conflicts_with_a_reference_line(ada, app):
-    ada.fw("import --yes .env")
-    (app / ".env.local").write_text(LOCAL)
-    ada.fw("export --secrets --format sh")  # like `fw run`, it turns the comment into a reference
+    if is_reference:
+        ada.fw("export --secrets --format sh")  # like `fw run`, it turns the comment into a reference
     values, (warning,) = call_load()
     assert values == read_plaintext(BASE)
-    assert "so it sets the stored value; store that value with `fw set`" in warning
+    assert 'so it sets the stored value; add ".env.local" to `others` under [dotenv]' in warning
 
-    ada.fw("set STRIPE_KEY", stdin=read_plaintext(LOCAL)["STRIPE_KEY"])
+    manifest = app / "factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("[dotenv]\n", '[dotenv]\nothers = [".env.local"]\n'))
     assert call_load() == (read_plaintext(BASE + LOCAL), [])
 
 

@@ -1,15 +1,15 @@
 """Name the lines that `load` does not read, where that leaves the program with another value, or with none.
 
-`load` replaces a loader that may or may not have read such a file, so no value is always right.
+Nothing shows whether the loader that `load` replaces read such a file, so no value is always right.
 """
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection, Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from factorywager.model.paths import format_path
-from factorywager.model.shell import quote_argument
 from factorywager.project.dotenv.grouping import VariableWarning, state_fact
 
 if TYPE_CHECKING:
@@ -35,6 +35,15 @@ def describe_unread_lines(
     return warnings
 
 
+def list_secrets_beside_unread_file(layout: DotenvLayout) -> list[str]:
+    """Return the stored secrets that a ``.env.local`` sets too, if nothing is known to load that file."""
+    file = layout.read_other_dotenv()
+    if file is None or not file.is_local:
+        return []
+    names = [name for name in file.lines if (base := layout.find_base_line(name)) and base.form == "comment"]
+    return names if names and layout.find_other_loaded_dotenv() is None else []
+
+
 def _describe_local_file(
     layout: DotenvLayout, settled: Collection[str], variables: Mapping[str, str]
 ) -> Iterator[VariableWarning]:
@@ -51,10 +60,8 @@ def _describe_local_file(
         if name in settled or layout.is_set_by_profile(name) or variables.get(name) == line.unquoted:
             continue
         result = "the stored value" if name in variables else "no value"
-        # Beside a reference, `import` leaves a secret in a file that no loader reads.
-        can_import = base.form == "comment" or layout.find_other_loaded_dotenv() is not None
-        command = f"fw import {quote_argument(path)}" if can_import else "fw set"
-        yield _describe_line(name, path, result, f"store that value with `{command}`, or remove the line")
+        advice = f'add "{os.path.basename(file.path)}" to `others` under [dotenv] in the manifest, or remove the line'
+        yield _describe_line(name, path, result, advice)
 
 
 def _describe_mode_files(

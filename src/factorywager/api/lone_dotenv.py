@@ -1,0 +1,78 @@
+"""Read ``.env`` for a program that has no manifest, as ``load_dotenv()`` did."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+
+from factorywager.model.paths import identify_path
+from factorywager.project.dotenv.delivery.python_syntax import expand_template, has_reference_text, read_templates
+from factorywager.project.dotenv.layout import MAX_DOTENV_BYTES
+from factorywager.project.dotenv.syntax.lines import index_lines
+from factorywager.project.location import get_current_directory
+from factorywager.system.files.reading import decode_file_text, read_regular_file
+
+
+def read_lone_dotenv(files: Sequence[str], directory: str | None, *, override: bool) -> dict[str, str | None]:
+    """Return the variables of the program's ``.env``, with ``None`` for those that need a stored secret.
+
+    Args:
+        files: the program's source files, innermost first.
+        directory: where to start the search instead.
+        override: whether the file wins over the environment. If not, the result has the environment's value.
+    """
+    if os.environ.get("PYTHON_DOTENV_DISABLED", "").casefold() in ("1", "true", "t", "yes", "y"):
+        return {}
+    for folder in _list_folders(files, directory):
+        path = os.path.join(folder, ".env")
+        with suppress(OSError):
+            real_path = identify_path(path)
+            if _is_trusted(real_path):
+                text = decode_file_text(read_regular_file(real_path, MAX_DOTENV_BYTES))
+                return _read_values(text, override=override)
+    return {}
+
+
+def _list_folders(files: Sequence[str], directory: str | None) -> Iterator[str]:
+    """python-dotenv searches upwards from the file that calls it. Other loaders read the current folder."""
+    caller = next(filter(os.path.isfile, files), None)
+    folder = os.path.abspath(directory or (os.path.dirname(caller) if caller else None) or get_current_directory())
+    yield folder
+    while (parent := os.path.dirname(folder)) != folder:
+        folder = parent
+        yield folder
+    if directory is None:
+        yield get_current_directory()
+
+
+def _is_trusted(path: str) -> bool:
+    """Another user's /tmp/.env must not set the variables of a program below /tmp."""
+    if os.name == "nt":
+        return True
+    is_shared_folder = os.stat(os.path.dirname(path)).st_mode & 0o002
+    return not is_shared_folder or os.stat(path).st_uid in (0, os.geteuid())
+
+
+def _read_values(text: str, *, override: bool) -> dict[str, str | None]:
+    templates = read_templates(text)
+    stored = [name for name, line in index_lines(text).items() if line.form == "comment"]
+    stored += [name for name, template in templates.items() if has_reference_text(template)]
+
+    # `None` stands for a secret that nothing has set. An earlier loader may have left an empty text or the reference.
+    values: dict[str, str | None] = {}
+    for name in stored:
+        value = os.environ.get(name)
+        values[name] = value if value and not has_reference_text(value) else None
+
+    def look_up(name: str) -> str | None:
+        return values[name] if name in values else os.environ.get(name, "")
+
+    for name, template in templates.items():
+        if name in os.environ and name not in stored and not override:
+            values[name] = os.environ[name]
+        elif name not in stored:
+            values[name] = expand_template(template, look_up)
+        elif values[name] is None and not has_reference_text(expanded := expand_template(template, look_up) or ""):
+            values[name] = expanded or None  # `fw run` has set the reference's variable
+    return values

@@ -1,0 +1,38 @@
+"""Record the further files that a Python program loads, since `load` will replace the calls that name them."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Final
+
+from factorywager.project.dotenv.usage.mode_files import is_spelled_out, list_sources
+from factorywager.project.dotenv.usage.source_files import read_source, remove_comments
+
+if TYPE_CHECKING:
+    from factorywager.project.manifest.compiled import DotenvTable
+
+_SUFFIXES: Final = ("local", "secret", "secrets")  # no mode chooses these files
+_LOADER: Final = r"dotenv|env_file|read_env|RepositoryEnv|starlette\.config"
+
+
+def list_python_files(table: DotenvTable, old_table: DotenvTable, top: str, evidence: Iterable[str]) -> list[str]:
+    """Return the paths for the table's ``others``, also of files that only a teammate may have.
+
+    Args:
+        evidence: the files that are known to call a loader.
+    """
+    sources = {path for path in (*evidence, *list_sources(table.directory, top)) if path.endswith(".py")}
+    texts = [text for text in map(read_source, sorted(sources)) if ".env." in text and re.search(_LOADER, text)]
+    code = "\n".join(map(remove_comments, texts))
+
+    paths = []
+    for folder in dict.fromkeys(map(os.path.dirname, table.files)):
+        for suffix in _SUFFIXES:
+            path = f"{folder}/.env.{suffix}" if folder else f".env.{suffix}"
+            if suffix == "local" and path in table.files:
+                continue
+            if path in old_table.others or is_spelled_out(suffix, code):
+                paths.append(path)
+    return paths

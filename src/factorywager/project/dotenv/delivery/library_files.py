@@ -1,0 +1,96 @@
+"""Which dotenv files the library reads besides the imported base files and those of a selected profile.
+
+The library takes the place of a loader, and nothing else may be left to read that loader's files.
+"""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Final
+
+from factorywager.project.dotenv.syntax.file_names import LOCAL_SUFFIX, parse_mode
+from factorywager.project.dotenv.syntax.loaders import PYTHON
+from factorywager.project.dotenv.usage.modes import TEST, normalize_modes
+
+if TYPE_CHECKING:
+    from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
+
+    from .routing import VariableRouter
+
+_DEVELOPMENT: Final = "development"
+_LOCAL_MODES: Final = frozenset({_DEVELOPMENT, TEST, "local", "default"})  # "default" is the default profile
+_SECRET_PARTS: Final = ("secret", "secrets")  # .env.secret is a part of the configuration, and no environment
+
+
+def list_stronger_files(layout: DotenvLayout, router: VariableRouter) -> list[DotenvFile]:
+    """Return the files whose lines win over those of the imported base files, the strongest first."""
+    files = _list_mode_files(layout, router)
+    local = _find_local_file(layout)
+    if local is not None:
+        # The tests' file stays first, so that tests never get the development database.
+        files.append(local)
+        files.sort(key=lambda file: not is_for(file, TEST) and not file.is_local)
+    return [file for file in files if layout.may_read_values(file)]
+
+
+def list_weaker_files(layout: DotenvLayout) -> list[DotenvFile]:
+    """Return a ``.env`` that was not imported, because ``.env.local`` or ``.env.development`` has all secrets."""
+    if _has_only_mode_files(layout):
+        file = layout.read_file(layout.resolve_path(".env"))
+    else:
+        file = layout.read_other_dotenv()
+    return [file] if file is not None and not file.is_local and layout.may_read_values(file) else []
+
+
+def _list_mode_files(layout: DotenvLayout, router: VariableRouter) -> list[DotenvFile]:
+    folders = {os.path.dirname(layout.resolve_path(path)) for path in layout.table.files}
+    candidates = [
+        file
+        for file in layout.files
+        if file.mode is not None and os.path.dirname(file.path) in folders and file not in layout.selected
+    ]
+    if not candidates:
+        return []
+
+    files = [file for file in candidates if router.is_loaded(layout, file) and _is_in_mode(file, router)]
+    is_local_start = not layout.selected and router.modes <= _LOCAL_MODES
+    if is_local_start and _has_only_mode_files(layout) and not any(file in layout.imported for file in files):
+        files += [file for file in candidates if is_for(file, _DEVELOPMENT) and file not in files]
+    if is_local_start:
+        files += [file for file in candidates if file.mode in _SECRET_PARTS and _was_loaded(layout, file)]
+    return sorted(files, key=lambda file: (not is_for(file, TEST), not file.is_local))
+
+
+def _find_local_file(layout: DotenvLayout) -> DotenvFile | None:
+    """Return a ``.env.local`` that was not imported, if the loader read it. A bare ``load_dotenv()`` does not."""
+    if _has_only_mode_files(layout):
+        file = layout.read_file(layout.resolve_path(f".env{LOCAL_SUFFIX}"))
+    else:
+        file = next(
+            (file for file in layout.files if any(map(file.overrides, layout.imported)) and not file.mode), None
+        )
+    if file is None or file in layout.imported:
+        return None
+
+    # Beside a Python loader, one such as Vite's says nothing about the Python program.
+    if any(loader.runtime == PYTHON for loader in layout.loaders):
+        return file if layout.is_listed(file) else None
+    return file if not layout.loaders or file in layout.list_loaded_files() else None
+
+
+def _has_only_mode_files(layout: DotenvLayout) -> bool:
+    return bool(layout.table.files) and all(map(parse_mode, layout.table.files))
+
+
+def is_for(file: DotenvFile, mode: str) -> bool:
+    """Whether a file is that of a mode, under any of its names."""
+    return file.mode is not None and mode in normalize_modes([file.mode])
+
+
+def _is_in_mode(file: DotenvFile, router: VariableRouter) -> bool:
+    """Whether the mode chooses a file. One that the caller only names may be meant for something else."""
+    return any(is_for(file, mode) for mode in router.modes)
+
+
+def _was_loaded(layout: DotenvLayout, file: DotenvFile) -> bool:
+    return file.has_form("reference") or layout.is_listed(file)

@@ -1,0 +1,105 @@
+"""Give `resolve` and the settings classes the values that `load` takes from further files, such as ``.env.test``."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from factorywager.model import Secret
+from factorywager.project.dotenv.syntax.file_names import is_example
+from factorywager.project.manifest.compiled import Declaration
+from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from factorywager.system.files.reading import encode_variable
+
+if TYPE_CHECKING:
+    from factorywager.flow import Flow
+    from factorywager.project.dotenv.layout import DotenvLayout
+    from factorywager.project.resolver import Resolver
+
+    from .library_lines import LibraryLines
+
+
+def open_library_lines(resolver: Resolver) -> LibraryLines | None:
+    """Return the further lines for a call that returns values, or ``None`` if there are none."""
+    if not any(map(_may_have_further_files, resolver.dotenv.layouts)):  # most projects; it saves the imports
+        return None
+    from .library_lines import LibraryLines
+    from .loading import make_request
+
+    request = make_request(resolver, resolver.environment, override=False)
+    lines = LibraryLines(resolver, request._replace(level="get"))
+    return lines if lines.names else None
+
+
+def _may_have_further_files(layout: DotenvLayout) -> bool:
+    read_paths = {file.path for file in layout.imported if file.mode is None}
+    for folder in {os.path.dirname(layout.resolve_path(path)) for path in layout.table.files}:
+        with suppress(OSError):
+            names = [name for name in os.listdir(folder) if ".env" in name and not is_example(name)]
+            if any(os.path.join(folder, name) not in read_paths for name in names):
+                return True
+    return False
+
+
+def resolve_with_lines(
+    resolver: Resolver,
+    lines: LibraryLines,
+    names: Sequence[str],
+    resolve: Callable[[Sequence[str]], Flow[dict[str, ValueOutcome]]],
+    *,
+    is_store_first: bool,
+) -> Flow[dict[str, ValueOutcome]]:
+    """Return the outcomes of variables, some of which may get their value from ``lines``.
+
+    Args:
+        resolve: returns the outcomes that the project has without those lines.
+        is_store_first: whether a stored value wins over a line, as a test's fake value does.
+    """
+    declared = resolver.manifest.declarations
+    parts = lines.collect_parts(names)
+    unreadable = {name for name in parts - {*names} if name in declared and not declared[name].allows_delivery("get")}
+    known = (parts - unreadable) & {*declared, *resolver.list_settings()}
+    if not (is_store_first or resolver.manifest.has_selected_profile):
+        known -= lines.list_independent()  # no need to unlock a secret that is replaced anyway
+
+    outcomes = yield from resolve([name for name in dict.fromkeys([*names, *sorted(parts)]) if name in known])
+    result: dict[str, ValueOutcome] = {}
+    try:
+        if is_store_first:
+            lines.exclude(name for name in outcomes if name in declared and resolver.dotenv.is_stored(outcomes[name]))
+        replaced = [name for name in lines.names if name in names]
+
+        others: dict[str, str | None] = {**resolver.environment, **dict.fromkeys(unreadable)}
+        for name in lines.collect_parts(replaced) & outcomes.keys():
+            outcome = outcomes[name]
+            if outcome.value is not None:
+                others[name] = os.fsdecode(bytes(outcome.value.bytes))
+            elif outcome.is_error:
+                others[name] = None
+
+        values = yield from lines.read_values(replaced, others)
+        result = {name: outcomes[name] for name in names if name in outcomes and name not in values}
+        result |= {name: _make_outcome(resolver, lines, name, text) for name, text in values.items()}
+    finally:
+        wipe_outcomes({name: outcome for name, outcome in outcomes.items() if result.get(name) is not outcome})
+    return {name: result[name] for name in names if name in result}
+
+
+def _make_outcome(resolver: Resolver, lines: LibraryLines, name: str, text: str | None) -> ValueOutcome:
+    from factorywager.formats.classification import find_suspicion
+    from factorywager.model.paths import format_path
+
+    declared = resolver.manifest.declarations
+    declaration = declared.get(name)
+    if declaration is None:
+        has_secret_part = any(declared[part].secret for part in lines.collect_parts([name]) & declared.keys())
+        is_secret = has_secret_part or find_suspicion(name, text or "") is not None
+        declaration = Declaration(name, {"required": True, "secret": is_secret, "deliver": "run", "chain": []})
+
+    path = lines.get_path(name)
+    if text is None:
+        problem = f"its line in {format_path(path)} needs a secret that has no value here"
+        return ValueOutcome(declaration, ValueStatus.INVALID, problem=problem)
+    return ValueOutcome(declaration, ValueStatus.RESOLVED, Secret(encode_variable(text)), path)
