@@ -53,3 +53,19 @@ def test_setup_names_the_secrets_that_the_copy_of_a_modes_example_lacks(command:
 
     command.fw("setup API_TOKEN --profile development", stdin=TOKEN)
     assert TOKEN in command.fw("run -- env").text
+
+
+def test_setup_and_run_give_the_same_advice_if_no_example_is_the_files_own(command: CommandLine) -> None:
+    for kind in ("document", "relational"):
+        (command.directory / f"env-example-{kind}").write_text("API_TOKEN=\nPORT=8000\n")
+    (command.directory / ".env").write_text("API_TOKEN=dev-5Hd1cV82nPq6\nPORT=8000\n")
+    command.fw("import .env")
+    (command.directory / ".env").unlink()
+    advice = "run `cp env-example-document .env` or `cp env-example-relational .env`, and then `fw setup`"
+    assert advice in command.fw("setup").err
+    assert advice in command.fw("run -- true").err
+
+    command.shell("cp env-example-relational .env")
+    command.fw("setup")
+    done = command.fw("run -- printenv API_TOKEN PORT")
+    assert (done.text.split(), done.err) == (["dev-5Hd1cV82nPq6", "8000"], "")

@@ -158,3 +158,40 @@ def test_developments_value_never_replaces_a_lost_one(command):
         assert "not the one that .env.production refers to" in done.err
     command.fw(f"setup API_KEY {PRODUCTION}", stdin=LIVE_KEY)
     assert command.fw(f"run {PRODUCTION} -- printenv API_KEY").text.split() == [LIVE_KEY]
+
+
+def test_list_shows_only_what_the_profile_gets(server):
+    assert "session" not in server.fw(f"list --show {PRODUCTION}").text.lower()
+    server.fw("team pull SESSION_SECRET")
+    (server.directory / ".env").unlink(missing_ok=True)
+    assert "session" not in server.fw(f"list --show {PRODUCTION}").text.lower()
+    assert DEV_SESSION in server.fw("list --show --profile default,production").text
+
+
+@pytest.mark.parametrize("profile", ["production", "default,production"])
+def test_setup_with_a_profile_writes_only_the_secrets_lines_and_the_clone_stays_a_servers(tmp_path, profile):
+    compose = "services:\n  app:\n    image: app\n    env_file: .env\n"
+    server = clone(share_project(tmp_path, {**FILES, "compose.yaml": compose}))
+    server.fw(f"set SESSION_SECRET {PRODUCTION}", stdin=LIVE_SESSION)
+    assert "also lists DEBUG" in server.fw(f"setup --profile {profile}").err
+    dotenv = server.directory / ".env"
+    assert "DEBUG" not in dotenv.read_text()
+    done = server.fw(f"run {PRODUCTION} -- sh -c", '. ./.env; echo "$API_KEY $SESSION_SECRET"; grep -c FW_ .env')
+    assert (done.text.split(), done.err) == ([LIVE_KEY, LIVE_SESSION, "2"], "")
+
+    server.fw(f"delete SESSION_SECRET --yes {PRODUCTION}")
+    server.fw(f"run {PRODUCTION} {SHOW}", status=3)
+
+    # A developer who began with a profile can still set the clone up.
+    server.fw("setup")
+    assert "DEBUG=true" in dotenv.read_text()
+    assert server.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, DEV_SESSION]
+
+
+def test_setup_with_a_profile_keeps_a_servers_own_settings(server):
+    dotenv = server.directory / ".env"
+    dotenv.write_text("DEBUG=false\n")
+    server.fw(f"setup SESSION_SECRET {PRODUCTION}", stdin=LIVE_SESSION)
+    assert "DEBUG=false" in dotenv.read_text()
+    assert server.fw(f"run {PRODUCTION} {SHOW}").text.split() == [LIVE_KEY, LIVE_SESSION]
+    server.fw(f"run --profile eu {SHOW}", status=3)

@@ -48,12 +48,6 @@ def test_export_inject_and_forward_warn_of_inherited_values(ada):
     assert ada.fw("export --secrets --format json").err == ""
 
 
-def test_setup_on_a_server_warns_of_settings_taken_from_the_example(ada):
-    (ada.directory / ".env").unlink()
-    write_files(ada, {".env.example": "DB_PASSWORD=\nAPI_KEY=\nDEBUG=true"})
-    assert "warning: production gets DEBUG from .env;" in ada.fw(f"setup {PRODUCTION}").err
-
-
 def test_export_reports_an_inherited_input_of_a_built_value(ada):
     write_files(ada, {".env.production": URL})
     line = f"{EXPORT} --only DB_URL"

@@ -117,6 +117,15 @@ def test_import_from_stdin_asks_on_the_terminal_before_creating_a_profile(comman
     command.fw("get TOKEN", status=3)
 
 
+def test_a_piped_set_asks_on_the_terminal_before_creating_a_profile(command: CommandLine, manifest) -> None:
+    script = f"printf for-qa | {sys.executable} -m factorywager set TOKEN --profile qa"
+    terminal = Terminal(["/bin/sh", "-c", script], env=command.env, directory=command.directory)
+    terminal.expect("Create qa? [y/N]: ")
+    terminal.type("y\n")
+    assert terminal.end() == 0, terminal.screen
+    assert command.fw("get TOKEN --profile qa").out == b"for-qa\n"
+
+
 def test_status_lists_the_profiles(command: CommandLine, manifest) -> None:
     assert "Profiles: default (selected), staging.\n" in command.fw("status").err
     assert command.fw("status --json --profile staging").json()["profiles"] == [

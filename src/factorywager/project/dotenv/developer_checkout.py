@@ -38,8 +38,8 @@ def is_developer_checkout(layouts: Sequence[DotenvLayout], deadline: Deadline) -
 def _is_imported_here(layout: DotenvLayout, deadline: Deadline) -> Flow[bool]:
     if find_folder_service(layout.table.directory, above=False) is not None:
         # A record outlasts its checkout. It counts without a .env only if `fw setup` would not have created one.
-        if any(file.mode is None and not file.is_for_profile for file in layout.imported):
-            return True
+        if base_files := [file for file in layout.imported if file.mode is None]:
+            return not all(file.is_for_profile for file in base_files)
         from .editing.linking import plan_copies
 
         return not plan_copies(layout)
