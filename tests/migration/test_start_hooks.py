@@ -317,7 +317,7 @@ def test_check_warns_that_start_hooks_cannot_load_a_protected_or_file_secret(use
         with (user.directory / "factorywager.toml").open("a") as manifest:
             manifest.write('\n[secrets.TLS_KEY]\nas = { file = "tls.key" }\n')
         user.fw("set TLS_KEY", stdin=SECRET)
-    assert not gets_secret(user)
+    assert gets_secret(user) == (reason != "protected")  # API_TOKEN, which a file's secret does not affect
     (warning,) = list_warnings(user)
     assert f"is {reason}; start your programs with `fw run`" in warning
 

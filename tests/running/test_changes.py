@@ -76,6 +76,17 @@ def check_nothing_is_loaded(user, reason, command):
     assert len(done.err.splitlines()) <= 6
 
 
+def check_only_one_is_left_out(user, name, reason, command):
+    done = user.fw(ASK)
+    assert reason in done.err
+    assert done.err.endswith(f"warning: the program starts without {name}\n")
+    assert re.findall(r"`fw (\w+)", done.err) == [command]
+    given = ask(user)
+    assert (given["DATABASE_URL"], given[MARK]) == (URL, "on")
+    assert name not in given
+    return given
+
+
 def test_changes_returns_what_run_sets_but_only_once_hooks_are_on(user):
     import_project(user, SHOP)
     check_nothing_is_loaded(user, "no start hook is set up in this home directory", "run")
@@ -151,8 +162,35 @@ def test_changes_at_a_monorepo_root_covers_the_secrets_of_its_apps(user):
 
 def test_run_changes_reports_many_missing_secrets_as_a_count(shop):
     append(shop, "factorywager.toml", "".join(f"TOKEN_{number} = {{ required = true }}\n" for number in range(9)))
-    check_nothing_is_loaded(shop, "9 variables are missing", "setup")
-    assert "and 7 more" in shop.fw(ASK, status=1).err
+    messages = shop.fw(ASK).err
+    assert "9 variables are missing" in messages
+    assert "and 7 more" in messages
+    assert len(messages.splitlines()) <= 6
+
+
+def test_run_changes_passes_the_other_secrets_if_one_is_missing(shop):
+    assert shop.fw(ASK).err == ""
+    shop.fw("delete --yes API_KEY")
+    given = check_only_one_is_left_out(shop, "API_KEY", "API_KEY is missing", "setup")
+    assert given[read_reference(shop, "API_KEY").strip("${}")] == ""  # and the app does not get the reference's text
+
+    shop.fw("set API_KEY", stdin=KEY)
+    assert shop.fw(ASK).err == ""
+
+
+def test_run_changes_passes_one_app_s_secret_if_that_of_another_is_invalid(user):
+    files = {"package.json": json.dumps({"workspaces": ["apps/*"]})}
+    for app, key in (("api", KEY), ("web", OTHER_KEY)):
+        files[f"apps/{app}/package.json"] = json.dumps({"dependencies": {"next": "15"}})
+        files[f"apps/{app}/.env"] = f"{app.upper()}_KEY={key}\n"
+    turn_on_hooks(import_project(user, files))
+    manifest = user.directory / "apps/web/factorywager.toml"
+    manifest.write_text(manifest.read_text().replace("WEB_KEY = {}", "WEB_KEY = { min_length = 99 }"))
+
+    done = user.fw(ASK)
+    assert KEY in done.text
+    assert OTHER_KEY not in done.text
+    assert "the program starts without WEB_KEY" in done.err
 
 
 @pytest.mark.long
@@ -160,22 +198,22 @@ def test_run_changes_reports_many_missing_secrets_as_a_count(shop):
 def test_a_protected_value_brings_up_no_prompt(shop):
     shop.prepare_protection()
     shop.fw("protect API_KEY")
-    check_nothing_is_loaded(shop, "API_KEY could not be read: this secret is protected", "run")
+    check_only_one_is_left_out(shop, "API_KEY", "API_KEY could not be read: this secret is protected", "run")
 
 
-def test_run_changes_fails_on_an_optional_leased_secret_without_requesting_the_lease(shop):
+def test_run_changes_leaves_out_an_optional_leased_secret_without_requesting_the_lease(shop):
     lease = '[sources.lender]\nkind = "lease"\ncommand = ["touch", "asked"]\n'
     append(shop, "factorywager.toml", f'TOKEN = {{ chain = ["lender"], required = false }}\n{lease}')
     shop.fw("allow")
-    check_nothing_is_loaded(shop, "TOKEN is leased", "run")
+    check_only_one_is_left_out(shop, "TOKEN", "TOKEN is leased", "run")
     assert not (shop.directory / "asked").exists()
 
 
-def test_run_changes_fails_once_an_optional_file_secret_has_a_value(shop):
+def test_run_changes_leaves_out_an_optional_file_secret_once_it_has_a_value(shop):
     append(shop, "factorywager.toml", 'TLS_KEY = { as = { file = "key.pem" }, required = false }\n')
     assert ask(shop)["DATABASE_URL"] == URL
     shop.fw("set TLS_KEY", stdin=OTHER_KEY)
-    check_nothing_is_loaded(shop, "TLS_KEY is passed as a file", "run")
+    check_only_one_is_left_out(shop, "TLS_KEY", "TLS_KEY is passed as a file", "run")
 
 
 @pytest.mark.long

@@ -81,7 +81,7 @@ def describe_unloadable(reasons: Mapping[str, str], run_command: str) -> str:
     """The warning for the result of `find_unloadable`."""
     clauses = [f"{name} is {reason}" for name, reason in reasons.items()]
     return (
-        f"the start hooks load nothing in this project, because {join_first(clauses)}; "
+        f"the start hooks cannot load every secret, because {join_first(clauses)}; "
         f"start your programs with `{run_command}`"
     )
 

@@ -134,7 +134,7 @@ def start_with_hook(checkout, environment, variables):
         variables = variables | {"FACTORYWAGER_PROFILE": "production"}
     done = checkout.start(choose_command(checkout.app, environment), variables)
     checkout.record_messages(done.err)
-    return replace(done, status=1) if "starts without this project's secrets" in done.err else done
+    return replace(done, status=1) if "the program starts without" in done.err else done
 
 
 def start_after_export(checkout, environment, variables):

@@ -72,7 +72,7 @@ def test_integrate_node_prints_the_shell_hook_line_if_the_hook_is_missing(user, 
     ("before", "note"),
     [
         ("mkdir ~/clone; cp factorywager.toml ~/clone; cd ~/clone; git init -q", "until you run `fw setup`"),
-        ("fw delete --yes API_TOKEN", "Programs here get no secrets yet"),
+        ("fw delete --yes API_TOKEN", "Programs here do not get all their secrets yet"),
         ('mkdir ~/bin; ln -s "$(command -v fw)" ~/bin; PATH=~/bin', "It is not tested"),
     ],
 )

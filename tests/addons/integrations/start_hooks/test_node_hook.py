@@ -210,13 +210,12 @@ def test_a_package_linked_into_the_checkout_gets_the_secrets(shared_user):
     assert TOKEN in shared_user.collect("node node_modules/lint/lint.js")
 
 
-def test_hook_reports_a_missing_secret_once_and_starts_the_program_without_any_secrets(user):
+def test_hook_reports_a_missing_secret_once_and_starts_the_program_with_the_others(user):
     user.fw("delete --yes API_TOKEN")
-    write_files(user.directory, {"fork.js": 'require("child_process").fork("bare.js");'})
     done = user.type("node fork.js")
     assert done.status == 0
     assert done.out == b""
-    assert user.read_report() == _NOTHING
+    assert user.read_report() == f"undefined {PASSWORD}"
     assert "API_TOKEN" in done.err
     assert done.err.count("the program starts without") == 1
 

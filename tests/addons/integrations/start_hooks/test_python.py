@@ -18,7 +18,7 @@ from factorywager.errors import PlatformError
 from factorywager.project.start_hooks import python_hooks
 from factorywager.project.start_hooks.python_hooks import PythonHook
 from harness.conda import install_programs
-from harness.python_hook import RECORD, TOKEN, PythonProject, create_environment
+from harness.python_hook import PASSWORD, RECORD, TOKEN, PythonProject, create_environment
 from project.start_hooks.hook_files import plant_python_hook
 
 pytestmark = pytest.mark.external
@@ -311,9 +311,11 @@ def test_the_hook_warns_once_if_fw_is_uninstalled_unless_its_data_is_gone_too(ho
 
 
 @pytest.mark.long
-def test_missing_secret_shows_the_error_and_the_program_starts(hooked):
+def test_missing_secret_shows_the_error_and_the_program_starts_with_the_others(hooked):
     hooked.fw("delete --yes API_TOKEN")
-    errors = hooked.expect_no_secrets("python app.py")
+    (environment,), errors = hooked.observe("python app.py")
+    assert environment["DB_PASSWORD"] == PASSWORD
+    assert not environment.get("API_TOKEN")
     assert "API_TOKEN" in errors
     assert "fw setup API_TOKEN" in errors
 

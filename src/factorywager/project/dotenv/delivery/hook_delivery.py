@@ -22,18 +22,20 @@ if TYPE_CHECKING:
     from factorywager.project.dotenv.layout import DotenvFile, DotenvLayout
     from factorywager.project.dotenv.request import DeliveryRequest
     from factorywager.project.resolver import Resolver
+    from factorywager.project.start_hooks.omissions import HookOmissions
 
 
 class StartHookDelivery(DotenvDelivery):
     """A delivery that replaces stale variables, and notes what it leaves to the program's own loader."""
 
-    def __init__(self, resolver: Resolver, request: DeliveryRequest) -> None:
+    def __init__(self, resolver: Resolver, request: DeliveryRequest, omissions: HookOmissions | None = None) -> None:
         def mention(text: str) -> None:
             """Stay silent after `fw import --undo`, which leaves the hook on and the values in their files."""
             if request.mention is not None and (resolver.manifest.members or resolver.dotenv.layouts[-1].is_set_up):
                 request.mention(text)
 
         super().__init__(resolver, request._replace(mention=mention))
+        self._reader.omissions = omissions
         self._replacements: dict[str, set[str]] = {}
 
     def compute_variables(self, values: Mapping[str, str]) -> Flow[None]:
