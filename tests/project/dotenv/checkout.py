@@ -187,6 +187,7 @@ class Checkout:
                 mention=lambda text: messages.append(f"note: {text}"),
                 argv=argv,
                 requested=only,
+                is_for_run=True,
             )._replace(**options)
             if only or excluded:
                 may_deliver = make_name_filter(resolver.manifest, names, only, excluded, is_scoped=False)

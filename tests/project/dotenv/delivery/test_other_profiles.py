@@ -64,7 +64,8 @@ def test_a_build_gets_no_production_value_if_the_caller_sets_the_secret(shop: Ch
 @pytest.mark.parametrize(
     ("files", "command"),
     [
-        ({"copy.sh": ". ./.env.production.local"}, "next build"),
+        ({"copy.sh": ". ./.env.production.local"}, "sh copy.sh build"),
+        ({"next.config.js": "load('.env.production.local')"}, "next build"),
         ({}, "dotenv -e .env.production.local -- next build"),
         ({}, "SOURCE=.env.production.local next build"),
         ({}, "sh release.sh"),
@@ -80,14 +81,14 @@ def test_staging_run_passes_production_s_secret_if_a_script_may_load_its_dotenv_
     delivered.assert_messages(_NOTICE)
 
 
-def test_a_build_gets_production_s_value_with_a_note_if_the_profile_has_none(shop: Checkout) -> None:
+def test_a_build_gets_production_s_value_with_a_warning_if_the_profile_has_none(shop: Checkout) -> None:
     shop.add(_FILES | {".env.staging": "OTHER=other # comment"}, NEXT)
     delivered = shop.deliver("next build", profiles="staging")
     assert delivered.variables[_PRODUCTION_LINE] == "live"
-    delivered.assert_messages("note: KEY is not set for staging, so a program that loads .env.production.local gets")
+    delivered.assert_messages("warning: KEY is not set for staging, so a program that loads .env.production.local gets")
 
 
-@pytest.mark.parametrize(("command", "message"), [("next dev", _NOTICE), ("next build", None)])
+@pytest.mark.parametrize(("command", "message"), [("sh start.sh", _NOTICE), ("next build", None)])
 def test_run_without_a_profile_notes_that_it_passes_a_production_secret_except_in_a_build(
     shop: Checkout, command: str, message: str | None
 ) -> None:
@@ -219,7 +220,11 @@ def test_a_tool_that_chooses_production_s_file_by_the_mode_gets_the_staging_secr
 def test_a_staging_build_warns_if_a_script_s_need_for_production_s_secret_gives_it_that_one(shop: Checkout) -> None:
     shop.add(_FILES | {"copy.sh": ". ./.env.production.local"}, NEXT)
     shop.store("shop/staging/key", "sta$ging")
-    delivered = shop.deliver("next build", profiles="staging")
+    alone = shop.deliver("next build", profiles="staging")
+    assert alone.variables[_PRODUCTION_LINE] == "sta\\$ging"
+    alone.assert_messages()
+
+    delivered = shop.deliver("make build", profiles="staging")
     delivered.assert_messages("warning: KEY is taken from .env.production.local, which*; use a value without $")
 
 
@@ -228,14 +233,64 @@ def test_a_staging_build_warns_if_a_script_s_need_for_production_s_secret_gives_
     [
         ("npx turbo run build", "warning: KEY is taken from .env.production.local, *with the app's own command"),
         ("npm run build", "warning: KEY is taken from .env.production.local, *with the app's own command"),
-        ("next build --turbo", "note: KEY is also passed with production's value"),
+        ("next build --turbo", None),
     ],
 )
 def test_a_staging_build_warns_of_production_s_secret_only_if_turborepo_drops_staging_s(
-    shop: Checkout, command: str, message: str
+    shop: Checkout, command: str, message: str | None
 ) -> None:
     files = {"copy.sh": ". ./.env.production.local", "package.json": '{"scripts": {"build": "turbo run build"}}'}
     shop.add(_FILES | files, f"{NEXT} turbo")
     delivered = shop.deliver(command, profiles="staging")
     assert delivered.variables["KEY"] == "staging"
     delivered.assert_messages(message)
+
+
+_DEV_SCRIPTS = (
+    '{"scripts": {"dev": "next dev --turbo", "ui": "vite", "all": "next build && next dev", "x": "vite", "prex": "y"}}'
+)
+_BOTH = {".env": "KEY=dev # reference", ".env.production": "KEY=live # reference\nOWN=live # reference"}
+
+
+@pytest.mark.parametrize(
+    ("command", "files", "is_passed"),
+    [
+        ("next dev", {}, False),
+        ("yarn next dev", {}, False),
+        ("npm run dev -- --port 4000", {"deploy.sh": ". ./.env.production"}, False),
+        ("npm run dev", {"scripts/copy.js": "load('.env.production')"}, False),
+        ("npx vite --host", {"vite.config.js": "loadEnv(mode, '.'); load(`.env.${mode}`)"}, False),
+        ("pnpm ui", {}, False),
+        ("vite build", {}, True),
+        ("vite preview", {}, True),
+        ("vite --mode production", {}, True),
+        ("npm run ui -- --mode=production", {}, True),
+        ("npm run all", {}, True),
+        ("npm run x", {}, True),
+        ("SOURCE=.env.production next dev", {}, True),
+        ("vite", {"vite.config.js": "loadEnv('production', '.')"}, True),
+        ("next dev", {"lib/env.ts": "load('.env.production')"}, True),
+        ("next dev", {"next.config.js": "load(`.env.${process.env.STAGE}`)"}, True),
+        ("next dev", {"next.config.js": "require('./scripts/a')", "scripts/a.js": "load('.env.production')"}, True),
+    ],
+)
+def test_a_development_server_gets_production_s_secrets_only_if_it_may_load_their_file(
+    shop: Checkout, command: str, files: dict[str, str], is_passed: bool
+) -> None:
+    shop.add({**_BOTH, "package.json": _DEV_SCRIPTS, **files}, "next vite")
+    delivered = shop.deliver(command)
+    assert delivered.variables[".env:KEY"] == "dev"
+    assert ("live" in _list_values(delivered)) == is_passed
+    if not is_passed:
+        delivered.assert_messages()
+
+
+@pytest.mark.parametrize(
+    ("command", "name", "is_passed"),
+    [("node seed.js", "KEY", False), ("next build", "KEY", True), ("sh release.sh", "OWN", True)],
+)
+def test_only_passes_production_s_secret_to_a_build_or_if_it_names_one_that_development_lacks(
+    shop: Checkout, command: str, name: str, is_passed: bool
+) -> None:
+    shop.add(_BOTH, NEXT)
+    assert ("live" in _list_values(shop.deliver(command, only=[name]))) == is_passed

@@ -7,7 +7,7 @@ expression, because the daemon would compile it again for each start.
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from itertools import dropwhile
 from typing import Final
 
@@ -34,23 +34,30 @@ def is_read_early(name: str) -> bool:
 
 def starts_only_next_dev(argv: Sequence[str], directory: str) -> bool:
     """Whether a command is ``next dev`` for this folder, or runs just one package script that is."""
-    if _is_next_dev(argv):
-        return True
-    scripts = find_scripts(add_lifecycle_scripts(argv), directory)
-    if len(scripts) != 1:
-        return False
-
-    # The script gets the words after its name, as in `npm run dev -- --port 4000`.
-    _name, *arguments = (word for word in argv[1:] if word not in ("run", "--"))
-    return _is_next_dev([*scripts[0].split(), *arguments])
+    program, *arguments = find_only_command(argv, directory) or [""]
+    return program == "next" and has_only_options(word for word in arguments if word != "dev")  # the default
 
 
-def _is_next_dev(command: Sequence[str]) -> bool:
+def find_only_command(argv: Sequence[str], directory: str) -> list[str]:
+    """Return the words of a command without its launcher, or those of the package script, if it runs just one."""
+    # `yarn next dev` runs no script named `dev`.
+    names_program = len(argv) > 1 and argv[1] in ("exec", "next", "vite") and not find_scripts(argv[:2], directory)
+    scripts = [] if names_program else find_scripts(add_lifecycle_scripts(argv), directory)
+    if len(scripts) > 1:
+        return []
+    command = argv
+    if scripts:
+        # The script gets the words after its name, as in `npm run dev -- --port 4000`.
+        _name, *arguments = (word for word in argv[1:] if word not in ("run", "--"))
+        command = [*scripts[0].split(), *arguments]
+
     words = list(dropwhile(_is_prefix, command))
-    if not words or os.path.basename(words[0]) != "next":
-        return False
-    # `dev` is the default. Any other word may be a folder with a .env of its own, or a second command.
-    return all(word == "dev" or _is_option(word) or _is_address(word) for word in words[1:])
+    return [os.path.basename(words[0]), *words[1:]] if words else []
+
+
+def has_only_options(arguments: Iterable[str]) -> bool:
+    """Whether there is no other word, which may be a folder with a .env of its own, a mode or a second command."""
+    return all(_is_option(word) or _is_address(word) for word in arguments)
 
 
 def _is_prefix(word: str) -> bool:
