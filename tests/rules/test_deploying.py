@@ -115,7 +115,7 @@ class DeployedProject:
 
 
 @pytest.mark.parametrize(("loader", "target"), [("next", ".env.production.local"), ("django-environ", ".env")])
-def test_a_server_gets_production_s_values_and_a_warning_for_inherited_ones(tmp_path, loader, target):
+def test_a_server_gets_only_production_s_values(tmp_path, loader, target):
     secrets_file = find_in_manual("docs/guides/deploy.md", r"^fw import (\.env\.production.*)")
     shop = DeployedProject(tmp_path, loader, secrets_file)
     assert "warning: production only inherits NGROK_AUTHTOKEN, so" in shop.shared.err

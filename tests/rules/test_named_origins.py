@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from factorywager.errors import ConflictError
 from harness.colleagues import DEVELOPMENT, LIVE, Colleague
 from harness.loader_apps import APPS
 
@@ -11,6 +12,7 @@ pytestmark = pytest.mark.external
 
 PRODUCTION = "--profile production"
 EXPORT = f"export --secrets {PRODUCTION} --format json"
+CONFLICT = ConflictError.exit_status
 URL = "DB_URL=postgres://app:${DB_PASSWORD}@${DB_HOST}/shop"
 
 
@@ -34,18 +36,74 @@ def ada(tmp_path):
     return ada
 
 
-def test_export_inject_and_forward_warn_of_inherited_values(ada):
-    write_files(ada, {"template": "{{ DB_HOST }} {{ API_KEY }} {{ DB_PASSWORD }}"})
-    exports = [f"export --secrets --format {name} -o {name}" for name in ("sh", "dotenv", "github", "gitlab")]
-    for line in (*exports, "project inject template"):
-        messages = ada.fw(f"{line} {PRODUCTION}").err
-        assert "warning: production gets DB_HOST from .env; set each one in .env.production\n" in messages
-        assert "warning: production has no value of its own for API_KEY, so" in messages
-        assert ("`--except NAME`" in messages) == (line in exports)
-    assert "of its own for API_KEY, so" in ada.fw(f"project forward {PRODUCTION} ../socket true").err
+def test_a_file_for_a_profile_gets_no_development_secret_unless_default_is_named(ada):
+    write_files(ada, {"template": "{{ API_KEY }} {{ DB_PASSWORD }}"})
+    exports = [f"export --secrets --format {name} -o {name}" for name in ("sh", "dotenv")]
+    for line in (*exports, "export --secrets --format json --only API_KEY", "project inject template"):
+        done = ada.fw(f"{line} {PRODUCTION}", status=3)
+        assert f"`fw set API_KEY {PRODUCTION}`" in done.err
+        assert "inherited" not in ada.fw(f"{line} --profile default,production").err
+    assert DEVELOPMENT in (ada.directory / "dotenv").read_text()
+    assert "DB_HOST" in (ada.directory / "dotenv").read_text()
 
     assert ada.fw(f"{EXPORT} --except DB_HOST --except API_KEY").err == ""
     assert ada.fw("export --secrets --format json").err == ""
+    ada.fw(f"export {PRODUCTION} --format json")  # the settings need no secret
+
+
+def test_a_shell_and_forwarding_warn_of_inherited_values(ada):
+    messages = ada.fw(f"export --secrets {PRODUCTION}").err
+    assert "warning: production gets DB_HOST from .env; set each one in .env.production\n" in messages
+    assert "warning: production has no value of its own for API_KEY, so" in messages
+    assert "of its own for API_KEY, so" in ada.fw(f"project forward {PRODUCTION} ../socket true").err
+
+
+def test_an_export_for_a_profile_leaves_out_the_settings_of_an_untracked_dotenv_file(ada):
+    ada.fw(f"set API_KEY {PRODUCTION}", stdin=LIVE)
+    write_files(ada, {".env.production": "REGION=eu"})
+    done = ada.fw(EXPORT)
+    assert done.json() == {"API_KEY": LIVE, "DB_PASSWORD": LIVE, "REGION": "eu"}
+    assert "skipped DB_HOST, which only your .env sets" in done.err
+    ada.fw(f"export --secrets {PRODUCTION} -o ../script")
+    script = (ada.directory.parent / "script").read_text()
+    assert ("REGION" in script, "localhost" in script) == (True, False)
+
+    assert ada.fw(f"{EXPORT} --only DB_HOST").json() == {"DB_HOST": "localhost"}
+    ada.git("add -f .env")
+    assert ada.fw(EXPORT).json()["DB_HOST"] == "localhost"
+
+
+@pytest.mark.parametrize(
+    ("file", "line", "fix"),
+    [
+        (".env.production", URL, "set DB_HOST in .env.production"),
+        (".env", URL.replace("${DB_HOST}", "localhost:5432"), f"`fw set DB_URL {PRODUCTION}`"),
+    ],
+)
+def test_a_file_never_has_productions_password_with_developments_host(ada, file, line, fix):
+    with (ada.directory / file).open("a") as dotenv:
+        dotenv.write(f"{line}\n")
+    write_files(ada, {"template": "{{ DB_URL }}"})
+    export = f"{EXPORT} --except API_KEY"
+    for command in (export, f"project inject template {PRODUCTION}"):
+        assert fix in ada.fw(command, status=CONFLICT).err
+
+    if file == ".env":
+        ada.fw(f"set DB_URL {PRODUCTION}", stdin=f"postgres://app:{LIVE}@live/shop")
+    else:
+        write_files(ada, {file: f"DB_HOST=live\n{URL}"})
+    assert ada.fw(export).json()["DB_URL"] == f"postgres://app:{LIVE}@live/shop"
+
+
+def test_a_shell_export_leaves_a_setting_of_an_unimported_local_file_to_the_loader(tmp_path):
+    ada = Colleague(tmp_path, "ada")
+    write_files(ada, {**APPS["next"].files, ".env": f"API_KEY={DEVELOPMENT}\nPORT=1\nNAME=shop"})
+    ada.fw("import --yes")
+    write_files(ada, {".env.local": "PORT=2"})
+    for line in ("export", "export --secrets"):
+        done = ada.fw(line)
+        assert ("PORT=" in done.text, "NAME=" in done.text) == (False, True)
+        assert "warning" not in done.err
 
 
 def test_export_reports_an_inherited_input_of_a_built_value(ada):
@@ -62,7 +120,7 @@ def test_export_and_push_warn_of_base_dotenv_values_even_if_the_profile_inherits
     write_files(ada, {".env.production": URL})
     assert "warning: production gets DB_HOST (in DB_URL) from .env;" in ada.fw(f"{EXPORT} --only DB_URL").err
     push = f"push command {PRODUCTION} --only DB_URL --yes -- tee {{name}}"
-    assert "built from your DB_HOST in .env" in ada.fw(push).err
+    assert "built from the inherited DB_HOST" in ada.fw(push).text
 
 
 def test_export_advises_fw_set_for_an_inherited_plaintext_secret(ada):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from factorywager.errors import ConflictError
 from harness.colleagues import DEVELOPMENT, LIVE
 
 from .local_team import CONFLICT, IN_TEAM, NEEDS_ATTENTION, NEW, OTHER, PRODUCTION, load_team, remove_bob
@@ -116,15 +117,17 @@ def test_store_restore_does_not_suggest_replacing_the_teams_value_with_the_resto
     assert team.alice.read_own() == NEW
 
 
-def test_export_warns_that_a_team_value_was_replaced_on_another_branch(load):
+def test_export_rejects_a_team_value_that_was_replaced_on_another_branch(load):
     team = load()
     export = f"export --secrets --format dotenv {PRODUCTION}"
     assert team.carol.fw(export).err == ""
     with team.on_branch():
         change_in_team(team)
-    done = team.carol.fw(export)
-    assert LIVE in done.text
-    assert "API_KEY was replaced" in done.err
+    (team.carol.directory / "template").write_text("{{ API_KEY }}")
+    for line, override in ((export, "--only API_KEY --force"), (f"project inject template {PRODUCTION}", "--force")):
+        done = team.carol.fw(line, status=ConflictError.exit_status)
+        assert ("API_KEY was replaced" in done.err, done.text) == (True, "")
+        assert LIVE in team.carol.fw(f"{line} {override}").text
 
 
 def test_a_copy_from_a_branch_is_neither_used_nor_pushed_on_main(load):

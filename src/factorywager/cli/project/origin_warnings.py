@@ -31,7 +31,8 @@ def report_origins(
         outcomes: those that the caller has. Their values may be wiped.
         has_except_option: whether the command can leave a variable out with ``--except``.
     """
-    if not names or is_default_profile(resolver):
+    # With `--profile default,NAME`, the user has chosen development's values.
+    if not names or is_default_profile(resolver) or DEFAULT_PROFILE in resolver.settings.profiles:
         return
     from factorywager.project.deployment.value_origins import ValueOrigins
 

@@ -1,11 +1,13 @@
-"""What `export` says about values that are not the profile's, are out of date, or may not reach a server's app."""
+"""What `export` says about values that are not the profile's, or may not reach a server's app."""
 
 from __future__ import annotations
 
 from contextlib import closing
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from factorywager.cli.project.origin_warnings import is_default_profile, report_origins
+
+from .export_guards import reject_cut_values
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -13,6 +15,8 @@ if TYPE_CHECKING:
     from factorywager.cli.session import Session
     from factorywager.project.outcome import ValueOutcome
     from factorywager.project.resolver import Resolver
+
+_ENVIRONMENT_FORMATS: Final = ("docker", "gitlab")  # any other may be for a program without a loader
 
 
 def report_export_origins(
@@ -37,31 +41,22 @@ def report_member_origins(session: Session, resolver: Resolver, exported: Collec
             report_export_origins(session, member, of_members)
 
 
-def warn_of_older_values(session: Session, resolver: Resolver, chosen: Mapping[str, ValueOutcome]) -> None:
-    """Name the secrets whose value the team has replaced."""
-    if not resolver.manifest.reads_team:
-        return
-    declared = resolver.manifest.declarations
-    secrets = {name: outcome for name, outcome in chosen.items() if outcome.declaration.secret and name in declared}
-    if not secrets:
-        return
-    from factorywager.project.deployment.local_values import locate_values
-    from factorywager.project.team.older_checkout import describe_older_values
-
-    values = session.run(locate_values(resolver, secrets))
-    for warning in session.run(describe_older_values(resolver, values)):
-        session.output.warning(warning)
-
-
-def warn_of_deployed_lines(
-    session: Session, resolver: Resolver, format_name: str, values: Mapping[str, str], secret: Collection[str]
+def check_deployed_lines(
+    session: Session,
+    resolver: Resolver,
+    format_name: str,
+    values: Mapping[str, str],
+    secret: Collection[str],
+    named: Collection[str],
 ) -> None:
-    """Name the committed dotenv lines that would spoil an exported secret on a server."""
+    """Name the committed dotenv lines that may spoil an exported secret on a server; see `reject_cut_values`."""
     if is_default_profile(resolver) or not resolver.manifest.dotenvs:
         return
     from factorywager.project.dotenv.checks.deployed_files import describe_expanding_lines, describe_overriding_lines
 
     with_dollar = [name for name in secret if "$" in values.get(name, "")]
+    if format_name in _ENVIRONMENT_FORMATS:
+        reject_cut_values(session, resolver, {name: values[name] for name in with_dollar if name not in named})
     for layout in resolver.dotenv.layouts:
         if format_name in ("dotenv", "dotenv-expand"):
             warnings = session.run(describe_overriding_lines(layout, values, session.start_deadline()))

@@ -7,6 +7,9 @@
 The result is printed to standard output and ends with a newline. With `--output`, it is written as is to a file that
 only you can read. Writing to a file tracked by git requires `--force`, because the next commit would publish the
 secrets.
+
+With a profile such as `production`, development's secrets count as missing. To use them, add `default`:
+`--profile default,production`.
 """
 
 from __future__ import annotations
@@ -147,7 +150,10 @@ def _resolve_variables(
     from factorywager.running.redirection import warn_of_emptied_input
     from factorywager.running.selection import collect_blanks
 
+    from .export_guards import find_untracked_lines, reject_older_values
+
     manifest = current.project(session).manifest
+    current.resolver(session).destination = "file"
     if not manifest.declarations.keys() >= {*variables}:  # the others are settings
         warn_of_emptied_input(current.resolver(session), session.output.warning)
     known = list_deliverable(manifest, "get", options.scope)
@@ -176,6 +182,12 @@ def _resolve_variables(
     resolver = current.resolver(session)
     outcomes = session.run(resolver.read_variables(variables))
     resolver.require(outcomes)
+    if (lines := find_untracked_lines(session, resolver)) is not None:
+        # The template names each setting, so one of .env gets only a warning.
+        settings = lines.select_settings(variables)
+        lines.require_own_values(name for name in variables if name not in settings)
+    if manifest.has_selected_profile:
+        reject_older_values(session, resolver, outcomes, variables if options.force else (), "--force")
     values = reveal_and_wipe(outcomes) | collect_blanks(resolver, outcomes)
 
     for slot in slots:

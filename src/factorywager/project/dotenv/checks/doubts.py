@@ -42,6 +42,12 @@ def describe_doubts(resolver: Resolver, names: Iterable[str], *, is_for_program:
         yield from _describe_overridden_lines(used_layout, layout_names)
 
 
+def is_overridden_locally(resolver: Resolver, name: str) -> bool:
+    """Whether the app takes a variable's line, or one of its parts, from a ``.env.local`` that was not imported."""
+    layout = resolver.dotenv.find_line_layout(name)
+    return layout is not None and any(_describe_overridden_lines(layout, [name]))
+
+
 def _describe_overridden_lines(layout: DotenvLayout, names: Iterable[str]) -> Iterator[str]:
     """Name the lines behind these variables that a file such as ``.env.local`` overrides for the app.
 
