@@ -243,7 +243,7 @@ def _try_delivery(session: Session, resolver: Resolver, outcomes: Mapping[str, V
 
 def _warn_of_cut_parts(session: Session, resolver: Resolver, outcomes: Mapping[str, ValueOutcome]) -> None:
     """Next.js and others expand a value again inside a line that is built from it, however it is escaped."""
-    from factorywager.project.dotenv.syntax.loaders import is_expanded_again
+    from factorywager.project.dotenv.checks.dollars import is_cut_in_line
     from factorywager.project.dotenv.values import list_built_lines
 
     for name, outcome in outcomes.items():
@@ -251,8 +251,8 @@ def _warn_of_cut_parts(session: Session, resolver: Resolver, outcomes: Mapping[s
         built = [] if layout is None else list_built_lines(layout.imported, name)
         if layout is None or not built or outcome.value is None:
             continue
-        if is_expanded_again(layout.loaders, outcome.value.reveal()):
+        if cut := [line for line in built if is_cut_in_line(layout, line, name, outcome.value.reveal())]:
             session.output.warning(
-                f"{built[0].name} is built from {name}, and your dotenv loader may cut it at the $; "
+                f"{cut[0].name} is built from {name}, and your dotenv loader may cut it at the $; "
                 "use a value without $, or write it as %24 if only a URL uses the value"
             )
