@@ -30,7 +30,7 @@ PYTHON = {
     "settings.py": "from dotenv import load_dotenv\n\nload_dotenv()\n",
     "main.py": "import os\n\nprint('got', os.environ.get('API_TOKEN'))\n",
 }
-OVERWRITING = {"dev": "NODE_OPTIONS=--no-warnings node --env-file=.env app.js"}
+OVERWRITING = {"dev": "NODE_OPTIONS=--no-warnings PATH=${PATH#*:} node --env-file=.env app.js"}
 SHELL_READERS = {
     "Makefile": "include .env\nexport\n\ndev:\n\t.venv/bin/python main.py\n",
     "scripts/a.sh": "set -a; . ./.env; set +a\n",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from contextlib import closing
 from functools import cache
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from factorywager.model.home import user_home
 from factorywager.model.paths import format_path
@@ -14,10 +14,11 @@ from factorywager.project.delivery import list_deliverable
 from factorywager.project.dotenv.layout import DotenvLayout
 from factorywager.project.dotenv.syntax.loaders import LOADERS, RUNNERS
 from factorywager.project.outcome import ValueOutcome, ValueStatus, wipe_outcomes
+from factorywager.project.start_hooks.node_hook import has_node_shim
 from factorywager.system.repositories import find_worktree_root
 
 from .checkout import load_project
-from .importing.detection.node_options import list_overwriting_files, overwrites_options
+from .importing.detection.node_options import drops_preload, list_overwriting_files
 from .importing.readers import RepositorySurvey
 from .importing.start_warnings import list_moved_secrets
 from .starting.folder import ProjectFolder
@@ -28,6 +29,8 @@ if TYPE_CHECKING:
     from factorywager.flow import Flow
     from factorywager.project.project import Project
     from factorywager.project.resolver import Resolver
+
+_OTHER_MANAGERS: Final = ("bun.lock", "bun.lockb", "pnpm-lock.yaml", "pnpm-workspace.yaml")
 
 
 def map_runtimes(resolver: Resolver) -> dict[str | None, list[str]]:
@@ -104,15 +107,21 @@ def describe_shell_readers(project: Project) -> str | None:
 
 def describe_overwritten_options(folders: Sequence[str]) -> Iterator[str]:
     """A warning for each file that drops the Node hook."""
+    # Only a package manager that runs in Node can keep the hook. Bun does not, nor does pnpm's own executable.
+    has_other_manager = any(
+        os.path.exists(os.path.join(folder, name)) for folder in folders for name in _OTHER_MANAGERS
+    )
+    has_shim = has_node_shim() and not has_other_manager
+
     for searched in map(ProjectFolder, dict.fromkeys(filter(None, [*folders, user_home()]))):
-        for path in list_overwriting_files(searched.path, searched.read_text):
+        for path in () if has_shim else list_overwriting_files(searched.path, searched.read_text):
             yield (
                 f"{format_path(path)} overwrites NODE_OPTIONS, so the Node hook gives your scripts no secrets; "
                 'write NODE_OPTIONS="$NODE_OPTIONS …" in the scripts instead'
             )
     for folder in folders:
         scripts = ProjectFolder(folder).read_scripts()
-        if names := [name for name, script in scripts.items() if overwrites_options(str(script))]:
+        if names := [name for name, script in scripts.items() if drops_preload(str(script), has_shim=has_shim)]:
             yield (
                 f"{format_path(os.path.join(folder, 'package.json'))} overwrites NODE_OPTIONS in "
                 f"{join_first(names)}, so the Node hook gives no secrets there; "

@@ -32,9 +32,19 @@ def read_node_hook() -> str:
 
 def read_node_program() -> str:
     """Return the `fw` that the hook calls; empty if the hook is off or damaged."""
+    return _read_setting("program")
+
+
+def has_node_shim() -> bool:
+    """Whether the hook survives a package's script that overwrites ``NODE_OPTIONS``. Those before 2.0 do not."""
+    shims = _read_setting("shims")
+    return bool(shims) and os.access(os.path.join(shims, "node"), os.X_OK)
+
+
+def _read_setting(name: str) -> str:
     line = re.search(r"^const SETTINGS = (.*);$", read_node_hook(), re.MULTILINE)
     try:
-        return str(json.loads(line[1])["program"]) if line else ""
+        return str(json.loads(line[1])[name]) if line else ""
     except (ValueError, KeyError, TypeError):
         return ""
 

@@ -11,7 +11,7 @@ import pytest
 
 from harness.conda import install_programs
 
-from .node_user import APP, BOTH, DOTENV_FILES, PASSWORD, RECORDER, REPORT, TOKEN, NodeUser, write_files
+from .node_user import APP, BOTH, DOTENV_FILES, PASSWORD, RECORDER, REPORT, TOKEN, NodeUser, format_package, write_files
 
 pytestmark = [pytest.mark.external, pytest.mark.long]
 
@@ -210,6 +210,17 @@ def test_a_package_linked_into_the_checkout_gets_the_secrets(shared_user):
     assert TOKEN in shared_user.collect("node node_modules/lint/lint.js")
 
 
+@pytest.mark.smoke
+@pytest.mark.parametrize(
+    ("script", "npmrc"), [("NODE_OPTIONS=--no-warnings node app.js", ""), ("node app.js", "node-options=--no-warnings")]
+)
+def test_hook_survives_a_script_or_setting_that_overwrites_node_options(user, script, npmrc):
+    write_files(user.directory, {"package.json": format_package("shop", scripts={"dev": script}), ".npmrc": npmrc})
+    assert user.collect("npm run dev") == BOTH
+    assert "NODE_OPTIONS" not in user.fw("check").output
+
+
+@pytest.mark.smoke
 def test_hook_reports_a_missing_secret_once_and_starts_the_program_with_the_others(user):
     user.fw("delete --yes API_TOKEN")
     done = user.type("node fork.js")

@@ -122,20 +122,16 @@ def test_each_way_of_starting_node_gets_the_secrets(user, way):
     assert user.collect(line) == BOTH
 
 
-def test_npm_script_that_overwrites_node_options_gets_no_secrets(user):
-    enter_project(user, "web")
-    assert user.collect("npm run large").startswith("undefined ")
-
-
 @pytest.mark.parametrize(
     "script",
     [
         "cross-env A=1 NODE_OPTIONS=--no-warnings node bare.js && npm -v",
         "cross-env NODE_OPTIONS=--no-warnings npm run bare",
         "cross-env A=1 true && NODE_OPTIONS=--no-warnings node bare.js",
+        "NODE_OPTIONS=--no-warnings $npm_node_execpath bare.js",
     ],
 )
-def test_check_warns_of_cross_env_only_if_secrets_are_lost(user, script):
+def test_check_warns_of_a_script_only_if_secrets_are_lost(user, script):
     enter_project(user, "site")
     package = json.loads(_SITE["package.json"])
     package["scripts"] |= {"bare": "node bare.js", "large": script}
