@@ -66,6 +66,12 @@ class Version(NamedTuple):
     current: bool
 
 
+class VersionAfterGap(Version):
+    """A current version whose predecessor was not saved, so that the one listed before it is older."""
+
+    __slots__ = ()
+
+
 class ChangeKind(StrEnum):
     """What happened to a secret. Members compare equal to their strings: ``ChangeKind.CREATED == "created"``."""
 

@@ -277,7 +277,7 @@ def test_history_files_are_private_and_unreadable_without_the_keyring(secrets: S
         held = path.read_bytes()
         assert all(word not in held for word in (b"needle", b"token", SERVICE.encode()))
     archive = HistoryArchive(str(home / "secret-service"), MemoryStore())
-    assert run(archive.read_history(Ref(SERVICE, "token"), secrets.operations.terms())) == ((), None, None)
+    assert run(archive.read_history(Ref(SERVICE, "token"), secrets.operations.terms())) == ((), None, None, None)
 
 
 def test_set_starts_a_new_history_if_the_keyring_has_lost_the_history_key(

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 from factorywager.errors import CorruptError
 from factorywager.flow import Flow
 from factorywager.model import Ref, Secret
+from factorywager.model.digests import blake2b
 from factorywager.model.named_tuple import NamedTuple
 from factorywager.model.ref import HISTORY_SERVICE
 from factorywager.model.stored_format import StoredFormat
@@ -36,6 +37,8 @@ FORMAT_REF: Final = Ref(HISTORY_SERVICE, "format")  # no expiry date has such a 
 
 EXPIRY_MARKER: Final = "dates"  # see `history.get_expiry_marker_path`
 _BACKDATE_PREFIX: Final = "written/"  # before the `_encode_ref` of an entry: the record of its `Backdate`
+_SUCCESSOR_PREFIX: Final = "next/"  # likewise: the record of which value has replaced its latest previous version
+_SUCCESSOR_BYTES: Final = 4  # of a digest: enough to notice another value, and too few to identify one
 _MAX_TIMESTAMP: Final = float(2**32)  # seconds since 1970: not every file system knows later times
 
 
@@ -46,11 +49,17 @@ class VersionHistory(NamedTuple):
         versions: its previous versions, oldest first.
         latest: the last of them; ``None`` if there is none.
         replaced: when that one was replaced.
+        successor: the `_hash_value` of the value that replaced it; ``None`` if that is not known.
     """
 
     versions: Sequence[Version]
     latest: Secret | None
     replaced: datetime | None
+    successor: str | None = None
+
+    def has_gap_before(self, current: Secret) -> bool:
+        """Whether a program that keeps no versions has written the entry since its latest previous version."""
+        return self.successor is not None and self.successor != _hash_value(current)
 
 
 class ExpiryRecord(NamedTuple):
@@ -91,7 +100,8 @@ class HistoryArchive:
                 for number, written, _ in entries.versions(ref)
             ]
             replaced = entries.modified(ref)
-            return VersionHistory(versions, entries.get(ref), from_microseconds(replaced) if replaced else None)
+            date = from_microseconds(replaced) if replaced else None
+            return VersionHistory(versions, entries.get(ref), date, _read_successor(entries, ref))
 
         return self._read(read, terms, VersionHistory((), None, None))
 
@@ -103,8 +113,10 @@ class HistoryArchive:
         """Return all previous versions of these entries."""
         return self._read(lambda entries: entries.previous_versions(service, names, latest=True), terms, [])
 
-    def keep(self, service: str, values: Mapping[str, Secret], terms: Terms) -> Flow[None]:
-        """Keep values that are about to be replaced."""
+    def keep(
+        self, service: str, values: Mapping[str, Secret], terms: Terms, successors: Mapping[str, Secret] | None = None
+    ) -> Flow[None]:
+        """Keep values that are about to be replaced, and a digest of the ``successors`` that replace them."""
 
         def add(entries: VaultEntries) -> None:
             for name, value in values.items():
@@ -113,6 +125,9 @@ class HistoryArchive:
                     entries.set(
                         ref, value, None, written=_find_write_time(entries, ref), max_versions=VERSIONS_KEPT - 1
                     )
+                if successors is not None:
+                    record = f"{entries.modified(ref)} {_hash_value(successors[name])}"
+                    entries.set(_locate_successor(ref), Secret(record), None, max_versions=1)
 
         return self._write(add, terms)
 
@@ -196,6 +211,7 @@ class HistoryArchive:
         def remove(entries: VaultEntries) -> None:
             for name in names:
                 entries.delete(Ref(service, name))
+                entries.delete(_locate_successor(Ref(service, name)))
                 entries.delete(Ref(HISTORY_SERVICE, _encode_ref(service, name)))
                 entries.delete(Ref(HISTORY_SERVICE, _BACKDATE_PREFIX + _encode_ref(service, name)))
             self._publish_earliest_expiry(entries)
@@ -246,6 +262,22 @@ def _find_write_time(entries: VaultEntries, ref: Ref) -> int:
     if restored is None:
         return entries.modified(ref)
     return int(datetime.fromisoformat(restored.reveal()).timestamp() * 1_000_000)
+
+
+def _locate_successor(ref: Ref) -> Ref:
+    return Ref(HISTORY_SERVICE, _SUCCESSOR_PREFIX + _encode_ref(*ref))
+
+
+def _read_successor(entries: VaultEntries, ref: Ref) -> str | None:
+    """The record counts only for the version that it was written with: others may have been added without one."""
+    record = entries.get(_locate_successor(ref))
+    modified, _, digest = ("" if record is None else record.reveal()).partition(" ")
+    return digest if modified == str(entries.modified(ref)) else None
+
+
+def _hash_value(value: Secret) -> str:
+    with value.bytes as view:
+        return blake2b(view, digest_size=_SUCCESSOR_BYTES).hexdigest()
 
 
 def _check_format(entries: VaultEntries) -> bool:

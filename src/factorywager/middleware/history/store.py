@@ -165,13 +165,18 @@ class HistoryStore:
     # --- versions -----------------------------------------------------------------------------
 
     def versions(self, ref: Ref, terms: Terms) -> Flow[list[Version]]:
-        """The versions, the oldest first; none of them is the current one if another program has deleted the entry."""
-        from factorywager.model import Version
+        """The versions, oldest first; none is current if another program has deleted or emptied the entry."""
+        from factorywager.model.info import Version, VersionAfterGap
 
         history = yield from self._archive.read_history(ref, terms)
         versions = list(history.versions)
         try:
-            value = yield from self._store.get(ref, terms)
+            try:
+                value = yield from self._store.get(ref, terms)
+            except CorruptError:
+                if not versions:
+                    raise
+                value = None
             if value is None:
                 return versions
             info = yield from self._info(ref, terms)
@@ -182,7 +187,8 @@ class HistoryStore:
                 versions.append(last._replace(current=True))
             else:
                 written = (info and info.modified) or history.replaced
-                versions.append(Version(versions[-1].number + 1 if versions else 1, written, True))
+                kind = VersionAfterGap if history.has_gap_before(value) else Version
+                versions.append(kind(versions[-1].number + 1 if versions else 1, written, True))
             value.wipe()
         finally:
             if history.latest is not None:
@@ -256,7 +262,7 @@ class HistoryStore:
         try:
             changed = {name: value for name, value in current.items() if value != values[name]}
             if changed:
-                yield from self._archive.keep(service, changed, terms)
+                yield from self._archive.keep(service, changed, terms, successors=values)
         except (StoreError, ImportError, OSError) as error:
             subject = Ref(service, next(iter(changed))) if len(changed) == 1 else f"{len(changed)} secrets in {service}"
             warn(f"could not save the previous version of {subject}: {understood(error)}", HistoryWarning)
