@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from factorywager.cli.secrets.mistyped_paths import is_mistyped_path
 from harness.terminal import at_terminal
 
 _CONTENTS = '{"key": "made-up-7Qb2"}'
@@ -27,6 +28,21 @@ def test_set_rejects_the_path_of_a_file(shop, path):
     assert _PROBLEM in done.unwrapped
     assert "key.json" not in done.err
     assert shop.fw("get ACCOUNT", status=None).text == ""  # any failure
+
+
+@pytest.mark.parametrize("path", ["my kye.json", "~/Downloads/key", "./key", "keys/account", "my key.jsn"])
+def test_set_rejects_a_mistyped_path_and_keeps_the_value(shop, path):
+    (shop.directory / "keys").mkdir()
+    shop.fw("set ACCOUNT", stdin=_CONTENTS)
+    assert "there is no such file" in shop.fw("set ACCOUNT", stdin=path, status=2).unwrapped
+    assert shop.fw("get -n ACCOUNT").text == _CONTENTS
+
+
+@pytest.mark.parametrize(
+    "text", ["/9j/4AAQ+b3/Zx==", "/Zx7", "eyJhbGc.eyJzdWI.c2ln", "https://a.test/k.json", "ca=a.pem"]
+)
+def test_contents_that_resemble_a_path_are_not_taken_for_one(text):
+    assert not is_mistyped_path(text)
 
 
 def test_set_rejects_a_path_for_the_variable_that_names_another_secrets_file(shop):

@@ -14,6 +14,7 @@ from factorywager.model.storable import require_storable
 from factorywager.project.manifest import conversion
 
 from .hints import format_command, format_entry_command
+from .mistyped_paths import is_mistyped_path
 from .naming import find_project, find_variable, list_declarations
 from .remaining_values import make_reported_variables
 
@@ -52,6 +53,8 @@ def find_path_problem(declaration: Declaration, value: Secret, *, is_argument: b
         path = os.path.expanduser(unquoted)
         if os.path.exists(path) and not os.path.isdir(path):  # also the pipe of a shell's `<(…)`
             return "needs a file's contents, not its path"
+        if is_mistyped_path(unquoted):
+            return "needs a file's contents, not its path, and there is no such file"
     return None
 
 
@@ -59,7 +62,7 @@ def reject_path(session: Session, ref: Ref, value: Secret, *, is_argument: bool 
     """Reject a file's path as the value of a variable that is delivered as a file, before the user deletes that file.
 
     Raises:
-        ArgumentValueError: the value names an existing file.
+        ArgumentValueError: the value is a path.
     """
     declared = list_declarations(session, ref)
     for declaration in declared or _list_files_behind(session, ref):
