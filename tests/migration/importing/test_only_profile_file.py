@@ -39,7 +39,21 @@ def test_list_reports_an_empty_default_profile_and_points_to_the_profile_with_se
     assert "the secrets of the profile development" in output
 
 
-@pytest.mark.parametrize(("code", "file"), [LAYOUTS[0], LAYOUTS[2]])
+@pytest.mark.external
+def test_set_without_a_profile_changes_development_s_value_and_leaves_production_s(shop: ImportProject) -> None:
+    files = {**NEXT, ".env.development": f"API_KEY={SECRET}\n", ".env.production": f"API_KEY={SECRET}2\n"}
+    shop.import_files(files, "import .env.development .env.production")
+    assert "warning" not in shop.fw("set API_KEY", stdin=OTHER).err
+    assert shop.fw("get API_KEY --profile development").unwrapped == OTHER
+    assert shop.fw("get API_KEY --profile production").unwrapped == f"{SECRET}2"
+    shop.fw("get API_KEY", status=3)
+
+    shop.fw("set API_KEY --profile default", stdin=SECRET)
+    shop.fw("set API_KEY", stdin=f"{OTHER}2")
+    assert shop.fw("get API_KEY").unwrapped == f"{OTHER}2"
+
+
+@pytest.mark.parametrize(("code", "file"), [(NEXT, ".env.production"), LAYOUTS[2]])
 def test_set_without_the_profile_warns_and_suggests_delete(
     command: CommandLine, code: dict[str, str], file: str
 ) -> None:
