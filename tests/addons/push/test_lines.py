@@ -9,7 +9,6 @@ import pytest
 
 from factorywager.addons.push.commands import push as push_command
 from factorywager.addons.push.plan import PushRequest
-
 from factorywager.project.deployment import pushed_lines
 
 from .memory_host import DEVELOPMENT, DOTENV, MemoryProject

@@ -16,7 +16,7 @@ from factorywager.flow.blocking import run
 from factorywager.migration.checkout import load_project, open_resolver
 from factorywager.operations import Operations
 from factorywager.stores.registry import open_store
-from harness.colleagues import DEVELOPMENT
+from harness.colleagues import DEVELOPMENT, LIVE
 from rules.guards.next_project import import_next_project, read_key, start_app
 from rules.local_team import NEW, OTHER, PRODUCTION, load_team
 
@@ -149,13 +149,24 @@ def test_a_script_s_import_still_declares_a_required_secret(team):
 
 
 @pytest.mark.parametrize("line", ["get API_KEY", "export --secrets", f"export --secrets --format json {PRODUCTION}"])
-def test_get_and_export_warn_if_the_shell_overrides_the_team_s_value(team, line):
-    done = team.carol.fw(line, env={"API_KEY": OTHER, "COLUMNS": "1000"})
-    assert OTHER in done.text
-    assert done.err.count("your shell's API_KEY") == 1
-    assert "shell's" not in team.carol.fw(line, env={"API_KEY": OTHER, "CI": "true"}).err
-    team.carol.fw(done.err.partition("run `fw ")[2].partition("`")[0])
-    assert OTHER not in team.carol.fw(line, env={"API_KEY": OTHER}).text
+def test_get_and_export_give_the_team_s_value_despite_a_shell_variable(team, line):
+    done = team.carol.fw(line, env={"API_KEY": OTHER})
+    assert (LIVE if PRODUCTION in line else DEVELOPMENT) in done.text
+    assert (OTHER in done.text, done.err) == (False, "")
+    assert OTHER in team.carol.fw(line, env={"API_KEY": OTHER, "CI": "true"}).text
+
+
+def test_a_shell_variable_is_not_replaced_by_a_value_that_production_only_inherits(team):
+    team.alice.fw(f"delete API_KEY {PRODUCTION} --store team --yes")
+    assert team.carol.fw(f"get API_KEY {PRODUCTION}", env={"API_KEY": OTHER}).text == f"{OTHER}\n"
+
+
+def test_a_handwritten_chain_keeps_the_shell_variable_with_a_warning(tmp_path_factory):
+    team = load_team(tmp_path_factory)
+    team.manifest.write_text(team.manifest.read_text().replace('"store", ', '"store", "env", '))
+    done = team.carol.fw("get API_KEY", env={"API_KEY": OTHER})
+    assert done.text == f"{OTHER}\n"
+    assert "your shell's API_KEY" in done.err
 
 
 def test_a_shell_variable_gets_no_warning_if_it_is_equal_or_passed_by_run(team):
@@ -163,6 +174,6 @@ def test_a_shell_variable_gets_no_warning_if_it_is_equal_or_passed_by_run(team):
     assert read_key(team.carol, API_KEY=OTHER) == (OTHER, "")
 
 
-def test_run_warns_of_a_shell_variable_if_the_loader_prefers_the_file(team):
+def test_run_gives_the_team_s_value_despite_a_shell_variable_if_the_loader_prefers_the_file(team):
     team.manifest.write_text(team.manifest.read_text().replace('"next"', '"dotenv-override"'))
-    assert "your shell's API_KEY" in read_key(team.carol, API_KEY=OTHER)[1]
+    assert read_key(team.carol, API_KEY=OTHER) == (DEVELOPMENT, "")

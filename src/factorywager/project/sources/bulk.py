@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Iterable, Mapping
 
 from factorywager.errors import AccessDeniedError, FactoryWagerError, NotFoundError, make_untrusted_error
 from factorywager.flow import Flow
 from factorywager.model import Ref, Secret
 from factorywager.model.named_tuple import NamedTuple
-from factorywager.model.ref import format_list_hint, is_reserved
+from factorywager.model.ref import HELPERS_SERVICE, format_list_hint, is_reserved
 from factorywager.model.reference import Reference
 from factorywager.operations import Operations
 
@@ -60,7 +61,8 @@ def read_references(
     try:
         for provider, services in stores.items():
             if provider is None:
-                yield from _read(operations, services, results)
+                yield from _read_from_team(operations, services, results)
+                yield from _read(operations, _omit_answered(services, results), results)
             else:
                 yield from _read_from_provider(operations, provider, services, results)
     except BaseException:
@@ -68,6 +70,47 @@ def read_references(
             value.wipe()
         raise
     return results
+
+
+def _read_from_team(
+    operations: Operations, services: Mapping[str, list[Reference]], results: ReferenceResults
+) -> Flow[None]:
+    """Answer the references to outdated copies with the team's values, as the resolver does for a variable."""
+    # npm's logins are references too, but no team has them.
+    groups = (group for service, group in services.items() if service != HELPERS_SERVICE)
+    current = [reference for group in groups for reference in group if reference.version is None]
+    if not current or not _has_team_file() or operations.name == "team":
+        return
+    from factorywager.project.team.referenced_copies import map_outdated_copies
+    from factorywager.stores.registry import open_store_by_name
+
+    team = operations.on(open_store_by_name("team"))
+    try:
+        outdated = yield from map_outdated_copies(operations, team, {reference.ref for reference in current})
+        for reference in current:
+            if (ref := outdated.get(reference.ref)) is None:
+                continue
+            try:
+                if (value := (yield from team.get(ref))) is not None:
+                    _add_result(team, reference, value, results)
+            except FactoryWagerError as error:
+                results.failures[reference] = error
+    finally:
+        team.close()
+
+
+def _has_team_file() -> bool:
+    """Only a project with a team pays for importing that store."""
+    from factorywager.project.location import get_current_directory
+    from factorywager.system.repositories import list_search_path
+
+    folders = list_search_path(get_current_directory())
+    return any(os.path.lexists(os.path.join(folder, "factorywager.team")) for folder in folders)
+
+
+def _omit_answered(services: Mapping[str, list[Reference]], results: ReferenceResults) -> dict[str, list[Reference]]:
+    answered = {*results.values, *results.failures}
+    return {service: [each for each in group if each not in answered] for service, group in services.items()}
 
 
 def _read_from_provider(
