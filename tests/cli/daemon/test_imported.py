@@ -7,6 +7,9 @@ import re
 
 import pytest
 
+from factorywager.project.dotenv.node_shim import SHIMS
+from factorywager.project.dotenv.preload import build_node_options
+from harness.parts import node_home
 from harness.runner import Result
 
 from .conftest import Ready
@@ -50,6 +53,12 @@ def test_run_resolves_commented_and_interpolated_dotenv_references(shop: Ready) 
     assert (given["SESSION_SECRET"], given[reference]) == (_SECRET, _URL)
     assert "DATABASE_URL" not in given
     assert _parse(_run(shop, served=True, env={"SESSION_SECRET": "own"}))["SESSION_SECRET"] == "own"
+
+
+def test_run_puts_the_node_shim_first_in_the_client_s_path(shop: Ready) -> None:
+    path = f"{shop.served.env['PATH']}:{node_home() / 'bin'}"
+    given = _parse(_run(shop, served=True, env={"PATH": path, "NODE_OPTIONS": build_node_options({})}))
+    assert given["PATH"] == f"{SHIMS}:{path}"
 
 
 def test_run_notices_a_dotenv_file_being_added_changed_and_removed(shop: Ready) -> None:

@@ -48,3 +48,8 @@ def test_the_node_hook_s_script_determines_whether_it_is_on_or_broken(
     if script is not None:
         Path(locate_node_hook()).write_text(script)
     assert (is_node_hook_on(), is_node_hook_broken()) == (is_on, is_broken)
+
+
+def test_turn_off_hooks_removes_the_option_that_the_hook_has_restored_for_a_script() -> None:
+    options = f"{format_node_option().replace(' ', '=', 1)} --no-warnings"
+    assert turn_off_hooks({b"NODE_OPTIONS": options.encode()})[b"NODE_OPTIONS"] == b"--no-warnings"
