@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from factorywager.formats.structured.json_editing import delete_value, load_json, set_value
+from factorywager.formats.structured.json_editing import append_value, delete_value, load_json, set_value
 
 _TEXT = """\
 \ufeff// a { in a comment
@@ -63,3 +63,19 @@ def test_set_value_and_delete_value_raise_lookup_error_for_an_invalid_json_path(
 
 def test_set_value_inserts_a_key_below_a_comment_that_follows_the_opening_brace() -> None:
     assert set_value('{ // mine\n  "a": 1\n}', ("b",), 2) == '{ // mine\n  "b": 2,\n  "a": 1\n}'
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ("[]", '["z"]'),
+        ("null", '["z"]'),
+        ('["x" /* c */]', '["x", "z" /* c */]'),
+        ('["x",]', '["x", "z",]'),
+        ('[\r\n\t"x"\r\n]', '[\r\n\t"x",\r\n\t"z"\r\n]'),
+        ('[\n  "x", // c\n  // "y",\n]', '[\n  "x", // c\n  "z",\n  // "y",\n]'),
+        ('[\n  "x"\n  ,\n]', '[\n  "x", "z"\n  ,\n]'),
+    ],
+)
+def test_append_value_keeps_the_style_of_the_array(before: str, after: str) -> None:
+    assert append_value(f'\ufeff{{"a": {before}}}', ["a"], "z") == f'\ufeff{{"a": {after}}}'

@@ -14,6 +14,8 @@ _TOKEN: Final = re.compile(r'"(?>[^"\\]|\\.)*+"|[][{}]|[^][{},:"\s]+')
 _INDENT: Final = re.compile(r"[ \t]*")
 _LINE_COMMENT: Final = re.compile(r"[ \t]*//[^\r\n]*")
 _COMMENT_OR_COMMA: Final = re.compile(r"//[^\r\n]*|/\*.*?\*/|,", re.DOTALL)
+_LINE_END: Final = re.compile(r"[ \t]*(,?)[ \t]*(?://[^\r\n]*)?(?=\r?\n(?!\s*,))")  # after an array's last element
+_MARKER: Final = "\0array\0"  # stands for a value that is formatted afterwards
 
 
 class _Member(NamedTuple):
@@ -59,6 +61,37 @@ def set_value(text: str, path: Sequence[str | int], value: object) -> str:
     is_inline = "\n" not in text[begin:end]
     written = json.dumps(value, ensure_ascii=False) if is_inline else _format_value(text, plain, value, begin)
     return f"{text[:begin]}{written}{text[end:]}"
+
+
+def append_value(text: str, path: Sequence[str], value: str) -> str:
+    """Add a string to the end of the array at a path, which is created if it is missing or null.
+
+    Raises:
+        LookupError: the path leads to or through a value of another type.
+    """
+    plain = _blank_comments(text)
+    written = json.dumps(value, ensure_ascii=False)
+    begin = len(plain) - len(plain.lstrip())
+    for key in path:
+        matching = [member for member in _list_members(plain, begin, key) if member.key == key]
+        if not matching or plain.startswith("null", matching[-1].begin):
+            # `set_value` would spread a new array over three lines.
+            marker = json.dumps(_MARKER)
+            return set_value(text, path, _MARKER).replace(marker, f"[{written}]")
+        begin = matching[-1].begin
+
+    elements = _list_members(plain, begin, 0)
+    if not elements:
+        return f"{text[: begin + 1]}{written}{text[begin + 1 :]}"
+    last = elements[-1]
+    rest = _LINE_END.match(text, last.end)
+    if rest is None:  # the bracket follows on the same line
+        return f"{text[: last.end]}, {written}{text[last.end :]}"
+
+    # A comment stays with its element, and a trailing comma stays a trailing one.
+    old_comma, new_comma = ("", ",") if rest[1] else (",", "")
+    line = f"{_find_newline(text)}{_find_margin(text, last.begin)}{written}{new_comma}"
+    return f"{text[: last.end]}{old_comma}{rest[0]}{line}{text[rest.end() :]}"
 
 
 def delete_value(text: str, path: Sequence[str | int]) -> str:

@@ -33,7 +33,7 @@ _TURBO: Final = r"(?<![\w-])turbo(?![\w.-])"  # not `next dev --turbo`
 
 def list_started_packages(argv: Sequence[str], root: str) -> set[str]:
     """The packages that a command may start, as relative paths; none if it may run something at the root too."""
-    return set(map(format_path, _list_packages(root))) if _find_runner(argv, root, _RUNNER) else set()
+    return set(map(format_path, list_packages(root))) if _find_runner(argv, root, _RUNNER) else set()
 
 
 def leaves_package(line: str) -> bool:
@@ -51,7 +51,7 @@ def list_selected_packages(line: str, directory: str, root: str) -> list[str]:
     else:
         return []
 
-    packages = _list_packages(root)
+    packages = list_packages(root)
     folders = {}
     for package in packages:
         folders[os.path.basename(package)] = package
@@ -81,7 +81,8 @@ def starts_turborepo(argv: Sequence[str], directory: str) -> bool:
     return any(re.search(_TURBO, text) for text in [*argv, *find_scripts(argv, directory)])
 
 
-def _list_packages(root: str) -> list[str]:
+def list_packages(root: str) -> list[str]:
+    """The folders below a root that have a package of their own."""
     packages = []
     for folder, subfolders, files in os.walk(root):
         subfolders[:] = filter(should_search_folder, subfolders)
